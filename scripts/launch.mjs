@@ -23,6 +23,7 @@ const COMMANDS = {
   demo: { file: "scripts/demo.ts" },
   test: { file: "scripts/test.ts" },
   verify: { file: "scripts/verify.ts" },
+  contracts: { file: "scripts/contracts.ts" },
   gen: { file: "scripts/gen.ts" },
   docs: { file: "scripts/docs.ts" },
   format: { file: "scripts/format.ts" },
