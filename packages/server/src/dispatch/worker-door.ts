@@ -197,7 +197,8 @@ export class WorkerDoor {
       if (hello.held.length > 0) {
         await secrets.resume(await withRetry(db, () => secretInputs(db, namespaceId, hello.held)));
       }
-      await workers.join(session, tasks, queues, hello.held, (stale) =>
+      const held = hello.held.map((ref) => ({ ...ref, isTimedFromLease: hello.connection === 0 }));
+      await workers.join(session, tasks, queues, held, (stale) =>
         onWelcome({
           leaseMs: remainingLeaseMs(leaseMs, this.#options.renewedAgoMs()),
           heartbeatIntervalMs: heartbeatIntervalMs(leaseMs),

@@ -5,6 +5,7 @@ import { before, describe, it } from "node:test";
 import { aStoppedClock, type StoppedClock } from "../../test/a-clock.ts";
 import { aTroubledDatabase, brokenConnection } from "../../test/a-dispatch.ts";
 import type { TroubledDatabase } from "../../test/a-dispatch.ts";
+import { aLane, aQueuedJob, leaseFrom, present } from "../../test/a-job.ts";
 import { aWorkerDoor, type PlayedDoor, type PlayedStream } from "../../test/a-worker-door.ts";
 import { aDatabase } from "../../test/database.ts";
 import { suiteCleanup } from "../../test/suite.ts";
@@ -71,6 +72,48 @@ describe("a worker that reconnects", () => {
 
     await assert.rejects(older.connection, { code: "connection_replaced" });
     assert.deepEqual([newer.goodbyes, await rowOf(newer)], [[], ["active", "slow"]]);
+  });
+
+  describe("without numbering its connections", () => {
+    it("replaces its earlier connection each time", async () => {
+      const first = quick.stream({ connection: 0 });
+      await first.connection;
+
+      const second = quick.stream({ instance: first.instance, connection: 0 });
+      await second.connection;
+      await quick.door.dropReplacedOnce();
+
+      assert.deepEqual([first.goodbyes, second.goodbyes], [["connection_replaced"], []]);
+      assert.deepEqual(await rowOf(second), ["active", "quick"]);
+    });
+
+    it("is told to reconnect when a late Hello has displaced it", async () => {
+      const newer = quick.stream({ connection: 0 });
+      await newer.connection;
+      const hello = { instance: newer.instance, connection: 0 };
+      await slow.stream(hello).connection;
+
+      await quick.door.dropReplacedOnce();
+      await quick.stream(hello).connection;
+
+      assert.deepEqual(newer.goodbyes, ["connection_replaced"]);
+      assert.deepEqual(await rowOf(newer), ["active", "quick"]);
+    });
+
+    it("keeps its attempt, whose timeout still counts from the lease", async () => {
+      const { instance, connection } = slow.stream({ connection: 0 });
+      await connection;
+      const sessionAt = ({ dispatch }: PlayedDoor) =>
+        present([...dispatch.workers.all()].find((one) => one.instance === instance));
+      const laneId = await aLane(database, "unnumbered");
+      await aQueuedJob(database, laneId);
+      const jobId = present((await leaseFrom(database, [laneId], [sessionAt(slow).id]))[0]).id;
+      await clock.advance(1_000);
+
+      await quick.stream({ instance, connection: 0, held: [{ jobId, attempt: 1 }] }).connection;
+
+      assert.equal(sessionAt(quick).find(jobId, 1)?.startedAtMs, -1_000);
+    });
   });
 
   it("counts as disconnected when its stream was cut while it was booked", async () => {

@@ -203,7 +203,9 @@ export class Workers {
     const own = new Set(jobs.map((job) => fenceOf(job.id, job.attempt)));
     for (const job of jobs) {
       const ref = has.get(fenceOf(job.id, job.attempt));
-      if (ref !== undefined) this.#hold(session, { ...job, runningMs: ref.runningMs ?? 0 });
+      if (ref === undefined) continue;
+      const runningMs = ref.runningMs ?? (ref.isTimedFromLease === true ? job.leasedAgoMs : 0);
+      this.#hold(session, { ...job, runningMs });
     }
     welcome(presented.filter((ref) => !own.has(fenceOf(ref.jobId, ref.attempt))));
     await this.#deliverMissing(session, jobs);
@@ -361,7 +363,13 @@ export class Workers {
       const lane = byId.get(row.lane_id);
       return lane === undefined
         ? []
-        : [{ ...toAssignment(row, lane), inputBytes: row.input_bytes }];
+        : [
+            {
+              ...toAssignment(row, lane),
+              inputBytes: row.input_bytes,
+              leasedAgoMs: row.leased_ago_ms,
+            },
+          ];
     });
   }
 
@@ -459,6 +467,7 @@ export class Workers {
 
 interface SizedAssignment extends Assignment {
   readonly inputBytes: number;
+  readonly leasedAgoMs: number;
 }
 
 const NO_GROUPS: readonly WorkerGroup[] = [];

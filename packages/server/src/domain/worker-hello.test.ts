@@ -25,9 +25,9 @@ describe("checkHello", () => {
 
   for (const [what, different, message] of [
     [
-      "a connection without a number",
-      { connection: 0 },
-      "connection must be from 1 to 2147483647, got 0",
+      "a negative connection number",
+      { connection: -1 },
+      "connection must be from 0 to 2147483647, got -1",
     ],
     [
       "a task twice",

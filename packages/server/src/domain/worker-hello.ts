@@ -26,11 +26,13 @@ import type { TaskDefinition } from "./views.ts";
 export interface PresentedAttempt extends AttemptRef {
   /** How long its handler has run, by the worker's clock. Absent while it waits for a slot. */
   readonly runningMs?: number | undefined;
+  /** Its worker is too old to report `runningMs`. The age of the lease is used, or each reconnect would restart the timeout. */
+  readonly isTimedFromLease?: boolean | undefined;
 }
 
 export interface WorkerHello {
   readonly instance: string;
-  /** Number of this connection, from 1, as the worker counts them. */
+  /** Number of this connection, from 1, as the worker counts them. 0: an older worker, which does not count. */
   readonly connection: number;
   readonly name: string;
   readonly tasks: readonly TaskDefinition[];
@@ -62,7 +64,7 @@ export interface WorkerHello {
 export function checkHello(hello: WorkerHello): SpecProblem | undefined {
   return (
     (isUuid(hello.instance) ? undefined : fault("worker_id", "must be a UUID", hello.instance)) ??
-    checkRange("connection", hello.connection, 1, CONNECTION_NUMBER_MAX) ??
+    checkRange("connection", hello.connection, 0, CONNECTION_NUMBER_MAX) ??
     checkRange("slots", hello.slots, 1, WORKER_SLOTS_MAX) ??
     checkRange("prefetch", hello.prefetch, 0, WORKER_SLOTS_MAX) ??
     checkRange("tasks", hello.tasks.length, 1, WORKER_TASKS_MAX) ??

@@ -11,7 +11,7 @@ import { sql, type Statement } from "./sql.ts";
 export interface NewWorker {
   readonly namespaceId: number;
   readonly instance: string;
-  /** Number of its connection, from 1, as the worker counts them. */
+  /** Number of its connection, from 1, as the worker counts them. 0: an older worker, which does not count. */
   readonly connection: number;
   readonly serverId: number;
   readonly name: string;
@@ -38,6 +38,9 @@ export interface WorkerKey {
  * order, so only the worker's own numbers tell which connection is newer. When a worker is gone, every number is accepted:
  * a restarted process may use the same id and count from 1.
  *
+ * A connection without a number takes the next one. A late statement can then displace a newer connection, whose server finds
+ * that by {@link workerReplaced} and makes the worker reconnect within its lease.
+ *
  * @param isRepeat the answer to an earlier run was lost: the row may have this very connection already
  * @returns undefined when the row has the same or a higher number
  */
@@ -57,9 +60,10 @@ export async function workerAttach(
        set server_id = excluded.server_id, name = excluded.name, host = excluded.host, pid = excluded.pid,
            sdk = excluded.sdk, slots = excluded.slots, tasks = excluded.tasks, queues = excluded.queues,
            labels = excluded.labels, lease_ms = excluded.lease_ms, is_draining = false,
-           connection = excluded.connection,
+           connection = coalesce(nullif(excluded.connection, 0), worker.connection + 1),
            connected_at = baton.clock(), detached_at = null, gone_at = null
      where worker.connection < excluded.connection
+        or excluded.connection = 0
         or worker.gone_at is not null
         or (${isRepeat}::boolean
             and worker.connection = excluded.connection

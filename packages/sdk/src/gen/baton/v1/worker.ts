@@ -89,7 +89,10 @@ export interface Hello {
   leaseMs: number;
   /** Attempts that this worker still runs or whose outcomes were not acknowledged. */
   held: HeldAttempt[];
-  /** Required. 1 in the first Hello of this process, then one more in each. Of two connections, the higher number is newer. */
+  /**
+   * 1 in the first Hello of this process, then one more in each. Of two connections, the higher number is newer.
+   * 0 means an older worker, whose connections the server numbers as they arrive.
+   */
   connection: number;
 }
 
