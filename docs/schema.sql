@@ -283,6 +283,7 @@ alter table baton.event alter column data set statistics 0;
 create table baton.event_floor (
   sequence bigint not null,
   is_only boolean default true not null,
+  renumbered_max bigint default 0 not null,
   constraint event_floor_pkey PRIMARY KEY (is_only),
   constraint event_floor_is_only_check CHECK (is_only)
 );

@@ -8,7 +8,13 @@ import type { Scope } from "../domain/scope.ts";
 import type { JobEventView, JobFilter, JobView } from "../domain/views.ts";
 import { AppError, jobNotFound } from "../errors.ts";
 import type { Database } from "../store/db.ts";
-import { eventFloor, eventHorizon, eventList, type EventRow } from "../store/event.ts";
+import {
+  eventFloor,
+  eventHorizon,
+  eventList,
+  eventPosition,
+  type EventRow,
+} from "../store/event.ts";
 import { jobGet, jobGlance, jobMatching, type JobGlance } from "../store/job-read.ts";
 import { withRetry } from "../store/retry.ts";
 import { holdsText, isWaiting, type HoldReader } from "./hold-reader.ts";
@@ -204,9 +210,10 @@ export class Watchers {
   async #start(afterSequence: number | undefined): Promise<number> {
     const { db } = this.#options;
     if (afterSequence === undefined) return withRetry(db, () => eventHorizon(db));
+    const position = await withRetry(db, () => eventPosition(db, afterSequence));
     const floor = await withRetry(db, () => eventFloor(db));
     // 0 asks for everything that is kept.
-    if (afterSequence === 0 || afterSequence >= floor) return afterSequence;
+    if (position === 0 || position >= floor) return position;
     throw new AppError(
       "sequence_expired",
       `Cannot continue after event ${afterSequence}: events up to ${floor} have been deleted. ` +

@@ -57,6 +57,24 @@ export async function eventFloor(db: Db): Promise<number> {
 }
 
 /**
+ * Translates a position that a watcher saved before migration 0003 renumbered its event; returns any other unchanged. A position
+ * that fits both numberings counts as new, which may repeat events but skips none.
+ */
+export async function eventPosition(db: Db, saved: number): Promise<number> {
+  // Inside a batch, a watcher's position is one below that of its event.
+  const rows = await db.query<{ renumbered: number }>(sql`
+    select renumbered
+      from baton.event_floor,
+           (select ${saved}::bigint as saved) as given,
+           lateral (select saved / 16 * 64 + saved % 16 as renumbered) as translated
+     where renumbered <= renumbered_max
+       and (saved % 64 >= 16
+            or (saved > event_floor.sequence
+                and not exists (select from baton.event where event.sequence in (saved, saved + 1))))`);
+  return rows[0]?.renumbered ?? saved;
+}
+
+/**
  * Events of jobs after a position, in order. Stops below the oldest running transaction: whatever it writes comes later, so
  * nothing is passed over.
  */

@@ -176,7 +176,7 @@ describe("0002-namespaces", () => {
     const first = await readFile(path.join(MIGRATIONS, "0001-jobs.sql"), "utf8");
     await migrate(database, { directory: await migrations(t, { "0001-jobs.sql": first }) });
     await database.query(sql`
-      with server as (insert into baton.server (name, version) values ('s', '0') returning id)
+      with server as (insert into baton.server (name, version, stopped_at) values ('s', '0', now()) returning id)
       insert into baton.worker (instance, server_id, name, host, pid, sdk, slots, tasks, queues, labels, lease_ms)
       select gen_random_uuid(), id, 'earlier', 'h', 1, 's', 1, '{t}', '{q}', '{}', 8000 from server`);
 

@@ -237,7 +237,9 @@ function requireNearSchema(
 ): void {
   const [from, to] = [applied.at(-1), pending.at(-1)];
   if (from === undefined || to === undefined) return;
-  if (releaseOf(to.number) <= releaseOf(from.number) + 1) return;
+  // The first release shares its hundred with the second one, whose schema it cannot use.
+  const fromRelease = from.name === "0001-jobs" ? -1 : releaseOf(from.number);
+  if (releaseOf(to.number) <= fromRelease + 1) return;
   throw new AppError(
     "schema_too_old",
     `Servers are running with the schema of migration ${from.name}, which is more than one release older than this Baton. They ` +
