@@ -2,8 +2,8 @@ import type { EnqueueOptions } from "./enqueue-options.ts";
 import type { JobHandle } from "./job-handle.ts";
 import type { JsonOf } from "./json-type.ts";
 
-/** What a handler is given beside its input. */
-export interface TaskContext {
+/** What a handler is given beside its input. A hand-made one for a test may omit `enqueue` and `job.namespace`. */
+export interface TaskContext extends Omittable<{ readonly enqueue?: EnqueueNext }> {
   readonly job: JobInfo;
   /**
    * The fence: valid for this attempt only, growing with each one. Give it to your own writes (`where fence < $1`) and
@@ -25,6 +25,11 @@ export interface TaskContext {
   readonly heartbeat: () => void;
   /** Writes to the job's log. Never throws; messages over 16 KiB are cut with a mark. */
   readonly log: TaskLog;
+}
+
+/** The context that a worker passes: nothing is omitted. */
+export interface HandlerContext extends TaskContext {
+  readonly job: HandlerJobInfo;
   /**
    * Submits another job, to the server and the namespace of this one and, unless the options say otherwise, with its
    * priority. A handler that is run again submits again: give the job an `idempotencyKey`.
@@ -33,6 +38,14 @@ export interface TaskContext {
    */
   readonly enqueue: EnqueueNext;
 }
+
+/**
+ * Methods that an object literal may omit, and that callers need not check for. TypeScript adds no `undefined` to an optional
+ * member of a mapped type whose type mentions `void`.
+ */
+type Omittable<Methods> = {
+  [Name in keyof Methods]: NonNullable<Methods[Name]> | (NonNullable<Methods[Name]> & void);
+};
 
 /** `client.enqueue` from within a handler. */
 export interface EnqueueNext {
@@ -62,8 +75,9 @@ export interface NextOptions extends EnqueueOptions {
 /** The job as its handler sees it. */
 export interface JobInfo {
   readonly id: string;
-  /** For a client in the handler, so that the jobs it submits stay in this one's namespace. */
-  readonly namespace: string;
+  /** A string, see {@link HandlerJobInfo}. */
+  // oxlint-disable-next-line typescript/no-explicit-any -- No other type can be both omitted and read as a string.
+  readonly namespace?: any;
   /** From 1, grows with each attempt. */
   readonly attempt: number;
   readonly task: string;
@@ -74,6 +88,12 @@ export interface JobInfo {
   /** Failed attempts before this one. */
   readonly failureCount: number;
   readonly priority: number;
+}
+
+/** The job as a worker passes it. */
+export interface HandlerJobInfo extends JobInfo {
+  /** For a client in the handler, so that the jobs it submits stay in this one's namespace. */
+  readonly namespace: string;
 }
 
 export interface TaskLog {

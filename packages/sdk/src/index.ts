@@ -30,6 +30,8 @@ export type { TlsOptions } from "./client-tls.ts";
 export type { ConnectionOptions } from "./connection.ts";
 export type {
   EnqueueNext,
+  HandlerContext,
+  HandlerJobInfo,
   JobInfo,
   NextOptions,
   NextTask,

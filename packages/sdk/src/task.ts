@@ -1,6 +1,6 @@
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
-import type { TaskContext } from "./context.ts";
+import type { HandlerContext, TaskContext } from "./context.ts";
 import { BatonError } from "./errors.ts";
 import type { TaskLimit } from "./task-limit.ts";
 import { checkOptionNames, optionNames } from "./option-names.ts";
@@ -47,14 +47,14 @@ export interface SchemaTaskOptions<Schema extends StandardSchemaV1, Output> exte
   readonly input: Schema;
   readonly run: (
     input: StandardSchemaV1.InferOutput<Schema>,
-    ctx: TaskContext,
+    ctx: HandlerContext,
   ) => Output | Promise<Output>;
 }
 
 /** A task without a validator: the input is whatever JSON the producer sent. */
 export interface PlainTaskOptions<Input, Output> extends TaskSettings {
   readonly input?: undefined;
-  readonly run: (input: Input, ctx: TaskContext) => Output | Promise<Output>;
+  readonly run: (input: Input, ctx: HandlerContext) => Output | Promise<Output>;
 }
 
 /** Marks tasks, so that they are known even across two copies of this package. */
@@ -163,7 +163,7 @@ const NAME =
 /** Both forms of options at once, as the implementation sees them. */
 interface LooseTaskOptions extends TaskSettings {
   readonly input?: StandardSchemaV1 | undefined;
-  readonly run: (input: unknown, ctx: TaskContext) => unknown;
+  run(this: void, input: unknown, ctx: TaskContext): unknown;
 }
 
 const OPTION_NAMES = optionNames<LooseTaskOptions>({

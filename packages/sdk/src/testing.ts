@@ -1,7 +1,7 @@
 /** `@baton/sdk/testing`: what tests of one's own tasks need. See docs/testing.md. */
 import { randomUUID } from "node:crypto";
 
-import type { JobInfo, TaskContext } from "./context.ts";
+import type { HandlerJobInfo, HandlerContext } from "./context.ts";
 import type { EnqueueOptions } from "./enqueue-options.ts";
 import { BatonError } from "./errors.ts";
 import { checkOptionNames, optionNames } from "./option-names.ts";
@@ -16,7 +16,7 @@ export type { StopReason } from "./worker/attempt.ts";
 
 /** The job that the handler sees in `ctx.job`; `id` and `attempt` are its fence, too. */
 export type TestContextOptions = {
-  readonly [Name in keyof JobInfo]?: JobInfo[Name] | undefined;
+  readonly [Name in keyof HandlerJobInfo]?: HandlerJobInfo[Name] | undefined;
 };
 
 /** A line that the handler wrote by `ctx.log`. `fields` is absent when it gave none. */
@@ -34,7 +34,7 @@ export interface TestEnqueued {
 }
 
 /** A context for `task.run` that records what the handler reports. */
-export interface TestContext extends TaskContext {
+export interface TestContext extends HandlerContext {
   /** What the handler logged, in order. */
   readonly logs: readonly TestLogLine[];
   /** What the handler gave to `ctx.progress`, in order, as it arrives after JSON. */
@@ -85,7 +85,7 @@ export function testContext(options: TestContextOptions = {}): TestContext {
   );
 }
 
-const OPTION_NAMES = optionNames<JobInfo>({
+const OPTION_NAMES = optionNames<HandlerJobInfo>({
   id: true,
   namespace: true,
   attempt: true,

@@ -1,9 +1,9 @@
 import type {
   EnqueueNext,
-  JobInfo,
+  HandlerJobInfo,
   NextOptions,
   NextTask,
-  TaskContext,
+  HandlerContext,
   TaskLog,
 } from "../context.ts";
 import type { EnqueueOptions } from "../enqueue-options.ts";
@@ -35,10 +35,10 @@ export interface ReportSink {
  * What the handler gets. Everything is made when it is first asked for, because a handler that uses nothing shall cost
  * nothing; and everything works when taken apart (`run(input, { log, progress })`).
  */
-export class AttemptContext implements TaskContext {
+export class AttemptContext implements HandlerContext {
   readonly #attempt: Attempt;
   readonly #sink: ReportSink;
-  #job: JobInfo | undefined;
+  #job: HandlerJobInfo | undefined;
   #log: TaskLog | undefined;
 
   constructor(attempt: Attempt, sink: ReportSink) {
@@ -46,7 +46,7 @@ export class AttemptContext implements TaskContext {
     this.#sink = sink;
   }
 
-  get job(): JobInfo {
+  get job(): HandlerJobInfo {
     this.#job ??= toJobInfo(this.#attempt);
     return this.#job;
   }
@@ -91,7 +91,7 @@ export class AttemptContext implements TaskContext {
 }
 
 /** A job as people see it, for handlers and error reports. */
-export function toJobInfo(attempt: Attempt): JobInfo {
+export function toJobInfo(attempt: Attempt): HandlerJobInfo {
   const { job, namespace } = attempt;
   return {
     id: job.jobId,

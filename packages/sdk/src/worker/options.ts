@@ -3,7 +3,7 @@ import { hostname } from "node:os";
 import { checkMessage, checkText } from "../check-message.ts";
 import { resolveConnection } from "../connection.ts";
 import type { Connection, ConnectionOptions } from "../connection.ts";
-import type { JobInfo } from "../context.ts";
+import type { HandlerJobInfo } from "../context.ts";
 import { BatonError } from "../errors.ts";
 import { toWireTaskDefinition } from "../job-spec.ts";
 import {
@@ -68,7 +68,7 @@ export interface WorkerOptions extends ConnectionOptions {
    * Called with what handlers throw, except control errors and what follows a stop, and with faults of the connection
    * (then without a job). Must not throw.
    */
-  readonly onError?: ((error: unknown, job: JobInfo | undefined) => void) | undefined;
+  readonly onError?: ((error: unknown, job: HandlerJobInfo | undefined) => void) | undefined;
   /** @default warnings and errors to stderr */
   readonly logger?: WorkerLogger | undefined;
 }
@@ -89,7 +89,7 @@ export interface WorkerSettings {
   readonly leaseMs: number;
   readonly source: string;
   readonly version: string;
-  readonly onError: (error: unknown, job: JobInfo | undefined) => void;
+  readonly onError: (error: unknown, job: HandlerJobInfo | undefined) => void;
   readonly logger: WorkerLogger;
 }
 
