@@ -29,7 +29,7 @@ const worker = createWorker({
 function tell(level: string, message: string, fields: unknown): void {
   if (message === "connected") journal.write("connected");
   if (message.endsWith("; reconnecting")) journal.write("disconnected");
-  if (message.startsWith("the lease is over")) journal.write("lease_lost");
+  if (message.startsWith("the lease expired")) journal.write("lease_lost");
   console.error(new Date().toISOString(), level, message, JSON.stringify(fields) ?? "");
 }
 

@@ -41,7 +41,7 @@ describe("signing in", { skip: whyNoBrowser() }, () => {
     };
 
     await signIn("wrong");
-    await page.getByText("The API key or token is not known here.").waitFor();
+    await page.getByText("Unknown API key or token.").waitFor();
     assert.deepEqual((await new AxeBuilder({ page }).analyze()).violations, []);
     await signIn(key);
     await page.getByTitle("Sign out ada (viewer)").waitFor();

@@ -46,7 +46,7 @@ const NAMES: Readonly<Record<Kind, readonly string[]>> = {
 };
 
 const EXPECTED: Readonly<Record<Kind, string>> = {
-  int32: "an integer of 32 bits",
+  int32: "a 32-bit integer",
   int64: "an integer",
   text: "a string",
   texts: "an array of strings",

@@ -133,7 +133,7 @@ export function task(options: LooseTaskOptions): Task {
       if (schedules.some((other) => (other.name ?? settings.name) === name)) {
         throw new BatonError(
           "invalid_argument",
-          `task "${settings.name}" has two schedules with the name "${name}"; give each a name of its own`,
+          `task "${settings.name}" has two schedules with the name "${name}"; schedule names must be unique`,
         );
       }
       schedules.push(schedule);
@@ -206,7 +206,7 @@ function checkOptions(options: LooseTaskOptions): void {
     throw new BatonError(
       "invalid_argument",
       `input of task "${name}" must be a Standard Schema (zod 4, valibot, arktype …); ` +
-        `a JSON Schema belongs into inputSchema; got ${shown(input)}`,
+        `pass a JSON Schema as inputSchema; got ${shown(input)}`,
     );
   }
 }

@@ -423,7 +423,7 @@ class StepList implements Flow {
     if (this.#names.has(name)) {
       throw new BatonError(
         "invalid_argument",
-        `two steps have the name "${name}"; give each a name of its own`,
+        `two steps have the name "${name}"; step names must be unique`,
         { step: name },
       );
     }

@@ -6,7 +6,7 @@ import { OTHER_GROUPS } from "./other-settings.ts";
 
 const OF_WORKERS = {
   worker_slots: {
-    description: "Jobs that a worker runs at the same time.",
+    description: "Number of concurrent jobs per worker.",
     ...{ type: "integer", minimum: 1, maximum: 10_000, default: 10 },
   },
   worker_drain_timeout_ms: {
@@ -24,7 +24,7 @@ export function configFileSchema(): object {
       ? []
       : [[keyOf(name), inFile(schema, defaults.get(name) ?? "")] as const],
   );
-  const description = "Settings as another scheduler names them.";
+  const description = "Settings in the format of proto.MasterService servers.";
   const groups = OTHER_GROUPS.map(
     (group) => [group, { type: "object", deprecated: true, description }] as const,
   );

@@ -35,7 +35,7 @@ describe("readConfig", () => {
   it("does not start in production without a secret, and says how to make one", () => {
     assert.throws(() => readConfig({ BATON_PROFILE: "production" }), {
       code: "invalid_config",
-      message: /^Production does not start without a secret.*Set BATON_ADMIN_KEY to a random text/,
+      message: /^Production does not start without administrator.*Set BATON_ADMIN_KEY to a random string/,
     });
   });
 

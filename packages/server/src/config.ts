@@ -144,7 +144,7 @@ const SETTINGS = {
     .optional()
     .meta({
       description:
-        "Secret of tokens that are signed with HS256, HS384 or HS512. Turns on the check of tokens.",
+        "Shared secret for JWTs signed with HS256, HS384 or HS512. Enables JWT authentication.",
       otherKeys: ["security.jwt.secret_key"],
       isSecret: true,
     }),
@@ -160,13 +160,13 @@ const SETTINGS = {
   BATON_JWT_KEYS_URL: z
     .url({ protocol: /^https?$/ })
     .optional()
-    .describe("Address of the public keys (JWKS) of your identity provider."),
+    .describe("JWKS URL of your identity provider."),
   BATON_JWT_ISSUER: z
     .string()
     .min(1)
     .optional()
     .meta({
-      description: "The claim iss that tokens must have. Default: any.",
+      description: "Required issuer (iss) of tokens. Default: any.",
       otherKeys: ["security.jwt.issuer"],
     }),
   BATON_JWT_AUDIENCE: z
@@ -174,12 +174,12 @@ const SETTINGS = {
     .min(1)
     .default("baton")
     .meta({
-      description: "The claim aud that tokens must have.",
+      description: "Required audience (aud) of tokens.",
       otherKeys: ["security.jwt.audience"],
     }),
   BATON_JWT_TOLERANCE_MS: whole(0, 600_000)
     .default(30_000)
-    .describe("By how much the clocks of the identity provider and Baton may differ."),
+    .describe("Allowed clock skew between the identity provider and Baton."),
   BATON_JWT_ROLES_CLAIM: nameList
     .default(["roles"])
     .describe("Claims that name the roles, separated by commas. For Keycloak: realm_access.roles."),
@@ -187,21 +187,21 @@ const SETTINGS = {
     .string()
     .min(1)
     .default("namespaces")
-    .describe("The claim that names the namespaces. * in it stands for all."),
+    .describe("The claim that lists the namespaces. * means all."),
   BATON_JWT_NAMESPACES: nameList
     .default(["default"])
-    .describe("Namespaces of tokens without that claim, separated by commas. * stands for all."),
+    .describe("Namespaces of tokens without that claim, separated by commas. * means all."),
   BATON_OIDC_ISSUER: z
     .url({ protocol: /^https?$/ })
     .optional()
-    .describe("Address of an OpenID provider that signs people in to the dashboard."),
+    .describe("OpenID Connect (OIDC) issuer URL, for single sign-on to the dashboard."),
   BATON_OIDC_CLIENT_ID: z
     .string()
     .min(1)
     .default("baton")
-    .describe("Name of Baton at the OpenID provider."),
+    .describe("OIDC client id."),
   BATON_OIDC_CLIENT_SECRET: z.string().min(1).optional().meta({
-    description: "Secret of Baton at the OpenID provider. Public clients have none.",
+    description: "OIDC client secret. Public clients have none.",
     isSecret: true,
   }),
   BATON_PUBLIC_URL: z
@@ -209,7 +209,7 @@ const SETTINGS = {
     .transform((url) => (url.endsWith("/") ? url : `${url}/`))
     .optional()
     .describe(
-      "Address at which browsers reach Baton: for approval links, and for the way back from the OpenID provider. Default: the server's own address in links, and that of the request on the way back.",
+      "External URL of Baton, for approval links and the OIDC redirect URI. Default: the server's own address for links, and the request's for the redirect URI.",
     ),
   BATON_AUDIT: z
     .string()
@@ -244,31 +244,31 @@ const SETTINGS = {
     otherKeys: ["security.tls.cert_file"],
   }),
   BATON_TLS_KEY_FILE: file.meta({
-    description: "PEM file with the key of the server's certificate.",
+    description: "PEM file with the server's private key.",
     otherKeys: ["security.tls.key_file"],
   }),
   BATON_TLS_CLIENT_CA_FILE: file.meta({
     description:
-      "PEM file with the authorities that sign client certificates. Clients are then asked for one.",
+      "PEM file with the CAs that sign client certificates. Enables mutual TLS.",
     otherKeys: ["security.tls.ca_file"],
   }),
   BATON_TLS_CLIENT_CERTIFICATES: z
     .enum(["required", "optional"])
     .default("required")
     .describe(
-      "required: every client needs a certificate. optional: API keys and tokens are enough, as browsers need.",
+      "required: every client needs a certificate. optional: an API key or token is enough, for example for browsers.",
     ),
   BATON_CALLS_PER_SECOND: whole(0, CALLS_PER_SECOND_MAX)
     .optional()
     .meta({
-      description: `Maximum number of calls per second of one identity, and of one address, on this server. 0: no limit. Default: ${CALLS_PER_SECOND_DEFAULT}, and no limit for programs on the same machine.`,
+      description: `API rate limit per identity and per address on this server, in calls per second. 0: no limit. Default: ${CALLS_PER_SECOND_DEFAULT}, and no limit for local clients.`,
       otherKeys: ["security.rate_limit.requests_per_sec"],
       isReloadable: true,
     }),
   BATON_CALLS_BURST: whole(1, CALLS_PER_SECOND_MAX)
     .optional()
     .meta({
-      description: "Calls that may come at once. Default: twice BATON_CALLS_PER_SECOND.",
+      description: "Burst size of the API rate limit. Default: twice BATON_CALLS_PER_SECOND.",
       otherKeys: ["security.rate_limit.burst"],
       isReloadable: true,
     }),
@@ -295,7 +295,7 @@ const SETTINGS = {
     .optional()
     .meta({
       description:
-        "Port of the metrics for Prometheus. 0 picks a free port, off serves none. Default: 9090, or a free port when another program uses that.",
+        "Prometheus metrics port. 0 picks a free port, off disables metrics. Default: 9090, or a free port if that is in use.",
       otherKeys: ["metrics.port", "scheduler.metrics_port"],
     }),
   BATON_METRICS_HOST: z
@@ -307,7 +307,7 @@ const SETTINGS = {
     .string()
     .regex(/^[a-zA-Z_][a-zA-Z0-9_]{0,63}$/, "must be 1 to 64 letters, digits or _")
     .default("baton")
-    .describe("First word of the metrics' names. conductor gives the names of that scheduler."),
+    .describe("Prefix of metric names. conductor selects the names of proto.MasterService servers, see docs/compatibility.md."),
   BATON_SERVER_NAME: z
     .string()
     .min(1)
@@ -322,18 +322,18 @@ const SETTINGS = {
     .default("least-loaded")
     .meta({
       description:
-        "Which of its workers with free slots a server gives a job: least-loaded, round-robin, capacity-aware (the one with the most free slots), priority (least-loaded from priority 7 on, otherwise random) or random.",
+        "How a server chooses among its workers with free slots: least-loaded, round-robin, capacity-aware (most free slots), priority (least-loaded for priority 7 and above, otherwise random) or random.",
       otherKeys: ["scheduler.scheduling_policy"],
     }),
   BATON_STOP_DELAY_MS: whole(0, 30_000)
     .default(0)
     .describe(
-      "How long a server that was told to stop still serves calls, while /ready says 503. Load balancers need this time to notice.",
+      "Shutdown delay: how long a stopping server keeps serving while /ready returns 503, so that load balancers can remove it.",
     ),
   BATON_CLOCK_DIFFERENCE_MS_MAX: whole(1_000, 31 * 24 * 60 * 60 * 1_000)
     .default(CLOCK_DIFFERENCE_MS_MAX)
     .describe(
-      "By how much the clock of a server may differ from that of the database when it starts. Beyond that it does not start.",
+      "Maximum clock skew between a server and the database. A server with more does not start.",
     ),
   BATON_DATABASE_CONNECTIONS: whole(4, 500)
     .default(12)
@@ -350,7 +350,7 @@ const SETTINGS = {
     .default(ATTEMPT_TIMEOUT_MS_DEFAULT)
     .meta({
       description:
-        "Time limit of an attempt when neither its job nor its task has one: milliseconds, or a number with a unit such as 5m. 0 means no limit.",
+        "Attempt timeout when neither the job nor its task sets one: milliseconds, or a number with a unit such as 5m. 0 means none.",
       otherKeys: ["scheduler.job_timeout"],
       isReloadable: true,
     }),
@@ -389,7 +389,7 @@ const SETTINGS = {
       "must be host:port, separated by commas",
     )
     .optional()
-    .describe("Brokers of Kafka, as host:port, separated by commas. See kafka.md."),
+    .describe("Kafka brokers as host:port, separated by commas. See docs/kafka.md."),
   BATON_KAFKA_EVENTS_TOPIC: kafkaTopic.describe("Topic to which all events are sent."),
   BATON_KAFKA_JOBS_TOPIC: kafkaTopic.describe("Topic whose messages are submitted as jobs."),
   BATON_KAFKA_USERNAME: z.string().min(1).optional().describe("User for SASL PLAIN."),
@@ -579,8 +579,8 @@ export function readConfig(
   ) {
     throw new AppError(
       "invalid_config",
-      "Production does not start without a secret by which its administrator identifies. Set BATON_ADMIN_KEY to a random " +
-        "text, such as the output of `openssl rand -hex 32`, or use client certificates with BATON_TLS_CLIENT_CA_FILE.",
+      "Production does not start without administrator credentials. Set BATON_ADMIN_KEY to a random " +
+        "string, such as the output of `openssl rand -hex 32`, or use client certificates with BATON_TLS_CLIENT_CA_FILE.",
     );
   }
   return {

@@ -530,7 +530,7 @@ function runServerLease(core: Core, workerDoor: WorkerDoor): Loops {
   let isDraining = false;
   const renewOnce = async (): Promise<void> => {
     if (!(await lease.renew())) {
-      logger.warn("this server was declared dead; it starts anew and its workers reconnect");
+      logger.warn("this server was declared dead; it rejoins the cluster and its workers reconnect");
       workerDoor.suspend("server_lease_lost");
       await lease.retake();
       if (!isDraining) workerDoor.resume();
@@ -552,7 +552,7 @@ function runServerLease(core: Core, workerDoor: WorkerDoor): Loops {
   };
   const rebalanceOnce = async (): Promise<void> => {
     const count = await workerDoor.rebalanceOnce();
-    if (count > 0) logger.info({ count }, "sent workers to servers that have fewer");
+    if (count > 0) logger.info({ count }, "rebalanced workers to other servers");
   };
   // Other servers may still reach the database. A loop of its own, because a renewal can hang.
   const handOverOnce = async (): Promise<void> => {
@@ -574,7 +574,7 @@ function runReaper(core: Core, dispatch: Dispatch, workerDoor: WorkerDoor): Loop
     announce: dispatch.announcer.announce,
     onLost: (worker, jobCount) => {
       counts.lostWorkers += 1;
-      logger.warn({ worker: worker.name, jobCount }, "worker lost; its jobs were taken back");
+      logger.warn({ worker: worker.name, jobCount }, "worker lost; its jobs were reclaimed");
     },
   });
   const reaper = new Reaper(options, now);

@@ -275,7 +275,7 @@ export async function startServer({
     };
   } catch (error) {
     await stop(onStep).catch((stopError: unknown) =>
-      logger.warn({ err: stopError }, "a part could not be stopped in order"),
+      logger.warn({ err: stopError }, "a component did not shut down cleanly"),
     );
     throw error;
   }

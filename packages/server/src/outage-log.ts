@@ -32,7 +32,7 @@ export class OutageLog {
       return;
     }
     this.#startMs = this.#lastMs;
-    this.#logger.warn({ err: error }, "the database is unavailable; calls are repeated");
+    this.#logger.warn({ err: error }, "the database is unavailable; retrying");
     this.#end = setTimeout(() => this.#over(), this.#quietMs).unref();
   }
 

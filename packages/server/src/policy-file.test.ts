@@ -56,7 +56,7 @@ describe("readPolicyFile", () => {
     ['{"roles": [\n{"name": "a"}]}', /line 2: roles\[0\]\.permissions must be a list, got nothing/],
     [
       '{"roles": [\n{"name": "a", "permission": ["jobs:read"]}]}',
-      /line 2: roles\[0\]\.permission is no field: did you mean permissions\?/,
+      /line 2: roles\[0\]\.permission is not a known field: did you mean permissions\?/,
     ],
     [
       "roles:\n- {name: a, permissions: [jobs:read]}\n- {name: a, permissions: [jobs:read]}",

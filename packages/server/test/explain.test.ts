@@ -40,7 +40,7 @@ describe("an explanation", () => {
     );
     assert.deepEqual(queued.forecast, {
       kind: "unknown",
-      reason: "Not known: what holds it has no end time.",
+      reason: "Not known: it is blocked indefinitely.",
     });
   });
 

@@ -129,7 +129,7 @@ describe("with TLS and client certificates", () => {
     ["no certificate", { certFile: undefined }, "unauthenticated", /needs a client certificate/],
     ["an expired one", "expired", "unauthenticated", /^The client certificate has expired/],
     ["one of another CA", "foreign", "unauthenticated", /is not signed by the server's client CA/],
-    ["the server's own", "server", "unauthenticated", /is not one for clients/],
+    ["the server's own", "server", "unauthenticated", /is not valid for client authentication/],
   ] as const) {
     it(`tells a client with ${fault} what is wrong, over gRPC and HTTP`, async (t) => {
       const options = typeof tls === "string" ? as(tls) : { caFile: fileOf("ca") };

@@ -401,7 +401,7 @@ describe("workflows", () => {
     // Its run is asked once more, and so are the people.
     await operations.runRerun(runId, "approve", undefined);
     const again = await app.inject({ method: "POST", url, headers, payload });
-    assert.match(again.body, /A decision was taken by this link/);
+    assert.match(again.body, /This approval link has already been used/);
     const { url: newUrl } = await operations.runApprovalLink(runId, "approve");
     const typo = { method: "POST", url: newUrl, headers, payload: "decision=aprove" } as const;
     assert.equal((await app.inject(typo)).statusCode, 400);

@@ -56,7 +56,7 @@ const input = z
         hasHeader: z.boolean().optional(),
       })
       .default({})
-      .describe("For csv: { delimiter?, hasHeader? }. Absent parts are found out from the data."),
+      .describe("For csv: { delimiter?, hasHeader? }. Omitted options are detected from the data."),
     sql: z
       .string()
       .min(1)
@@ -75,7 +75,7 @@ const input = z
       .refine((given) => Object.keys(given).length <= PARAMETERS_MAX, `at most ${PARAMETERS_MAX}`)
       .default({})
       .describe(
-        "Values of $name in the SQL, at most 100. Values from outside belong here, not into the SQL.",
+        "Values of $name in the SQL, at most 100. Pass untrusted values here, never in the SQL.",
       ),
     rowsMax: z
       .int()
@@ -90,12 +90,12 @@ const input = z
       .min(1)
       .max(TIMEOUT_MS_MAX)
       .default(TIMEOUT_MS_DEFAULT)
-      .describe("For everything; at most one hour."),
+      .describe("Total timeout; at most one hour."),
   })
   .refine(
     ({ source: { file }, format }) =>
       format !== undefined || formatOfName(file ?? "") !== undefined,
-    "format is needed when the source is no file, or its extension names none",
+    "format is required unless the source is a file with a known extension",
   );
 type Input = z.output<typeof input>;
 

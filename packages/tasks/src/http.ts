@@ -79,8 +79,8 @@ const input = z
     body: z
       .json()
       .optional()
-      .describe("Request body: a text is sent as it is, anything else as JSON."),
-    bodyBase64: z.base64().optional().describe("Request body: the bytes that this encodes."),
+      .describe("Request body: a string is sent as is, anything else as JSON."),
+    bodyBase64: z.base64().optional().describe("Binary request body, base64-encoded."),
     expectedStatuses: z
       .array(z.union([z.int().min(100).max(599), z.enum(["1xx", "2xx", "3xx", "4xx", "5xx"])]))
       .min(1)
@@ -107,7 +107,7 @@ const input = z
       .max(TIMEOUT_MS_MAX)
       .default(TIMEOUT_MS_DEFAULT)
       .describe(
-        "For everything from connect to last byte, redirects included; at most 15 minutes.",
+        "Total timeout, from connect to last byte, redirects included; at most 15 minutes.",
       ),
     responseBytesMax: z
       .int()
@@ -115,7 +115,7 @@ const input = z
       .max(RESPONSE_BYTES_MAX)
       .default(RESPONSE_BYTES_MAX_DEFAULT)
       .describe(
-        "Larger bodies fail for good; at most 16 MiB. The server bounds results too, at 1 MiB by default.",
+        "Larger bodies fail the job without a retry; at most 16 MiB. The server also limits results, to 1 MiB by default.",
       ),
     redirectsMax: z
       .int()

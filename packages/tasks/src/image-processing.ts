@@ -45,7 +45,7 @@ const input = z
   .strictObject({
     operation: z
       .enum(["resize", "convert", "thumbnail", "metadata"])
-      .describe("What to do. All but metadata turn the image upright and drop its metadata."),
+      .describe("The operation. All except metadata auto-orient the image and strip its metadata."),
     source: imageSource.describe(
       "Exactly one of url, file (below the worker's files folder), base64; at most 32 MiB and 64 " +
         `million pixels, in one of ${IMAGE_FORMATS.join(", ")}.`,
@@ -56,14 +56,14 @@ const input = z
       .enum(FITS)
       .default("inside")
       .describe("For resize with width and height: how the image gets that size."),
-    enlarge: z.boolean().default(false).describe("For resize: makes small images larger too."),
+    enlarge: z.boolean().default(false).describe("For resize: allows upscaling."),
     size: side
       .default(THUMBNAIL_SIDE_DEFAULT)
-      .describe("For thumbnail: the side of the square, in pixels. What does not fit is cut off."),
+      .describe("For thumbnail: the side of the square, in pixels. The image is cropped to fit."),
     format: z
       .enum(IMAGE_FORMATS)
       .optional()
-      .describe("Of the result. Absent: by the output file's extension, else the source's."),
+      .describe("Output format. Default: from the output file's extension, else the source's format."),
     quality: z.int().min(1).max(100).optional().describe("For jpeg, webp, avif, tiff."),
     background: z
       .string()
@@ -81,7 +81,7 @@ const input = z
       .min(1)
       .max(TIMEOUT_MS_MAX)
       .default(TIMEOUT_MS_DEFAULT)
-      .describe("For fetching, and again for processing; at most 15 minutes."),
+      .describe("Timeout for fetching, and again for processing; at most 15 minutes."),
   })
   .refine(
     ({ operation, width, height }) =>

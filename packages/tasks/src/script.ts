@@ -30,7 +30,7 @@ const scriptInput = z.strictObject({
     .describe("Time limit of the script; at most 1 minute."),
 });
 const jqInput = z.strictObject({
-  filter: z.string().min(1).max(CODE_CHARACTERS_MAX).describe("A filter of jq, such as .items[0]."),
+  filter: z.string().min(1).max(CODE_CHARACTERS_MAX).describe("A jq filter, such as .items[0]."),
   input: z.json().default(null).describe("What the filter is applied to."),
   all: z
     .boolean()

@@ -31,7 +31,7 @@ const input = z.strictObject({
     .min(1)
     .max(PATH_CHARACTERS_MAX)
     .describe(
-      "A command that the worker allows, written as it is in that list. Not a line for a shell.",
+      "A command from the worker's allowlist, spelled exactly as there. Not a shell command line.",
     ),
   args: z
     .array(withoutNul.max(ARGUMENT_CHARACTERS_MAX))
@@ -59,20 +59,20 @@ const input = z.strictObject({
     .min(1)
     .max(256)
     .default([0])
-    .describe("Exit codes that are a success. Others fail the attempt, and the job tries again."),
+    .describe("Exit codes that count as success. Others fail the attempt, which is retried."),
   timeoutMs: z
     .int()
     .min(1)
     .max(TIMEOUT_MS_MAX)
     .default(TIMEOUT_MS_DEFAULT)
-    .describe("Then the command and all it has started are ended; at most 24 hours."),
+    .describe("Timeout, after which the command and its child processes are terminated; at most 24 hours."),
   outputBytesMax: z
     .int()
     .min(0)
     .max(OUTPUT_BYTES_MAX)
     .default(OUTPUT_BYTES_MAX_DEFAULT)
     .describe(
-      "Kept of each of stdout and stderr, from the start; at most 256 KiB. The rest is dropped, and said to be.",
+      "Bytes kept of stdout and of stderr; at most 256 KiB. Longer output is truncated and flagged.",
     ),
 });
 

@@ -27,11 +27,11 @@ const settings = z.strictObject({
     .min(0)
     .max(FAIL_TIMES_MAX)
     .default(0)
-    .describe("So many attempts fail, after their sleep, before one succeeds; 1000 fails always."),
+    .describe("Number of attempts that fail after sleeping before one succeeds; 1000 always fails."),
   dies: z
     .boolean()
     .default(false)
-    .describe("Fails for good after the sleep: the job is dead without another attempt."),
+    .describe("Fails permanently after sleeping: the job is dead without a retry."),
 });
 // A payload that is no JSON is what clients of other schedulers send to a sleep; it sleeps for the default.
 const input = z.preprocess((value) => (Buffer.isBuffer(value) ? {} : value), settings);

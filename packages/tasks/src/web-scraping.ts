@@ -73,14 +73,14 @@ const input = z.strictObject({
     .regex(/^[\x20-\x7e]+$/, "expected printable ASCII")
     .optional()
     .describe(
-      "Sent to the site, and the name that its robots.txt is asked for. Absent: baton/<version>.",
+      "User agent for the request and for robots.txt rules. Default: baton/<version>.",
     ),
   pageBytesMax: z
     .int()
     .min(1)
     .max(PAGE_BYTES_MAX)
     .default(PAGE_BYTES_MAX_DEFAULT)
-    .describe("Larger pages fail for good; at most 10 MiB."),
+    .describe("Larger pages fail the job without a retry; at most 10 MiB."),
   redirectsMax: z
     .int()
     .min(0)
@@ -92,7 +92,7 @@ const input = z.strictObject({
     .min(1)
     .max(TIMEOUT_MS_MAX)
     .default(TIMEOUT_MS_DEFAULT)
-    .describe("For fetching the page, redirects included; at most 5 minutes."),
+    .describe("Timeout for fetching the page, redirects included; at most 5 minutes."),
 });
 
 /** Fetches a page, as its site's robots.txt allows, and takes title, text, links and selected values from it. */

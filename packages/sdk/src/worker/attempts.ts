@@ -140,7 +140,7 @@ export class Attempts {
       const attempt = this.#byJob.get(jobId);
       if (attempt === undefined || attempt.job.attempt !== number) continue;
       if (attempt.phase === "reported") this.#tellStale({ jobId, attempt: number });
-      this.#abandon(attempt, "the server says that the attempt is not this worker's");
+      this.#abandon(attempt, "the server reports that this worker no longer owns the attempt");
       this.#byJob.delete(jobId);
     }
   }
@@ -159,7 +159,7 @@ export class Attempts {
 
   #tellStale({ jobId, attempt }: AttemptRef): void {
     const message =
-      "stale_lease: the server did not take an outcome, the attempt was not this worker's any more";
+      "stale_lease: the server rejected an outcome because this worker no longer owns the attempt";
     this.#options.settings.logger.warn(message, { jobId, attempt });
   }
 
@@ -281,7 +281,7 @@ export class Attempts {
   /** Ends a running attempt in its handler's place and frees its slot. */
   #giveUp(attempt: Attempt, message: string): void {
     const { jobId, attempt: number, task } = attempt.job;
-    this.#options.settings.logger.warn("an attempt was abandoned, its handler goes on unheard", {
+    this.#options.settings.logger.warn("an attempt was abandoned; its handler is still running and its result will be ignored", {
       jobId,
       attempt: number,
       task,
@@ -296,7 +296,7 @@ export class Attempts {
     if (attempt.phase !== "ready" && attempt.phase !== "running") return;
     const { jobId, attempt: number, task } = attempt.job;
     const fields = { jobId, attempt: number, task, message };
-    this.#options.settings.logger.warn("an attempt is this worker's no more", fields);
+    this.#options.settings.logger.warn("this worker no longer owns an attempt", fields);
     this.#waitNoMore(attempt);
     if (attempt.phase === "running") this.#freeSlots(attempt);
     attempt.stop("lease_lost", message);

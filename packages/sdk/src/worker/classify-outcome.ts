@@ -105,7 +105,7 @@ function encodeResult(value: unknown, facts: EndingFacts): Ending {
     error: wireError(
       "payload_too_large",
       `result is ${result.length} bytes of JSON, the server takes ${facts.resultBytesMax}; ` +
-        "store large results elsewhere and return where",
+        "store large results elsewhere and return a reference",
     ),
   };
 }

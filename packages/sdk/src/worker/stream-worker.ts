@@ -338,9 +338,9 @@ class StreamWorker implements Worker {
     if (this.#attempts.runningCount > 0) {
       this.#figures.leaseLosses += 1;
       const lostCount = this.#attempts.fence();
-      const message = "the lease is over: all handlers were aborted and given up";
+      const message = "the lease expired: all handlers were aborted and abandoned";
       this.#settings.logger.error(message, { lostCount, leaseMs: this.#settings.leaseMs });
-      this.#session?.abort("the lease is over");
+      this.#session?.abort("the lease expired");
     }
     this.#checkDone();
   }

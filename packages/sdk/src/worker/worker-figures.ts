@@ -59,7 +59,7 @@ export const WORKER_METRICS: readonly WorkerMetric[] = [
     name: "worker_jobs_total",
     type: "counter",
     labels: ["type", "status"],
-    help: "Attempts that ended here, by task and outcome.",
+    help: "Finished attempts, by task and outcome.",
     read: ({ figures }) =>
       [...figures.byTask].flatMap(([task, { byOutcome }]) =>
         [...new Set([...FIRST_OUTCOMES, ...byOutcome.keys()])].map((outcome) => ({
@@ -72,7 +72,7 @@ export const WORKER_METRICS: readonly WorkerMetric[] = [
     name: "worker_job_duration_seconds",
     type: "histogram",
     labels: ["type"],
-    help: "Run times of handlers by task.",
+    help: "Handler duration, by task.",
     read: ({ figures }) =>
       Array.from(figures.byTask, ([task, { seconds }]) => ({ labels: [task], value: seconds })),
   },
@@ -87,21 +87,21 @@ export const WORKER_METRICS: readonly WorkerMetric[] = [
     name: "worker_slots",
     type: "gauge",
     labels: [],
-    help: "Handlers that can run at the same time.",
+    help: "Maximum number of concurrent handlers.",
     read: ({ slots }) => [{ value: slots }],
   },
   {
     name: "worker_is_connected",
     type: "gauge",
     labels: [],
-    help: "1 while a server has welcomed the worker.",
+    help: "1 while the worker is connected to a server.",
     read: ({ isConnected }) => [{ value: Number(isConnected) }],
   },
   {
     name: "worker_contacts_total",
     type: "counter",
     labels: [],
-    help: "Heartbeats that a server answered.",
+    help: "Acknowledged heartbeats.",
     read: ({ figures }) => [{ value: figures.contacts }],
   },
   {
@@ -115,7 +115,7 @@ export const WORKER_METRICS: readonly WorkerMetric[] = [
     name: "worker_lease_losses_total",
     type: "counter",
     labels: [],
-    help: "Times that running jobs were given up, as no server had answered for longer than the lease.",
+    help: "Lease expiries that made the worker abandon its running jobs.",
     read: ({ figures }) => [{ value: figures.leaseLosses }],
   },
 ];

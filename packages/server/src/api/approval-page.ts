@@ -50,7 +50,7 @@ export function approvalPage(app: HttpApp, entrance: Entrance): void {
 function askPage({ workflow, step, isWaiting }: ApprovalView): string {
   const what = `<p>Workflow <b>${escapeHtml(workflow)}</b>, step <b>${escapeHtml(step)}</b></p>`;
   if (!isWaiting)
-    return pageOf("Nothing to decide", `${what}<p>This step does not wait for a decision.</p>`);
+    return pageOf("Nothing to decide", `${what}<p>This step is not awaiting approval.</p>`);
   return pageOf(
     "Approve this step?",
     `${what}<form method="post"><label>Comment<textarea name="comment" maxlength="1000"></textarea></label>` +

@@ -98,6 +98,6 @@ export function bulkChangeNotFound(id: string): AppError {
 function tooMany(): AppError {
   return new AppError(
     "resource_exhausted",
-    `Cannot begin another bulk change: the limit is ${BULK_CHANGES_RUNNING_MAX} at the same time.`,
+    `Cannot start another bulk change: the limit is ${BULK_CHANGES_RUNNING_MAX} concurrent changes.`,
   );
 }

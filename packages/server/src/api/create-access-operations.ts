@@ -114,7 +114,7 @@ export function accessOperations(
       if (caller.namespaces !== undefined) {
         throw new AppError(
           "permission_denied",
-          `${JSON.stringify(caller.name)} is limited to some namespaces, so it cannot change their quotas.`,
+          `${JSON.stringify(caller.name)} is restricted to specific namespaces and cannot change quotas.`,
         );
       }
       checkQuota("queuedMax", quota.queuedMax);
@@ -161,7 +161,7 @@ function refuseExcess(caller: Caller, grant: Grant, permissions: Iterable<Permis
   if (excess === undefined) return;
   throw new AppError(
     "permission_denied",
-    `${JSON.stringify(caller.name)} cannot give ${excess} to others, because it does not have it.`,
+    `${JSON.stringify(caller.name)} cannot grant ${excess}, because it does not have it.`,
   );
 }
 
@@ -209,7 +209,7 @@ async function refuseManySessions(db: Database, openedBy: string): Promise<void>
   if ((await withRetry(db, () => sessionCount(db, openedBy))) < SESSIONS_PER_KEY_MAX) return;
   throw new AppError(
     "resource_exhausted",
-    `This API key has ${SESSIONS_PER_KEY_MAX} open sessions. Use each until it ends, instead of a new one for each call.`,
+    `This API key has ${SESSIONS_PER_KEY_MAX} open sessions. Reuse a session until it expires instead of opening one per call.`,
   );
 }
 

@@ -90,13 +90,13 @@ export function workflowOperations(
     if (approval === undefined || row === undefined) {
       throw new AppError(
         "approval_link_invalid",
-        "The link was changed or has expired, or its run is over. Ask for a new one.",
+        "This approval link is invalid or has expired, or its run has finished. Request a new one.",
       );
     }
     if (row.state.signalIds?.includes(hashText(token)) === true) {
       throw new AppError(
         "approval_link_invalid",
-        "A decision was taken by this link. To decide once more, ask for a new one.",
+        "This approval link has already been used. Request a new one to decide again.",
       );
     }
     const { step } = approval;
@@ -212,7 +212,7 @@ export function workflowOperations(
     approvalDecide: async (token, { isApproved, comment }) => {
       const { row, step, isWaiting } = await approvalOf(token);
       if (!isWaiting) {
-        throw new AppError("approval_not_waiting", `Step ${step} does not wait for a decision.`);
+        throw new AppError("approval_not_waiting", `Step ${step} is not awaiting approval.`);
       }
       // One use: of two decisions by one link the first counts.
       const happening = {

@@ -368,8 +368,8 @@ function isOperation(name: string): name is keyof Operations {
 function namespaceNotFound(namespace: string): AppError {
   return new AppError(
     "namespace_not_found",
-    `Namespace ${JSON.stringify(namespace)} not found. Check its spelling. A namespace is created when its first worker ` +
-      "connects, its first task is defined, or its first queue is paused.",
+    `Namespace ${JSON.stringify(namespace)} not found. Check its spelling. A namespace is created on first use, for example ` +
+      "when a worker connects, a task, schedule or workflow is defined, or a run is started.",
     { namespace },
   );
 }
@@ -377,14 +377,14 @@ function namespaceNotFound(namespace: string): AppError {
 function notForSomeNamespaces(caller: string): AppError {
   return new AppError(
     "permission_denied",
-    `${JSON.stringify(caller)} is limited to some namespaces, and this call concerns all of them.`,
+    `${JSON.stringify(caller)} is restricted to specific namespaces; this call needs access to all namespaces.`,
   );
 }
 
 function notForSomeTasks(caller: string): AppError {
   return new AppError(
     "permission_denied",
-    `${JSON.stringify(caller)} is limited to some tasks, and this call is about more than these.`,
+    `${JSON.stringify(caller)} is restricted to specific tasks; this call needs access to all tasks.`,
   );
 }
 

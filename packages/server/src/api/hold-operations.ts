@@ -149,7 +149,7 @@ function checkKeyName(limit: JobLimit, name: string): SpecProblem | undefined {
 function notPaused({ kind, name }: Pausable): AppError {
   return new AppError(
     "not_paused",
-    `The ${kind} ${JSON.stringify(cutText(name, 200))} is not paused. "baton holds" lists what is.`,
+    `The ${kind} ${JSON.stringify(cutText(name, 200))} is not paused. "baton holds" lists all pauses.`,
     { kind, name },
   );
 }

@@ -322,7 +322,7 @@ describe("errors", () => {
       "GET /health HTTP/1.1\r\nconnection: close\r\n\r\n",
       "400 Bad Request",
       "malformed_request",
-      "expected a header host, as HTTP/1.1 has it, got none",
+      "HTTP/1.1 requires a host header, got none",
     ],
     [
       "too many headers",

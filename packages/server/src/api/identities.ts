@@ -241,8 +241,8 @@ function shownBy({ authorization, certificate }: ConnectionFacts): string | unde
 function missing(): AppError {
   return new AppError(
     "unauthenticated",
-    "This server asks who calls. Send an API key or a token as: Authorization: Bearer … " +
-      "Programs with the SDK and the command baton take it from BATON_API_KEY.",
+    "Authentication required. Send an API key or a token as: Authorization: Bearer … " +
+      "The SDK and the CLI read it from BATON_API_KEY.",
     { reason: "missing" },
   );
 }
@@ -260,7 +260,7 @@ function knownAs(
 function unknown(): AppError {
   return new AppError(
     "unauthenticated",
-    "The API key or token is not known here. Check that it is complete and made for this server.",
+    "Unknown API key or token. Check that it is complete and was issued for this server.",
     { reason: "unknown" },
   );
 }
@@ -276,5 +276,5 @@ function expired(what: string): AppError {
 }
 
 function changed(): AppError {
-  return new AppError("unavailable", "The rules of access have changed. Connect again.");
+  return new AppError("unavailable", "Access permissions have changed. Connect again.");
 }

@@ -35,7 +35,7 @@ export function limitedEntrance(
     if (isOnThisMachine(address) || refused.take(address, REFUSED, now())) return error;
     return new AppError(
       "resource_exhausted",
-      "Too many calls from this address were refused because of their API key or token. Correct it, and try again later.",
+      "Too many failed authentication attempts from this address. Check the API key or token, and try again later.",
     );
   };
   return {

@@ -23,7 +23,7 @@ export function positionOf(list: unknown, cursor: string | undefined): string | 
   if (position !== undefined) return position;
   throw new AppError(
     "invalid_cursor",
-    "The cursor was changed, or belongs to a list with another filter. Use nextCursor of the previous page as it came, " +
+    "The cursor is invalid, or belongs to a list with another filter. Pass nextCursor of the previous page unchanged, " +
       "with the same filter.",
   );
 }

@@ -174,7 +174,7 @@ export function readDefinition(value: unknown): WorkflowDefinition {
 
 function checkRequest({ limit, idempotencyKey, depth }: RunRequest): SpecProblem | undefined {
   if (depth !== undefined && depth > RUN_DEPTH_MAX) {
-    const message = `Workflows that start workflows can be at most ${RUN_DEPTH_MAX} deep.`;
+    const message = `Child workflows can be nested at most ${RUN_DEPTH_MAX} deep.`;
     return { field: "depth", message };
   }
   const keys = [

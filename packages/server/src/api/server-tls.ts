@@ -219,7 +219,7 @@ const REFUSALS: ReadonlyMap<string, string> = new Map([
 const PROBLEMS: ReadonlyMap<string, string> = new Map([
   ["CERT_HAS_EXPIRED", "has expired"],
   ["CERT_NOT_YET_VALID", "is not valid yet"],
-  ["INVALID_PURPOSE", "is not one for clients"],
+  ["INVALID_PURPOSE", "is not valid for client authentication"],
 ]);
 
 function certificateOf(socket: TLSSocket): ClientCertificate {

@@ -73,7 +73,7 @@ export class SingleSignOn {
       // Keycloak tells roles in the access token alone. Both came from the provider itself, over its own connection.
       return identityOf({ ...claimsIn(tokens.access_token), ...tokens.claims() }, this.#rules);
     } catch (error) {
-      throw failed("The identity provider did not confirm who you are.", error);
+      throw failed("Authentication with the identity provider failed.", error);
     }
   }
 
@@ -102,7 +102,7 @@ function read(begun: string | undefined): z.infer<typeof Begun> {
   try {
     return Begun.parse(JSON.parse(Buffer.from(begun ?? "", "base64url").toString()));
   } catch (error) {
-    throw failed("This sign-in was not begun in this browser, or too long ago.", error);
+    throw failed("This sign-in has expired or was started in another browser.", error);
   }
 }
 

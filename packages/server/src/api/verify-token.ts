@@ -62,7 +62,7 @@ function algorithmOf(token: string): string {
     if (token.length > TOKEN_CHARACTERS_MAX) throw new errors.JWTInvalid("too long");
     return decodeProtectedHeader(token).alg ?? "";
   } catch {
-    throw refusal("unknown", "The API key or token is not known here. Check that it is complete.");
+    throw refusal("unknown", "Unknown API key or token. Check that it is complete.");
   }
 }
 

@@ -25,7 +25,7 @@ export function withinTasks(
     if (task === undefined) {
       throw new AppError(
         "invalid_argument",
-        `task must be given, because ${JSON.stringify(caller)} is limited to ${listOf(tasks)}`,
+        `task is required, because ${JSON.stringify(caller)} is restricted to ${listOf(tasks)}`,
         { field: "task" },
       );
     }
@@ -118,7 +118,7 @@ export function withinTasks(
 function otherTask(caller: string, task: string, tasks: ReadonlySet<string>): AppError {
   return new AppError(
     "permission_denied",
-    `${JSON.stringify(caller)} is limited to ${listOf(tasks)}, got ${JSON.stringify(task.slice(0, 200))}.`,
+    `${JSON.stringify(caller)} is restricted to ${listOf(tasks)}, got ${JSON.stringify(task.slice(0, 200))}.`,
     { tasks: [...tasks] },
   );
 }

@@ -20,7 +20,7 @@ export function sendErrorOf(error: unknown): SendError {
     const { hostname, kind } = refused;
     return new SendError(
       `Channels may not connect to ${hostname}, which is a ${kind.replace("_", "-")} address. ` +
-        "BATON_CHANNEL_ADDRESSES says which ones they may.",
+        "BATON_CHANNEL_ADDRESSES sets the allowed addresses.",
       false,
       { cause: error },
     );

@@ -27,7 +27,7 @@ const COUNT_MAX = 1_000_000;
 /** Adds `--all`, `--yes` and `--limit`. */
 export function withManyOptions(command: Command): Command {
   return command
-    .option("--all", "all possible jobs, instead of a filter")
+    .option("--all", "all eligible jobs, instead of a filter")
     .option("--yes", "do not ask for confirmation")
     .option(
       "--limit <n>",
@@ -118,7 +118,7 @@ async function isConfirmed(
   const what = `${change.verb} ${filterText(flags, change.kind)} (${atMost(Math.min(counted, flags.limit))})`;
   if (flags.yes) return true;
   if (!process.stdin.isTTY) {
-    throw usageError(`This would ${what}. Expected --yes, because nobody can be asked here.`);
+    throw usageError(`This would ${what}. Expected --yes, because the session is not interactive.`);
   }
   const terminal = createInterface({ input: process.stdin, output: process.stderr });
   try {

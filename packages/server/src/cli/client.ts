@@ -46,7 +46,7 @@ export function withConnectionOptions(command: Command): Command {
     new Option("--cert-file <file>", "client certificate, for servers that ask for one").env(
       "BATON_CERT_FILE",
     ),
-    new Option("--key-file <file>", "key of the certificate").env("BATON_KEY_FILE"),
+    new Option("--key-file <file>", "private key of the client certificate").env("BATON_KEY_FILE"),
   ];
   for (const option of options) command.addOption(option.helpGroup(SHARED_GROUP));
   return command;

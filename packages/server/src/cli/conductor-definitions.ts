@@ -41,7 +41,7 @@ export async function definitionsOfServer(server: ConductorApi): Promise<readonl
     const isMissing = status === 404 && kind !== "task" && kind !== "workflow";
     if (isMissing) continue;
     if (status !== 200 || !Array.isArray(value)) {
-      const text = `${server.url} is no Conductor server: GET ${PATHS[kind]} answered ${status} ${message}`;
+      const text = `${server.url} is not a Conductor server: GET ${PATHS[kind]} answered ${status} ${message}`;
       throw new CliError("invalid_argument", text);
     }
     for (const body of value) if (isRecord(body)) found.push({ kind, name: nameOf(body), body });
@@ -75,7 +75,7 @@ async function definitionsOfFile(file: string): Promise<readonly Definition[]> {
   try {
     value = JSON.parse(await readFile(file, "utf8"));
   } catch (error) {
-    throw new CliError("invalid_file", `${file} is no JSON file.`, {}, { cause: error });
+    throw new CliError("invalid_file", `${file} is not a JSON file.`, {}, { cause: error });
   }
   const bodies: readonly unknown[] = Array.isArray(value) ? value : [value];
   return bodies.map((body) => {
@@ -83,7 +83,7 @@ async function definitionsOfFile(file: string): Promise<readonly Definition[]> {
     if (!isRecord(body) || kind === undefined) {
       throw new CliError(
         "invalid_file",
-        `${file} has something else than definitions of Conductor.`,
+        `${file} does not contain Conductor definitions.`,
       );
     }
     return { kind, name: nameOf(body), body };

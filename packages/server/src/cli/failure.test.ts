@@ -60,7 +60,7 @@ describe("failureText", () => {
 
     assert.equal(first, "error: refused (task_not_found)");
     assert.equal(second, '  line 3: Task "x" not found. (task_not_found)');
-    assert.match(hint ?? "", /tasks" shows the tasks that are known/);
+    assert.match(hint ?? "", /tasks" lists the registered tasks/);
   });
 
   it("shows no more items than people read", () => {

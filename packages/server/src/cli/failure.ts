@@ -140,7 +140,7 @@ function hintFor(code: string, command: string): string | undefined {
     case "job_not_found":
       return `"${baton} list" shows jobs.`;
     case "task_not_found":
-      return `"${baton} tasks" shows the tasks that are known; a worker that connects makes its own known.`;
+      return `"${baton} tasks" lists the registered tasks; a worker registers its tasks when it connects.`;
     case "workflow_not_found":
       return `"${baton} workflows" shows the workflows.`;
     case "run_not_found":
@@ -156,7 +156,7 @@ function hintFor(code: string, command: string): string | undefined {
     case "invalid_usage":
       return command === ""
         ? `"${baton} --help" lists the commands.`
-        : `"${baton} ${command} --help" shows what it takes.`;
+        : `"${baton} ${command} --help" shows its usage.`;
     default:
       return undefined;
   }

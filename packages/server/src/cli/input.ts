@@ -85,7 +85,7 @@ function unreadable(path: string, cause: unknown): Error {
     code === "ENOENT"
       ? "there is no such file"
       : code === "EACCES"
-        ? "this user may not read it"
+        ? "permission denied"
         : cause instanceof Error
           ? cause.message
           : String(cause);

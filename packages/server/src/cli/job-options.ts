@@ -79,7 +79,7 @@ function jobOptions(): readonly Option[] {
       "--max-attempts <n>",
       `the job is dead after this number of failed attempts, 1 to ${MAX_ATTEMPTS_MAX} (default: the task's, or 3)`,
     ).argParser(parseInteger(1, MAX_ATTEMPTS_MAX)),
-    new Option("--retry-strategy <name>", "how the delay between attempts grows").choices(
+    new Option("--retry-strategy <name>", "backoff strategy").choices(
       STRATEGIES,
     ),
     durationOption("--retry-base-ms <duration>", "first delay between attempts (default: 1s)"),
@@ -90,20 +90,20 @@ function jobOptions(): readonly Option[] {
     ).choices(JITTERS),
     durationOption(
       "--attempt-timeout-ms <duration>",
-      "time limit of one attempt; 0 means no limit (default: 1h)",
+      "timeout of one attempt; 0 means none (default: 1h)",
     ),
     durationOption(
       "--queue-timeout-ms <duration>",
-      "time limit from when the job is due until its first attempt starts",
+      "timeout from when the job is due until its first attempt starts",
     ),
-    durationOption("--deadline-ms <duration>", "time limit of the whole job, retries included"),
+    durationOption("--deadline-ms <duration>", "deadline of the whole job, retries included"),
     durationOption(
       "--heartbeat-timeout-ms <duration>",
       "longest time between two progress reports or heartbeats of the handler",
     ),
     durationOption(
       "--cancel-grace-ms <duration>",
-      "time that a handler has to stop when it is told to (default: 10s)",
+      "grace period for a handler to stop after it is aborted (default: 10s)",
     ),
     new Option(
       "--requires <label=value>",

@@ -16,7 +16,7 @@ const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 const SAME_REQUEST_MS = 500;
 
 /** Why to stop, when the process that started this one is gone. */
-export const PARENT_GONE = "the process that started this one is gone";
+export const PARENT_GONE = "the parent process exited";
 
 export interface Lifetime {
   /** Aborted by the first request to stop; the reason is a sentence. */

@@ -74,7 +74,7 @@ const GROUPS: Readonly<Record<string, string>> = {
  */
 export async function createProgram(argv: readonly string[]): Promise<Command> {
   const program = new Command("baton")
-    .description("Baton: jobs that are run for sure, by workers anywhere.")
+    .description("Baton: a distributed job scheduler and workflow orchestrator.")
     .version(VERSION, "-V, --version", "print the version")
     .helpOption("-h, --help", "print help")
     .exitOverride()

@@ -53,7 +53,7 @@ export function withRuleOptions(command: Command): Command {
     new Option("--cron <line>", 'such as "0 9 * * 1-5"; can be given several times').argParser(
       parseOneMore,
     ),
-    new Option("--dialect <name>", "how cron lines are read (default: standard)").choices(DIALECTS),
+    new Option("--dialect <name>", "cron dialect (default: standard)").choices(DIALECTS),
     new Option("--every <duration>", "a fixed interval, such as 90s").argParser(parseDuration),
     new Option("--anchor-at <instant>", "a time at which --every ticks").argParser(parseInstant),
     new Option("--at <instant>", "a time; can be given several times").argParser(
@@ -87,14 +87,14 @@ export function withRuleOptions(command: Command): Command {
     ).argParser(parseInteger(1, COUNT_MAX)),
     new Option(
       "--spread-ms <duration>",
-      "delay the schedule by a fixed time of its own, up to this value",
+      "delay the schedule by a fixed offset between 0 and this value",
     ).argParser(parseDuration),
   ];
   for (const option of options) command.addOption(option.helpGroup(RULE_GROUP));
   return command;
 }
 
-const POLICY_GROUP = "When busy or late:";
+const POLICY_GROUP = "Overlap and catch-up:";
 
 export function withPolicyOptions(command: Command): Command {
   const options = [
@@ -116,7 +116,7 @@ export function withPolicyOptions(command: Command): Command {
     ).argParser(parseInteger(1, COUNT_MAX)),
     new Option(
       "--notify <names>",
-      "channels to tell of dead jobs and failed runs, separated by commas",
+      "channels to notify of dead jobs and failed runs, separated by commas",
     ).argParser(parseList),
   ];
   for (const option of options) command.addOption(option.helpGroup(POLICY_GROUP));

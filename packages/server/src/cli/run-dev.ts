@@ -83,7 +83,7 @@ export async function runDev(given: RunDevOptions): Promise<ExitCode> {
     );
   }
   const { reason, exitCode } = await end;
-  note(exitCode === EXIT.ok ? `\nStopping: ${reason}.` : `\nBaton cannot go on: ${reason}`);
+  note(exitCode === EXIT.ok ? `\nStopping: ${reason}.` : `\nBaton cannot continue: ${reason}`);
   await stopAll(worker, running.systemWorker, server);
   lifetime.release();
   ignoreRejections();

@@ -68,7 +68,7 @@ export async function runServer(
       logger.info({ reason }, "stopping");
     }),
   ]);
-  if (failure !== undefined) logger.fatal({ err: failure }, "the server cannot go on");
+  if (failure !== undefined) logger.fatal({ err: failure }, "the server cannot continue");
   await running.systemWorker?.stop();
   const hasStopped = await stopServer(server, (step) => logger.debug(step));
   if (!hasStopped.withinMs) {

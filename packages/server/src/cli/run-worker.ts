@@ -53,7 +53,7 @@ const SLOTS_DEFAULT = 10;
 const ORPHAN_DRAIN_MS_MAX = 10_000;
 /** After an uncaught exception jobs run in a process whose state is unknown: no longer than most take. */
 const STRAY_DRAIN_MS_MAX = 30_000;
-const STRAY_EXCEPTION = "an exception that nobody caught";
+const STRAY_EXCEPTION = "an uncaught exception";
 /** Above what the worker needs to abort its handlers and to tell the server. */
 const STOP_MS_MAX = 5_000;
 
@@ -160,7 +160,7 @@ async function startMetrics(
 
 async function tasksOf(options: RunWorkerOptions, logger: Logger): Promise<readonly Task[]> {
   if (!options.withBuiltIn && options.taskFiles.length === 0) {
-    throw usageError("A worker needs tasks: --no-built-in goes with --tasks, which is missing.");
+    throw usageError("A worker needs tasks: --no-built-in requires --tasks.");
   }
   const { builtInTasks, loadTasks, optionsFromEnvironment } = await import("@baton/tasks");
   const tasks: Task[] = [];

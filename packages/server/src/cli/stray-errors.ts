@@ -17,7 +17,7 @@ import type { Logger } from "pino";
  */
 export function outliveRejections(logger: Logger): () => void {
   const onRejection = (reason: unknown) => {
-    const message = "a promise was rejected and nothing handled it; please report this";
+    const message = "unhandled promise rejection; please report this";
     readably(reason, (err) => logger.error({ err }, message));
   };
   process.on("unhandledRejection", onRejection);
@@ -36,14 +36,14 @@ export function watchStrayErrors(logger: Logger, onException: () => void): () =>
   let exceptionCount = 0;
   const onRejection = (reason: unknown) => {
     const message =
-      "a promise was rejected and nobody handled it; probably a handler did not await it. The worker goes on";
+      "unhandled promise rejection, probably a missing await in a handler. The worker continues";
     readably(reason, (err) => logger.error({ err }, message));
   };
   const onUncaught = (thrown: unknown) => {
     exceptionCount += 1;
     const message =
-      "an exception was thrown where nobody could catch it, probably in a callback or a timer of a handler. " +
-      "The state of this process is unknown, so the worker ends";
+      "uncaught exception, probably in a callback or a timer of a handler. " +
+      "The state of this process is unknown, so the worker exits";
     readably(thrown, (err) => logger.fatal({ err }, message));
     if (exceptionCount === 1) onException();
   };

@@ -93,7 +93,7 @@ function whatCell({ action }: Step): Cell {
     case "loop":
       return [
         action.items === undefined
-          ? `its steps again and again while ${action.while}`
+          ? `repeats its steps while ${action.while}`
           : `its steps for ${textOf(action.items)}, one after another`,
       ];
     case "wait":

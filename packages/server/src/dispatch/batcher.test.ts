@@ -115,7 +115,7 @@ describe("Batcher", () => {
     assert.throws(() => batcher.add("d", 1), {
       code: "resource_exhausted",
       message:
-        "This server has reached its limit: 2 things wait for the database. Try again later, with increasing delays.",
+        "This server has reached its limit: 2 things wait for the database. Retry with backoff.",
     });
     endWrite(0);
     await settled();

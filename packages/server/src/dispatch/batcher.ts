@@ -73,7 +73,7 @@ export class Batcher<Item> {
       throw new AppError(
         "resource_exhausted",
         `This server has reached its limit: ${this.#pendingRows} ${what} wait for the database. ` +
-          "Try again later, with increasing delays.",
+          "Retry with backoff.",
       );
     }
     this.#pending.push({ item, rows, bytes });

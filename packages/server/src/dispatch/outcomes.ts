@@ -131,7 +131,7 @@ export class Outcomes {
       } else {
         if (row.worker_id !== session.id) {
           const { jobId, attempt } = outcome;
-          const message = "Another server was told of its outcome.";
+          const message = "The outcome was reported to another server.";
           elsewhere.push({ jobId, attempt, workerId: row.worker_id, message });
         }
         const known = endedAttempt(row, retryOf(row.options, lanes.byId(row.lane_id), lanes));

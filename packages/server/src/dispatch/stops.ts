@@ -209,7 +209,7 @@ const DUE_MESSAGES: Readonly<Record<StopReason, string>> = {
   heartbeat_timed_out:
     "The handler reported neither progress nor a heartbeat within its heartbeat timeout.",
   deadline_exceeded: "The job's total deadline passed.",
-  stale_lease: "The lease is over.",
+  stale_lease: "The lease expired.",
 };
 
 /** How an attempt ends that the server ends in its worker's place. */

@@ -185,7 +185,7 @@ export class WorkerConnection {
       [...distinct.values()],
       "stale_lease",
       0,
-      "The attempt is not this worker's.",
+      "This worker does not own the attempt.",
     );
   }
 }

@@ -98,14 +98,14 @@ const BUILT_IN: readonly Omit<RoleView, "isBuiltIn">[] = [
   {
     name: "operator",
     permissions: PERMISSIONS.filter((permission) => !ADMINISTRATIVE.has(permission)),
-    description: "Submits, cancels and repeats jobs, pauses queues, changes schedules.",
+    description: "Manages jobs, queues, schedules, workflows and notifications.",
   },
   {
     name: "viewer",
     permissions: PERMISSIONS.filter(
       (permission) => permission.endsWith(":read") && !ADMINISTRATIVE.has(permission),
     ),
-    description: "Looks at everything except keys and the audit log.",
+    description: "Reads everything except API keys, roles, secrets and the audit log.",
   },
   {
     name: "worker",

@@ -229,7 +229,7 @@ function checkRunAt(spec: JobSpec): SpecProblem | undefined {
   const { runAt, delayMs } = spec;
   if (runAt === undefined) return undefined;
   if (delayMs !== undefined) {
-    return { field: "runAt", message: "runAt and delayMs exclude each other, got both" };
+    return { field: "runAt", message: "runAt and delayMs are mutually exclusive, got both" };
   }
   // A fixed range: how far ahead an instant lies is for the database's clock to say, not for this process's.
   const time = runAt.getTime();

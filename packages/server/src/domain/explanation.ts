@@ -66,7 +66,7 @@ export function explainJob(
   const forecast = inTime(startOf(job, holds, queue, nowMs), nowMs);
   const summary =
     holds.length === 0
-      ? "Nothing holds the job: it is about to start."
+      ? "The job is not blocked and is about to start."
       : `The job waits, for ${holds.length === 1 ? "one reason" : `${holds.length} reasons`}.`;
   return { ...about, summary, holds, waitingCount, forecast };
 }
@@ -88,7 +88,7 @@ function endText({ state, worker }: JobView): string {
     case "cancelled":
       return "The job was cancelled.";
     case "dead":
-      return "The job is dead: it used all its attempts, or failed for good. Run it again: baton dlq redrive";
+      return "The job is dead: it used all its attempts, or failed permanently. Run it again: baton dlq redrive";
     case "waiting":
     case "queued":
     case "scheduled":
@@ -129,7 +129,7 @@ function blockedForecast(holds: readonly Hold[]): Forecast {
   const last = Math.max(...ends.map((end) => end ?? Number.POSITIVE_INFINITY));
   const reason = Number.isFinite(last)
     ? `Not before ${new Date(last).toISOString()}, when the last pause ends.`
-    : "Not known: what holds it has no end time.";
+    : "Not known: it is blocked indefinitely.";
   return { kind: "unknown", reason };
 }
 
@@ -214,10 +214,10 @@ export function explainRun(run: RunView, { pauses, jobHolds }: RunFacts): Explan
   const more = working.length > STEPS_SHOWN_MAX ? ", …" : "";
   const summary =
     working.length > 0
-      ? `The run goes on: ${names.join(", ")}${more} ${working.length === 1 ? "runs" : "run"}.`
+      ? `The run is in progress: ${names.join(", ")}${more} ${working.length === 1 ? "runs" : "run"}.`
       : holds.length > 0
         ? "The run waits."
-        : "Nothing holds the run: its next step is about to start.";
+        : "The run is not blocked; its next step is about to start.";
   return { ...about, summary, holds };
 }
 
@@ -233,7 +233,7 @@ function stepHolds(
   switch (kind) {
     case "approval": {
       const command = `baton runs approve ${run.id} ${name}`;
-      const message = `${step} waits for a decision, in the dashboard or by its approval link. Approve it: ${command}`;
+      const message = `${step} is awaiting approval, in the dashboard or by its approval link. Approve it: ${command}`;
       return [{ kind: "approval_awaited", message, since, until: dueAt, command }];
     }
     case "wait": {
@@ -248,7 +248,7 @@ function stepHolds(
     case "run": {
       if (childId === undefined) return [];
       const command = `baton explain ${childId}`;
-      const message = `${step} waits for the run that it started. See why that takes long: ${command}`;
+      const message = `${step} waits for its child run. For details: ${command}`;
       return [{ kind: "run_awaited", message, since, command }];
     }
     case "job":

@@ -84,14 +84,14 @@ function forecast(
   }
   const mean = sum(parts, (part) => part) / PARTS;
   if (mean <= 0) {
-    return { kind: "unknown", reason: "Never at this pace: as many jobs come as start, or more." };
+    return { kind: "unknown", reason: "The queue is not draining: jobs arrive at least as fast as they start." };
   }
   const variance = sum(parts, (part) => (part - mean) ** 2) / (PARTS - 1);
   const spread = Math.max(ERRORS * Math.sqrt(variance / PARTS), SPREAD_MIN * mean);
   if (spread > SPREAD_MAX * mean) {
     return {
       kind: "unknown",
-      reason: "Not known yet: the pace of the last minutes varies too much.",
+      reason: "Not known yet: recent throughput varies too much.",
     };
   }
   const durationAt = (perPart: number): number => (count / perPart) * (windowMs / PARTS);

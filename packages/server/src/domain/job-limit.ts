@@ -138,7 +138,7 @@ function checkPermits(permits: number, count: number): SpecProblem | undefined {
   if (Number.isInteger(permits) && permits >= 1 && permits <= count) return undefined;
   return {
     field: "permits",
-    message: `permits must be a whole number from 1 to ${count}, which is all that there are, got ${permits}`,
+    message: `permits must be a whole number from 1 to ${count}, the limit's count, got ${permits}`,
   };
 }
 

@@ -225,5 +225,5 @@ function readPattern(reader: FieldReader, value: unknown, field: string): string
   const isPattern = value === "*" || checkWorkName(field, name) === undefined;
   return typeof value === "string" && isPattern
     ? value
-    : reader.refuse(field, "a name, or the beginning of names and a star (mail-*)", value);
+    : reader.refuse(field, "a name or a prefix pattern (mail-*)", value);
 }

@@ -140,7 +140,7 @@ const DEADLINE_ERROR: JobError = {
 };
 const ATTEMPTS_ERROR: JobError = {
   code: "attempts_exhausted",
-  message: `The job was started ${ATTEMPTS_MAX} times without an end.`,
+  message: `The job was started ${ATTEMPTS_MAX} times without finishing.`,
 };
 const LOST_ERROR: JobError = {
   code: "lost_too_often",

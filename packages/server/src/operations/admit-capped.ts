@@ -83,5 +83,5 @@ export async function settleCapped(
 type EndingCap = ReachedCap & { readonly byJobId?: string };
 
 function reasonOf({ byJobId }: EndingCap, text: string): string {
-  return byJobId === undefined ? text : `A newer job took its place. ${text}`;
+  return byJobId === undefined ? text : `Replaced by a newer job. ${text}`;
 }

@@ -361,7 +361,7 @@ async function childOf(
   { step, branch, workflow, input, queues }: StartedRun,
 ): Promise<ChildRun | { readonly error: JobError }> {
   if (row.depth >= RUN_DEPTH_MAX) {
-    const message = `Workflows that start workflows can be at most ${RUN_DEPTH_MAX} deep.`;
+    const message = `Child workflows can be nested at most ${RUN_DEPTH_MAX} deep.`;
     return { error: { code: "run_too_deep", message } };
   }
   const found = await programFor(tx, row.namespace_id, workflow);

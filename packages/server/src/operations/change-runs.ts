@@ -255,7 +255,7 @@ export function runNotFound(runId: string): AppError {
 /** @throws AppError run_not_found, run_finished */
 function lockLive(tx: Db, namespaceId: number, runId: string): Promise<store.RunRow> {
   return lockRun(tx, namespaceId, runId, (state) => {
-    throw new AppError("run_finished", `Run ${runId} is over: it has ${wordOf(state)}.`, {
+    throw new AppError("run_finished", `Run ${runId} has already finished: it has ${wordOf(state)}.`, {
       runId,
       state,
     });

@@ -58,7 +58,7 @@ async function endFirst(
       others.map(({ id }) => ({ runId: id, step: 0, what: "start" })),
     );
   }
-  const message = `The run would wait for ever: the runs with the limit key ${JSON.stringify(keyOf(first))} wait for the run that started this one.`;
+  const message = `Deadlock: the runs with the limit key ${JSON.stringify(keyOf(first))} wait for the parent of this run.`;
   const ended = await breakRuns(tx, parts, [first], { code: "run_limit_reached", message });
   return mergeEffects([ended, { timerInMs: 0 }]);
 }

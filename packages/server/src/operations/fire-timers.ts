@@ -45,7 +45,7 @@ async function fireAlone(database: Database, parts: RunParts, id: string): Promi
   } catch (error) {
     if (isDatabaseTrouble(error)) throw error;
     const reason = error instanceof Error ? error.message : String(error);
-    const failure = { code: "run_broken", message: `The run could not go on: ${reason}` };
+    const failure = { code: "run_broken", message: `The run could not continue: ${reason}` };
     return database.transaction(async (tx) =>
       breakRuns(tx, parts, await runLock(tx, [id]), failure),
     );
@@ -97,7 +97,7 @@ function toHappening(timer: TimerRow, ends: ReadonlyMap<string, RunEndRow>): Hap
     case "cancel":
       return {
         kind: "cancelled",
-        reason: "The run that started it ends.",
+        reason: "The parent run is ending.",
         isForced: step === FORCED,
       };
     case "wait":

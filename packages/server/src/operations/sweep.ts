@@ -21,7 +21,7 @@ import { lockOwners, type JobOwners } from "./job-owner.ts";
 /** An attempt that ended without a word of its handler. */
 const LOST: ReportedOutcome = {
   kind: "lost",
-  error: { code: "worker_lost", message: "The worker was not heard of within its lease." },
+  error: { code: "worker_lost", message: "The worker's lease expired without a heartbeat." },
 };
 
 /** Ends up to `limit` jobs that wait past their queue timeout or deadline. */

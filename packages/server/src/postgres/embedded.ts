@@ -73,7 +73,7 @@ export async function startEmbeddedPostgres(
   const binaries = await postgresBinaries(directory.account);
   options.signal?.throwIfAborted();
   if (await initialiseData(directory, binaries, options))
-    options.onLog?.(`Made a database in ${directory.path}.`);
+    options.onLog?.(`Created a database in ${directory.path}.`);
 
   for (let attempt = 1; ; attempt += 1) {
     options.signal?.throwIfAborted();

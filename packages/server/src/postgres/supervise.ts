@@ -136,7 +136,7 @@ async function ownAgain(
   for (let failureCount = failures; ; failureCount += 1) {
     const pauseMs = RESTART_PAUSES_MS[failureCount] ?? 5_000;
     options.onLog?.(
-      `The embedded PostgreSQL went away; starting it again${pauseMs > 0 ? ` in ${pauseMs} ms` : ""}.`,
+      `The embedded PostgreSQL exited; restarting it${pauseMs > 0 ? ` in ${pauseMs} ms` : ""}.`,
     );
     try {
       await sleep(pauseMs, undefined, { signal: stopping });

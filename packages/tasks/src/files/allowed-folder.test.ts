@@ -123,7 +123,7 @@ describe("existingFile", () => {
 
     await assert.rejects(
       existingFile(tree.folder, "loop"),
-      endsForGood("file_unusable", /go round in circles/),
+      endsForGood("file_unusable", /form a loop/),
     );
   });
 
@@ -266,7 +266,7 @@ describe("writeFileBelow", () => {
     );
     await assert.rejects(
       writeFileBelow(tree.folder, "a.txt/x", Buffer.from("x")),
-      endsForGood("file_unusable", /no folder/),
+      endsForGood("file_unusable", /not a directory/),
     );
     assert.deepEqual((await readdir(tree.inside)).sort(), ["a.txt", "sub"]);
   });

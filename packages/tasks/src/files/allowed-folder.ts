@@ -180,11 +180,11 @@ async function nearestExisting(path: string): Promise<string> {
 const IS_WINDOWS = sep === "\\";
 const FAULTS_OF_THE_PATH: Readonly<Record<string, string>> = {
   ENOENT: "there is no such file",
-  ENOTDIR: "a part of the path is no folder",
+  ENOTDIR: "a path component is not a directory",
   EISDIR: "it is a folder",
   ENOTEMPTY: "it is a folder",
-  EEXIST: "a part of the path is no folder",
-  ELOOP: "its symbolic links go round in circles",
+  EEXIST: "a path component is not a directory",
+  ELOOP: "its symbolic links form a loop",
   EACCES: "the worker has no permission",
   EPERM: "the worker has no permission",
   EROFS: "the folder is read-only",

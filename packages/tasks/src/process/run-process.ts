@@ -52,7 +52,7 @@ const SPAWN_FAULTS: Readonly<Record<string, string>> = {
   ENOENT: "there is no such command on this worker",
   EACCES: "the worker may not execute it",
   E2BIG: "its arguments and environment are too long",
-  ENOEXEC: "it is no program of this machine",
+  ENOEXEC: "it is not a valid executable for this machine",
 };
 
 /**

@@ -6,7 +6,7 @@ import type { HttpApp } from "../rest/app.ts";
 const ClusterStatus = Type.Object({
   state: Type.Enum(["Leader", "Follower"], { type: "string" }),
   leader: Type.String({
-    description: "Address of the leader's gRPC; empty while there is no leader.",
+    description: "The leader's gRPC address; empty while there is no leader.",
   }),
   servers: Type.Array(
     Type.Object({
@@ -33,7 +33,7 @@ export function clusterDoor(app: HttpApp, serverId: () => string): void {
     "/cluster/status",
     {
       schema: {
-        summary: "Who leads, and which servers there are",
+        summary: "Returns the leader and the cluster members",
         tags: ["cluster"],
         response: { 200: ClusterStatus },
       },
@@ -63,7 +63,7 @@ export function clusterDoor(app: HttpApp, serverId: () => string): void {
     "/failover/status",
     {
       schema: {
-        summary: "How many workers live, and how many were lost",
+        summary: "Counts active and failed workers",
         tags: ["cluster"],
         response: { 200: FailoverStatus },
       },

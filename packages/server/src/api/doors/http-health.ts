@@ -12,7 +12,7 @@ export function healthDoor(app: HttpApp, entrance: Entrance): void {
     {
       exposeHeadRoute: true,
       schema: {
-        summary: "Whether the process answers",
+        summary: "Liveness check",
         tags: ["health"],
         response: { 200: plainText("OK") },
       },
@@ -29,7 +29,7 @@ export function healthDoor(app: HttpApp, entrance: Entrance): void {
     {
       exposeHeadRoute: true,
       schema: {
-        summary: "Whether the server can accept and run jobs",
+        summary: "Readiness check",
         tags: ["health"],
         response: { 200: plainText("READY"), 503: plainText("NOT READY") },
       },

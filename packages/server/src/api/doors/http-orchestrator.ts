@@ -43,7 +43,7 @@ export function orchestratorDoor(app: HttpApp): void {
     "/job",
     {
       schema: {
-        summary: "Submits a job, for clients of the orchestrator",
+        summary: "Submits a job (orchestrator.Orchestrator compatibility)",
         description: "The task's input is the array args.",
         tags: ["compatibility"],
         body: Type.Object(
@@ -69,7 +69,7 @@ export function orchestratorDoor(app: HttpApp): void {
     "/job/:id",
     {
       schema: {
-        summary: "Status of a job, for clients of the orchestrator",
+        summary: "Returns a job's status (orchestrator.Orchestrator compatibility)",
         tags: ["compatibility"],
         params: Type.Object({ id: Type.String() }),
         response: {

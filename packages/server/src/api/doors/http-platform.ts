@@ -53,7 +53,7 @@ export const PlatformJobStatus = Type.Object(
           status: Type.Enum(STATUSES, { type: "string" }),
           error: orNull(Type.String()),
         }),
-        { description: "Of type dag." },
+        { description: "Only for type dag." },
       ),
     ),
   },
@@ -66,17 +66,17 @@ export function platformDoor(app: HttpApp): void {
     {
       schema: {
         summary:
-          "Submits a job or several that depend on each other, or sets a cron job, for clients of the job platform",
+          "Submits a one-time job, a cron job or a DAG (compatibility API)",
         description:
-          "name is the task, payload its input. schedule is the time of the start, or the line of a cron job, which a " +
-          "repeated call replaces. With type dag, jobs start when those that they need have succeeded; name is for people.",
+          "name is the task, payload its input. schedule is the start time, or the expression of a cron job, which a " +
+          "repeated call replaces. With type dag, jobs start when their dependencies have succeeded, and name is only a label.",
         tags: ["compatibility"],
         body: Type.Object(
           {
-            name: Type.String({ description: "Name of a task; of type dag: any name." }),
+            name: Type.String({ description: "Task name; any label for type dag." }),
             type: optional(Type.String({ description: "one-time (default), cron or dag." })),
             schedule: optional(
-              Type.String({ description: "RFC 3339 with an offset; of a cron job: 0 9 * * 1-5." }),
+              Type.String({ description: "RFC 3339 with an offset, or a cron expression such as 0 9 * * 1-5." }),
             ),
             priority: optional(Type.Integer({ description: "Higher first. Default: 0." })),
             payload: Type.Optional(Type.Unknown({ description: "Any JSON. Absent: null." })),
@@ -155,7 +155,7 @@ export function platformDoor(app: HttpApp): void {
     "/api/job-status/:id",
     {
       schema: {
-        summary: "Status of a job, for clients of the job platform",
+        summary: "Returns a job's status (compatibility API)",
         tags: ["compatibility"],
         params: Type.Object({ id: Type.String() }),
         response: { 200: textOf(PlatformJobStatus), ...refusals(400, 404) },

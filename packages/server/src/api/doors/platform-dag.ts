@@ -45,7 +45,7 @@ export const DagJobs = Type.Array(
     },
     { additionalProperties: false },
   ),
-  { description: "Of type dag." },
+  { description: "Only for type dag." },
 );
 
 interface DagRequest {

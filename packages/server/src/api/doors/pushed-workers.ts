@@ -121,7 +121,7 @@ export class PushedWorkers {
         ? worker.finish(outcome)
         : this.#jobs.finish(operations, jobTaskId(ref), outcome));
     }
-    const answer = isTaken ? "Result recorded" : "The job has gone on without this worker";
+    const answer = isTaken ? "Result recorded" : "This worker no longer owns the job";
     return { success: isTaken, message: answer };
   }
 

@@ -199,7 +199,7 @@ async function* watch(
       if (request.afterSequence !== undefined) {
         throw new AppError(
           "invalid_argument",
-          "after_sequence goes with a filter: a job's present shape always comes first.",
+          "after_sequence requires a filter: watching one job always starts with its current state.",
           { field: "afterSequence" },
         );
       }

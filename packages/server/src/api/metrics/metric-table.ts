@@ -66,20 +66,20 @@ export const METRICS: readonly Metric[] = [
   histogram(
     "job_duration_seconds",
     ["type", "status"],
-    "Run times of attempts by task: succeeded or dead (failed in any way).",
+    "Attempt duration, by task and status: succeeded or dead (any failure).",
     ({ tally, stateName }) =>
       [...tally.byTask].flatMap(([task, { succeededSeconds, failedSeconds }]) => [
         { labels: [task, stateName("succeeded")], value: succeededSeconds },
         { labels: [task, stateName("dead")], value: failedSeconds },
       ]),
   ),
-  gauge("jobs_active", [], "Jobs that workers of this server hold.", ({ workers }) =>
+  gauge("jobs_active", [], "Jobs leased to this server's workers.", ({ workers }) =>
     sum(workers.all(), (session) => session.held.size),
   ),
   counter(
     "job_retries_total",
     ["type"],
-    "Attempts that were followed by another one.",
+    "Retried attempts.",
     ({ tally }) =>
       [...tally.byTask].map(([task, { retried }]) => ({ labels: [task], value: retried })),
   ),
@@ -92,22 +92,22 @@ export const METRICS: readonly Metric[] = [
   cluster(
     "jobs_scheduled",
     [],
-    "Jobs with a start time ahead, up to 100,000.",
+    "Jobs scheduled for later, up to 100,000.",
     ({ counts }) => counts.scheduled_count,
   ),
   cluster(
     "jobs_waiting",
     [],
-    "Jobs that wait for a limit, up to 100,000.",
+    "Jobs blocked by a concurrency or rate limit, up to 100,000.",
     ({ counts }) => counts.waiting_count,
   ),
   cluster(
     "jobs_dlq_total",
     [],
-    "Dead jobs that are kept, up to 100,000.",
+    "Jobs in the dead-letter queue, up to 100,000.",
     ({ counts }) => counts.dead_count,
   ),
-  counter("dlq_movements_total", [], "Jobs that became dead.", ({ tally }) =>
+  counter("dlq_movements_total", [], "Jobs moved to the dead-letter queue.", ({ tally }) =>
     endedCount(tally, "dead"),
   ),
 
@@ -124,20 +124,20 @@ export const METRICS: readonly Metric[] = [
   cluster(
     "queue_oldest_age_seconds",
     ["namespace", "queue"],
-    "How long the first job of a queue has been in line; 0 when none is. Jobs of paused tasks do not count beside others.",
+    "Wait time of the job at the head of a queue; 0 if empty. Jobs of paused tasks count only if there are no others.",
     ({ queues }) => byQueue(queues, (queue) => queue.waitSeconds, Math.max),
   ),
   cluster(
     "queue_is_paused",
     ["namespace", "queue"],
-    "1 while a queue is paused, or its namespace, or the tasks of all jobs that wait in it.",
+    "1 while a queue, its namespace or the tasks of all its queued jobs are paused.",
     ({ queues }) => byQueue(queues, (queue) => Number(queue.is_paused), Math.min),
   ),
 
   cluster(
     "pauses",
     ["kind"],
-    "What people have paused: queues, tasks, workers, workflows, namespaces.",
+    "Active pauses, by kind: queues, tasks, workers, workflows, namespaces.",
     ({ counts }) =>
       (["queue", "task", "worker", "workflow", "namespace"] as const).map((kind) => ({
         labels: [kind],
@@ -157,7 +157,7 @@ export const METRICS: readonly Metric[] = [
   cluster(
     "runs",
     ["state"],
-    "Runs of workflows: running, paused, succeeded, failed, cancelled. Ended ones while they are kept, up to 100,000.",
+    "Workflow runs by state: running, paused, succeeded, failed, cancelled. Counts retained finished runs up to 100,000.",
     ({ counts }) => [
       { labels: ["running"], value: counts.running_run_count },
       { labels: ["paused"], value: counts.paused_run_count },
@@ -171,20 +171,20 @@ export const METRICS: readonly Metric[] = [
   cluster(
     "workers_registered",
     [],
-    "Workers that are connected or may come back.",
+    "Workers that are connected or can still reconnect.",
     ({ counts }) => counts.worker_count,
   ),
   cluster("workers_active", [], "Connected workers.", ({ counts }) => counts.connected_count),
   cluster(
     "workers_failed",
     [],
-    "Workers without a connection whose leases are not over yet.",
+    "Disconnected workers whose leases have not expired yet.",
     ({ counts }) => counts.detached_count,
   ),
   counter(
     "worker_heartbeats_total",
     ["worker_id", "status"],
-    "Heartbeats by name of the worker: ok, or late when its lease was over.",
+    "Heartbeats by worker name: ok, or late if the lease had expired.",
     ({ workers }) =>
       [...workers.tally.all()].flatMap(({ name, heartbeats, lateHeartbeats }) => [
         { labels: [name, "ok"], value: heartbeats },
@@ -194,7 +194,7 @@ export const METRICS: readonly Metric[] = [
   gauge(
     "worker_job_capacity",
     ["worker_id", "metric"],
-    "Slots by name of the worker: max, active, available.",
+    "Slots by worker name: max, active, available.",
     ({ workers }) =>
       [...workers.tally.all()].flatMap(({ name, sessions }) => {
         const max = sum(sessions, (session) => session.capacity);
@@ -211,7 +211,7 @@ export const METRICS: readonly Metric[] = [
   counter(
     "scheduling_attempts_total",
     ["policy", "result"],
-    "Looks for queued jobs for free slots: assigned, empty, failed.",
+    "Lease queries, by result: assigned, empty, failed.",
     ({ leaser }) => [
       { labels: [POLICY, "assigned"], value: leaser.batches.rows.count },
       { labels: [POLICY, "empty"], value: leaser.emptyCount },
@@ -221,25 +221,25 @@ export const METRICS: readonly Metric[] = [
   histogram(
     "scheduling_latency_seconds",
     [],
-    "Durations of looks that leased jobs.",
+    "Duration of lease queries that returned jobs.",
     ({ leaser }) => [{ value: leaser.batches.seconds }],
   ),
   counter(
     "assignment_failures_total",
     ["reason"],
-    "Looks that the database refused.",
+    "Failed lease queries.",
     ({ leaser }) => [{ labels: ["database"], value: leaser.failedCount }],
   ),
   counter(
     "lease_expiries_total",
     [],
-    "Workers whose jobs were taken back.",
+    "Expired worker leases.",
     ({ counts }) => counts.lostWorkers,
   ),
   counter(
     "stale_writes_total",
     [],
-    "Outcomes that were refused: the job was not the worker's any more.",
+    "Outcomes rejected because the worker no longer owned the job.",
     ({ outcomes }) => outcomes.refusedCount,
   ),
   counter(
@@ -251,18 +251,18 @@ export const METRICS: readonly Metric[] = [
   counter(
     "recovery_successes_total",
     [],
-    "Of these, those whose job was queued again.",
+    "Lost attempts whose job was requeued.",
     ({ tally }) => tally.lostAndRetried,
   ),
   counter(
     "recovery_failures_total",
     [],
-    "Of these, those whose job ended.",
+    "Lost attempts whose job reached a final state.",
     ({ tally }) => tally.lostAndEnded,
   ),
 
   // Batches
-  histogram("batch_jobs", ["kind"], "Jobs in one statement: submit, lease, end.", (reading) =>
+  histogram("batch_jobs", ["kind"], "Batch size in jobs, by statement: submit, lease, end.", (reading) =>
     batches(reading, ({ rows }) => rows),
   ),
   counter(
@@ -278,7 +278,7 @@ export const METRICS: readonly Metric[] = [
   histogram(
     "raft_apply_latency_seconds",
     [],
-    "Durations of batches of outcomes, until their commit.",
+    "Commit latency of outcome batches.",
     ({ outcomes }) => [{ value: outcomes.batches.seconds }],
   ),
   counter(
@@ -287,7 +287,7 @@ export const METRICS: readonly Metric[] = [
     "Vacuum passes of the table of live jobs.",
     ({ counts }) => counts.vacuums,
   ),
-  gauge("raft_is_leader", [], "1 on the server that leads the cluster.", ({ lease }) =>
+  gauge("raft_is_leader", [], "1 on the cluster leader.", ({ lease }) =>
     Number(lease.isLeader),
   ),
 
@@ -304,7 +304,7 @@ export const METRICS: readonly Metric[] = [
   histogram(
     "rpc_latency_seconds",
     ["method"],
-    "Durations of calls, streams left out.",
+    "Request latency, excluding streams.",
     ({ calls }) =>
       [...calls.byMethod].flatMap(([method, { seconds }]) =>
         seconds.count === 0 ? [] : [{ labels: [method], value: seconds }],
@@ -313,7 +313,7 @@ export const METRICS: readonly Metric[] = [
   counter(
     "rpc_errors_total",
     ["method", "error_type"],
-    "Calls that failed, by code.",
+    "Failed requests, by error code.",
     ({ calls }) =>
       [...calls.byMethod].flatMap(([method, { byStatus }]) =>
         Array.from(byStatus, ([status, value]) => ({ labels: [method, status], value })).filter(
@@ -325,7 +325,7 @@ export const METRICS: readonly Metric[] = [
   counter(
     "auth_attempts_total",
     ["result"],
-    "Calls by what became of their caller: success, failure (not identified), denied (no permission).",
+    "Authentication results: success, failure (unauthenticated), denied (missing permission).",
     ({ calls }) => {
       const failure = calls.countOf("UNAUTHENTICATED", "401");
       const denied = calls.countOf("PERMISSION_DENIED", "403");
@@ -339,7 +339,7 @@ export const METRICS: readonly Metric[] = [
   counter(
     "rate_limit_hits_total",
     ["client"],
-    "Calls that were refused because a limit was reached. Clients are not told apart.",
+    "Requests rejected at a limit, for all clients together.",
     ({ calls }) => [{ labels: [OTHER], value: calls.countOf("RESOURCE_EXHAUSTED", "429") }],
   ),
 
@@ -353,7 +353,7 @@ export const METRICS: readonly Metric[] = [
   histogram(
     "database_query_seconds",
     ["pool"],
-    "Round trips to PostgreSQL: engine, or reads of users.",
+    "PostgreSQL query latency, by pool: engine or API reads.",
     ({ databases }) =>
       Object.entries(databases).map(([pool, { seconds }]) => ({ labels: [pool], value: seconds })),
   ),
@@ -370,7 +370,7 @@ export const METRICS: readonly Metric[] = [
   gauge(
     "database_connections",
     ["pool", "state"],
-    "Connections: used, idle; and calls that wait for one: waiting.",
+    "Pool connections (used, idle) and requests waiting for one (waiting).",
     ({ databases }) =>
       Object.entries(databases).flatMap(([name, measure]) => {
         const { open, idle, waiting } = measure.pool();
@@ -390,7 +390,7 @@ export const METRICS: readonly Metric[] = [
   cluster(
     "database_dead_rows",
     [],
-    "Rows of the table of live jobs that vacuum has not removed yet, estimated.",
+    "Estimated dead tuples in the live jobs table.",
     ({ database }) => database.dead_rows,
   ),
   cluster(
@@ -402,7 +402,7 @@ export const METRICS: readonly Metric[] = [
   cluster(
     "database_backends",
     ["state"],
-    "Connections of all programs to PostgreSQL: used, max.",
+    "PostgreSQL connections of all clients: used, max.",
     ({ database }) => [
       { labels: ["used"], value: database.connection_count },
       { labels: ["max"], value: database.connections_max },
@@ -411,7 +411,7 @@ export const METRICS: readonly Metric[] = [
   cluster(
     "database_transaction_age",
     [],
-    "Transactions since the oldest frozen one. PostgreSQL stops at 2,000,000,000.",
+    "Transaction ID age. PostgreSQL stops writes near 2,000,000,000 to prevent wraparound.",
     ({ database }) => database.transaction_age,
   ),
 
@@ -421,17 +421,17 @@ export const METRICS: readonly Metric[] = [
   gauge(
     "certificate_expires_at_seconds",
     [],
-    "When the certificate of HTTP and gRPC expires, in seconds since 1970. Missing without TLS.",
+    "TLS certificate expiry as a Unix timestamp. Absent without TLS.",
     ({ certificate }) =>
       certificate === undefined ? [] : [{ value: certificate.expiresAt.getTime() / 1_000 }],
   ),
-  gauge("build_info", ["version"], "Always 1; the label says the version.", ({ version }) => [
+  gauge("build_info", ["version"], "Always 1, labelled with the version.", ({ version }) => [
     { labels: [version], value: 1 },
   ]),
   gauge(
     "event_loop_lag_seconds",
     ["quantile"],
-    "Delays of the event loop in the last 10 s or more: 0.5, 0.99, 1 (the longest).",
+    "Event loop lag over the last 10 s or more, by quantile: 0.5, 0.99, 1 (maximum).",
     ({ process }) => {
       const { median, p99, max } = process.lag();
       return [
@@ -449,7 +449,7 @@ export const METRICS: readonly Metric[] = [
   gauge(
     "start_time_seconds",
     [],
-    "When this server started, in seconds since 1970.",
+    "Server start time as a Unix timestamp.",
     ({ process }) => process.startedAtSeconds,
   ),
 ];
@@ -543,7 +543,7 @@ function clusterAge(): Metric {
   return {
     name: "cluster_figures_age_seconds",
     labels: [],
-    help: "How old the figures of the cluster are. They get older while the database does not answer.",
+    help: "Age of the cached cluster metrics. Grows while the database is unavailable.",
     type: "gauge",
     scope: "cluster",
     read: ({ cluster: reading, nowMs }) =>

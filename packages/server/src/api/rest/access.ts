@@ -18,7 +18,7 @@ const permissions = Type.Array(Type.Enum(PERMISSIONS, { type: "string" }));
 
 export const Identity = Type.Object(
   { name: Type.String(), ...GrantFields, permissions },
-  { $id: "Identity", description: "Who calls. namespaces and tasks are null for all." },
+  { $id: "Identity", description: "The caller's identity. namespaces and tasks are null if unrestricted." },
 );
 export const Key = Type.Object(
   {
@@ -50,7 +50,7 @@ export function accessRoutes(app: HttpApp): void {
     {
       schema: {
         operationId: "whoAmI",
-        summary: "Who calls, and what it may do",
+        summary: "Returns the caller's identity and permissions",
         tags: ["access"],
         response: { 200: refTo(Identity) },
       },
@@ -81,11 +81,11 @@ function keyRoutes(app: HttpApp): void {
       schema: {
         operationId: "createKey",
         summary: "Creates an API key",
-        description: "This answer is the only one that shows the key.",
+        description: "The key is returned only in this response.",
         tags: ["access"],
         body: Type.Object(
           {
-            name: Type.String({ description: "Who or what uses it." }),
+            name: Type.String({ description: "Name of the key's user or service." }),
             roles: names,
             namespaces: optional(names),
             tasks: optional(names),
@@ -118,7 +118,7 @@ function keyRoutes(app: HttpApp): void {
       schema: {
         operationId: "revokeKey",
         summary: "Revokes an API key",
-        description: "What is open with it ends within seconds, on all servers.",
+        description: "Its open connections are closed within seconds, on all servers.",
         tags: ["access"],
         params: Type.Object({ id: Type.String() }),
         response: { 204: Type.Null(), ...refusals(404) },
@@ -174,7 +174,7 @@ function roleRoutes(app: HttpApp): void {
       schema: {
         operationId: "deleteRole",
         summary: "Deletes a role",
-        description: "Keys that name it lose its permissions.",
+        description: "Keys with this role lose its permissions.",
         tags: ["access"],
         params: NameParams,
         response: { 204: Type.Null(), ...refusals(400, 404) },

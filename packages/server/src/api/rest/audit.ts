@@ -16,9 +16,9 @@ export const AuditEntry = Type.Object(
     address: orNull(Type.String()),
     namespace: orNull(Type.String()),
     operation: Type.String(),
-    object: orNull(Type.String({ description: "Name or id of what the call was about." })),
+    object: orNull(Type.String({ description: "Name or id of the affected resource." })),
     result: Type.String({ description: "ok, or a code of docs/errors.md." }),
-    count: Type.Integer({ description: "More than 1 for refused callers without an identity." }),
+    count: Type.Integer({ description: "More than 1 when unauthenticated calls were aggregated." }),
   },
   { $id: "AuditEntry" },
 );
@@ -31,7 +31,7 @@ export function auditRoutes(app: HttpApp): void {
     {
       schema: {
         operationId: "listAudit",
-        summary: "Who did what, newest first",
+        summary: "Lists audit records, newest first",
         tags: ["access"],
         querystring: Type.Object(
           {
@@ -67,8 +67,8 @@ export function auditRoutes(app: HttpApp): void {
     {
       schema: {
         operationId: "verifyAudit",
-        summary: "Checks that the audit log was not changed",
-        description: "Checks one part. Call it again with nextCursor until that is null.",
+        summary: "Verifies the integrity of the audit log",
+        description: "Verifies one page. Repeat with nextCursor until it is null.",
         tags: ["access"],
         querystring: Type.Object({ cursor: text }, { additionalProperties: false }),
         response: {

@@ -29,7 +29,7 @@ export function answerBrokenRequest(
 const BROKEN_REQUESTS: Readonly<Record<string, readonly [code: ErrorCode, detail: string]>> = {
   ERR_HTTP_REQUEST_TIMEOUT: [
     "request_timeout",
-    "expected the whole request in time, got a part of it",
+    "timed out waiting for the complete request",
   ],
   HPE_HEADER_OVERFLOW: ["headers_too_large", "expected at most 16 KiB of headers, got more"],
   HPE_CHUNK_EXTENSIONS_OVERFLOW: [
@@ -42,5 +42,5 @@ const NO_HTTP = ["malformed_request", "expected an HTTP/1.1 request, got somethi
 /** Node's own check of this is off, because its answer has no body. @throws AppError malformed_request */
 export function checkHost({ raw }: FastifyRequest): void {
   if (raw.httpVersion !== "1.1" || raw.headers.host !== undefined) return;
-  throw new AppError("malformed_request", "expected a header host, as HTTP/1.1 has it, got none");
+  throw new AppError("malformed_request", "HTTP/1.1 requires a host header, got none");
 }

@@ -24,7 +24,7 @@ export const BulkChange = Type.Object(
     kind: Type.Enum(BULK_CHANGE_KINDS, { type: "string" }),
     filter: FilterBody,
     reason: orNull(Type.String()),
-    by: Type.String({ description: "Who asked for it." }),
+    by: Type.String({ description: "The caller that started it." }),
     state: Type.Enum(BULK_CHANGE_STATES, { type: "string" }),
     createdAt: Instant,
     finishedAt: orNull(Instant),
@@ -32,7 +32,7 @@ export const BulkChange = Type.Object(
     matchedCount: Type.Integer({ description: "Jobs that matched when it began." }),
     isPartial: Type.Boolean({ description: "More than matchedCount may match." }),
     changedCount: Type.Integer({
-      description: "Jobs changed so far. Those that run were told to stop.",
+      description: "Jobs changed so far, including running jobs whose cancellation was requested.",
     }),
     skippedCount: Type.Integer({ description: "Jobs that matched and could not be changed." }),
   },
@@ -49,7 +49,7 @@ export const BulkChangeWithJobs = Type.Object(
         jobId: Type.String(),
         reason: Type.Enum(SKIP_REASONS, { type: "string" }),
       }),
-      { description: `The first ${BULK_CHANGE_IDS_MAX} jobs that were left as they are.` },
+      { description: `The first ${BULK_CHANGE_IDS_MAX} skipped jobs.` },
     ),
   },
   { $id: "BulkChangeWithJobs" },
@@ -64,8 +64,8 @@ export function bulkChangeRoutes(app: HttpApp): void {
         operationId: "beginBulkChange",
         summary: "Cancels or redrives all jobs that match a filter",
         description:
-          "Answers at once; the server goes on by itself, and GET /bulk-changes/{id} shows how far it is. Jobs that come " +
-          "later, or die again, are left out.",
+          "Runs in the background; GET /bulk-changes/{id} shows the progress. Jobs that are submitted " +
+          "or become dead again after the start are excluded.",
         tags: ["jobs"],
         body: Type.Object(
           { kind: Type.Enum(BULK_CHANGE_KINDS, { type: "string" }), filter: FilterBody, reason },
@@ -91,7 +91,7 @@ export function bulkChangeRoutes(app: HttpApp): void {
       schema: {
         operationId: "listBulkChanges",
         summary: "The latest 50 bulk changes",
-        description: "Of the ids in a filter the first 10 are shown.",
+        description: "Shows the first 10 ids of each filter.",
         tags: ["jobs"],
         response: { 200: Type.Object({ items: Type.Array(refTo(BulkChange)) }), ...refusals() },
       },
@@ -119,7 +119,7 @@ export function bulkChangeRoutes(app: HttpApp): void {
       schema: {
         operationId: "stopBulkChange",
         summary: "Stops a bulk change",
-        description: "Jobs that were changed stay so. A change that is over stays as it is.",
+        description: "Does not roll back changed jobs. Has no effect on a finished bulk change.",
         tags: ["jobs"],
         params: Params,
         response: { 200: refTo(BulkChangeWithJobs), ...refusals(404) },

@@ -14,7 +14,7 @@ import { refusals } from "./refusals.ts";
 const names = (description: string) => optional(Type.Array(Type.String(), { description }));
 /** Of a task, a schedule or a workflow. */
 export const NotifyNames = names(
-  "Channels that are told when its jobs are dead or its runs fail, and rules of notifications that hold for it, too.",
+  "Channels to notify of dead jobs and failed runs, or notification rules to apply.",
 );
 const entries = (properties: object, description: string) =>
   Type.Array(Type.Unsafe<object>({ type: "object", description, properties }));
@@ -39,15 +39,15 @@ export const Channels = Type.Object(
         name: Type.String(),
         events: Type.Array(Type.Enum(NOTIFICATION_EVENTS, { type: "string" })),
         channels: Type.Array(Type.String()),
-        tasks: names("Names, or beginnings of names and a star. Default: all."),
-        queues: names("The same for queues."),
+        tasks: names("Names or prefix patterns such as mail-*. Default: all."),
+        queues: names("Queue names or prefix patterns."),
         groupMs: optional(Type.Integer()),
         repeatMs: optional(Type.Integer()),
         isUrgent: optional(Type.Boolean({ description: "Also sent in quiet hours." })),
-        title: optional(Type.String({ description: "A template of its messages' titles." })),
-        text: optional(Type.String({ description: "A template of their texts." })),
+        title: optional(Type.String({ description: "Message title template." })),
+        text: optional(Type.String({ description: "Message body template." })),
       },
-      "Which events are told through which channels.",
+      "Routes events to channels.",
     ),
   },
   { $id: "Channels", additionalProperties: false },
@@ -58,7 +58,7 @@ export const Delivery = Type.Object(
     at: Instant,
     notificationId: Type.String({
       format: "uuid",
-      description: "Of the message; the same for all attempts to send it.",
+      description: "Message id; the same for all delivery attempts.",
     }),
     channel: Type.String(),
     rule: orNull(Type.String()),
@@ -68,7 +68,7 @@ export const Delivery = Type.Object(
     durationMs: Type.Integer(),
     error: orNull(Type.String()),
   },
-  { $id: "Delivery", description: "An attempt to send a message." },
+  { $id: "Delivery", description: "A delivery attempt." },
 );
 
 const tags = ["channels"];
@@ -94,7 +94,7 @@ export function channelRoutes(app: HttpApp): void {
         operationId: "putChannels",
         summary: "Replaces all channels and rules",
         description:
-          "What is not in the request is deleted. A secret that is left out stays as long as its channel leads to the same place.",
+          "Deletes channels and rules that are not in the request. An omitted secret is kept if the channel's destination is unchanged.",
         tags,
         body: Channels,
         response: { 200: refTo(Channels), ...refusals(400, 413, 415) },
@@ -124,7 +124,7 @@ export function channelRoutes(app: HttpApp): void {
     {
       schema: {
         operationId: "listDeliveries",
-        summary: "Attempts to send messages, newest first",
+        summary: "Lists delivery attempts, newest first",
         tags,
         querystring: Type.Object(
           {

@@ -12,9 +12,9 @@ const rate = (description: string) => orNull(Type.Number({ description }));
 export const ExplanationJson = Type.Object(
   {
     kind: Kind,
-    name: Type.String({ description: "Of a job or a run its id." }),
+    name: Type.String({ description: "Job id, run id or queue name." }),
     summary: Type.String(),
-    holds: Type.Array(refTo(HoldJson), { description: "Every reason why it does not go on." }),
+    holds: Type.Array(refTo(HoldJson), { description: "All wait reasons." }),
     waitingCount: orNull(
       Type.Integer({
         description: "Jobs that wait in the queue, or that start before the job.",
@@ -30,12 +30,12 @@ export const ExplanationJson = Type.Object(
         },
         {
           description:
-            "When the job starts, or when the queue is empty, and the range in which that is with a probability of 95 %.",
+            "Estimated job start or queue drain time, with a 95 % confidence interval.",
         },
       ),
     ),
-    startedPerSecond: rate("Jobs of the queue that started lately."),
-    arrivedPerSecond: rate("Jobs that came to the queue lately."),
+    startedPerSecond: rate("Recent start rate of the queue."),
+    arrivedPerSecond: rate("Recent arrival rate of the queue."),
   },
   { $id: "Explanation" },
 );
@@ -49,7 +49,7 @@ export function explainRoutes(app: HttpApp): void {
     {
       schema: {
         operationId: "explainJob",
-        summary: "Why a job does not run, and when it will",
+        summary: "Explains why a job is waiting, and estimates its start",
         tags,
         params: Type.Object({ id: Type.String() }),
         response,
@@ -63,7 +63,7 @@ export function explainRoutes(app: HttpApp): void {
     {
       schema: {
         operationId: "explainRun",
-        summary: "Why a run does not go on",
+        summary: "Explains why a run is blocked",
         tags,
         params: Type.Object({ id: Type.String() }),
         response,
@@ -77,7 +77,7 @@ export function explainRoutes(app: HttpApp): void {
     {
       schema: {
         operationId: "explainQueue",
-        summary: "What holds a queue, and when it will be empty",
+        summary: "Explains why a queue is blocked, and estimates its drain time",
         tags,
         params: Type.Object({ name: Type.String() }),
         response,

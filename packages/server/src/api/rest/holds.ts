@@ -16,17 +16,17 @@ export const PauseJson = Type.Object(
     kind: Kind,
     name: Type.String({
       description:
-        "Of a run its id, of a worker its id or its name, of a key of a limit `<limit>=<value>`.",
+        "Resource name, run id, worker id or name, or `<limit>=<value>` for a limit key.",
     }),
     at: Instant,
     by: Type.String(),
     reason: orNull(Type.String()),
     until: orNull(Instant),
     thenStops: Type.Boolean({
-      description: "Of a worker: it ends when it has finished what it runs.",
+      description: "Workers only: the worker exits after its running jobs finish.",
     }),
   },
-  { $id: "Pause", description: "Something that starts nothing new until it is resumed." },
+  { $id: "Pause", description: "A paused resource. It starts no new work until it is resumed." },
 );
 const TargetParams = Type.Object({
   kind: Type.String({ description: `One of ${PAUSABLE_KINDS.join(", ")}.` }),
@@ -39,7 +39,7 @@ export function holdRoutes(app: HttpApp): void {
     {
       schema: {
         operationId: "listHolds",
-        summary: "Everything that is paused",
+        summary: "Lists all pauses",
         tags: ["holds"],
         response: { 200: Type.Object({ items: Type.Array(refTo(PauseJson)) }) },
       },
@@ -53,18 +53,18 @@ export function holdRoutes(app: HttpApp): void {
       preValidation: acceptNoBody,
       schema: {
         operationId: "pause",
-        summary: "Pauses something",
+        summary: "Pauses a resource",
         description:
-          "It starts nothing new. What runs goes on. A queue that does not exist is created, paused.",
+          "No new work starts; running work continues. A queue that does not exist is created paused.",
         tags: ["holds"],
         params: TargetParams,
         body: Type.Object(
           {
             reason,
-            until: optional(Type.String({ description: "It resumes by itself then. RFC 3339." })),
+            until: optional(Type.String({ description: "When to resume automatically. RFC 3339." })),
             thenStops: optional(
               Type.Boolean({
-                description: "Only for a worker: it ends when it has finished what it runs.",
+                description: "Workers only: exit after the running jobs finish.",
               }),
             ),
           },
@@ -90,7 +90,7 @@ export function holdRoutes(app: HttpApp): void {
     {
       schema: {
         operationId: "resume",
-        summary: "Lets it start things again",
+        summary: "Resumes a paused resource",
         tags: ["holds"],
         params: TargetParams,
         response: { 204: Type.Null(), ...refusals(400, 404, 409) },

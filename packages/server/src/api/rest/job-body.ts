@@ -69,16 +69,16 @@ export const sharedOptions = {
     }),
   ),
   retry: optional(RetryBody),
-  attemptTimeoutMs: optional(timeout("Time limit of one attempt.", "1 hour")),
+  attemptTimeoutMs: optional(timeout("Timeout of one attempt.", "1 hour")),
   queueTimeoutMs: optional(
-    timeout("Time limit from when the job is due until its first attempt starts.", "no limit"),
+    timeout("Timeout from when the job is due until its first attempt starts.", "no limit"),
   ),
-  deadlineMs: optional(timeout("Time limit of the whole job, retries included.", "no limit")),
+  deadlineMs: optional(timeout("Deadline of the whole job, retries included.", "no limit")),
   heartbeatTimeoutMs: optional(
     timeout("Longest time between two progress reports or heartbeats of the handler.", "no limit"),
   ),
   cancelGraceMs: optional(
-    milliseconds("Time that a handler has to finish after it was told to stop. Default: 10000."),
+    milliseconds("Grace period for a handler to stop after it is aborted. Default: 10000."),
   ),
 };
 
@@ -87,7 +87,7 @@ const labels = (description: string) =>
 /** Which workers run a job. */
 export const wantsOptions = {
   requires: labels(
-    `Only workers with these labels run the job, at most ${WANTED_LABELS_MAX}. \`>=2.1\` is a least version.`,
+    `Only workers with these labels run the job, at most ${WANTED_LABELS_MAX}. \`>=2.1\` is a minimum version.`,
   ),
   prefers: labels(
     "A new job goes to a worker with these labels that has a free slot, or else to another one.",
@@ -102,7 +102,7 @@ export const wantsOptions = {
 export const JobBody = Type.Object(
   {
     task: Type.String({
-      description: "Name of a task that a worker or a definition has made known.",
+      description: "Name of a registered task.",
     }),
     input: Type.Optional(
       Type.Unknown({
@@ -155,7 +155,7 @@ export const JobBody = Type.Object(
       }),
     ),
   },
-  { $id: "JobBody", additionalProperties: false, description: "What to run and how." },
+  { $id: "JobBody", additionalProperties: false, description: "A job submission." },
 );
 export type JobBody = Static<typeof JobBody>;
 

@@ -13,7 +13,7 @@ import { optional } from "./optional.ts";
 import { refusals } from "./refusals.ts";
 
 export const reason = optional(
-  Type.String({ description: `Shown to people, at most ${REASON_CHARACTERS_MAX} characters.` }),
+  Type.String({ description: `Free text, at most ${REASON_CHARACTERS_MAX} characters.` }),
 );
 const limit = optional(
   Type.Integer({
@@ -41,7 +41,7 @@ export function jobChangeRoutes(app: HttpApp): void {
       schema: {
         operationId: "cancelJob",
         summary: "Cancels a job",
-        description: "200 when it ended at once; 202 when it runs and its worker was told to stop.",
+        description: "200 if the job was cancelled immediately; 202 if it is running and cancellation was requested.",
         tags: ["jobs"],
         params: JobParams,
         body: Type.Object({ reason }, { additionalProperties: false }),
@@ -67,9 +67,9 @@ export function jobChangeRoutes(app: HttpApp): void {
         body: Type.Object({ filter: FilterBody, limit, reason }, { additionalProperties: false }),
         response: {
           200: Type.Object({
-            cancelledCount: Type.Integer({ description: "Ended at once." }),
+            cancelledCount: Type.Integer({ description: "Cancelled immediately." }),
             requestedCount: Type.Integer({
-              description: "Running; their workers were told to stop.",
+              description: "Running jobs whose cancellation was requested.",
             }),
             hasMore,
           }),
@@ -95,7 +95,7 @@ export function jobChangeRoutes(app: HttpApp): void {
       preValidation: acceptNoBody,
       schema: {
         operationId: "redriveJob",
-        summary: "Puts a dead job back to its queue",
+        summary: "Redrives a dead job",
         tags: ["jobs"],
         params: JobParams,
         body: Type.Object({}, { additionalProperties: false }),
@@ -116,7 +116,7 @@ export function jobChangeRoutes(app: HttpApp): void {
     {
       schema: {
         operationId: "redriveJobs",
-        summary: "Puts dead jobs that match a filter back to their queues",
+        summary: "Redrives dead jobs that match a filter",
         tags: ["jobs"],
         body: Type.Object({ filter: FilterBody, limit }, { additionalProperties: false }),
         response: {

@@ -33,8 +33,8 @@ export const ErrorGroups = Type.Object(
         count: Type.Integer(),
         firstAt: Instant,
         lastAt: Instant,
-        message: Type.String({ description: "Of the latest of them." }),
-        jobId: Type.String({ format: "uuid", description: "Of the latest of them." }),
+        message: Type.String({ description: "From the most recent job in the group." }),
+        jobId: Type.String({ format: "uuid", description: "From the most recent job in the group." }),
       }),
     ),
     isPartial: Type.Boolean({
@@ -46,7 +46,7 @@ export const ErrorGroups = Type.Object(
 
 export const JobHistory = Type.Object(
   {
-    stepMs: Type.Integer({ description: "Time that each item stands for." }),
+    stepMs: Type.Integer({ description: "Bucket width." }),
     items: Type.Array(
       Type.Object({
         at: Instant,
@@ -55,10 +55,10 @@ export const JobHistory = Type.Object(
         dead: Type.Integer(),
         cancelled: Type.Integer(),
       }),
-      { description: "Oldest first. Steps in which nothing happened are left out." },
+      { description: "Oldest first. Empty buckets are omitted." },
     ),
   },
-  { $id: "JobHistory", description: "Jobs that came and ended, by time." },
+  { $id: "JobHistory", description: "Time series of submitted and finished jobs." },
 );
 
 export function jobCountRoutes(app: HttpApp): void {
@@ -67,7 +67,7 @@ export function jobCountRoutes(app: HttpApp): void {
     {
       schema: {
         operationId: "jobHistory",
-        summary: "Jobs that came and ended, by time",
+        summary: "Returns a time series of submitted and finished jobs",
         description: "For charts. Counts are a few seconds behind.",
         tags: ["jobs"],
         querystring: Type.Object(
@@ -78,7 +78,7 @@ export function jobCountRoutes(app: HttpApp): void {
               }),
             ),
             queue: Type.Optional(Type.String()),
-            task: Type.Optional(Type.String({ description: "Not together with queue." })),
+            task: Type.Optional(Type.String({ description: "Mutually exclusive with queue." })),
           },
           { additionalProperties: false },
         ),
@@ -112,7 +112,7 @@ export function jobCountRoutes(app: HttpApp): void {
             quick: Type.Optional(
               Type.Boolean({
                 description:
-                  "For screens: counts up to 10,000 jobs, and looks at the latest 100,000 finished ones only.",
+                  "Fast count for dashboards: stops at 10,000 jobs and scans only the latest 100,000 finished ones.",
               }),
             ),
           },

@@ -30,13 +30,13 @@ export function jobEventRoutes(app: HttpApp, options: RouteOptions): void {
         operationId: "watchJob",
         summary: "Watches one job",
         description:
-          "Server-sent events named `job`, each a whole job: its present shape, then again after each " +
+          "Server-sent events named `job`, each a whole job: its current state, then again after each " +
           "change, ending after its final state. A browser that reconnects after the end gets 204 and stops.",
         tags: ["jobs"],
         params: JobParams,
         response: {
           200: Type.Unsafe<string>(eventStream("job", "Job")),
-          204: Type.Null({ description: "Last-Event-ID was the job's end: nothing will come." }),
+          204: Type.Null({ description: "Last-Event-ID was the job's final event." }),
           ...refusals(400, 404, 429),
         },
       },
@@ -79,7 +79,7 @@ export function jobEventRoutes(app: HttpApp, options: RouteOptions): void {
               Type.Integer({
                 minimum: 0,
                 maximum: Number.MAX_SAFE_INTEGER,
-                description: "Absent: from now on. The header Last-Event-ID goes before it.",
+                description: "Default: only new events. The Last-Event-ID header takes precedence.",
               }),
             ),
           },

@@ -50,7 +50,7 @@ export const FilterBody = Type.Object(
   },
   {
     additionalProperties: false,
-    description: "All given conditions must hold. An empty object matches every job.",
+    description: "All given conditions must match. An empty object matches every job.",
   },
 );
 

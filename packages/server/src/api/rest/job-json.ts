@@ -29,19 +29,19 @@ export const Attempt = Type.Object(
     finishedAt: orNull(Instant),
     error: orNull(JobErrorJson),
   },
-  { $id: "Attempt", description: "One try of a job." },
+  { $id: "Attempt", description: "One attempt of a job." },
 );
 
 export const HoldJson = Type.Object(
   {
     kind: Type.Enum(HOLD_KINDS, { type: "string" }),
-    message: Type.String({ description: "What is wrong, and what helps." }),
+    message: Type.String({ description: "The cause and how to resolve it." }),
     since: orNull(Instant),
     by: orNull(Type.String({ description: "Who caused it." })),
     until: orNull(Instant),
-    command: orNull(Type.String({ description: "What ends it, at the end of the message too." })),
+    command: orNull(Type.String({ description: "The command that resolves it; also included in the message." })),
   },
-  { $id: "Hold", description: "A reason why something does not run." },
+  { $id: "Hold", description: "A wait reason." },
 );
 
 const jobFields = {
@@ -67,14 +67,14 @@ const jobFields = {
     Type.String({ description: "null: input is JSON. Otherwise input is base64." }),
   ),
   attemptTimeoutMs: orNull(
-    Type.Integer({ description: "The limit that the job itself asked for." }),
+    Type.Integer({ description: "The timeout set on the job itself." }),
   ),
-  runId: orNull(Type.String({ description: "The run whose step it is." })),
+  runId: orNull(Type.String({ description: "The run that owns the job." })),
   step: orNull(
     Type.Object(
       {
         name: Type.String(),
-        branch: orNull(Type.Integer({ description: "Of a step with each." })),
+        branch: orNull(Type.Integer({ description: "Item index, for a step with each." })),
       },
       { description: "The step of that run. null in lists." },
     ),
@@ -88,10 +88,10 @@ export const Job = Type.Object(
   {
     ...jobFields,
     input: Type.Optional(
-      Type.Unknown({ description: "Absent where payloads were not asked for." }),
+      Type.Unknown({ description: "Absent unless payloads were requested." }),
     ),
     result: Type.Optional(Type.Unknown({ description: "Present when succeeded." })),
-    progress: Type.Optional(Type.Unknown({ description: "The latest that the handler reported." })),
+    progress: Type.Optional(Type.Unknown({ description: "The latest progress that the handler reported." })),
   },
   { $id: "Job" },
 );
@@ -107,7 +107,7 @@ export const JobPage = Type.Object(
       Type.String({
         format: "date-time",
         description:
-          "Present when the search was cut short: jobs before this were not looked at. The next page goes on.",
+          "Present if the search timed out: older jobs were not scanned. The next page continues from here.",
       }),
     ),
   },
@@ -124,7 +124,7 @@ export const JobResult = Type.Object(
 );
 export const JobEvent = Type.Object(
   {
-    sequence: Type.Integer({ description: "Give it back as Last-Event-ID to go on after it." }),
+    sequence: Type.Integer({ description: "Send it as Last-Event-ID to resume after this event." }),
     at: Instant,
     jobId: Type.String({ format: "uuid" }),
     task: Type.String(),
@@ -146,7 +146,7 @@ export const LogLine = Type.Object(
 );
 export const LogPage = Type.Object(
   { items: Type.Array(refTo(LogLine)), nextCursor: orNull(Type.String()) },
-  { $id: "LogPage", description: "In the order of writing. nextCursor is null on the last page." },
+  { $id: "LogPage", description: "Oldest first. nextCursor is null on the last page." },
 );
 
 const jobFieldsSchema = Type.Object(jobFields);

@@ -18,7 +18,7 @@ export const Submitted = Type.Object(
     id: Type.String({ format: "uuid" }),
     state: Type.String({ enum: JOB_STATES, description: "State at acceptance." }),
     isDuplicate: Type.Boolean({
-      description: "True when an idempotency key or a unique key led to an earlier job.",
+      description: "True if an idempotency key or a unique key matched an existing job.",
     }),
     warning: orNull(
       Type.String({
@@ -52,7 +52,7 @@ export function submitRoutes(app: HttpApp): void {
         operationId: "submitJob",
         summary: "Submits a job",
         description:
-          "Answered after the job is stored: 201, or 200 when a key led to an earlier job. The " +
+          "Responds after the commit: 201, or 200 if a key matched an existing job. The " +
           "header Idempotency-Key does the same as the property idempotencyKey.",
         tags: ["jobs"],
         body: JobBody,
@@ -86,10 +86,10 @@ export function submitRoutes(app: HttpApp): void {
         validatorCompiler: listCompiler("jobs", { minItems: 1, maxItems: BULK_JOBS_MAX }),
         schema: {
           operationId: "submitJobs",
-          summary: "Submits 1 to 10,000 jobs, all or none",
+          summary: "Submits 1 to 10,000 jobs atomically",
           description:
-            "Every bad job is reported with its index in details.items of a bulk_rejected problem; " +
-            "then none is accepted. A single bad job gets the problem that it has by itself.",
+            "Every invalid job is reported with its index in details.items of a bulk_rejected problem; " +
+            "then none is accepted. A single invalid job returns its own error.",
           tags: ["jobs"],
           body: BulkBody,
           response: {

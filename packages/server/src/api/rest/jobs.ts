@@ -49,7 +49,7 @@ export function jobRoutes(app: HttpApp, { longRequests }: RouteOptions): void {
       schema: {
         operationId: "listJobs",
         summary: "Lists jobs, newest first",
-        description: "Payloads are left out unless asked for. The header Link names the next page.",
+        description: "Payloads are omitted unless requested. The Link header points to the next page.",
         tags: ["jobs"],
         querystring: Type.Object(
           {
@@ -61,7 +61,7 @@ export function jobRoutes(app: HttpApp, { longRequests }: RouteOptions): void {
               Type.Integer({
                 minimum: 1,
                 maximum: SEARCH_MS_MAX,
-                description: `After this time a search answers with what it has found. Default: ${SEARCH_MS_MAX}.`,
+                description: `Search timeout, after which partial results are returned. Default: ${SEARCH_MS_MAX}.`,
               }),
             ),
           },
@@ -112,10 +112,10 @@ export function jobRoutes(app: HttpApp, { longRequests }: RouteOptions): void {
     {
       schema: {
         operationId: "getJobSpec",
-        summary: "The body that submits a job once more",
+        summary: "Returns a request body that resubmits the job",
         description:
-          "With everything that was asked for, except its start time and its idempotency key. What the job left open stands " +
-          "as its task had it then. Change what you like, and send it to POST /jobs.",
+          "Includes all options except the start time and the idempotency key. Options that the job did not set have " +
+          "the task's defaults at submit time. Edit it and send it to POST /jobs.",
         tags: ["jobs"],
         params: JobParams,
         response: { 200: textOf(JobBody), ...refusals(400, 404) },
@@ -132,8 +132,8 @@ export function jobRoutes(app: HttpApp, { longRequests }: RouteOptions): void {
     {
       schema: {
         operationId: "getJobResult",
-        summary: "How a job ended",
-        description: "200 when it has ended, in whichever way; 202 when it has not within waitMs.",
+        summary: "Returns the result of a job",
+        description: "200 if the job is in a final state; 202 if it has not finished within waitMs.",
         tags: ["jobs"],
         params: JobParams,
         querystring: Type.Object(
@@ -193,7 +193,7 @@ export function jobRoutes(app: HttpApp, { longRequests }: RouteOptions): void {
     {
       schema: {
         operationId: "listLogs",
-        summary: "Log lines of a job in the order of writing",
+        summary: "Lists a job's log lines, oldest first",
         tags: ["jobs"],
         params: JobParams,
         querystring: Type.Object(

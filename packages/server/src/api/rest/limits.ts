@@ -19,25 +19,25 @@ const definition = {
     }),
   ),
   count: optional(
-    Type.Integer({ description: "Permits of each key. Absent: only the rate counts." }),
+    Type.Integer({ description: "Permits per key. Absent: no concurrency limit." }),
   ),
   rate: optional(
     Type.Object(
       {
         count: Type.Integer(),
         perMs: Type.Integer(),
-        burst: optional(Type.Integer({ description: "Starts at once, after a rest. Default 1." })),
+        burst: optional(Type.Integer({ description: "Burst size. Default 1." })),
         isWindowed: optional(
           Type.Boolean({
             description:
-              "Counts anew at each full `perMs` of the UTC clock, and lets jobs start at any time in between.",
+              "Uses fixed windows of `perMs`, aligned to UTC, instead of evenly spaced starts.",
           }),
         ),
       },
       {
         additionalProperties: false,
         description:
-          "How many jobs with one key start in a time, at equal distances but for a burst.",
+          "Rate limit per key. Starts are evenly spaced, except for a burst.",
       },
     ),
   ),
@@ -71,7 +71,7 @@ export const Limit = Type.Object(
       description: "The keys with the most permits in use.",
     }),
   },
-  { $id: "Limit", description: "A limit of how many jobs run at the same time." },
+  { $id: "Limit", description: "A concurrency limit, rate limit or fair share." },
 );
 const NameParams = Type.Object({ name: Type.String() });
 
@@ -96,7 +96,7 @@ export function limitRoutes(app: HttpApp): void {
         operationId: "putLimit",
         summary: "Creates or replaces a limit",
         description:
-          "It holds for new jobs, and within seconds for those that wait. What runs continues.",
+          "Applies to new jobs immediately and to waiting jobs within seconds. Running jobs continue.",
         tags: ["limits"],
         params: NameParams,
         body: Type.Object(definition, { additionalProperties: false }),
@@ -128,7 +128,7 @@ export function limitRoutes(app: HttpApp): void {
       schema: {
         operationId: "deleteLimit",
         summary: "Deletes a limit",
-        description: "Jobs that wait for it go on.",
+        description: "Jobs waiting for it are released.",
         tags: ["limits"],
         params: NameParams,
         response: { 204: Type.Null(), ...refusals(404) },

@@ -23,7 +23,7 @@ export function namespaceRoutes(app: HttpApp): void {
         operationId: "putQuota",
         summary: "Sets the quotas of the namespace",
         description:
-          "Waiting jobs, running jobs, and submitted jobs per second and server. Absent ones are lifted.",
+          "Waiting jobs, running jobs, and submitted jobs per second and server. Omitted quotas are removed.",
         tags: ["access"],
         body: Quota,
         response: { 200: Quota, ...refusals(400, 404) },

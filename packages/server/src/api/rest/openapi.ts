@@ -23,7 +23,7 @@ export function serveOpenApi(app: HttpApp, version: string): void {
         title: "Baton",
         version,
         description:
-          "Submit jobs, look at them, change them, watch them. Times are RFC 3339, durations " +
+          "Submit, inspect, manage and watch jobs. Times are RFC 3339, durations " +
           "milliseconds, absent values null. Errors are RFC 9457 problem documents.",
       },
       components: { parameters: NAMESPACE_PARAMETERS },
@@ -65,7 +65,7 @@ export function serveOpenApi(app: HttpApp, version: string): void {
 }
 
 const NAMESPACE = {
-  description: "The namespace that the request is about. Default: default.",
+  description: "The namespace of the request. Default: default.",
   schema: { type: "string" },
 } as const;
 const NAMESPACE_PARAMETERS = {

@@ -13,7 +13,7 @@ export const Problem = Type.Object(
     title: Type.String(),
     status: Type.Integer(),
     detail: Type.String({ description: "What was expected and what was received." }),
-    code: Type.String({ description: "A code of docs/errors.md. Programs decide by this." }),
+    code: Type.String({ description: "Stable error code, see docs/errors.md." }),
     details: Type.Record(Type.String(), Type.Unknown(), {
       description: "Ids and indexes. For bulk_rejected: items of {index, code, message}.",
     }),

@@ -6,7 +6,7 @@ import { Instant, instantJson } from "./job-json.ts";
 import { orNull, refTo } from "./optional.ts";
 import { refusals } from "./refusals.ts";
 
-const count = Type.Integer({ description: "Exact up to 10000, then 10000." });
+const count = Type.Integer({ description: "Capped at 10000." });
 export const Queue = Type.Object(
   {
     name: Type.String(),
@@ -44,8 +44,8 @@ export function queueRoutes(app: HttpApp): void {
       preValidation: acceptNoBody,
       schema: {
         operationId: "pauseQueue",
-        summary: "Stops a queue from starting jobs",
-        description: "Running jobs go on. A queue that does not exist is made, paused.",
+        summary: "Pauses a queue",
+        description: "Running jobs continue. A queue that does not exist is created paused.",
         tags: ["queues"],
         params: QueueParams,
         body: Type.Object({ reason }, { additionalProperties: false }),
@@ -64,7 +64,7 @@ export function queueRoutes(app: HttpApp): void {
       preValidation: acceptNoBody,
       schema: {
         operationId: "resumeQueue",
-        summary: "Lets a paused queue start jobs again",
+        summary: "Resumes a queue",
         tags: ["queues"],
         params: QueueParams,
         body: Type.Object({}, { additionalProperties: false }),

@@ -47,9 +47,9 @@ const WithReason = Type.Object({ reason }, { additionalProperties: false });
 
 const RunBody = Type.Object(
   {
-    workflow: optional(Type.String({ description: "Not together with definition." })),
+    workflow: optional(Type.String({ description: "Mutually exclusive with definition." })),
     version: optional(Type.Integer({ description: "Default: the latest." })),
-    definition: Type.Optional(Type.Unknown({ description: "For this run alone." })),
+    definition: Type.Optional(Type.Unknown({ description: "Inline definition, used only for this run." })),
     input: Type.Optional(Type.Unknown()),
     correlationId: optional(Type.String()),
     tags: optional(Type.Array(Type.String())),
@@ -62,9 +62,9 @@ const RunBody = Type.Object(
       Type.Object(
         {
           key: Type.String(),
-          count: Type.Integer({ description: "Runs at the same time." }),
+          count: Type.Integer({ description: "Maximum number of concurrent runs." }),
         },
-        { additionalProperties: false, description: "Limits the runs with one key." },
+        { additionalProperties: false, description: "Concurrency limit for runs with the same key." },
       ),
     ),
     whenFull: optional(
@@ -104,7 +104,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     {
       schema: {
         operationId: "startRun",
-        summary: "Starts a run of a workflow, or of a definition that is sent with it",
+        summary: "Starts a run of a stored workflow or an inline definition",
         tags,
         body: RunBody,
         response: { 200: Started, 201: Started, ...refusals(400, 404, 409, 413, 415, 429) },
@@ -133,10 +133,10 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
         validatorCompiler: listCompiler("runs"),
         schema: {
           operationId: "startRuns",
-          summary: "Starts 1 to 1,000 runs, all or none",
+          summary: "Starts 1 to 1,000 runs atomically",
           description:
-            "Every bad run is reported with its index in details.items of a bulk_rejected problem; " +
-            "then none is started. A single bad run gets the problem that it has by itself.",
+            "Every invalid run is reported with its index in details.items of a bulk_rejected problem; " +
+            "then none is started. A single invalid run returns its own error.",
           tags,
           body: Type.Object(
             { runs: Type.Unsafe<readonly unknown[]>({ type: "array", items: RunBody }) },
@@ -222,7 +222,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
         operationId: "watchRun",
         summary: "Watches one run",
         description:
-          "Server-sent events named `run`, each a whole run: as it is, then after changes, up to its end.",
+          "Server-sent events named `run`, each a whole run: its current state, then after each change until it finishes.",
         tags,
         params: Params,
         response: {
@@ -281,11 +281,11 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
       preValidation: acceptNoBody,
       schema: {
         operationId: "restartRun",
-        summary: "Begins a run anew, whatever its state is",
+        summary: "Restarts a run in any state",
         tags,
         params: Params,
         body: Type.Object(
-          { input: Type.Optional(Type.Unknown({ description: "Default: its own." })) },
+          { input: Type.Optional(Type.Unknown({ description: "Default: the original input." })) },
           { additionalProperties: false },
         ),
         response: done,
@@ -307,8 +307,8 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
       preValidation: acceptNoBody,
       schema: {
         operationId: "pauseRun",
-        summary: "Starts no further steps of a run",
-        description: "Running steps go on.",
+        summary: "Pauses a run",
+        description: "Running steps continue.",
         tags,
         params: Params,
         body: WithReason,
@@ -327,7 +327,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
       preValidation: acceptNoBody,
       schema: {
         operationId: "resumeRun",
-        summary: "Lets a paused run go on",
+        summary: "Resumes a run",
         tags,
         params: Params,
         body: Empty,
@@ -346,8 +346,8 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
       preValidation: acceptNoBody,
       schema: {
         operationId: "cancelRun",
-        summary: "Stops the steps of a run, and then runs its steps for the end",
-        description: "A second call stops these too.",
+        summary: "Cancels a run, then runs its finally steps",
+        description: "A second call also cancels the finally steps.",
         tags,
         params: Params,
         body: WithReason,
@@ -366,7 +366,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
       preValidation: acceptNoBody,
       schema: {
         operationId: "retryRun",
-        summary: "Runs the failed and cancelled steps of a run again, and those behind them",
+        summary: "Retries a run's failed and cancelled steps and their downstream steps",
         tags,
         params: Params,
         body: Empty,
@@ -384,14 +384,14 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     {
       schema: {
         operationId: "signalRun",
-        summary: "Tells a run something that one of its steps waits for, now or later",
+        summary: "Sends a signal to a run; it is buffered until a step waits for it",
         tags,
         params: Type.Object({ id: Type.String(), name: Type.String() }),
         body: Type.Object(
           {
             payload: Type.Optional(Type.Unknown({ description: "The output of the step." })),
             id: optional(
-              Type.String({ description: "A second signal with the same id counts for nothing." }),
+              Type.String({ description: "Deduplication id: a second signal with the same id is ignored." }),
             ),
           },
           { additionalProperties: false },
@@ -416,11 +416,11 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
       preValidation: acceptNoBody,
       schema: {
         operationId: "rerunStep",
-        summary: "Runs a step and all that follow it again",
+        summary: "Reruns a step and its downstream steps",
         tags,
         params: Type.Object({ id: Type.String(), step: Type.String() }),
         body: Type.Object(
-          { input: Type.Optional(Type.Unknown({ description: "In place of the step's own." })) },
+          { input: Type.Optional(Type.Unknown({ description: "Overrides the step's input." })) },
           { additionalProperties: false },
         ),
         response: done,
@@ -443,8 +443,8 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     {
       schema: {
         operationId: "getApprovalLink",
-        summary: "The link by which people decide about an approval step",
-        description: "Whoever has it can approve or reject the step, once, for 30 days.",
+        summary: "Returns the approval link of a step",
+        description: "Anyone with the link can approve or reject the step, once, within 30 days.",
         tags,
         params: Type.Object({ id: Type.String(), step: Type.String() }),
         response: { 200: Type.Object({ url: Type.String() }), ...refusals(404) },
@@ -462,7 +462,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
       preValidation: acceptNoBody,
       schema: {
         operationId: "skipStep",
-        summary: "Goes on as if a step had succeeded without an output",
+        summary: "Skips a step, as if it had succeeded without an output",
         tags,
         params: Type.Object({ id: Type.String(), step: Type.String() }),
         body: Empty,

@@ -35,7 +35,7 @@ const textOrList = (description: string) =>
 
 export const RuleBody = Type.Object(
   {
-    cron: textOrList("One or more lines, such as 0 9 * * 1-5."),
+    cron: textOrList("One or more cron expressions, such as 0 9 * * 1-5."),
     dialect: optional(
       Type.Enum(CRON_DIALECTS, { type: "string", description: "Default: standard, five fields." }),
     ),
@@ -48,7 +48,7 @@ export const RuleBody = Type.Object(
         { additionalProperties: false },
       ),
     ),
-    at: textOrList("Instants: RFC 3339 with an offset."),
+    at: textOrList("Timestamps: RFC 3339 with an offset."),
     timeZone: optional(text("IANA name, such as Europe/Lisbon. Default: UTC.")),
     clockChange: optional(
       Type.Object(
@@ -62,7 +62,7 @@ export const RuleBody = Type.Object(
           doubled: optional(
             Type.Enum(DOUBLED_TIMES, {
               type: "string",
-              description: "A local time that comes twice. Default: first.",
+              description: "A local time that occurs twice. Default: first.",
             }),
           ),
         },
@@ -72,11 +72,11 @@ export const RuleBody = Type.Object(
     calendars: optional(
       Type.Object(
         {
-          leaveOut: optional(textList("Ticks inside of any of these calendars are left out.")),
-          keep: optional(textList("Ticks outside of all of these calendars are left out.")),
+          leaveOut: optional(textList("Excludes ticks inside any of these calendars.")),
+          keep: optional(textList("Excludes ticks outside all of these calendars.")),
           isMovedToNextDay: optional(
             Type.Boolean({
-              description: "Ticks that would be left out run on the next day that allows them.",
+              description: "Moves excluded ticks to the next allowed day.",
             }),
           ),
         },
@@ -85,10 +85,10 @@ export const RuleBody = Type.Object(
     ),
     startAt: optional(text("No tick before this instant.")),
     endAt: optional(text("No tick at this instant or later.")),
-    tickCount: optional(Type.Integer({ description: "Ticks until the rule ends." })),
+    tickCount: optional(Type.Integer({ description: "Maximum number of ticks." })),
     spreadMs: optional(
       Type.Integer({
-        description: `Runs later by a constant of the schedule's own, 0 to this; at most ${SCHEDULE_SPREAD_MS_MAX}.`,
+        description: `Delays each schedule by a fixed offset between 0 and this value; at most ${SCHEDULE_SPREAD_MS_MAX}.`,
       }),
     ),
   },
@@ -114,7 +114,7 @@ const PolicyBody = Type.Object(
       }),
     ),
     catchUpWindowMs: optional(
-      Type.Integer({ description: "How late a tick may be that all still runs. Default: a day." }),
+      Type.Integer({ description: "Maximum age of the ticks that catchUp: all runs. Default: one day." }),
     ),
     pauseAfterFailures: optional(
       Type.Integer({
@@ -156,11 +156,11 @@ const scheduleFields = {
   id: Type.String({ format: "uuid" }),
   name: Type.String(),
   description: orNull(Type.String()),
-  summary: text("The rule in words."),
+  summary: text("Human-readable description of the rule."),
   nextAt: orNull(Instant),
   lastAt: orNull(Instant),
   lastSuccessAt: orNull(Instant),
-  failureCount: Type.Integer({ description: "Ticks in a row whose jobs died." }),
+  failureCount: Type.Integer({ description: "Consecutive failed ticks." }),
   runningCount: Type.Integer(),
   bufferedCount: Type.Integer(),
   pause: orNull(
@@ -174,7 +174,7 @@ const scheduleFields = {
   source: orNull(Type.Object({ name: Type.String(), version: Type.String() })),
   createdAt: Instant,
   updatedAt: Instant,
-  warnings: textList("What is allowed and probably not meant."),
+  warnings: textList("Warnings about valid but probably unintended settings."),
 };
 const ScheduleFields = Type.Object(scheduleFields);
 export const Schedule = Type.Object(
@@ -241,7 +241,7 @@ export const PlannedTick = Type.Object(
     clockChange: orNull(
       Type.Object({
         kind: Type.Enum(["moved", "first_of_two", "second_of_two"], { type: "string" }),
-        localTime: text("What the rule names: 2026-03-29T02:30:00."),
+        localTime: text("Local time, such as 2026-03-29T02:30:00."),
       }),
     ),
   },
@@ -263,10 +263,10 @@ export const TickEntry = Type.Object(
     nominalAt: Instant,
     lastNominalAt: Type.String({
       format: "date-time",
-      description: "Of the last tick of a range that was skipped; otherwise as nominalAt.",
+      description: "The last tick of a skipped range; otherwise equal to nominalAt.",
     }),
     count: Type.Integer(),
-    isCountExact: Type.Boolean({ description: "Otherwise there are more than count." }),
+    isCountExact: Type.Boolean({ description: "If false, count is a lower bound." }),
     at: Type.String({ format: "date-time", description: "When it was decided." }),
     jobId: orNull(Type.String({ format: "uuid" })),
     jobState: orNull(Type.Enum(JOB_STATES, { type: "string" })),

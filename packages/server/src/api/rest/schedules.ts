@@ -44,7 +44,7 @@ export function scheduleRoutes(app: HttpApp): void {
         querystring: Type.Object(
           {
             namePrefix: Type.Optional(Type.String()),
-            source: Type.Optional(Type.String({ description: "The program that keeps them." })),
+            source: Type.Optional(Type.String({ description: "The application that owns the schedules." })),
             isPaused: Type.Optional(Type.Boolean()),
             limit: Type.Optional(limitQuery(LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX)),
             cursor: Cursor,
@@ -84,8 +84,8 @@ export function scheduleRoutes(app: HttpApp): void {
     {
       schema: {
         operationId: "putSchedule",
-        summary: "Creates a schedule, or replaces what it says",
-        description: "Takes effect at once. A pause stays. 201 when the schedule is new.",
+        summary: "Creates or replaces a schedule",
+        description: "Takes effect immediately. A paused schedule stays paused. 201 if the schedule is new.",
         tags,
         params: Params,
         body: ScheduleBody,
@@ -119,7 +119,7 @@ export function scheduleRoutes(app: HttpApp): void {
       schema: {
         operationId: "deleteSchedule",
         summary: "Deletes a schedule",
-        description: "Jobs of its ticks go on.",
+        description: "Its unfinished jobs continue.",
         tags,
         params: Params,
         response: { 204: Type.Null(), ...refusals(404) },
@@ -137,14 +137,14 @@ export function scheduleRoutes(app: HttpApp): void {
       preValidation: acceptNoBody,
       schema: {
         operationId: "pauseSchedule",
-        summary: "Stops a schedule from starting jobs",
-        description: "Running jobs go on. A paused one gets the new reason and end.",
+        summary: "Pauses a schedule",
+        description: "Running jobs continue. If already paused, updates the reason and the end time.",
         tags,
         params: Params,
         body: Type.Object(
           {
             reason,
-            until: optional(Type.String({ description: "It resumes by itself then. RFC 3339." })),
+            until: optional(Type.String({ description: "When to resume automatically. RFC 3339." })),
           },
           { additionalProperties: false },
         ),
@@ -166,7 +166,7 @@ export function scheduleRoutes(app: HttpApp): void {
       preValidation: acceptNoBody,
       schema: {
         operationId: "resumeSchedule",
-        summary: "Lets a paused schedule start jobs again",
+        summary: "Resumes a schedule",
         description: "Ticks that were due during the pause are skipped.",
         tags,
         params: Params,
@@ -187,7 +187,7 @@ export function scheduleRoutes(app: HttpApp): void {
       schema: {
         operationId: "runSchedule",
         summary: "Starts the job of a schedule now",
-        description: "Whatever its rule and policy say, also while it is paused.",
+        description: "Ignores the rule and the policy, and works while the schedule is paused.",
         tags,
         params: Params,
         body: Type.Object({}, { additionalProperties: false }),
@@ -205,14 +205,14 @@ export function scheduleRoutes(app: HttpApp): void {
     {
       schema: {
         operationId: "backfillSchedule",
-        summary: "Runs the ticks of a past range",
-        description: "Each by the rule that was in force then.",
+        summary: "Backfills a past time range",
+        description: "Each tick uses the rule that was in effect at its time.",
         tags,
         params: Params,
         body: Type.Object(
           {
             from: Type.String({ description: "RFC 3339 with an offset." }),
-            to: Type.String({ description: "Not included." }),
+            to: Type.String({ description: "Exclusive." }),
             isConfirmed: optional(
               Type.Boolean({ description: "Needed for more than 1000 ticks." }),
             ),
@@ -241,7 +241,7 @@ export function scheduleRoutes(app: HttpApp): void {
     {
       schema: {
         operationId: "listTicks",
-        summary: "What became of the ticks of a schedule, newest first",
+        summary: "Lists a schedule's past ticks and their outcomes, newest first",
         tags,
         params: Params,
         querystring: Type.Object(
@@ -276,7 +276,7 @@ export function scheduleRoutes(app: HttpApp): void {
         tags,
         body: Type.Object(
           {
-            name: optional(Type.String({ description: "A schedule. Not together with rule." })),
+            name: optional(Type.String({ description: "Schedule name. Mutually exclusive with rule." })),
             rule: Type.Optional(RuleBody),
             from: range.from,
             limit: optional(Type.Integer({ description: `Default: ${PREVIEW_TICKS_DEFAULT}.` })),
@@ -289,7 +289,7 @@ export function scheduleRoutes(app: HttpApp): void {
             timeZone: Type.String(),
             ticks: Type.Array(refTo(PlannedTick)),
             skippedTimes: Type.Array(Type.Object({ jumpAt: Instant, localTime: Type.String() }), {
-              description: "Local times that a clock change leaves out.",
+              description: "Local times skipped by a daylight saving change.",
             }),
           }),
           ...refusals(400, 404),
@@ -326,7 +326,7 @@ export function scheduleRoutes(app: HttpApp): void {
         body: Type.Object({ rule: RuleBody, ...range }, { additionalProperties: false }),
         response: {
           200: Type.Object({
-            summary: Type.String({ description: "The new rule in words." }),
+            summary: Type.String({ description: "Human-readable description of the new rule." }),
             removed: Type.Array(refTo(PlannedTick)),
             added: Type.Array(refTo(PlannedTick)),
             kept: Type.Array(refTo(PlannedTick)),
@@ -378,7 +378,7 @@ export function calendarRoutes(app: HttpApp): void {
       schema: {
         operationId: "putCalendar",
         summary: "Creates or replaces a calendar",
-        description: "Schedules that name it follow it at once.",
+        description: "Applies immediately to the schedules that use it.",
         tags,
         params: Params,
         body: CalendarBody,

@@ -9,7 +9,7 @@ import { refusals } from "./refusals.ts";
 
 export const Secret = Type.Object(
   { name: Type.String(), updatedAt: Instant, updatedBy: Type.String() },
-  { $id: "Secret", description: "A secret without its value, which no answer contains." },
+  { $id: "Secret", description: "Secret metadata. The value is never returned." },
 );
 const NameParams = Type.Object({ name: Type.String() });
 

@@ -11,15 +11,15 @@ import { refTo } from "./optional.ts";
 
 export const Settings = Type.Object(
   {
-    version: Type.String({ description: "Of the server that answers." }),
+    version: Type.String({ description: "Version of the responding server." }),
     finishedDays: Type.Integer({
-      description: "For how many days succeeded and cancelled jobs are kept after their end.",
+      description: "Retention of succeeded and cancelled jobs, in days.",
     }),
-    deadDays: Type.Integer({ description: "The same for dead jobs." }),
-    payloadBytesMax: Type.Integer({ description: "Size of an input or a result." }),
+    deadDays: Type.Integer({ description: "Retention of dead jobs, in days." }),
+    payloadBytesMax: Type.Integer({ description: "Maximum size of an input or a result." }),
     bulkJobsMax: Type.Integer({ description: "Jobs that one call can submit." }),
   },
-  { $id: "Settings", description: "What the server keeps and accepts." },
+  { $id: "Settings", description: "The server's retention periods and size limits." },
 );
 
 export interface SettingsOptions {
@@ -44,7 +44,7 @@ export function settingsRoutes(app: HttpApp, options: SettingsOptions): void {
     {
       schema: {
         operationId: "getSettings",
-        summary: "What the server keeps and accepts",
+        summary: "Returns the server's retention periods and size limits",
         tags: ["cluster"],
         response: { 200: refTo(Settings) },
       },

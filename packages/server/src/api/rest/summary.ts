@@ -11,10 +11,10 @@ import type { RouteOptions } from "./routes.ts";
 
 export const Summary = Type.Object(
   {
-    sequence: Type.Integer({ description: "Another one than before: some job has changed." }),
+    sequence: Type.Integer({ description: "Changes whenever any job changes." }),
     queues: Type.Array(refTo(Queue)),
   },
-  { $id: "Summary", description: "A namespace in a few numbers." },
+  { $id: "Summary", description: "Summary of a namespace." },
 );
 
 export function summaryRoutes(app: HttpApp, options: RouteOptions): void {
@@ -26,7 +26,7 @@ export function summaryRoutes(app: HttpApp, options: RouteOptions): void {
         summary: "Watches all queues, and whether any job changes",
         description:
           "Server-sent events named `summary`: the state as it is, then again after changes, at most once a second. " +
-          "Made for screens that stay open: the cost does not grow with the number of jobs or of watchers.",
+          "Intended for dashboards: the cost does not grow with the number of jobs or watchers.",
         tags: ["queues"],
         response: {
           200: Type.Unsafe<string>(eventStream("summary", "Summary")),

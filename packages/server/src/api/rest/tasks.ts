@@ -13,13 +13,13 @@ const TaskBody = Type.Object(
   {
     description: optional(Type.String()),
     queue: optional(
-      Type.String({ description: "Where its jobs go that name no queue. Default: default." }),
+      Type.String({ description: "Queue for jobs that do not set one. Default: default." }),
     ),
     ...sharedOptions,
     ...wantsOptions,
     notify: NotifyNames,
     inputSchema: Type.Optional(
-      Type.Unknown({ description: "JSON Schema that inputs must fit. Absent or null: any input." }),
+      Type.Unknown({ description: "JSON Schema that inputs must match. Absent or null: any input." }),
     ),
   },
   { $id: "TaskBody", additionalProperties: false, description: "Defaults of a task's jobs." },
@@ -47,7 +47,7 @@ const taskFields = {
 const TaskFields = Type.Object(taskFields);
 export const Task = Type.Object(
   { ...taskFields, inputSchema: Type.Unknown({ description: "JSON Schema, or null." }) },
-  { $id: "Task", description: "What a task is to the server. null: the server's default." },
+  { $id: "Task", description: "A task definition. null: the server's default." },
 );
 export const TaskList = Type.Object(
   { items: Type.Array(Type.Unsafe<unknown>({ $ref: "Task#" })) },

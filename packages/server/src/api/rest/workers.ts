@@ -20,15 +20,15 @@ export const Worker = Type.Object(
     health: Type.Enum(WORKER_HEALTH, {
       type: "string",
       description:
-        "suspected: no connection, and its lease is not over. failed: its jobs were taken back. recovered: back for less than a minute. left: it said goodbye.",
+        "suspected: disconnected, lease not yet expired. failed: its jobs were reclaimed. recovered: reconnected less than a minute ago. left: shut down gracefully.",
     }),
     server: Type.String({ description: "Name of the server it is connected to." }),
     host: Type.String(),
     pid: Type.Integer(),
     sdk: Type.String(),
-    slots: Type.Integer({ description: "Jobs it runs at a time." }),
+    slots: Type.Integer({ description: "Maximum number of concurrent jobs." }),
     runningCount: Type.Integer(),
-    busySlots: Type.Integer({ description: "Slots that its jobs take." }),
+    busySlots: Type.Integer({ description: "Slots in use." }),
     tasks: Type.Array(Type.String()),
     queues: Type.Array(Type.String()),
     labels: Type.Record(Type.String(), Type.String()),
@@ -49,14 +49,14 @@ export const Server = Type.Object(
     term: orNull(
       Type.Integer({
         description:
-          "Of its leadership: grows whenever another server leads. null: it does not lead.",
+          "Leadership term; increases with each leader change. null: not the leader.",
       }),
     ),
-    isDraining: Type.Boolean({ description: "It takes no workers, and does not lead." }),
+    isDraining: Type.Boolean({ description: "A drained server accepts no workers and cannot be the leader." }),
     grpcAddress: orNull(Type.String()),
     httpAddress: orNull(Type.String()),
     clockAheadMs: Type.Integer({
-      description: "By how much its clock is ahead of the database's; negative when it is behind.",
+      description: "Clock skew relative to the database; negative if the server is behind.",
     }),
   },
   { $id: "Server" },
@@ -68,7 +68,7 @@ export const Refusal = Type.Object(
     name: Type.String(),
     code: Type.String({ description: "Of the error." }),
     message: Type.String(),
-    count: Type.Integer({ description: "How often it has tried." }),
+    count: Type.Integer({ description: "Number of rejected attempts." }),
     lastAt: Instant,
   },
   { $id: "Refusal" },
@@ -109,7 +109,7 @@ export function workerRoutes(app: HttpApp): void {
     {
       schema: {
         operationId: "listRefusals",
-        summary: "Servers and workers that were not let in during the last day, the latest first",
+        summary: "Lists servers and workers rejected in the last day, newest first",
         tags: ["cluster"],
         response: { 200: Type.Object({ items: Type.Array(refTo(Refusal)) }) },
       },
@@ -123,7 +123,7 @@ export function workerRoutes(app: HttpApp): void {
       preValidation: acceptNoBody,
       schema: {
         operationId: "stepDown",
-        summary: "Lets another server lead",
+        summary: "Makes the leader step down",
         tags: ["cluster"],
         response: { 200: refTo(Server), ...refusals(409) },
       },
@@ -132,8 +132,8 @@ export function workerRoutes(app: HttpApp): void {
   );
 
   for (const [action, isDraining, summary] of [
-    ["drain", true, "Takes a server out: its workers connect to others, and it is not ready"],
-    ["undrain", false, "Lets a server have workers again"],
+    ["drain", true, "Drains a server: its workers move to other servers and its readiness check fails"],
+    ["undrain", false, "Returns a drained server to service"],
   ] as const) {
     app.post(
       `/servers/:server/${action}`,

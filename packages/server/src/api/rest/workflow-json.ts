@@ -22,11 +22,11 @@ export const WorkflowBody = Type.Object(
   {
     description: optional(Type.String()),
     inputSchema: Type.Optional(Type.Unknown({ description: "JSON Schema of the input." })),
-    variables: Type.Optional(Type.Unknown({ description: "Their values at the start, by name." })),
+    variables: Type.Optional(Type.Unknown({ description: "Initial values, by name." })),
     steps: Type.Unknown({ description: "By name. See docs/workflows.md." }),
-    finally: Type.Optional(Type.Unknown({ description: "Steps for the end, whatever happened." })),
+    finally: Type.Optional(Type.Unknown({ description: "Cleanup steps that run last, also after a failure or cancellation." })),
     output: Type.Optional(Type.Unknown({ description: "Default: the output of the last step." })),
-    timeoutMs: optional(Type.Integer({ description: "Time limit of a run. Milliseconds." })),
+    timeoutMs: optional(Type.Integer({ description: "Run timeout in milliseconds." })),
     notify: NotifyNames,
     failFast: optional(Type.Boolean({ description: "The first failure stops all other steps." })),
     limit: Type.Optional(
@@ -66,12 +66,12 @@ const summary = {
   startedAt: Instant,
   finishedAt: orNull(Instant),
   error: orNull(JobError),
-  parentId: orNull(Type.String({ description: "The run whose step waits for this one." })),
+  parentId: orNull(Type.String({ description: "The parent run." })),
   correlationId: orNull(Type.String()),
   tags: Type.Array(Type.String()),
   limitKey: orNull(Type.String()),
-  isWaiting: Type.Boolean({ description: "For other runs with its limit key to end." }),
-  generation: Type.Integer({ description: "Grows with each restart, from 1 on." }),
+  isWaiting: Type.Boolean({ description: "Whether the run is blocked by its concurrency limit." }),
+  generation: Type.Integer({ description: "Starts at 1 and increases with each restart." }),
   pause: orNull(Type.Object({ at: Instant, by: Type.String(), reason: orNull(Type.String()) })),
 };
 export const RunEntry = Type.Object(summary, { $id: "RunEntry" });
@@ -85,7 +85,7 @@ export const RunStep = Type.Object(
     name: Type.String(),
     kind: Type.Enum(STEP_KINDS, { type: "string" }),
     needs: Type.Array(Type.String()),
-    block: orNull(Type.String({ description: "The step that it is in." })),
+    block: orNull(Type.String({ description: "The enclosing step." })),
     case: orNull(Type.String()),
     isFinally: Type.Boolean(),
     state: Type.Enum(STEP_STATES, { type: "string" }),
@@ -93,16 +93,16 @@ export const RunStep = Type.Object(
     finishedAt: orNull(Instant),
     task: orNull(Type.String()),
     jobId: orNull(Type.String({ description: "Its latest job." })),
-    attempt: orNull(Type.Integer({ description: "The latest of that job; 0 before the first." })),
+    attempt: orNull(Type.Integer({ description: "The job's latest attempt; 0 before the first." })),
     jobStartedAt: orNull(
       Type.String({
         format: "date-time",
         description: "When that attempt began. Before it, the job waited.",
       }),
     ),
-    signal: orNull(Type.String({ description: "What it waits for." })),
+    signal: orNull(Type.String({ description: "The awaited signal." })),
     dueAt: orNull(
-      Type.String({ format: "date-time", description: "When a wait is over by itself." }),
+      Type.String({ format: "date-time", description: "When the wait expires." }),
     ),
     childId: orNull(Type.String({ description: "Its latest child run." })),
     error: orNull(JobError),
@@ -115,7 +115,7 @@ export const RunStep = Type.Object(
         failed: Type.Integer(),
         failures: Type.Array(
           Type.Object({
-            branch: Type.Integer({ description: "The place of its item in the list, from 0 on." }),
+            branch: Type.Integer({ description: "Zero-based item index." }),
             jobId: orNull(Type.String()),
             childId: orNull(Type.String({ description: "Its run." })),
           }),
@@ -129,7 +129,7 @@ export const RunStep = Type.Object(
 export const WorkflowDetails = Type.Object(
   {
     ...Workflow.properties,
-    steps: Type.Array(refTo(RunStep), { description: "As in a run that has not begun." }),
+    steps: Type.Array(refTo(RunStep), { description: "The steps in their initial state." }),
   },
   { $id: "WorkflowDetails" },
 );

@@ -69,9 +69,9 @@ export function workflowRoutes(app: HttpApp): void {
     {
       schema: {
         operationId: "putWorkflow",
-        summary: "Keeps a definition as the next version of a workflow",
+        summary: "Stores a definition as the next version of a workflow",
         description:
-          "Runs that run keep their version. 201 when the version is new, 200 when nothing changed.",
+          "Active runs keep their version. 201 if the version is new, 200 if nothing changed.",
         tags,
         params: Params,
         body: WorkflowBody,

@@ -13,6 +13,6 @@ describe("a cluster without a leader", () => {
   it("is told to wait when a server can take over", () => {
     const problems = clusterProblems([drained, { ...drained, name: "b", isDraining: false }]);
 
-    assert.deepEqual(problems, ["No server leads. One takes over within seconds."]);
+    assert.deepEqual(problems, ["The cluster has no leader. One is elected within seconds."]);
   });
 });

@@ -27,5 +27,5 @@ function noLeaderText(servers: readonly Server[]): string {
   const [first] = servers;
   return first !== undefined && servers.every(({ isDraining }) => isDraining)
     ? `All servers are drained, so no job runs. Start another one, or run: baton cluster undrain ${first.name}`
-    : "No server leads. One takes over within seconds.";
+    : "The cluster has no leader. One is elected within seconds.";
 }

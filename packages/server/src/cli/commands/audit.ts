@@ -13,7 +13,7 @@ const SHOWN_MAX = 1_000;
 /** `baton audit` */
 export function createCommand(): Command {
   return new Command("audit")
-    .description("Shows who did what, and checks that the audit log was not changed.")
+    .description("Lists and verifies the audit log.")
     .addCommand(listCommand(), { isDefault: true })
     .addCommand(verifyCommand());
 }
@@ -31,14 +31,14 @@ interface ListFlags extends ClientFlags {
 function listCommand(): Command {
   return withClientOptions(
     new Command("list")
-      .description("Lists changes and refused calls, newest first.")
+      .description("Lists changes and denied calls, newest first.")
       .option("--caller <name>", "only calls of this identity")
       .option("--operation <name>", "only this operation, such as queuePause")
-      .option("--object <name>", "only calls about this name or id")
+      .option("--object <name>", "only calls on this resource name or id")
       .option("--in-namespace <name>", "only calls in this namespace (default: all)")
       .option("--after <time>", "only later calls: a time, or an age such as 2h", parseInstantOrAge)
       .option("--before <time>", "only earlier calls", parseInstantOrAge)
-      .option("--limit <n>", "how many to show", parseInteger(1, SHOWN_MAX), SHOWN_DEFAULT),
+      .option("--limit <n>", "maximum number to show", parseInteger(1, SHOWN_MAX), SHOWN_DEFAULT),
   ).action(async (flags: ListFlags) => {
     const { caller, operation, object, inNamespace: namespace, after, before, limit } = flags;
     const filter = { caller, operation, object, namespace, after, before };

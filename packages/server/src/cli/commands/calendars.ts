@@ -10,7 +10,7 @@ import { printable } from "../terminal.ts";
 /** `baton calendars` */
 export function createCommand(): Command {
   return new Command("calendars")
-    .description("Manages calendars: days and hours that schedules leave out or keep to.")
+    .description("Manages calendars: days and hours that schedules exclude or are restricted to.")
     .addCommand(listCommand(), { isDefault: true })
     .addCommand(showCommand())
     .addCommand(applyCommand())
@@ -53,7 +53,7 @@ function showCommand(): Command {
 function applyCommand(): Command {
   return withClientOptions(
     new Command("apply")
-      .description("Creates and replaces calendars from a file. Schedules follow them at once.")
+      .description("Creates and replaces calendars from a file. Changes apply to schedules immediately.")
       .argument("<file>", 'JSON, such as {"calendars": [{"name": "holidays", …}]}, or "-"'),
   ).action(async (file: string, flags: ClientFlags) => {
     const { readCalendarFile } = await import("../schedule-file.ts");

@@ -24,7 +24,7 @@ const CALL_JOBS_MAX = 10_000;
 export function createCommand(): Command {
   const command = new Command("cancel")
     .description(
-      "Cancels a job, or all unfinished jobs that match a filter. Running jobs are told to stop.",
+      "Cancels a job, or all unfinished jobs that match a filter. Running handlers are aborted.",
     )
     .argument("[job]", "id of the job")
     .option("--reason <text>", "shown with the jobs");
@@ -45,7 +45,7 @@ async function cancelOne(client: Client, id: string, flags: Flags): Promise<void
   await writeLine(
     state === "cancelled"
       ? `Job ${id} is cancelled.`
-      : `Job ${id} is running; its worker was told to stop.`,
+      : `Job ${id} is running; cancellation was requested.`,
   );
 }
 
@@ -84,7 +84,7 @@ async function cancelMany(client: Client, flags: Flags): Promise<void> {
   if (flags.json) return writeJson({ cancelledCount, requestedCount, hasMore });
   await writeLine(`Cancelled: ${countText(cancelledCount, "job")}.`);
   if (requestedCount > 0) {
-    await writeLine(`Told to stop: ${countText(requestedCount, "running job")}.`);
+    await writeLine(`Cancellation requested: ${countText(requestedCount, "running job")}.`);
   }
   if (hasMore) note("There are more that match: repeat the command, or set a higher --limit.");
 }

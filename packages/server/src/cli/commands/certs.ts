@@ -21,14 +21,14 @@ const HOSTS_DEFAULT = ["localhost", "127.0.0.1", "::1"];
 
 /** `baton certs` */
 export function createCommand(): Command {
-  return new Command("certs").description("Makes certificates for TLS.").addCommand(initCommand());
+  return new Command("certs").description("Generates TLS certificates.").addCommand(initCommand());
 }
 
 function initCommand(): Command {
   return new Command("init")
     .description(
-      "Makes a certificate authority, and certificates for a server, an administrator and a worker. Run it again to renew " +
-        "the certificates; the authority stays. Not for production.",
+      "Generates a certificate authority (CA), and certificates for a server, an administrator and a worker. Run it again to renew " +
+        "the certificates with the same CA. Not for production.",
     )
     .option("--directory <directory>", "where to write the files", "certs")
     .option(

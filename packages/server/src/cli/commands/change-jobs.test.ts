@@ -196,7 +196,7 @@ describe("commands that change jobs", () => {
 
       assert.match(
         paused.stdout,
-        /^Queue night is paused\. Running jobs go on: 0; waiting: 0\.\n$/,
+        /^Queue night is paused\. Running jobs continue: 0; waiting: 0\.\n$/,
       );
       assert.match(listed.stdout, /\nnight +paused +0 +0 +0 +0 +too loud\n/);
       assert.equal(JSON.parse(resumed.stdout).isPaused, false);

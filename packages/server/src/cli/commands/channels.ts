@@ -19,7 +19,7 @@ const SHOWN_DEFAULT = 50;
 /** `baton channels` */
 export function createCommand(): Command {
   return new Command("channels")
-    .description("Manages notifications: where they go, and which events cause them.")
+    .description("Manages notification channels and rules.")
     .addCommand(listCommand(), { isDefault: true })
     .addCommand(applyCommand())
     .addCommand(testCommand())
@@ -37,7 +37,7 @@ function listCommand(): Command {
 function applyCommand(): Command {
   return withClientOptions(
     new Command("apply")
-      .description("Makes the channels and rules of a file those of the namespace.")
+      .description("Replaces the namespace's channels and rules with those in a file.")
       .argument("<file>", 'JSON with "channels" and "rules", or "-" for standard input'),
   ).action(async (file: string, flags: ClientFlags) => {
     const wanted = parseFile(file, await readInput(file));
@@ -69,9 +69,9 @@ interface DeliveriesFlags extends ClientFlags {
 function deliveriesCommand(): Command {
   return withClientOptions(
     new Command("deliveries")
-      .description("Shows attempts to send messages, newest first.")
-      .option("--channel <name>", "only of this channel")
-      .option("--limit <n>", "how many to show", parseInteger(1, LIST_MAX), SHOWN_DEFAULT),
+      .description("Lists delivery attempts, newest first.")
+      .option("--channel <name>", "only deliveries to this channel")
+      .option("--limit <n>", "maximum number to show", parseInteger(1, LIST_MAX), SHOWN_DEFAULT),
   ).action(async (flags: DeliveriesFlags) => {
     const items = await useClient(flags, async (client) => {
       const taken: Delivery[] = [];

@@ -42,7 +42,7 @@ const WORKERS_MAX = 50;
 /** `baton cluster` */
 export function createCommand(): Command {
   return new Command("cluster")
-    .description("Shows who leads, takes servers out, and runs a whole cluster on this machine.")
+    .description("Shows cluster status, drains servers, and runs a local cluster.")
     .addCommand(statusCommand(), { isDefault: true })
     .addCommand(stepDownCommand())
     .addCommand(drainCommand())
@@ -53,7 +53,7 @@ export function createCommand(): Command {
 
 function statusCommand(): Command {
   return withClientOptions(
-    new Command("status").description("Shows the servers, who leads, and what is wrong with them."),
+    new Command("status").description("Shows the servers, the leader and any warnings."),
   ).action(async (flags: ClientFlags) => {
     const [servers, workers, refusals] = await useClient(flags, (client) =>
       Promise.all([client.servers(), client.workers(), client.refusals()]),
@@ -66,7 +66,7 @@ function statusCommand(): Command {
     const text = [...counts].map(([health, { length }]) => `${length} ${health}`).join(", ");
     await writeLine(`Workers: ${text === "" ? "none" : text}.`);
     if (refusals.length > 0) {
-      await writeLine("\nNot let in during the last day:");
+      await writeLine("\nRejected in the last day:");
       await writeLine(tableText(REFUSAL_COLUMNS, refusals));
     }
     for (const problem of clusterProblems(alive)) note(`warning: ${problem}`);
@@ -75,24 +75,24 @@ function statusCommand(): Command {
 
 function stepDownCommand(): Command {
   return withClientOptions(
-    new Command("step-down").description("Lets another server lead."),
+    new Command("step-down").description("Makes the leader step down."),
   ).action(async (flags: ClientFlags) => {
     const leader = await useClient(flags, (client) => client.stepDown());
     if (flags.json) return writeJson(serverJson(leader));
-    await writeLine(`${printable(leader.name)} leads now, in term ${leader.term ?? 0}.`);
+    await writeLine(`${printable(leader.name)} is now the leader, in term ${leader.term ?? 0}.`);
   });
 }
 
 function drainCommand(): Command {
   return withClientOptions(
     new Command("drain")
-      .description("Takes a server out: its workers connect to others, and it is not ready.")
+      .description("Drains a server: its workers move to other servers and its readiness check fails.")
       .argument("<server>", "name or id"),
   ).action(async (name: string, flags: ClientFlags) => {
     const server = await useClient(flags, (client) => client.drainServer(name));
     if (flags.json) return writeJson(serverJson(server));
     await writeLine(
-      `${printable(server.name)} takes no workers any more. When it has none, you can stop it.`,
+      `${printable(server.name)} is draining. You can stop it when it has no workers left.`,
     );
   });
 }
@@ -100,7 +100,7 @@ function drainCommand(): Command {
 function undrainCommand(): Command {
   return withClientOptions(
     new Command("undrain")
-      .description("Lets a server have workers again.")
+      .description("Returns a drained server to service.")
       .argument("<server>", "name or id"),
   ).action(async (name: string, flags: ClientFlags) => {
     const server = await useClient(flags, (client) => client.undrainServer(name));
@@ -139,7 +139,7 @@ const REFUSAL_COLUMNS: readonly Column<RefusalView>[] = [
 
 function startCommand(): Command {
   const command = new Command("start")
-    .description("Starts servers and workers in the background, or those of them that do not run.")
+    .description("Starts a local cluster in the background, or restarts its missing processes.")
     .option("--servers <n>", "number of servers", parseInteger(1, SERVERS_MAX), 3)
     .option("--workers <n>", "number of workers", parseInteger(0, WORKERS_MAX), 3)
     .option(
@@ -149,9 +149,9 @@ function startCommand(): Command {
     )
     .option(
       "--full",
-      "use three PostgreSQL with Patroni and etcd instead of one; another one takes over when the primary dies",
+      "run three PostgreSQL nodes with Patroni and etcd, for automatic failover",
     )
-    .option("--free-ports", "use free ports instead of the usual ones");
+    .option("--free-ports", "use free ports instead of the defaults");
   return withDirectory(command).action(async (flags: StartFlags) => {
     const databaseUrl = process.env["DATABASE_URL"] || undefined;
     if (flags.full === true && databaseUrl !== undefined) {
@@ -192,7 +192,7 @@ function startCommand(): Command {
 
 function stopCommand(): Command {
   return withDirectory(
-    new Command("stop").description("Stops what `baton cluster start` has started. Jobs stay."),
+    new Command("stop").description("Stops the local cluster. Its data is kept."),
   ).action(async (flags: DirectoryFlags) => {
     const count = await stopWithSteps(await directoryOf(flags));
     note(
@@ -213,7 +213,7 @@ async function stopWithSteps(directory: string): Promise<number> {
 function withDirectory(command: Command): Command {
   return command.option(
     "--directory <directory>",
-    "where its data and logs are (default: .baton/cluster)",
+    "directory for data and logs (default: .baton/cluster)",
   );
 }
 

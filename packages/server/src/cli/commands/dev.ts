@@ -29,7 +29,7 @@ export function createCommand(): Command {
     )
     .option(
       "--slots <n>",
-      "number of jobs that the worker runs at the same time (default: 10)",
+      "number of concurrent jobs on the worker (default: 10)",
       parseInteger(1, SLOTS_MAX),
     );
   return withSettingOptions(command).action(async (flags: Flags & SettingFlags) => {

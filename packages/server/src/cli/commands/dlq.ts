@@ -15,7 +15,7 @@ import { printJobs, withPageOptions, type PageFlags } from "./list.ts";
 /** `baton dlq` */
 export function createCommand(): Command {
   return new Command("dlq")
-    .description("The dead-letter queue: lists dead jobs and queues them again.")
+    .description("Lists and redrives jobs in the dead-letter queue.")
     .addCommand(listCommand())
     .addCommand(errorsCommand())
     .addCommand(redriveCommand());
@@ -49,7 +49,7 @@ function errorsCommand(): Command {
     await writeLine(errorGroupsText(groups));
     if (isPartial) note("There are more dead jobs: only the latest 100,000 were counted.");
     if (process.stderr.isTTY) {
-      note(`"${commandName()} dlq redrive --error <code>" puts them back to their queues.`);
+      note(`"${commandName()} dlq redrive --error <code>" requeues them.`);
     }
   });
 }
@@ -61,7 +61,7 @@ type RedriveFlags = ClientFlags & FilterFlags & ManyFlags;
 
 function redriveCommand(): Command {
   const command = new Command("redrive")
-    .description("Queues a dead job, or all dead jobs of a filter, again with new attempts.")
+    .description("Requeues a dead job, or all dead jobs that match a filter, with new attempts.")
     .argument("[job]", "id of the job");
   withClientOptions(withManyOptions(withFilterOptions(command, [])));
   return command.action(async (id: string | undefined, flags: RedriveFlags) => {

@@ -12,7 +12,7 @@ export function createCommand(): Command {
   return withClientOptions(
     new Command("explain")
       .description(
-        "Says why a job, a run or a queue does not go on, what ends that, and when it will.",
+        "Shows why a job, run or queue is blocked, how to unblock it, and its estimated start.",
       )
       .argument("<id|queue>", "id of a job or a run, or name of a queue"),
   ).action(async (name: string, flags: ClientFlags) => {

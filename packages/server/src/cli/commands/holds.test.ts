@@ -30,7 +30,7 @@ describe("commands about holds", () => {
 
     assert.match(paused.stdout, /^The queue night is paused until .*baton resume queue night\n$/);
     assert.match(listed.stdout, /queue +night .* in 1 h 59 m .*too loud/);
-    assert.equal(resumed.stdout, "The queue night goes on.\n");
+    assert.equal(resumed.stdout, "The queue night is resumed.\n");
     assert.equal(again.exitCode, 7);
   });
 

@@ -8,7 +8,7 @@ import { note, writeJson, writeLine } from "../output.ts";
 export function createCommand(): Command {
   return withClientOptions(
     new Command("holds").description(
-      "Lists everything that is paused: by whom, why, and until when.",
+      "Lists all pauses with their author, reason and end time.",
     ),
   ).action(async (flags: ClientFlags) => {
     const pauses = await useClient(flags, (client) => client.holds.list());

@@ -97,14 +97,14 @@ function conductorCommand(): Command {
   return withClientOptions(
     new Command("conductor")
       .description(
-        "Takes the tasks, workflows, schedules and event handlers of a Conductor server.",
+        "Imports tasks, workflows, schedules and event handlers from Conductor OSS.",
       )
-      .option("--url <url>", "the server that has them, such as http://conductor:8080/api")
-      .option("--dir <folder>", "a folder with their JSON files, instead of a server")
+      .option("--url <url>", "URL of the Conductor API, such as http://conductor:8080/api")
+      .option("--dir <folder>", "directory of JSON definitions, instead of a server")
       .option("--to <url>", "HTTP address of the Baton server", "http://localhost:8080")
       .option("--dry-run", "only show what would be done")
-      .option("--replace", "replace definitions that Baton has already, where they differ")
-      .option("--run-schedules", "let schedules fire at once; otherwise they are paused"),
+      .option("--replace", "overwrite existing definitions that differ")
+      .option("--run-schedules", "activate imported schedules (default: paused)"),
   ).action(async (flags: ConductorFlags) => {
     const { url, dir, to, address, namespace } = flags;
     if ((url === undefined) === (dir === undefined)) {
@@ -128,7 +128,7 @@ function conductorCommand(): Command {
     const secrets = from === undefined ? [] : await missingSecrets(from, target);
     if (secrets.length > 0) {
       const commands = secrets.map((name) => `\n  ${commandName()} secrets set ${name}`).join("");
-      note(`\nConductor does not tell the values of secrets. Set them:${commands}`);
+      note(`\nConductor does not export secret values. Set them:${commands}`);
     }
     if (results.some(({ result }) => result === "refused")) process.exitCode = EXIT.failed;
   });

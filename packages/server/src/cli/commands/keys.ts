@@ -39,7 +39,7 @@ function createKeyCommand(): Command {
   return withClientOptions(
     new Command("create")
       .description("Creates an API key and prints it. It is never shown again.")
-      .argument("<name>", "who or what uses it")
+      .argument("<name>", "name of the key's user or service")
       .option(
         "--role <names>",
         "its roles, separated by commas: admin, operator, viewer, worker, submitter, or your own (default: submitter)",

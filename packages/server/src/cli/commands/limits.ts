@@ -13,7 +13,7 @@ const WHEN_FULL: readonly WhenFull[] = ["wait", "refuse", "drop", "replace"];
 /** `baton limits` */
 export function createCommand(): Command {
   return new Command("limits")
-    .description("Manages limits: how many jobs with one key run at the same time.")
+    .description("Manages concurrency limits, rate limits and fair shares.")
     .addCommand(listCommand(), { isDefault: true })
     .addCommand(setCommand())
     .addCommand(deleteCommand());
@@ -46,42 +46,42 @@ function setCommand(): Command {
   return withClientOptions(
     new Command("set")
       .description(
-        "Creates or replaces a limit. It holds for new jobs, and within seconds for those that wait.",
+        "Creates or replaces a limit. Applies to new jobs immediately and to waiting jobs within seconds.",
       )
       .argument("<name>", "name of the limit")
       .argument(
         "[count]",
-        "jobs with one key that run at the same time",
+        "maximum concurrent jobs per key",
         parseInteger(1, 1_000_000),
       )
       .option(
         "--rate <count/time>",
-        "jobs with one key that start in a time, such as 100/1m",
+        "rate limit per key, such as 100/1m",
         parseRate(1_000_000),
       )
       .option(
         "--burst <count>",
-        "starts at once, after a rest (default: 1)",
+        "burst size (default: 1)",
         parseInteger(1, 1_000_000),
       )
-      .option("--windowed", "count the rate anew at each full time of the UTC clock")
+      .option("--windowed", "use fixed windows, aligned to UTC")
       .addOption(
         new Option(
           "--when-full <choice>",
-          "what happens to a new job when unfinished ones take the whole count (default: wait)",
+          "what happens to a new job when unfinished jobs take all permits (default: wait)",
         ).choices(WHEN_FULL),
       )
       .option("--queue <queue>", "only for jobs of this queue")
       .option("--task <task>", "only for jobs of this task")
       .option(
         "--key <template>",
-        "jobs with one value share the count, such as ${input.customerId}",
+        "key template, such as ${input.customerId}; the limit applies per value",
       )
       .option(
         "--weight <template>",
         "keys share their queue by weight, such as 2 or ${input.weight}",
       )
-      .option("--permits <template>", "how much of the count a job takes (default: 1)"),
+      .option("--permits <template>", "permits that each job takes (default: 1)"),
   ).action(async (name: string, count: number | undefined, flags: SetFlags) => {
     const { queue, task, key, permits, weight, burst, windowed: isWindowed, whenFull } = flags;
     const rate = flags.rate && { ...flags.rate, burst, isWindowed };
@@ -97,7 +97,7 @@ function setCommand(): Command {
 function deleteCommand(): Command {
   return withClientOptions(
     new Command("delete")
-      .description("Deletes a limit. Jobs that wait for it go on.")
+      .description("Deletes a limit and releases the jobs waiting for it.")
       .argument("<name>", "name of the limit"),
   ).action(async (name: string, flags: ClientFlags) => {
     await useClient(flags, (client) => client.limits.delete(name));

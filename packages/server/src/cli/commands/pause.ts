@@ -15,16 +15,16 @@ interface Flags extends ClientFlags {
 export function createCommand(): Command {
   return withClientOptions(
     new Command("pause")
-      .description("Pauses anything: it starts nothing new. What runs goes on.")
+      .description("Pauses a resource. No new work starts; running work continues.")
       .addArgument(kindArgument())
       .argument(
         "[name]",
-        "its name; of a run its id, of a worker its id or name, of a key of a limit <limit>=<value>",
+        "resource name, run id, worker id or name, or <limit>=<value> for a limit key",
       )
-      .option("--reason <text>", "shown to all who ask why something does not run")
+      .option("--reason <text>", "reason, shown with the affected jobs")
       .option(
         "--until <time>",
-        "resume automatically: after a duration such as 2h, or at an instant",
+        "resume automatically: after a duration such as 2h, or at a timestamp",
         parseInstantOrDuration,
       ),
   ).action(async (kind: PausableKind, name: string | undefined, flags: Flags) => {

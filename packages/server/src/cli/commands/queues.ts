@@ -22,7 +22,7 @@ function listCommand(): Command {
     async (flags: ClientFlags) => {
       const queues = await useClient(flags, (client) => client.queues.list());
       if (flags.json) return writeJson({ items: queues.map(queueJson) });
-      if (queues.length === 0) return note("No queues. The first job of a queue makes it.");
+      if (queues.length === 0) return note("No queues. A queue is created with its first job.");
       await writeLine(tableText(COLUMNS, queues));
     },
   );
@@ -38,7 +38,7 @@ function pauseCommand(): Command {
     const queue = await useClient(flags, (client) => client.queues.pause(name, flags.reason));
     if (flags.json) return writeJson(queueJson(queue));
     await writeLine(
-      `Queue ${printable(name)} is paused. Running jobs go on: ${upTo(queue.runningCount)}; ` +
+      `Queue ${printable(name)} is paused. Running jobs continue: ${upTo(queue.runningCount)}; ` +
         `waiting: ${upTo(queue.queuedCount)}.`,
     );
   });

@@ -10,15 +10,15 @@ import { printable } from "../terminal.ts";
 export function createCommand(): Command {
   return withClientOptions(
     new Command("resume")
-      .description('Lets what is paused start things again. "baton holds" lists what is.')
+      .description('Resumes a paused resource. "baton holds" lists all pauses.')
       .addArgument(kindArgument())
       .argument(
         "[name]",
-        "its name; of a run its id, of a worker its id or name, of a key of a limit <limit>=<value>",
+        "resource name, run id, worker id or name, or <limit>=<value> for a limit key",
       ),
   ).action(async (kind: PausableKind, name: string | undefined, flags: ClientFlags) => {
     await useClient(flags, (client) => client.holds.resume(kind, name ?? ""));
     if (flags.json) return writeJson({ kind, name: name ?? flags.namespace });
-    await writeLine(`The ${kind} ${printable(name ?? flags.namespace)} goes on.`);
+    await writeLine(`The ${kind} ${printable(name ?? flags.namespace)} is resumed.`);
   });
 }

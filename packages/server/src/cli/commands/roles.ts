@@ -36,7 +36,7 @@ function putCommand(): Command {
   return withClientOptions(
     new Command("put")
       .description("Creates a role, or replaces its permissions.")
-      .argument("<name>", "name of the role; groups of your identity provider find it by this name")
+      .argument("<name>", "name of the role; identity provider groups map to it by name")
       .requiredOption("--permissions <names>", "separated by commas", parseList)
       .option("--description <text>", "what the role is for"),
   ).action(async (name: string, { permissions, description, ...flags }: PutFlags) => {
@@ -51,7 +51,7 @@ function putCommand(): Command {
 function deleteCommand(): Command {
   return withClientOptions(
     new Command("delete")
-      .description("Deletes a role. Keys that name it lose its permissions.")
+      .description("Deletes a role. Keys with this role lose its permissions.")
       .argument("<name>", "name of the role"),
   ).action(async (name: string, flags: ClientFlags) => {
     await useClient(flags, (client) => client.roles.delete(name));

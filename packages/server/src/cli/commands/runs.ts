@@ -22,7 +22,7 @@ const RUN_STATES: readonly RunState[] = ["running", "succeeded", "failed", "canc
 /** `baton runs` */
 export function createCommand(): Command {
   return new Command("runs")
-    .description("Starts, shows and steers runs of workflows.")
+    .description("Starts, inspects and manages workflow runs.")
     .addCommand(listCommand(), { isDefault: true })
     .addCommand(startCommand())
     .addCommand(statusCommand())
@@ -31,28 +31,28 @@ export function createCommand(): Command {
     .addCommand(
       withReason(
         "pause",
-        "Starts no further steps of a run. Running steps go on.",
+        "Pauses a run. Running steps continue.",
         "is paused",
         (client, run, reason) => client.runs.pause(run, reason),
       ),
     )
     .addCommand(
-      plain("resume", "Lets a paused run go on.", "goes on", (client, run) =>
+      plain("resume", "Resumes a paused run.", "is resumed", (client, run) =>
         client.runs.resume(run),
       ),
     )
     .addCommand(
       withReason(
         "cancel",
-        "Stops the steps of a run, and then runs its steps for the end. A second call stops these too.",
-        "is told to stop",
+        "Cancels a run, then runs its `finally` steps. A second call cancels these too.",
+        "is being cancelled",
         (client, run, reason) => client.runs.cancel(run, reason),
       ),
     )
     .addCommand(
       plain(
         "retry",
-        "Runs the failed and cancelled steps of a run again, and those behind them.",
+        "Retries a run's failed and cancelled steps and their downstream steps.",
         "runs again",
         (client, run) => client.runs.retry(run),
       ),
@@ -85,9 +85,9 @@ function listCommand(): Command {
         `only runs in one of these states, separated by commas: ${RUN_STATES.join(", ")}`,
         parseChoices(RUN_STATES),
       )
-      .option("--correlation-id <id>", "only runs with this id of yours")
+      .option("--correlation-id <id>", "only runs with this correlation id")
       .option("--tag <tag>", "only runs with this tag")
-      .option("--limit <n>", "how many to show", parseInteger(1, LIST_MAX), SHOWN_DEFAULT),
+      .option("--limit <n>", "maximum number to show", parseInteger(1, LIST_MAX), SHOWN_DEFAULT),
   ).action(async (flags: ListFlags) => {
     const { workflow, state: states, correlationId, tag, limit } = flags;
     const filter = { workflow, states, correlationId, tag };
@@ -115,19 +115,19 @@ interface StartFlags extends ClientFlags {
 function startCommand(): Command {
   return withClientOptions(
     new Command("start")
-      .description("Starts a run of a workflow, or of a file for this run alone.")
+      .description("Starts a run of a stored workflow or of a definition file.")
       .argument("<workflow>", "name of the workflow, or a YAML or JSON file with one")
       .argument("[input]", 'JSON; "-" reads it from standard input (default: null)')
       .option(
         "--workflow-version <n>",
-        "another version than the latest",
+        "workflow version (default: the latest)",
         parseInteger(1, VERSION_MAX),
       )
-      .option("--correlation-id <id>", "an id of yours, by which the run is found")
+      .option("--correlation-id <id>", "your own id for looking up the run")
       .option("--tag <tags...>", "tags of the run")
       .option("--idempotency-key <key>", "the same key with the same request returns the first run")
-      .option("--limit-key <key>", "few runs with this key run at the same time")
-      .option("--limit-count <n>", "how many (default: 1)", parseInteger(1, LIMIT_COUNT_MAX))
+      .option("--limit-key <key>", "concurrency key; see --limit-count")
+      .option("--limit-count <n>", "maximum concurrent runs with this key (default: 1)", parseInteger(1, LIMIT_COUNT_MAX))
       .addOption(
         new Option("--when-full <what>", "what happens beyond the limit (default: wait)").choices(
           WHEN_FULL,
@@ -218,11 +218,11 @@ function logsCommand(): Command {
 }
 
 function restartCommand(): Command {
-  return withRun("restart", "Begins a run anew, whatever its state is.")
-    .argument("[input]", "JSON in place of its own input")
+  return withRun("restart", "Restarts a run in any state.")
+    .argument("[input]", "JSON that replaces the run's input")
     .action(async (run: string, text: string | undefined, flags: ClientFlags) => {
       const input = text === undefined ? undefined : parseJsonText(text, "the input");
-      await change(run, flags, "begins anew", (client) => client.runs.restart(run, input));
+      await change(run, flags, "is restarted", (client) => client.runs.restart(run, input));
     });
 }
 
@@ -231,10 +231,10 @@ interface SignalFlags extends ClientFlags {
 }
 
 function signalCommand(): Command {
-  return withRun("signal", "Tells a run something that one of its steps waits for, now or later.")
+  return withRun("signal", "Sends a signal to a run. It is buffered until a step waits for it.")
     .argument("<name>", "name of the signal")
     .argument("[payload]", "JSON: the output of the step (default: null)")
-    .option("--id <id>", "a second signal with the same id counts for nothing")
+    .option("--id <id>", "deduplication id: a second signal with the same id is ignored")
     .action(async (run: string, name: string, text: string | undefined, flags: SignalFlags) => {
       const payload = parseJsonText(text ?? "null", "the payload");
       const signal = { name, payload, id: flags.id };
@@ -250,7 +250,7 @@ interface ApproveFlags extends ClientFlags {
 }
 
 function approveCommand(): Command {
-  return withRun("approve", "Approves a step that waits for a decision, or rejects it.")
+  return withRun("approve", "Approves or rejects a step that is awaiting approval.")
     .argument("[step]", "name of the step (default: the only one that waits)")
     .option("--reject", "reject it: the step fails")
     .option("--comment <text>", "kept in the output of the step")
@@ -273,28 +273,28 @@ async function onlyApproval(client: Client, runId: string): Promise<string> {
   const names = waiting.map(({ name }) => name).join(", ");
   const message =
     only === undefined
-      ? `No step of run ${runId} waits for a decision.`
-      : `Several steps wait for a decision; name one of them: ${names}.`;
+      ? `No step of run ${runId} is awaiting approval.`
+      : `Several steps are awaiting approval; name one of them: ${names}.`;
   throw new CliError("invalid_argument", message);
 }
 
 function rerunCommand(): Command {
-  return withRun("rerun", "Runs a step and all that follow it again.")
+  return withRun("rerun", "Reruns a step and its downstream steps.")
     .argument("<step>", "name of the step")
-    .argument("[input]", "JSON in place of the step's own input")
+    .argument("[input]", "JSON that replaces the step's input")
     .action(async (run: string, step: string, text: string | undefined, flags: ClientFlags) => {
       const input = text === undefined ? undefined : parseJsonText(text, "the input");
-      await change(run, flags, `goes on from ${printable(step)}`, (client) =>
+      await change(run, flags, `continues from ${printable(step)}`, (client) =>
         client.runs.rerun(run, step, input),
       );
     });
 }
 
 function skipCommand(): Command {
-  return withRun("skip", "Goes on as if a step had succeeded without an output.")
+  return withRun("skip", "Skips a step, as if it had succeeded without an output.")
     .argument("<step>", "name of the step")
     .action(async (run: string, step: string, flags: ClientFlags) => {
-      await change(run, flags, `goes on without ${printable(step)}`, (client) =>
+      await change(run, flags, `continues without ${printable(step)}`, (client) =>
         client.runs.skip(run, step),
       );
     });

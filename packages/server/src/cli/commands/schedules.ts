@@ -35,7 +35,7 @@ const PREVIEW_DEFAULT = 10;
 /** `baton schedules` */
 export function createCommand(): Command {
   return new Command("schedules")
-    .description("Manages schedules: jobs that run by cron lines, intervals and calendars.")
+    .description("Manages schedules: recurring jobs by cron expression, interval and calendar.")
     .addCommand(listCommand(), { isDefault: true })
     .addCommand(showCommand())
     .addCommand(putCommand())
@@ -64,7 +64,7 @@ function listCommand(): Command {
       .option("--prefix <text>", "only names that start with this text")
       .option("--source <name>", "only schedules that this program owns")
       .option("--paused", "only paused schedules")
-      .option("--limit <n>", "how many to show", parseInteger(1, LIST_MAX), SHOWN_DEFAULT),
+      .option("--limit <n>", "maximum number to show", parseInteger(1, LIST_MAX), SHOWN_DEFAULT),
   ).action(async (flags: ListFlags) => {
     const filter = { namePrefix: flags.prefix, source: flags.source, isPaused: flags.paused };
     const { items, hasMore } = await useClient(flags, (client) =>
@@ -96,7 +96,7 @@ function putCommand(): Command {
     .description("Creates or replaces a schedule. A paused schedule stays paused.")
     .argument("<schedule>", "name of the schedule")
     .argument("<task>", "task of its jobs")
-    .argument("[input]", "JSON; texts can refer to ${tick.nominalTime} (default: null)")
+    .argument("[input]", "JSON; strings can refer to ${tick.nominalTime} (default: null)")
     .option("--description <text>", "description shown with the schedule");
   withClientOptions(withScheduledJobOptions(withPolicyOptions(withRuleOptions(command))));
   return command.action(
@@ -126,8 +126,8 @@ function applyCommand(): Command {
     new Command("apply")
       .description("Creates and updates schedules from a file.")
       .argument("<file>", 'JSON, a module whose tasks have schedules, or "-" for standard input')
-      .option("--source <name>", "the program that owns them", "cli")
-      .option("--source-version <version>", "an older one never overwrites a newer one")
+      .option("--source <name>", "the application that owns the schedules", "cli")
+      .option("--source-version <version>", "application version; an older one never overwrites a newer one")
       .option("--prune", "delete schedules of this source that are not in the file"),
   ).action(async (file: string, flags: ApplyFlags) => {
     const { readScheduleFile } = await import("../schedule-file.ts");
@@ -259,7 +259,7 @@ function resumeCommand(): Command {
       const schedule = await useClient(flags, (client) => client.schedules.resume(name));
       if (flags.json) return writeJson(schedule);
       const next = schedule.nextAt === undefined ? "never" : inZoneOf(schedule, schedule.nextAt);
-      await writeLine(`Schedule ${printable(name)} goes on. Next tick: ${next}.`);
+      await writeLine(`Schedule ${printable(name)} is resumed. Next tick: ${next}.`);
     },
   );
 }
@@ -308,7 +308,7 @@ function backfillCommand(): Command {
 
 function ticksCommand(): Command {
   return withName("ticks", "Shows past ticks and what happened to them, newest first.")
-    .option("--limit <n>", "how many to show", parseInteger(1, LIST_MAX), SHOWN_DEFAULT)
+    .option("--limit <n>", "maximum number to show", parseInteger(1, LIST_MAX), SHOWN_DEFAULT)
     .option("--in <time zone>", "show times in this zone (default: the schedule's)")
     .action(
       async (

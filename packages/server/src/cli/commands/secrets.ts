@@ -11,7 +11,7 @@ import { agoText } from "../time-text.ts";
 /** `baton secrets` */
 export function createCommand(): Command {
   return new Command("secrets")
-    .description("Manages secrets: values that a job's input names as ${secret.name}.")
+    .description("Manages secrets, which job inputs reference as ${secret.name}.")
     .addCommand(listCommand(), { isDefault: true })
     .addCommand(setCommand())
     .addCommand(deleteCommand())
@@ -50,7 +50,7 @@ function setCommand(): Command {
 function deleteCommand(): Command {
   return withClientOptions(
     new Command("delete")
-      .description("Deletes a secret. Jobs that name it fail.")
+      .description("Deletes a secret. Jobs that reference it fail.")
       .argument("<name>", "name of the secret"),
   ).action(async (name: string, flags: ClientFlags) => {
     await useClient(flags, (client) => client.secrets.delete(name));

@@ -59,7 +59,7 @@ function requireFitting(task: string | undefined, input: string | undefined, fla
       throw usageError("Expected the input as an argument or by --input-file, got both.");
     }
     if (flags.waitTimeoutMs !== undefined && !flags.wait) {
-      throw usageError("--wait-timeout-ms belongs to --wait, which is missing.");
+      throw usageError("--wait-timeout-ms requires --wait.");
     }
     return;
   }
@@ -95,7 +95,7 @@ async function inputOf(text: string | undefined, flags: Flags): Promise<unknown>
 
 async function waitFor(client: Client, id: string, flags: Flags): Promise<void> {
   const onInterrupt = () => {
-    note(`\nThe job goes on: ${commandName()} watch ${id}`);
+    note(`\nThe job continues: ${commandName()} watch ${id}`);
     process.off("SIGINT", onInterrupt);
     process.kill(process.pid, "SIGINT");
   };

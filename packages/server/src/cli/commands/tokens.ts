@@ -28,7 +28,7 @@ interface Flags extends SettingFlags {
 /** `baton tokens`. It works without a server, by the settings of one. */
 export function createCommand(): Command {
   return new Command("tokens")
-    .description("Makes and checks JSON Web Tokens, without a server.")
+    .description("Creates and verifies JSON Web Tokens, without a server.")
     .addCommand(createTokenCommand())
     .addCommand(inspectCommand())
     .addCommand(verifyCommand());
@@ -42,8 +42,8 @@ interface CreateFlags extends Flags {
 
 function createTokenCommand(): Command {
   const command = new Command("create")
-    .description("Makes a token that servers with the same BATON_JWT_SECRET accept, and prints it.")
-    .argument("<name>", "who or what uses it")
+    .description("Creates and prints a token that servers with the same BATON_JWT_SECRET accept.")
+    .argument("<name>", "name of the key's user or service")
     .requiredOption("--role <names>", "its roles, separated by commas", parseList)
     .option(
       "--only-namespaces <names>",
@@ -66,7 +66,7 @@ function createTokenCommand(): Command {
 
 function inspectCommand(): Command {
   return new Command("inspect")
-    .description("Shows what a token says, and does not check it. Reads it like `verify`.")
+    .description("Decodes a token without verifying it. Reads it from the terminal or from a pipe.")
     .option("--json", "print JSON")
     .action(async (flags: Flags) => {
       const { header, claims } = contentOf(await readToken());
@@ -79,7 +79,7 @@ function inspectCommand(): Command {
 function verifyCommand(): Command {
   const command = new Command("verify")
     .description(
-      "Checks a token as a server with these settings would, and shows what it gives. Reads it from the terminal or from a pipe.",
+      "Verifies a token with the server's settings and shows the access that it grants. Reads it from the terminal or from a pipe.",
     )
     .option("--json", "print JSON");
   return withSettingOptions(command, [...CONTENT_SETTINGS, ...CHECK_SETTINGS]).action(
@@ -121,7 +121,7 @@ function contentOf(token: string) {
   try {
     return { header: decodeProtectedHeader(token), claims: decodeJwt(token) };
   } catch {
-    throw usageError("This is no JSON Web Token. Those have three parts with dots between them.");
+    throw usageError("Not a JSON Web Token: expected three parts separated by dots.");
   }
 }
 

@@ -9,5 +9,5 @@ it("baton torture refuses the production profile", async (t) => {
   });
 
   assert.equal(exitCode, 2);
-  assert.match(stderr, /no command for production/);
+  assert.match(stderr, /Cannot inject faults: BATON_PROFILE is production/);
 });

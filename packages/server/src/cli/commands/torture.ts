@@ -26,7 +26,7 @@ const VIOLATIONS_SHOWN_MAX = 50;
 export function createCommand(): Command {
   return new Command("torture")
     .description(
-      "Kills, halts and cuts off parts of a cluster under load, and checks that nothing was lost or doubled.",
+      "Injects faults into a test cluster under load, and checks that nothing was lost or duplicated.",
     )
     .option("--duration <duration>", "how long, such as 60s or 10m", parseDuration, 60_000)
     .option("--rate <n>", "jobs per second", parseInteger(1, RATE_MAX), 50)
@@ -34,7 +34,7 @@ export function createCommand(): Command {
     .option("--only <text>", 'only faults whose name contains this, such as "the database"')
     .option(
       "--address <host:port>",
-      "gRPC address of your own test cluster, or several separated by commas: only connections to it and workers of this command are hurt (default: a new cluster on this machine)",
+      "gRPC address of your own test cluster, or several separated by commas: faults affect only this command's connections and workers (default: a new local cluster)",
     )
     .action(
       async ({
@@ -45,7 +45,7 @@ export function createCommand(): Command {
         only,
       }: Flags) => {
         if (process.env["BATON_PROFILE"] === "production") {
-          throw usageError("This is no command for production: BATON_PROFILE is production.");
+          throw usageError("Cannot inject faults: BATON_PROFILE is production.");
         }
         note(`Seed ${seed}. Starting ${address === undefined ? "a cluster" : "workers"} …`);
         const site = await openTortureSite(address);
@@ -85,7 +85,7 @@ export function createCommand(): Command {
           }
           await writeLine(
             isGood
-              ? "Nothing was lost or doubled, and no limit, pause or order of steps was broken."
+              ? "Nothing was lost or duplicated, and no limit, pause or step order was violated."
               : `${countText(verdict.violations.length, "violation")} with seed ${seed}. The logs are in ${site.logs}.`,
           );
         } finally {

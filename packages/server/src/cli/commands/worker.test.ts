@@ -146,7 +146,7 @@ describe("baton worker", () => {
     await worker.line(/"connected"/);
 
     await (await client.enqueue("stray", "rejection", { queue: "rejecting" })).result();
-    await worker.line(/left behind.*a promise was rejected and nobody handled it/);
+    await worker.line(/left behind.*unhandled promise rejection/);
     const after = await client.enqueue("greet", "again", { queue: "rejecting" });
 
     assert.equal(await after.result(), "hello again");
@@ -161,7 +161,7 @@ describe("baton worker", () => {
     const id = await aBegunJob(1_000, "throwing");
 
     await client.enqueue("stray", "exception", { queue: "throwing" });
-    await worker.line(/left behind.*an exception was thrown where nobody could catch it/);
+    await worker.line(/left behind.*uncaught exception, probably/);
     await worker.line(/finishing running jobs/);
     const after = await client.enqueue("greet", "late", { queue: "throwing" });
 

@@ -47,7 +47,7 @@ export function createCommand(): Command {
     )
     .option(
       "--slots <n>",
-      `jobs to run at the same time, 1 to ${SLOTS_MAX} (default: 10)`,
+      `number of concurrent jobs, 1 to ${SLOTS_MAX} (default: 10)`,
       parseInteger(1, SLOTS_MAX),
     )
     .option(
@@ -75,7 +75,7 @@ export function createCommand(): Command {
     .addOption(
       new Option(
         "--metrics-port <port>",
-        "port of the metrics for Prometheus; 0 is a free port, off is none (default: 9091, or a free port if that is in use)",
+        "Prometheus metrics port; 0 picks a free port, off disables metrics (default: 9091, or a free port if that is in use)",
       )
         .env("BATON_WORKER_METRICS_PORT")
         .argParser((text) => (text === "off" ? text : parseInteger(0, 65_535)(text))),
@@ -86,19 +86,19 @@ export function createCommand(): Command {
         .default("127.0.0.1"),
     )
     .addOption(
-      new Option("--metrics-prefix <name>", "first word of the metrics' names")
+      new Option("--metrics-prefix <name>", "prefix of metric names")
         .env("BATON_METRICS_PREFIX")
         .default("baton"),
     )
     .addOption(
-      new Option("--log-level <level>", "what is logged (default: info)")
+      new Option("--log-level <level>", "minimum log level (default: info)")
         .choices(LOG_LEVELS)
         .env("BATON_LOG_LEVEL"),
     )
     .addHelpText(
       "after",
-      "\nWhat the built-in tasks may do is set by BATON_TASKS_… variables, see docs/tasks.md." +
-        "\nThe slots, the drain timeout and the log level can also stand in a configuration file; SIGHUP reads it again.",
+      "\nBATON_TASKS_… variables set the permissions of the built-in tasks, see docs/tasks.md." +
+        "\nYou can also set slots, drain timeout and log level in a configuration file; SIGHUP reloads it.",
     );
   return withConnectionOptions(command).action(async (flags: Flags) => {
     const exitCode = await runWorker({

@@ -42,10 +42,10 @@ function drainCommand(): Command {
   return withClientOptions(
     new Command("drain")
       .description(
-        "Gives a worker no new jobs, and waits until it has finished those that it runs.",
+        "Drains a worker: assigns it no new jobs and waits for its running jobs to finish.",
       )
       .argument("<worker>", "its name, or its id")
-      .option("--stop", "end the worker when it has finished")
+      .option("--stop", "stop the worker when it is drained")
       .option("--reason <text>", "shown with the worker's pause")
       .option("--no-wait", "do not wait"),
   ).action(async (name: string, flags: DrainFlags) => {

@@ -53,7 +53,7 @@ describe("baton workflows", () => {
     assert.equal(exitCode, 2);
     assert.equal(
       stdout,
-      "-:3:8: steps.a.taks is no field: did you mean task?\n" +
+      "-:3:8: steps.a.taks is not a known field: did you mean task?\n" +
         "-:5:13: steps.b.needs[0] names c, which does not exist\n",
     );
   });

@@ -90,7 +90,7 @@ const APPLIED: readonly Column<Applied>[] = [
 function validateCommand(): Command {
   return withFiles(
     "validate",
-    "Lists everything that is wrong with workflows. Needs no server; with one, it also warns of tasks that no worker has.",
+    "Validates workflow definitions. Needs no server; with one, it also warns of tasks that no worker has.",
   ).action(async (files: readonly string[], flags: ClientFlags) => {
     const { readWorkflowFile, problemText } = await import("../workflow-file.ts");
     const read = await Promise.all(files.map(readWorkflowFile));
@@ -198,7 +198,7 @@ function withVersion(command: string, description: string): Command {
       .description(description)
       .option(
         "--workflow-version <n>",
-        "another version than the latest",
+        "workflow version (default: the latest)",
         parseInteger(1, VERSION_MAX),
       ),
   );

@@ -62,7 +62,7 @@ export function fillAction(action: EventAction, payload: object): FilledAction {
     const template = translate(action, {
       root: (name, path) => ["${payload}", [name, ...path]],
       search: (_template, jsonPath) => {
-        throw new UnknownReference(`${jsonPath} is more than names and indexes`);
+        throw new UnknownReference(`${jsonPath} may contain only property names and indexes`);
       },
     });
     const filled = templateInput(template, { payload });

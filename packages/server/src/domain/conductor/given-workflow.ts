@@ -14,6 +14,6 @@ export function translateGiven(value: unknown): TranslatedWorkflow {
   }
   const { length } = allTasks(data.tasks);
   if (length <= TASKS_MAX) return translateWorkflow(data, value);
-  const message = `A workflow that comes as data has at most ${TASKS_MAX} tasks, got ${length}. Register it.`;
+  const message = `An inline workflow has at most ${TASKS_MAX} tasks, got ${length}. Register it.`;
   return { kind: "problems", problems: [{ field: "workflowDefinition.tasks", message }] };
 }

@@ -84,7 +84,7 @@ const PART = /\.?([^.[\]'"]+)|\[(\d+)\]|\['([^']*)'\]|\["([^"]*)"\]/y;
 export function parsePath(reference: string): Path {
   const { path, rest } = splitPath(reference);
   if (rest === "" && path.length > 0) return path;
-  throw new UnknownReference(`\${${reference}} is more than names and indexes`);
+  throw new UnknownReference(`\${${reference}} may contain only property names and indexes`);
 }
 
 /** The names and indexes with which a reference begins, and what is left of it. */
@@ -139,5 +139,5 @@ function asText(template: Template, reference: string): string {
   if (typeof template === "string") return template;
   if (typeof template !== "object" || template === null) return String(template);
   if (!JSON.stringify(template).includes("${")) return JSON.stringify(template);
-  throw new UnknownReference(`\${${reference}} is an object, which cannot stand inside of a text`);
+  throw new UnknownReference(`\${${reference}} is an object, which cannot be inserted into a string`);
 }

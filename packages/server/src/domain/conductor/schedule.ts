@@ -47,7 +47,7 @@ export function translateSchedule(
   const lines = linesOf(schedule);
   const [first] = lines;
   if (first === undefined) {
-    const problem = "cronExpression must be a cron line such as 0 0 9 * * MON-FRI, got none";
+    const problem = "cronExpression must be a cron expression such as 0 0 9 * * MON-FRI, got none";
     return { kind: "problem", field: "cronExpression", problem };
   }
   const input = {

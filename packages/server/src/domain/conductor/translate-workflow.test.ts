@@ -74,7 +74,7 @@ describe("references of Conductor", () => {
   });
 
   for (const [given, reason] of [
-    ["${first.output.items.sum()}", "is more than Baton knows of JSONPath"],
+    ["${first.output.items.sum()}", "uses unsupported JSONPath syntax"],
     ["${first.retryCount}", "first.retryCount is neither output nor input"],
   ] as const) {
     it(`refuses ${given}`, () => {

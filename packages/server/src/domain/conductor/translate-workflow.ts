@@ -310,7 +310,7 @@ class Translator {
     }
     const inner = ConductorWorkflow.safeParse(workflowDefinition);
     if (!inner.success) {
-      this.#problem(task.taskReferenceName, "needs a workflowDefinition that is one");
+      this.#problem(task.taskReferenceName, "needs a valid workflowDefinition");
       return step;
     }
     const translator = new Translator(inner.data, this.#taskDefs);
@@ -634,7 +634,7 @@ class Translator {
       return translate(value, this.#roots);
     } catch (error) {
       if (!(error instanceof UnknownReference)) throw error;
-      this.#problem(field, `has a reference that Baton cannot follow: ${error.message}`);
+      this.#problem(field, `has a reference that Baton cannot resolve: ${error.message}`);
       return null;
     }
   }
@@ -650,7 +650,7 @@ class Translator {
 
   #search(input: Template, jsonPath: string): Template {
     if (!jsonPath.includes("${") && parseJsonPath(jsonPath) === undefined) {
-      throw new UnknownReference(`${jsonPath} is more than Baton knows of JSONPath`);
+      throw new UnknownReference(`${jsonPath} uses unsupported JSONPath syntax`);
     }
     return this.#compute({ value: input, path: jsonPath }, "json_path");
   }
@@ -684,7 +684,7 @@ class Translator {
         if (this.#loops.has(name)) return [this.#runningLoop(this.#nameOf(task)), rest];
         return [this.outputOf(task), typeOf(task) === "HTTP" ? headerPath(rest) : rest];
       case "input": {
-        if (this.#open.has(name)) throw new UnknownReference(`the input of ${name} names itself`);
+        if (this.#open.has(name)) throw new UnknownReference(`the input of ${name} refers to itself`);
         this.#open.add(name);
         try {
           return [translate(this.#parametersOf(task), this.#roots), rest];

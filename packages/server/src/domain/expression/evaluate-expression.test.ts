@@ -82,13 +82,13 @@ describe("expressions", () => {
     [
       "count < '4'",
       6,
-      "expected two numbers or two texts around < at character 7, got a number and text",
+      "expected two numbers or two strings around < at character 7, got a number and text",
     ],
     ["true && count", 5, "expected true or false for the operator at character 6, got a number"],
     [
       `${"(".repeat(40)}1${")".repeat(40)}`,
       33,
-      'expected at most 32 parentheses and negations inside of each other at character 34, got "("',
+      'expected at most 32 nested parentheses and negations at character 34, got "("',
     ],
     [
       `${" ".repeat(1_001)}1`,

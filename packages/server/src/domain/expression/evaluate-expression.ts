@@ -75,7 +75,7 @@ function compare(operator: Comparison, left: unknown, right: unknown, position: 
     return isOrdered(operator, left, right);
   throw new ExpressionError(
     position,
-    `expected two numbers or two texts around ${operator} at character ${position + 1}, ` +
+    `expected two numbers or two strings around ${operator} at character ${position + 1}, ` +
       `got ${typeOf(left)} and ${typeOf(right)}`,
   );
 }

@@ -149,7 +149,7 @@ class Parser {
 
   #readOperand(depth: number): Expression {
     if (depth > EXPRESSION_DEPTH_MAX) {
-      this.#fail(`at most ${EXPRESSION_DEPTH_MAX} parentheses and negations inside of each other`);
+      this.#fail(`at most ${EXPRESSION_DEPTH_MAX} nested parentheses and negations`);
     }
     const not = this.#take("!");
     if (not !== undefined) {

@@ -133,7 +133,7 @@ export function referenceProblems(
         });
       } catch (error) {
         if (!(error instanceof ExpressionError)) throw error;
-        note(at, `is no template: ${error.message}`);
+        note(at, `is not a valid template: ${error.message}`);
       }
     });
   } catch (error) {

@@ -109,7 +109,7 @@ describe("checkRule", () => {
     assert.deepEqual(
       problemsOf(rule).map((message) => message.replace(/ must.*, got |: fields are .*/, ": ")),
       [
-        "rule.tz is no field: ",
+        "rule.tz is not a known field: ",
         'rule.dialect: "unix"',
         "rule.cron[0] minute: 61",
         "rule.cron[0] hour: 24",

@@ -34,7 +34,7 @@ export class FieldReader {
       if (nearest !== undefined) this.meant.add(nearest);
       const help =
         nearest === undefined ? `fields are ${names.join(", ")}` : `did you mean ${nearest}?`;
-      this.note(`${path}.${name}`, `is no field: ${help}`);
+      this.note(`${path}.${name}`, `is not a known field: ${help}`);
     }
   }
 

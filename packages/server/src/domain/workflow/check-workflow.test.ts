@@ -27,16 +27,16 @@ describe("checkWorkflow", () => {
       { a: { task: "t", requires: { gpu: "" } } },
       'steps.a.requires must have names and values of 1 to 128 plain characters, got ""',
     ],
-    ["a misspelt field", { a: { taks: "t" } }, "steps.a.taks is no field: did you mean task?"],
+    ["a misspelt field", { a: { taks: "t" } }, "steps.a.taks is not a known field: did you mean task?"],
     [
       "a step without an action",
       { a: {} },
-      "steps.a must do one thing: task, script, jq, http, workflow, steps, switch, loop, wait, approval, set, end, pass; got none",
+      "steps.a must have exactly one action: task, script, jq, http, workflow, steps, switch, loop, wait, approval, set, end, pass; got none",
     ],
     [
       "two actions",
       { a: { task: "t", pass: null } },
-      "steps.a must do one thing: task, script, jq, http, workflow, steps, switch, loop, wait, approval, set, end, pass; got task and pass",
+      "steps.a must have exactly one action: task, script, jq, http, workflow, steps, switch, loop, wait, approval, set, end, pass; got task and pass",
     ],
     [
       "an option that would do nothing",
@@ -46,7 +46,7 @@ describe("checkWorkflow", () => {
     [
       "a step whose name means a value",
       { null: pass },
-      "steps.null needs another name: null means something else in templates",
+      "steps.null needs another name: null is reserved in templates",
     ],
     [
       "a name that no template can say",
@@ -81,12 +81,12 @@ describe("checkWorkflow", () => {
     [
       "a broken reference in a request",
       { a: { http: { url: "${b." } } },
-      "steps.a.http.url is no template: expected a name at character 5, got the end",
+      "steps.a.http.url is not a valid template: expected a name at character 5, got the end",
     ],
     [
       "a condition in braces",
       { a: { pass: 1, if: "${input.x}" } },
-      "steps.a.if is no condition: write it without ${ and }",
+      "steps.a.if is not a valid condition: write it without ${ and }",
     ],
     [
       "a cycle, as its path",

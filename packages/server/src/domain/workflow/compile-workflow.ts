@@ -147,13 +147,13 @@ class Compiler {
       if (taken.includes(name) || this.#outerNames.has(name)) {
         this.#problem(
           placed.field,
-          `needs another name: ${name} means something else in templates`,
+          `needs another name: ${name} is reserved in templates`,
         );
       } else if (!/^[A-Za-z_][\w-]*$/.test(name)) {
         const expected = "letters, digits, _ and -, beginning with a letter or _";
         this.#problem(placed.field, `needs a name of ${expected}, got ${JSON.stringify(name)}`);
       } else if (this.#numbers.has(name)) {
-        this.#problem(placed.field, `needs a name of its own: another step is called ${name}`);
+        this.#problem(placed.field, `needs a unique name: another step is called ${name}`);
       }
       this.#numbers.set(name, number);
       // The steps of an `each` are a program of their own.
@@ -450,7 +450,7 @@ class Compiler {
       if (!(error instanceof ExpressionError)) throw error;
       const isTemplate = text.includes("${");
       const help = isTemplate ? `write it without \${ and }` : error.message;
-      this.#problem(field, `is no condition: ${help}`);
+      this.#problem(field, `is not a valid condition: ${help}`);
       return [];
     }
   }

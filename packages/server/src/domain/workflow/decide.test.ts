@@ -167,7 +167,7 @@ describe("a run", () => {
     const run = new Rehearsal({ steps: { all: task("t") } }).tell({ kind: "started" });
     const signal = { kind: "signalled", signal: "go", payload: 1 } as const;
     for (let count = 0; count < 100; count += 1) run.tell(signal);
-    assert.throws(() => run.tell(signal), /100 signals "go" wait already/);
+    assert.throws(() => run.tell(signal), /100 signals "go" are already buffered/);
   });
 
   it("goes on when all branches of a step end in one decision", () => {
@@ -305,7 +305,7 @@ describe("a run", () => {
     const steps = { keep: { set: { a: "${input}" } }, wait: { wait: { signal: "go" } } };
     const run = new Rehearsal({ steps }).start(large);
     const signal = () => run.tell({ kind: "signalled", signal: "later", payload: large });
-    assert.throws(signal, /^Error: Signals that wait for a step must have at most 262144 char/);
+    assert.throws(signal, /^Error: Buffered signals must have at most 262144 char/);
     run.tell({ kind: "signalled", signal: "go", payload: null });
     assert.match(run.end?.error?.message ?? "", /^Step keep failed: the variables of a run must/);
   });
@@ -316,11 +316,11 @@ describe("a run", () => {
     run.tell({ kind: "started" });
     const approve = () =>
       run.tell({ kind: "signalled", signal: "approval:approve", payload: {}, id: "link" });
-    assert.throws(approve, { message: "Step approve does not wait for a decision." });
+    assert.throws(approve, { message: "Step approve is not awaiting approval." });
     run.work();
     approve();
     assert.equal(run.end?.state, "succeeded");
-    assert.throws(approve, { message: "This decision was taken before." });
+    assert.throws(approve, { message: "This decision has already been recorded." });
   });
 
   it("fails a step whose task is filled in with what no task can be called", () => {

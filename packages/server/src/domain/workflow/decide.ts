@@ -252,7 +252,7 @@ class Decision {
       this.#values.keep(step, undefined);
       return this.#settle(step, "succeeded");
     }
-    const message = `The signal ${JSON.stringify(action.signal)} did not come in time.`;
+    const message = `Timed out waiting for signal ${JSON.stringify(action.signal)}.`;
     this.#fail(step, { code: "signal_timed_out", message });
   }
 
@@ -261,7 +261,7 @@ class Decision {
     const { signalIds, signals } = this.#state;
     const approved = approvedStep(signal);
     if (id !== undefined && signalIds.includes(id)) {
-      if (approved !== undefined) throw new RefusedChange("This decision was taken before.");
+      if (approved !== undefined) throw new RefusedChange("This decision has already been recorded.");
       return;
     }
     const waiting = this.#runningSteps().find((step) => {
@@ -270,7 +270,7 @@ class Decision {
     });
     if (waiting === undefined && approved !== undefined) {
       // Kept, it would decide about what the approver has not seen yet: the next iteration, or the step after a retry.
-      throw new RefusedChange(`Step ${approved} does not wait for a decision.`);
+      throw new RefusedChange(`Step ${approved} is not awaiting approval.`);
     }
     if (id !== undefined) {
       signalIds.push(id);
@@ -285,12 +285,12 @@ class Decision {
       const kept = signals[signal] ?? [];
       if (kept.length >= KEPT_SIGNALS_MAX) {
         const name = JSON.stringify(signal);
-        throw new RefusedChange(`${KEPT_SIGNALS_MAX} signals ${name} wait already for a step.`);
+        throw new RefusedChange(`${KEPT_SIGNALS_MAX} signals ${name} are already buffered.`);
       }
       const all = { ...signals, [signal]: [...kept, payload] };
       if (JSON.stringify(all).length > RUN_SIGNALS_CHARACTERS_MAX) {
         const most = `at most ${RUN_SIGNALS_CHARACTERS_MAX} characters`;
-        throw new RefusedChange(`Signals that wait for a step must have ${most} together.`);
+        throw new RefusedChange(`Buffered signals must have ${most} together.`);
       }
       this.#state.signals = all;
       return;
@@ -1156,7 +1156,7 @@ class Decision {
       if (!(error instanceof StepProblem)) throw error;
       return failed({
         code: "invalid_output",
-        message: `The output could not be made: ${error.message}`,
+        message: `Cannot evaluate the output: ${error.message}`,
       });
     }
   }

@@ -247,7 +247,7 @@ function readStep(
   const isMisspelt = given.length === 0 && ACTION_FIELDS.some((name) => reader.meant.has(name));
   if (isObject(value) && !isMisspelt && given.length - (isBody ? 1 : 0) !== 1) {
     const got = given.length === 0 ? "none" : given.join(" and ");
-    reader.note(path, `must do one thing: ${ACTION_FIELDS.join(", ")}; got ${got}`);
+    reader.note(path, `must have exactly one action: ${ACTION_FIELDS.join(", ")}; got ${got}`);
   }
   for (const [name, owners] of Object.entries(BELONGS_TO)) {
     if (!reader.has(name) || owners.some((owner) => reader.has(owner))) continue;
