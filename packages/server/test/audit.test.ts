@@ -72,6 +72,29 @@ describe("the audit log", () => {
     assert.equal(resumed?.result, "queue_not_found");
   });
 
+  it("names the workflows of started runs, and never an approval token", async () => {
+    const definition = { name: "refund", steps: { approve: { approval: {} } } };
+    await administrator.workflowPut(definition);
+    const stored = { workflow: "refund", input: JSON.stringify(SECRET) };
+    const inline = { definition: { ...definition, name: "inline" }, input: "null" };
+
+    const { runId } = await administrator.runStart(stored);
+    await administrator.runStartMany([stored, inline]);
+    const { url } = await administrator.runApprovalLink(runId, "approve");
+    await administrator.approvalDecide(url.split("/").at(-1) ?? "", {
+      isApproved: true,
+      comment: "",
+    });
+
+    const records = await Promise.all(
+      ["runStart", "runStartMany", "approvalDecide"].map((name) => recorded(name)),
+    );
+    assert.deepEqual(
+      records.flat().map(({ object }) => object),
+      ["refund", "refund, inline (2 runs)", undefined],
+    );
+  });
+
   it("has refused calls and strangers, and no reads", async () => {
     const key = await aKey("viewer");
     await call("GET", "/api/v1/jobs", key);

@@ -8,8 +8,8 @@ import { memberOf } from "./rest/json-body.ts";
 import type { Operations } from "./operations.ts";
 
 const OBJECT_CHARACTERS_MAX = 200;
-/** Tasks of a bulk that are named. */
-const TASKS_SHOWN = 5;
+/** Tasks or workflows of a bulk that are named. */
+const NAMES_SHOWN = 5;
 /** Operations on all jobs of a filter. */
 const FILTERED: ReadonlySet<string> = new Set([
   "cancelMany",
@@ -54,8 +54,18 @@ export function audited(
  * an input or a secret, stays out.
  */
 function objectOf(operation: string, [first]: readonly unknown[]): string | undefined {
+  // Their first argument is the token of an approval link: a credential.
+  if (operation === "approvalGet" || operation === "approvalDecide") return undefined;
   if (typeof first === "string") return cutText(first, OBJECT_CHARACTERS_MAX);
-  if (operation === "submit" && Array.isArray(first)) return tasksText(first);
+  if (operation === "submit" && Array.isArray(first)) {
+    return namesText(
+      first.map((spec) => memberOf(spec, "task")),
+      "jobs",
+    );
+  }
+  if (operation === "runStart" || operation === "runStartMany") {
+    return namesText([first].flat().map(workflowOf), "runs");
+  }
   if (FILTERED.has(operation)) {
     return cutText(JSON.stringify(first), OBJECT_CHARACTERS_MAX);
   }
@@ -63,10 +73,14 @@ function objectOf(operation: string, [first]: readonly unknown[]): string | unde
   return typeof name === "string" ? cutText(name, OBJECT_CHARACTERS_MAX) : undefined;
 }
 
+function workflowOf(request: unknown): unknown {
+  return memberOf(request, "workflow") ?? memberOf(memberOf(request, "definition"), "name");
+}
+
 /** `mail`, or `mail, resize (1000 jobs)`. */
-function tasksText(specs: readonly unknown[]): string {
-  const tasks = [...new Set(specs.map((spec) => String(memberOf(spec, "task"))))];
-  const more = tasks.length > TASKS_SHOWN ? ", …" : "";
-  const count = specs.length === 1 ? "" : ` (${specs.length} jobs)`;
-  return cutText(tasks.slice(0, TASKS_SHOWN).join(", ") + more, OBJECT_CHARACTERS_MAX) + count;
+function namesText(all: readonly unknown[], items: "jobs" | "runs"): string {
+  const names = [...new Set(all)].filter((name) => typeof name === "string");
+  const more = names.length > NAMES_SHOWN ? ", …" : "";
+  const count = all.length === 1 ? "" : ` (${all.length} ${items})`;
+  return cutText(names.slice(0, NAMES_SHOWN).join(", ") + more, OBJECT_CHARACTERS_MAX) + count;
 }

@@ -292,7 +292,9 @@ export function permitted(operations: Operations, caller: Caller): Operations {
   }
   const has = (permission: Permission): boolean =>
     permissions === "all" || permissions.has(permission);
-  const readable = has("payloads:read") ? operations : withoutPayloads(operations);
+  const readable = has("payloads:read")
+    ? operations
+    : withoutPayloads(operations, has("workers:connect"));
   // Callers of some tasks can steer no runs, whatever their permissions are.
   const missing = SYSTEM_JOB_PERMISSIONS.find((one) => tasks !== undefined || !has(one));
   const shown =

@@ -11,25 +11,35 @@ const PAYLOADS: ReadonlySet<string> = new Set([
   "progress",
 ]);
 
-/** The operations, whose answers have no payloads. */
-export function withoutPayloads(operations: Operations): Operations {
+/**
+ * The operations, whose answers have no payloads.
+ *
+ * @param isWorker keeps the intermediate output of postponed Conductor tasks, which a worker needs to continue them
+ */
+export function withoutPayloads(operations: Operations, isWorker: boolean): Operations {
   return aroundEach(operations, (call, given) => {
     const answer = call(given);
-    if (answer instanceof Promise) return answer.then(hide);
-    return isStream(answer) ? hideEach(answer) : answer;
+    if (answer instanceof Promise) return answer.then((view) => hide(view, isWorker));
+    return isStream(answer) ? hideEach(answer, isWorker) : answer;
   });
 }
 
-async function* hideEach(stream: AsyncIterable<unknown>): AsyncGenerator {
-  for await (const view of stream) yield hide(view);
+async function* hideEach(stream: AsyncIterable<unknown>, isWorker: boolean): AsyncGenerator {
+  for await (const view of stream) yield hide(view, isWorker);
 }
 
-function hide(view: unknown): unknown {
-  if (Array.isArray(view)) return view.map(hide);
+function hide(view: unknown, isWorker: boolean): unknown {
+  if (Array.isArray(view)) return view.map((item) => hide(item, isWorker));
   // A worker's connection, or an instant, is no view.
   if (typeof view !== "object" || view === null || !isPlain(view)) return view;
   const members = Object.entries(view).filter(([name]) => !PAYLOADS.has(name));
-  return Object.fromEntries(members.map(([name, value]) => [name, hide(value)]));
+  const shown = Object.fromEntries(members.map(([name, value]) => [name, hide(value, isWorker)]));
+  // Only runs have a generation. Their variables are a required field in every API.
+  if ("generation" in shown && "variables" in shown) return { ...shown, variables: {} };
+  // The output of a failed or postponed Conductor task is stored as a JSON object in its error's stack.
+  const { code, stack } = shown;
+  const isOutput = typeof stack === "string" && stack.startsWith("{");
+  return isOutput && !(isWorker && code === "IN_PROGRESS") ? { ...shown, stack: undefined } : shown;
 }
 
 function isPlain(view: object): boolean {
