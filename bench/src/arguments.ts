@@ -39,11 +39,11 @@ interface Flags {
 export function parseArguments(args: readonly string[]): Settings {
   const command = new Command("npm run bench --")
     .argument("[scenarios...]", "what to measure (default: everything)")
-    .option("--list", "only tell which scenarios there are")
-    .option("--quick", "everything that can be quick, in under a minute: proves, measures little")
-    .option("--rounds <number>", "times that each system has its turn (default: 5)", positive)
+    .option("--list", "list the scenarios")
+    .option("--quick", "smoke test, under a minute")
+    .option("--rounds <number>", "rounds per system (default: 5)", positive)
     .option("--jobs <number>", `jobs of a measurement (default: ${JOBS_DEFAULT})`, positive)
-    .option("--minutes <number>", "length of what is watched over time", positive)
+    .option("--minutes <number>", "duration of the long-running scenarios", positive)
     .option("--json <file>", "write all samples to a file")
     .option(
       "--systems <names>",

@@ -5,11 +5,11 @@ import { resolve } from "node:path";
 import { onParentExit } from "../../packages/server/src/cli/parent.ts";
 import { LaunchError } from "../../scripts/launch/install.mjs";
 import { parseArguments, settingsRecord } from "./arguments.ts";
-import { barLines } from "./bars.ts";
 import { addBaseline } from "./baseline.ts";
 import { machineTime, stolenSince } from "./cpu.ts";
 import { figureTables } from "./figures.ts";
 import { openHouse } from "./house.ts";
+import { ratioLines } from "./ratios.ts";
 import { runScenarios } from "./run-scenarios.ts";
 import { SCENARIOS } from "./scenarios/all.ts";
 import { SYSTEMS } from "./systems/all.ts";
@@ -69,11 +69,11 @@ async function bench(): Promise<void> {
 
   console.log(`\n${figureTables(samples)}\n`);
   if (settings.isQuick)
-    console.log("A quick run proves that things work; its figures are no measurements.");
-  for (const line of barLines(samples)) console.log(line);
+    console.log("A quick run is a smoke test; its figures are not measurements.");
+  for (const line of ratioLines(samples)) console.log(line);
   console.log(`\n${surroundingsText(about)}`);
   console.log(
-    `The host gave ${Math.round(stolenShare * 100)} % of the machine's time to others meanwhile. Above a few per cent figures say little.`,
+    `CPU steal during the run: ${Math.round(stolenShare * 100)} %. Above a few per cent, the figures are unreliable.`,
   );
   if (settings.jsonFile !== undefined) {
     const file = resolve(process.env["INIT_CWD"] ?? ".", settings.jsonFile);

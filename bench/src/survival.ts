@@ -36,7 +36,7 @@ const { values } = parseArgs({
 /** A cluster starts its processes by the file of the command that it is part of. */
 process.argv[1] = path.join(import.meta.dirname, "../../packages/server/src/cli/baton.ts");
 
-type Row = readonly [what: string, bar: string, figure: string];
+type Row = readonly [what: string, figure: string];
 
 const PROBE_MS = 20;
 const SLOW_MS = 1_000;
@@ -51,7 +51,7 @@ const MEASUREMENTS: Readonly<Record<string, () => Promise<readonly Row[]>>> = {
   database: killPrimary,
 };
 
-const table = new Table({ head: ["what", "bar", "figure"] });
+const table = new Table({ head: ["what", "figure"] });
 for (const name of values.only.split(",")) {
   const measure = MEASUREMENTS[name];
   if (measure === undefined) throw new Error(`There are: ${Object.keys(MEASUREMENTS).join(", ")}`);
@@ -118,12 +118,10 @@ async function killServersUnderLoad(site: TortureSite, client: Client): Promise<
   return [
     [
       `${kills.length} servers killed under ${values.rate} jobs/s: longest time without a submit through each other server`,
-      "≤ 1 s",
       spread(gaps),
     ],
     [
       `… lost, doubled or out of order of ${verdict.acceptedCount} jobs, ${verdict.runCount} runs, ${verdict.tickCount} ticks`,
-      "0",
       String(verdict.violations.length),
     ],
   ];
@@ -168,10 +166,9 @@ async function killServerWithJobs(site: TortureSite, client: Client): Promise<re
   return [
     [
       "server with 500 running attempts killed: attempts that go on",
-      "≥ 95 %",
       `${((100 * keptCount) / 500).toFixed(1)} %`,
     ],
-    ["… the others run again", "≤ 10 s", again.length === 0 ? "none" : ms(Math.max(...again))],
+    ["… the others run again", again.length === 0 ? "none" : ms(Math.max(...again))],
   ];
 }
 
@@ -186,7 +183,6 @@ async function killWorker(site: TortureSite, client: Client): Promise<readonly R
   return [
     [
       `worker with ${again.length} running attempts killed: they run again`,
-      "p99 ≤ 10 s",
       again.length === 0
         ? "none"
         : `p50 ${ms(percentile(again, 50))}, p99 ${ms(percentile(again, 99))}`,
@@ -275,7 +271,6 @@ async function killPrimary(): Promise<readonly Row[]> {
     return [
       [
         `primary killed with its Patroni: submits work again ${ms(backAtMs - killedAtMs)} later, after its key in etcd expired`,
-        "≤ 15 s",
         ms(Math.max(0, backAtMs - (await expired))),
       ],
     ];

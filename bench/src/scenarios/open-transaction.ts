@@ -13,7 +13,7 @@ import { startCrew } from "../throughput.ts";
 const MINUTES_DEFAULT = 10;
 const WARM_UP_MS_MAX = 20_000;
 const WINDOW_MS_MAX = 60_000;
-/** The bar: full speed within so long after the transaction's end. */
+/** Time from the transaction's end until throughput is measured again. */
 const RECOVERY_MS_MAX = 60_000;
 
 /**

@@ -1,0 +1,26 @@
+/** Ratios between two configurations of Baton. The tables already have the ratios to the row "Baton". */
+import { medianOf, shown, type Sample } from "./figures.ts";
+
+/** Figures and rows are named as the scenarios record them. */
+type Comparison = readonly [scenario: string, figure: string, row: string, reference: string];
+
+const COMPARISONS: readonly Comparison[] = [
+  ["single-submit", "256 at a time", "Baton, gRPC without the SDK", "Baton, empty gRPC method"],
+  ["open-transaction", "throughput", "Baton, during", "Baton, before"],
+  ["open-transaction", "throughput", "Baton, 60 s after", "Baton, before"],
+  ["keyed-limits", "throughput", "10 for each key", "no limit"],
+  ["keyed-limits", "throughput", "1 for each key", "no limit"],
+  ["three-servers", "throughput", "three servers", "one server"],
+  ["access", "throughput", "TLS, tokens, roles, audit", "all off"],
+  ["access", "CPU time", "metrics", "all off"],
+];
+
+/** Returns a line with the ratio of medians for each comparison that was measured. */
+export function ratioLines(samples: readonly Sample[]): readonly string[] {
+  return COMPARISONS.flatMap(([scenario, figure, row, reference]) => {
+    const value = medianOf(samples, { scenario, figure, row });
+    const base = medianOf(samples, { scenario, figure, row: reference });
+    if (value === undefined || base === undefined || base === 0) return [];
+    return [`${scenario}, ${figure}: ${row} / ${reference} = ${shown(value / base)} ×`];
+  });
+}
