@@ -12,8 +12,6 @@ import { brokenLinks } from "./docs/links.ts";
 import { readMarkdown } from "./docs/markdown.ts";
 
 const ERRORS_FILE = "docs/errors.md";
-/** It tells the past, and may name what is gone. */
-const CHANGELOG = "CHANGELOG.md";
 
 const root = dirname(import.meta.dirname);
 const files = globSync("**/*.md", {
@@ -26,9 +24,7 @@ const documents = new Map(
 const errorsPage = documents.get(ERRORS_FILE);
 
 const problems = [
-  ...[...documents]
-    .filter(([file]) => file !== CHANGELOG)
-    .flatMap(([file, document]) => brokenLinks(root, file, document)),
+  ...[...documents].flatMap(([file, document]) => brokenLinks(root, file, document)),
   ...(errorsPage === undefined
     ? [`${ERRORS_FILE} is missing`]
     : errorPageProblems(ERRORS_FILE, readFileSync(join(root, ERRORS_FILE), "utf8"), errorsPage)),

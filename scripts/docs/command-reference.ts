@@ -19,6 +19,15 @@ export function commandReference(): string {
   return [...shared, ...sections].join("\n\n");
 }
 
+/** Lists the top-level commands, with links to their sections. */
+export function commandOverview(): string {
+  const rows = program.commands.map(
+    (command) =>
+      `| [\`${command.name()}\`](#baton-${command.name()}) | ${cell(command.description())} |`,
+  );
+  return ["| command | what it does |", "|---|---|", ...rows].join("\n");
+}
+
 /** The table of exit codes. */
 export function exitCodeTable(): string {
   const rows = EXIT_MEANINGS.map(([code, meaning]) => `| ${code} | ${meaning} |`);
@@ -57,7 +66,7 @@ function argumentTable(list: readonly Argument[]): readonly string[] {
 function optionTable(group: string, options: readonly Option[]): string {
   if (group === SETTING_GROUP) {
     const names = options.map((option) => `\`${option.long}\``).join(", ");
-    return `Settings, see [operations.md](operations.md#settings): ${names}.`;
+    return `Settings, see [Configuration](configuration.md#settings): ${names}.`;
   }
   if (group === SHARED_GROUP) {
     const names = options.map((option) => `\`${option.long}\``).join(", ");

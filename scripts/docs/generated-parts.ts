@@ -1,15 +1,17 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-import { commandReference, exitCodeTable } from "./command-reference.ts";
+import { commandOverview, commandReference, exitCodeTable } from "./command-reference.ts";
 import { metricsTable, workerMetricsTable } from "./metrics-table.ts";
+import { permissionTable } from "./permission-table.ts";
+import { serviceTable } from "./service-table.ts";
 import { settingsTable } from "./settings-table.ts";
 import { stateDiagram } from "./state-diagram.ts";
 
 /** What stands in documents between `<!-- name:begin -->` and `<!-- name:end -->`, and the code that it comes from. */
 const PARTS = [
   { file: "docs/concepts.md", name: "state-diagram", source: "domain/job.ts", make: stateDiagram },
-  { file: "docs/operations.md", name: "settings", source: "config.ts", make: settingsTable },
+  { file: "docs/configuration.md", name: "settings", source: "config.ts", make: settingsTable },
   {
     file: "docs/metrics.md",
     name: "metrics",
@@ -24,6 +26,9 @@ const PARTS = [
   },
   { file: "docs/cli.md", name: "exit-codes", source: "cli/exit-codes.ts", make: exitCodeTable },
   { file: "docs/cli.md", name: "commands", source: "cli/commands", make: commandReference },
+  { file: "docs/cli.md", name: "command-overview", source: "cli/commands", make: commandOverview },
+  { file: "docs/grpc.md", name: "services", source: "proto/baton/v1", make: serviceTable },
+  { file: "docs/access.md", name: "permissions", source: "api/entrance.ts", make: permissionTable },
 ] as const;
 
 /** Writes the generated parts of the documents anew. */

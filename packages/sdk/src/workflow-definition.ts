@@ -1,4 +1,4 @@
-/** A workflow as JSON or YAML says it. docs/workflows.md explains each field. */
+/** A workflow as JSON or YAML says it. docs/workflow-reference.md explains each field. */
 import type { RetryPolicy } from "./retry-policy.ts";
 import type { WhenFull } from "./task-limit.ts";
 import type { WorkerWants } from "./wants.ts";

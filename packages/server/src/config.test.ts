@@ -35,7 +35,8 @@ describe("readConfig", () => {
   it("does not start in production without a secret, and says how to make one", () => {
     assert.throws(() => readConfig({ BATON_PROFILE: "production" }), {
       code: "invalid_config",
-      message: /^Production does not start without administrator.*Set BATON_ADMIN_KEY to a random string/,
+      message:
+        /^Production does not start without administrator.*Set BATON_ADMIN_KEY to a random string/,
     });
   });
 
@@ -206,7 +207,7 @@ describe("readConfig", () => {
         message:
           "Invalid settings. BATON_HTTP_PORT: must be a whole number from 0 to 65535, " +
           'got "x". BATON_HTPP_PORT: unknown setting (did you mean BATON_HTTP_PORT?). ' +
-          "BATON_XYZZY_QUUX_FROBNICATE: unknown setting (docs/operations.md lists all)",
+          "BATON_XYZZY_QUUX_FROBNICATE: unknown setting (docs/configuration.md lists all)",
       },
     );
   });

@@ -1,6 +1,6 @@
 /**
  * Settings: one row each. Names of variables, options and keys of files, their checks, the JSON Schema and the table in
- * docs/operations.md all come from here.
+ * docs/configuration.md all come from here.
  */
 import { isIPv4, isIPv6 } from "node:net";
 import { hostname } from "node:os";
@@ -195,11 +195,7 @@ const SETTINGS = {
     .url({ protocol: /^https?$/ })
     .optional()
     .describe("OpenID Connect (OIDC) issuer URL, for single sign-on to the dashboard."),
-  BATON_OIDC_CLIENT_ID: z
-    .string()
-    .min(1)
-    .default("baton")
-    .describe("OIDC client id."),
+  BATON_OIDC_CLIENT_ID: z.string().min(1).default("baton").describe("OIDC client id."),
   BATON_OIDC_CLIENT_SECRET: z.string().min(1).optional().meta({
     description: "OIDC client secret. Public clients have none.",
     isSecret: true,
@@ -248,8 +244,7 @@ const SETTINGS = {
     otherKeys: ["security.tls.key_file"],
   }),
   BATON_TLS_CLIENT_CA_FILE: file.meta({
-    description:
-      "PEM file with the CAs that sign client certificates. Enables mutual TLS.",
+    description: "PEM file with the CAs that sign client certificates. Enables mutual TLS.",
     otherKeys: ["security.tls.ca_file"],
   }),
   BATON_TLS_CLIENT_CERTIFICATES: z
@@ -307,7 +302,9 @@ const SETTINGS = {
     .string()
     .regex(/^[a-zA-Z_][a-zA-Z0-9_]{0,63}$/, "must be 1 to 64 letters, digits or _")
     .default("baton")
-    .describe("Prefix of metric names. conductor selects the names of proto.MasterService servers, see docs/compatibility.md."),
+    .describe(
+      "Prefix of metric names. conductor selects the names of proto.MasterService servers, see docs/compatibility.md.",
+    ),
   BATON_SERVER_NAME: z
     .string()
     .min(1)
@@ -729,7 +726,7 @@ function tlsOf(settings: Values): TlsFiles | undefined {
 /** What to say of a name that is not known. */
 export function nearestText(name: string, known: readonly string[]): string {
   const nearest = nearestName(name, known);
-  return nearest === undefined ? "docs/operations.md lists all" : `did you mean ${nearest}?`;
+  return nearest === undefined ? "docs/configuration.md lists all" : `did you mean ${nearest}?`;
 }
 
 /** Variables that begin like settings and are not for the server: of clients, of built-in tasks, of tests. */

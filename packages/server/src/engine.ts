@@ -530,7 +530,9 @@ function runServerLease(core: Core, workerDoor: WorkerDoor): Loops {
   let isDraining = false;
   const renewOnce = async (): Promise<void> => {
     if (!(await lease.renew())) {
-      logger.warn("this server was declared dead; it rejoins the cluster and its workers reconnect");
+      logger.warn(
+        "this server was declared dead; it rejoins the cluster and its workers reconnect",
+      );
       workerDoor.suspend("server_lease_lost");
       await lease.retake();
       if (!isDraining) workerDoor.resume();

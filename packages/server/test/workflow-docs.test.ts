@@ -3,7 +3,8 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { before, describe, it } from "node:test";
 
-import { createClient, createWorker, task, type Client, type WorkerLogger } from "@baton/sdk";
+import { createClient, createWorker, type Client, type WorkerLogger } from "@baton/sdk";
+import { builtInTasks } from "@baton/tasks";
 import { parse } from "yaml";
 
 import { checkWorkflow } from "../src/domain/workflow/check-workflow.ts";
@@ -40,8 +41,7 @@ describe("docs/workflows.md", () => {
     const { address } = await aServer(cleanup);
     client = createClient({ address, logger });
     cleanup.after(() => client.close());
-    const echo = task({ name: "echo", run: (input: unknown) => input });
-    const worker = createWorker({ address, tasks: [echo], logger });
+    const worker = createWorker({ address, tasks: builtInTasks({}), logger });
     cleanup.after(() => worker.stop());
     await worker.start();
   });
@@ -50,6 +50,23 @@ describe("docs/workflows.md", () => {
     it(`has a valid example ${name}`, () => {
       assert.equal(checkWorkflow(definition).kind, "definition");
     });
+
+    const states = said("fails");
+    if (states !== undefined) {
+      it(`shows how the steps of ${name} end`, async () => {
+        const checked = checkWorkflow(definition);
+        assert.ok(checked.kind === "definition");
+
+        const run = await client.runs.start({ definition: checked.definition });
+
+        await assert.rejects(run.result(), { code: "run_failed" });
+        const { steps } = await client.runs.get(run.id);
+        assert.deepEqual(
+          Object.fromEntries(steps.map((step) => [step.name, step.state])),
+          JSON.parse(states),
+        );
+      });
+    }
 
     const output = said("output");
     if (output === undefined) continue;

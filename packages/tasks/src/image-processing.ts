@@ -63,7 +63,9 @@ const input = z
     format: z
       .enum(IMAGE_FORMATS)
       .optional()
-      .describe("Output format. Default: from the output file's extension, else the source's format."),
+      .describe(
+        "Output format. Default: from the output file's extension, else the source's format.",
+      ),
     quality: z.int().min(1).max(100).optional().describe("For jpeg, webp, avif, tiff."),
     background: z
       .string()

@@ -65,7 +65,9 @@ const input = z.strictObject({
     .min(1)
     .max(TIMEOUT_MS_MAX)
     .default(TIMEOUT_MS_DEFAULT)
-    .describe("Timeout, after which the command and its child processes are terminated; at most 24 hours."),
+    .describe(
+      "Timeout, after which the command and its child processes are terminated; at most 24 hours.",
+    ),
   outputBytesMax: z
     .int()
     .min(0)

@@ -27,7 +27,9 @@ const settings = z.strictObject({
     .min(0)
     .max(FAIL_TIMES_MAX)
     .default(0)
-    .describe("Number of attempts that fail after sleeping before one succeeds; 1000 always fails."),
+    .describe(
+      "Number of attempts that fail after sleeping before one succeeds; 1000 always fails.",
+    ),
   dies: z
     .boolean()
     .default(false)

@@ -72,9 +72,7 @@ const input = z.strictObject({
     .max(USER_AGENT_CHARACTERS_MAX)
     .regex(/^[\x20-\x7e]+$/, "expected printable ASCII")
     .optional()
-    .describe(
-      "User agent for the request and for robots.txt rules. Default: baton/<version>.",
-    ),
+    .describe("User agent for the request and for robots.txt rules. Default: baton/<version>."),
   pageBytesMax: z
     .int()
     .min(1)

@@ -281,12 +281,15 @@ export class Attempts {
   /** Ends a running attempt in its handler's place and frees its slot. */
   #giveUp(attempt: Attempt, message: string): void {
     const { jobId, attempt: number, task } = attempt.job;
-    this.#options.settings.logger.warn("an attempt was abandoned; its handler is still running and its result will be ignored", {
-      jobId,
-      attempt: number,
-      task,
-      message,
-    });
+    this.#options.settings.logger.warn(
+      "an attempt was abandoned; its handler is still running and its result will be ignored",
+      {
+        jobId,
+        attempt: number,
+        task,
+        message,
+      },
+    );
     this.#freeSlots(attempt);
     this.#report(attempt, endingOfStop(attempt.stopReason ?? "lease_lost", message));
   }

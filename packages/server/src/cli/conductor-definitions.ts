@@ -81,10 +81,7 @@ async function definitionsOfFile(file: string): Promise<readonly Definition[]> {
   return bodies.map((body) => {
     const kind = isRecord(body) ? kindOf(body) : undefined;
     if (!isRecord(body) || kind === undefined) {
-      throw new CliError(
-        "invalid_file",
-        `${file} does not contain Conductor definitions.`,
-      );
+      throw new CliError("invalid_file", `${file} does not contain Conductor definitions.`);
     }
     return { kind, name: nameOf(body), body };
   });

@@ -79,9 +79,7 @@ function jobOptions(): readonly Option[] {
       "--max-attempts <n>",
       `the job is dead after this number of failed attempts, 1 to ${MAX_ATTEMPTS_MAX} (default: the task's, or 3)`,
     ).argParser(parseInteger(1, MAX_ATTEMPTS_MAX)),
-    new Option("--retry-strategy <name>", "backoff strategy").choices(
-      STRATEGIES,
-    ),
+    new Option("--retry-strategy <name>", "backoff strategy").choices(STRATEGIES),
     durationOption("--retry-base-ms <duration>", "first delay between attempts (default: 1s)"),
     durationOption("--retry-max-ms <duration>", "longest delay between attempts (default: 1h)"),
     new Option(

@@ -84,7 +84,10 @@ function forecast(
   }
   const mean = sum(parts, (part) => part) / PARTS;
   if (mean <= 0) {
-    return { kind: "unknown", reason: "The queue is not draining: jobs arrive at least as fast as they start." };
+    return {
+      kind: "unknown",
+      reason: "The queue is not draining: jobs arrive at least as fast as they start.",
+    };
   }
   const variance = sum(parts, (part) => (part - mean) ** 2) / (PARTS - 1);
   const spread = Math.max(ERRORS * Math.sqrt(variance / PARTS), SPREAD_MIN * mean);

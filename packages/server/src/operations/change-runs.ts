@@ -255,10 +255,14 @@ export function runNotFound(runId: string): AppError {
 /** @throws AppError run_not_found, run_finished */
 function lockLive(tx: Db, namespaceId: number, runId: string): Promise<store.RunRow> {
   return lockRun(tx, namespaceId, runId, (state) => {
-    throw new AppError("run_finished", `Run ${runId} has already finished: it has ${wordOf(state)}.`, {
-      runId,
-      state,
-    });
+    throw new AppError(
+      "run_finished",
+      `Run ${runId} has already finished: it has ${wordOf(state)}.`,
+      {
+        runId,
+        state,
+      },
+    );
   });
 }
 

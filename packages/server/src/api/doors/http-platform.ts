@@ -65,8 +65,7 @@ export function platformDoor(app: HttpApp): void {
     "/api/jobs",
     {
       schema: {
-        summary:
-          "Submits a one-time job, a cron job or a DAG (compatibility API)",
+        summary: "Submits a one-time job, a cron job or a DAG (compatibility API)",
         description:
           "name is the task, payload its input. schedule is the start time, or the expression of a cron job, which a " +
           "repeated call replaces. With type dag, jobs start when their dependencies have succeeded, and name is only a label.",
@@ -76,7 +75,9 @@ export function platformDoor(app: HttpApp): void {
             name: Type.String({ description: "Task name; any label for type dag." }),
             type: optional(Type.String({ description: "one-time (default), cron or dag." })),
             schedule: optional(
-              Type.String({ description: "RFC 3339 with an offset, or a cron expression such as 0 9 * * 1-5." }),
+              Type.String({
+                description: "RFC 3339 with an offset, or a cron expression such as 0 9 * * 1-5.",
+              }),
             ),
             priority: optional(Type.Integer({ description: "Higher first. Default: 0." })),
             payload: Type.Optional(Type.Unknown({ description: "Any JSON. Absent: null." })),

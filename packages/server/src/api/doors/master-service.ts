@@ -1,6 +1,6 @@
 /**
  * proto.MasterService: the client surface of the Raft-backed scheduler that Baton replaces, wire-compatible with it. Its
- * words are translated here; docs/grpc.md says what differs.
+ * words are translated here; docs/compatibility.md says what differs.
  */
 import { BinaryReader } from "@bufbuild/protobuf/wire";
 import { cutText } from "../../domain/cut-text.ts";

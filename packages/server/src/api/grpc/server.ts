@@ -253,6 +253,9 @@ async function close(server: Server, deadlineMs: number, logger: Logger): Promis
   const isClean = await promise;
   clearTimeout(timer);
   if (isClean) return;
-  logger.warn({ deadlineMs }, "cancelling gRPC calls that were still open at the shutdown deadline");
+  logger.warn(
+    { deadlineMs },
+    "cancelling gRPC calls that were still open at the shutdown deadline",
+  );
   server.forceShutdown();
 }

@@ -76,12 +76,8 @@ export const METRICS: readonly Metric[] = [
   gauge("jobs_active", [], "Jobs leased to this server's workers.", ({ workers }) =>
     sum(workers.all(), (session) => session.held.size),
   ),
-  counter(
-    "job_retries_total",
-    ["type"],
-    "Retried attempts.",
-    ({ tally }) =>
-      [...tally.byTask].map(([task, { retried }]) => ({ labels: [task], value: retried })),
+  counter("job_retries_total", ["type"], "Retried attempts.", ({ tally }) =>
+    [...tally.byTask].map(([task, { retried }]) => ({ labels: [task], value: retried })),
   ),
   cluster(
     "job_queue_size",
@@ -224,18 +220,10 @@ export const METRICS: readonly Metric[] = [
     "Duration of lease queries that returned jobs.",
     ({ leaser }) => [{ value: leaser.batches.seconds }],
   ),
-  counter(
-    "assignment_failures_total",
-    ["reason"],
-    "Failed lease queries.",
-    ({ leaser }) => [{ labels: ["database"], value: leaser.failedCount }],
-  ),
-  counter(
-    "lease_expiries_total",
-    [],
-    "Expired worker leases.",
-    ({ counts }) => counts.lostWorkers,
-  ),
+  counter("assignment_failures_total", ["reason"], "Failed lease queries.", ({ leaser }) => [
+    { labels: ["database"], value: leaser.failedCount },
+  ]),
+  counter("lease_expiries_total", [], "Expired worker leases.", ({ counts }) => counts.lostWorkers),
   counter(
     "stale_writes_total",
     [],
@@ -262,8 +250,11 @@ export const METRICS: readonly Metric[] = [
   ),
 
   // Batches
-  histogram("batch_jobs", ["kind"], "Batch size in jobs, by statement: submit, lease, end.", (reading) =>
-    batches(reading, ({ rows }) => rows),
+  histogram(
+    "batch_jobs",
+    ["kind"],
+    "Batch size in jobs, by statement: submit, lease, end.",
+    (reading) => batches(reading, ({ rows }) => rows),
   ),
   counter(
     "raft_applies_total",
@@ -287,9 +278,7 @@ export const METRICS: readonly Metric[] = [
     "Vacuum passes of the table of live jobs.",
     ({ counts }) => counts.vacuums,
   ),
-  gauge("raft_is_leader", [], "1 on the cluster leader.", ({ lease }) =>
-    Number(lease.isLeader),
-  ),
+  gauge("raft_is_leader", [], "1 on the cluster leader.", ({ lease }) => Number(lease.isLeader)),
 
   // Calls
   counter(
@@ -301,14 +290,10 @@ export const METRICS: readonly Metric[] = [
         Array.from(byStatus, ([status, value]) => ({ labels: [method, status], value })),
       ),
   ),
-  histogram(
-    "rpc_latency_seconds",
-    ["method"],
-    "Request latency, excluding streams.",
-    ({ calls }) =>
-      [...calls.byMethod].flatMap(([method, { seconds }]) =>
-        seconds.count === 0 ? [] : [{ labels: [method], value: seconds }],
-      ),
+  histogram("rpc_latency_seconds", ["method"], "Request latency, excluding streams.", ({ calls }) =>
+    [...calls.byMethod].flatMap(([method, { seconds }]) =>
+      seconds.count === 0 ? [] : [{ labels: [method], value: seconds }],
+    ),
   ),
   counter(
     "rpc_errors_total",

@@ -18,7 +18,10 @@ const permissions = Type.Array(Type.Enum(PERMISSIONS, { type: "string" }));
 
 export const Identity = Type.Object(
   { name: Type.String(), ...GrantFields, permissions },
-  { $id: "Identity", description: "The caller's identity. namespaces and tasks are null if unrestricted." },
+  {
+    $id: "Identity",
+    description: "The caller's identity. namespaces and tasks are null if unrestricted.",
+  },
 );
 export const Key = Type.Object(
   {

@@ -27,10 +27,7 @@ export function answerBrokenRequest(
 }
 
 const BROKEN_REQUESTS: Readonly<Record<string, readonly [code: ErrorCode, detail: string]>> = {
-  ERR_HTTP_REQUEST_TIMEOUT: [
-    "request_timeout",
-    "timed out waiting for the complete request",
-  ],
+  ERR_HTTP_REQUEST_TIMEOUT: ["request_timeout", "timed out waiting for the complete request"],
   HPE_HEADER_OVERFLOW: ["headers_too_large", "expected at most 16 KiB of headers, got more"],
   HPE_CHUNK_EXTENSIONS_OVERFLOW: [
     "payload_too_large",

@@ -29,8 +29,7 @@ export const ExplanationJson = Type.Object(
           reason: orNull(Type.String({ description: "Why there is no forecast." })),
         },
         {
-          description:
-            "Estimated job start or queue drain time, with a 95 % confidence interval.",
+          description: "Estimated job start or queue drain time, with a 95 % confidence interval.",
         },
       ),
     ),

@@ -61,7 +61,9 @@ export function holdRoutes(app: HttpApp): void {
         body: Type.Object(
           {
             reason,
-            until: optional(Type.String({ description: "When to resume automatically. RFC 3339." })),
+            until: optional(
+              Type.String({ description: "When to resume automatically. RFC 3339." }),
+            ),
             thenStops: optional(
               Type.Boolean({
                 description: "Workers only: exit after the running jobs finish.",

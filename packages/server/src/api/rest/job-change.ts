@@ -41,7 +41,8 @@ export function jobChangeRoutes(app: HttpApp): void {
       schema: {
         operationId: "cancelJob",
         summary: "Cancels a job",
-        description: "200 if the job was cancelled immediately; 202 if it is running and cancellation was requested.",
+        description:
+          "200 if the job was cancelled immediately; 202 if it is running and cancellation was requested.",
         tags: ["jobs"],
         params: JobParams,
         body: Type.Object({ reason }, { additionalProperties: false }),

@@ -34,7 +34,10 @@ export const ErrorGroups = Type.Object(
         firstAt: Instant,
         lastAt: Instant,
         message: Type.String({ description: "From the most recent job in the group." }),
-        jobId: Type.String({ format: "uuid", description: "From the most recent job in the group." }),
+        jobId: Type.String({
+          format: "uuid",
+          description: "From the most recent job in the group.",
+        }),
       }),
     ),
     isPartial: Type.Boolean({

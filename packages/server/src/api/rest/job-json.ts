@@ -39,7 +39,9 @@ export const HoldJson = Type.Object(
     since: orNull(Instant),
     by: orNull(Type.String({ description: "Who caused it." })),
     until: orNull(Instant),
-    command: orNull(Type.String({ description: "The command that resolves it; also included in the message." })),
+    command: orNull(
+      Type.String({ description: "The command that resolves it; also included in the message." }),
+    ),
   },
   { $id: "Hold", description: "A wait reason." },
 );
@@ -66,9 +68,7 @@ const jobFields = {
   inputContentType: orNull(
     Type.String({ description: "null: input is JSON. Otherwise input is base64." }),
   ),
-  attemptTimeoutMs: orNull(
-    Type.Integer({ description: "The timeout set on the job itself." }),
-  ),
+  attemptTimeoutMs: orNull(Type.Integer({ description: "The timeout set on the job itself." })),
   runId: orNull(Type.String({ description: "The run that owns the job." })),
   step: orNull(
     Type.Object(
@@ -87,11 +87,11 @@ const jobFields = {
 export const Job = Type.Object(
   {
     ...jobFields,
-    input: Type.Optional(
-      Type.Unknown({ description: "Absent unless payloads were requested." }),
-    ),
+    input: Type.Optional(Type.Unknown({ description: "Absent unless payloads were requested." })),
     result: Type.Optional(Type.Unknown({ description: "Present when succeeded." })),
-    progress: Type.Optional(Type.Unknown({ description: "The latest progress that the handler reported." })),
+    progress: Type.Optional(
+      Type.Unknown({ description: "The latest progress that the handler reported." }),
+    ),
   },
   { $id: "Job" },
 );

@@ -49,7 +49,8 @@ export function jobRoutes(app: HttpApp, { longRequests }: RouteOptions): void {
       schema: {
         operationId: "listJobs",
         summary: "Lists jobs, newest first",
-        description: "Payloads are omitted unless requested. The Link header points to the next page.",
+        description:
+          "Payloads are omitted unless requested. The Link header points to the next page.",
         tags: ["jobs"],
         querystring: Type.Object(
           {
@@ -133,7 +134,8 @@ export function jobRoutes(app: HttpApp, { longRequests }: RouteOptions): void {
       schema: {
         operationId: "getJobResult",
         summary: "Returns the result of a job",
-        description: "200 if the job is in a final state; 202 if it has not finished within waitMs.",
+        description:
+          "200 if the job is in a final state; 202 if it has not finished within waitMs.",
         tags: ["jobs"],
         params: JobParams,
         querystring: Type.Object(

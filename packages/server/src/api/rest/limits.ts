@@ -18,9 +18,7 @@ const definition = {
         "limited. Absent: all jobs share them.",
     }),
   ),
-  count: optional(
-    Type.Integer({ description: "Permits per key. Absent: no concurrency limit." }),
-  ),
+  count: optional(Type.Integer({ description: "Permits per key. Absent: no concurrency limit." })),
   rate: optional(
     Type.Object(
       {
@@ -36,8 +34,7 @@ const definition = {
       },
       {
         additionalProperties: false,
-        description:
-          "Rate limit per key. Starts are evenly spaced, except for a burst.",
+        description: "Rate limit per key. Starts are evenly spaced, except for a burst.",
       },
     ),
   ),

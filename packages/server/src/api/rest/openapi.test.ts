@@ -443,8 +443,10 @@ describe("the OpenAPI document", () => {
     ]);
   });
 
-  it("has the routes of docs/rest.md", async () => {
-    const page = await readFile(join(import.meta.dirname, "../../../../../docs/rest.md"), "utf8");
+  it("has the routes of docs/rest.md and docs/compatibility.md", async () => {
+    const read = (name: string) =>
+      readFile(join(import.meta.dirname, "../../../../../docs", name), "utf8");
+    const page = (await read("rest.md")) + (await read("compatibility.md"));
     const routes = routesOf((await anHttpApp().inject("/api/v1/openapi.json")).json<Document>());
 
     const written = [...page.matchAll(/`((?:GET|POST|PUT|DELETE) \/[^`]*)`/g)].map(

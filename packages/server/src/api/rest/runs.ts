@@ -49,7 +49,9 @@ const RunBody = Type.Object(
   {
     workflow: optional(Type.String({ description: "Mutually exclusive with definition." })),
     version: optional(Type.Integer({ description: "Default: the latest." })),
-    definition: Type.Optional(Type.Unknown({ description: "Inline definition, used only for this run." })),
+    definition: Type.Optional(
+      Type.Unknown({ description: "Inline definition, used only for this run." }),
+    ),
     input: Type.Optional(Type.Unknown()),
     correlationId: optional(Type.String()),
     tags: optional(Type.Array(Type.String())),
@@ -64,7 +66,10 @@ const RunBody = Type.Object(
           key: Type.String(),
           count: Type.Integer({ description: "Maximum number of concurrent runs." }),
         },
-        { additionalProperties: false, description: "Concurrency limit for runs with the same key." },
+        {
+          additionalProperties: false,
+          description: "Concurrency limit for runs with the same key.",
+        },
       ),
     ),
     whenFull: optional(
@@ -391,7 +396,9 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
           {
             payload: Type.Optional(Type.Unknown({ description: "The output of the step." })),
             id: optional(
-              Type.String({ description: "Deduplication id: a second signal with the same id is ignored." }),
+              Type.String({
+                description: "Deduplication id: a second signal with the same id is ignored.",
+              }),
             ),
           },
           { additionalProperties: false },

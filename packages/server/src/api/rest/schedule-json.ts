@@ -114,7 +114,9 @@ const PolicyBody = Type.Object(
       }),
     ),
     catchUpWindowMs: optional(
-      Type.Integer({ description: "Maximum age of the ticks that catchUp: all runs. Default: one day." }),
+      Type.Integer({
+        description: "Maximum age of the ticks that catchUp: all runs. Default: one day.",
+      }),
     ),
     pauseAfterFailures: optional(
       Type.Integer({

@@ -44,7 +44,9 @@ export function scheduleRoutes(app: HttpApp): void {
         querystring: Type.Object(
           {
             namePrefix: Type.Optional(Type.String()),
-            source: Type.Optional(Type.String({ description: "The application that owns the schedules." })),
+            source: Type.Optional(
+              Type.String({ description: "The application that owns the schedules." }),
+            ),
             isPaused: Type.Optional(Type.Boolean()),
             limit: Type.Optional(limitQuery(LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX)),
             cursor: Cursor,
@@ -85,7 +87,8 @@ export function scheduleRoutes(app: HttpApp): void {
       schema: {
         operationId: "putSchedule",
         summary: "Creates or replaces a schedule",
-        description: "Takes effect immediately. A paused schedule stays paused. 201 if the schedule is new.",
+        description:
+          "Takes effect immediately. A paused schedule stays paused. 201 if the schedule is new.",
         tags,
         params: Params,
         body: ScheduleBody,
@@ -138,13 +141,16 @@ export function scheduleRoutes(app: HttpApp): void {
       schema: {
         operationId: "pauseSchedule",
         summary: "Pauses a schedule",
-        description: "Running jobs continue. If already paused, updates the reason and the end time.",
+        description:
+          "Running jobs continue. If already paused, updates the reason and the end time.",
         tags,
         params: Params,
         body: Type.Object(
           {
             reason,
-            until: optional(Type.String({ description: "When to resume automatically. RFC 3339." })),
+            until: optional(
+              Type.String({ description: "When to resume automatically. RFC 3339." }),
+            ),
           },
           { additionalProperties: false },
         ),
@@ -276,7 +282,9 @@ export function scheduleRoutes(app: HttpApp): void {
         tags,
         body: Type.Object(
           {
-            name: optional(Type.String({ description: "Schedule name. Mutually exclusive with rule." })),
+            name: optional(
+              Type.String({ description: "Schedule name. Mutually exclusive with rule." }),
+            ),
             rule: Type.Optional(RuleBody),
             from: range.from,
             limit: optional(Type.Integer({ description: `Default: ${PREVIEW_TICKS_DEFAULT}.` })),

@@ -19,7 +19,9 @@ const TaskBody = Type.Object(
     ...wantsOptions,
     notify: NotifyNames,
     inputSchema: Type.Optional(
-      Type.Unknown({ description: "JSON Schema that inputs must match. Absent or null: any input." }),
+      Type.Unknown({
+        description: "JSON Schema that inputs must match. Absent or null: any input.",
+      }),
     ),
   },
   { $id: "TaskBody", additionalProperties: false, description: "Defaults of a task's jobs." },

@@ -48,11 +48,12 @@ export const Server = Type.Object(
     isAlive: Type.Boolean(),
     term: orNull(
       Type.Integer({
-        description:
-          "Leadership term; increases with each leader change. null: not the leader.",
+        description: "Leadership term; increases with each leader change. null: not the leader.",
       }),
     ),
-    isDraining: Type.Boolean({ description: "A drained server accepts no workers and cannot be the leader." }),
+    isDraining: Type.Boolean({
+      description: "A drained server accepts no workers and cannot be the leader.",
+    }),
     grpcAddress: orNull(Type.String()),
     httpAddress: orNull(Type.String()),
     clockAheadMs: Type.Integer({
@@ -132,7 +133,11 @@ export function workerRoutes(app: HttpApp): void {
   );
 
   for (const [action, isDraining, summary] of [
-    ["drain", true, "Drains a server: its workers move to other servers and its readiness check fails"],
+    [
+      "drain",
+      true,
+      "Drains a server: its workers move to other servers and its readiness check fails",
+    ],
     ["undrain", false, "Returns a drained server to service"],
   ] as const) {
     app.post(

@@ -24,7 +24,11 @@ export const WorkflowBody = Type.Object(
     inputSchema: Type.Optional(Type.Unknown({ description: "JSON Schema of the input." })),
     variables: Type.Optional(Type.Unknown({ description: "Initial values, by name." })),
     steps: Type.Unknown({ description: "By name. See docs/workflows.md." }),
-    finally: Type.Optional(Type.Unknown({ description: "Cleanup steps that run last, also after a failure or cancellation." })),
+    finally: Type.Optional(
+      Type.Unknown({
+        description: "Cleanup steps that run last, also after a failure or cancellation.",
+      }),
+    ),
     output: Type.Optional(Type.Unknown({ description: "Default: the output of the last step." })),
     timeoutMs: optional(Type.Integer({ description: "Run timeout in milliseconds." })),
     notify: NotifyNames,
@@ -101,9 +105,7 @@ export const RunStep = Type.Object(
       }),
     ),
     signal: orNull(Type.String({ description: "The awaited signal." })),
-    dueAt: orNull(
-      Type.String({ format: "date-time", description: "When the wait expires." }),
-    ),
+    dueAt: orNull(Type.String({ format: "date-time", description: "When the wait expires." })),
     childId: orNull(Type.String({ description: "Its latest child run." })),
     error: orNull(JobError),
     iteration: orNull(Type.Integer()),

@@ -53,7 +53,9 @@ function showCommand(): Command {
 function applyCommand(): Command {
   return withClientOptions(
     new Command("apply")
-      .description("Creates and replaces calendars from a file. Changes apply to schedules immediately.")
+      .description(
+        "Creates and replaces calendars from a file. Changes apply to schedules immediately.",
+      )
       .argument("<file>", 'JSON, such as {"calendars": [{"name": "holidays", …}]}, or "-"'),
   ).action(async (file: string, flags: ClientFlags) => {
     const { readCalendarFile } = await import("../schedule-file.ts");

@@ -86,7 +86,9 @@ function stepDownCommand(): Command {
 function drainCommand(): Command {
   return withClientOptions(
     new Command("drain")
-      .description("Drains a server: its workers move to other servers and its readiness check fails.")
+      .description(
+        "Drains a server: its workers move to other servers and its readiness check fails.",
+      )
       .argument("<server>", "name or id"),
   ).action(async (name: string, flags: ClientFlags) => {
     const server = await useClient(flags, (client) => client.drainServer(name));
@@ -147,10 +149,7 @@ function startCommand(): Command {
       "a file with your own tasks for the workers; can be given several times",
       parseOneMore,
     )
-    .option(
-      "--full",
-      "run three PostgreSQL nodes with Patroni and etcd, for automatic failover",
-    )
+    .option("--full", "run three PostgreSQL nodes with Patroni and etcd, for automatic failover")
     .option("--free-ports", "use free ports instead of the defaults");
   return withDirectory(command).action(async (flags: StartFlags) => {
     const databaseUrl = process.env["DATABASE_URL"] || undefined;

@@ -7,9 +7,7 @@ import { note, writeJson, writeLine } from "../output.ts";
 /** `baton holds` */
 export function createCommand(): Command {
   return withClientOptions(
-    new Command("holds").description(
-      "Lists all pauses with their author, reason and end time.",
-    ),
+    new Command("holds").description("Lists all pauses with their author, reason and end time."),
   ).action(async (flags: ClientFlags) => {
     const pauses = await useClient(flags, (client) => client.holds.list());
     if (flags.json) return writeJson({ items: pauses.map(pauseJson) });

@@ -96,9 +96,7 @@ interface ConductorFlags {
 function conductorCommand(): Command {
   return withClientOptions(
     new Command("conductor")
-      .description(
-        "Imports tasks, workflows, schedules and event handlers from Conductor OSS.",
-      )
+      .description("Imports tasks, workflows, schedules and event handlers from Conductor OSS.")
       .option("--url <url>", "URL of the Conductor API, such as http://conductor:8080/api")
       .option("--dir <folder>", "directory of JSON definitions, instead of a server")
       .option("--to <url>", "HTTP address of the Baton server", "http://localhost:8080")

@@ -49,21 +49,9 @@ function setCommand(): Command {
         "Creates or replaces a limit. Applies to new jobs immediately and to waiting jobs within seconds.",
       )
       .argument("<name>", "name of the limit")
-      .argument(
-        "[count]",
-        "maximum concurrent jobs per key",
-        parseInteger(1, 1_000_000),
-      )
-      .option(
-        "--rate <count/time>",
-        "rate limit per key, such as 100/1m",
-        parseRate(1_000_000),
-      )
-      .option(
-        "--burst <count>",
-        "burst size (default: 1)",
-        parseInteger(1, 1_000_000),
-      )
+      .argument("[count]", "maximum concurrent jobs per key", parseInteger(1, 1_000_000))
+      .option("--rate <count/time>", "rate limit per key, such as 100/1m", parseRate(1_000_000))
+      .option("--burst <count>", "burst size (default: 1)", parseInteger(1, 1_000_000))
       .option("--windowed", "use fixed windows, aligned to UTC")
       .addOption(
         new Option(

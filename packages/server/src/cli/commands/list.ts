@@ -65,7 +65,9 @@ export async function printJobs(
   }
   if (page.jobs.length === 0 && page.nextCursor === undefined) return note("No jobs.");
   if (page.jobs.length === 0) {
-    return note(`None found so far. To continue the search, add --all, or --cursor ${page.nextCursor}`);
+    return note(
+      `None found so far. To continue the search, add --all, or --cursor ${page.nextCursor}`,
+    );
   }
   await writeLine(text(page.jobs));
   if (page.nextCursor !== undefined) {

@@ -127,7 +127,11 @@ function startCommand(): Command {
       .option("--tag <tags...>", "tags of the run")
       .option("--idempotency-key <key>", "the same key with the same request returns the first run")
       .option("--limit-key <key>", "concurrency key; see --limit-count")
-      .option("--limit-count <n>", "maximum concurrent runs with this key (default: 1)", parseInteger(1, LIMIT_COUNT_MAX))
+      .option(
+        "--limit-count <n>",
+        "maximum concurrent runs with this key (default: 1)",
+        parseInteger(1, LIMIT_COUNT_MAX),
+      )
       .addOption(
         new Option("--when-full <what>", "what happens beyond the limit (default: wait)").choices(
           WHEN_FULL,

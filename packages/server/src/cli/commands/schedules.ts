@@ -127,7 +127,10 @@ function applyCommand(): Command {
       .description("Creates and updates schedules from a file.")
       .argument("<file>", 'JSON, a module whose tasks have schedules, or "-" for standard input')
       .option("--source <name>", "the application that owns the schedules", "cli")
-      .option("--source-version <version>", "application version; an older one never overwrites a newer one")
+      .option(
+        "--source-version <version>",
+        "application version; an older one never overwrites a newer one",
+      )
       .option("--prune", "delete schedules of this source that are not in the file"),
   ).action(async (file: string, flags: ApplyFlags) => {
     const { readScheduleFile } = await import("../schedule-file.ts");

@@ -139,5 +139,7 @@ function asText(template: Template, reference: string): string {
   if (typeof template === "string") return template;
   if (typeof template !== "object" || template === null) return String(template);
   if (!JSON.stringify(template).includes("${")) return JSON.stringify(template);
-  throw new UnknownReference(`\${${reference}} is an object, which cannot be inserted into a string`);
+  throw new UnknownReference(
+    `\${${reference}} is an object, which cannot be inserted into a string`,
+  );
 }

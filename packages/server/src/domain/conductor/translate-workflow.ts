@@ -684,7 +684,8 @@ class Translator {
         if (this.#loops.has(name)) return [this.#runningLoop(this.#nameOf(task)), rest];
         return [this.outputOf(task), typeOf(task) === "HTTP" ? headerPath(rest) : rest];
       case "input": {
-        if (this.#open.has(name)) throw new UnknownReference(`the input of ${name} refers to itself`);
+        if (this.#open.has(name))
+          throw new UnknownReference(`the input of ${name} refers to itself`);
         this.#open.add(name);
         try {
           return [translate(this.#parametersOf(task), this.#roots), rest];

@@ -27,7 +27,11 @@ describe("checkWorkflow", () => {
       { a: { task: "t", requires: { gpu: "" } } },
       'steps.a.requires must have names and values of 1 to 128 plain characters, got ""',
     ],
-    ["a misspelt field", { a: { taks: "t" } }, "steps.a.taks is not a known field: did you mean task?"],
+    [
+      "a misspelt field",
+      { a: { taks: "t" } },
+      "steps.a.taks is not a known field: did you mean task?",
+    ],
     [
       "a step without an action",
       { a: {} },

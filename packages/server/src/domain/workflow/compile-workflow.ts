@@ -145,10 +145,7 @@ class Compiler {
       this.#placed.push(placed);
       const taken = [...RUN_NAMES, ...ITEM_NAMES, ...VALUE_NAMES];
       if (taken.includes(name) || this.#outerNames.has(name)) {
-        this.#problem(
-          placed.field,
-          `needs another name: ${name} is reserved in templates`,
-        );
+        this.#problem(placed.field, `needs another name: ${name} is reserved in templates`);
       } else if (!/^[A-Za-z_][\w-]*$/.test(name)) {
         const expected = "letters, digits, _ and -, beginning with a letter or _";
         this.#problem(placed.field, `needs a name of ${expected}, got ${JSON.stringify(name)}`);

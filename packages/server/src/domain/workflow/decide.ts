@@ -261,7 +261,8 @@ class Decision {
     const { signalIds, signals } = this.#state;
     const approved = approvedStep(signal);
     if (id !== undefined && signalIds.includes(id)) {
-      if (approved !== undefined) throw new RefusedChange("This decision has already been recorded.");
+      if (approved !== undefined)
+        throw new RefusedChange("This decision has already been recorded.");
       return;
     }
     const waiting = this.#runningSteps().find((step) => {

@@ -6,13 +6,14 @@ import { describe, it } from "node:test";
 import { conductorRoutes } from "../../../../test/conductor-routes.ts";
 
 const PAGE = readFileSync(new URL("../../../../../../docs/conductor.md", import.meta.url), "utf8");
-const ROW = /^\| `([A-Z, ]+) (\/api\S*)` +\| (served|different|not served) /gm;
+const ENDPOINTS = PAGE.slice(PAGE.indexOf("\n## Endpoints"));
+const ENDPOINT = /`([A-Z, ]+) (\/api\S*)`(?: \| (not served))?/g;
 
 describe("docs/conductor.md", () => {
   it("lists every endpoint that the server has, and no other as served", async () => {
     const has = (await conductorRoutes()).map(({ method, path }) => `${method} ${path}`);
     const told = new Map<string, string>();
-    for (const [, methods = "", path, state = ""] of PAGE.matchAll(ROW)) {
+    for (const [, methods = "", path, state = ""] of ENDPOINTS.matchAll(ENDPOINT)) {
       for (const method of methods.split(", ")) told.set(`${method} ${path}`, state);
     }
     const served = [...told].filter(([, state]) => state !== "not served").map(([route]) => route);
