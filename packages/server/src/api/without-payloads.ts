@@ -34,8 +34,9 @@ function hide(view: unknown, isWorker: boolean): unknown {
   if (typeof view !== "object" || view === null || !isPlain(view)) return view;
   const members = Object.entries(view).filter(([name]) => !PAYLOADS.has(name));
   const shown = Object.fromEntries(members.map(([name, value]) => [name, hide(value, isWorker)]));
-  // Only runs have a generation. Their variables are a required field in every API.
-  if ("generation" in shown && "variables" in shown) return { ...shown, variables: {} };
+  // Only runs have a generation. Their input and variables are required fields, so they are emptied.
+  if ("generation" in shown && "variables" in shown)
+    return { ...shown, input: "null", variables: {} };
   // The output of a failed or postponed Conductor task is stored as a JSON object in its error's stack.
   const { code, stack } = shown;
   const isOutput = typeof stack === "string" && stack.startsWith("{");
