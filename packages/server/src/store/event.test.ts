@@ -76,7 +76,8 @@ async function migrateUpTo(db: Database, last: number): Promise<void> {
     recursive: true,
     filter: (file) => !file.endsWith(".sql") || Number.parseInt(path.basename(file), 10) <= last,
   });
-  await migrate(db, { directory }).finally(() => rm(directory, { recursive: true }));
+  await migrate(db, { directory });
+  await rm(directory, { recursive: true });
 }
 
 async function after(db: Database, saved: number): Promise<readonly number[]> {
