@@ -323,7 +323,11 @@ function connectionOf(config: Config): pg.ClientConfig {
 /** Brings the schema up to date, on a connection of its own: that may take its time. @throws AppError schema_too_new, clock_wrong */
 async function joinCluster(db: Database, config: Config, logger: Logger): Promise<void> {
   try {
-    await migrate(db, { onApplied: (name) => logger.info({ migration: name }, "migrated") });
+    const { applied } = await migrate(db, {
+      onApplied: (name) => logger.debug({ migration: name }, "applied a migration"),
+    });
+    if (applied.length > 0)
+      logger.info({ count: applied.length, migration: applied.at(-1) }, "migrated");
     await requireRightClock(db, config.clockDifferenceMsMax, Date.now);
   } catch (error) {
     if (error instanceof AppError) await noteRefusedServer(db, config.serverName, error);
