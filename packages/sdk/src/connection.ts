@@ -117,8 +117,8 @@ const DEFAULT_NAMESPACE = "default";
 const NAMESPACE = /^[A-Za-z0-9][A-Za-z0-9_.:/-]{0,127}$/;
 /** A name, an IPv4 address or an IPv6 address in brackets, and a port; up to 100 of them. */
 const ADDRESS = /^(?:(?:[A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\]):\d{1,5}(?:,(?!$)|$)){1,100}$/;
-/** The socket by which a server reaches its own worker. */
-const SOCKET = /^unix:\/.+$/;
+/** The socket, or named pipe on Windows, by which a server reaches its own worker. */
+const SOCKET = /^unix:(?:\/|\\\\\.\\pipe\\).+$/;
 
 const CHANNEL_OPTIONS: Partial<ClientOptions> = {
   // A restart of the server takes a second; the defaults (1 s growing to 2 min) would be felt long after it.

@@ -64,7 +64,9 @@ export function superviseWorker(options: SupervisedWorkerOptions): SupervisedWor
     failed: failed.promise,
     stop: async (drainMs) => {
       stopping.abort();
-      child?.kill("SIGTERM");
+      // Windows has no SIGTERM, and would end the worker at once. A worker also drains when its channel closes.
+      if (process.platform === "win32" && child?.connected === true) child.disconnect();
+      else child?.kill("SIGTERM");
       if (await endsWithin(drainMs, supervision)) return true;
       child?.kill("SIGTERM");
       if (!(await endsWithin(GOODBYE_MS, supervision))) child?.kill("SIGKILL");

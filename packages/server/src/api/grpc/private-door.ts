@@ -2,6 +2,7 @@
  * A door for workers that this server starts itself: a socket in a folder that only its own account can open. So it needs no
  * certificates and no key, whatever the public doors ask for.
  */
+import { randomUUID } from "node:crypto";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
@@ -35,7 +36,7 @@ export async function openPrivateDoor(options: WorkerStreamOptions): Promise<Pri
   const methods = workerMethods(context, workerStream({ ...options, entrance }));
   for (const method of Object.values(methods)) method(server);
   const directory = await mkdtemp(path.join(tmpdir(), "baton-"));
-  const address = `unix:${path.join(directory, "system")}`;
+  const address = privateAddress(directory, process.platform);
   const close = async (): Promise<void> => {
     server.forceShutdown();
     await rm(directory, { recursive: true, force: true });
@@ -51,6 +52,13 @@ export async function openPrivateDoor(options: WorkerStreamOptions): Promise<Pri
     throw error;
   }
   return { address, close };
+}
+
+/** Node has no socket files on Windows. A named pipe is writable only by its creator and administrators. */
+export function privateAddress(directory: string, platform: NodeJS.Platform): string {
+  return platform === "win32"
+    ? `unix:\\\\.\\pipe\\baton-${randomUUID()}`
+    : `unix:${path.join(directory, "system")}`;
 }
 
 /** Everyone who comes in is the system worker. It leaves definitions of tasks as users have made them. */
