@@ -20,10 +20,9 @@ describe("nodeVersionProblem", () => {
     });
   }
 
-  it("asks for the Node that package.json asks for", () => {
+  it("accepts the Node that package.json asks for", () => {
     const lowest = packageJson.engines.node.replace(">=", "");
 
     assert.equal(nodeVersionProblem(lowest), undefined);
-    assert.match(nodeVersionProblem("0.0.0") ?? "", new RegExp(`Node ${lowest.slice(0, -2)} `));
   });
 });

@@ -1,4 +1,4 @@
-/** The lowest Node that this program runs on; `engines` in package.json says the same. */
+/** The lowest Node that this program runs on; `engines` in package.json is higher, because the Kafka client declares so. */
 const LOWEST = { major: 22, minor: 19 };
 
 /**

@@ -19,6 +19,7 @@ import {
 
 import { compileCacheDirectory } from "./compile-cache.ts";
 import { SYSTEM_QUEUE, SYSTEM_TASKS } from "./domain/new-job.ts";
+import { supportedNode } from "./supported-node.ts";
 
 /** The tasks to run, and how: options of `createWorker`. */
 export interface StartBatonOptions extends Omit<
@@ -107,6 +108,7 @@ function workerOf({ tasks, ...options }: StartBatonOptions, address: string): Wo
 function startServerProcess(options: readonly string[]): ChildProcess {
   const program = `cli/throw-away-server${path.extname(import.meta.filename)}`;
   return fork(path.join(import.meta.dirname, program), [...options], {
+    execPath: supportedNode(),
     detached: true,
     env: { NODE_COMPILE_CACHE: compileCacheDirectory(), ...process.env },
     // Of this process's own options only those that say where modules are: a debugger's port is taken, for example.
