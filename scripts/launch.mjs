@@ -9,7 +9,6 @@ import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-const NODE_MAJOR_MIN = 20;
 const BATON = "packages/server/src/cli/baton.ts";
 /** The subcommands that show the dashboard. */
 const SERVING = ["dev", "server", "cluster"];
@@ -37,8 +36,12 @@ const [name = "", ...rest] = process.argv.slice(2);
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const command = Object.hasOwn(COMMANDS, name) ? COMMANDS[name] : undefined;
 
-if (Number.parseInt(process.versions.node, 10) < NODE_MAJOR_MIN) {
-  fail(`Node ${NODE_MAJOR_MIN} or newer is needed to start; this is ${process.versions.node}.`);
+const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
+// As `engines` says. On other versions npm silently omits the native parts of the build tools.
+const isSupported = major > 22 || (major === 22 && minor >= 12) || (major === 20 && minor >= 19);
+
+if (!isSupported) {
+  fail(`Node 20.19, or 22.12 or newer, is needed to start; this is ${process.versions.node}.`);
 } else if (command === undefined) {
   fail(`Expected one of ${Object.keys(COMMANDS).join(", ")}, got "${name}".`);
 } else {

@@ -18,7 +18,18 @@ interface Lock {
   packages: Record<string, Entry>;
 }
 
-const SYSTEMS = ["aix", "android", "darwin", "freebsd", "linux", "openharmony", "sunos", "win32"];
+const SYSTEMS = [
+  "aix",
+  "android",
+  "darwin",
+  "freebsd",
+  "linux",
+  "netbsd",
+  "openbsd",
+  "openharmony",
+  "sunos",
+  "win32",
+];
 /** Names of processors, as packages write them, and what Node calls them. */
 const PROCESSORS: Readonly<Record<string, string>> = {
   aarch64: "arm64",
@@ -26,6 +37,8 @@ const PROCESSORS: Readonly<Record<string, string>> = {
   arm64: "arm64",
   armv7: "arm",
   ia32: "ia32",
+  loong64: "loong64",
+  mips64el: "mips64el",
   ppc64: "ppc64",
   riscv64: "riscv64",
   s390x: "s390x",

@@ -1,6 +1,9 @@
-import { spawn } from "node:child_process";
+import assert from "node:assert/strict";
 import { delimiter, dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
+
+// On Windows npm and the tools are .cmd files, which Node's own spawn does not run.
+import spawn from "cross-spawn";
 
 /** How a tool ended and what it said. */
 export interface ToolResult {
@@ -33,6 +36,7 @@ export async function runTool(
     timeout: options.timeoutMs,
     killSignal: "SIGKILL",
   });
+  assert(child.stdout !== null && child.stderr !== null);
   const ended = new Promise<number | NodeJS.Signals | null>((resolve, reject) => {
     child.on("error", reject);
     child.on("close", (code, signal) => resolve(code ?? signal));

@@ -130,6 +130,8 @@ function spawnNpm(root) {
   const isNpm = /^npm-cli\.c?js$/.test(basename(npm));
   return spawn(isNpm ? process.execPath : "npm", isNpm ? [npm, ...args] : args, {
     cwd: root,
+    // Set while npm packs. Inherited, it would make this install build too: see prepare-root.mjs.
+    env: { ...process.env, npm_package_resolved: undefined },
     stdio: ["ignore", "pipe", "pipe"],
     shell: !isNpm && process.platform === "win32",
   });

@@ -1,7 +1,7 @@
 /** TLS of a connection to a server, from files that may be renewed while the process runs. */
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { isIP } from "node:net";
-import { checkServerIdentity, createSecureContext, getCACertificates } from "node:tls";
+import tls, { checkServerIdentity, createSecureContext } from "node:tls";
 
 import { experimental } from "@grpc/grpc-js";
 import type { ChannelCredentials } from "@grpc/grpc-js";
@@ -145,9 +145,7 @@ function readContent({ caFile, certFile, keyFile }: TlsOptions): Content {
     );
   }
   const ca =
-    caFile === undefined
-      ? Buffer.from(getCACertificates("default").join("\n"))
-      : readPem("caFile", caFile);
+    caFile === undefined ? Buffer.from(defaultAuthorities().join("\n")) : readPem("caFile", caFile);
   const cert = certFile === undefined ? undefined : readPem("certFile", certFile);
   const key = keyFile === undefined ? undefined : readPem("keyFile", keyFile);
   try {
@@ -162,6 +160,13 @@ function readContent({ caFile, certFile, keyFile }: TlsOptions): Content {
     );
   }
   return { ca, cert, key };
+}
+
+/** The authorities that Node trusts. It can list them from 22.15 on. */
+function defaultAuthorities(): readonly string[] {
+  if (typeof tls.getCACertificates === "function") return tls.getCACertificates("default");
+  const extra = process.env["NODE_EXTRA_CA_CERTS"] ?? "";
+  return [...tls.rootCertificates, ...(existsSync(extra) ? [readFileSync(extra, "utf8")] : [])];
 }
 
 function readPem(option: keyof TlsOptions, file: string): Buffer {

@@ -2,6 +2,7 @@
  * What a handler throws to steer its job, and what its `ctx.signal` is aborted with. All other errors mean: try again
  * as the retry policy says.
  */
+import { brand } from "./brand.ts";
 import { DELAY_MS_MAX } from "./limits.ts";
 
 /** Marks control errors, so that they are known even across two copies of this package. */
@@ -14,6 +15,10 @@ export interface FatalOptions extends ErrorOptions {
 
 /** The job cannot succeed: it is dead at once, without further attempts. */
 export class Fatal extends Error {
+  static {
+    brand(this, "Fatal");
+  }
+
   readonly code: string;
 
   constructor(message: string, options: FatalOptions = {}) {
@@ -29,6 +34,10 @@ export class Fatal extends Error {
 
 /** The attempt failed; the next one comes after `delayMs` instead of what the retry policy says. */
 export class RetryAfter extends Error {
+  static {
+    brand(this, "RetryAfter");
+  }
+
   readonly delayMs: number;
 
   /** @param delayMs 0 to ten years. @throws RangeError otherwise */
@@ -45,6 +54,10 @@ export class RetryAfter extends Error {
 
 /** Not now: the job comes back after `delayMs`, and the attempt does not count as a failure. */
 export class Snooze extends Error {
+  static {
+    brand(this, "Snooze");
+  }
+
   readonly delayMs: number;
 
   /** @param delayMs 0 to ten years. @throws RangeError otherwise */
@@ -66,6 +79,10 @@ export class Snooze extends Error {
  * @see docs/limits.md#rates for jobs with several limits
  */
 export class RateLimited extends Error {
+  static {
+    brand(this, "RateLimited");
+  }
+
   readonly delayMs: number;
 
   /** @param delayMs 0 to ten years. @throws RangeError otherwise */
@@ -85,6 +102,10 @@ export class RateLimited extends Error {
  * `ctx.signal.throwIfAborted()` does the right thing.
  */
 export class Cancelled extends Error {
+  static {
+    brand(this, "Cancelled");
+  }
+
   constructor(message = "cancelled", options?: ErrorOptions) {
     super(message, options);
     this.name = "Cancelled";
@@ -100,6 +121,10 @@ export type TimeoutReason = "timed_out" | "heartbeat_timed_out" | "deadline_exce
 
 /** What `ctx.signal` is aborted with when a time limit ran out. */
 export class TimedOut extends Error {
+  static {
+    brand(this, "TimedOut");
+  }
+
   readonly reason: TimeoutReason;
 
   constructor(reason: TimeoutReason, message: string) {
@@ -114,6 +139,10 @@ export class TimedOut extends Error {
  * lease, or the server gave the job to another. Stop at once; nothing the handler does from here on counts.
  */
 export class LeaseLost extends Error {
+  static {
+    brand(this, "LeaseLost");
+  }
+
   constructor(message: string) {
     super(message);
     this.name = "LeaseLost";
@@ -122,6 +151,10 @@ export class LeaseLost extends Error {
 
 /** What `ctx.signal` is aborted with by `worker.stop()`. The job will be run again. */
 export class WorkerStopped extends Error {
+  static {
+    brand(this, "WorkerStopped");
+  }
+
   constructor() {
     super("the worker was stopped");
     this.name = "WorkerStopped";

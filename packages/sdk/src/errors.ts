@@ -1,3 +1,4 @@
+import { brand } from "./brand.ts";
 import type { Job, JobError } from "./views.ts";
 
 /** Codes that only a client makes; docs/sdk.md explains each. */
@@ -52,6 +53,10 @@ export type BatonErrorCode = ClientErrorCode | ServerErrorCode | (string & {});
  * where a call that changes something got no answer.
  */
 export class BatonError extends Error {
+  static {
+    brand(this, "BatonError");
+  }
+
   readonly code: BatonErrorCode;
   readonly details: Readonly<Record<string, unknown>>;
 
@@ -70,6 +75,10 @@ export class BatonError extends Error {
 
 /** `job.result()` of a job that ended dead or cancelled. Its code is `job_failed`. */
 export class JobFailedError extends BatonError {
+  static {
+    brand(this, "JobFailedError");
+  }
+
   /** The job as it ended; without `attempts`. */
   readonly job: Job;
   /** The error of the last attempt; absent when the job was cancelled before one failed. */

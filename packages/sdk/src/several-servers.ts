@@ -6,6 +6,8 @@ import { lookup } from "node:dns/promises";
 
 import { type ChannelOptions, experimental, Metadata, status as Rpc } from "@grpc/grpc-js";
 
+import { brand } from "./brand.ts";
+
 const SCHEME = "baton";
 
 /** Option of a channel: `host:port` of a server that is tried last, as it has sent the worker away. */
@@ -16,6 +18,10 @@ export const SERVER_SWITCH = `${experimental.SUBCHANNEL_ARGS_EXCLUDE_KEY_PREFIX}
 
 /** Moves a channel away from a server that is connected, but cannot serve. gRPC itself moves only when a connection breaks. */
 export class ServerSwitch {
+  static {
+    brand(this, "ServerSwitch");
+  }
+
   /** Takes the server in the form of `getPeer()`. Set by the channel's resolver; does nothing with one address. */
   leave: (server: string) => void = () => undefined;
 }

@@ -1,6 +1,7 @@
 /** Bulk without an end: a client stream of batches, as fast as the server takes them. */
 import type { ClientWritableStream, ServiceError } from "@grpc/grpc-js";
 
+import { deferred } from "./deferred.ts";
 import { BatonError } from "./errors.ts";
 import type {
   JobServiceClient,
@@ -105,7 +106,7 @@ class BatchStream {
   #previous: Promise<void> = Promise.resolve();
 
   constructor(to: StreamTarget) {
-    const { promise, resolve, reject } = Promise.withResolvers<SubmitStreamResponse>();
+    const { promise, resolve, reject } = deferred<SubmitStreamResponse>();
     this.#call = to.jobs.submitStream(to.connection.metadata(), (error, response) => {
       this.#isAnswered = true;
       if (error === null) resolve(response);

@@ -2,34 +2,20 @@
  * Spans of OpenTelemetry around handlers, and the context that jobs carry from their submit to their worker. For programs
  * that have `@opentelemetry/api`, an optional peer; in others nothing happens here.
  */
-import { createRequire } from "node:module";
-
-import type * as OpenTelemetry from "@opentelemetry/api";
-
 import type { LeasedJob } from "./gen/baton/v1/worker.ts";
+import { requireOpenTelemetry } from "./require-open-telemetry.cjs";
 import { VERSION } from "./version.ts";
 import { messageOf } from "./worker/job-error.ts";
 
-type Api = typeof OpenTelemetry;
+type Api = NonNullable<ReturnType<typeof requireOpenTelemetry>>;
 
 /** Null: this program has none. */
 let found: Api | null | undefined;
 
 /** Loaded when it is first needed, as the commands of a terminal need it never. */
 function openTelemetry(): Api | null {
-  if (found === undefined) {
-    try {
-      const loaded: unknown = createRequire(import.meta.url)("@opentelemetry/api");
-      found = isApi(loaded) ? loaded : null;
-    } catch {
-      found = null;
-    }
-  }
+  if (found === undefined) found = requireOpenTelemetry();
   return found;
-}
-
-function isApi(loaded: unknown): loaded is Api {
-  return typeof loaded === "object" && loaded !== null && "trace" in loaded && "context" in loaded;
 }
 
 /** The span that is active where this is called, as a `traceparent` of W3C Trace Context. Absent without one. */

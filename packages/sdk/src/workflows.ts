@@ -1,4 +1,5 @@
 /** The part of the client that is about workflows and their runs. */
+import { brand } from "./brand.ts";
 import { BatonError, hasItemCode } from "./errors.ts";
 import type { Run as WireRun, StartRunRequest, StartRunResponse } from "./gen/baton/v1/workflow.ts";
 import type { ResultOptions } from "./job-handle.ts";
@@ -183,6 +184,10 @@ export interface Runs {
 
 /** `result()` of a run that failed or was cancelled. Its code is `run_failed`. */
 export class RunFailedError extends BatonError {
+  static {
+    brand(this, "RunFailedError");
+  }
+
   /** The run as it ended. */
   readonly run: Run;
 

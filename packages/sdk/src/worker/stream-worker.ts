@@ -14,6 +14,7 @@ import { hostname } from "node:os";
 
 import { status as Rpc } from "@grpc/grpc-js";
 
+import { deferred } from "../deferred.ts";
 import type { NextTask } from "../context.ts";
 import { BatonClient } from "../create-client.ts";
 import type { EnqueueOptions } from "../enqueue-options.ts";
@@ -75,8 +76,8 @@ class StreamWorker implements Worker {
   readonly #failureLog: FailureLog;
   readonly #figures: WorkerFigures;
   readonly #attempts: Attempts;
-  readonly #started = Promise.withResolvers<void>();
-  readonly #closed = Promise.withResolvers<void>();
+  readonly #started = deferred<void>();
+  readonly #closed = deferred<void>();
   #phase: Phase = "idle";
   #session: Session | undefined;
   /** It has sent this worker away, so it is the last one to connect to. */

@@ -1,0 +1,40 @@
+/** Entry points that the compiler does not write: those for CommonJS and for bundlers. */
+import { copyFile, writeFile } from "node:fs/promises";
+import { basename, join } from "node:path";
+
+import { build } from "esbuild";
+
+import sdk from "../../packages/sdk/package.json" with { type: "json" };
+
+const PROVIDE_REQUIRE = `// For bundlers only. @grpc/grpc-js loads Node's modules with require, which a bundle in ESM format lacks.
+import { createRequire } from "node:module";
+
+if (import.meta.url) globalThis.require ??= createRequire(import.meta.url);
+`;
+
+/** The SDK is compiled to CommonJS alone, so `import` and `require` share one copy. Bundlers take the condition "module". */
+export async function writeSdkEntries(dist: string): Promise<void> {
+  await writeFile(join(dist, "package.json"), '{ "type": "commonjs" }\n');
+  await writeFile(join(dist, "provide-require.mjs"), PROVIDE_REQUIRE);
+  for (const entry of Object.values(sdk.exports)) {
+    await writeFile(
+      join(dist, basename(entry.module)),
+      `import "./provide-require.mjs";\nexport * from "./${basename(entry.default)}";\n`,
+    );
+  }
+}
+
+/** `@baton/server/testing` for test runners that load only CommonJS, such as Jest. */
+export async function writeTestingEntry(dist: string): Promise<void> {
+  await build({
+    entryPoints: [join(dist, "testing.js")],
+    outfile: join(dist, "testing.cjs"),
+    bundle: true,
+    packages: "external",
+    platform: "node",
+    // It derives the extension of the server's program from its own name.
+    banner: { js: '"use strict";\nconst moduleFile = __filename.replace(/cjs$/, "js");' },
+    define: { "import.meta.dirname": "__dirname", "import.meta.filename": "moduleFile" },
+  });
+  await copyFile(join(dist, "testing.d.ts"), join(dist, "testing.d.cts"));
+}
