@@ -148,17 +148,6 @@ describe("loadTasks, clear errors", () => {
     await assert.rejects(loadTasks(EXAMPLES), /it is no file\. Name the module/);
   });
 
-  it("explains TypeScript in an installed package", async () => {
-    await using project = await aProject("unused.ts", "");
-    const file = join(project.path, "node_modules", "installed.ts");
-    await writeFile(file, "export default 1;");
-
-    await assert.rejects(
-      loadTasks(file),
-      /TypeScript below node_modules is not run by Node\. Compile/,
-    );
-  });
-
   const sources: readonly (readonly [string, string, string, RegExp])[] = [
     ["no export", "a.js", "const a = 1;", /^it exports no task\. Export what task/],
     [
@@ -188,12 +177,6 @@ describe("loadTasks, clear errors", () => {
       /^syntax error: .*\(\/.*a\.ts:1\)$/s,
     ],
     [
-      "TypeScript that must be compiled",
-      "a.ts",
-      "export enum Colour { Red }",
-      /enum .* \(\/.*a\.ts:1\)\. Types are stripped, not compiled/s,
-    ],
-    [
       "a package that is missing",
       "a.js",
       'import "no-such-package-of-baton";',
@@ -203,7 +186,7 @@ describe("loadTasks, clear errors", () => {
       "a file that is missing",
       "a.ts",
       'import "./other";',
-      /Cannot find module .*other.*Relative imports need their extension/,
+      /Cannot find module .*other.*Check the path/,
     ],
     [
       "an export that is missing",
@@ -236,7 +219,12 @@ describe("loadTasks, clear errors", () => {
       "export const a = 1;",
       /^Unexpected token 'export' .*Set "type": "module" in package\.json/,
     ],
-    ["another kind of file", "a.txt", "hello", /Expected \.ts, \.mts, \.js, \.mjs or \.cjs\.$/],
+    [
+      "another kind of file",
+      "a.txt",
+      "hello",
+      /Expected \.ts, \.mts, \.cts, \.tsx, \.js, \.mjs or \.cjs\.$/,
+    ],
   ];
   for (const [what, name, source, expected] of sources) {
     it(`explains ${what}`, async () => {

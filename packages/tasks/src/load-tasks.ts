@@ -2,14 +2,18 @@ import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { stat } from "node:fs/promises";
 import { resolve } from "node:path";
-import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 
 import { isTask, isWorkflow, type Task, type Workflow } from "@baton/sdk";
 
+import { importFile, TYPESCRIPT } from "./import-file.ts";
+
 const CHECK_MS_MAX = 10_000;
 /** Imports take milliseconds, and seconds on a machine that is busy. */
 const SLOW_MS = 3_000;
+
+/** Exports by file. A worker asks twice, for tasks and for workflows. */
+const loaded = new Map<string, object>();
 
 export interface LoadTasksOptions {
   /** Called once with a message that names the file, when its import has not finished after `slowMs`. */
@@ -27,7 +31,7 @@ export class TasksNotLoaded extends Error {
 }
 
 /**
- * Loads one's own tasks from a module: TypeScript (types are stripped, as Node does) or JavaScript. Taken are the
+ * Loads one's own tasks from a module: TypeScript (compiled by tsx, whose hooks stay registered) or JavaScript. Taken are the
  * default export and all named exports that are tasks or arrays of tasks; other exports are left alone.
  *
  * @param path relative to the working directory, or absolute
@@ -89,37 +93,48 @@ async function assertFile(path: string, file: string): Promise<void> {
 
 async function importModule(path: string, file: string): Promise<object> {
   try {
-    const module: unknown = await import(pathToFileURL(file).href);
-    assert(typeof module === "object" && module !== null, "import() returns a namespace");
-    return module;
+    const exported = loaded.get(file) ?? exportsOf(await importFile(file));
+    loaded.set(file, exported);
+    return exported;
   } catch (cause) {
     throw new TasksNotLoaded(path, await importProblem(file, cause), { cause });
   }
 }
 
+/** Node only guesses the named exports of CommonJS; all of them are in the default export. */
+function exportsOf(module: unknown): object {
+  assert(typeof module === "object" && module !== null, "import() returns a namespace");
+  const all = "default" in module ? module.default : undefined;
+  const isCompiled = typeof all === "object" && all !== null && "__esModule" in all;
+  return isCompiled ? all : module;
+}
+
+const USE_ESM =
+  'Set "type": "module" in package.json (npm pkg set type=module), or use the extension .mts or .mjs.';
+
 async function importProblem(file: string, cause: unknown): Promise<string> {
   if (!(cause instanceof Error)) return `it threw ${String(cause)}.`;
+  if (cause.name === "TsconfigUnreadable")
+    return `its tsconfig.json cannot be read: ${cause.message}`;
+  const [, place, fault] = COMPILE_ERROR.exec(cause.message) ?? [];
+  if (fault !== undefined) {
+    return `syntax error: ${fault}${inParentheses(place)}${fault.includes('"cjs"') ? `. ${USE_ESM}` : ""}`;
+  }
   const code = "code" in cause ? String(cause.code) : "";
   switch (code) {
-    case "ERR_MODULE_NOT_FOUND":
-      return `${cause.message}. Relative imports need their extension; packages must be installed where the file is.`;
-    case "ERR_UNSUPPORTED_TYPESCRIPT_SYNTAX":
-      return (
-        `${cause.message}${inParentheses(placeOf(cause))}. Types are stripped, not compiled: enum, namespace and ` +
-        "parameter properties are not possible."
-      );
+    case "MODULE_NOT_FOUND":
+    case "ERR_MODULE_NOT_FOUND": {
+      const [missing] = cause.message.replace("\nRequire stack:\n-", " imported from").split("\n");
+      const advice = TYPESCRIPT.test(file)
+        ? 'Check the path, and "paths" in tsconfig.json'
+        : "Relative imports need their extension";
+      return `${missing}. ${advice}; packages must be installed where the file is.`;
+    }
     case "ERR_UNKNOWN_FILE_EXTENSION":
-      return /\.[mc]?ts$/.test(file)
-        ? `Node ${process.versions.node} does not run TypeScript. Use Node 22.19 or newer, or compile it to JavaScript.`
-        : `${cause.message}. Expected .ts, .mts, .js, .mjs or .cjs.`;
-    case "ERR_UNSUPPORTED_NODE_MODULES_TYPE_STRIPPING":
-      return "TypeScript below node_modules is not run by Node. Compile it to JavaScript.";
+      return `${cause.message}. Expected .ts, .mts, .cts, .tsx, .js, .mjs or .cjs.`;
     default:
       if (cause instanceof SyntaxError && IS_NO_MODULE.test(cause.message)) {
-        return (
-          `${cause.message}${inParentheses(placeOf(cause))}. Set "type": "module" in package.json ` +
-          "(npm pkg set type=module), or use the extension .mts or .mjs."
-        );
+        return `${cause.message}${inParentheses(placeOf(cause))}. ${USE_ESM}`;
       }
       return cause instanceof SyntaxError
         ? `syntax error: ${cause.message}${inParentheses(placeOf(cause) ?? (await placeOfSyntaxError(file)))}`
@@ -127,6 +142,8 @@ async function importProblem(file: string, cause: unknown): Promise<string> {
   }
 }
 
+/** The first error of esbuild, which compiles for tsx: place and text. */
+const COMPILE_ERROR = /^Transform failed.*\n(.+:\d+):\d+: ERROR: (.+)/;
 /** What Node says of `import` and `export` in a package of type "commonjs", which is what `npm init` makes. */
 const IS_NO_MODULE = /import statement outside a module|Unexpected token 'export'/;
 
@@ -134,9 +151,9 @@ function inParentheses(place: string | undefined): string {
   return place === undefined ? "" : ` (${place})`;
 }
 
-/** The first place outside of Node that a stack names; for syntax errors in TypeScript it is the very first line. */
+/** The first place outside of Node that a stack names. */
 function placeOf({ stack = "" }: { readonly stack?: string }): string | undefined {
-  return /(?:^|[ (])(?:file:\/\/)?(\/[^\s()]+:\d+(?::\d+)?)/m.exec(stack)?.[1];
+  return /(?:^|[ (])(?:file:\/\/)?((?:\/|[A-Za-z]:\\)[^\s()]+:\d+(?::\d+)?)/m.exec(stack)?.[1];
 }
 
 /** Node keeps the place of a syntax error in JavaScript to itself, until it prints it. */

@@ -1,0 +1,103 @@
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { mkdir, symlink, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { describe, it } from "node:test";
+import { promisify } from "node:util";
+
+import { temporaryFolder } from "../test/temporary-folder.ts";
+
+const PROGRAM = `
+  import { loadTasks } from ${JSON.stringify(import.meta.resolve("./load-tasks.ts"))};
+  try {
+    for (const file of process.argv.slice(2)) {
+      for (const task of await loadTasks(file)) console.log(task.name, await task.run(null, {}));
+    }
+  } catch (error) {
+    console.log(error.message);
+  }`;
+
+/** Loads each tasks.ts and runs its tasks, in a process of its own because the hooks are global. */
+async function outputOf(files: Readonly<Record<string, string | object>>): Promise<string> {
+  await using folder = await temporaryFolder();
+  for (const [name, content] of Object.entries({ ...files, "program.mjs": PROGRAM })) {
+    const file = join(folder.path, name);
+    await mkdir(dirname(file), { recursive: true });
+    await writeFile(file, typeof content === "string" ? content : JSON.stringify(content));
+  }
+  await symlink(
+    join(import.meta.dirname, "../../../node_modules"),
+    join(folder.path, "node_modules"),
+  );
+  const entries = Object.keys(files).filter((name) => name.endsWith("tasks.ts"));
+  const words = ["--conditions=source", "program.mjs", ...entries];
+  const { stdout } = await promisify(execFile)(process.execPath, words, { cwd: folder.path });
+  return stdout.trim();
+}
+
+const aTask = (result: string) => `
+  import { task } from "@baton/sdk";
+  export default task({ name: "a", run: async () => ${result} });`;
+const paths = { "@/*": ["./*"] };
+
+describe("loadTasks, TypeScript projects", () => {
+  for (const type of ["module", "commonjs", undefined]) {
+    it(`compiles enums, decorators, aliases and all forms of import in a package of type ${type}`, async () => {
+      const output = await outputOf({
+        "app/package.json": { type },
+        "app/tsconfig.json": { compilerOptions: { paths, experimentalDecorators: true } },
+        "app/kind.ts": "export enum Kind { Card } export interface Shape {}",
+        "app/fee/index.ts": "export class Fee { constructor(readonly cents: number) {} }",
+        "app/seen.ts": "export const seen: string[] = [];",
+        "app/late.ts": "export enum Late { Yes = 'late' }",
+        "app/tasks.ts": `
+          import { Kind, Shape } from "./kind.js";
+          import { Fee } from "./fee";
+          import { seen } from "@/seen";
+          const noted = (_: Shape, name: string) => void seen.push(name);
+          class Till { @noted open() {} }
+          ${aTask('[Kind[0], new Fee(5).cents, seen, (await import("@/late.js")).Late.Yes].join()')}`,
+      });
+
+      assert.equal(output, "a Card,5,open,late");
+    });
+  }
+
+  it("gives each project its own aliases, and compiles standard decorators", async () => {
+    const project = (name: string) => ({
+      [`${name}/tsconfig.json`]: { compilerOptions: { paths } },
+      [`${name}/name.ts`]: `export let name; const note = (_, context) => { name = context.name; }; @note class ${name} {}`,
+      [`${name}/tasks.ts`]: `import { name } from "@/name"; ${aTask("name")}`,
+    });
+
+    assert.equal(await outputOf({ ...project("one"), ...project("two") }), "a one\na two");
+  });
+
+  it("runs a top-level await in a package without a type, as Node does", async () => {
+    const output = await outputOf({
+      "value.ts": "export const value: number = await 5;",
+      "tasks.ts": `import { value } from "./value.ts"; ${aTask("value")}`,
+    });
+
+    assert.equal(output, "a 5");
+  });
+
+  it("explains a top-level await in CommonJS", async () => {
+    const output = await outputOf({
+      "package.json": { type: "commonjs" },
+      "tasks.ts": `await 5; ${aTask("1")}`,
+    });
+
+    assert.match(output, /Top-level await .*tasks\.ts:1\)\. Set "type": "module"/);
+  });
+
+  it("reports a broken tsconfig.json only for a file that must be compiled", async () => {
+    const output = await outputOf({
+      "tsconfig.json": { extends: "./absent.json" },
+      "plain-tasks.ts": aTask("1"),
+      "tasks.ts": `enum Kind { Card } ${aTask("2")}`,
+    });
+
+    assert.match(output, /^a 1\n.*its tsconfig\.json cannot be read: .*absent\.json/);
+  });
+});
