@@ -1,19 +1,19 @@
 /**
- * `npm run release -- --dry-run`: packs the packages, checks them, installs them in an empty project and uses them there.
+ * `npm run release -- --dry-run`: packs the packages, checks them, and uses them in empty projects, installed from
+ * the tarballs and from a git URL.
  * `npm run release`: the same, then publishes exactly what was tested. Only from a clean tree whose tag is the version.
  */
 import { readFileSync } from "node:fs";
-import { mkdir, mkdtemp, rm } from "node:fs/promises";
+import { chmod, mkdir, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 
+import { PACKAGES } from "./build/root-package.ts";
 import { mustRun } from "./gates/run-tool.ts";
 import { publishProblem } from "./release/publish-problem.ts";
-import { tryInProject } from "./release/try-in-project.ts";
+import { tryGitUrl, tryTarballs } from "./release/try-installs.ts";
 import { copyWorkingTree } from "./working-copy.ts";
 
-/** In the order of publishing: each depends on those before it. */
-const PACKAGES = ["sdk", "tasks", "server"];
 const STEP_MS_MAX = 5 * 60_000;
 
 const root = dirname(import.meta.dirname);
@@ -31,7 +31,9 @@ const folder = await mkdtemp(join(tmpdir(), "baton-release-"));
 try {
   const tarballs: string[] = [];
   for (const name of PACKAGES) tarballs.push(await pack(name));
-  await tryInProject({ root, folder, tarballs });
+  await chmod(folder, 0o755);
+  await tryTarballs(folder, tarballs);
+  await tryGitUrl(folder, copy);
   if (!isDryRun) {
     for (const tarball of tarballs) {
       await run(["npm", "publish", tarball, "--access=public"], root);
@@ -61,7 +63,8 @@ async function pack(name: string): Promise<string> {
   );
   const tarball = join(destination, `baton-${name}-${released}.tgz`);
   await run(["publint", "--strict", tarball], root);
-  await run(["attw", "--profile=esm-only", "--format=ascii", tarball], root);
+  const profile = name === "tasks" ? "esm-only" : "strict";
+  await run(["attw", `--profile=${profile}`, "--format=ascii", tarball], root);
   console.log(`packed @baton/${name} ${released}`);
   return tarball;
 }

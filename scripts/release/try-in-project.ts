@@ -1,125 +1,128 @@
-/**
- * Uses packages as a user does who has installed them: an empty project, the files of the documents, and each Node that
- * the packages are for.
- */
+/** What users do with an installed Baton. Each function throws with the output of the first program that fails. */
 import assert from "node:assert/strict";
-import { fork } from "node:child_process";
+import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, existsSync, readFileSync } from "node:fs";
-import { mkdir, writeFile } from "node:fs/promises";
+import { cpSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import { text } from "node:stream/consumers";
 
 import { namedBlocks } from "../docs/code-blocks.ts";
 import { readMarkdown } from "../docs/markdown.ts";
-import { mustRun, runTool } from "../gates/run-tool.ts";
+import { mustRun } from "../gates/run-tool.ts";
+import { type Project, run } from "./project.ts";
 
-export interface Trial {
-  /** The clone, whose documents and compiler are used. */
-  readonly root: string;
-  /** An empty folder for the project and the Nodes. */
-  readonly folder: string;
-  readonly tarballs: readonly string[];
-}
+const ROOT = join(import.meta.dirname, "../..");
+/** Of two examples with one name, the later one counts. */
+const DOCUMENTS = ["docs/testing.md", "README.md"];
+const TASK_FILES = ["greet.ts", "shout.mjs", "commonjs/tasks.ts"];
+const DEV_MS_MAX = 10 * 60_000;
 
-/** The lowest one that the packages ask for, and the current one. */
-const NODES_SUPPORTED = ["22.19.0", "24"];
-const NODE_TOO_OLD = "20";
-const DOCUMENTS = ["README.md", "docs/testing.md"];
-const INSTALL_MS_MAX = 5 * 60_000;
-const RUN_MS_MAX = 2 * 60_000;
-
-/** @throws Error with the output of the first program that fails */
-export async function tryInProject({ root, folder, tarballs }: Trial): Promise<void> {
-  const project = join(folder, "project");
-  await mkdir(project);
-  await writeFile(join(project, "package.json"), '{ "type": "module", "private": true }\n');
-  await install(root, project, [...tarballs, "zod", "@types/node"]);
-  cpSync(join(root, "scripts/release/project"), project, { recursive: true });
+/** Adds the examples of the documents and the files of `project/`, and checks their types with those of the packages. */
+export async function addExamples({ cwd }: Project): Promise<void> {
+  cpSync(join(import.meta.dirname, "project"), cwd, { recursive: true });
   for (const document of DOCUMENTS) {
-    const { fences } = readMarkdown(readFileSync(join(root, document), "utf8"));
-    for (const [name, text] of namedBlocks(fences)) await writeFile(join(project, name), text);
+    const { fences } = readMarkdown(readFileSync(join(ROOT, document), "utf8"));
+    for (const [name, source] of namedBlocks(fences)) writeFileSync(join(cwd, name), source);
   }
-  // With the declarations of the packages: skipLibCheck is off by default.
-  await run(root, project, ["tsc", "-p", project]);
-  console.log("installed, and type-checked with the examples of the documents");
-
-  for (const version of NODES_SUPPORTED) {
-    const node = await aNode(root, folder, version);
-    await useWith(node, root, project);
-    console.log(`runs on Node ${version}`);
-  }
-  const old = await aNode(root, folder, NODE_TOO_OLD);
-  const refusal = await runTool(root, [old, batonOf(project), "--version"]);
-  assert.equal(refusal.isOk, false);
-  assert.match(refusal.output, /^error: Baton needs Node 22\.19 or newer; this is Node 20/);
-  console.log(`says on Node ${NODE_TOO_OLD} which one it needs`);
+  for (const folder of [cwd, join(cwd, "commonjs")]) await mustRun(ROOT, ["tsc", "-p", folder]);
 }
 
-/** `baton dev`, a client and a worker of the SDK, then the tests that the documents show. */
-async function useWith(node: string, root: string, project: string): Promise<void> {
-  const dev = fork(
-    batonOf(project),
-    ["dev", "--http-port=0", "--grpc-port=0", "--tasks=greet.ts", "--tasks=shout.mjs"],
-    { cwd: project, execPath: node, execArgv: [], stdio: ["ignore", "ignore", "pipe", "ipc"] },
+/** No `node` among the project's commands, and nothing of Baton's name from a registry. */
+export function checkInstalled({ cwd }: Project): void {
+  assert(!existsSync(join(cwd, "node_modules/.bin/node")), "the install put a node on the path");
+  const lock: { readonly packages: Record<string, { readonly resolved?: string }> } = JSON.parse(
+    readFileSync(join(cwd, "package-lock.json"), "utf8"),
   );
+  for (const [place, { resolved = "" }] of Object.entries(lock.packages)) {
+    if (!/node_modules\/(baton|@baton\/\w+)$/.test(place)) continue;
+    assert.match(
+      resolved,
+      /^(file:|git\+file:|node_modules\/baton\/)/,
+      `${place} is from a registry`,
+    );
+  }
+}
+
+/**
+ * A first `baton dev`, with its dashboard and the README's example.
+ *
+ * @param meanwhile gets the project with the server's address in its environment
+ */
+export async function tryDev(
+  project: Project,
+  meanwhile?: (connected: Project) => Promise<void>,
+): Promise<void> {
+  const baton = "node_modules/.bin/baton";
+  const dev = spawn(
+    baton,
+    ["dev", "--http-port=0", "--grpc-port=0", ...TASK_FILES.map((file) => `--tasks=${file}`)],
+    { ...project, stdio: ["ignore", "pipe", "pipe", "ipc"], timeout: DEV_MS_MAX },
+  );
+  assert(dev.stdout !== null && dev.stderr !== null);
   const exit = once(dev, "exit");
+  const log = text(dev.stdout);
   try {
-    const address = await addressOf(dev.stderr);
-    const withAddress = ["env", `BATON_ADDRESS=${address}`, node] as const;
-    assert.match(await run(root, project, [...withAddress, "enqueue.ts"]), /^Hello, Ada!$/m);
-    assert.match(await run(root, project, [...withAddress, "worker.mjs"]), /^ADA$/m);
+    const { url, address } = await addressesOf(dev.stderr);
+    await checkDashboard(url);
+    const connected = { ...project, env: { ...project.env, BATON_ADDRESS: address } };
+    assert.equal(await run(connected, "node", "--import=tsx", "enqueue.ts"), "Hello, Ada!");
+    assert.match(await run(connected, baton, "submit", "pay", "{}", "--wait"), /paid by card/);
+    await meanwhile?.(connected);
   } finally {
     dev.kill("SIGTERM");
     await exit;
   }
   assert.equal(dev.exitCode, 0);
-  await run(root, project, [node, "--test", "greet.test.ts", "greet.suite.test.ts"]);
+  assert.equal((await log).match(/^.*migrat.*$/gm)?.length, 1, "one line for all migrations");
+  await run(project, "rm", "-r", ".baton");
+}
+
+/** A client and a worker of the SDK. */
+export async function trySdk(connected: Project, program = "worker.mjs"): Promise<void> {
+  assert.match(await run(connected, "node", program), /^ADA$/m);
+}
+
+/** The same from bundles, which lie where no node_modules is. */
+export async function tryBundles(connected: Project): Promise<void> {
+  for (const [format, file] of Object.entries({ cjs: "../bundle.cjs", esm: "../bundle.mjs" })) {
+    await mustRun(
+      ROOT,
+      [
+        "esbuild",
+        "worker.mjs",
+        "--bundle",
+        "--platform=node",
+        `--format=${format}`,
+        `--outfile=${file}`,
+      ],
+      { directory: connected.cwd },
+    );
+    await trySdk(connected, file);
+  }
+}
+
+async function checkDashboard(url: string): Promise<void> {
+  const page = await fetch(`${url}/ui/`);
+  const script = /<script[^>]* src="([^"]+)"/.exec(await page.text())?.[1];
+  assert(script !== undefined, "the dashboard is not built");
+  const code = await fetch(new URL(script, page.url));
+  await code.arrayBuffer();
+  assert.match(code.headers.get("content-type") ?? "", /javascript/);
 }
 
 /** Where `baton dev` says that it listens. */
-async function addressOf(output: NodeJS.ReadableStream | null): Promise<string> {
-  assert(output !== null);
-  const lines: string[] = [];
-  // The stream is read on after the line was found: a full pipe would halt the program.
-  const found = new Promise<string>((resolve, reject) => {
+function addressesOf(output: NodeJS.ReadableStream): Promise<{ url: string; address: string }> {
+  let said = "";
+  // The stream is read on after the lines were found: a full pipe would halt the program.
+  return new Promise((resolve, reject) => {
     createInterface({ input: output })
       .on("line", (line) => {
-        lines.push(line);
-        const address = /gRPC\s+(\S+:\d+)/.exec(line)?.[1];
-        if (address !== undefined) resolve(address);
+        said += `${line}\n`;
+        const url = /http:\/\/[^\s/]+:\d+/.exec(said)?.[0];
+        const address = /gRPC\s+(\S+:\d+)/.exec(said)?.[1];
+        if (url !== undefined && address !== undefined) resolve({ url, address });
       })
-      .on("close", () => reject(new Error(`baton dev does not start:\n${lines.join("\n")}`)));
+      .on("close", () => reject(new Error(`baton dev does not start:\n${said}`)));
   });
-  return found;
-}
-
-/** A Node of this version, from the npm package for this platform. */
-async function aNode(root: string, folder: string, version: string): Promise<string> {
-  const name = `node-${process.platform}-${process.arch}`;
-  const place = join(folder, `node-${version}`);
-  await mkdir(place);
-  await writeFile(join(place, "package.json"), "{}\n");
-  await install(root, place, [`${name}@${version}`]);
-  const node = join(place, "node_modules", name, "bin/node");
-  assert(existsSync(node), `${name} has no bin/node`);
-  return node;
-}
-
-async function install(root: string, directory: string, specs: readonly string[]): Promise<void> {
-  const quiet = ["--no-audit", "--no-fund", "--loglevel=error", "--prefer-offline"];
-  await run(root, directory, ["npm", "install", ...quiet, ...specs], INSTALL_MS_MAX);
-}
-
-function run(
-  root: string,
-  directory: string,
-  command: readonly [string, ...string[]],
-  timeoutMs = RUN_MS_MAX,
-): Promise<string> {
-  return mustRun(root, command, { directory, timeoutMs });
-}
-
-function batonOf(project: string): string {
-  return join(project, "node_modules/.bin/baton");
 }

@@ -1,12 +1,18 @@
-// A worker and a client in one program of plain JavaScript.
+// A worker and a client in one program of plain JavaScript. No top-level await: it is also bundled as CommonJS.
 import { createClient, createWorker } from "@baton/sdk";
 
 import { shout } from "./shout.mjs";
 
-const worker = createWorker({ tasks: [shout], queues: ["own"] });
-await worker.start();
-const client = createClient();
-const job = await client.enqueue(shout, "ada", { queue: "own" });
-console.log(await job.result());
-await worker.drain();
-client.close();
+async function main() {
+  // Reads the authorities that Node trusts, which differs between its versions.
+  createClient({ tls: true }).close();
+  const worker = createWorker({ tasks: [shout], queues: ["own"] });
+  await worker.start();
+  const client = createClient();
+  const job = await client.enqueue(shout, "ada", { queue: "own" });
+  console.log(await job.result());
+  await worker.drain();
+  client.close();
+}
+
+void main();

@@ -1,0 +1,89 @@
+/** Both ways to install Baton, on the lowest Node that `engines` allows, as a normal user and as the account that runs this. */
+import { cpSync } from "node:fs";
+import { basename } from "node:path";
+import { pathToFileURL } from "node:url";
+
+import sdk from "../../packages/sdk/package.json" with { type: "json" };
+import server from "../../packages/server/package.json" with { type: "json" };
+import tasks from "../../packages/tasks/package.json" with { type: "json" };
+import { asNormalUser, emptyProject, isRoot, onNode, run } from "./project.ts";
+import { addExamples, checkInstalled, tryBundles, tryDev, trySdk } from "./try-in-project.ts";
+
+/** Also the lowest one for an install from git. */
+const SDK_NODE = sdk.engines.node.replace(">=", "");
+const SERVER_NODE = server.engines.node.replace(">=", "");
+/** Also the lowest one on which `baton` does without a private Node. */
+const TASKS_NODE = tasks.engines.node.replace(">=", "");
+/** Older than the last releases of Node 20, so it lacks some of their functions. */
+const FIRST_NODE_22 = "22.0.0";
+
+/** @param folder for projects and Nodes; every account can read it */
+export async function tryTarballs(folder: string, tarballs: readonly string[]): Promise<void> {
+  const own = emptyProject(folder, "from-tarballs");
+  const project = await onNode(await asNormalUser(own), SERVER_NODE);
+  await run(
+    project,
+    "npm",
+    "install",
+    "--engine-strict",
+    ...tarballs,
+    "zod",
+    "@types/node@24",
+    "jest@30",
+  );
+  checkInstalled(project);
+  await addExamples(project);
+  await tryDev(await onNode(project, TASKS_NODE), async (connected) => {
+    for (const version of [SDK_NODE, FIRST_NODE_22]) await trySdk(await onNode(connected, version));
+    await tryBundles(connected);
+  });
+  console.log(
+    `tarballs: baton dev on Node ${TASKS_NODE}, the SDK on ${SDK_NODE} and ${FIRST_NODE_22}, bundles`,
+  );
+  await run(await onNode(project, SDK_NODE), "node_modules/.bin/jest", "commonjs/");
+  await run(
+    await onNode(own, SERVER_NODE),
+    "node",
+    "--test",
+    "greet.test.ts",
+    "greet.suite.test.ts",
+  );
+  console.log(`tarballs: Jest on Node ${SDK_NODE}, node:test on ${SERVER_NODE}`);
+}
+
+/** @param sources a working tree, which is committed as it is */
+export async function tryGitUrl(folder: string, sources: string): Promise<void> {
+  const empty = emptyProject(folder, "repository");
+  cpSync(sources, empty.cwd, {
+    recursive: true,
+    filter: (path) => basename(path) !== "node_modules",
+  });
+  const repository = await asNormalUser(empty);
+  const identity = ["-c", "user.name=release", "-c", "user.email=release@example.invalid"];
+  await run(repository, "git", "init", "--quiet");
+  await run(repository, "git", "add", "--all");
+  await run(
+    repository,
+    "git",
+    ...identity,
+    "commit",
+    "--quiet",
+    "--no-gpg-sign",
+    "--message=release",
+  );
+
+  const own = emptyProject(folder, "from-git");
+  const project = await onNode(await asNormalUser(own), SDK_NODE);
+  await run(project, "npm", "install", `git+${pathToFileURL(repository.cwd).href}`);
+  // A later install prunes whatever npm does not know of.
+  await run(project, "npm", "install", "zod", "@types/node@24");
+  await run(project, "npm", "ci", "--dry-run");
+  checkInstalled(project);
+  await addExamples(project);
+  await tryDev(project);
+  console.log(`git URL: baton dev on Node ${SDK_NODE} as a normal user`);
+  await tryDev(own);
+  console.log(
+    `git URL: baton dev on Node ${process.versions.node}${isRoot ? " as root" : "; skipped as root"}`,
+  );
+}
