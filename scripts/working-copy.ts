@@ -6,6 +6,7 @@ import {
   mkdtempSync,
   readdirSync,
   readlinkSync,
+  rmSync,
   symlinkSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
@@ -25,6 +26,12 @@ export function copyWorkingTree(original: string): string {
     recursive: true,
     filter: (path) => path === original || !LEFT_OUT.has(basename(path)),
   });
+  linkPackages(original, copy);
+  return copy;
+}
+
+/** Installs the packages of one tree in another by links. `@baton/*` leads to the other tree's own workspaces. */
+export function linkPackages(original: string, copy: string): void {
   const installed = join(original, "node_modules");
   mkdirSync(join(copy, "node_modules/@baton"), { recursive: true });
   for (const name of readdirSync(installed).filter((entry) => entry !== "@baton")) {
@@ -39,5 +46,12 @@ export function copyWorkingTree(original: string): string {
     const own = join("packages", name, "node_modules");
     if (existsSync(join(original, own))) symlinkSync(join(original, own), join(copy, own));
   }
-  return copy;
+}
+
+/** Removes the packages of a tree, without following links. */
+export function unlinkPackages(copy: string): void {
+  const workspaces = readdirSync(join(copy, "packages")).map((name) => join("packages", name));
+  for (const folder of [".", ...workspaces]) {
+    rmSync(join(copy, folder, "node_modules"), { recursive: true, force: true });
+  }
 }

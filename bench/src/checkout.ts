@@ -1,19 +1,17 @@
 /** Checkouts of other revisions, cached by commit id below `bench/.baton`, which git and every check ignore. */
-import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
-import { cp, mkdir, readdir, rm, stat, symlink, utimes } from "node:fs/promises";
+import { cp, readdir, rm, stat, utimes } from "node:fs/promises";
 import { join } from "node:path";
-import { promisify } from "node:util";
 
 import { missingDependencies } from "../../scripts/launch/dependencies.mjs";
 import { ensureInstalled, LaunchError } from "../../scripts/launch/install.mjs";
+import { git } from "../../scripts/revisions.ts";
+import { linkPackages, unlinkPackages } from "../../scripts/working-copy.ts";
 
 const BENCH = "bench/src";
 const SERVER = "packages/server/src/cli/baton.ts";
 /** A checkout may belong to another run, which takes hours at most. */
 const UNUSED_MS_MAX = 24 * 3_600_000;
-
-const execute = promisify(execFile);
 
 export interface Checkout {
   readonly directory: string;
@@ -59,14 +57,8 @@ export async function checkOut(root: string, revision: string): Promise<Checkout
 /** Links this tree's packages; npm installs the revision's own when its lock file asks for others. */
 async function installPackages(root: string, directory: string): Promise<void> {
   if (missingDependencies(directory).length === 0) return;
-  const [from, to] = [join(root, "node_modules"), join(directory, "node_modules")];
-  await rm(to, { recursive: true, force: true });
-  await mkdir(to);
-  for (const name of await readdir(from)) {
-    if (name !== "@baton") await symlink(join(from, name), join(to, name));
-  }
-  // Relative links to the workspaces: in the checkout they lead to its own.
-  await cp(join(from, "@baton"), join(to, "@baton"), { recursive: true, verbatimSymlinks: true });
+  unlinkPackages(directory);
+  linkPackages(root, directory);
   await ensureInstalled(directory);
 }
 
@@ -76,13 +68,5 @@ async function removeUnused(root: string, cache: string): Promise<void> {
     const { mtimeMs } = await stat(directory);
     if (Date.now() - mtimeMs < UNUSED_MS_MAX) continue;
     await git(root, "worktree", "remove", "--force", "--force", directory);
-  }
-}
-
-async function git(directory: string, ...args: readonly string[]): Promise<string> {
-  try {
-    return (await execute("git", args, { cwd: directory })).stdout.trim();
-  } catch (error) {
-    throw new LaunchError(error instanceof Error ? error.message : String(error));
   }
 }

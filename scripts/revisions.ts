@@ -1,0 +1,90 @@
+/** Released revisions, and how to get at any revision through its manifests alone. */
+import { execFile } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { rm } from "node:fs/promises";
+import { join } from "node:path";
+import { promisify } from "node:util";
+
+import { missingDependencies } from "./launch/dependencies.mjs";
+import { LaunchError } from "./launch/install.mjs";
+import { linkPackages, unlinkPackages } from "./working-copy.ts";
+
+/** The releases whose programs and data must keep working, oldest first. */
+export const RELEASES = [
+  { commit: "3ad186d", lastMigration: 1 },
+  { commit: "7599a007", lastMigration: 75 },
+] as const;
+export type ReleaseCommit = (typeof RELEASES)[number]["commit"];
+
+const OUTPUT_BYTES_MAX = 64 * 1024 * 1024;
+const execute = promisify(execFile);
+
+/** Runs git. @returns its output @throws LaunchError with git's message */
+export async function git(directory: string, ...args: readonly string[]): Promise<string> {
+  try {
+    const { stdout } = await execute("git", args, { cwd: directory, maxBuffer: OUTPUT_BYTES_MAX });
+    return stdout.trim();
+  } catch (error) {
+    throw new LaunchError(error instanceof Error ? error.message : String(error));
+  }
+}
+
+/** Why a check that needs a commit is skipped; false when the clone has the commit. */
+export function missingHistory(root: string, commit: string): Promise<string | false> {
+  return git(root, "cat-file", "-e", `${commit}^{commit}`).then(
+    () => false,
+    () => `the git history lacks ${commit}; use a full clone, or git fetch --unshallow`,
+  );
+}
+
+/** Writes a git tree, such as `3ad186d` or `3ad186d:proto`, into an existing directory. */
+export async function extractTree(root: string, tree: string, directory: string): Promise<void> {
+  await git(root, "archive", `--output=${join(directory, "tree.tar")}`, tree);
+  await execute("tar", ["-xf", "tree.tar"], { cwd: directory });
+  await rm(join(directory, "tree.tar"));
+}
+
+/** Makes an extracted revision runnable: with the clone's packages while they match its lock file, otherwise with its own. */
+export async function installRuntime(root: string, directory: string): Promise<void> {
+  linkPackages(root, directory);
+  const { packages }: { readonly packages: Readonly<Record<string, { readonly dev?: boolean }>> } =
+    JSON.parse(readFileSync(join(directory, "package-lock.json"), "utf8"));
+  // It runs on this process's Node, and needs no tools.
+  const isNeeded = (path: string): boolean =>
+    packages[path]?.dev !== true && !/^node_modules\/node-(linux|win)-/.test(path);
+  if (!missingDependencies(directory).some(isNeeded)) return;
+  unlinkPackages(directory);
+  const workspaces = ["sdk", "tasks", "server"].map((name) => `--workspace=@baton/${name}`);
+  const flags = ["--omit=dev", "--include=optional", "--ignore-scripts", "--prefer-offline"];
+  await execute("npm", ["ci", "--no-audit", ...workspaces, ...flags], { cwd: directory });
+}
+
+interface Manifest {
+  readonly bin: { readonly baton: string };
+  readonly exports: Readonly<Record<string, { readonly source?: string }>>;
+}
+
+function manifestOf(root: string, name: string): Manifest {
+  const manifest: Manifest = JSON.parse(
+    readFileSync(join(root, "packages", name, "package.json"), "utf8"),
+  );
+  return manifest;
+}
+
+/** The source file of a tree's `baton` command. */
+export function commandOf(root: string): string {
+  const source = manifestOf(root, "server").bin.baton.replace(/dist\/(.*)\.js$/, "src/$1.ts");
+  return join(root, "packages/server", source);
+}
+
+/** The source files of all that users can import from a tree, by specifier. */
+export function entryPointsOf(root: string): ReadonlyMap<string, string> {
+  const entries = new Map<string, string>();
+  for (const name of ["sdk", "tasks", "server"]) {
+    for (const [path, { source }] of Object.entries(manifestOf(root, name).exports)) {
+      if (source === undefined) continue;
+      entries.set(`@baton/${name}${path.slice(1)}`, join(root, "packages", name, source));
+    }
+  }
+  return entries;
+}

@@ -1,0 +1,154 @@
+/** A release, built from git history, and processes of it or of the working tree. Uses only their commands and exports. */
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { randomUUID } from "node:crypto";
+import { readFileSync, writeFileSync } from "node:fs";
+import { chmod, cp, mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import path from "node:path";
+import { promisify } from "node:util";
+
+import type * as Sdk from "@baton/sdk";
+
+import { freePorts } from "../../packages/server/src/cli/cluster/free-ports.ts";
+import {
+  commandOf,
+  entryPointsOf,
+  extractTree,
+  installRuntime,
+  type ReleaseCommit,
+} from "../../scripts/revisions.ts";
+import { startProgram, type RunningProgram } from "../child-process.ts";
+import { tellLogOnFailure } from "../log-tail.ts";
+import type { Stage } from "../stage.ts";
+import type { Call } from "./tasks-program.ts";
+
+/** The working tree. */
+export const TODAY = path.resolve(import.meta.dirname, "../..");
+/** Only a failing test waits this long. */
+export const WAIT_MS = 120_000;
+export const WAIT = { timeoutMs: WAIT_MS };
+
+const ignore = (): void => undefined;
+const SILENT = { debug: ignore, info: ignore, warn: ignore, error: ignore };
+
+type Environment = Readonly<Record<string, string>>;
+
+export interface Server {
+  readonly address: string;
+  readonly origin: string;
+  /** Stops it, and starts the server of another tree with the same ports and settings. */
+  replace(tree: string, settings?: Environment): Promise<void>;
+}
+
+export class Release {
+  readonly directory: string;
+  /** Typed as today's, of which it has a part. */
+  readonly sdk: typeof Sdk;
+  readonly #stage: Stage;
+
+  static async build(stage: Stage, commit: ReleaseCommit): Promise<Release> {
+    const directory = await mkdtemp(path.join(tmpdir(), `baton-${commit}-`));
+    stage.after(() => rm(directory, { recursive: true, force: true }));
+    // As root, PostgreSQL's account must be able to pass.
+    await chmod(directory, 0o711);
+    await extractTree(TODAY, commit, directory);
+    await installRuntime(TODAY, directory);
+    // There, `@baton/sdk` is that of the release.
+    await cp(import.meta.dirname, path.join(directory, "upgrade"), { recursive: true });
+    writeFileSync(path.join(directory, "upgrade/calls.jsonl"), "");
+    const sdk: typeof Sdk = await import(
+      entryPointsOf(directory).get("@baton/sdk") ?? assert.fail()
+    );
+    return new Release(stage, directory, sdk);
+  }
+
+  private constructor(stage: Stage, directory: string, sdk: typeof Sdk) {
+    this.#stage = stage;
+    this.directory = directory;
+    this.sdk = sdk;
+  }
+
+  async server(settings: Environment): Promise<Server> {
+    const [httpPort, grpcPort] = await freePorts(2);
+    const start = async (tree: string, more: Environment = {}): Promise<RunningProgram> => {
+      const ports = { BATON_HTTP_PORT: String(httpPort), BATON_GRPC_PORT: String(grpcPort) };
+      const started = this.#start(tree, ["server"], { ...ports, ...settings, ...more });
+      // An embedded PostgreSQL outlives a server that is killed.
+      this.#stage.after(() => started.end("SIGTERM"));
+      await started.message();
+      return started;
+    };
+    let program = await start(this.directory);
+    return {
+      address: `127.0.0.1:${grpcPort}`,
+      origin: `http://127.0.0.1:${httpPort}`,
+      replace: async (tree, more) => {
+        await program.end("SIGTERM");
+        program = await start(tree, { BATON_METRICS_PORT: "off", ...more });
+      },
+    };
+  }
+
+  /** `baton worker` with tasks-program.ts, and a lease that outlasts a restart of the server on a busy machine. */
+  worker(environment: Environment, ...args: readonly string[]): RunningProgram {
+    const tasks = path.join(this.directory, "upgrade/tasks-program.ts");
+    const flags = [`--tasks=${tasks}`, "--no-built-in", "--slots=100", `--lease-ms=${WAIT_MS}`];
+    return this.#start(this.directory, ["worker", ...flags, ...args], environment);
+  }
+
+  client(options: Sdk.ClientOptions): Sdk.Client {
+    const client = this.sdk.createClient({
+      ...WAIT,
+      connectTimeoutMs: WAIT_MS,
+      logger: SILENT,
+      ...options,
+    });
+    this.#stage.after(() => client.close());
+    return client;
+  }
+
+  /** Runs `baton … --json`. @returns what it prints */
+  async command(environment: Environment, ...args: readonly string[]): Promise<unknown> {
+    const { stdout } = await promisify(execFile)(
+      process.execPath,
+      ["--conditions=source", commandOf(this.directory), ...args, "--json"],
+      { cwd: this.directory, env: { ...this.#cache, ...environment }, timeout: WAIT_MS },
+    );
+    return JSON.parse(stdout);
+  }
+
+  /** Every call of a handler so far. */
+  calls(): readonly Call[] {
+    const lines = readFileSync(path.join(this.directory, "upgrade/calls.jsonl"), "utf8").split(
+      "\n",
+    );
+    const calls: readonly Call[] = JSON.parse(`[${lines.slice(0, -1).join()}]`);
+    return calls;
+  }
+
+  /** Lets halted handlers return, and failing ones succeed. */
+  proceed(): void {
+    writeFileSync(path.join(this.directory, "upgrade/proceed"), "");
+  }
+
+  /** Compiled code of temporary files does not belong in the user's cache. */
+  get #cache(): Environment {
+    return { NODE_COMPILE_CACHE: path.join(this.directory, "compiled") };
+  }
+
+  #start(tree: string, args: readonly string[], environment: Environment): RunningProgram {
+    const logFile = path.join(this.directory, `${randomUUID()}.log`);
+    const program = startProgram({
+      program: commandOf(tree),
+      arguments: args,
+      environment: { ...(tree !== TODAY && this.#cache), BATON_LOG_LEVEL: "warn", ...environment },
+      logFile,
+    });
+    this.#stage.after(async () => {
+      await program.end("SIGKILL");
+      await tellLogOnFailure(this.#stage, logFile);
+    });
+    return program;
+  }
+}
