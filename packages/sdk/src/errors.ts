@@ -3,6 +3,7 @@ import type { Job, JobError } from "./views.ts";
 
 /** Codes that only a client makes; docs/sdk.md explains each. */
 export type ClientErrorCode =
+  | "invalid_input"
   | "connection_failed"
   | "deadline_exceeded"
   | "job_failed"
