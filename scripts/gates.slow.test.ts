@@ -1,14 +1,20 @@
 /** Breaks each gate once, in a copy of the clone: a gate that cannot fail guards nothing. */
 import assert from "node:assert/strict";
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { after, before, describe, it } from "node:test";
 
 import { GATES, runGate, type Gate } from "./gates/gates.ts";
 import { runTool, type ToolResult } from "./gates/run-tool.ts";
+import { git, missingHistory, RELEASES } from "./revisions.ts";
 import { copyWorkingTree } from "./working-copy.ts";
 
 const REPOSITORY = dirname(import.meta.dirname);
+
+const noHistory = await missingHistory(REPOSITORY, RELEASES[0].commit);
+/** The copy has no history of its own. */
+const gitDirectory =
+  noHistory === false ? await git(REPOSITORY, "rev-parse", "--absolute-git-dir") : "";
 
 let clone: string;
 before(() => {
@@ -54,23 +60,40 @@ function theGate(name: (typeof GATES)[number]["name"]): Gate {
 interface Fault {
   readonly files: Planted;
   readonly says: RegExp;
+  readonly skip?: string | false;
+}
+
+interface Proof {
+  /** Further changes: harmless ones, or ones that spare the gate the files without a fault. */
+  readonly files?: Planted;
+  /** The gate gets the planted files as arguments. */
+  readonly takesFiles?: boolean;
+  /** What the gate must not speak of. */
+  readonly allows?: Readonly<Record<string, RegExp>>;
 }
 
 /** Plants all faults together, runs the gate once, and has one test for each fault. */
-function proves(gate: Gate, faults: Readonly<Record<string, Fault>>): void {
+function proves(gate: Gate, faults: Readonly<Record<string, Fault>>, proof: Proof = {}): void {
   describe(`the gate "${gate.name}"`, () => {
     let result: ToolResult;
     before(async () => {
       const files = Object.values(faults).map((fault) => fault.files);
-      result = await gateWith(gate, Object.assign({}, ...files));
+      const planted: Planted = Object.assign({}, proof.files, ...files);
+      const paths = proof.takesFiles === true ? Object.keys(planted) : [];
+      result = await gateWith({ ...gate, command: [...gate.command, ...paths] }, planted);
     });
 
     it("fails", () => {
       assert.equal(result.isOk, false);
     });
-    for (const [name, { says }] of Object.entries(faults)) {
-      it(`finds ${name}`, () => {
+    for (const [name, { says, skip }] of Object.entries(faults)) {
+      it(`finds ${name}`, { skip }, () => {
         assert.match(result.output, says);
+      });
+    }
+    for (const [name, pattern] of Object.entries(proof.allows ?? {})) {
+      it(`allows ${name}`, () => {
+        assert.doesNotMatch(result.output, pattern);
       });
     }
   });
@@ -188,50 +211,64 @@ proves(
     "tasks that reach into the SDK": imports("packages/tasks/src/zz-b", "../../sdk/src/client.ts"),
     "an import from a barrel": imports("packages/sdk/src/zz-c", "./index.ts"),
   },
+  {
+    takesFiles: true,
+    files: {
+      [`${SERVER}/domain/zz.test.ts`]:
+        'import { describe, it, test } from "node:test";\n\n' +
+        'describe("a", () => {\n  it("b", async () => {});\n});\ntest("c", async () => {});\n',
+    },
+    allows: { "tests of node:test without await": /zz\.test\.ts.*floating/ },
+  },
 );
 
-describe('the gate "lint"', () => {
-  it("lets tests of node:test stand without await", async () => {
-    const path = `${SERVER}/domain/zz.test.ts`;
-    const text =
-      'import { describe, it, test } from "node:test";\n\n' +
-      'describe("a", () => {\n  it("b", async () => {});\n});\ntest("c", async () => {});\n';
-
-    const { output } = await gateWith({ ...lint, command: ["oxlint", path] }, { [path]: text });
-
-    assert.doesNotMatch(output, /floating/);
-  });
+/** Narrows the folders that a tsconfig.json includes to the planted files in them. */
+const onlyPlanted = (config: string): Proof => ({
+  files: {
+    [config]: (text) =>
+      text.replace(/(?<="include": \[)[^\]]*/, (list) =>
+        list.replaceAll(/"([^"]+)"/g, '"$1/**/zz*"'),
+      ),
+  },
 });
 
 const typeError = (name: string, text: string, code: string): Fault => ({
   files: { [`${SERVER}/domain/zz-${name}.ts`]: `${text}\n` },
   says: new RegExp(`zz-${name}\\.ts.*${code}`),
 });
-proves(theGate("types"), {
-  "a wrong type": typeError("type", 'export const a: number = "b";', "TS2322"),
-  "an index that may find nothing": typeError(
-    "index",
-    "export const f = (a: readonly string[]): string => a[0];",
-    "TS2322",
-  ),
-  "an optional property that is set to undefined": typeError(
-    "optional",
-    "export const a: { readonly b?: string } = { b: undefined };",
-    "TS2375",
-  ),
-  "an enum, which Node cannot run": typeError("enum", "export enum A {\n  B,\n}", "TS1294"),
-  "a type error in a script of the house": {
-    files: { "scripts/zz.ts": "export const a: number = process.argv;\n" },
-    says: /scripts\/zz\.ts.*TS2322/,
+proves(
+  theGate("types"),
+  {
+    "a wrong type": typeError("type", 'export const a: number = "b";', "TS2322"),
+    "an index that may find nothing": typeError(
+      "index",
+      "export const f = (a: readonly string[]): string => a[0];",
+      "TS2322",
+    ),
+    "an optional property that is set to undefined": typeError(
+      "optional",
+      "export const a: { readonly b?: string } = { b: undefined };",
+      "TS2375",
+    ),
+    "an enum, which Node cannot run": typeError("enum", "export enum A {\n  B,\n}", "TS1294"),
+    "a type error in a script of the house": {
+      files: { "scripts/zz.ts": "export const a: number = process.argv;\n" },
+      says: /scripts\/zz\.ts.*TS2322/,
+    },
   },
-});
+  onlyPlanted("tsconfig.json"),
+);
 
-proves(theGate("types of the dashboard"), {
-  "a wrong type in a screen": {
-    files: { "packages/dashboard/src/zz.tsx": 'export const a = <p tabIndex="b" />;\n' },
-    says: /src\/zz\.tsx.*TS2322/,
+proves(
+  theGate("types of the dashboard"),
+  {
+    "a wrong type in a screen": {
+      files: { "packages/dashboard/src/zz.tsx": 'export const a = <p tabIndex="b" />;\n' },
+      says: /src\/zz\.tsx.*TS2322/,
+    },
   },
-});
+  onlyPlanted("packages/dashboard/tsconfig.json"),
+);
 
 proves(theGate("format"), {
   "an unformatted file": {
@@ -274,7 +311,93 @@ proves(theGate("generated code"), {
   },
 });
 
-proves(theGate("contracts"), {
+const SOURCES = globSync(["packages/*/src/**/*.ts", "proto/**/*.proto"], {
+  cwd: REPOSITORY,
+  exclude: ["**/*.test.ts"],
+}).map((file) => ({ file, text: readFileSync(join(REPOSITORY, file), "utf8") }));
+
+/** Replaces a text in the source file that has it, wherever that is. */
+function replaced(from: string, to: string): Planted {
+  const { file } =
+    SOURCES.find(({ text }) => text.includes(from)) ?? assert.fail(`no source has ${from}`);
+  return { [file]: (text) => text.replace(from, to) };
+}
+
+const MIGRATIONS = "packages/server/migrations";
+proves(
+  // Without --check: regenerating must fail, too.
+  {
+    name: "contracts",
+    command: [
+      "env",
+      `GIT_DIR=${gitDirectory}`,
+      ...theGate("contracts").command.filter((word) => word !== "--check"),
+    ],
+  },
+  {
+    "a renamed REST operation": {
+      files: replaced('operationId: "listJobs"', 'operationId: "zz"'),
+      says: /openapi > \/api\/v1\/jobs GET lost: listJobs/,
+    },
+    "a removed proto field, against each release": {
+      files: replaced("  int32 slots = 5;\n", ""),
+      says: /proto of 3ad186d .*"slots".*deleted[^]*proto of 7599a007 .*"slots".*deleted/,
+      skip: noHistory,
+    },
+    "a newly required option of the SDK": {
+      files: replaced("export interface ListOptions {", "$&\n  zz: 1;"),
+      says: /@baton\/sdk > ListOptions > zz is new and required/,
+    },
+    "a changed type of the built-in tasks": {
+      files: replaced("readonly analysis?: AnalysisOptions", "readonly analysis?: string"),
+      says: /@baton\/tasks > BuiltInTasksOptions > analysis lost: AnalysisOptions/,
+    },
+    "a removed test helper": {
+      files: replaced("export function standIns", "function standIns"),
+      says: /@baton\/server\/testing > standIns was removed/,
+    },
+    "a removed flag, also when the snapshot was edited to match": {
+      files: {
+        ...replaced('"--forget"', '"--harmless"'),
+        "contracts/cli.txt": (text) => text.replace("--forget", "--harmless"),
+      },
+      says: /baton login > --forget was removed/,
+      skip: noHistory,
+    },
+    "a renamed field of --json": {
+      files: replaced("writeJson({ cancelledCount,", "writeJson({ harmless: cancelledCount,"),
+      says: /json > baton cancel .* > cancelledCount was removed/,
+    },
+    "a command with --json and no sample": {
+      files: replaced(
+        'new Command("completion")',
+        'new Command("completion").option("--json").option("--harmless")',
+      ),
+      says: /baton completion --json needs a line/,
+    },
+    "a changed default of a setting": {
+      files: replaced(".default(8080)", ".default(8081)"),
+      says: /http_port lost: default 8080/,
+    },
+    "an edited migration": {
+      files: { [`${MIGRATIONS}/0001-jobs.sql`]: (text) => `${text}-- edited\n` },
+      says: /0001-jobs\.sql lost: sha256/,
+    },
+    "a new migration below the highest": {
+      files: { [`${MIGRATIONS}/0076-zz.sql`]: "select;\n" },
+      says: /0076-zz\.sql is new, and needs a number from/,
+    },
+  },
+  {
+    files: {
+      [`${MIGRATIONS}/9999-harmless.sql`]: "select;\n",
+      ...replaced("export interface ResultOptions {", "$&\n  harmless?: 1;"),
+    },
+    allows: { "additions, and records none": /harmless|recorded/ },
+  },
+);
+
+proves(theGate("proto style"), {
   "a contract in the wrong folder": {
     files: { "proto/baton/v1/zz.proto": 'syntax = "proto3";\npackage baton.v2;\nmessage Zz {}\n' },
     says: /zz\.proto.*baton\.v2/,
@@ -312,77 +435,91 @@ const document = (name: string, text: string, says: RegExp): Fault => ({
   files: { [`docs/zz-${name}.md`]: `# Zz\n\n${text}\n` },
   says,
 });
-proves(theGate("docs"), {
-  "a link to no file": document("link", "[a](nothing.md)", /zz-link\.md:3: .*leads to no file/),
-  "a link to no heading": document(
-    "anchor",
-    "[a](errors.md#nothing)",
-    /zz-anchor\.md:3: .*leads to no heading/,
+/** Checking and running the real examples is most of the gate's time. */
+const withoutExamples: Planted = Object.fromEntries(
+  globSync(["*.md", "{bench,deploy,docs,examples,packages/*}/*.md"], { cwd: REPOSITORY }).map(
+    (file) => [file, (text: string) => text.replaceAll(/(```\w+) (run|check)$/gm, "$1 show")],
   ),
-  "a path that does not exist": document(
-    "path",
-    "`packages/server/src/nothing.ts`",
-    /zz-path\.md:3: .*does not exist/,
-  ),
-  "a code block without a word": document("word", fenced("ts", "1;"), /zz-word\.md:4: .*must say/),
-  "a code block in another name of its language": document(
-    "alias",
-    fenced("bash", "ls"),
-    /zz-alias\.md:4: .*expected ts, js or sh/,
-  ),
-  "JSON that is none": document("json", fenced("json", "{,}"), /zz-json\.md:4: .*is no JSON/),
-  "a shell block that calls no script": document(
-    "script",
-    fenced("sh check", "npm run nothing"),
-    /zz-script\.md:4: .*npm run nothing/,
-  ),
-  "a shell block that is no script": document(
-    "shell",
-    fenced("sh check", "if then"),
-    /zz-shell\.md:4: .*no shell script/,
-  ),
-  "a shell block that fails": document(
-    "fails",
-    fenced("sh run", "false"),
-    /zz-fails\.md:4: .*fails/,
-  ),
-  "TypeScript that does not type-check": document(
-    "types",
-    fenced("ts check", 'const a: number = "b";'),
-    /zz-types\.md-4\.ts\(5,7\): error TS2322/,
-  ),
-  "JavaScript that does not type-check": document(
-    "js",
-    fenced("js check", "Math.nothing();"),
-    /zz-js\.md-4\.mjs\(5,6\): error TS2339/,
-  ),
-  "two files of one name": document(
-    "name",
-    `${fenced("ts check", "// zz.ts\nexport const a = 1;")}${fenced("ts check", "// zz.ts\nexport {};")}`,
-    /zz-name\.md:4: .*differs from another one that is named zz\.ts/,
-  ),
-  "TypeScript that fails": document(
-    "boom",
-    fenced("ts run", 'throw new Error("boom");'),
-    /zz-boom\.md:4: .*fails:[\s\S]*Error: boom/,
-  ),
-  "a code without a heading, and a heading without a code": {
-    files: {
-      "docs/errors.md": (text) => text.replace("### `job_not_found`", "### `job_not_there`"),
+);
+proves(
+  theGate("docs"),
+  {
+    "a link to no file": document("link", "[a](nothing.md)", /zz-link\.md:3: .*leads to no file/),
+    "a link to no heading": document(
+      "anchor",
+      "[a](errors.md#nothing)",
+      /zz-anchor\.md:3: .*leads to no heading/,
+    ),
+    "a path that does not exist": document(
+      "path",
+      "`packages/server/src/nothing.ts`",
+      /zz-path\.md:3: .*does not exist/,
+    ),
+    "a code block without a word": document(
+      "word",
+      fenced("ts", "1;"),
+      /zz-word\.md:4: .*must say/,
+    ),
+    "a code block in another name of its language": document(
+      "alias",
+      fenced("bash", "ls"),
+      /zz-alias\.md:4: .*expected ts, js or sh/,
+    ),
+    "JSON that is none": document("json", fenced("json", "{,}"), /zz-json\.md:4: .*is no JSON/),
+    "a shell block that calls no script": document(
+      "script",
+      fenced("sh check", "npm run nothing"),
+      /zz-script\.md:4: .*npm run nothing/,
+    ),
+    "a shell block that is no script": document(
+      "shell",
+      fenced("sh check", "if then"),
+      /zz-shell\.md:4: .*no shell script/,
+    ),
+    "a shell block that fails": document(
+      "fails",
+      fenced("sh run", "false"),
+      /zz-fails\.md:4: .*fails/,
+    ),
+    "TypeScript that does not type-check": document(
+      "types",
+      fenced("ts check", 'const a: number = "b";'),
+      /zz-types\.md-4\.ts\(5,7\): error TS2322/,
+    ),
+    "JavaScript that does not type-check": document(
+      "js",
+      fenced("js check", "Math.nothing();"),
+      /zz-js\.md-4\.mjs\(5,6\): error TS2339/,
+    ),
+    "two files of one name": document(
+      "name",
+      `${fenced("ts check", "// zz.ts\nexport const a = 1;")}${fenced("ts check", "// zz.ts\nexport {};")}`,
+      /zz-name\.md:4: .*differs from another one that is named zz\.ts/,
+    ),
+    "TypeScript that fails": document(
+      "boom",
+      fenced("ts run", 'throw new Error("boom");'),
+      /zz-boom\.md:4: .*fails:[\s\S]*Error: boom/,
+    ),
+    "a code without a heading, and a heading without a code": {
+      files: {
+        "docs/errors.md": (text) => text.replace("### `job_not_found`", "### `job_not_there`"),
+      },
+      says: /job_not_there has a heading[\s\S]*job_not_found of errors\.ts has no heading/,
     },
-    says: /job_not_there has a heading[\s\S]*job_not_found of errors\.ts has no heading/,
-  },
-  "another status than the code has": {
-    files: { [`${SERVER}/errors.ts`]: (text) => text.replace("http: 503", "http: 500") },
-    says: /errors\.md:\d+: expected "HTTP 500 · gRPC UNAVAILABLE/,
-  },
-  "a diagram that is not what the table says": {
-    files: {
-      [`${SERVER}/domain/job.ts`]: (text) => text.replace('dead: ["queued"],', "dead: [],"),
+    "another status than the code has": {
+      files: { [`${SERVER}/errors.ts`]: (text) => text.replace("http: 503", "http: 500") },
+      says: /errors\.md:\d+: expected "HTTP 500 · gRPC UNAVAILABLE/,
     },
-    says: /concepts\.md: state-diagram is not what/,
+    "a diagram that is not what the table says": {
+      files: {
+        [`${SERVER}/domain/job.ts`]: (text) => text.replace('dead: ["queued"],', "dead: [],"),
+      },
+      says: /concepts\.md: state-diagram is not what/,
+    },
   },
-});
+  { files: withoutExamples },
+);
 
 proves(theGate("house rules"), {
   "a file name that says nothing": {

@@ -19,6 +19,10 @@ export const GATES = [
     command: ["node", "--conditions=source", "scripts/release.ts", "--dry-run"],
     isForCi: true,
   },
+  {
+    name: "contracts",
+    command: ["node", "--conditions=source", "scripts/contracts.ts", "--check"],
+  },
   { name: "unused code", command: ["knip", "--no-progress"] },
   { name: "lint", command: ["oxlint"] },
   { name: "schema", command: ["node", "--conditions=source", "scripts/schema-dump.ts", "--check"] },
@@ -29,7 +33,7 @@ export const GATES = [
   { name: "house rules", command: ["node", "scripts/house-check.ts"] },
   { name: "lock file", command: ["node", "scripts/lock.ts", "--check"] },
   { name: "format", command: ["oxfmt", "--check", "."] },
-  { name: "contracts", command: ["buf", "lint"], directory: "proto" },
+  { name: "proto style", command: ["buf", "lint"], directory: "proto" },
 ] as const satisfies readonly Gate[];
 
 /** Runs one gate in a clone. */

@@ -226,7 +226,7 @@ async function leaveRun(site: Site, name: string, one: RunCase): Promise<Work> {
   await one.halt?.(site, id);
   return {
     name: `a run halted in ${name}`,
-    read: () => Promise.all([runs.get(id), workflows.get(name), site.calls(name)]),
+    read: async () => [await runs.get(id), await workflows.get(name), site.calls(name)],
     finish: async () => {
       await one.resume?.(site, id);
       const { state, output } = await runs.wait(id, WAIT);

@@ -1,0 +1,75 @@
+/**
+ * `npm run contracts`: fails when a public surface has lost something; otherwise records what it has gained. With `--check` it
+ * writes nothing. See contracts/README.md.
+ */
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+
+import { commandSurface } from "./contracts/commands.ts";
+import { declarationSurface } from "./contracts/declarations.ts";
+import { jsonOutputSurface, unsampledCommands } from "./contracts/json-output.ts";
+import { migrationSurface, misnumberedMigrations } from "./contracts/migrations.ts";
+import { openApiSurface } from "./contracts/openapi.ts";
+import { protoChanges } from "./contracts/proto.ts";
+import { startSampleSite } from "./contracts/sample-site.ts";
+import { settingSurface } from "./contracts/settings.ts";
+import {
+  acceptedChanges,
+  committedSnapshots,
+  readSnapshot,
+  writeSnapshot,
+} from "./contracts/snapshots.ts";
+import { breakingChanges } from "./contracts/surface.ts";
+
+const root = dirname(import.meta.dirname);
+const isCheck = process.argv.includes("--check");
+
+// The commands must find none of the developer's settings, keys or databases.
+const scratch = mkdtempSync(join(tmpdir(), "baton-contracts-"));
+for (const name of Object.keys(process.env)) {
+  if (/^(BATON_|CONDUCTOR_|OTEL_|CONFIG_PATH$|DATABASE_URL$)/.test(name)) delete process.env[name];
+}
+process.env["XDG_CONFIG_HOME"] = scratch;
+process.chdir(scratch);
+try {
+  await compare();
+} finally {
+  process.chdir(root);
+  rmSync(scratch, { recursive: true, force: true });
+}
+
+async function readSurfaces() {
+  const cli = await commandSurface(root);
+  const settings = await settingSurface(root);
+  const sdk = declarationSurface(root);
+  await using site = await startSampleSite(root);
+  const openapi = await openApiSurface(site.origin);
+  const json = await jsonOutputSurface(root, site);
+  return { cli, json, migrations: migrationSurface(root), openapi, sdk, settings };
+}
+
+async function compare(): Promise<void> {
+  const surfaces = await readSurfaces();
+  const found = [
+    ...(await protoChanges(root)),
+    ...misnumberedMigrations(readSnapshot(root, "migrations"), surfaces.migrations),
+    ...unsampledCommands(surfaces.cli, surfaces.json),
+  ];
+  for (const [name, now] of Object.entries(surfaces)) {
+    const versions = [readSnapshot(root, name), ...(await committedSnapshots(root, name))];
+    found.push(...versions.flatMap((before) => breakingChanges(before, now, name)));
+  }
+  const problems = new Set(found).difference(acceptedChanges(root));
+  if (problems.size > 0) {
+    console.error([...problems, "No snapshot was written. See contracts/README.md."].join("\n"));
+    process.exitCode = 1;
+    return;
+  }
+  for (const [name, now] of Object.entries(surfaces)) {
+    if (now.lines().join() === readSnapshot(root, name).lines().join()) continue;
+    if (!isCheck) writeSnapshot(root, name, now);
+    console.log(`${name} has grown: ${isCheck ? "record it with npm run contracts" : "recorded"}`);
+  }
+  console.log("No breaking changes.");
+}

@@ -1,0 +1,222 @@
+/**
+ * What the packages export, as the type checker sees it. Exported types are recorded once and referred to by name. All others
+ * are written out where they are used, so they can be renamed and moved.
+ */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+
+import { isParameterDeclaration } from "typescript/unstable/ast/is";
+import {
+  API,
+  NodeBuilderFlags,
+  SignatureKind,
+  SymbolFlags,
+  type Checker,
+  type Signature,
+  type Symbol as TypeSymbol,
+  type Type,
+} from "typescript/unstable/sync";
+
+import { entryPointsOf } from "../revisions.ts";
+import { ALWAYS, REQUIRED, Surface } from "./surface.ts";
+
+/** The declarations of all entry points of a tree. */
+export function declarationSurface(root: string): Surface {
+  const entries = entryPointsOf(root);
+  // Exists only for the compiler: the tree's options, with the entry points as the only roots.
+  const config = join(root, "tsconfig.contracts.json");
+  const text = JSON.stringify({ extends: "./tsconfig.json", include: [...entries.values()] });
+  const api = new API({
+    cwd: root,
+    fs: { readFile: (file) => (file === config ? text : undefined) },
+  });
+  try {
+    const { checker, program } = present(
+      api.updateSnapshot({ openProjects: [config] }).getProject(config),
+    );
+    const surface = new Surface();
+    const exported = new Map<TypeSymbol, Surface>();
+    for (const [specifier, file] of entries) {
+      const module = present(checker.getSymbolAtLocation(present(program.getSourceFile(file))));
+      for (const name of checker.getExportsOfModule(module)) {
+        const symbol = name.flags & SymbolFlags.Alias ? checker.getAliasedSymbol(name) : name;
+        const item = surface.item(specifier).item(name.name);
+        if (!exported.has(symbol)) exported.set(symbol, item);
+      }
+      // `export type` of a class or constant keeps its declaration and loses its value.
+      for (const value of checker.getPropertiesOfType(present(checker.getTypeOfSymbol(module)))) {
+        surface.item(specifier).item(value.name).add("value");
+      }
+    }
+    new Declarations(checker, exported).describeAll();
+    return surface;
+  } finally {
+    api.close();
+  }
+}
+
+/** Where a type is used. */
+interface Use {
+  readonly item: Surface;
+  /** The user's program makes the value. */
+  readonly isInput: boolean;
+  /** The types that are being written out around this one. */
+  readonly within: readonly Type[];
+}
+
+class Declarations {
+  readonly #checker: Checker;
+  readonly #exported: ReadonlyMap<TypeSymbol, Surface>;
+  readonly #inputs = new Set<TypeSymbol>();
+  readonly #outputs = new Set<TypeSymbol>();
+
+  constructor(checker: Checker, exported: ReadonlyMap<TypeSymbol, Surface>) {
+    this.#checker = checker;
+    this.#exported = exported;
+  }
+
+  /** Starts from the values, because their signatures tell which types are inputs. */
+  describeAll(): void {
+    const symbols = [...this.#exported.keys()];
+    for (const symbol of symbols) if (symbol.flags & SymbolFlags.Value) this.#export(symbol, false);
+    for (const symbol of symbols) if (!this.#inputs.has(symbol)) this.#export(symbol, false);
+  }
+
+  #export(symbol: TypeSymbol, isInput: boolean): void {
+    const seen = isInput ? this.#inputs : this.#outputs;
+    if (seen.has(symbol)) return;
+    seen.add(symbol);
+    const item = present(this.#exported.get(symbol));
+    const isType = (symbol.flags & SymbolFlags.Type) !== 0;
+    const type = isType ? this.#checker.getDeclaredTypeOfSymbol(symbol) : this.#typeOf(symbol);
+    if (isDeclaredIn(symbol, "/gen/")) {
+      // `buf breaking` checks the types of generated members.
+      item.add(...this.#properties(type).map(({ name }) => `.${name}`));
+      return;
+    }
+    const use = { item, isInput, within: [] };
+    item.add(isType ? this.#structure(type, use) : this.#text(type, use));
+    if (symbol.flags & SymbolFlags.Class && !isInput) this.#members(this.#typeOf(symbol), use);
+  }
+
+  #describe(type: Type, use: Use): void {
+    use.item.add(this.#text(type, use));
+  }
+
+  /** Names a type, and records the members of those that have no public name. */
+  #text(type: Type, use: Use): string {
+    const named = (symbol: TypeSymbol, parameters: readonly Type[]): string => {
+      if (this.#exported.has(symbol)) this.#export(symbol, use.isInput);
+      const texts = parameters.map((parameter, index) =>
+        this.#text(
+          parameter,
+          index > 0 && parameter.isObjectType()
+            ? { ...use, item: use.item.item(`<${index + 1}>`) }
+            : use,
+        ),
+      );
+      return texts.length === 0 ? symbol.name : `${symbol.name}<${texts.join(", ")}>`;
+    };
+    const alias = type.getAliasSymbol();
+    if (alias && this.#exported.has(alias)) return named(alias, type.getAliasTypeArguments());
+    const symbol = type.getSymbol();
+    const hasName = symbol && symbol.flags & (SymbolFlags.Interface | SymbolFlags.Class);
+    if (hasName && (this.#exported.has(symbol) || isDeclaredIn(symbol, "/node_modules/"))) {
+      return named(symbol, type.isTypeReference() ? this.#checker.getTypeArguments(type) : []);
+    }
+    return use.within.includes(type) ? "recursive" : this.#structure(type, use);
+  }
+
+  #structure(type: Type, outer: Use): string {
+    const use = { ...outer, within: [...outer.within, type] };
+    if (type.isStringLiteralType() && outer.within.length > 0) {
+      // A fact of its own, so that a union can gain members.
+      use.item.add(JSON.stringify(type.value));
+      return "literal";
+    }
+    // A constant such as VERSION may change its value.
+    if (type.isStringLiteralType()) return "string";
+    if (type.isUnionType() || type.isIntersectionType()) {
+      const parts = new Set(type.getTypes().map((part) => this.#text(part, use)));
+      if (parts.has("true") && parts.delete("false")) parts.add("boolean").delete("true");
+      return [...parts].sort().join(type.isUnionType() ? " | " : " & ");
+    }
+    if (type.isObjectType() && this.#members(type, use) > 0) return "{}";
+    const flags =
+      NodeBuilderFlags.NoTruncation |
+      (outer.within.length === 0 ? NodeBuilderFlags.InTypeAlias : 0);
+    return this.#checker.typeToString(type, undefined, flags);
+  }
+
+  /** @returns how many it has recorded */
+  #members(type: Type, use: Use): number {
+    const checker = this.#checker;
+    if (checker.isTupleType(type)) return 0;
+    const properties = this.#properties(type);
+    // Only the SDK can make a value with one of its private symbols.
+    const isInput = use.isInput && !properties.some(({ name }) => name.startsWith("__@"));
+    for (const property of properties.filter(({ name }) => !/^(__[@#]|#|prototype$)/.test(name))) {
+      const isRequired = (property.flags & SymbolFlags.Optional) === 0;
+      const item = use.item
+        .item(property.name)
+        .add(isRequired && ALWAYS, isRequired && isInput && REQUIRED);
+      this.#describe(this.#typeOf(property), { ...use, item, isInput });
+    }
+    const indexes = checker.getIndexInfosOfType(type);
+    for (const { valueType } of indexes)
+      this.#describe(valueType, { ...use, item: use.item.item("*") });
+    for (const base of (type.isClassOrInterface() && type.getBaseTypes()) || []) {
+      const symbol = base.getSymbol();
+      if (symbol && (symbol.flags & SymbolFlags.Class || isDeclaredIn(symbol, "/node_modules/"))) {
+        use.item.add(!symbol.name.startsWith("__") && `extends ${symbol.name}`);
+      }
+    }
+    const signatures = [SignatureKind.Call, SignatureKind.Construct].flatMap((kind) =>
+      checker.getSignaturesOfType(type, kind),
+    );
+    for (const [index, signature] of signatures.entries()) {
+      const item = index === 0 ? use.item : use.item.item(`overload ${index + 1}`);
+      this.#signature(signature, { ...use, item });
+    }
+    return properties.length + indexes.length + signatures.length;
+  }
+
+  #signature(signature: Signature, use: Use): void {
+    for (const [index, parameter] of signature.getParameters().entries()) {
+      const node = parameter.valueDeclaration?.resolve();
+      const isOptional =
+        node &&
+        isParameterDeclaration(node) &&
+        (node.questionToken ?? node.initializer ?? node.dotDotDotToken);
+      const item = use.item
+        .item(`(${index + 1})`)
+        .add(!isOptional && (use.isInput ? ALWAYS : REQUIRED));
+      // Errors are constructed from results such as `Job`, which may gain fields.
+      const isInput = !use.isInput && !signature.isConstruct;
+      this.#describe(this.#typeOf(parameter), { ...use, item, isInput });
+    }
+    if (signature.isConstruct) return;
+    const result = present(this.#checker.getReturnTypeOfSignature(signature));
+    use.item.add(`returns ${this.#text(result, { ...use, isInput: false })}`);
+  }
+
+  /** Without those inherited from libraries. */
+  #properties(type: Type): readonly TypeSymbol[] {
+    return this.#checker
+      .getPropertiesOfType(type)
+      .filter((symbol) => !isDeclaredIn(symbol, "/node_modules/"));
+  }
+
+  #typeOf(symbol: TypeSymbol): Type {
+    return present(this.#checker.getTypeOfSymbol(symbol));
+  }
+}
+
+function isDeclaredIn({ declarations }: TypeSymbol, folder: string): boolean {
+  return declarations.some(({ path }) => path.includes(folder));
+}
+
+function present<Value>(value: Value | undefined): Value {
+  assert(value !== undefined, "the compiler must know every entry point and its types");
+  return value;
+}

@@ -1,0 +1,174 @@
+/** The commands whose JSON output is recorded, in the order in which they run. */
+
+/**
+ * One command on each line; `--json` is appended. The line is its name in the snapshot, so add lines and change none.
+ * Roles come last: changing one makes the worker reconnect.
+ *
+ * - `NAME=field command` saves a field of the output for later use as `$NAME`.
+ * - `command < text` gives it standard input.
+ * - `~ command` records nothing, because its output depends on timing.
+ * - `command ...` does not end; its first line is recorded.
+ */
+export const SAMPLE_COMMANDS = `
+config print
+certs init --directory certs
+migrate
+migrate --status
+TOKEN=token tokens create ada --role viewer --only-namespaces default
+tokens inspect < $TOKEN
+tokens verify < $TOKEN
+secrets set password < hidden
+secrets list
+secrets rotate-key
+secrets delete password
+
+DONE=id submit copy 1 --tags a --unique-key a --wait
+DEAD=id submit fail 1 --wait
+LATER=id submit copy 1 --delay-ms 1h
+QUEUED=id submit copy 1 --queue idle
+submit --file jobs.jsonl
+submit unknown
+status $DONE
+status $DEAD
+status $LATER
+list --payloads --limit 4
+list --all
+watch $DONE
+watch --after 0 ...
+queues pause idle --reason test
+queues list
+explain $QUEUED
+explain idle
+queues resume idle
+cancel $LATER --reason test
+cancel --queue idle --yes
+watch $LATER
+dlq list
+dlq errors
+dlq redrive $DONE
+dlq redrive $DEAD
+dlq redrive --task copy --yes
+tasks
+tasks copy
+namespaces
+limits set few 1 --task fail --queue default --rate 10/1s
+limits list
+limits delete few
+pause task fail --reason test --until 1h
+holds
+resume task fail
+
+calendars apply calendars.json
+calendars list
+calendars show holidays
+schedules put yearly copy 1 --cron @yearly --time-zone Europe/Lisbon --leave-out holidays --description test
+schedules apply schedules.json --source file
+schedules list
+schedules preview yearly
+schedules plan yearly --cron @monthly --from 2090-12-01T00:00:00Z --to 2091-03-01T00:00:00Z
+TICK=jobId schedules run yearly
+~ watch $TICK
+schedules ticks yearly
+schedules show yearly
+schedules pause yearly --reason test
+schedules resume yearly
+schedules backfill yearly --from 2020-06-01T00:00:00Z --to 2021-06-01T00:00:00Z --yes
+schedules delete yearly
+calendars delete holidays
+import crontab crontab --dry-run
+import crontab crontab
+channels apply channels.json
+channels list
+channels test ops
+channels deliveries
+
+workflows validate order.json
+workflows validate invalid.json
+workflows apply order.json refund.json
+workflows list
+workflows show order
+workflows graph order
+runs start order 1 --wait
+ORDER=runId runs start order 1 --correlation-id a --tag a
+~ runs watch $ORDER
+runs watch $ORDER
+runs status $ORDER
+REFUND=runId runs start refund 1
+runs pause $REFUND --reason test
+runs list
+runs resume $REFUND
+runs signal $REFUND other 1
+runs approve $REFUND first
+runs skip $REFUND third
+runs approve $REFUND second --reject
+~ runs watch $REFUND
+runs status $REFUND
+runs retry $REFUND
+runs cancel $REFUND
+~ runs watch $REFUND
+runs restart $REFUND
+import conductor --dir conductor --to $ORIGIN
+
+logs $DONE
+runs logs $ORDER
+runs rerun $ORDER pay
+audit list --operation secretPut
+audit verify
+workers list
+workers drain worker --reason test --no-wait
+servers
+cluster status
+cluster step-down
+cluster drain second
+cluster undrain second
+
+roles put reader --permissions jobs:read --description reads
+roles list
+KEY=id keys create ada --role reader --only-namespaces default --only-tasks copy --expires-in 1d
+keys list
+keys revoke $KEY
+roles delete reader
+`;
+
+/** The files that the commands read; objects are written as JSON. */
+export function sampleFiles(webhookUrl: string): Readonly<Record<string, string | object>> {
+  return {
+    "jobs.jsonl": { task: "copy", input: 1, queue: "idle" },
+    crontab: "0 0 1 1 * true\n",
+    "calendars.json": {
+      calendars: [{ name: "holidays", dates: ["2020-03-26"], yearlyDates: ["12-25"] }],
+    },
+    "schedules.json": {
+      schedules: [
+        { name: "weekly", rule: { every: { intervalMs: 604_800_000 } }, job: { task: "copy" } },
+      ],
+    },
+    "channels.json": {
+      channels: [
+        { name: "ops", kind: "webhook", url: webhookUrl, secret: `whsec_${"a".repeat(32)}` },
+      ],
+      rules: [{ name: "lost", events: ["worker_lost"], channels: ["ops"] }],
+    },
+    "order.json": {
+      name: "order",
+      steps: {
+        pay: { task: "copy", input: 1 },
+        ship: { needs: "pay", each: [1], task: "copy", input: 1 },
+      },
+    },
+    "refund.json": {
+      name: "refund",
+      steps: {
+        first: { approval: {} },
+        second: { approval: {} },
+        third: { needs: "second", pass: 1 },
+      },
+    },
+    "invalid.json": { name: "invalid", steps: { pay: { needs: "unknown", task: "copy" } } },
+    "conductor/noop.json": {
+      name: "noop",
+      version: 1,
+      tasks: [{ name: "a", taskReferenceName: "a", type: "NOOP" }],
+    },
+  };
+}
