@@ -646,6 +646,18 @@ create table baton.queue_mark (
   constraint queue_mark_pkey PRIMARY KEY (at)
 );
 
+create table baton.receipt (
+  request_id uuid not null,
+  expires_at timestamp with time zone not null,
+  namespace_id integer not null,
+  ids uuid[] not null,
+  is_duplicates boolean[],
+  constraint receipt_pkey PRIMARY KEY (namespace_id, request_id)
+);
+alter table baton.receipt alter column ids set storage external;
+CREATE INDEX receipt_expiring ON baton.receipt USING btree (expires_at);
+alter table baton.receipt alter column ids set statistics 0;
+
 create table baton.refusal (
   namespace_id integer,
   name text not null,
@@ -829,6 +841,7 @@ create table baton.server (
   http_address text,
   is_draining boolean default false not null,
   clock_ahead_ms bigint default 0 not null,
+  writes_receipts boolean default false not null,
   constraint server_pkey PRIMARY KEY (id)
 );
 CREATE INDEX server_alive ON baton.server USING btree (id) WHERE (stopped_at IS NULL);

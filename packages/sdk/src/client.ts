@@ -90,7 +90,7 @@ export interface Client {
     options?: BulkOptions<unknown>,
   ): Promise<JobBatch<Output>>;
   enqueueMany(requests: readonly JobRequest[]): Promise<JobBatch>;
-  /** Submits any number of jobs over one stream. See {@link SubmitStreamResult}. */
+  /** Submits any number of jobs, batch by batch. See {@link SubmitStreamResult}. */
   submitStream(
     requests: AsyncIterable<JobRequest> | Iterable<JobRequest>,
     options?: SubmitStreamOptions,

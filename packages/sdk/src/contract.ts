@@ -29,6 +29,7 @@ export {
   ListLogsRequest,
   ListLogsResponse,
   LogLine,
+  RecoverRequest,
   RedriveRequest,
   RedriveResponse,
   RefusedBatch,

@@ -443,7 +443,7 @@ describe("a call of a client", () => {
     await assert.rejects(client.getJob(jobId(1)), { code: "unavailable", message: "restarting" });
   });
 
-  it("is not repeated when it submits without a key, and says what may have happened", async (t) => {
+  it("says that a submit may have happened when the server cannot recover its answer", async (t) => {
     const lost = Object.assign(new Error("Connection dropped."), { code: status.UNAVAILABLE });
     const submit = answers<JobSpec, SubmitResponse>(lost);
     const client = await aClient(t, { jobs: { submit } });
@@ -585,14 +585,14 @@ describe("a call of a client", () => {
       jobs: {
         get: () => began.put("get"),
         watch: () => began.put("watch"),
-        submitStream: () => began.put("submitStream"),
+        submitMany: () => began.put("submitMany"),
       },
     });
     const open = [
       client.getJob(jobId(1)),
       client.job(jobId(1)).result(),
       Array.fromAsync(client.watch()),
-      client.submitStream([]),
+      client.submitStream([{ task: "t" }]),
     ];
     for (const call of open) {
       call.catch(() => undefined);
@@ -602,7 +602,7 @@ describe("a call of a client", () => {
     client.close();
 
     for (const call of [...open, client.getJob(jobId(1))]) {
-      await assert.rejects(call, { code: "connection_failed", message: "the client was closed" });
+      await assert.rejects(call, { code: "connection_failed", message: /^the client was closed/ });
     }
   });
 

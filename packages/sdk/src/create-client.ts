@@ -28,13 +28,18 @@ import {
   toTaskDefinition,
   toWorker,
 } from "./from-wire.ts";
-import type { JobSpec, RefusedBulk, SubmitResponse } from "./gen/baton/v1/job.ts";
+import type { JobSpec, SubmitResponse } from "./gen/baton/v1/job.ts";
 import { SubmittedBatch } from "./job-batch.ts";
 import type { BatchCalls, JobBatch } from "./job-batch.ts";
 import type { JobHandle } from "./job-handle.ts";
 import { toJobSpec, toWireTaskDefinition } from "./job-spec.ts";
 import type { JobRequest } from "./job-spec.ts";
-import { CALL_TIMEOUT_MS_DEFAULT, CONNECT_TIMEOUT_MS_DEFAULT, PAGE_JOBS } from "./limits.ts";
+import {
+  CALL_TIMEOUT_MS_DEFAULT,
+  CONNECT_TIMEOUT_MS_DEFAULT,
+  PAGE_JOBS,
+  WATCH_OUTAGE_MS_MAX,
+} from "./limits.ts";
 import { stderrLogger } from "./logger.ts";
 import { checkBulkBytes } from "./message-size.ts";
 import { checkOptionNames, optionNames } from "./option-names.ts";
@@ -44,6 +49,7 @@ import { makeHolds, toExplanation, type ExplainedKind, type Explanation } from "
 import { makeSecrets } from "./secrets.ts";
 import { openServices } from "./services.ts";
 import type { Services } from "./services.ts";
+import { submitJob, submitJobs } from "./submit-jobs.ts";
 import { submitStream } from "./submit-stream.ts";
 import type { SubmitStreamOptions, SubmitStreamResult } from "./submit-stream.ts";
 import { SubmittedJob } from "./submitted-job.ts";
@@ -83,6 +89,12 @@ const OPTION_NAMES = optionNames<ClientOptions>({
   connectTimeoutMs: true,
   logger: true,
 });
+
+const THROUGH_OUTAGES: UnaryOptions = {
+  timeoutMs: WATCH_OUTAGE_MS_MAX,
+  connectTimeoutMs: WATCH_OUTAGE_MS_MAX,
+  repeat: "safe",
+};
 
 /** Kinds of holds that end without a hand: jobs wait like this on every good day. */
 const PASSING_HOLDS: ReadonlySet<string> = new Set([
@@ -136,6 +148,7 @@ export class BatonClient implements Client {
     this.#warnings = new Warnings(options.logger ?? stderrLogger);
     this.#batchCalls = {
       countJobs: (filter) => this.countJobs(filter),
+      pollJobs: (filter, signal) => this.#count(filter, { ...THROUGH_OUTAGES, signal }),
       jobs: <Output>(filter: JobFilter) => this.#jobs<Output>(filter, true),
     };
     this.#jobCalls = {
@@ -170,7 +183,7 @@ export class BatonClient implements Client {
     this.secrets = makeSecrets(this.#services.secrets, scheduleCalls.ask);
     this.limits = makeJobLimits(this.#services.limits, scheduleCalls.ask);
     this.workflows = makeWorkflows(scheduleCalls);
-    this.runs = makeRuns(scheduleCalls);
+    this.runs = makeRuns(scheduleCalls, this.#once);
     this.keys = makeKeys(scheduleCalls);
     this.roles = makeRoles(scheduleCalls);
     this.audit = makeAudit(scheduleCalls);
@@ -186,8 +199,7 @@ export class BatonClient implements Client {
     options?: EnqueueOptions,
   ): Promise<JobHandle<Output>> {
     const spec = await toJobSpec({ task, input, options });
-    const repeat = spec.idempotencyKey === "" ? this.#once : this.#safe;
-    const submit = () => callUnary(this.#services, this.#services.jobs.submit, spec, repeat);
+    const submit = () => submitJob(this.#services, spec, this.#once);
     const submitted = await this.#withDefinitions([task], submit);
     if (submitted.warning !== undefined) this.#warnings.tell(submitted.warning);
     return this.#handle<Output>(submitted);
@@ -206,18 +218,10 @@ export class BatonClient implements Client {
       jobs.push(spec instanceof Promise ? await spec : spec);
     }
     checkBulkBytes(jobs);
-    const isRepeatable = jobs.every((spec) => spec.idempotencyKey !== "");
-    const repeat = isRepeatable ? this.#safe : this.#once;
-    const { submitMany } = this.#services.jobs;
-    const submit = async () => {
-      const request = { jobs, reportRefused: true };
-      const response = await callUnary(this.#services, submitMany, request, repeat);
-      if (response.refused !== undefined) throw bulkRejected(response.refused);
-      return response;
-    };
+    const submit = () => submitJobs(this.#services, jobs, this.#once);
     const tasks = new Set(requests.map((request) => request.task));
-    const response = await this.#withDefinitions([...tasks], submit);
-    const handles = response.jobs.map((job) => {
+    const submitted = await this.#withDefinitions([...tasks], submit);
+    const handles = submitted.map((job) => {
       if (job.warning !== undefined) this.#warnings.tell(job.warning);
       return this.#handle<Output>(job);
     });
@@ -228,7 +232,8 @@ export class BatonClient implements Client {
     requests: AsyncIterable<JobRequest> | Iterable<JobRequest>,
     options: SubmitStreamOptions = {},
   ): Promise<SubmitStreamResult> {
-    return submitStream(this.#streams, requests, options);
+    const limits = { ...this.#once, signal: options.signal, waitsForRateLimit: true };
+    return submitStream((jobs) => submitJobs(this.#services, jobs, limits), requests, options);
   }
 
   job<Output>(id: string): JobHandle<Output> {
@@ -243,10 +248,13 @@ export class BatonClient implements Client {
     return this.#page(filter, options);
   }
 
-  async countJobs(filter: JobFilter = {}): Promise<JobCounts> {
-    return toJobCounts(
-      await this.#ask(this.#services.jobs.count, { filter: toWireFilter(filter) }),
-    );
+  countJobs(filter: JobFilter = {}): Promise<JobCounts> {
+    return this.#count(filter, this.#safe);
+  }
+
+  async #count(filter: JobFilter, options: UnaryOptions): Promise<JobCounts> {
+    const request = { filter: toWireFilter(filter) };
+    return toJobCounts(await this.#call(this.#services.jobs.count, request, options));
   }
 
   async errors(filter: JobFilter = {}, { limit }: LimitOfGroups = {}): Promise<ErrorGroups> {
@@ -422,12 +430,6 @@ function requestsOf(
     input,
     options: typeof options === "function" ? options(input, index) : options,
   }));
-}
-
-/** As the server's own error would say it, with every bad job. */
-function bulkRejected({ message, jobs }: RefusedBulk): BatonError {
-  const items = jobs.map(({ index, code, message: text }) => ({ index, code, message: text }));
-  return new BatonError("bulk_rejected", message, { items, itemCount: items.length });
 }
 
 /** The task objects among `tasks` that the error says are unknown to the server. */

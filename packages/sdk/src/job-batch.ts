@@ -1,7 +1,6 @@
-import { setTimeout as sleep } from "node:timers/promises";
-
 import { BatonError, JobFailedError } from "./errors.ts";
 import type { JobHandle, ResultOptions } from "./job-handle.ts";
+import { pause, withTimeout } from "./timeout.ts";
 import type { Job, JobCounts, JobFilter, JobState } from "./views.ts";
 import { isAborted } from "./watch.ts";
 
@@ -35,6 +34,8 @@ export interface JobBatch<Output = unknown> extends ReadonlyArray<JobHandle<Outp
 /** What a batch asks its client for. */
 export interface BatchCalls {
   countJobs(filter: JobFilter): Promise<JobCounts>;
+  /** The same for a watch: it outlasts an outage of the server. @throws the signal's reason */
+  pollJobs(filter: JobFilter, signal: AbortSignal | undefined): Promise<JobCounts>;
   /** With payloads. */
   jobs<Output>(filter: JobFilter): AsyncIterable<Job<Output>>;
 }
@@ -43,6 +44,8 @@ export interface BatchCalls {
 const LOOK_MS_MIN = 100;
 const LOOK_MS_MAX = 1_000;
 const REST_TIMES = 10;
+/** A look that sat out an outage says nothing about its cost. */
+const REST_MS_MAX = 5_000;
 /** Jobs whose results are read together. */
 const RESULTS_PER_CALL = 500;
 
@@ -62,42 +65,43 @@ export class SubmittedBatch<Output> extends Array<JobHandle<Output>> implements 
 
   async progress(): Promise<BatchProgress> {
     const jobIds = this.#jobIds();
-    const { counts } = await this.#calls.countJobs({ jobIds });
-    const failedCount = counts.dead + counts.cancelled;
-    const endedCount = failedCount + counts.succeeded;
-    return { totalCount: jobIds.length, endedCount, failedCount, counts };
+    return progressOf(jobIds.length, await this.#calls.countJobs({ jobIds }));
   }
 
   async *watch(
     options: { readonly signal?: AbortSignal | undefined } = {},
   ): AsyncGenerator<BatchProgress, void, undefined> {
     const { signal } = options;
+    const jobIds = this.#jobIds();
     let shown = "";
     let restMs = LOOK_MS_MIN;
     while (!isAborted(signal)) {
       const startedAt = performance.now();
-      const progress = await this.progress();
+      const counts = await this.#calls.pollJobs({ jobIds }, signal).catch((error: unknown) => {
+        if (!isAborted(signal)) throw error;
+      });
+      if (counts === undefined) return;
+      const progress = progressOf(jobIds.length, counts);
       const text = JSON.stringify(progress.counts);
       if (text !== shown) yield progress;
       if (progress.endedCount >= progress.totalCount) return;
       restMs = text === shown ? Math.min(restMs * 2, LOOK_MS_MAX) : LOOK_MS_MIN;
       shown = text;
       const tookMs = performance.now() - startedAt;
-      const waitMs = Math.max(restMs, REST_TIMES * tookMs);
-      await sleep(waitMs, undefined, { ...(signal && { signal }) }).catch(() => undefined);
+      await pause(Math.max(restMs, Math.min(REST_TIMES * tookMs, REST_MS_MAX)), signal);
     }
   }
 
   async results(options: ResultOptions = {}): Promise<readonly Output[]> {
-    const { signal, timeoutMs } = options;
-    signal?.throwIfAborted();
-    const timeout = timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs);
-    const signals = [signal, timeout].filter((candidate) => candidate !== undefined);
-    for await (const progress of this.watch({ signal: AbortSignal.any(signals) })) {
-      if (progress.failedCount > 0) throw await this.#failure();
-      if (progress.endedCount === progress.totalCount) return this.#read();
-    }
-    signal?.throwIfAborted();
+    const results = await withTimeout(options, async (signal) => {
+      for await (const progress of this.watch({ signal })) {
+        if (progress.failedCount > 0) throw await this.#failure();
+        if (progress.endedCount === progress.totalCount) return this.#read();
+      }
+      return undefined;
+    });
+    if (results !== undefined) return results;
+    const { timeoutMs } = options;
     throw new BatonError(
       "deadline_exceeded",
       `the ${this.length} jobs of the batch have not ended within ${timeoutMs} ms; they continue`,
@@ -132,4 +136,9 @@ export class SubmittedBatch<Output> extends Array<JobHandle<Output>> implements 
   #jobIds(): readonly string[] {
     return [...new Set(this.map(({ id }) => id))];
   }
+}
+
+function progressOf(totalCount: number, { counts }: JobCounts): BatchProgress {
+  const failedCount = counts.dead + counts.cancelled;
+  return { totalCount, endedCount: failedCount + counts.succeeded, failedCount, counts };
 }

@@ -1,4 +1,5 @@
 import { BatonError, JobFailedError } from "./errors.ts";
+import { withTimeout } from "./timeout.ts";
 import type { Hold, Job, JobState, LogLine } from "./views.ts";
 
 /** One job, from wherever its id came. `Output` is what its task returns, after its trip through JSON. */
@@ -48,16 +49,16 @@ export async function awaitResult<Output>(
   jobId: string,
   options: ResultOptions & { readonly onHold: (hold: Hold) => void },
 ): Promise<Output> {
-  const { signal, timeoutMs } = options;
-  signal?.throwIfAborted();
-  const timeout = timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs);
-  const signals = [signal, timeout].filter((candidate) => candidate !== undefined);
-  for await (const job of watch(AbortSignal.any(signals))) {
-    if (job.state === "succeeded" && job.result !== undefined) return job.result;
-    if (job.state === "dead" || job.state === "cancelled") throw new JobFailedError(job);
-    for (const hold of job.holds) options.onHold(hold);
-  }
-  signal?.throwIfAborted();
+  const result = await withTimeout(options, async (signal) => {
+    for await (const job of watch(signal)) {
+      if (job.state === "succeeded") return job.result;
+      if (job.state === "dead" || job.state === "cancelled") throw new JobFailedError(job);
+      for (const hold of job.holds) options.onHold(hold);
+    }
+    return undefined;
+  });
+  if (result !== undefined) return result;
+  const { timeoutMs } = options;
   throw new BatonError(
     "deadline_exceeded",
     `job ${jobId} has not ended within ${timeoutMs} ms; it continues`,

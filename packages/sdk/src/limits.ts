@@ -14,6 +14,16 @@ export const KEEPALIVE_MS = 5_000;
 export const KEEPALIVE_TIMEOUT_MS = 5_000;
 /** How long a watch tries to reconnect after it has lost contact. */
 export const WATCH_OUTAGE_MS_MAX = 5 * 60_000;
+/** A silent watch that stayed open for this long was working: a server without its database refuses within 20 s. */
+export const WATCH_HEALTHY_MS = 25_000;
+/** How long the server gets to end a watch after its last message, before the client cancels it. */
+export const WATCH_END_MS_MAX = 1_000;
+/** After this, a missing receipt does not prove that a submit failed. Servers keep receipts for 15 minutes. */
+export const RECOVERY_MS_MAX = 5 * 60_000;
+/** Longest delay of one timer or gRPC deadline: below 2^31 ms, also after gRPC has rounded it up. */
+export const TIMER_MS_MAX = 24 * 24 * 3_600_000;
+/** Refused batches of a submit stream that its result lists. */
+export const REFUSED_BATCHES_MAX = 100;
 /** Jobs in one message of a submit stream. */
 export const STREAM_BATCH_JOBS_MAX = 1_000;
 /** Bytes of one message of a submit stream; a single larger job travels alone. */

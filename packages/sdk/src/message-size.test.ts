@@ -4,7 +4,7 @@ import type { TestContext } from "node:test";
 
 import { Metadata } from "@grpc/grpc-js";
 
-import { answers, FakeServer, jobId, status, submitStreamOf } from "../test/fake-server.ts";
+import { acceptsBatches, answers, FakeServer, jobId, status } from "../test/fake-server.ts";
 import type { Scripts } from "../test/fake-server.ts";
 import type { Client } from "./client.ts";
 import { JobSpec, type SubmitManyRequest, type SubmitManyResponse } from "./contract.ts";
@@ -86,20 +86,26 @@ describe("a message beyond 64 MiB", () => {
 
   it("is refused as a job of a stream, with its index", async (t) => {
     const client = await aClient(t, {
-      jobs: { submitStream: submitStreamOf(() => undefined, acceptedAll) },
+      jobs: { submitMany: acceptsBatches() },
     });
     const large = { task: "t", input: Buffer.alloc(MESSAGE_BYTES_MAX + 1), options: OCTETS };
 
     await assert.rejects(client.submitStream([{ task: "t" }, large]), {
       code: "payload_too_large",
-      details: { index: 1, bytes: 67_108_904, bytesMax: MESSAGE_BYTES_MAX, acceptedCount: 0 },
+      details: {
+        index: 1,
+        bytes: 67_108_904,
+        bytesMax: MESSAGE_BYTES_MAX,
+        acceptedCount: 0,
+        answeredCount: 0,
+      },
     });
   });
 
   it("is not made of a stream's jobs with large keys: batches are cut by all bytes", async (t) => {
     const sizes: number[] = [];
     const client = await aClient(t, {
-      jobs: { submitStream: submitStreamOf(({ jobs }) => sizes.push(jobs.length), acceptedAll) },
+      jobs: { submitMany: acceptsBatches(({ jobs }) => sizes.push(jobs.length)) },
     });
     const uniqueKey = "x".repeat(1024 * 1024);
 
@@ -128,10 +134,6 @@ describe("a message beyond 64 MiB", () => {
     });
   });
 });
-
-function acceptedAll(_batchCount: number, acceptedCount: number) {
-  return { acceptedCount, duplicateCount: 0, refused: [], refusedBatchCount: 0 };
-}
 
 async function aClient(t: TestContext, scripts: Scripts): Promise<Client> {
   const submit = answers({ jobId: jobId(1), isDuplicate: false, state: "queued" });

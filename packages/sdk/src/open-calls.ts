@@ -5,15 +5,28 @@ export class OpenCalls {
   readonly #calls = new Set<{ cancel(): void }>();
   #isClosed = false;
 
-  /** Counts a call as open until the returned function is called. */
-  track(call: { cancel(): void }): () => void {
+  /** Counts a call as open, and lets the signal cancel it, until the returned function is called. */
+  track(call: { cancel(): void }, signal?: AbortSignal): () => void {
+    const onAbort = (): void => call.cancel();
+    signal?.addEventListener("abort", onAbort, { once: true });
     this.#calls.add(call);
-    return () => this.#calls.delete(call);
+    return () => {
+      signal?.removeEventListener("abort", onAbort);
+      this.#calls.delete(call);
+    };
+  }
+
+  /** What calls fail with after `close`; undefined before it. */
+  closedError(): BatonError | undefined {
+    return this.#isClosed
+      ? new BatonError("connection_failed", "the client was closed")
+      : undefined;
   }
 
   /** @throws BatonError connection_failed after `close` */
   checkOpen(): void {
-    if (this.#isClosed) throw new BatonError("connection_failed", "the client was closed");
+    const error = this.closedError();
+    if (error !== undefined) throw error;
   }
 
   /** Cancels all calls; further ones are refused. */

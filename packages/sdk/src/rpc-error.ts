@@ -21,7 +21,9 @@ export function toBatonError(error: unknown, address: string): BatonError {
   }
   const tooLarge = messageTooLarge(error, address);
   if (tooLarge !== undefined) return tooLarge;
-  const code = CODE_OF_STATUS.get(error.code) ?? "internal";
+  const code = isBroken(error)
+    ? "connection_failed"
+    : (CODE_OF_STATUS.get(error.code) ?? "internal");
   return new BatonError(
     code,
     transportMessage(code, error, address),
@@ -41,7 +43,20 @@ export function wasNeverSent(error: unknown): boolean {
 
 /** Tells whether the same call may succeed in a moment: the server is unreachable, restarting or without its database. */
 export function isTransient(error: unknown): boolean {
-  return isServiceError(error) && error.code === Rpc.UNAVAILABLE;
+  return isServiceError(error) && (error.code === Rpc.UNAVAILABLE || isBroken(error));
+}
+
+/** The statuses that grpc-js gives a stream that was reset, or whose session was closed. */
+const BROKEN_STATUSES: ReadonlySet<number> = new Set([Rpc.INTERNAL, Rpc.CANCELLED, Rpc.UNKNOWN]);
+
+/** Whether a call ended in the transport or a proxy, without the server's answer. */
+function isBroken(error: ServiceError): boolean {
+  if (readTrailer(error) !== undefined) return false;
+  if (error.code === Rpc.RESOURCE_EXHAUSTED) return error.details.startsWith("Bandwidth exhausted");
+  const isOfMessage = /^(?:Request message serialization|Response message parsing)/.test(
+    error.details,
+  );
+  return BROKEN_STATUSES.has(error.code) && !isOfMessage;
 }
 
 /** Tells whether a server has answered that it cannot serve now: it has no database, or it is stopping. */

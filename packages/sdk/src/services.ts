@@ -41,6 +41,7 @@ import type {
   CountJobsResponse,
   ListErrorsRequest,
   ListErrorsResponse,
+  RecoverRequest,
   RedriveRequest,
   RedriveResponse,
   SubmitManyRequest,
@@ -70,6 +71,7 @@ export interface Services extends CallTarget, ScheduleServices, WorkflowServices
   readonly jobs: {
     readonly submit: UnaryMethod<JobSpec, SubmitResponse>;
     readonly submitMany: UnaryMethod<SubmitManyRequest, SubmitManyResponse>;
+    readonly recover: UnaryMethod<RecoverRequest, SubmitManyResponse>;
     readonly get: UnaryMethod<GetJobRequest, Job>;
     readonly list: UnaryMethod<ListJobsRequest, ListJobsResponse>;
     readonly count: UnaryMethod<CountJobsRequest, CountJobsResponse>;
@@ -132,6 +134,7 @@ export function openServices(connection: Connection): Services {
     jobs: {
       submit: (...parameters) => raw.submit(...parameters),
       submitMany: (...parameters) => raw.submitMany(...parameters),
+      recover: (...parameters) => raw.recover(...parameters),
       get: (...parameters) => raw.get(...parameters),
       list: (...parameters) => raw.list(...parameters),
       count: (...parameters) => raw.count(...parameters),

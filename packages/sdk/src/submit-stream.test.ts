@@ -4,21 +4,20 @@ import type { TestContext } from "node:test";
 
 import { z } from "zod";
 
-import { FakeServer, fault, nextTurn, status, submitStreamOf } from "../test/fake-server.ts";
+import { acceptsBatches, answers, FakeServer, fault, jobId, status } from "../test/fake-server.ts";
 import { createClient } from "./create-client.ts";
-import type { JobServiceServer, SubmitStreamResponse } from "./contract.ts";
+import type { JobServiceServer } from "./contract.ts";
 import type { JobRequest } from "./job-spec.ts";
 import { task } from "./task.ts";
+
+const ONE_ACCEPTED = { jobs: [{ jobId: jobId(1), isDuplicate: false, state: "queued" }] };
 
 describe("client.submitStream", () => {
   it("sends batches of at most 1,000 jobs and answers what became of them", async (t) => {
     const sizes: number[] = [];
     const client = await aClient(
       t,
-      submitStreamOf(
-        (batch) => sizes.push(batch.jobs.length),
-        (_, jobCount) => accepted(jobCount),
-      ),
+      acceptsBatches((batch) => sizes.push(batch.jobs.length)),
     );
     const progress: number[] = [];
 
@@ -40,10 +39,7 @@ describe("client.submitStream", () => {
     const sizes: number[] = [];
     const client = await aClient(
       t,
-      submitStreamOf(
-        (batch) => sizes.push(batch.jobs.length),
-        (_, jobCount) => accepted(jobCount),
-      ),
+      acceptsBatches((batch) => sizes.push(batch.jobs.length)),
     );
     const input = "x".repeat(1_500_000);
 
@@ -55,77 +51,68 @@ describe("client.submitStream", () => {
   it("sends nothing for nothing", async (t) => {
     const client = await aClient(
       t,
-      submitStreamOf(
-        () => assert.fail(),
-        (_, jobCount) => accepted(jobCount),
-      ),
+      acceptsBatches(() => assert.fail()),
     );
 
     assert.equal((await client.submitStream([])).acceptedCount, 0);
   });
 
   it("says where refused batches lie and why", async (t) => {
-    const details = { items: [{ index: 3, code: "invalid_argument", message: "priority" }] };
+    const items = [{ index: 1, code: "invalid_argument", message: "priority" }];
+    const jobs = [true, false].map((isDuplicate) => ({
+      jobId: jobId(1),
+      isDuplicate,
+      state: "queued",
+    }));
     const client = await aClient(
       t,
-      submitStreamOf(
-        () => undefined,
-        () => ({
-          acceptedCount: 20,
-          duplicateCount: 2,
-          refused: [
-            {
-              index: 1,
-              code: "bulk_rejected",
-              message: "1 of 10",
-              details: Buffer.from(JSON.stringify(details)),
-            },
-          ],
-          refusedBatchCount: 1,
-        }),
-      ),
+      answers({ jobs }, { jobs: [], refused: { message: "1 of 2", jobs: items } }, { jobs }),
     );
 
-    const result = await client.submitStream(requests(25), { batchJobs: 10 });
+    const result = await client.submitStream(requests(6), { batchJobs: 2 });
 
     const [refused] = result.refused;
-    assert.deepEqual([refused?.firstJobIndex, refused?.jobCount], [10, 10]);
-    assert.deepEqual([refused?.error.code, refused?.error.details], ["bulk_rejected", details]);
+    assert.deepEqual(
+      [result.acceptedCount, result.duplicateCount, result.refusedBatchCount],
+      [4, 2, 1],
+    );
+    assert.deepEqual([refused?.firstJobIndex, refused?.jobCount], [2, 2]);
+    assert.deepEqual(
+      [refused?.error.code, refused?.error.details["items"]],
+      ["bulk_rejected", items],
+    );
   });
 
   it("asks for more only as fast as the server takes it", async (t) => {
-    const opened = Promise.withResolvers<() => void>();
-    const client = await aClient(t, (call, callback) => {
-      const answer = submitStreamOf(
-        () => undefined,
-        (_, jobCount) => accepted(jobCount),
-      );
-      opened.resolve(() => answer(call, callback));
-    });
     let asked = 0;
-    const input = "x".repeat(10_000);
-    const submitted = client.submitStream(
-      (function* () {
-        for (; asked < 5_000; asked += 1) yield { task: "t", input };
-      })(),
+    const ahead: number[] = [];
+    const client = await aClient(
+      t,
+      acceptsBatches(() => ahead.push(asked - 10 * ahead.length)),
     );
+    function* counted() {
+      for (; asked < 200; asked += 1) yield { task: "t" };
+    }
 
-    const read = await opened.promise;
-    for (let turn = 0; turn < 100; turn += 1) await nextTurn();
-    assert.ok(asked < 2_000, `asked for ${asked} of 5000 while nothing was read`);
-    read();
+    await client.submitStream(counted(), { batchJobs: 10 });
 
-    assert.equal((await submitted).acceptedCount, 5_000);
+    assert.equal(ahead.length, 20);
+    assert.ok(Math.max(...ahead) <= 20, ahead.join());
+  });
+
+  it("waits for the server's rate limit", async (t) => {
+    const limited = fault(status.RESOURCE_EXHAUSTED, {
+      code: "resource_exhausted",
+      message: "slow down",
+      details: { perSecond: 1 },
+    });
+    const client = await aClient(t, answers(limited, ONE_ACCEPTED));
+
+    assert.equal((await client.submitStream(requests(1))).acceptedCount, 1);
   });
 
   it("names a request that does not fit, and what was accepted before it", async (t) => {
-    const client = await aClient(
-      t,
-      submitStreamOf(
-        () => undefined,
-        (_, jobCount) => accepted(jobCount),
-      ),
-    );
+    const client = await aClient(t, acceptsBatches());
     const strict = task({ name: "strict", input: z.number(), run: () => undefined });
     const inputs = [1, 2, 3, "four", 5];
 
@@ -143,13 +130,7 @@ describe("client.submitStream", () => {
   });
 
   it("throws what the iterable throws", async (t) => {
-    const client = await aClient(
-      t,
-      submitStreamOf(
-        () => undefined,
-        (_, jobCount) => accepted(jobCount),
-      ),
-    );
+    const client = await aClient(t, acceptsBatches());
     const broken = new Error("file is gone");
 
     await assert.rejects(
@@ -163,26 +144,23 @@ describe("client.submitStream", () => {
     );
   });
 
-  it("throws what the server says when it ends the stream", async (t) => {
-    const client = await aClient(t, (_call, callback) => {
-      callback(fault(status.RESOURCE_EXHAUSTED, { code: "resource_exhausted", message: "full" }));
-    });
+  it("stops at a batch whose outcome is unknown, and says where", async (t) => {
+    const away = fault(status.UNAVAILABLE, { code: "unavailable", message: "restarting" });
+    const client = await aClient(t, answers(ONE_ACCEPTED, away));
 
-    await assert.rejects(client.submitStream(requests(50_000)), {
-      code: "resource_exhausted",
-      message: "full",
-      // Batches before it were complete.
-      details: { mayHaveHappened: true },
+    await assert.rejects(client.submitStream(requests(5), { batchJobs: 1 }), {
+      code: "unavailable",
+      details: { mayHaveHappened: true, acceptedCount: 1, answeredCount: 1 },
     });
   });
 
   it("says nothing of what may have happened when no server was reached", async (t) => {
-    const client = createClient({ address: "127.0.0.1:1" });
+    const client = createClient({ address: "127.0.0.1:1", connectTimeoutMs: 0 });
     t.after(() => client.close());
 
     await assert.rejects(client.submitStream(requests(5)), {
       code: "connection_failed",
-      details: { address: "127.0.0.1:1" },
+      details: { address: "127.0.0.1:1", acceptedCount: 0, answeredCount: 0 },
     });
   });
 
@@ -207,15 +185,11 @@ describe("client.submitStream", () => {
   });
 });
 
-async function aClient(t: TestContext, submitStream: JobServiceServer["submitStream"]) {
-  const server = await FakeServer.start(t, { jobs: { submitStream } });
+async function aClient(t: TestContext, submitMany: JobServiceServer["submitMany"]) {
+  const server = await FakeServer.start(t, { jobs: { submitMany } });
   const client = createClient({ address: server.address });
   t.after(() => client.close());
   return client;
-}
-
-function accepted(acceptedCount: number): SubmitStreamResponse {
-  return { acceptedCount, duplicateCount: 0, refused: [], refusedBatchCount: 0 };
 }
 
 function* requests(count: number): Generator<JobRequest> {

@@ -1,21 +1,13 @@
-/** Bulk without an end: a client stream of batches, as fast as the server takes them. */
-import type { ClientWritableStream, ServiceError } from "@grpc/grpc-js";
+/** Bulk without an end: one call for each batch, in order, as fast as the server takes them. */
+import { setImmediate as nextTurn } from "node:timers/promises";
 
-import { deferred } from "./deferred.ts";
 import { BatonError } from "./errors.ts";
-import type {
-  JobServiceClient,
-  JobSpec,
-  SubmitManyRequest,
-  SubmitStreamResponse,
-} from "./gen/baton/v1/job.ts";
+import type { JobSpec, SubmitResponse } from "./gen/baton/v1/job.ts";
 import { toJobSpec } from "./job-spec.ts";
 import type { JobRequest } from "./job-spec.ts";
-import { STREAM_BATCH_BYTES_MAX, STREAM_BATCH_JOBS_MAX } from "./limits.ts";
+import { REFUSED_BATCHES_MAX, STREAM_BATCH_BYTES_MAX, STREAM_BATCH_JOBS_MAX } from "./limits.ts";
 import { jobBytesMost } from "./message-size.ts";
-import { isServiceError, toBatonError, wasNeverSent } from "./rpc-error.ts";
 import { shown } from "./shown.ts";
-import type { CallTarget } from "./unary.ts";
 
 export interface SubmitStreamOptions {
   /** Called after each batch that was handed to the connection. */
@@ -46,44 +38,76 @@ export interface RefusedBatch {
   readonly error: BatonError;
 }
 
+/** These say nothing about a batch, and every later one would meet them too. */
+const ENDING_CODES: ReadonlySet<string> = new Set([
+  "connection_failed",
+  "route_not_found",
+  "unauthenticated",
+]);
+
 /**
- * Submits what the iterable yields. Nothing is kept but the batch being filled: the iterable is asked for more only when
- * the connection has taken what there was.
+ * Submits what the iterable yields. Two batches are in memory: one that waits for its answer, and one being filled.
  *
- * @throws BatonError invalid_input, invalid_argument, payload_too_large (of one request, `details.index`; batches before it are accepted,
- *   see `details.acceptedCount`), connection_failed (complete batches may have been accepted: give jobs idempotency keys
- *   to repeat the stream safely); whatever the iterable throws; the signal's reason when it aborts
+ * @throws BatonError invalid_input, invalid_argument, payload_too_large (of the request at `details.index`),
+ *   connection_failed. The first `details.answeredCount` jobs were answered, and `details.acceptedCount` of them accepted; with
+ *   `details.mayHaveHappened`, the batch after them is in doubt. Also whatever the iterable throws, and the signal's reason
  */
 export async function submitStream(
-  to: StreamTarget,
+  submit: (jobs: JobSpec[]) => Promise<readonly SubmitResponse[]>,
   requests: AsyncIterable<JobRequest> | Iterable<JobRequest>,
-  options: SubmitStreamOptions,
+  { batchJobs, onProgress, signal }: SubmitStreamOptions,
 ): Promise<SubmitStreamResult> {
-  checkBatchJobs(options.batchJobs);
-  options.signal?.throwIfAborted();
-  to.calls.checkOpen();
-  const stream = new BatchStream(to);
-  const untrack = to.calls.track(stream);
-  const onAbort = () => stream.cancel();
-  options.signal?.addEventListener("abort", onAbort, { once: true });
-  const sizes: number[] = [];
+  checkBatchJobs(batchJobs);
+  signal?.throwIfAborted();
+  const refused: RefusedBatch[] = [];
+  const result = { acceptedCount: 0, duplicateCount: 0, refused, refusedBatchCount: 0 };
+  let answeredCount = 0;
+  const send = async (jobs: JobSpec[]): Promise<void> => {
+    try {
+      const answers = await submit(jobs);
+      result.acceptedCount += answers.length;
+      result.duplicateCount += answers.filter(({ isDuplicate }) => isDuplicate).length;
+    } catch (error) {
+      signal?.throwIfAborted();
+      if (!isRefusal(error)) throw error;
+      result.refusedBatchCount += 1;
+      if (refused.length < REFUSED_BATCHES_MAX) {
+        refused.push({ firstJobIndex: answeredCount, jobCount: jobs.length, error });
+      }
+    }
+    answeredCount += jobs.length;
+  };
+
+  let sending = Promise.resolve();
+  let sentBatchCount = 0;
   try {
-    await sendAll(stream, requests, options, sizes);
-    stream.end();
-    return toResult(await stream.answer, sizes);
-  } catch (error) {
-    options.signal?.throwIfAborted();
-    to.calls.checkOpen();
-    throw await withAccepted(stream, error, to.connection.address);
-  } finally {
-    options.signal?.removeEventListener("abort", onAbort);
-    untrack();
-    stream.cancel();
+    for await (const jobs of batchesOf(requests, batchJobs ?? STREAM_BATCH_JOBS_MAX)) {
+      await sending;
+      sending = send(jobs);
+      // Awaited when the next batch is full; until then its failure must not count as unhandled.
+      sending.catch(() => undefined);
+      sentBatchCount += 1;
+      onProgress?.({ sentCount: answeredCount + jobs.length, sentBatchCount });
+      // Lets the call leave while a synchronous iterable fills the next batch.
+      await nextTurn();
+    }
+    await sending;
+    return result;
+  } catch (thrown) {
+    const error = await sending.then(
+      () => thrown,
+      (earlier: unknown) => earlier,
+    );
+    signal?.throwIfAborted();
+    if (!(error instanceof BatonError)) throw error;
+    const details = { ...error.details, acceptedCount: result.acceptedCount, answeredCount };
+    throw new BatonError(error.code, error.message, details, { cause: error.cause });
   }
 }
 
-interface StreamTarget extends CallTarget {
-  readonly jobs: JobServiceClient;
+function isRefusal(error: unknown): error is BatonError {
+  if (!(error instanceof BatonError)) return false;
+  return error.details["mayHaveHappened"] !== true && !ENDING_CODES.has(error.code);
 }
 
 function checkBatchJobs(batchJobs: number | undefined): void {
@@ -95,119 +119,25 @@ function checkBatchJobs(batchJobs: number | undefined): void {
   );
 }
 
-/** An open stream that holds at most two batches: one on its way and one behind it. */
-class BatchStream {
-  /** Rejects when the stream breaks. */
-  readonly answer: Promise<SubmitStreamResponse>;
-  readonly #call: ClientWritableStream<SubmitManyRequest>;
-  /** Resolves as soon as there is an answer, also in the middle of the stream. */
-  readonly #answered: Promise<void>;
-  #isAnswered = false;
-  #previous: Promise<void> = Promise.resolve();
-
-  constructor(to: StreamTarget) {
-    const { promise, resolve, reject } = deferred<SubmitStreamResponse>();
-    this.#call = to.jobs.submitStream(to.connection.metadata(), (error, response) => {
-      this.#isAnswered = true;
-      if (error === null) resolve(response);
-      else reject(error);
-    });
-    this.#call.on("error", () => undefined);
-    this.answer = promise;
-    // The rejection reaches the caller that asks for the answer; there is none when the iterable fails first.
-    this.#answered = promise.then(
-      () => undefined,
-      () => undefined,
-    );
-  }
-
-  /** Hands one batch over, as soon as the batch before it has left. @throws what the server answered too early */
-  async send(jobs: JobSpec[]): Promise<void> {
-    await Promise.race([this.#previous, this.#answered]);
-    if (this.#isAnswered) {
-      await this.answer;
-      throw new BatonError("internal", "the server answered before the stream had ended");
-    }
-    this.#previous = new Promise((resolve) => {
-      this.#call.write({ jobs }, () => resolve());
-    });
-  }
-
-  end(): void {
-    this.#call.end();
-  }
-
-  cancel(): void {
-    this.#call.cancel();
-  }
-}
-
-async function sendAll(
-  stream: BatchStream,
+async function* batchesOf(
   requests: AsyncIterable<JobRequest> | Iterable<JobRequest>,
-  options: SubmitStreamOptions,
-  sizes: number[],
-): Promise<void> {
-  const batchJobsMax = options.batchJobs ?? STREAM_BATCH_JOBS_MAX;
+  batchJobsMax: number,
+): AsyncGenerator<JobSpec[], void, undefined> {
   let batch: JobSpec[] = [];
   let batchBytes = 0;
   let index = 0;
-  const send = async () => {
-    await stream.send(batch);
-    sizes.push(batch.length);
-    batch = [];
-    batchBytes = 0;
-    options.onProgress?.({ sentCount: index, sentBatchCount: sizes.length });
-  };
   for await (const request of requests) {
     const spec = await toJobSpec(request, { index });
     const bytes = jobBytesMost(spec);
     const isFull = batch.length >= batchJobsMax || batchBytes + bytes > STREAM_BATCH_BYTES_MAX;
-    if (batch.length > 0 && isFull) await send();
+    if (batch.length > 0 && isFull) {
+      yield batch;
+      batch = [];
+      batchBytes = 0;
+    }
     batch.push(spec);
     batchBytes += bytes;
     index += 1;
   }
-  if (batch.length > 0) await send();
-}
-
-/** After a fault on this side: ends the stream properly, so that the error can say what was accepted. */
-async function withAccepted(
-  stream: BatchStream,
-  error: unknown,
-  address: string,
-): Promise<unknown> {
-  if (isServiceError(error)) return withDoubt(error, address);
-  stream.end();
-  const response = await stream.answer.catch(() => undefined);
-  if (!(error instanceof BatonError)) return error;
-  const details = { ...error.details, acceptedCount: response?.acceptedCount };
-  return new BatonError(error.code, error.message, details, { cause: error.cause });
-}
-
-/** A stream that broke has left its complete batches behind, if it ever reached a server. */
-function withDoubt(error: ServiceError, address: string): BatonError {
-  const told = toBatonError(error, address);
-  if (wasNeverSent(error)) return told;
-  const details = { ...told.details, mayHaveHappened: true };
-  return new BatonError(told.code, told.message, details, { cause: error });
-}
-
-function toResult(response: SubmitStreamResponse, sizes: readonly number[]): SubmitStreamResult {
-  return {
-    acceptedCount: response.acceptedCount,
-    duplicateCount: response.duplicateCount,
-    refused: response.refused.map((batch) => ({
-      firstJobIndex: sizes.slice(0, batch.index).reduce((sum, size) => sum + size, 0),
-      jobCount: sizes[batch.index] ?? 0,
-      error: new BatonError(batch.code, batch.message, parseDetails(batch.details)),
-    })),
-    refusedBatchCount: response.refusedBatchCount,
-  };
-}
-
-function parseDetails(bytes: Buffer): Readonly<Record<string, unknown>> {
-  if (bytes.length === 0) return {};
-  const details: unknown = JSON.parse(bytes.toString("utf8"));
-  return typeof details === "object" && details !== null ? { ...details } : { details };
+  if (batch.length > 0) yield batch;
 }

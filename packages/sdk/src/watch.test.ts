@@ -2,7 +2,15 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { TestContext } from "node:test";
 
-import { aWireJob, FakeServer, fault, jobId, status, watches } from "../test/fake-server.ts";
+import {
+  aWireJob,
+  FakeServer,
+  fault,
+  jobId,
+  nextTurn,
+  status,
+  watches,
+} from "../test/fake-server.ts";
 import { createClient } from "./create-client.ts";
 import type { Job as WireJob, JobServiceServer, WatchResponse } from "./contract.ts";
 import { JobFailedError } from "./errors.ts";
@@ -71,6 +79,82 @@ describe("job.result", () => {
     }
 
     assert.deepEqual(states, ["running", "succeeded"]);
+  });
+
+  it("survives a break after the job was quiet for longer than an outage may last", async (t) => {
+    const skip = aSkippableClock(t);
+    const opened = Promise.withResolvers<() => void>();
+    const job = await aJob(
+      t,
+      watches(
+        (stream) => {
+          stream.write(oneJob({ state: "running" }));
+          opened.resolve(() => stream.emit("error", away));
+        },
+        (stream) => stream.write(oneJob(succeeded)),
+      ),
+    );
+    const states = job.watch()[Symbol.asyncIterator]();
+    await states.next();
+    const next = states.next();
+    await nextTurn();
+
+    skip(400_000);
+    (await opened.promise)();
+
+    assert.equal((await next).value.state, "succeeded");
+  });
+
+  it("gives up after an outage of 5 minutes", async (t) => {
+    const skip = aSkippableClock(t);
+    t.mock.method(Math, "random", () => 0);
+    const watch = watches((stream) => {
+      skip(20_000);
+      stream.emit("error", away);
+    });
+    const job = await aJob(t, watch);
+
+    await assert.rejects(job.result(), { code: "unavailable" });
+    assert.equal(watch.requests.length, 15);
+  });
+
+  it("lets the server end the stream instead of cancelling it", async (t) => {
+    const streams: { cancelled: boolean }[] = [];
+    const job = await aJob(
+      t,
+      watches((stream) => {
+        streams.push(stream);
+        stream.write(oneJob(succeeded));
+      }),
+    );
+    t.mock.timers.enable({ apis: ["setTimeout"] });
+
+    // A cancellation of the first would arrive before the third.
+    for (let round = 0; round < 3; round += 1) await job.result();
+
+    assert.equal(streams[0]?.cancelled, false);
+  });
+
+  for (const timeoutMs of [30 * 86_400_000, 60 * 86_400_000, 60_000.5, Number.POSITIVE_INFINITY]) {
+    it(`waits with a timeout of ${timeoutMs} ms`, async (t) => {
+      const job = await aJob(
+        t,
+        watches(
+          (stream) => stream.end(),
+          (stream) => stream.write(oneJob(succeeded)),
+        ),
+      );
+
+      assert.deepEqual(await job.result({ timeoutMs }), { ok: 1 });
+    });
+  }
+
+  it("refuses a timeout that is no duration", async (t) => {
+    const job = await aJob(t, watches());
+
+    for (const timeoutMs of [-1, Number.NaN]) {
+      await assert.rejects(job.result({ timeoutMs }), { code: "invalid_argument" });
+    }
   });
 
   it("throws JobFailedError with the job and its error when the job is dead", async (t) => {
@@ -256,6 +340,14 @@ async function aClient(t: TestContext, watch: JobServiceServer["watch"]) {
   const client = createClient({ address: server.address });
   t.after(() => client.close());
   return client;
+}
+
+/** @returns moves the monotonic clock forward */
+function aSkippableClock(t: TestContext) {
+  const now = performance.now.bind(performance);
+  let skippedMs = 0;
+  t.mock.method(performance, "now", () => now() + skippedMs);
+  return (ms: number) => (skippedMs += ms);
 }
 
 async function aJob(t: TestContext, watch: JobServiceServer["watch"]) {

@@ -1,15 +1,14 @@
 /** Server streams that survive the loss of their server. */
-import { setTimeout as sleep } from "node:timers/promises";
-
 import { status as Rpc, type ClientReadableStream } from "@grpc/grpc-js";
 
 import { checkMessage } from "./check-message.ts";
 import { BatonError } from "./errors.ts";
 import { toJob, toJobEvent } from "./from-wire.ts";
 import type { JobServiceClient, WatchRequest, WatchResponse } from "./gen/baton/v1/job.ts";
-import { WATCH_OUTAGE_MS_MAX } from "./limits.ts";
-import { isServiceError, isTransient, toBatonError } from "./rpc-error.ts";
+import { WATCH_END_MS_MAX, WATCH_HEALTHY_MS, WATCH_OUTAGE_MS_MAX } from "./limits.ts";
+import { isServiceError, isTransient, toBatonError, wasNeverSent } from "./rpc-error.ts";
 import { toWireFilter } from "./filter.ts";
+import { pause } from "./timeout.ts";
 import type { CallTarget } from "./unary.ts";
 import type { Job, JobEvent, JobFilter } from "./views.ts";
 
@@ -30,15 +29,10 @@ export async function* watchJob<Output>(
 ): AsyncGenerator<Job<Output>, void, undefined> {
   const request: WatchRequest = { jobId, filter: undefined, afterSequence: undefined };
   checkMessage(request);
-  for await (const response of resumed(
-    to,
-    jobsOf(to, () => request),
-    signal,
-  )) {
-    if (response.job === undefined) continue;
-    const job = toJob<Output>(response.job, true);
-    yield job;
-    if (job.state === "succeeded" || job.state === "dead" || job.state === "cancelled") return;
+  const isLast = ({ job }: WatchResponse): boolean =>
+    job?.state === "succeeded" || job?.state === "dead" || job?.state === "cancelled";
+  for await (const { job } of resumed(to, { ...jobsOf(to, () => request), isLast }, signal)) {
+    if (job !== undefined) yield toJob<Output>(job, true);
   }
 }
 
@@ -66,6 +60,8 @@ export async function* watchEvents(
 export interface Watched<Response> {
   readonly open: () => ClientReadableStream<Response>;
   readonly isResponse: (response: object) => response is Response & object;
+  /** Whether the server ends the stream after this response. Absent: it has no end. */
+  readonly isLast?: (response: Response) => boolean;
 }
 
 function jobsOf(to: WatchTarget, request: () => WatchRequest): Watched<WatchResponse> {
@@ -76,7 +72,7 @@ function jobsOf(to: WatchTarget, request: () => WatchRequest): Watched<WatchResp
   };
 }
 
-/** Opens the stream again whenever it breaks, until the caller stops or the outage is too long. */
+/** Opens the stream again whenever it breaks, until its last response, the caller stops, or the outage is too long. */
 export async function* resumed<Response>(
   to: CallTarget,
   watched: Watched<Response>,
@@ -86,24 +82,31 @@ export async function* resumed<Response>(
   let lostAt = performance.now();
   while (!isAborted(signal)) {
     to.calls.checkOpen();
+    const openedAt = performance.now();
+    let hasDelivered = false;
     let end: unknown = new BatonError("connection_failed", "the server ended the watch");
     try {
       for await (const response of open(to, watched, signal)) {
-        failures = 0;
+        hasDelivered = true;
         yield response;
-        lostAt = performance.now();
+        if (watched.isLast?.(response) === true) return;
       }
     } catch (error) {
       to.calls.checkOpen();
-      if (!isAborted(signal) && !mayResume(error)) throw toBatonError(error, to.connection.address);
+      if (isAborted(signal)) return;
+      if (!mayResume(error)) throw toBatonError(error, to.connection.address);
       end = error;
+    }
+    if (hasDelivered || (!wasNeverSent(end) && performance.now() - openedAt > WATCH_HEALTHY_MS)) {
+      failures = 0;
+      lostAt = performance.now();
     }
     if (performance.now() - lostAt > WATCH_OUTAGE_MS_MAX) {
       throw toBatonError(end, to.connection.address);
     }
     failures += 1;
     const delayMs = Math.min(2_000, 100 * 2 ** (failures - 1)) * Math.random();
-    await sleep(delayMs, undefined, signal === undefined ? {} : { signal }).catch(() => undefined);
+    await pause(delayMs, signal);
   }
 }
 
@@ -114,21 +117,32 @@ export function isAborted(signal: AbortSignal | undefined): boolean {
 
 async function* open<Response>(
   to: CallTarget,
-  { open: start, isResponse }: Watched<Response>,
+  { open: start, isResponse, isLast }: Watched<Response>,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<Response, void, undefined> {
   const call = start();
-  // Every way out cancels the call; an error that comes after the loop has ended must not be unhandled.
+  // An error that comes after the loop has ended must not be unhandled.
   call.on("error", () => undefined);
-  const untrack = to.calls.track(call);
-  const onAbort = () => call.cancel();
-  signal?.addEventListener("abort", onAbort, { once: true });
-  try {
-    for await (const response of call) yield checked(response, isResponse);
-  } finally {
-    signal?.removeEventListener("abort", onAbort);
+  const untrack = to.calls.track(call, signal);
+  let isOpen = true;
+  let isComplete = false;
+  let endTimer: NodeJS.Timeout | undefined;
+  call.once("status", () => {
+    isOpen = false;
+    clearTimeout(endTimer);
     untrack();
-    call.cancel();
+  });
+  try {
+    for await (const message of call.iterator({ destroyOnReturn: false })) {
+      const response = checked(message, isResponse);
+      isComplete = isLast?.(response) === true;
+      yield response;
+    }
+  } finally {
+    // A complete stream is read to its end: servers and proxies close connections on which many are cancelled.
+    call.resume();
+    if (!isComplete) call.cancel();
+    else if (isOpen) endTimer = setTimeout(() => call.cancel(), WATCH_END_MS_MAX).unref();
   }
 }
 
@@ -142,11 +156,5 @@ function checked<Response>(
 
 /** A broken connection, a restarting server, or a watcher that was too slow and resumes by its sequence. */
 function mayResume(error: unknown): boolean {
-  if (isTransient(error)) return true;
-  if (!isServiceError(error)) return false;
-  if (error.code === Rpc.RESOURCE_EXHAUSTED) return true;
-  // grpc-js reports a stream that was reset in the middle as INTERNAL or CANCELLED, without the server's trailer.
-  const isReset =
-    error.code === Rpc.INTERNAL || error.code === Rpc.CANCELLED || error.code === Rpc.UNKNOWN;
-  return isReset && error.metadata.get("baton-error").length === 0;
+  return isTransient(error) || (isServiceError(error) && error.code === Rpc.RESOURCE_EXHAUSTED);
 }

@@ -1,6 +1,7 @@
 /** The generated clients of workflows and runs, with their methods as plain functions. */
 import type { ClientReadableStream, Metadata } from "@grpc/grpc-js";
 
+import type { RecoverRequest } from "./gen/baton/v1/job.ts";
 import { RunServiceClient, WorkflowServiceClient } from "./gen/baton/v1/workflow.ts";
 import type * as wire from "./gen/baton/v1/workflow.ts";
 import type { UnaryMethod } from "./unary.ts";
@@ -14,6 +15,7 @@ export interface WorkflowServices {
   readonly runs: {
     readonly start: UnaryMethod<wire.StartRunRequest, wire.StartRunResponse>;
     readonly startMany: UnaryMethod<wire.StartRunsRequest, wire.StartRunsResponse>;
+    readonly recover: UnaryMethod<RecoverRequest, wire.StartRunsResponse>;
     readonly get: UnaryMethod<wire.GetRunRequest, wire.Run>;
     readonly list: UnaryMethod<wire.ListRunsRequest, wire.ListRunsResponse>;
     readonly watch: (
@@ -47,6 +49,7 @@ export function openWorkflowServices(
     runs: {
       start: (...parameters) => runs.start(...parameters),
       startMany: (...parameters) => runs.startMany(...parameters),
+      recover: (...parameters) => runs.recover(...parameters),
       get: (...parameters) => runs.get(...parameters),
       list: (...parameters) => runs.list(...parameters),
       watch: (request, metadata) => runs.watch(request, metadata),

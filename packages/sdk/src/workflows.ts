@@ -1,15 +1,24 @@
 /** The part of the client that is about workflows and their runs. */
 import { brand } from "./brand.ts";
+import { checkMessage } from "./check-message.ts";
 import { BatonError, hasItemCode } from "./errors.ts";
-import type { Run as WireRun, StartRunRequest, StartRunResponse } from "./gen/baton/v1/workflow.ts";
+import type {
+  Run as WireRun,
+  StartRunRequest,
+  StartRunResponse,
+  StartRunsResponse,
+} from "./gen/baton/v1/workflow.ts";
 import type { ResultOptions } from "./job-handle.ts";
 import { PAGE_RUNS } from "./limits.ts";
 import { checkOptionNames, optionNames } from "./option-names.ts";
 import type { ScheduleCalls } from "./schedules.ts";
 import { invalidInput, validate } from "./schema.ts";
+import { submitOnce } from "./submit-once.ts";
 import type { WhenFull } from "./task-limit.ts";
+import { withTimeout } from "./timeout.ts";
 import { activeTraceParent } from "./tracing.ts";
-import { isAborted, resumed } from "./watch.ts";
+import type { CallLimits } from "./unary.ts";
+import { resumed } from "./watch.ts";
 import { isWorkflow, schemaOf, type Workflow } from "./workflow-builder.ts";
 import type { WorkflowDefinition } from "./workflow-definition.ts";
 import { jsonText, toRun, toRunLogLine, toRunSummary, toWorkflowView } from "./workflow-message.ts";
@@ -39,7 +48,7 @@ export interface StartRunOptions {
   /** An id of yours, such as that of an order, by which runs are found. */
   readonly correlationId?: string | undefined;
   readonly tags?: readonly string[] | undefined;
-  /** The same key with the same request gives the first run. It also lets the client repeat a call whose answer was lost. */
+  /** The same key with the same request gives the first run. */
   readonly idempotencyKey?: string | undefined;
   /** At most `count` runs with this key run at the same time. */
   readonly limit?: { readonly key: string; readonly count: number } | undefined;
@@ -259,7 +268,7 @@ export function makeWorkflows({ services: { workflows }, ask }: Calls): Workflow
   };
 }
 
-export function makeRuns({ services, ask, once }: Calls): Runs {
+export function makeRuns({ services, ask, once }: Calls, limits: CallLimits): Runs {
   const { runs, workflows } = services;
   const watch = async function* <Output>(
     runId: string,
@@ -268,22 +277,19 @@ export function makeRuns({ services, ask, once }: Calls): Runs {
     const watched = {
       open: () => runs.watch({ runId }, services.connection.metadata()),
       isResponse: (response: object): response is WireRun => "steps" in response,
+      isLast: (run: WireRun) => run.state !== "running",
     };
-    for await (const message of resumed(services, watched, signal)) {
-      const run = toRun<Output>(message);
-      yield run;
-      if (run.state !== "running") return;
-    }
+    for await (const message of resumed(services, watched, signal)) yield toRun<Output>(message);
   };
   const wait = async <Output>(runId: string, options: WaitOptions = {}): Promise<Run<Output>> => {
-    const { signal, timeoutMs } = options;
-    signal?.throwIfAborted();
-    const timeout = timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs);
-    const signals = [signal, timeout].filter((candidate) => candidate !== undefined);
-    for await (const run of watch<Output>(runId, { signal: AbortSignal.any(signals) })) {
-      if (run.state !== "running") return run;
-    }
-    if (isAborted(signal)) signal?.throwIfAborted();
+    const ended = await withTimeout(options, async (signal) => {
+      for await (const run of watch<Output>(runId, { signal })) {
+        if (run.state !== "running") return run;
+      }
+      return undefined;
+    });
+    if (ended !== undefined) return ended;
+    const { timeoutMs } = options;
     throw new BatonError(
       "deadline_exceeded",
       `run ${runId} has not ended within ${timeoutMs} ms; it continues`,
@@ -321,8 +327,16 @@ export function makeRuns({ services, ask, once }: Calls): Runs {
       options: StartRunOptions = {},
     ) => {
       const request = await startRequest(workflow, input, options);
-      const call = request.idempotencyKey === "" ? once : ask;
-      return handle<Output>(await withWorkflow(workflow, () => call(runs.start, request)));
+      checkMessage(request);
+      const submission = {
+        method: runs.start,
+        request,
+        items: [request],
+        recover: runs.recover,
+        responseOf: (receipt: StartRunsResponse) => receipt.runs[0],
+      };
+      const start = () => submitOnce(services, submission, limits);
+      return handle<Output>(await withWorkflow(workflow, start));
     },
     startMany: async <Output>(
       workflow: StartedWorkflow,
@@ -334,9 +348,15 @@ export function makeRuns({ services, ask, once }: Calls): Runs {
         const own = typeof options === "function" ? options(input, index) : options;
         requests.push(await startRequest(workflow, input, own));
       }
-      const isRepeatable = requests.every((request) => request.idempotencyKey !== "");
-      const call = isRepeatable ? ask : once;
-      const start = () => call(runs.startMany, { runs: requests });
+      const submission = {
+        method: runs.startMany,
+        request: { runs: requests },
+        items: requests,
+        recover: runs.recover,
+        responseOf: (receipt: StartRunsResponse) => (receipt.runs.length > 0 ? receipt : undefined),
+      };
+      checkMessage(submission.request);
+      const start = () => submitOnce(services, submission, limits);
       const started = await withWorkflow(workflow, start);
       return started.runs.map((run) => handle<Output>(run));
     },

@@ -9,7 +9,6 @@ import type {
   handleUnaryCall,
   sendUnaryData,
   ServerDuplexStream,
-  ServerReadableStream,
   ServerWritableStream,
 } from "@grpc/grpc-js";
 
@@ -32,7 +31,6 @@ import type {
   ServerServiceServer,
   StopAttempt,
   SubmitManyRequest,
-  SubmitStreamResponse,
   TaskServiceServer,
   WatchRequest,
   WatchResponse,
@@ -294,27 +292,18 @@ export function watches(
   return Object.assign(handler, { requests });
 }
 
-/** A submit stream that hands every batch to the test and answers at the end. */
-export function submitStreamOf(
-  onBatch: (batch: SubmitManyRequest, index: number) => void,
-  answer: (batchCount: number, jobCount: number) => SubmitStreamResponse | Error,
-): JobServiceServer["submitStream"] {
-  return (
-    call: ServerReadableStream<SubmitManyRequest, SubmitStreamResponse>,
-    callback: sendUnaryData<SubmitStreamResponse>,
-  ) => {
-    let batchCount = 0;
-    let jobCount = 0;
-    call.on("data", (batch: SubmitManyRequest) => {
-      onBatch(batch, batchCount);
-      batchCount += 1;
-      jobCount += batch.jobs.length;
-    });
-    call.on("end", () => {
-      const response = answer(batchCount, jobCount);
-      if (response instanceof Error) callback(response);
-      else callback(null, response);
-    });
+/** A bulk submit that hands every batch to the test and accepts it. */
+export function acceptsBatches(
+  onBatch: (batch: SubmitManyRequest) => void = () => undefined,
+): JobServiceServer["submitMany"] {
+  return ({ request }, callback) => {
+    onBatch(request);
+    const jobs = request.jobs.map((_, n) => ({
+      jobId: jobId(n),
+      isDuplicate: false,
+      state: "queued",
+    }));
+    callback(null, { jobs });
   };
 }
 

@@ -1,10 +1,7 @@
-import type { Entrance } from "../src/api/entrance.ts";
+import { RULES, type Entrance } from "../src/api/entrance.ts";
 import type { Operations } from "../src/api/operations.ts";
+import { PERMISSIONS } from "../src/domain/scope.ts";
 import type { JobEventView, JobView } from "../src/domain/views.ts";
-import { noChannels } from "./no-channels.ts";
-import { noAccess } from "./no-access.ts";
-import { noSchedules } from "./no-schedules.ts";
-import { noWorkflows } from "./no-workflows.ts";
 
 export const JOB_ID = "0190a6b2-7c3e-7000-8000-000000000001";
 
@@ -49,48 +46,17 @@ export function fakeOperations(given: Partial<Operations> = {}): Operations {
   const refuse = (name: string) => (): never => {
     throw new Error(`the test did not expect a call of ${name}`);
   };
+  const refusing = Object.fromEntries(Object.keys(RULES).map((name) => [name, refuse(name)]));
   return {
-    ...noSchedules(refuse),
-    ...noChannels(refuse),
-    ...noWorkflows(refuse),
-    ...noAccess(refuse),
-    submit: refuse("submit"),
-    jobGet: refuse("jobGet"),
-    jobSpecGet: refuse("jobSpecGet"),
-    attemptList: refuse("attemptList"),
-    jobList: refuse("jobList"),
-    jobCount: refuse("jobCount"),
-    errorList: refuse("errorList"),
-    logList: refuse("logList"),
-    cancel: refuse("cancel"),
-    cancelMany: refuse("cancelMany"),
-    redrive: refuse("redrive"),
-    redriveMany: refuse("redriveMany"),
-    bulkCancel: refuse("bulkCancel"),
-    bulkRedrive: refuse("bulkRedrive"),
-    bulkList: refuse("bulkList"),
-    bulkGet: refuse("bulkGet"),
-    bulkStop: refuse("bulkStop"),
-    watchJob: refuse("watchJob"),
-    watchEvents: refuse("watchEvents"),
-    jobHistory: refuse("jobHistory"),
-    watchSummary: refuse("watchSummary"),
-    queueList: refuse("queueList"),
-    queuePause: refuse("queuePause"),
-    queueResume: refuse("queueResume"),
-    taskList: refuse("taskList"),
-    taskGet: refuse("taskGet"),
-    taskPut: refuse("taskPut"),
-    workerList: refuse("workerList"),
-    workerConnect: refuse("workerConnect"),
-    serverList: refuse("serverList"),
-    refusalList: refuse("refusalList"),
-    workerRefuse: refuse("workerRefuse"),
-    leaderStepDown: refuse("leaderStepDown"),
-    serverDrain: refuse("serverDrain"),
-    namespaceList: refuse("namespaceList"),
-    jobCounts: refuse("jobCounts"),
-    isReady: refuse("isReady"),
+    ...(refusing as Record<keyof Operations, () => never>),
+    // Asked whenever a request is wrong: a caller without permission is told that first.
+    whoAmI: async () => ({
+      name: "test",
+      roles: ["admin"],
+      namespaces: undefined,
+      tasks: undefined,
+      permissions: PERMISSIONS,
+    }),
     ...given,
   };
 }

@@ -10,11 +10,7 @@ import {
 import type { WorkerConnect } from "../src/api/grpc/workers.ts";
 import type { Operations } from "../src/api/operations.ts";
 import type { JobView } from "../src/domain/views.ts";
-import { entranceTo } from "./fake-operations.ts";
-import { noChannels } from "./no-channels.ts";
-import { noAccess } from "./no-access.ts";
-import { noSchedules } from "./no-schedules.ts";
-import { noWorkflows } from "./no-workflows.ts";
+import { entranceTo, fakeOperations } from "./fake-operations.ts";
 
 /** What the server logged. */
 export interface LogEntry {
@@ -63,7 +59,7 @@ export async function startGrpc(
     warn: (fields: object, message: string) => void logs.push({ level: "warn", fields, message }),
   };
   const grpc = createGrpcServer({
-    entrance: entranceTo(scriptedOperations(scripted)),
+    entrance: entranceTo(fakeOperations({ isReady: async () => true, ...scripted })),
     workerConnect: unexpectedConnect,
     serverId: () => "server-1",
     logger,
@@ -208,55 +204,5 @@ export function aJobView(different: Partial<JobView> = {}): JobView {
     tags: [],
     createdAt: new Date("2026-11-22T10:00:00.000Z"),
     ...different,
-  };
-}
-
-function scriptedOperations(scripted: Partial<Operations>): Operations {
-  const unexpected = (name: string) => (): never => {
-    throw new Error(`operations.${name} was not expected to be called`);
-  };
-  return {
-    ...noSchedules(unexpected),
-    ...noChannels(unexpected),
-    ...noWorkflows(unexpected),
-    ...noAccess(unexpected),
-    submit: unexpected("submit"),
-    jobGet: unexpected("jobGet"),
-    jobSpecGet: unexpected("jobSpecGet"),
-    attemptList: unexpected("attemptList"),
-    jobList: unexpected("jobList"),
-    jobCount: unexpected("jobCount"),
-    jobHistory: unexpected("jobHistory"),
-    errorList: unexpected("errorList"),
-    logList: unexpected("logList"),
-    cancel: unexpected("cancel"),
-    cancelMany: unexpected("cancelMany"),
-    redrive: unexpected("redrive"),
-    redriveMany: unexpected("redriveMany"),
-    bulkCancel: unexpected("bulkCancel"),
-    bulkRedrive: unexpected("bulkRedrive"),
-    bulkList: unexpected("bulkList"),
-    bulkGet: unexpected("bulkGet"),
-    bulkStop: unexpected("bulkStop"),
-    watchJob: unexpected("watchJob"),
-    watchEvents: unexpected("watchEvents"),
-    watchSummary: unexpected("watchSummary"),
-    queueList: unexpected("queueList"),
-    queuePause: unexpected("queuePause"),
-    queueResume: unexpected("queueResume"),
-    taskList: unexpected("taskList"),
-    taskGet: unexpected("taskGet"),
-    taskPut: unexpected("taskPut"),
-    workerList: unexpected("workerList"),
-    workerConnect: unexpected("workerConnect"),
-    serverList: unexpected("serverList"),
-    refusalList: unexpected("refusalList"),
-    workerRefuse: unexpected("workerRefuse"),
-    leaderStepDown: unexpected("leaderStepDown"),
-    serverDrain: unexpected("serverDrain"),
-    namespaceList: unexpected("namespaceList"),
-    jobCounts: unexpected("jobCounts"),
-    isReady: async () => true,
-    ...scripted,
   };
 }

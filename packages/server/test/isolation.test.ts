@@ -329,6 +329,8 @@ const CASES: { readonly [Name in keyof typeof RULES]: Case } = {
       })),
     ],
   },
+  submitRecover: { same: [rpc(JobServiceService.recover, () => ({ requestId: randomUUID() }))] },
+  runStartRecover: { same: [rpc(RunServiceService.recover, () => ({ requestId: randomUUID() }))] },
   jobGet: {
     shows: [
       rest("GET /api/v1/jobs/{id}", { param: deadId }),

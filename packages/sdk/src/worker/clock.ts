@@ -1,3 +1,5 @@
+import { startTimer } from "../timeout.ts";
+
 /** Time as the worker sees it, a parameter so that tests own it. */
 export interface Clock {
   /** Milliseconds of a clock that never goes back. */
@@ -9,8 +11,5 @@ export interface Clock {
 /** The process's monotonic clock. */
 export const systemClock: Clock = {
   now: () => performance.now(),
-  after: (delayMs, callback) => {
-    const timer = setTimeout(callback, delayMs);
-    return () => clearTimeout(timer);
-  },
+  after: startTimer,
 };

@@ -82,6 +82,7 @@ import { holdOperations } from "./hold-operations.ts";
 import { scheduleOperations } from "./create-schedule-operations.ts";
 import { limitOperations } from "./limit-operations.ts";
 import { recordOperations } from "./record-operations.ts";
+import { recoveryOperations, withRequestId } from "./recovery-operations.ts";
 import { secretOperations } from "./secret-operations.ts";
 import { endPause } from "../operations/change-pauses.ts";
 import type { SecretKeys } from "../operations/secrets.ts";
@@ -238,13 +239,16 @@ function operationsIn(
     ...secretOperations(scope, parts),
     ...limitOperations(scope, parts),
     ...recordOperations(scope, parts),
-    submit: async (specs, unread) => {
+    ...recoveryOperations(db, namespaceId),
+    submit: async (specs, unread, requestId) => {
       const submit = (traced = specs): Promise<readonly SubmitResult[]> =>
-        parts.submissions.submit(scope, traced, unread);
-      const results = await parts.quotas.submit(
-        namespaceId,
-        specs.length,
-        () => parts.spans?.submit(specs, submit) ?? submit(),
+        parts.submissions.submit(scope, traced, unread, requestId);
+      const results = await withRequestId(db, { namespaceId, requestId }, () =>
+        parts.quotas.submit(
+          namespaceId,
+          specs.length,
+          () => parts.spans?.submit(specs, submit) ?? submit(),
+        ),
       );
       return holds.warn(namespaceId, specs, results);
     },

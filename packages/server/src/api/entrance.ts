@@ -38,6 +38,7 @@ export interface Rule {
 /** What each operation asks for. An operation without a rule does not compile. */
 export const RULES = {
   submit: { permission: "jobs:submit" },
+  submitRecover: { permission: "jobs:submit", isChange: false },
   jobGet: { permission: "jobs:read" },
   jobSpecGet: { permission: "payloads:read" },
   attemptList: { permission: "jobs:read" },
@@ -126,6 +127,7 @@ export const RULES = {
   runRestart: { permission: "runs:change" },
   runStart: { permission: "runs:start", whenAbsent: "create" },
   runStartMany: { permission: "runs:start", whenAbsent: "create" },
+  runStartRecover: { permission: "runs:start", whenAbsent: "create", isChange: false },
   runPause: { permission: "runs:change" },
   runResume: { permission: "runs:change" },
   runCancel: { permission: "runs:change" },
@@ -248,6 +250,7 @@ export function createEntrance(parts: EntranceParts): Entrance {
       workflowPut: async (...given) => (await create()).workflowPut(...given),
       runStart: async (...given) => (await create()).runStart(...given),
       runStartMany: async (...given) => (await create()).runStartMany(...given),
+      runStartRecover: async (...given) => (await create()).runStartRecover(...given),
     };
     const operations = {
       ...operationsIn({ namespaceId: NO_NAMESPACE_ID, namespace, caller }),

@@ -32,6 +32,7 @@ import type { ChannelOperations } from "./channel-operations.ts";
 import type { LimitOperations } from "./limit-operations.ts";
 import type { ExplainOperations } from "./explain-operations.ts";
 import type { HoldOperations } from "./hold-operations.ts";
+import type { RecoveryOperations } from "./recovery-operations.ts";
 import type { ScheduleOperations } from "./schedule-operations.ts";
 import type { RecordOperations } from "./record-operations.ts";
 import type { SecretOperations } from "./secret-operations.ts";
@@ -53,17 +54,23 @@ export interface Operations
     HoldOperations,
     ExplainOperations,
     SecretOperations,
+    RecoveryOperations,
     RecordOperations {
   /**
    * Accepts 1 to 10,000 jobs, all or none; answers after the commit, in order.
    *
    * @param unread jobs of the same call that their door could not read; `specs` are the others, in order. With any,
    *   nothing is accepted, and the error tells of every bad job at once
+   * @param requestId a UUID by which `submitRecover` finds the answer
    * @throws AppError `bulk_rejected` with `details.items: {index, code, message}[]` when several specs were given,
    *   otherwise the code of the one bad spec: invalid_argument, malformed_json, payload_too_large, task_not_found,
    *   idempotency_conflict, unique_conflict; resource_exhausted, unavailable
    */
-  submit(specs: readonly JobSpec[], unread?: readonly BadJob[]): Promise<readonly SubmitResult[]>;
+  submit(
+    specs: readonly JobSpec[],
+    unread?: readonly BadJob[],
+    requestId?: string,
+  ): Promise<readonly SubmitResult[]>;
   /** One job with its payloads. @throws AppError job_not_found, invalid_argument (not a UUID) */
   jobGet(jobId: string): Promise<JobView>;
   /**

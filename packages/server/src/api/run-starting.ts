@@ -25,6 +25,7 @@ import { isLimitedBulk, startKeyedRuns, type KeyedRun } from "../operations/star
 import type { Database } from "../store/db.ts";
 import { withRetry } from "../store/retry.ts";
 import { refuse } from "./pages.ts";
+import { withRequestId } from "./recovery-operations.ts";
 import type { RunRequest, WorkflowOperations } from "./workflow-operations.ts";
 
 export interface RunStartingParts {
@@ -86,27 +87,34 @@ export function runStarting(
           };
     return { start, keys: { idempotency, whenFull } };
   };
-  const startKeyed = async (keyed: readonly KeyedRun[]): Promise<readonly StartedRun[]> => {
+  const startKeyed = async (
+    keyed: readonly KeyedRun[],
+    requestId: string | undefined,
+  ): Promise<readonly StartedRun[]> => {
     const { effects, started } = await withRetry(db, (isRepeat) =>
-      startKeyedRuns(db, parts.runs, keyed, isRepeat),
+      startKeyedRuns(db, parts.runs, keyed, { isRepeat, requestId }),
     );
     announce(effects);
     return started;
   };
-  const startRun = async (request: RunRequest): Promise<StartedRun> => {
+  const startRun = async (
+    request: RunRequest,
+    requestId: string | undefined,
+  ): Promise<StartedRun> => {
     const run = await prepareRun(request);
     const { start, keys } = run;
     if (keys.idempotency === undefined && start.limit === undefined) {
-      await parts.runStarts.add(start);
+      await parts.runStarts.add(start, requestId);
       return { runId: start.id, isDuplicate: false };
     }
-    const [started] = await startKeyed([run]);
+    const [started] = await startKeyed([run], requestId);
     if (started === undefined) throw new Error("a start answered nothing for one run");
     return started;
   };
   const startRuns = async (
     requests: readonly RunRequest[],
     unread: readonly BadJob[],
+    requestId: string | undefined,
   ): Promise<readonly StartedRun[]> => {
     const count = requests.length + unread.length;
     if (count === 0 || count > BULK_RUNS_MAX) {
@@ -129,24 +137,29 @@ export function runStarting(
     );
     refuseBadJobs(problems, count, "run");
     const runs = withIdsInOrder(prepared.filter((run) => run !== undefined));
-    const start = (): Promise<readonly StartedRun[]> => startKeyed(runs);
+    const start = (): Promise<readonly StartedRun[]> =>
+      withRequestId(db, { namespaceId, requestId }, () => startKeyed(runs, requestId));
     return isLimitedBulk(runs) ? parts.runStarts.afterOthers(start) : start();
   };
 
   return {
-    runStart: async (request) => {
+    runStart: async (request, requestId) => {
       const traceParent = validTraceParent(request.traceParent);
-      const start = (own = traceParent) => startRun({ ...request, traceParent: own });
+      const start = (own = traceParent) =>
+        withRequestId(db, { namespaceId, requestId }, () =>
+          startRun({ ...request, traceParent: own }, requestId),
+        );
       const workflow = "workflow" in request ? request.workflow : "";
       return parts.spans?.startRun(workflow, traceParent, start) ?? start();
     },
-    runStartMany: (requests, unread = []) =>
+    runStartMany: (requests, unread = [], requestId) =>
       startRuns(
         requests.map((request) => ({
           ...request,
           traceParent: validTraceParent(request.traceParent),
         })),
         unread,
+        requestId,
       ),
   };
 }

@@ -50,10 +50,12 @@ export function withinTasks(
     whoAmI: () => operations.whoAmI(),
     sessionOpen: (durationMs) => operations.sessionOpen(durationMs),
     sessionEnd: () => operations.sessionEnd(),
-    submit: async (specs, unread) => {
+    submit: async (specs, ...given) => {
       for (const { task } of specs) requireTask(task);
-      return operations.submit(specs, unread);
+      return operations.submit(specs, ...given);
     },
+    // Only the caller that made a request knows its id.
+    submitRecover: (requestId) => operations.submitRecover(requestId),
     jobGet: requireJob,
     jobSpecGet: async (jobId) => {
       await requireJob(jobId);

@@ -34,9 +34,9 @@ export function withoutSystemJobs(
     );
   };
   return {
-    submit: async (specs, unread) => {
+    submit: async (specs, ...given) => {
       specs.forEach(check);
-      return operations.submit(specs, unread);
+      return operations.submit(specs, ...given);
     },
     schedulePut: async (request) => {
       check(request.job);

@@ -92,9 +92,10 @@ export interface WorkflowOperations {
   /**
    * Starts a run; answers after the commit.
    *
+   * @param requestId a UUID by which `runStartRecover` finds the answer
    * @throws AppError workflow_not_found, invalid_workflow, invalid_input, payload_too_large, idempotency_conflict, run_limit_reached
    */
-  runStart(request: RunRequest): Promise<StartedRun>;
+  runStart(request: RunRequest, requestId?: string): Promise<StartedRun>;
   /**
    * Starts 1 to BULK_RUNS_MAX runs, all or none; answers in their order, after the commit.
    *
@@ -105,6 +106,7 @@ export interface WorkflowOperations {
   runStartMany(
     requests: readonly RunRequest[],
     unread?: readonly BadJob[],
+    requestId?: string,
   ): Promise<readonly StartedRun[]>;
   /** @throws AppError run_not_found */
   runGet(runId: string): Promise<RunView>;

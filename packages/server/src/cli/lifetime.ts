@@ -81,10 +81,22 @@ function hasTerminal(): boolean {
 /** Waits for `work`, but no longer than this. @returns whether it ended in time */
 export async function endsWithin(timeoutMs: number, work: Promise<unknown>): Promise<boolean> {
   const late = new AbortController();
-  const timer = sleep(timeoutMs, false, { signal: late.signal }).catch(() => false);
+  const timer = sleepLong(timeoutMs, late.signal).then(
+    () => false,
+    () => false,
+  );
   try {
     return await Promise.race([work.then(() => true), timer]);
   } finally {
     late.abort();
+  }
+}
+
+/** A timer that is set beyond this fires at once. */
+const TIMER_MS_MAX = 2 ** 31 - 1;
+
+async function sleepLong(delayMs: number, signal: AbortSignal): Promise<void> {
+  for (let leftMs = delayMs; leftMs >= 0; leftMs -= TIMER_MS_MAX) {
+    await sleep(Math.min(leftMs, TIMER_MS_MAX), undefined, { signal });
   }
 }

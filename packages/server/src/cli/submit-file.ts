@@ -91,6 +91,10 @@ class LineNumbers {
     this.#count += 1;
   }
 
+  hasMoreThan(jobCount: number): boolean {
+    return !this.isComplete || this.#count > jobCount;
+  }
+
   of(index: number): number {
     return index + (this.#shifts.findLast(({ fromIndex }) => fromIndex <= index)?.by ?? 1);
   }
@@ -169,27 +173,31 @@ function withAcceptedCount(error: unknown, lines: LineNumbers): unknown {
     { ...details, ...(line !== undefined && { line }) },
     { cause: error },
   );
-  const isUnsent = code === "connection_failed" && details["mayHaveHappened"] !== true;
-  return withEnd(placed, isUnsent ? NOTHING_SUBMITTED : fateOf(details["acceptedCount"], lines));
+  return withEnd(placed, fateOf(details, lines));
 }
 
 const NOTHING_SUBMITTED = "Nothing was submitted.";
 
-/** What was accepted, and from where on nothing was sent: what waits for a batch to be full is never sent. */
-function fateOf(acceptedCount: unknown, lines: LineNumbers): string {
-  const { sentCount } = lines;
+/** What was accepted, what is in doubt, and from where on nothing was submitted. */
+function fateOf(details: BatonError["details"], lines: LineNumbers): string {
+  const acceptedCount = Number(details["acceptedCount"] ?? 0);
+  const answeredCount = Number(details["answeredCount"] ?? 0);
+  const sentCount = details["mayHaveHappened"] === true ? lines.sentCount : answeredCount;
   if (sentCount === 0) return NOTHING_SUBMITTED;
-  const last = lines.of(sentCount - 1);
-  const sent = `lines ${lines.of(0)} to ${last}`;
-  const rest = lines.isComplete ? "" : ` Nothing from line ${last + 1} on was submitted.`;
-  if (typeof acceptedCount !== "number") {
-    return `How many of the jobs of ${sent} were accepted is not known.${rest}`;
-  }
-  const accepted =
-    acceptedCount === sentCount
-      ? countText(sentCount, "job")
-      : `${acceptedCount.toLocaleString("en-US")} of ${countText(sentCount, "job")}`;
-  return `Accepted: ${accepted}, ${sent}.${rest}`;
+  const range = (from: number, to: number): string =>
+    `lines ${lines.of(from)} to ${lines.of(to - 1)}`;
+  const part =
+    acceptedCount === answeredCount ? "" : `${acceptedCount.toLocaleString("en-US")} of `;
+  return [
+    answeredCount > 0 &&
+      `Accepted: ${part}${countText(answeredCount, "job")}, ${range(0, answeredCount)}.`,
+    sentCount > answeredCount &&
+      `Whether ${range(answeredCount, sentCount)} were accepted is not known.`,
+    lines.hasMoreThan(sentCount) &&
+      `Nothing from line ${lines.of(sentCount - 1) + 1} on was submitted.`,
+  ]
+    .filter((sentence) => sentence !== false)
+    .join(" ");
 }
 
 /** The same error with one more sentence. */

@@ -8,6 +8,7 @@ import {
 import { startRuns, type RunParts, type RunStart } from "../operations/advance-runs.ts";
 import type { Effects } from "../operations/effects.ts";
 import { isDatabaseTrouble, type Database } from "../store/db.ts";
+import { receiptInsert } from "../store/receipt.ts";
 import { withRetry } from "../store/retry.ts";
 import { requireReplicated } from "../store/replication.ts";
 import { runsPresent } from "../store/run.ts";
@@ -23,6 +24,7 @@ export interface RunStartsOptions {
 
 interface StartCall {
   readonly start: RunStart;
+  readonly requestId: string | undefined;
   readonly resolve: () => void;
   readonly reject: (error: unknown) => void;
 }
@@ -58,9 +60,9 @@ export class RunStarts {
   }
 
   /** Resolves when the run is durable. @throws AppError resource_exhausted, unavailable */
-  add(start: RunStart): Promise<void> {
+  add(start: RunStart, requestId?: string): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#batcher.add({ start, resolve, reject }, 1, start.input.length);
+      this.#batcher.add({ start, requestId, resolve, reject }, 1, start.input.length);
     });
   }
 
@@ -78,7 +80,7 @@ export class RunStarts {
 
   async #write(calls: readonly StartCall[]): Promise<void> {
     try {
-      await this.#start(calls.map(({ start }) => start));
+      await this.#start(calls);
       for (const { resolve } of calls) resolve();
     } catch (error) {
       const [only] = calls;
@@ -91,10 +93,17 @@ export class RunStarts {
     }
   }
 
-  async #start(starts: readonly RunStart[]): Promise<void> {
+  async #start(calls: readonly StartCall[]): Promise<void> {
+    const starts = calls.map(({ start }) => start);
+    const receipts = calls.flatMap(({ start, requestId }) =>
+      requestId === undefined
+        ? []
+        : [{ namespaceId: start.namespaceId, requestId, items: [start] }],
+    );
     const { db, runs, announce } = this.#options;
     const effects = await withRetry(db, (isRepeat) =>
       db.transaction(async (tx) => {
+        await receiptInsert(tx, receipts, isRepeat);
         // An earlier try may have been committed though its answer was lost.
         const ids = starts.map(({ id }) => id);
         const present = isRepeat ? await runsPresent(tx, ids) : new Set<string>();

@@ -17,6 +17,7 @@ import { wantsText } from "../domain/wants.ts";
 import { AppError, refuseBadJobs, type BadJob } from "../errors.ts";
 import type { NewJob } from "../store/job-enqueue.ts";
 import type { LaneName } from "../store/lane.ts";
+import type { Receipt, ReceiptItem } from "../store/receipt.ts";
 import { InputCheck } from "./input-check.ts";
 import type { Lane } from "./lane.ts";
 import type { Lanes } from "./lanes.ts";
@@ -44,8 +45,19 @@ export interface Caller {
 export interface SubmitCall {
   readonly jobs: readonly CheckedJob[];
   readonly caller?: Caller;
+  readonly requestId?: string | undefined;
   readonly resolve: (results: readonly SubmitResult[]) => void;
   readonly reject: (error: unknown) => void;
+}
+
+/** The receipt of a call, if it has a request id. */
+export function receiptsOf(
+  { requestId, jobs }: SubmitCall,
+  items: readonly ReceiptItem[] = jobs,
+): readonly Receipt[] {
+  const [first] = jobs;
+  if (requestId === undefined || first === undefined) return [];
+  return [{ namespaceId: first.lane.namespaceId, requestId, items }];
 }
 
 export class SubmitCheck {

@@ -14,10 +14,11 @@ import {
   type KeyedResults,
 } from "../operations/enqueue-keyed.ts";
 import { isDataError, type Database } from "../store/db.ts";
+import type { Receipt } from "../store/receipt.ts";
 import { withRetry } from "../store/retry.ts";
 import { Batcher, type BatcherBounds } from "./batcher.ts";
 import { effectsOf } from "./place.ts";
-import type { CheckedJob, SubmitCall } from "./submit-check.ts";
+import { receiptsOf, type CheckedJob, type SubmitCall } from "./submit-check.ts";
 
 export interface KeyedSubmissionsOptions {
   readonly db: Database;
@@ -90,7 +91,7 @@ export class KeyedSubmissions {
     if (calls.length === 0) return;
     const jobs = calls.flatMap((call) => call.jobs);
     try {
-      const { results, effects } = await this.#enqueue(jobs, false);
+      const { results, effects } = await this.#enqueue(calls, false);
       this.#options.announce(mergeEffects([effectsOf(jobs, results.map(stateOf)), effects]));
       calls.forEach((call, index) => {
         const [job] = call.jobs;
@@ -112,12 +113,13 @@ export class KeyedSubmissions {
   async #writeBulks(calls: readonly SubmitCall[]): Promise<void> {
     for (const call of calls) {
       if (call.caller?.hasLeft === true) continue;
-      await this.#writeBulk(call.jobs).then(call.resolve, call.reject);
+      await this.#writeBulk(call).then(call.resolve, call.reject);
     }
   }
 
-  async #writeBulk(jobs: readonly CheckedJob[]): Promise<readonly SubmitResult[]> {
-    const { results, effects } = await this.#enqueue(jobs, true);
+  async #writeBulk(call: SubmitCall): Promise<readonly SubmitResult[]> {
+    const { jobs } = call;
+    const { results, effects } = await this.#enqueue([call], true);
     const problems = results.flatMap((result, index) => {
       const job = jobs[index];
       if (job === undefined || !isRefusal(result)) return [];
@@ -128,17 +130,40 @@ export class KeyedSubmissions {
     return jobs.map((job, index) => toSubmitResult(job, results[index]));
   }
 
-  /** @param jobs of one namespace */
-  async #enqueue(jobs: readonly CheckedJob[], isAllOrNone: boolean): Promise<KeyedResults> {
+  /** @param calls of one namespace */
+  async #enqueue(calls: readonly SubmitCall[], isAllOrNone: boolean): Promise<KeyedResults> {
+    const jobs = calls.flatMap((call) => call.jobs);
     const [first] = jobs;
     if (first === undefined) return { results: [], effects: NO_EFFECTS };
     const { namespaceId } = first.lane;
     const items = jobs.map(toItem);
     const { db, idempotencyMs: keepMs } = this.#options;
     return withRetry(db, (isRepeat) =>
-      enqueueKeyed(db, namespaceId, items, { keepMs, isAllOrNone, isRepeat }),
+      enqueueKeyed(db, namespaceId, items, {
+        keepMs,
+        isAllOrNone,
+        isRepeat,
+        receiptsOf: (results) => acceptedReceipts(calls, results),
+      }),
     );
   }
+}
+
+/** @param results of the jobs of all calls, in order */
+function acceptedReceipts(
+  calls: readonly SubmitCall[],
+  results: readonly EnqueueResult[],
+): readonly Receipt[] {
+  let end = 0;
+  return calls.flatMap((call) => {
+    const own = results.slice(end, (end += call.jobs.length));
+    if (own.some(isRefusal)) return [];
+    const answers = call.jobs.map((job, index) => toSubmitResult(job, own[index]));
+    return receiptsOf(
+      call,
+      answers.map(({ jobId, isDuplicate }) => ({ id: jobId, isDuplicate })),
+    );
+  });
 }
 
 function stateOf(result: EnqueueResult): string | undefined {

@@ -19,7 +19,7 @@ import { withinMs, withRetry } from "../store/retry.ts";
 import { BatchMeasure } from "./batch-measure.ts";
 import { Batcher, type BatcherBounds } from "./batcher.ts";
 import { effectsOf, type Placement } from "./place.ts";
-import type { Caller, CheckedJob, SubmitCall, SubmitCheck } from "./submit-check.ts";
+import { receiptsOf, type CheckedJob, type SubmitCall, type SubmitCheck } from "./submit-check.ts";
 import { KeyedSubmissions } from "./submit-keyed.ts";
 import { SubmitPace, PACE_MS_MAX, PACED_JOBS_MIN } from "./submit-pace.ts";
 import type { Workers } from "./workers.ts";
@@ -84,11 +84,15 @@ export class Submissions {
     { namespaceId }: Scope,
     specs: readonly JobSpec[],
     unread: readonly BadJob[] = [],
+    requestId?: string,
   ): Promise<readonly SubmitResult[]> {
     const caller = { hasLeft: false };
     // The time to make new lanes and to wait for other batches counts too: each may take as long by itself.
     try {
-      return await withinMs(this.#submit(namespaceId, specs, unread, caller), DATABASE_WAIT_MS_MAX);
+      return await withinMs(
+        this.#submit(namespaceId, specs, unread, { caller, requestId }),
+        DATABASE_WAIT_MS_MAX,
+      );
     } finally {
       caller.hasLeft = true;
     }
@@ -104,12 +108,12 @@ export class Submissions {
     namespaceId: number,
     specs: readonly JobSpec[],
     unread: readonly BadJob[],
-    caller: Caller,
+    from: Pick<SubmitCall, "caller" | "requestId">,
   ): Promise<readonly SubmitResult[]> {
     const jobs = await this.#options.check.admit(namespaceId, specs, unread);
     const way = this.#wayOf(specs, jobs);
     return new Promise((resolve, reject) => {
-      way.add({ jobs, caller, resolve, reject }, jobs.length, bytesOf(specs));
+      way.add({ jobs, ...from, resolve, reject }, jobs.length, bytesOf(specs));
     });
   }
 
@@ -141,13 +145,14 @@ export class Submissions {
     const { db, placement, announce } = this.#options;
     const jobs = calls.flatMap((call) => call.jobs);
     const placed = placement.reserve(jobs, withLimits);
+    const receipts = calls.flatMap((call) => receiptsOf(call));
     const enqueue = withLimits ? enqueueLimited : enqueuePlain;
     let states: readonly string[];
     let wasRepeated = false;
     try {
       states = await withRetry(db, (isRepeat) => {
         wasRepeated = isRepeat;
-        return isRepeat ? enqueueAgain(db, placed.rows) : enqueue(db, placed.rows);
+        return (isRepeat ? enqueueAgain : enqueue)(db, placed.rows, receipts);
       });
     } catch (error) {
       placed.release();

@@ -366,3 +366,8 @@ assert(SERVER_RENEW_MS * 2 <= WORKER_LEASE_MS_MIN);
 // Up to an interval each passes until a reaper sees that a server is silent, that its workers are, and that their time is over.
 assert(WORKER_LEASE_MS_DEFAULT + 3 * REAP_INTERVAL_MS < 10 * SECOND_MS);
 assert(BULK_JOBS_MAX <= INTAKE_PENDING_MAX);
+
+/** How long a lost answer can be recovered: three times as long as the SDK trusts an empty receipt. */
+export const RECEIPT_KEPT_MS = 15 * 60_000;
+/** How long a call that its client gave up is kept from committing, as after a server was frozen. */
+export const TOMBSTONE_KEPT_MS = 7 * 24 * 3_600_000;

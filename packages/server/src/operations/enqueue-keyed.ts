@@ -3,6 +3,7 @@ import { isFinal } from "../domain/job.ts";
 import type { NewJob } from "../store/job-enqueue.ts";
 import * as store from "../store/job-enqueue.ts";
 import type { Database, Db } from "../store/db.ts";
+import { receiptInsert, type Receipt } from "../store/receipt.ts";
 import { requireReplicated } from "../store/replication.ts";
 import type { Transaction } from "../store/transaction.ts";
 import { reachedText } from "../domain/when-full.ts";
@@ -40,6 +41,7 @@ export interface KeyedResults {
 export async function enqueueAgain(
   database: Database,
   jobs: readonly NewJob[],
+  receipts: readonly Receipt[] = [],
 ): Promise<readonly string[]> {
   return inTransaction(database, async (tx) => {
     const present = await statesOf(tx, jobs);
@@ -49,6 +51,7 @@ export async function enqueueAgain(
       .map((job) => (job.extra?.permits === undefined ? job : { ...job, workerId: undefined }));
     const rows = await store.jobInsert(tx, absent, true);
     await refuseOvertaken(tx, absent, new Set(rows.map((row) => row.id)));
+    await receiptInsert(tx, receipts, true);
     for (const row of rows) present.set(row.id, row.state);
     return jobs.map((job) => present.get(job.id) ?? "queued");
   });
@@ -60,6 +63,8 @@ export interface KeyedOptions {
   readonly isAllOrNone: boolean;
   /** Whether this follows a try whose answer was lost. */
   readonly isRepeat: boolean;
+  /** The receipts to commit with these results. */
+  readonly receiptsOf?: (results: readonly EnqueueResult[]) => readonly Receipt[];
 }
 
 /**
@@ -78,6 +83,7 @@ export async function enqueueKeyed(
     return await inTransaction(database, async (tx) => {
       const keyed = await insertKeyed(tx, namespaceId, items, options);
       if (options.isAllOrNone && keyed.results.some(isRefusal)) throw new Refused(keyed.results);
+      await receiptInsert(tx, options.receiptsOf?.(keyed.results) ?? [], options.isRepeat);
       return keyed;
     });
   } catch (error) {

@@ -2,18 +2,23 @@
 import type { NewJob } from "../store/job-enqueue.ts";
 import * as store from "../store/job-enqueue.ts";
 import type { Db } from "../store/db.ts";
+import type { Receipt } from "../store/receipt.ts";
 
 /** Inserts jobs without keys. @returns the state of each, in order */
-export async function enqueuePlain(db: Db, jobs: readonly NewJob[]): Promise<readonly string[]> {
+export async function enqueuePlain(
+  db: Db,
+  jobs: readonly NewJob[],
+  receipts: readonly Receipt[] = [],
+): Promise<readonly string[]> {
   const expected = jobs.map((job) => (job.workerId === undefined ? "queued" : "running"));
   const isPlain = jobs.every((job) => job.extra === undefined);
   const more = isPlain ? undefined : oneMoreOf(jobs);
   if (isPlain || more !== undefined) {
     const leased = jobs.filter((job) => job.workerId !== undefined);
     const queued = jobs.filter((job) => job.workerId === undefined);
-    if (await store.jobInsertPlain(db, leased, queued, more)) return expected;
+    if (await store.jobInsertPlain(db, leased, queued, more, receipts)) return expected;
   }
-  const surprising = await store.jobInsert(db, jobs, false);
+  const surprising = await store.jobInsert(db, jobs, false, receipts);
   const byId = new Map(surprising.map((row) => [row.id, row.state]));
   return jobs.map((job, index) => byId.get(job.id) ?? expected[index] ?? "queued");
 }

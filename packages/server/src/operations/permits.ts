@@ -13,6 +13,7 @@ import type { NewJob } from "../store/job-enqueue.ts";
 import { jobTake, type LaneShare, type LeaseRow } from "../store/job-lease.ts";
 import { limitGet, limitList, type ClockedLimit } from "../store/job-limit.ts";
 import * as store from "../store/permit.ts";
+import type { Receipt } from "../store/receipt.ts";
 import { withConflictRetry } from "../store/retry.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
 import { enqueuePlain } from "./enqueue.ts";
@@ -107,13 +108,14 @@ function lease(
 export function enqueueLimited(
   database: Database,
   jobs: readonly NewJob[],
+  receipts: readonly Receipt[] = [],
 ): Promise<readonly string[]> {
   const leased = jobs.flatMap((job) => {
     const { workerId, extra } = job;
     return workerId === undefined ? [] : [{ job, permits: extra?.permits }];
   });
   const isShared = jobs.some(({ extra }) => extra?.share !== undefined);
-  if (leased.length === 0 && !isShared) return enqueuePlain(database, jobs);
+  if (leased.length === 0 && !isShared) return enqueuePlain(database, jobs, receipts);
   return database.transaction(async (tx) => {
     const places = await findPlaces(tx, jobs);
     const keys = await lockKeys(tx, leased);
@@ -127,6 +129,7 @@ export function enqueueLimited(
     const states = await enqueuePlain(
       tx,
       jobs.map((job) => (starting.has(job) ? job : { ...job, workerId: undefined })),
+      receipts,
     );
     // A pause may have kept some from starting.
     const running = jobs.flatMap(({ extra }, index) =>

@@ -2,6 +2,7 @@
 import { AppError } from "../errors.ts";
 import type { Database } from "../store/db.ts";
 import { idempotencyClaim, idempotencyHeld } from "../store/job-enqueue.ts";
+import { receiptInsert } from "../store/receipt.ts";
 import { requireReplicated } from "../store/replication.ts";
 import { runsPresent } from "../store/run.ts";
 import type { Transaction } from "../store/transaction.ts";
@@ -33,7 +34,7 @@ export function isLimitedBulk(runs: readonly KeyedRun[]): boolean {
  * Starts all of these runs, or none.
  *
  * @param runs of one namespace, with different idempotency keys
- * @param isRepeat whether it was tried before
+ * @param call `isRepeat`: whether it was tried before
  * @returns what became of each, in order
  * @throws AppError idempotency_conflict, run_limit_reached
  */
@@ -41,7 +42,7 @@ export function startKeyedRuns(
   database: Database,
   parts: RunParts,
   runs: readonly KeyedRun[],
-  isRepeat: boolean,
+  { isRepeat, requestId }: { readonly isRepeat: boolean; readonly requestId: string | undefined },
 ): Promise<{ readonly started: readonly StartedRun[]; readonly effects: Effects }> {
   return database.transaction(async (tx) => {
     const holders = await holdersOf(tx, runs);
@@ -59,6 +60,11 @@ export function startKeyedRuns(
       const holderId = holders.get(id);
       return { runId: holderId ?? id, isDuplicate: holderId !== undefined };
     });
+    const namespaceId = runs[0]?.start.namespaceId;
+    if (requestId !== undefined && namespaceId !== undefined) {
+      const items = started.map(({ runId, isDuplicate }) => ({ id: runId, isDuplicate }));
+      await receiptInsert(tx, [{ namespaceId, requestId, items }], isRepeat);
+    }
     return { started, effects };
   });
 }

@@ -9,6 +9,7 @@ import { idempotencyPrune } from "../store/job-enqueue.ts";
 import { jobMinutePrune } from "../store/job-minute.ts";
 import { memberPrune } from "../store/limit-member.ts";
 import { workerPausePrune } from "../store/pause.ts";
+import { receiptPrune } from "../store/receipt.ts";
 import { runValuePrune } from "../store/run.ts";
 import { serverPrune } from "../store/server.ts";
 import { workerPrune } from "../store/worker.ts";
@@ -47,6 +48,7 @@ export async function pruneOnce(db: Database, retention: Retention): Promise<rea
   // Rows without a partition of their own: few, and gone in small steps.
   const keptDays = daysKept.attempt;
   await untilDone((limit) => idempotencyPrune(db, limit));
+  await untilDone((limit) => receiptPrune(db, limit));
   await untilDone((limit) => workerPrune(db, keptDays, limit));
   await workerPausePrune(db);
   await untilDone((limit) => serverPrune(db, keptDays, limit));

@@ -5,6 +5,7 @@ import { bigintArray, integerArray, textArray, uuidArray } from "./array-paramet
 import type { Db } from "./db.ts";
 import { insertJobEvents } from "./event.ts";
 import { insertBatches } from "./lease-batch.ts";
+import { insertReceipts, type Receipt } from "./receipt.ts";
 import { sql, type Statement } from "./sql.ts";
 
 /** A checked job on its way into the table. */
@@ -46,9 +47,11 @@ export async function jobInsertPlain(
   leased: readonly NewJob[],
   queued: readonly NewJob[],
   more?: OneMore,
+  receipts: readonly Receipt[] = [],
 ): Promise<boolean> {
   const jobs = leased.concat(queued);
   const [moreColumn, moreValues] = columnOf(jobs, more);
+  const receipted = withReceipts(receipts, sql`not exists (select from held_lane)`);
   const rows = await db.query(
     sql`
     with given as materialized (
@@ -84,7 +87,7 @@ export async function jobInsertPlain(
         (select unnest(ids[1:leased_count]) as id, unnest(worker_ids) as worker_id
            from given
           where not exists (select from held_lane))`)}
-    )
+    )${receipted.clause}
     insert into baton.event (sequence, kind, job_ids, lane_ids, attempts)
     select baton.event_sequence(part.kind), part.kind, ids[part.first:part.last], lane_ids[part.first:part.last],
            array_fill(part.attempt, array[part.last - part.first + 1])
@@ -96,9 +99,19 @@ export async function jobInsertPlain(
      where part.first <= part.last
        and not exists (select from held_lane)
     returning kind`,
-    more === undefined ? "job_insert_plain" : `job_insert_${more.column}`,
+    `job_insert_${more?.column ?? "plain"}${receipted.nameEnd}`,
   );
   return rows.length > 0;
+}
+
+/** One more member of a `with`, and the end of the name of a prepared statement that has it. */
+function withReceipts(
+  receipts: readonly Receipt[],
+  condition: Statement,
+): { readonly clause: Statement; readonly nameEnd: string } {
+  if (receipts.length === 0) return { clause: sql``, nameEnd: "" };
+  const clause = sql`, receipted as (${insertReceipts(receipts)} where ${condition})`;
+  return { clause, nameEnd: "_receipts" };
 }
 
 const NO_BRANCH = -1;
@@ -143,7 +156,9 @@ export function jobInsert(
   db: Db,
   jobs: readonly NewJob[],
   skipConflicts: boolean,
+  receipts: readonly Receipt[] = [],
 ): Promise<readonly InsertedJob[]> {
+  const receipted = withReceipts(receipts, sql`true`);
   const onConflict = skipConflicts ? sql`on conflict do nothing` : sql``;
   const surprising = skipConflicts
     ? sql``
@@ -215,11 +230,11 @@ export function jobInsert(
     held as (${insertBatches(sql`inserted`)}
     ),
     told as (${insertJobEvents(sql`inserted`)}
-    )
+    )${receipted.clause}
     select inserted.id, inserted.state
       from inserted
       ${surprising}`,
-    skipConflicts ? "job_insert_skip" : "job_insert",
+    (skipConflicts ? "job_insert_skip" : "job_insert") + receipted.nameEnd,
   );
 }
 

@@ -22,6 +22,11 @@ export function requestOf(call: IncomingCall): EntranceRequest {
   };
 }
 
+/** The id by which the caller of a submit or a run start can recover a lost answer. */
+export function requestIdOf(call: IncomingCall): string | undefined {
+  return call.metadata.get("baton-request-id")[0]?.toString();
+}
+
 /** `10.0.0.1:5000` and `::1:5000` without the port. */
 function hostOf(peer: string): string {
   return peer.slice(0, peer.lastIndexOf(":"));

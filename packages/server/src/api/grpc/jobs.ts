@@ -9,6 +9,7 @@ import {
   ListErrorsRequest,
   ListJobsRequest,
   ListLogsRequest,
+  RecoverRequest,
   RedriveRequest,
   type RedriveResponse,
   SubmitManyRequest,
@@ -21,6 +22,7 @@ import { AppError } from "../../errors.ts";
 import type { Operations } from "../operations.ts";
 import type { ReadSpecs } from "../read-each.ts";
 import { decodeMessage } from "./decode.ts";
+import { requestIdOf } from "./entrance-request.ts";
 import { refusedBulk } from "./error-bounds.ts";
 import { jobFilterFromMessage, targetFromMessage } from "./filter-message.ts";
 import { jobEventMessage, jobMessage, logLineMessage } from "./job-message.ts";
@@ -37,15 +39,26 @@ export function jobMethods(
   const service = JobServiceService;
   return {
     // Messages are translated before anything waits, so that they are garbage while it does.
-    submit: unary(context, service.submit, decodeMessage(JobSpec), (message, operations) =>
-      submitOne(operations, jobSpecFromMessage(message, payloadBytesMax)),
+    submit: unary(context, service.submit, decodeMessage(JobSpec), (message, operations, call) =>
+      submitOne(operations, jobSpecFromMessage(message, payloadBytesMax), requestIdOf(call)),
     ),
     submitMany: unary(
       context,
       service.submitMany,
       decodeMessage(SubmitManyRequest),
-      ({ jobs, reportRefused }, operations) =>
-        submitMany(operations, jobSpecsFromMessages(jobs, payloadBytesMax), reportRefused === true),
+      ({ jobs, reportRefused }, operations, call) =>
+        submitMany(operations, jobSpecsFromMessages(jobs, payloadBytesMax), {
+          reportsRefused: reportRefused === true,
+          requestId: requestIdOf(call),
+        }),
+    ),
+    recover: unary(
+      context,
+      service.recover,
+      decodeMessage(RecoverRequest),
+      async ({ requestId }, operations) => ({
+        jobs: [...(await operations.submitRecover(requestId))],
+      }),
     ),
     submitStream: clientStream(
       context,
@@ -140,8 +153,12 @@ export function jobMethods(
   };
 }
 
-async function submitOne(operations: Operations, spec: DomainJobSpec): Promise<SubmitResult> {
-  const [result] = await operations.submit([spec]);
+async function submitOne(
+  operations: Operations,
+  spec: DomainJobSpec,
+  requestId: string | undefined,
+): Promise<SubmitResult> {
+  const [result] = await operations.submit([spec], [], requestId);
   if (result === undefined) throw new Error("submit answered nothing for one job");
   return result;
 }
@@ -149,12 +166,12 @@ async function submitOne(operations: Operations, spec: DomainJobSpec): Promise<S
 async function submitMany(
   operations: Operations,
   { specs, unread }: ReadSpecs<DomainJobSpec>,
-  reportsRefused: boolean,
+  call: { readonly reportsRefused: boolean; readonly requestId: string | undefined },
 ): Promise<SubmitManyResponse> {
   try {
-    return { jobs: [...(await operations.submit(specs, unread))] };
+    return { jobs: [...(await operations.submit(specs, unread, call.requestId))] };
   } catch (error) {
-    const refused = reportsRefused ? refusedBulk(error) : undefined;
+    const refused = call.reportsRefused ? refusedBulk(error) : undefined;
     if (refused === undefined) throw error;
     return { jobs: [], refused };
   }

@@ -60,6 +60,8 @@ const KEEPALIVE_MS = 30_000;
 const KEEPALIVE_TIMEOUT_MS = 10_000;
 /** Behind a proxy one connection may carry all workers and watchers of a server. */
 const STREAMS_PER_CONNECTION_MAX = WORKERS_PER_SERVER_MAX + WATCHERS_PER_SERVER_MAX;
+/** Cancelled calls a second on one connection. Beyond it the connection is closed, against "rapid reset" floods. */
+const STREAM_RESETS_PER_SECOND_MAX = 10_000;
 const HEALTH_INTERVAL_MS_DEFAULT = 2_000;
 /** How long to wait for the database before it counts as unreachable. */
 const HEALTH_ANSWER_MS_MAX = 5_000;
@@ -111,6 +113,7 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
     "grpc.keepalive_time_ms": KEEPALIVE_MS,
     "grpc.keepalive_timeout_ms": KEEPALIVE_TIMEOUT_MS,
   });
+  allowCancellations(server);
   const { calls = new CallTally() } = options;
   const context: MethodContext = { entrance, logger, openStreams: new Set(), calls };
   for (const method of allMethods(options, context)) method(server);
@@ -153,6 +156,17 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
       await Promise.all([close(server, deadlineMs, logger), following]);
     },
   };
+}
+
+/**
+ * Node closes a connection after 1,000 cancelled streams and 33 more a second. Each timed-out wait cancels one, and so does
+ * each `result()` of SDK 0.1.0. grpc-js has no option for it, but passes this private member on to `http2.createServer`.
+ */
+function allowCancellations(server: Server): void {
+  Object.assign(Reflect.get(server, "commonServerOptions") ?? {}, {
+    streamResetBurst: STREAMS_PER_CONNECTION_MAX,
+    streamResetRate: STREAM_RESETS_PER_SECOND_MAX,
+  });
 }
 
 const SHUTTING_DOWN = new AppError(

@@ -221,7 +221,11 @@ describe("outcomeFromMessage", () => {
           assert.ok(durationMs >= 0 && durationMs < 2 ** 31);
           assert.ok(delayMs >= 0 && delayMs <= DELAY_MS_MAX);
           assert.ok(Buffer.byteLength(result) <= 1_000);
-          assert.doesNotMatch(JSON.stringify(error ?? ""), /\\u0000/);
+          assert.ok(
+            !Object.values(error ?? {})
+              .join()
+              .includes("\0"),
+          );
         },
       ),
     );

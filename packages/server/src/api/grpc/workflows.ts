@@ -9,6 +9,7 @@ import {
   PauseRunRequest,
   PutWorkflowRequest,
   RerunStepRequest,
+  RecoverRequest,
   RestartRunRequest,
   ResumeRunRequest,
   RetryRunRequest,
@@ -31,6 +32,7 @@ import { readEach } from "../read-each.ts";
 import { runTargetOf } from "../run-target.ts";
 import type { RunRequest } from "../workflow-operations.ts";
 import { decodeMessage } from "./decode.ts";
+import { requestIdOf } from "./entrance-request.ts";
 import { type MethodContext, type Methods, serverStream, unary } from "./methods.ts";
 import { presentText } from "./present.ts";
 import {
@@ -79,17 +81,29 @@ export function runMethods(
 ): Methods<typeof RunServiceService> {
   const service = RunServiceService;
   return {
-    start: unary(context, service.start, decodeMessage(StartRunRequest), (request, operations) =>
-      operations.runStart(runRequest(request, payloadBytesMax)),
+    start: unary(
+      context,
+      service.start,
+      decodeMessage(StartRunRequest),
+      (request, operations, call) =>
+        operations.runStart(runRequest(request, payloadBytesMax), requestIdOf(call)),
     ),
     startMany: unary(
       context,
       service.startMany,
       decodeMessage(StartRunsRequest),
-      async ({ runs }, operations) => {
+      async ({ runs }, operations, call) => {
         const { specs, unread } = readEach(runs, (run) => runRequest(run, payloadBytesMax));
-        return { runs: [...(await operations.runStartMany(specs, unread))] };
+        return { runs: [...(await operations.runStartMany(specs, unread, requestIdOf(call)))] };
       },
+    ),
+    recover: unary(
+      context,
+      service.recover,
+      decodeMessage(RecoverRequest),
+      async ({ requestId }, operations) => ({
+        runs: [...(await operations.runStartRecover(requestId))],
+      }),
     ),
     get: unary(context, service.get, decodeMessage(GetRunRequest), async ({ runId }, operations) =>
       runMessage(await operations.runGet(runId)),

@@ -7,6 +7,7 @@ import { decodeUtf8, readInput, STDIN } from "../input.ts";
 import { enqueueOptionsOf, withJobOptions, type JobFlags } from "../job-options.ts";
 import { progressText, stateText } from "../job-text.ts";
 import { parseJsonText } from "../json-text.ts";
+import { endsWithin } from "../lifetime.ts";
 import { parseDuration } from "../option-values.ts";
 import { note, writeJson, writeLine } from "../output.ts";
 import { commandName } from "../terminal.ts";
@@ -101,17 +102,21 @@ async function waitFor(client: Client, id: string, flags: Flags): Promise<void> 
   };
   process.on("SIGINT", onInterrupt);
   const timeout = flags.waitTimeoutMs;
-  const signal = timeout === undefined ? undefined : AbortSignal.timeout(timeout);
+  const late = new AbortController();
   const line = waitLine();
   let last: Job | undefined;
-  try {
-    for await (const job of client.job(id).watch({ signal })) {
+  const follow = async (): Promise<void> => {
+    for await (const job of client.job(id).watch({ signal: late.signal })) {
       last = job;
       line.show(job);
       if (job.holds.length > 0) line.end();
       for (const { message } of job.holds) warn(message);
     }
+  };
+  try {
+    await endsWithin(timeout ?? Number.POSITIVE_INFINITY, follow());
   } finally {
+    late.abort();
     line.end();
     process.off("SIGINT", onInterrupt);
   }

@@ -153,6 +153,11 @@ export interface SubmitManyResponse {
   refused?: RefusedBulk | undefined;
 }
 
+export interface RecoverRequest {
+  /** The UUID that the call had in its header `baton-request-id`. */
+  requestId: string;
+}
+
 /** What the error bulk_rejected says, whole. */
 export interface RefusedBulk {
   message: string;
@@ -1299,6 +1304,61 @@ export const SubmitManyResponse: MessageFns<SubmitManyResponse> = {
     message.refused = (object.refused !== undefined && object.refused !== null)
       ? RefusedBulk.fromPartial(object.refused)
       : undefined;
+    return message;
+  },
+};
+
+function createBaseRecoverRequest(): RecoverRequest {
+  return { requestId: "" };
+}
+
+export const RecoverRequest: MessageFns<RecoverRequest> = {
+  encode(message: RecoverRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.requestId !== "") {
+      writer.uint32(10).string(message.requestId);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RecoverRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRecoverRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.requestId = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RecoverRequest>, I>>(base?: I): RecoverRequest {
+    return RecoverRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RecoverRequest>, I>>(object: I): RecoverRequest {
+    const message = createBaseRecoverRequest();
+    message.requestId = object.requestId ?? "";
     return message;
   },
 };
@@ -3948,6 +4008,19 @@ export const JobServiceService = {
       Buffer.from(SubmitStreamResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): SubmitStreamResponse => SubmitStreamResponse.decode(value),
   },
+  /**
+   * The lost answer of a Submit or SubmitMany that had the header `baton-request-id`, for 15 minutes. No jobs: that call
+   * was not committed and never will be, so it is safe to send it again with a new id.
+   */
+  recover: {
+    path: "/baton.v1.JobService/Recover" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RecoverRequest): Buffer => Buffer.from(RecoverRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): RecoverRequest => RecoverRequest.decode(value),
+    responseSerialize: (value: SubmitManyResponse): Buffer => Buffer.from(SubmitManyResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SubmitManyResponse => SubmitManyResponse.decode(value),
+  },
   /** One job with its attempts. */
   get: {
     path: "/baton.v1.JobService/Get" as const,
@@ -4047,6 +4120,11 @@ export interface JobServiceServer extends UntypedServiceImplementation {
    * it safely.
    */
   submitStream: handleClientStreamingCall<SubmitManyRequest, SubmitStreamResponse>;
+  /**
+   * The lost answer of a Submit or SubmitMany that had the header `baton-request-id`, for 15 minutes. No jobs: that call
+   * was not committed and never will be, so it is safe to send it again with a new id.
+   */
+  recover: handleUnaryCall<RecoverRequest, SubmitManyResponse>;
   /** One job with its attempts. */
   get: handleUnaryCall<GetJobRequest, Job>;
   /** Jobs, newest first, without input, result and attempts unless asked for. */
@@ -4122,6 +4200,25 @@ export interface JobServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: SubmitStreamResponse) => void,
   ): ClientWritableStream<SubmitManyRequest>;
+  /**
+   * The lost answer of a Submit or SubmitMany that had the header `baton-request-id`, for 15 minutes. No jobs: that call
+   * was not committed and never will be, so it is safe to send it again with a new id.
+   */
+  recover(
+    request: RecoverRequest,
+    callback: (error: ServiceError | null, response: SubmitManyResponse) => void,
+  ): ClientUnaryCall;
+  recover(
+    request: RecoverRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SubmitManyResponse) => void,
+  ): ClientUnaryCall;
+  recover(
+    request: RecoverRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SubmitManyResponse) => void,
+  ): ClientUnaryCall;
   /** One job with its attempts. */
   get(request: GetJobRequest, callback: (error: ServiceError | null, response: Job) => void): ClientUnaryCall;
   get(

@@ -21,7 +21,7 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { Timestamp } from "../../google/protobuf/timestamp.ts";
-import { JobError, LogLine } from "./job.ts";
+import { JobError, LogLine, RecoverRequest } from "./job.ts";
 
 export const protobufPackage = "baton.v1";
 
@@ -3408,6 +3408,16 @@ export const RunServiceService = {
     responseSerialize: (value: StartRunsResponse): Buffer => Buffer.from(StartRunsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): StartRunsResponse => StartRunsResponse.decode(value),
   },
+  /** The lost answer of a Start or StartMany; see JobService.Recover. */
+  recover: {
+    path: "/baton.v1.RunService/Recover" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RecoverRequest): Buffer => Buffer.from(RecoverRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): RecoverRequest => RecoverRequest.decode(value),
+    responseSerialize: (value: StartRunsResponse): Buffer => Buffer.from(StartRunsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): StartRunsResponse => StartRunsResponse.decode(value),
+  },
   /** With its steps. */
   get: {
     path: "/baton.v1.RunService/Get" as const,
@@ -3534,6 +3544,8 @@ export interface RunServiceServer extends UntypedServiceImplementation {
   start: handleUnaryCall<StartRunRequest, StartRunResponse>;
   /** Starts 1 to 1,000 runs, all or none. */
   startMany: handleUnaryCall<StartRunsRequest, StartRunsResponse>;
+  /** The lost answer of a Start or StartMany; see JobService.Recover. */
+  recover: handleUnaryCall<RecoverRequest, StartRunsResponse>;
   /** With its steps. */
   get: handleUnaryCall<GetRunRequest, Run>;
   /** The run as it is, then after changes, up to its end. */
@@ -3588,6 +3600,22 @@ export interface RunServiceClient extends Client {
   ): ClientUnaryCall;
   startMany(
     request: StartRunsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: StartRunsResponse) => void,
+  ): ClientUnaryCall;
+  /** The lost answer of a Start or StartMany; see JobService.Recover. */
+  recover(
+    request: RecoverRequest,
+    callback: (error: ServiceError | null, response: StartRunsResponse) => void,
+  ): ClientUnaryCall;
+  recover(
+    request: RecoverRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: StartRunsResponse) => void,
+  ): ClientUnaryCall;
+  recover(
+    request: RecoverRequest,
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: StartRunsResponse) => void,

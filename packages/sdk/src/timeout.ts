@@ -1,0 +1,52 @@
+/** Timeouts of any length. Node's own timers fire at once when they are set beyond 24.8 days. */
+import { setTimeout as sleep } from "node:timers/promises";
+
+import { BatonError } from "./errors.ts";
+import { TIMER_MS_MAX } from "./limits.ts";
+import { shown } from "./shown.ts";
+
+/** Calls back once after a delay. @returns cancels the timer */
+export function startTimer(delayMs: number, callback: () => void): () => void {
+  let timer: NodeJS.Timeout;
+  const arm = (leftMs: number): void => {
+    timer =
+      leftMs > TIMER_MS_MAX
+        ? setTimeout(() => arm(leftMs - TIMER_MS_MAX), TIMER_MS_MAX)
+        : setTimeout(callback, leftMs);
+  };
+  arm(delayMs);
+  return () => clearTimeout(timer);
+}
+
+/** Sleeps; ends early and quietly when the signal aborts. */
+export async function pause(delayMs: number, signal: AbortSignal | undefined): Promise<void> {
+  await sleep(delayMs, undefined, { signal }).catch(() => undefined);
+}
+
+/**
+ * Waits within a caller's timeout and signal.
+ *
+ * @param wait resolves to undefined when the signal that it gets aborts
+ * @returns undefined after the timeout
+ * @throws BatonError invalid_argument; the reason of the caller's signal
+ */
+export async function withTimeout<Result>(
+  options: { readonly signal?: AbortSignal | undefined; readonly timeoutMs?: number | undefined },
+  wait: (signal: AbortSignal) => Promise<Result | undefined>,
+): Promise<Result | undefined> {
+  const { signal, timeoutMs } = options;
+  if (timeoutMs !== undefined && (typeof timeoutMs !== "number" || !(timeoutMs >= 0))) {
+    const message = `timeoutMs must be a number of at least 0, got ${shown(timeoutMs)}`;
+    throw new BatonError("invalid_argument", message, { option: "timeoutMs" });
+  }
+  signal?.throwIfAborted();
+  const late = new AbortController();
+  const cancel = timeoutMs === undefined ? undefined : startTimer(timeoutMs, () => late.abort());
+  try {
+    const result = await wait(signal ? AbortSignal.any([signal, late.signal]) : late.signal);
+    if (result === undefined) signal?.throwIfAborted();
+    return result;
+  } finally {
+    cancel?.();
+  }
+}

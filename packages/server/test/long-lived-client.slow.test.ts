@@ -1,0 +1,50 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import http2 from "node:http2";
+import { describe, it } from "node:test";
+
+import { createClient, createWorker, task } from "@baton/sdk";
+
+import { aServer } from "./cli.ts";
+
+describe("one connection", () => {
+  it("carries 50,000 rounds of enqueue and result", async (t) => {
+    const { address } = await aServer(t);
+    let runCount = 0;
+    const echo = task({ name: "echo", run: (n: number) => ((runCount += 1), n) });
+    const worker = createWorker({ address, tasks: [echo], slots: 100 });
+    await worker.start();
+    const client = createClient({ address });
+    const connect = t.mock.method(http2, "connect");
+
+    const loop = async () => {
+      for (let n = 0; n < 500; n += 1)
+        assert.equal(await (await client.enqueue(echo, n)).result(), n);
+    };
+    await Promise.all(Array.from({ length: 100 }, loop)).finally(async () => {
+      client.close();
+      await worker.stop();
+    });
+
+    assert.deepEqual([runCount, connect.mock.callCount()], [50_000, 1]);
+  });
+
+  it("survives thousands of cancelled calls, as SDK 0.1.0 makes them", async (t) => {
+    const session = http2.connect(`http://${(await aServer(t)).address}`);
+    session.on("error", () => undefined);
+    const headers = {
+      ":method": "POST",
+      ":path": "/grpc.health.v1.Health/Watch",
+      "content-type": "application/grpc",
+    };
+
+    for (let n = 0; n < 5_000; n += 1) {
+      const call = session.request(headers).end(Buffer.alloc(5));
+      await once(call, "response");
+      call.close(http2.constants.NGHTTP2_CANCEL);
+    }
+
+    assert.equal(session.closed || session.destroyed, false);
+    session.destroy();
+  });
+});
