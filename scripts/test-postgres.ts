@@ -8,7 +8,7 @@ import { startTestPostgres } from "../packages/server/test/run-postgres.ts";
 
 const gone = Promise.withResolvers<void>();
 onParentExit(gone.resolve);
-const postgres = await startTestPostgres();
+const postgres = await startTestPostgres({ max_connections: "400" });
 process.send?.(postgres.environment);
 process.channel?.ref();
 await gone.promise;

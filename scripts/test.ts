@@ -1,64 +1,66 @@
-/**
- * `npm test`: every test file, one PostgreSQL for all of them.
- *
- * npm test -- packages/sdk scripts/launch.test.ts   files, folders or parts of their paths
- * npm test -- --name "stale_lease"                  tests whose names match
- * npm test -- --torture                             the long ones, in test/torture and *.slow.test.ts, too; CI does so
- */
+/** `npm test`, `npm run test:slow` and `npm run test:long`, with one PostgreSQL for all files. See test/README.md. */
 import { fork } from "node:child_process";
+import { randomInt } from "node:crypto";
 import { once } from "node:events";
-import { globSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { dirname, join, relative } from "node:path";
 import { Readable } from "node:stream";
 import { finished } from "node:stream/promises";
-import { run, type TestsStream } from "node:test";
-import { spec } from "node:test/reporters";
+import { run } from "node:test";
+import { spec, type TestEvent } from "node:test/reporters";
 
 import { Command } from "commander";
 
 import { onParentExit } from "../packages/server/src/cli/parent.ts";
 import { compileCacheDirectory } from "../packages/server/src/compile-cache.ts";
 import { TEST_POSTGRES } from "../packages/server/test/run-postgres.ts";
+import { SEED } from "../packages/server/test/seed.ts";
+import { chooseFiles, isSlow, type Tier } from "./test-files.ts";
 import { groupTests } from "./test-groups.ts";
+import { TestReport } from "./test-report.ts";
 
 const ROOT = dirname(import.meta.dirname);
-const PATTERNS = [
-  // Whole systems take longest: they go first, so that no core idles at the end.
-  "test/**/*.test.ts",
-  "scripts/**/*.test.ts",
-  "packages/*/test/**/*.test.ts",
-  "packages/*/src/**/*.test.ts",
-  "bench/src/**/*.test.ts",
-];
 /**
  * How long one test, one file and the whole run may take: hung tests must not hold a build for ever, and a machine that
  * is ten times as busy as usual must not fail one.
  */
 const TIMEOUTS_MS = {
-  usual: { test: 5 * 60_000, file: 15 * 60_000, run: 60 * 60_000 },
-  torture: { test: 30 * 60_000, file: 31 * 60_000, run: 120 * 60_000 },
+  fast: { test: 5 * 60_000, file: 15 * 60_000, run: 60 * 60_000 },
+  slow: { test: 30 * 60_000, file: 31 * 60_000, run: 120 * 60_000 },
 };
 /** These load every processor for minutes. Others beside them would be measured by that load. */
 const ALONE = ["test/torture/kill.test.ts"];
-/** CI uses the same random values each time: a release does not wait for a rare fault. All other runs look for those. */
-const CI_SEED = "1";
+/** More than the cores, because tests also wait; few enough for the connections of their PostgreSQL. */
+const PROCESSES = Math.min(availableParallelism() + 2, 8);
 const EXIT_INTERRUPTED = 130;
 
 interface Flags {
   readonly name?: readonly string[];
+  readonly slow?: boolean;
   readonly torture?: boolean;
+  readonly long?: boolean;
+  readonly rounds: number;
+  readonly verbose?: boolean;
 }
 
 const command = new Command("npm test --")
-  .argument("[files...]", "files, folders or parts of their paths (default: all)")
-  .option("--name <pattern>", "only tests whose names match; may stand several times", append)
-  .option("--torture", "the long tests too: those of test/torture and *.slow.test.ts")
+  .argument(
+    "[files...]",
+    "files of either tier, folders or parts of paths (default: the fast tier)",
+  )
+  .option("--name <pattern>", "only tests whose names match; can be repeated", append)
+  .option("--slow", "the slow tier: test/torture and *.slow.test.ts")
+  .option("--torture", "both tiers")
+  .option("--long", "the tests with generated inputs, with a new seed in each round")
+  .option("--rounds <count>", "rounds of --long", Number, 10)
+  .option("--verbose", "list every test, with its output")
   .parse();
 const parts = command.args;
 const options = command.opts<Flags>();
-
-const withTorture = options.torture === true || parts.some((part) => part.includes("torture"));
+if (!Number.isSafeInteger(SEED)) command.error("BATON_TEST_SEED must be an integer.");
+if (!Number.isInteger(options.rounds) || options.rounds < 1) {
+  command.error("--rounds must be an integer of at least 1.");
+}
 
 const interrupt = new AbortController();
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
@@ -72,37 +74,29 @@ onParentExit(() => interrupt.abort());
 // `npm test | head`: nobody reads on.
 process.stdout.on("error", () => interrupt.abort());
 
-const files = chooseFiles();
-const isLong = withTorture || files.some((file) => file.endsWith(".slow.test.ts"));
-const timeoutsMs = TIMEOUTS_MS[isLong ? "torture" : "usual"];
+const files = chooseFiles(ROOT, tierOf(options), parts);
+const timeoutsMs = TIMEOUTS_MS[files.some(isSlow) ? "slow" : "fast"];
 if (files.length === 0) {
   console.error(`No test file matches ${parts.join(" ")}.`);
   process.exitCode = 1;
 } else {
-  process.exitCode = await runWithPostgres(files);
+  process.exitCode = await runWithPostgres();
 }
 
 function append(pattern: string, before: readonly string[] = []): readonly string[] {
   return [...before, pattern];
 }
 
-/** The files to run: all, or those whose path below the root contains one of the given parts. */
-function chooseFiles(): readonly string[] {
-  const wanted = parts.map((part) => part.replace(/^\.\//, ""));
-  return PATTERNS.flatMap((pattern) => globSync(pattern, { cwd: ROOT }).sort())
-    .filter((file) => withTorture || !file.startsWith("test/torture/"))
-    .filter((file) => withTorture || wanted.length > 0 || !file.endsWith(".slow.test.ts"))
-    .filter((file) => wanted.length === 0 || wanted.some((part) => file.includes(part)));
+function tierOf({ long, slow, torture }: Flags): Tier {
+  if (long === true) return "seeded";
+  if (slow === true) return "slow";
+  return torture === true || parts.length > 0 ? "all" : "fast";
 }
 
-async function runWithPostgres(chosen: readonly string[]): Promise<number> {
-  // Each file is a process of its own, and many start more: compiled code that is kept saves a quarter of their work.
+async function runWithPostgres(): Promise<number> {
+  // Tests start many processes: compiled code that is kept saves a quarter of their work.
   process.env["NODE_COMPILE_CACHE"] ??= compileCacheDirectory();
-  if (process.env["CI"] === "true") {
-    process.env["BATON_TEST_SEED"] ??= CI_SEED;
-    process.env["BATON_TORTURE_SEED"] ??= CI_SEED;
-  }
-  if (process.env[TEST_POSTGRES] !== undefined) return runFiles(chosen);
+  if (process.env[TEST_POSTGRES] !== undefined) return runRounds();
   const holder = fork(join(ROOT, "scripts/test-postgres.ts"), { detached: true });
   const exit = once(holder, "exit");
   const answer: unknown[] = await Promise.race([once(holder, "message"), exit]);
@@ -112,93 +106,62 @@ async function runWithPostgres(chosen: readonly string[]): Promise<number> {
   }
   Object.assign(process.env, answer[0]);
   try {
-    return await runFiles(chosen);
+    return await runRounds();
   } finally {
     holder.disconnect();
     await exit;
   }
 }
 
-/** Runs the files and reports them; returns the exit code. */
-async function runFiles(chosen: readonly string[]): Promise<number> {
-  if (interrupt.signal.aborted) return EXIT_INTERRUPTED;
-  const groups = groupTests(ROOT, chosen);
-  const outcome: Outcome = {
-    testCount: 0,
-    emptyFiles: new Set(groups.grouped),
-    failedFiles: new Set(),
-    hasFailed: false,
-  };
-  const report = Readable.from(runInTurn(groups.files, outcome)).compose(spec);
+/** Stops at the first round that fails. @returns the exit code */
+async function runRounds(): Promise<number> {
+  if (options.long !== true) return runFiles(SEED);
+  for (let round = 0; round < options.rounds; round += 1) {
+    const exitCode = await runFiles(randomInt(2 ** 31));
+    if (exitCode !== 0) return exitCode;
+  }
+  return 0;
+}
+
+/** Runs the files and reports them. @returns the exit code */
+async function runFiles(seed: number): Promise<number> {
+  process.env["BATON_TEST_SEED"] = String(seed);
+  console.log(`Running ${files.length} test ${files.length === 1 ? "file" : "files"}.`);
+  const groups = groupTests(ROOT, files);
+  const report = new TestReport(ROOT);
+  const listing = Readable.from(runInTurn(groups.files, report)).compose(spec);
   // Not pipe(): it stops reading when the output breaks, and the run would never end.
-  report.on("data", (text: string) => process.stdout.write(text));
-  await finished(report).finally(() => groups.remove());
+  listing.on("data", (text: string) => options.verbose === true && process.stdout.write(text));
+  await finished(listing).finally(() => groups.remove());
   if (interrupt.signal.aborted) {
     console.error("The tests were interrupted.");
     return EXIT_INTERRUPTED;
   }
-  const emptyFiles = [...outcome.emptyFiles];
-  if (options.name === undefined && emptyFiles.length > 0) {
-    console.error(`Expected tests in every file; found none in ${emptyFiles.join(", ")}.`);
-    return 1;
-  }
-  if (outcome.testCount === 0) {
-    console.error("Expected at least one test; none ran.");
-    return 1;
-  }
-  // Those that ran alone have totals of their own, far above.
-  if (outcome.failedFiles.size > 0)
-    console.error(`\nTests failed in ${[...outcome.failedFiles].join(", ")}.`);
-  return outcome.hasFailed ? 1 : 0;
+  return report.finish(options.name === undefined ? files : [], seed) ? 0 : 1;
 }
 
 /** Runs those that must be alone first, then all others, and gives what the runner tells of them. */
-async function* runInTurn(all: readonly string[], outcome: Outcome): AsyncGenerator {
-  const deadline = new URL(`./test-deadline.ts?ms=${timeoutsMs.file}`, import.meta.url);
+async function* runInTurn(all: readonly string[], report: TestReport): AsyncGenerator<TestEvent> {
+  const preload = new URL(`./test-preload.ts?ms=${timeoutsMs.file}`, import.meta.url);
   const signal = AbortSignal.any([interrupt.signal, AbortSignal.timeout(timeoutsMs.run)]);
   const isAlone = (file: string): boolean => ALONE.includes(relative(ROOT, file));
   for (const [some, concurrency] of [
     [all.filter(isAlone), 1],
-    [all.filter((file) => !isAlone(file)), Math.max(2, availableParallelism())],
+    [all.filter((file) => !isAlone(file)), PROCESSES],
   ] as const) {
     if (some.length === 0 || interrupt.signal.aborted) continue;
-    const events = run({
+    const events: AsyncIterable<TestEvent> = run({
       cwd: ROOT,
       files: some.map((file) => relative(process.cwd(), file)),
       concurrency,
       timeout: timeoutsMs.test,
-      execArgv: ["--conditions=source", "--import", deadline.href],
+      execArgv: ["--conditions=source", "--import", preload.href],
       signal,
       ...(options.name !== undefined && { testNamePatterns: options.name }),
     });
-    watchOutcome(events, outcome);
-    yield* events;
+    for await (const event of events) {
+      if (!interrupt.signal.aborted) report.add(event);
+      yield event;
+    }
   }
-}
-
-/** Counts what ran. For a file without tests the runner reports one success in the file's own name. */
-function watchOutcome(events: TestsStream, outcome: Outcome): void {
-  events.on("test:start", ({ file }) => {
-    if (file !== undefined) outcome.emptyFiles.delete(relative(ROOT, file));
-  });
-  events.on("test:pass", (test) => {
-    if (!("entryFile" in test)) outcome.emptyFiles.add(test.name);
-    else if (test.skip === undefined && test.details.type !== "suite") outcome.testCount += 1;
-  });
-  events.on("test:fail", ({ file }) => {
-    if (file !== undefined) outcome.failedFiles.add(relative(ROOT, file));
-    outcome.testCount += 1;
-    outcome.hasFailed = true;
-  });
-  events.on("test:summary", ({ success }) => {
-    outcome.hasFailed ||= !success;
-  });
-}
-
-interface Outcome {
-  testCount: number;
-  /** Those of a group are empty until a test of theirs is heard of: the runner knows nothing of them. */
-  readonly emptyFiles: Set<string>;
-  readonly failedFiles: Set<string>;
-  hasFailed: boolean;
 }

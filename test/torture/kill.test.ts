@@ -3,12 +3,12 @@
  *
  * BATON_TORTURE_ROUNDS  rounds, one kill each (default 12)
  * BATON_TORTURE_RATE    jobs a second (default 1,000)
- * BATON_TORTURE_SEED    repeats the plan of a run (default: another one each time)
+ * BATON_TORTURE_SEED    chooses the plan (default: BATON_TEST_SEED)
  */
 import assert from "node:assert/strict";
-import { randomInt } from "node:crypto";
 import { test } from "node:test";
 
+import { TORTURE_SEED } from "../../packages/server/test/seed.ts";
 import { aStage } from "../stage.ts";
 import { onThisMachine } from "../until.ts";
 import { checkHistory, RULES } from "../../packages/server/src/cli/torture/history.ts";
@@ -26,7 +26,7 @@ const ADOPTION_MS_MAX = 7_000;
 const SHOWN_MAX = 10;
 
 const ordeal = {
-  seed: Number(process.env["BATON_TORTURE_SEED"] ?? randomInt(2 ** 31)),
+  seed: TORTURE_SEED,
   roundCount: Number(process.env["BATON_TORTURE_ROUNDS"] ?? 12),
   ratePerSecond: Number(process.env["BATON_TORTURE_RATE"] ?? 1_000),
   workerCount: 2,

@@ -491,7 +491,7 @@ describe("a call of a client", () => {
     t.after(() => server.close());
     const address = server.address();
     assert.ok(typeof address === "object" && address !== null);
-    const client = createClient({ address: `127.0.0.1:${address.port}` });
+    const client = createClient({ address: `127.0.0.1:${address.port}`, connectTimeoutMs: 0 });
     t.after(() => client.close());
 
     await assert.rejects(client.workers(), {

@@ -227,6 +227,7 @@ export async function startEngine(options: EngineOptions): Promise<Engine> {
     skipTime: async (ms) => {
       await clockSkip(core.db, ms);
       dispatch.dueService.wake(0);
+      notifications.wake();
     },
     announce: (addresses) => core.lease.announce(addresses),
     failed: core.failed.promise,
@@ -438,12 +439,16 @@ async function stopDispatch(dispatch: Dispatch): Promise<void> {
 }
 
 /** Tells people and systems about events. */
-function startNotifications(core: Core): { readonly stop: () => Promise<void> } {
+function startNotifications(core: Core): {
+  readonly wake: () => void;
+  readonly stop: () => Promise<void>;
+} {
   const notifications = new NotificationService(core);
   const loop = new DueService({ notifications: notifications.passOnce }, core.onError);
   notifications.onFree(() => loop.wake(0));
   loop.start();
   return {
+    wake: () => loop.wake(0),
     stop: async () => {
       await loop.stop();
       await notifications.stop();

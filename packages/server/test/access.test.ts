@@ -278,6 +278,7 @@ describe("with access control", () => {
     const worker = createWorker({
       address: bench.address,
       apiKey: key,
+      leaseMs: 2_000,
       tasks: [task({ name: "t", run: () => undefined })],
       logger,
     });

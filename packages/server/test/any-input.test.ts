@@ -13,10 +13,11 @@ import { readSecretKeys } from "../src/domain/sealed-secret.ts";
 import { anEngine } from "./an-engine.ts";
 import { INTERNALS, ODD_TEXTS, randomFrom } from "./any-value.ts";
 import { aDatabase } from "./database.ts";
+import { SEED } from "./seed.ts";
 import { suiteCleanup } from "./suite.ts";
 
 const REQUESTS_PER_OPERATION = Number(process.env["BATON_TEST_REQUESTS"] ?? 8);
-const SEED = Number(process.env["BATON_TEST_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
+
 /** Answers that wait for something are cut off. */
 const ANSWER_MS_MAX = 2_000;
 

@@ -26,10 +26,11 @@ import { anEngine } from "./an-engine.ts";
 import { INTERNALS, ODD_TEXTS, randomFrom } from "./any-value.ts";
 import { aDatabase } from "./database.ts";
 import { startGrpc, type GrpcBench } from "./grpc.ts";
+import { SEED } from "./seed.ts";
 import { suiteCleanup } from "./suite.ts";
 
 const CALLS_PER_METHOD = Number(process.env["BATON_TEST_REQUESTS"] ?? 8);
-const SEED = Number(process.env["BATON_TEST_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
+
 /** Answers that wait for something are cut off. */
 const ANSWER_MS_MAX = 1_000;
 /** Of messages inside of messages. */

@@ -1009,17 +1009,22 @@ const SECRET_KEYS: SecretKeys = async () => readSecretKeys("ab".repeat(32)) ?? [
 describe("another namespace with the same names", () => {
   const cleanup = suiteCleanup();
   let engine: Engine;
+  /** For the calls that only read. */
+  let unchanged: Awaited<ReturnType<typeof twoNamespaces>>;
   before(async () => {
     const db = await aDatabase(cleanup);
     engine = await anEngine(db, cleanup, { secretKeys: SECRET_KEYS });
     writeFlows = () => writeFlowsOnce(db, engine.counting.tally);
     await openDoors(engine, cleanup);
+    unchanged = await twoNamespaces(engine);
   });
 
   for (const [name, { shows = [], changes = [], same = [] }] of Object.entries(CASES)) {
     for (const { through, ask, sign = () => SECRET } of shows) {
       it(`is shown nothing by ${name} through ${through}`, async (t) => {
-        const { mine, theirs } = await twoNamespaces(engine);
+        const { mine, theirs } = /(Get|List|Count|Explain)$/.test(name)
+          ? unchanged
+          : await twoNamespaces(engine);
 
         const seen = await ask(mine, theirs, t);
         const control = await ask(theirs, theirs, t);

@@ -29,6 +29,16 @@ describe("notifications", () => {
     engine = await anEngine(await aDatabase(cleanup), cleanup, { send: createSend("local") });
   });
 
+  /** Moves the clock past grouping windows and back-offs until something has happened. */
+  const skippingTo = async <Result>(event: Promise<Result>): Promise<Result> => {
+    let hasCome = false;
+    const skipping = until(async () => {
+      await engine.skipTime(500);
+      return hasCome;
+    });
+    const [result] = await Promise.all([event.finally(() => (hasCome = true)), skipping]);
+    return result;
+  };
   const start = async (t: TestContext): Promise<Bench> => {
     const namespace = `n-${randomBytes(4).toString("hex")}`;
     const worker = await aPlayedWorker(engine, { namespace, tasks: [{ name: "send-mail" }] });
@@ -43,7 +53,9 @@ describe("notifications", () => {
       }
       return jobs.map(({ jobId }) => jobId);
     };
-    return { namespace, operations, receiver: await aReceiver(t), die };
+    const receiver = await aReceiver(t);
+    const next = () => skippingTo(receiver.next());
+    return { namespace, operations, receiver: { ...receiver, next }, die };
   };
   const webhook = ({ url }: Receiver) => ({ name: "ops", kind: "webhook", url, secret: SECRET });
   const rule = { name: "dead", events: ["job_dead"], channels: ["ops"], groupMs: 0 };
@@ -118,7 +130,7 @@ describe("notifications", () => {
     await operations.taskPut({ name: "send-mail", notify: ["nowhere"] });
 
     await die();
-    await until(async () => (await operations.deliveryList({})).items.length === 1);
+    await skippingTo(until(async () => (await operations.deliveryList({})).items.length === 1));
 
     const [delivery] = (await operations.deliveryList({})).items;
     assert.equal(delivery?.outcome, "failed");

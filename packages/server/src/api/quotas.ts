@@ -134,5 +134,6 @@ function exceeded(what: string): AppError {
   return new AppError(
     "resource_exhausted",
     `This namespace has reached its quota of ${what}. Try again later.`,
+    { quota: what },
   );
 }

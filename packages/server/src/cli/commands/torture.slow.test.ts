@@ -2,16 +2,14 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 
 import { runCli } from "../../../test/cli.ts";
-
-const { BATON_TORTURE_SEED } = process.env;
-const SEED = BATON_TORTURE_SEED === undefined ? [] : [`--seed=${BATON_TORTURE_SEED}`];
+import { TORTURE_SEED } from "../../../test/seed.ts";
 
 it("a cluster loses and doubles nothing while its parts are killed, halted and cut off", async (t) => {
   const { exitCode, stdout, stderr } = await runCli(t, [
     "torture",
     "--duration=60s",
     "--rate=30",
-    ...SEED,
+    `--seed=${TORTURE_SEED}`,
   ]);
 
   t.diagnostic(stderr);

@@ -1,14 +1,20 @@
 import assert from "node:assert/strict";
-import { describe, it, type TestContext } from "node:test";
+import { before, describe, it, type TestContext } from "node:test";
 
 import { aDatabase, anEmptyDatabaseConnection } from "../packages/server/test/database.ts";
 import { openDatabase, type Database } from "../packages/server/src/store/db.ts";
 import { sql, Statement } from "../packages/server/src/store/sql.ts";
+import { suiteCleanup } from "../packages/server/test/suite.ts";
 import { describeSchema } from "./schema/describe.ts";
 
 describe("describeSchema", () => {
+  const cleanup = suiteCleanup();
+  let text: string;
+  before(async () => {
+    text = await describeSchema(await aDatabase(cleanup));
+  });
+
   it("gives a text that makes the same schema again", async (t) => {
-    const text = await describeSchema(await aDatabase(t));
     const other = await anEmptyDatabase(t);
 
     await other.query(new Statement([text], []));
@@ -18,12 +24,11 @@ describe("describeSchema", () => {
 
   it("does not change with partitions that are made at run time, nor with rows", async (t) => {
     const database = await aDatabase(t);
-    const before = await describeSchema(database);
 
     await database.query(sql`select baton.partition_ensure(9)`);
     await database.query(sql`insert into baton.namespace (name) values ('other')`);
 
-    assert.equal(await describeSchema(database), before);
+    assert.equal(await describeSchema(database), text);
   });
 
   for (const [name, change] of [
@@ -57,11 +62,10 @@ describe("describeSchema", () => {
   ] as const) {
     it(`shows ${name}`, async (t) => {
       const database = await aDatabase(t);
-      const before = await describeSchema(database);
 
       await database.query(new Statement([change], []));
 
-      assert.notEqual(await describeSchema(database), before);
+      assert.notEqual(await describeSchema(database), text);
     });
   }
 
