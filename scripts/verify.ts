@@ -1,6 +1,7 @@
 /**
  * `npm run verify`: everything that must hold before a change is taken. All gates run, whatever fails; then the tests.
- * One line for each gate, what failed in full, and the totals of the tests last. Arguments go to the tests.
+ * One line for each gate, what failed in full, and the totals of the tests last. Arguments go to the tests;
+ * `--no-tests` leaves them out.
  */
 import { fork } from "node:child_process";
 import { once } from "node:events";
@@ -39,6 +40,7 @@ async function runGates(): Promise<readonly string[]> {
 
 /** Runs the tests, which print for themselves and end by themselves when they are interrupted. */
 async function runTests(args: readonly string[]): Promise<readonly string[]> {
+  if (args.includes("--no-tests")) return [];
   console.log("");
   const tests = fork(join(root, "scripts/test.ts"), args);
   // Ctrl-C reaches them without us; we wait until they have stopped PostgreSQL.

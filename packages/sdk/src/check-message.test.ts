@@ -117,7 +117,7 @@ describe("what the wire cannot carry", () => {
       await assert.rejects(call(client), {
         name: "BatonError",
         code: "invalid_argument",
-        message: new RegExp(`^${field} must be an integer .*, got 8589934592$`),
+        message: new RegExp(`^${field} must be (an|a 32-bit) integer.*, got 8589934592$`),
       });
     });
   }
@@ -153,7 +153,7 @@ describe("what the wire cannot carry", () => {
     const tasks = [aTask({})];
 
     assert.throws(() => createWorker({ tasks: [aTask({ maxAttempts: 2 ** 33 })] }), {
-      message: /^tasks\[0\]\.maxAttempts must be an integer/,
+      message: /^tasks\[0\]\.maxAttempts must be a 32-bit integer/,
     });
     assert.throws(() => createWorker({ tasks, queues: [LONE] }), { message: /^queues\[0\] / });
     assert.throws(() => createWorker({ tasks, labels: { [LONE]: "x" } }), { message: /^labels / });

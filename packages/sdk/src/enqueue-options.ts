@@ -33,7 +33,7 @@ export interface EnqueueOptions extends WorkerWants {
   readonly tags?: readonly string[] | undefined;
   /**
    * 1 to 255 characters. The same key with the same job returns the first one; with another job it is refused as
-   * `idempotency_conflict`. It also lets the client repeat a submission whose answer was lost.
+   * `idempotency_conflict`.
    */
   readonly idempotencyKey?: string | undefined;
   /** 1 to 255 characters. At most one unfinished job holds a unique key. */

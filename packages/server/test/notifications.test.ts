@@ -6,6 +6,8 @@ import { Webhook } from "standardwebhooks";
 
 import type { Operations } from "../src/api/operations.ts";
 import { createSend } from "../src/channels/send.ts";
+import type { Database } from "../src/store/db.ts";
+import { sql } from "../src/store/sql.ts";
 import { aReceiver, type Receiver } from "./a-receiver.ts";
 import { anEngine, aPlayedWorker, refOf, type StartedEngine } from "./an-engine.ts";
 import { aDatabase } from "./database.ts";
@@ -24,9 +26,11 @@ interface Bench {
 
 describe("notifications", () => {
   const cleanup = suiteCleanup();
+  let db: Database;
   let engine: StartedEngine;
   before(async () => {
-    engine = await anEngine(await aDatabase(cleanup), cleanup, { send: createSend("local") });
+    db = await aDatabase(cleanup);
+    engine = await anEngine(db, cleanup, { send: createSend("local") });
   });
 
   /** Moves the clock past grouping windows and back-offs until something has happened. */
@@ -184,10 +188,15 @@ describe("notifications", () => {
 
   it("put jobs of one task together", async (t) => {
     const { operations, receiver, die } = await start(t);
-    const slow = { ...rule, groupMs: 10_000 };
+    const slow = { ...rule, groupMs: 600_000 };
     await operations.channelApply({ channels: [webhook(receiver)], rules: [slow] });
 
     await die(7);
+    await until(async () => {
+      await engine.skipTime(0);
+      return (await db.query(sql`select from baton.notification_group where count = 7`)).length > 0;
+    });
+    await engine.skipTime(600_000);
     const { body } = await receiver.next();
 
     assert.match(body, /"title":"7 jobs of send-mail are dead"/);
