@@ -29,7 +29,9 @@ export interface TestGroups {
 /** @param files relative to `root` */
 export function groupTests(root: string, files: readonly string[]): TestGroups {
   const areas = Map.groupBy(files, (file) =>
-    isSlow(file) || LARGE.test(file) || NEEDS_OWN_PROCESS.test(readFileSync(path.join(root, file), "utf8"))
+    isSlow(file) ||
+    LARGE.test(file) ||
+    NEEDS_OWN_PROCESS.test(readFileSync(path.join(root, file), "utf8"))
       ? file
       : (AREA.exec(file)?.[0] ?? file),
   );

@@ -6,25 +6,27 @@ import { describe, it } from "node:test";
 import { createClient, createWorker, task } from "@baton/sdk";
 
 import { aServer } from "./cli.ts";
+import { suiteCleanup } from "./suite.ts";
 
 describe("one connection", () => {
+  const cleanup = suiteCleanup();
+
   it("carries 50,000 rounds of enqueue and result", async (t) => {
-    const { address } = await aServer(t);
+    const { address } = await aServer(cleanup);
     let runCount = 0;
     const echo = task({ name: "echo", run: (n: number) => ((runCount += 1), n) });
     const worker = createWorker({ address, tasks: [echo], slots: 100 });
+    cleanup.after(() => worker.stop());
     await worker.start();
     const client = createClient({ address });
+    cleanup.after(() => client.close());
     const connect = t.mock.method(http2, "connect");
 
     const loop = async () => {
       for (let n = 0; n < 500; n += 1)
         assert.equal(await (await client.enqueue(echo, n)).result(), n);
     };
-    await Promise.all(Array.from({ length: 100 }, loop)).finally(async () => {
-      client.close();
-      await worker.stop();
-    });
+    await Promise.all(Array.from({ length: 100 }, loop));
 
     assert.deepEqual([runCount, connect.mock.callCount()], [50_000, 1]);
   });

@@ -106,7 +106,7 @@ describe("a client on a lossy network", () => {
     proxy.faults.push(...FAULTS.flatMap((fault) => [fault, "none" as const]));
 
     const { acceptedCount } = await client.submitStream(
-      Array(20).fill({ task: "plain", input: mark }),
+      Array.from({ length: 20 }, () => ({ task: "plain", input: mark })),
       { batchJobs: 2 },
     );
 

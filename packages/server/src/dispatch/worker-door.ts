@@ -197,7 +197,10 @@ export class WorkerDoor {
       if (hello.held.length > 0) {
         await secrets.resume(await withRetry(db, () => secretInputs(db, namespaceId, hello.held)));
       }
-      const held = hello.held.map((ref) => ({ ...ref, isTimedFromLease: hello.connection === 0 }));
+      const held =
+        hello.connection === 0
+          ? hello.held.map((ref) => ({ ...ref, isTimedFromLease: true }))
+          : hello.held;
       await workers.join(session, tasks, queues, held, (stale) =>
         onWelcome({
           leaseMs: remainingLeaseMs(leaseMs, this.#options.renewedAgoMs()),

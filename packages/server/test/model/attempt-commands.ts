@@ -214,8 +214,13 @@ export const attach = fc
           isRepeat,
         );
 
-        if (worker.isGone || newer > 0 || (newer === 0 && isRepeat)) {
-          Object.assign(worker, { connection, isDetached: false, isGone: false });
+        if (connection === 0 || worker.isGone || newer > 0 || (newer === 0 && isRepeat)) {
+          // 0: a worker that does not count its connections.
+          Object.assign(worker, {
+            connection: connection || worker.connection + 1,
+            isDetached: false,
+            isGone: false,
+          });
           assert.deepEqual(key, keyOf(tables, model, number));
         } else {
           assert.equal(key, undefined);
