@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 
 import type { Run, StepDefinition, WorkflowDefinition } from "@baton/sdk";
 
-import { RETRY_LATER } from "./jobs.ts";
+import { readJob, RETRY_LATER } from "./jobs.ts";
 import { WAIT } from "./release.ts";
 import { eventually, LATER_MS, type Site, type Work } from "./upgrade.ts";
 
@@ -226,7 +226,13 @@ async function leaveRun(site: Site, name: string, one: RunCase): Promise<Work> {
   await one.halt?.(site, id);
   return {
     name: `a run halted in ${name}`,
-    read: async () => [await runs.get(id), await workflows.get(name), site.calls(name)],
+    read: async () => {
+      const run = await runs.get(id);
+      const jobs = run.steps.flatMap(({ jobId }) =>
+        jobId === undefined ? [] : [readJob(site.client.job(jobId))],
+      );
+      return [run, await Promise.all(jobs), await workflows.get(name), site.calls(name)];
+    },
     finish: async () => {
       await one.resume?.(site, id);
       const { state, output } = await runs.wait(id, WAIT);
