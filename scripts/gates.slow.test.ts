@@ -579,9 +579,9 @@ describe("npm test", () => {
   const cases = {
     "a failing test": {
       text: 'import { it } from "node:test";\nit("fails", () => {\n  throw new Error("boom");\n});\n',
-      says: /fail 1/,
+      says: /1 failed/,
     },
-    "a file without a test": { text: "export {};\n", says: /found none in .*zz-planted/ },
+    "a file without a test": { text: "export {};\n", says: /zz-planted.*no test ran/ },
     "nothing to run": { text: undefined, says: /No test file matches zz-planted/ },
   };
   for (const [name, { text, says }] of Object.entries(cases)) {
