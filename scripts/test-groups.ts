@@ -17,7 +17,7 @@ const LARGE = /\/isolation\.test\.ts$/;
 const AREA = /^(packages\/server\/(test|src\/(api|cli|domain))|packages\/\w+|\w+)/;
 /** Signs that a file changes its process, or has hooks that would apply to the whole group. */
 const NEEDS_OWN_PROCESS =
-  /process\.env\[.*\] = |process\.(chdir|umask|memoryUsage)|useOwnServer|OTEL_|^(before|after)(Each)?\(|^(const .* = )?(await |suiteCleanup)/m;
+  /process\.env\[.*\] = |process\.(chdir|umask|memoryUsage)|useOwnServer|loadTasks|OTEL_|^(before|after)(Each)?\(|^(const .* = )?(await |suiteCleanup)/m;
 
 export interface TestGroups {
   /** What to run: files as they are, and one for each group. */
