@@ -13,6 +13,7 @@ import { serveMetrics } from "@baton/sdk/metrics";
 import { parse } from "yaml";
 
 import { freePorts } from "../packages/server/src/cli/cluster/free-ports.ts";
+import { installPackage } from "../packages/server/test/install-package.ts";
 import { aProgramLog } from "../packages/server/test/program-log.ts";
 import { anEmbeddedServer } from "./server-process.ts";
 import { aStage } from "./stage.ts";
@@ -21,7 +22,6 @@ const DEPLOY = path.resolve(import.meta.dirname, "../deploy");
 const RULES = path.join(DEPLOY, "prometheus/baton.rules.yml");
 /** Above the two scrapes that a rate needs. */
 const DATA_MS_MAX = 10 * 60_000;
-const INSTALL_MS_MAX = 4 * 60_000;
 
 const hasPrometheus = findPrometheus();
 if (!hasPrometheus) {
@@ -108,18 +108,7 @@ const FILE_IN: Readonly<Record<string, string>> = {
 /** On Debian it is installed where that is possible. */
 function findPrometheus(): boolean {
   const isThere = (): boolean => spawnSync("promtool", ["--version"]).status === 0;
-  if (isThere()) return true;
-  if (process.getuid?.() !== 0) return false;
-  process.stderr.write("Installing Prometheus for the tests of deploy/ …\n");
-  const apt = (...args: readonly string[]) =>
-    // Without starting it as a service.
-    spawnSync("apt-get", args, {
-      stdio: "ignore",
-      timeout: INSTALL_MS_MAX,
-      env: { ...process.env, RUNLEVEL: "1", DEBIAN_FRONTEND: "noninteractive" },
-    });
-  apt("update");
-  apt("install", "--yes", "--no-install-recommends", "prometheus");
+  if (!isThere()) installPackage("prometheus");
   return isThere();
 }
 

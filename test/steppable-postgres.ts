@@ -1,16 +1,16 @@
 /** A PostgreSQL whose clock a test sets forward and back, by libfaketime. */
-import { execFile, spawn } from "node:child_process";
+import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { globSync } from "node:fs";
 import { chmod, chown, mkdtemp, rm, writeFile } from "node:fs/promises";
 import os from "node:os";
 import path from "node:path";
-import { promisify } from "node:util";
 
 import { postgresBinaries } from "../packages/server/src/postgres/binaries.ts";
 import { openDataDirectory } from "../packages/server/src/postgres/data-directory.ts";
 import { startEmbeddedPostgres } from "../packages/server/src/postgres/embedded.ts";
 import { databaseUrl } from "../packages/server/test/database.ts";
+import { installPackage } from "../packages/server/test/install-package.ts";
 import { aProgramLog } from "../packages/server/test/program-log.ts";
 import { onServer } from "../packages/server/test/run-postgres.ts";
 import type { Stage } from "./stage.ts";
@@ -77,16 +77,11 @@ export async function aSteppablePostgres(
 }
 
 /** Finds libfaketime, and installs Debian's package where that is possible. @returns undefined where it is not */
-export async function fakeTimeLibrary(): Promise<string | undefined> {
+export function fakeTimeLibrary(): string | undefined {
   const find = (): string | undefined => globSync("/usr/lib/*/faketime/libfaketime.so.1")[0];
-  const found = find();
-  if (found !== undefined || process.getuid?.() !== 0) return found;
-  await promisify(execFile)("apt-get", ["install", "--yes", "libfaketime"], {
-    timeout: INSTALL_MS_MAX,
-  }).catch(() => undefined);
+  if (find() === undefined) installPackage("libfaketime");
   return find();
 }
 
 const ANSWER_MS_MAX = 120_000;
-const INSTALL_MS_MAX = 5 * 60_000;
 const CLOCK_FILE_BYTES = 16;

@@ -18,7 +18,7 @@ const DAY_S = 24 * 60 * 60;
 const RESUME_MS_MAX = 10 * 60_000;
 
 test("PostgreSQL's clock is set", async (t) => {
-  const library = await fakeTimeLibrary();
+  const library = fakeTimeLibrary();
   if (library === undefined) return t.skip("libfaketime is missing and cannot be installed here");
   const stage = aStage(t);
   const postgres = await aSteppablePostgres(stage, library);

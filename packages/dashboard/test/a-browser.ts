@@ -1,13 +1,13 @@
 /** Chromium as the operating system has it; installed where that is possible. */
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
 import { accessSync, constants } from "node:fs";
 import { delimiter, join } from "node:path";
 
 import { type Browser, chromium } from "playwright-core";
 
+import { installPackage } from "../../server/test/install-package.ts";
+
 const NAMES = ["chromium", "chromium-browser", "google-chrome", "google-chrome-stable"];
-const INSTALL_MS_MAX = 4 * 60_000;
 
 /**
  * Why tests that need a browser are skipped; undefined where there is one. Starts nothing: a test run whose tests are filtered
@@ -16,7 +16,8 @@ const INSTALL_MS_MAX = 4 * 60_000;
  * @throws Error in CI when there is none and none can be installed
  */
 export function whyNoBrowser(): string | undefined {
-  if ((findBrowser() ?? installBrowser()) !== undefined) return undefined;
+  if (findBrowser() === undefined) installPackage("chromium");
+  if (findBrowser() !== undefined) return undefined;
   if (process.env["CI"] === "true") throw new Error("Expected Chromium on PATH; found none.");
   return "there is no Chromium here";
 }
@@ -46,15 +47,4 @@ function isExecutable(path: string): boolean {
   } catch {
     return false;
   }
-}
-
-/** Only on Debian and as root: installing packages needs both. */
-function installBrowser(): string | undefined {
-  if (process.getuid?.() !== 0 || !isExecutable("/usr/bin/apt-get")) return undefined;
-  process.stderr.write("Installing Chromium for the tests of the dashboard …\n");
-  const apt = (...args: string[]) =>
-    spawnSync("apt-get", args, { stdio: "ignore", timeout: INSTALL_MS_MAX });
-  apt("update");
-  apt("install", "--yes", "--no-install-recommends", "chromium");
-  return findBrowser();
 }

@@ -64,7 +64,7 @@ const wrongKinds: readonly (readonly [string, (client: Client) => Promise<unknow
     /^filter\.createdAfter must be a valid Date, got "2026-01-01"$/,
   ],
   ["an id", (c) => c.getJob(loose(7)), /^jobId must be a string, got 7$/],
-  ["a limit", (c) => c.listJobs({}, { limit: loose("5") }), /^limit must be an .*, got "5"$/],
+  ["a limit", (c) => c.listJobs({}, { limit: loose("5") }), /^limit must be an? .*, got "5"$/],
   ["a filter", (c) => c.cancelMany(loose(null)), /^a filter must be an object, got null$/],
   ["options", (c) => c.enqueue("t", 1, loose("high")), /^options must be an object, got "high"$/],
   [
