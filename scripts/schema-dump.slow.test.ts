@@ -11,7 +11,7 @@ describe("describeSchema", () => {
   const cleanup = suiteCleanup();
   let text: string;
   before(async () => {
-    text = await describeSchema(await aDatabase(cleanup));
+    text = await describeSchema(await aDatabase(cleanup, { partitions: "all" }));
   });
 
   it("gives a text that makes the same schema again", async (t) => {
@@ -23,7 +23,7 @@ describe("describeSchema", () => {
   });
 
   it("does not change with partitions that are made at run time, nor with rows", async (t) => {
-    const database = await aDatabase(t);
+    const database = await aDatabase(t, { partitions: "all" });
 
     await database.query(sql`select baton.partition_ensure(9)`);
     await database.query(sql`insert into baton.namespace (name) values ('other')`);
@@ -61,7 +61,7 @@ describe("describeSchema", () => {
     ],
   ] as const) {
     it(`shows ${name}`, async (t) => {
-      const database = await aDatabase(t);
+      const database = await aDatabase(t, { partitions: "all" });
 
       await database.query(new Statement([change], []));
 
@@ -90,7 +90,7 @@ describe("describeSchema", () => {
     ],
   ] as const) {
     it(`refuses ${name}, which it cannot describe`, async (t) => {
-      const database = await aDatabase(t);
+      const database = await aDatabase(t, { partitions: "all" });
       await database.query(new Statement([change], []));
 
       await assert.rejects(describeSchema(database), expected);

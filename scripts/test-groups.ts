@@ -11,8 +11,6 @@ import { isSlow } from "./test-files.ts";
 
 /** Of a group: enough to save most loading, and few enough to keep every core busy to the end. */
 const FILES_MAX = 20;
-/** As long as a whole group. */
-const LARGE = /\/isolation\.test\.ts$/;
 /** Files of one area load the same modules. */
 const AREA = /^(packages\/server\/(test|src\/(api|cli|domain))|packages\/\w+|\w+)/;
 /** Signs that a file changes its process, or has hooks that would apply to the whole group. */
@@ -29,9 +27,7 @@ export interface TestGroups {
 /** @param files relative to `root` */
 export function groupTests(root: string, files: readonly string[]): TestGroups {
   const areas = Map.groupBy(files, (file) =>
-    isSlow(file) ||
-    LARGE.test(file) ||
-    NEEDS_OWN_PROCESS.test(readFileSync(path.join(root, file), "utf8"))
+    isSlow(file) || NEEDS_OWN_PROCESS.test(readFileSync(path.join(root, file), "utf8"))
       ? file
       : (AREA.exec(file)?.[0] ?? file),
   );

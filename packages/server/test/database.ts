@@ -1,5 +1,5 @@
 /**
- * Databases for tests: real PostgreSQL, one migrated template for the whole run, a clone for each test that asks.
+ * Databases for tests: real PostgreSQL, migrated templates for the whole run, a clone for each test that asks.
  *
  * `npm test` starts one server and passes it on in BATON_TEST_POSTGRES. A test file that is run by hand starts its
  * own and stops it at the end.
@@ -13,26 +13,48 @@ import type pg from "pg";
 
 import { openDatabase, type Database, type DatabaseOptions } from "../src/store/db.ts";
 import { migrate } from "../src/store/migrate.ts";
+import { sql } from "../src/store/sql.ts";
 import { onServer, startTestPostgres, TEST_POSTGRES, type TestPostgres } from "./run-postgres.ts";
 
 /** A test, or what collects the cleanups of a suite. */
 type Cleanup = { readonly after: (cleanup: () => Promise<void>) => void };
 
+type Partitions = "few" | "all";
+
 const MIGRATIONS = path.resolve(import.meta.dirname, "../migrations");
 const TEMPLATE_KEY = 7_340_032;
+/** Keeps partitions for today and tomorrow only. Copying and opening those of two weeks slows every small test. */
+const FEW_PARTITIONS = sql`
+  do $$
+  declare partition regclass;
+  begin
+    for partition in
+      select oid from pg_class
+       where relispartition and relkind = 'r'
+         and substring(relname from '[0-9]{8}$') > to_char(now() + interval '1 day', 'YYYYMMDD')
+    loop
+      execute format('drop table %s', partition);
+    end loop;
+    alter function baton.partition_ensure rename to partition_ensure_all;
+    create function baton.partition_ensure(days_ahead integer) returns void
+      language sql as 'select baton.partition_ensure_all(least(days_ahead, 1))';
+  end $$`;
 
 /**
  * Gives a migrated, empty database that nobody else uses. It is dropped after the test.
  *
  * @param t the test, or the suite whose tests share the database
- * @param options of its connections; "fresh" as for lists
+ * @param options of its connections; "fresh" as for lists. `partitions`: "all" for tests of the schema and of retention
  */
 export async function aDatabase(
   t: Cleanup,
-  options: Pick<DatabaseOptions, "planning"> = {},
+  {
+    partitions = "few",
+    ...options
+  }: Pick<DatabaseOptions, "planning"> & { readonly partitions?: Partitions } = {},
 ): Promise<Database> {
   const server = await testServer();
-  const { connection, drop } = await cloneOf(server, await sharedTemplate(server));
+  const { connection, drop } = await cloneOf(server, await sharedTemplate(server, partitions));
   const database = openDatabase({
     connection,
     connectionsMax: 10,
@@ -47,10 +69,10 @@ export async function aDatabase(
   return database;
 }
 
-/** Like {@link aDatabase}, for tests that hand a connection to another process. */
+/** Like {@link aDatabase} with all partitions, for tests that hand a connection to another process. */
 export async function aDatabaseConnection(t: Cleanup): Promise<pg.ClientConfig> {
   const server = await testServer();
-  const { connection, drop } = await cloneOf(server, await sharedTemplate(server));
+  const { connection, drop } = await cloneOf(server, await sharedTemplate(server, "all"));
   t.after(drop);
   return connection;
 }
@@ -100,17 +122,16 @@ function parseConnection(text: string): pg.ClientConfig {
   return value;
 }
 
-let knownTemplate: Promise<string> | undefined;
+const templates: Partial<Record<Partitions, Promise<string>>> = {};
 
 /** The name of the migrated database. A process has one server. */
-async function sharedTemplate(server: pg.ClientConfig): Promise<string> {
-  knownTemplate ??= templateOf(server);
-  return knownTemplate;
+async function sharedTemplate(server: pg.ClientConfig, partitions: Partitions): Promise<string> {
+  return (templates[partitions] ??= templateOf(server, partitions));
 }
 
 /** Makes the template once per server and text of the migrations; a second test process waits. */
-async function templateOf(server: pg.ClientConfig): Promise<string> {
-  const name = `template_${await migrationsHash()}`;
+async function templateOf(server: pg.ClientConfig, partitions: Partitions): Promise<string> {
+  const name = `template_${partitions}_${await migrationsHash()}`;
   await onServer(server, async (client) => {
     await client.query("select pg_advisory_lock($1)", [TEMPLATE_KEY]);
     const { rowCount } = await client.query(
@@ -128,6 +149,7 @@ async function templateOf(server: pg.ClientConfig): Promise<string> {
     });
     try {
       await migrate(database);
+      if (partitions === "few") await database.query(FEW_PARTITIONS);
     } finally {
       await database.close();
     }

@@ -45,7 +45,7 @@ describe("a run that waits below one that holds a limit", () => {
   let db: Database;
   let waitingIds: readonly string[];
   before(async () => {
-    db = await aDatabase(cleanup);
+    db = await aDatabase(cleanup, { partitions: "all" });
     const aRun = await runMaker(db);
     const others = () =>
       Array.from({ length: RUNS / 2 }, () =>
@@ -98,7 +98,7 @@ describe("thousands of runs that wait for one limit", () => {
   let db: Database;
   let nextIds: readonly string[];
   before(async () => {
-    db = await aDatabase(cleanup);
+    db = await aDatabase(cleanup, { partitions: "all" });
     const aRun = await runMaker(db);
     const waiting = (count: number, length: number) =>
       Array.from({ length }, () => aRun({ limit: { key: "a", count }, isWaiting: true }));

@@ -28,7 +28,7 @@ describe("background duties", () => {
   let db: Database;
   let laneId: number;
   before(async () => {
-    db = await aDatabase(cleanup);
+    db = await aDatabase(cleanup, { partitions: "all" });
     laneId = await aLane(db);
   });
 
@@ -80,7 +80,7 @@ describe("background duties", () => {
     });
     /** The reaper of a server on a database of its own, whose clock stands still like the reaper's. */
     const aReaper = async (t: TestContext) => {
-      const own = await aDatabase(t);
+      const own = await aDatabase(t, { partitions: "all" });
       const databaseClock = await aStoppedClock(own);
       const lease = await ServerLease.take(own, IDENTITY, () => 0);
       const clock = { nowMs: 0 };

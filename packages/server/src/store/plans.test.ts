@@ -30,7 +30,7 @@ describe("a table that grew since its statistics were taken", () => {
   let workerId: number;
   let running: readonly { readonly id: string; readonly attempt: number }[];
   before(async () => {
-    db = await aDatabase(cleanup);
+    db = await aDatabase(cleanup, { partitions: "all" });
     [laneId, workerId] = [await aLane(db), await aWorker(db)];
     await jobInsert(db, [aNewJob(laneId)], false);
     await db.query(sql`analyze baton.job`);
@@ -106,7 +106,7 @@ describe("an index of ready jobs that is full of leased ones, as while a snapsho
   const cleanup = suiteCleanup();
   let db: Database;
   before(async () => {
-    db = await aDatabase(cleanup);
+    db = await aDatabase(cleanup, { partitions: "all" });
     const [laneId, workerId] = [await aLane(db), await aWorker(db)];
     const snapshot = await db.connect("report");
     cleanup.after(() => snapshot.end());
