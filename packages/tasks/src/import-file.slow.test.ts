@@ -82,6 +82,22 @@ describe("loadTasks, TypeScript projects", () => {
     assert.equal(output, "a 5");
   });
 
+  for (const type of ["module", undefined]) {
+    it(`keeps the text of functions that need no compiler, and runs the file once, in a package of type ${type}`, async () => {
+      const output = await outputOf({
+        "package.json": { type },
+        "late.ts": "export enum Late { Yes = 'late' }",
+        "tasks.ts": `
+          import { appendFileSync, readFileSync } from "node:fs";
+          appendFileSync("runs", "x");
+          const sent = () => { const two = (): number => 2; return two(); };
+          ${aTask('[Function("return " + sent)()(), readFileSync("runs"), (await import("./late.ts")).Late.Yes].join()')}`,
+      });
+
+      assert.equal(output, "a 2,x,late");
+    });
+  }
+
   it("explains a top-level await in CommonJS", async () => {
     const output = await outputOf({
       "package.json": { type: "commonjs" },

@@ -1,13 +1,15 @@
 /**
  * Imports TypeScript through tsx, with the tsconfig.json nearest to the file. The hooks stay registered, because handlers may
  * import more later. They are global, so that modules are shared with the rest of the process; one tsconfig.json applies at a time.
+ *
+ * What Node can run alone is left to Node: tsx changes the text of functions, and takes a package without "type" for CommonJS.
  */
 import { dirname } from "node:path";
 import { pathToFileURL } from "node:url";
 
+import { isNativeModule } from "./is-native-module.ts";
+
 export const TYPESCRIPT = /\.([cm]?ts|tsx)$/;
-/** How an ES module fails when it is compiled to CommonJS. */
-const NEEDS_ESM = /top-level await|No "exports" main defined|is not defined by "exports"/i;
 
 let hooks: { readonly tsconfig: string | false; remove(): Promise<void> } | undefined;
 
@@ -15,42 +17,26 @@ let hooks: { readonly tsconfig: string | false; remove(): Promise<void> } | unde
 export async function importFile(file: string): Promise<unknown> {
   const url = pathToFileURL(file).href;
   if (!TYPESCRIPT.test(file)) return importWithoutHooks(url);
+  const isNative = await isNativeModule(file);
   const { getTsconfig } = await import("get-tsconfig");
   let tsconfig: string | false;
   try {
     tsconfig = getTsconfig(dirname(file))?.path ?? false;
   } catch (cause) {
     // In production, the package that it extends is often not installed.
+    if (isNative) return importWithoutHooks(url);
     const reason = cause instanceof Error ? cause.message : String(cause);
-    return importByNode(url, new TsconfigUnreadable(reason, { cause }));
+    throw new TsconfigUnreadable(reason, { cause });
   }
   if (hooks?.tsconfig !== tsconfig) {
     await removeHooks();
     await addHooks(tsconfig);
   }
-  try {
-    return await import(url);
-  } catch (error) {
-    // Without "type" in package.json, tsx takes a file for CommonJS, while Node goes by its syntax.
-    if (error instanceof Error && NEEDS_ESM.test(error.message)) return importByNode(url, error);
-    throw error;
-  }
+  return isNative ? importWithoutHooks(url) : import(url);
 }
 
 class TsconfigUnreadable extends Error {
   override readonly name = "TsconfigUnreadable";
-}
-
-/** Node alone only strips types. @throws `failure` when that is not enough */
-async function importByNode(url: string, failure: Error): Promise<unknown> {
-  try {
-    // Node remembers a failed import by its URL.
-    return await importWithoutHooks(`${url}?stripped`);
-  } catch (error) {
-    const isUnresolved =
-      error instanceof Error && "code" in error && error.code === "ERR_MODULE_NOT_FOUND";
-    throw error instanceof SyntaxError || isUnresolved ? failure : error;
-  }
 }
 
 async function importWithoutHooks(url: string): Promise<unknown> {
