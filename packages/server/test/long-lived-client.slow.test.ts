@@ -31,8 +31,9 @@ describe("one connection", () => {
     assert.deepEqual([runCount, connect.mock.callCount()], [50_000, 1]);
   });
 
-  it("survives thousands of cancelled calls, as SDK 0.1.0 makes them", async (t) => {
-    const session = http2.connect(`http://${(await aServer(t)).address}`);
+  it("survives thousands of cancelled calls, as SDK 0.1.0 makes them", async () => {
+    const session = http2.connect(`http://${(await aServer(cleanup)).address}`);
+    cleanup.after(() => session.destroy());
     session.on("error", () => undefined);
     const headers = {
       ":method": "POST",
@@ -40,13 +41,13 @@ describe("one connection", () => {
       "content-type": "application/grpc",
     };
 
-    for (let n = 0; n < 5_000; n += 1) {
+    const cancelOne = async () => {
       const call = session.request(headers).end(Buffer.alloc(5));
       await once(call, "response");
       call.close(http2.constants.NGHTTP2_CANCEL);
-    }
+    };
+    for (let n = 0; n < 25; n += 1) await Promise.all(Array.from({ length: 200 }, cancelOne));
 
     assert.equal(session.closed || session.destroyed, false);
-    session.destroy();
   });
 });
