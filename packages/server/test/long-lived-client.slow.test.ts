@@ -8,10 +8,14 @@ import { createClient, createWorker, task } from "@baton/sdk";
 import { aServer } from "./cli.ts";
 import { suiteCleanup } from "./suite.ts";
 
+const LOOPS = 100;
+/** Several times the 1,000 resets that close a connection. BATON_TEST_REQUESTS=50000 takes minutes. */
+const ROUNDS = Math.ceil(Number(process.env["BATON_TEST_REQUESTS"] ?? 5_000) / LOOPS) * LOOPS;
+
 describe("one connection", () => {
   const cleanup = suiteCleanup();
 
-  it("carries 50,000 rounds of enqueue and result", async (t) => {
+  it(`carries ${ROUNDS} rounds of enqueue and result`, async (t) => {
     const { address } = await aServer(cleanup);
     let runCount = 0;
     const echo = task({ name: "echo", run: (n: number) => ((runCount += 1), n) });
@@ -23,12 +27,12 @@ describe("one connection", () => {
     const connect = t.mock.method(http2, "connect");
 
     const loop = async () => {
-      for (let n = 0; n < 500; n += 1)
+      for (let n = 0; n < ROUNDS / LOOPS; n += 1)
         assert.equal(await (await client.enqueue(echo, n)).result(), n);
     };
-    await Promise.all(Array.from({ length: 100 }, loop));
+    await Promise.all(Array.from({ length: LOOPS }, loop));
 
-    assert.deepEqual([runCount, connect.mock.callCount()], [50_000, 1]);
+    assert.deepEqual([runCount, connect.mock.callCount()], [ROUNDS, 1]);
   });
 
   it("survives thousands of cancelled calls, as SDK 0.1.0 makes them", async () => {
