@@ -76,7 +76,7 @@ describe("loadTasks, TypeScript projects", () => {
   it("runs a top-level await in a package without a type, as Node does", async () => {
     const output = await outputOf({
       "value.ts": "export const value: number = await 5;",
-      "tasks.ts": `import { value } from "./value.ts"; ${aTask("value")}`,
+      "tasks.ts": `import { value } from "./value.ts"; ${aTask("value").replaceAll("\n", "")}`,
     });
 
     assert.equal(output, "a 5");
