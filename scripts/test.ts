@@ -101,7 +101,7 @@ async function runWithPostgres(): Promise<number> {
   const exit = once(holder, "exit");
   const answer: unknown[] = await Promise.race([once(holder, "message"), exit]);
   if (holder.exitCode !== null) {
-    console.error("PostgreSQL for the tests did not start; the reason stands above.");
+    console.error("PostgreSQL for the tests did not start; the reason is above.");
     return 1;
   }
   Object.assign(process.env, answer[0]);

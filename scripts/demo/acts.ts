@@ -236,7 +236,7 @@ const redriven: Act = {
 
 const cancelled: Act = {
   name: "cancel",
-  what: "a running job is told to stop",
+  what: "a running job is cancelled",
   expected: "cancelled, with the reason",
   run: async (stage) => {
     const handle = await stage.client.enqueue("test_sleep", { durationMs: 600_000 });

@@ -136,7 +136,7 @@ export interface Client {
   readonly calendars: Calendars;
   /** Notifications: where they go, and which events cause them. */
   readonly channels: Channels;
-  /** Why a job, a run or a queue does not go on, what ends that, and when it will. @param name of a job or a run its id */
+  /** Why a job, run or queue is blocked, how to unblock it, and its estimated start. @param name of a job or a run its id */
   explain(kind: ExplainedKind, name: string): Promise<Explanation>;
   readonly holds: Holds;
   readonly secrets: Secrets;

@@ -39,7 +39,7 @@ export interface PauseOptions {
   readonly thenStops?: boolean | undefined;
 }
 
-/** Pauses and resumes anything. What runs goes on. */
+/** Pauses and resumes anything. Running jobs continue. */
 export interface Holds {
   /** Everything that is paused, the latest first. */
   list(): Promise<readonly Pause[]>;
@@ -58,7 +58,7 @@ export interface Explanation {
   readonly name: string;
   /** One sentence. */
   readonly summary: string;
-  /** Every reason why it does not go on. */
+  /** All wait reasons. */
   readonly holds: readonly Hold[];
   /** Jobs that wait in the queue, or that start before the job. */
   readonly waitingCount: number | undefined;

@@ -163,7 +163,7 @@ export interface Runs {
   /** @throws BatonError run_not_found, run_finished */
   resume(id: string): Promise<void>;
   /**
-   * Stops the steps, and then runs the steps for the end. A second call stops these too.
+   * Stops the steps, and then runs the `finally` steps. A second call stops these too.
    *
    * @throws BatonError run_not_found, run_finished
    */

@@ -59,7 +59,7 @@ describe("test_sleep", () => {
     it(`fails attempt ${attempt} when told to fail ${failTimes} times`, async () => {
       await assert.rejects(
         run(testSleepTask(), { durationMs: 0, failTimes }, testContext({ attempt })),
-        transient(/was told to fail/),
+        transient(/failed: failTimes/),
       );
     });
   }
@@ -78,7 +78,7 @@ describe("test_sleep", () => {
   it("fails for good when told to die", async () => {
     await assert.rejects(
       run(testSleepTask(), { durationMs: 0, dies: true }),
-      endsForGood("told_to_fail", /told to die/),
+      endsForGood("told_to_fail", /dies is set/),
     );
   });
 

@@ -68,9 +68,9 @@ export function testSleepTask() {
         }
       }
       const { attempt } = ctx.job;
-      if (dies) throw fatal("told_to_fail", "It was told to die.");
+      if (dies) throw fatal("told_to_fail", "Failed permanently: dies is set.");
       if (attempt <= failTimes) {
-        throw new Error(`Attempt ${attempt} was told to fail, as the first ${failTimes} are.`);
+        throw new Error(`Attempt ${attempt} failed: failTimes is ${failTimes}.`);
       }
       return { sleptMs: Math.round(performance.now() - startedAtMs), attempt };
     },

@@ -29,7 +29,7 @@ const WORDS = {
     title: "Cancel these jobs?",
     action: "Cancel them",
     none: "No unfinished job matches.",
-    effect: "Jobs that wait never start. Those that run are told to stop.",
+    effect: "Waiting jobs never start. Running jobs are aborted.",
   },
 } as const;
 
@@ -148,7 +148,7 @@ function Question({ kind, data, isSent, onClose, onConfirm }: QuestionProps) {
         )}
       </ul>
       {kind === "cancel" && <Field label="Reason (optional)" value={reason} onChange={setReason} />}
-      {mustType && <Field label={`Type ${count} to go on`} value={typed} onChange={setTyped} />}
+      {mustType && <Field label={`Type ${count} to continue`} value={typed} onChange={setTyped} />}
       <div className={styles.buttons}>
         <Button onClick={onClose}>Back</Button>
         <Button

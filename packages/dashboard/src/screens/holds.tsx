@@ -72,7 +72,7 @@ export function RunHolds({ run }: { readonly run: Run }) {
   const holds = data?.holds.filter(({ kind }) => kind !== "approval_awaited") ?? [];
   return (
     <HoldList
-      title="Why it does not go on"
+      title="Wait reasons"
       held={{ run: run.id, workflow: run.workflow }}
       holds={isOn ? holds : []}
     />

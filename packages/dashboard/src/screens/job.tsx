@@ -91,7 +91,7 @@ function StepLink({ runId, step }: { readonly runId: string; readonly step: Job[
 function Trouble({ job }: { readonly job: JobWithAttempts }) {
   const { error, state, cancelReason, cancelRequestedAt } = job;
   if (state === "cancelled" || (state === "running" && cancelRequestedAt !== null)) {
-    const title = state === "cancelled" ? "Cancelled" : "Its worker was told to stop it";
+    const title = state === "cancelled" ? "Cancelled" : "Cancellation requested";
     return (
       <Note look="plain" title={title}>
         <p>{visibleText(cancelReason ?? "No reason was given.")}</p>
@@ -167,7 +167,7 @@ function Actions({ job }: { readonly job: JobWithAttempts }) {
           title={`Cancel this ${job.task} job?`}
           consequence={
             job.state === "running"
-              ? `It runs on ${job.worker ?? "a worker"}, which is told to stop it.`
+              ? `It runs on ${job.worker ?? "a worker"}, which will abort it.`
               : "It has not started, and never will."
           }
           action="Cancel the job"

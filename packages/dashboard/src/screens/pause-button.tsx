@@ -11,13 +11,14 @@ import styles from "./pause-button.module.css";
 
 /** What a pause does, for the user who is about to begin it. */
 const CONSEQUENCES: Readonly<Record<PauseTarget["kind"], string>> = {
-  namespace: "No job, run or schedule of this namespace starts anything new. What runs goes on.",
-  queue: "Jobs that run go on. No other job of this queue starts.",
-  task: "Jobs that run go on. No other job of this task starts, in any queue.",
-  workflow: "Running steps go on. Its runs start no other step, and new runs wait.",
-  run: "Running steps go on. No other step starts.",
-  schedule: "Jobs that run go on. Ticks that fall into the pause are skipped.",
-  key: "Jobs that run go on. No other job with this value starts.",
+  namespace:
+    "No job, run or schedule of this namespace starts anything new. Running jobs continue.",
+  queue: "Running jobs continue. No other job of this queue starts.",
+  task: "Running jobs continue. No other job of this task starts, in any queue.",
+  workflow: "Running steps continue. Its runs start no other step, and new runs wait.",
+  run: "Running steps continue. No other step starts.",
+  schedule: "Running jobs continue. Ticks that fall into the pause are skipped.",
+  key: "Running jobs continue. No other job with this value starts.",
   worker: "It finishes the jobs that it runs, and gets no others. Other workers take them.",
 };
 

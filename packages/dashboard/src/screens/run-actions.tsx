@@ -75,7 +75,7 @@ export function RunActions({ details: { run, input } }: { readonly details: RunD
       {asked === "pause" && (
         <ReasonDialog
           title={`Pause this run of ${name}?`}
-          consequence="Running steps go on. No other step starts until someone resumes the run."
+          consequence="Running steps continue. No other step starts until someone resumes the run."
           action="Pause"
           onClose={close}
           onConfirm={(reason) => mutate({ kind: "pause", reason })}
@@ -84,7 +84,7 @@ export function RunActions({ details: { run, input } }: { readonly details: RunD
       {asked === "cancel" && (
         <ReasonDialog
           title={`Cancel this run of ${name}?`}
-          consequence="Its running steps are told to stop. Then its steps for the end run, if it has any; cancel again to stop these, too."
+          consequence="Its running steps are cancelled. Then its finally steps run, if it has any; cancel again to stop these, too."
           action="Cancel the run"
           isDanger
           onClose={close}

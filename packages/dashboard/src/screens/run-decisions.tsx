@@ -62,7 +62,7 @@ function Decide({ runId, step }: { readonly runId: string; readonly step: RunSte
           title={`${asked} ${name}?`}
           consequence={
             isApproved
-              ? "The run goes on. This cannot be taken back."
+              ? "The run continues. This cannot be undone."
               : `${name} fails, and the run with it unless the step is optional.`
           }
           action={asked}

@@ -96,7 +96,7 @@ function Trouble({ run }: { readonly run: Run }) {
     return (
       <Note look="warning" title={visibleText(pause.reason ?? "Paused")}>
         <p>
-          Paused by {visibleText(pause.by)} <Time at={pause.at} />. Running steps go on; no other
+          Paused by {visibleText(pause.by)} <Time at={pause.at} />. Running steps continue; no other
           step starts.
         </p>
       </Note>

@@ -57,7 +57,7 @@ export function StepActions({ runId, step }: { readonly runId: string; readonly 
       {asked === "skip" && (
         <ChangeDialog
           title={`Skip ${name}?`}
-          consequence={`The run goes on as if ${name} had succeeded without an output.${isRunning ? " What it runs is stopped." : ""}`}
+          consequence={`The run continues as if ${name} had succeeded without an output.${isRunning ? " What it runs is stopped." : ""}`}
           action="Skip the step"
           isDanger={isRunning}
           onClose={close}

@@ -216,7 +216,7 @@ class StreamWorker implements Worker {
       onStop: (stops) => this.#attempts.stop(stops),
       onWritable: () => this.#planFlush(),
       onDrainWanted: () => {
-        this.#settings.logger.info("told to stop by an operator; finishing running jobs");
+        this.#settings.logger.info("drain requested by an operator; finishing running jobs");
         void this.drain();
       },
       onDrained: () => this.#checkDone(),

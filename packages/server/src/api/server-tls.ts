@@ -208,7 +208,7 @@ const REFUSALS: ReadonlyMap<string, string> = new Map([
     "ERR_SSL_SSL/TLS_ALERT_CERTIFICATE_UNKNOWN",
     "the client does not accept the server's certificate",
   ],
-  ["ERR_TLS_HANDSHAKE_TIMEOUT", "the client did not finish the handshake in time"],
+  ["ERR_TLS_HANDSHAKE_TIMEOUT", "the handshake timed out"],
   [
     "ECONNRESET",
     "the client closed the connection during the handshake; perhaps it does not accept the certificate",

@@ -85,7 +85,7 @@ async function firstOf(
   }
   throw refusal(
     "wrong_signature",
-    "The token is not signed by a key that this server trusts, or its algorithm does not fit the key.",
+    "The token is not signed by a key that this server trusts, or its algorithm does not match the key.",
   );
 }
 

@@ -39,7 +39,7 @@ export function createSendEmail(addresses: ChannelAddresses): SendEmail {
     });
     const deadline = AbortSignal.any([signal, AbortSignal.timeout(SEND_MS_MAX)]);
     const end = Promise.withResolvers<never>();
-    deadline.addEventListener("abort", () => end.reject(new Error("no answer in time")));
+    deadline.addEventListener("abort", () => end.reject(new Error("timed out")));
     try {
       const sending = transport.sendMail({
         from: channel.from,

@@ -72,7 +72,7 @@ export async function runServer(
   await running.systemWorker?.stop();
   const hasStopped = await stopServer(server, (step) => logger.debug(step));
   if (!hasStopped.withinMs) {
-    logger.error({ step: hasStopped.step }, "did not stop in time");
+    logger.error({ step: hasStopped.step }, "shutdown timed out");
     await endHard(server.dataDirectory);
   }
   logger.info("stopped");

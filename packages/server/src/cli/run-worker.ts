@@ -214,7 +214,7 @@ async function drain(
   const drained = worker.drain();
   const timeoutMs = settings.drainTimeoutMs ?? DRAIN_MS_BY_REASON.get(reason);
   if (timeoutMs === undefined || (await endsWithin(timeoutMs, drained))) return;
-  logger.warn({ timeoutMs }, "running jobs were not finished in time; they start elsewhere");
+  logger.warn({ timeoutMs }, "drain timed out; running jobs restart elsewhere");
   await worker.stop();
 }
 

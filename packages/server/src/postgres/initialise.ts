@@ -106,7 +106,7 @@ async function runInitdb(
   }
   await appendFile(
     path.join(pgdata, "postgresql.conf"),
-    "\n# Baton's settings. What stands below this line wins over them.\ninclude_if_exists = '../baton.conf'\n",
+    "\n# Baton's settings. Lines below this one override them.\ninclude_if_exists = '../baton.conf'\n",
     { flush: true },
   );
 }

@@ -152,7 +152,7 @@ export async function answerWithin<Result>(
 
 /** Closes a connection without a goodbye. The call that waits for its answer hears that it is broken. */
 export function breakOff(client: Client): void {
-  client.connection.stream.destroy(new Error("Connection terminated: no answer came in time"));
+  client.connection.stream.destroy(new Error("Connection terminated: timed out"));
 }
 
 function bytesOf(client: Client): { readonly read: number; readonly written: number } {

@@ -279,7 +279,7 @@ function pendingOf(
         "invalid_config",
         `Migration ${migration.name} was applied on ${migration.appliedAt.toISOString()} with another text than ` +
           `${file === undefined ? "the missing file" : file.name} has. An applied migration must not be edited: ` +
-          "put the file back as it was, and the change into a new file. (A throw-away database can be made anew.)",
+          "restore the file, and put the change into a new one. (A temporary database can be recreated.)",
         { migration: migration.name },
       );
     }

@@ -89,8 +89,7 @@ export async function withinMs<Result>(work: Promise<Result>, waitMsMax: number)
   if (waitMsMax === Number.POSITIVE_INFINITY) return work;
   const late = Promise.withResolvers<never>();
   const timer = setTimeout(
-    () =>
-      late.reject(new AppError("unavailable", "The database has not answered in time. Try again.")),
+    () => late.reject(new AppError("unavailable", "The database timed out. Try again.")),
     // Below zero after a sleep that took longer than it should.
     Math.max(0, waitMsMax),
   );

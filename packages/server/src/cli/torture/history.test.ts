@@ -68,7 +68,7 @@ describe("checkHistory", () => {
     {
       name: "a job that is live and finished",
       history: aHistory({ liveIds: ["a"] }),
-      found: "a job stands in one table, once: 2 rows",
+      found: "a job is in exactly one table: 2 rows",
     },
     {
       name: "a submission that made two jobs",

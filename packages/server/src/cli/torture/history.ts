@@ -45,7 +45,7 @@ export interface RecordedAttempt {
 
 export const RULES = [
   "an accepted job is listed once, and has ended well",
-  "a job stands in one table, once",
+  "a job is in exactly one table",
   "a submission makes one job",
   "all submissions with one key lead to one job",
   "a fence is given to one handler",
@@ -98,7 +98,7 @@ function hasGoodEnd({ state, mayEndAs = ["succeeded"] }: ListedJob): boolean {
 }
 
 function checkTables({ liveIds, finishedIds }: History): Violation[] {
-  const rule = "a job stands in one table, once";
+  const rule = "a job is in exactly one table";
   return [...grouped([...liveIds, ...finishedIds], (id) => id)]
     .filter(([, rows]) => rows.length > 1)
     .map(([jobId, rows]) => ({ rule, jobId, what: `${rows.length} rows` }));

@@ -81,7 +81,7 @@ export interface Explanation {
   name: string;
   /** One sentence. */
   summary: string;
-  /** Every reason why it does not go on. */
+  /** All wait reasons. */
   holds: Hold[];
   /** Jobs that wait in the queue, or that start before the job. */
   waitingCount?:
@@ -869,7 +869,7 @@ export const HoldServiceService = {
     responseSerialize: (value: ListHoldsResponse): Buffer => Buffer.from(ListHoldsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListHoldsResponse => ListHoldsResponse.decode(value),
   },
-  /** Nothing new starts there. What runs goes on. */
+  /** Nothing new starts there. Running jobs continue. */
   pause: {
     path: "/baton.v1.HoldService/Pause" as const,
     requestStream: false as const,
@@ -888,7 +888,7 @@ export const HoldServiceService = {
     responseSerialize: (value: ResumeResponse): Buffer => Buffer.from(ResumeResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ResumeResponse => ResumeResponse.decode(value),
   },
-  /** Why a job, a run or a queue does not go on, what ends that, and when it will. */
+  /** Why a job, run or queue is blocked, how to unblock it, and its estimated start. */
   explain: {
     path: "/baton.v1.HoldService/Explain" as const,
     requestStream: false as const,
@@ -903,10 +903,10 @@ export const HoldServiceService = {
 export interface HoldServiceServer extends UntypedServiceImplementation {
   /** Everything that is paused, the latest first. */
   list: handleUnaryCall<ListHoldsRequest, ListHoldsResponse>;
-  /** Nothing new starts there. What runs goes on. */
+  /** Nothing new starts there. Running jobs continue. */
   pause: handleUnaryCall<PauseRequest, Pause>;
   resume: handleUnaryCall<ResumeRequest, ResumeResponse>;
-  /** Why a job, a run or a queue does not go on, what ends that, and when it will. */
+  /** Why a job, run or queue is blocked, how to unblock it, and its estimated start. */
   explain: handleUnaryCall<ExplainRequest, Explanation>;
 }
 
@@ -927,7 +927,7 @@ export interface HoldServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListHoldsResponse) => void,
   ): ClientUnaryCall;
-  /** Nothing new starts there. What runs goes on. */
+  /** Nothing new starts there. Running jobs continue. */
   pause(request: PauseRequest, callback: (error: ServiceError | null, response: Pause) => void): ClientUnaryCall;
   pause(
     request: PauseRequest,
@@ -955,7 +955,7 @@ export interface HoldServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ResumeResponse) => void,
   ): ClientUnaryCall;
-  /** Why a job, a run or a queue does not go on, what ends that, and when it will. */
+  /** Why a job, run or queue is blocked, how to unblock it, and its estimated start. */
   explain(
     request: ExplainRequest,
     callback: (error: ServiceError | null, response: Explanation) => void,

@@ -3458,7 +3458,7 @@ export const RunServiceService = {
     responseSerialize: (value: ListRunsResponse): Buffer => Buffer.from(ListRunsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListRunsResponse => ListRunsResponse.decode(value),
   },
-  /** Starts no further steps. Running steps go on. */
+  /** Starts no further steps. Running steps continue. */
   pause: {
     path: "/baton.v1.RunService/Pause" as const,
     requestStream: false as const,
@@ -3477,7 +3477,7 @@ export const RunServiceService = {
     responseSerialize: (value: ResumeRunResponse): Buffer => Buffer.from(ResumeRunResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ResumeRunResponse => ResumeRunResponse.decode(value),
   },
-  /** Stops the steps, and then runs the steps for the end. A second call stops these too. */
+  /** Stops the steps, and then runs the `finally` steps. A second call stops these too. */
   cancel: {
     path: "/baton.v1.RunService/Cancel" as const,
     requestStream: false as const,
@@ -3554,10 +3554,10 @@ export interface RunServiceServer extends UntypedServiceImplementation {
   listLogs: handleUnaryCall<ListRunLogsRequest, ListRunLogsResponse>;
   /** Newest first, without inputs, outputs and steps. */
   list: handleUnaryCall<ListRunsRequest, ListRunsResponse>;
-  /** Starts no further steps. Running steps go on. */
+  /** Starts no further steps. Running steps continue. */
   pause: handleUnaryCall<PauseRunRequest, PauseRunResponse>;
   resume: handleUnaryCall<ResumeRunRequest, ResumeRunResponse>;
-  /** Stops the steps, and then runs the steps for the end. A second call stops these too. */
+  /** Stops the steps, and then runs the `finally` steps. A second call stops these too. */
   cancel: handleUnaryCall<CancelRunRequest, CancelRunResponse>;
   /** Tells a run something that one of its steps waits for, now or later. */
   signal: handleUnaryCall<SignalRunRequest, SignalRunResponse>;
@@ -3668,7 +3668,7 @@ export interface RunServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListRunsResponse) => void,
   ): ClientUnaryCall;
-  /** Starts no further steps. Running steps go on. */
+  /** Starts no further steps. Running steps continue. */
   pause(
     request: PauseRunRequest,
     callback: (error: ServiceError | null, response: PauseRunResponse) => void,
@@ -3699,7 +3699,7 @@ export interface RunServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ResumeRunResponse) => void,
   ): ClientUnaryCall;
-  /** Stops the steps, and then runs the steps for the end. A second call stops these too. */
+  /** Stops the steps, and then runs the `finally` steps. A second call stops these too. */
   cancel(
     request: CancelRunRequest,
     callback: (error: ServiceError | null, response: CancelRunResponse) => void,

@@ -118,7 +118,7 @@ function outcomeOf({
         kind: "snoozed",
         delayMs: Math.round((callbackAfterSeconds ?? 0) * 1_000),
         // The worker gets it back with the task.
-        error: { code: "IN_PROGRESS", message: reasonForIncompletion ?? "It goes on.", stack },
+        error: { code: "IN_PROGRESS", message: reasonForIncompletion ?? "In progress.", stack },
       };
   }
 }
