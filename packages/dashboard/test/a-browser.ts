@@ -7,7 +7,9 @@ import { type Browser, chromium } from "playwright-core";
 
 import { installPackage } from "../../server/test/install-package.ts";
 
-const NAMES = ["chromium", "chromium-browser", "google-chrome", "google-chrome-stable"];
+/** The headless shell takes half the CPU time: the full browser draws its own interface for every context. */
+const PACKAGES = ["chromium-headless-shell", "chromium"];
+const NAMES = [...PACKAGES, "chromium-browser", "google-chrome", "google-chrome-stable"];
 
 /**
  * Why tests that need a browser are skipped; undefined where there is one. Starts nothing: a test run whose tests are filtered
@@ -16,7 +18,7 @@ const NAMES = ["chromium", "chromium-browser", "google-chrome", "google-chrome-s
  * @throws Error in CI when there is none and none can be installed
  */
 export function whyNoBrowser(): string | undefined {
-  if (findBrowser() === undefined) installPackage("chromium");
+  for (const name of PACKAGES) if (findBrowser() === undefined) installPackage(name);
   if (findBrowser() !== undefined) return undefined;
   if (process.env["CI"] === "true") throw new Error("Expected Chromium on PATH; found none.");
   return "there is no Chromium here";

@@ -69,7 +69,11 @@ export async function aKafka(cleanup: {
   };
   const start = async (): Promise<void> => {
     const { stdio } = log;
-    const started = spawn("java", ["-Xmx256m", "-cp", classes, "kafka.Kafka", file], { stdio });
+    const started = spawn(
+      "java",
+      ["-Xmx256m", "-XX:TieredStopAtLevel=1", "-cp", classes, "kafka.Kafka", file],
+      { stdio },
+    );
     broker = started;
     const startMs = performance.now();
     while (!(await answers(port))) {

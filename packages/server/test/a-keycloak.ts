@@ -52,6 +52,8 @@ export async function aKeycloak(cleanup: {
       KC_BOOTSTRAP_ADMIN_USERNAME: "admin",
       KC_BOOTSTRAP_ADMIN_PASSWORD: "admin",
       JAVA_OPTS_KC_HEAP: "-Xmx512m",
+      // The optimising compiler costs more than it saves in so short a life.
+      JAVA_OPTS_APPEND: "-XX:TieredStopAtLevel=1",
     },
   });
   cleanup.after(async () => {
