@@ -63,7 +63,9 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
       headers: { "content-type": "application/json" },
       body,
     });
-    const { id } = (await response.json()) as { readonly id: string };
+    const text = await response.text();
+    assert(response.ok, text);
+    const { id } = JSON.parse(text) as { readonly id: string };
     return id;
   };
   const untilEnded = (id: string) => fetch(`${baton.url}/api/v1/jobs/${id}/result?waitMs=30000`);
@@ -677,15 +679,32 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
   it("shows in eight tabs at once what happens", async (test) => {
     await submit('{"task":"echo"}');
     const first = await visit(test, "/ui/jobs");
+    await first.getByRole("link", { name: "echo" }).first().waitFor();
     const others = await Promise.all(Array.from({ length: 7 }, () => first.context().newPage()));
     await Promise.all(others.map((page) => page.goto(`${baton.url}/ui/jobs?tag=tabs`)));
     await Promise.all(others.map((page) => page.getByText("No job matches").waitFor()));
 
     await submit('{"task":"echo","tags":["tabs"]}');
 
-    await Promise.all(others.map((page) => page.getByText("1 job, no more").waitFor()));
+    for (const page of others) {
+      assert.equal(await page.getByText(", no more").innerText(), "1 job, no more");
+    }
     await first.getByRole("button", { name: "Show 1 new" }).click();
     await first.getByRole("link", { name: "tabs" }).waitFor();
+  });
+
+  it("adds a new job once, also when asked again before the list is drawn", async (test) => {
+    await submit('{"task":"echo","tags":["twice"]}');
+    const page = await visit(test, "/ui/jobs?tag=twice");
+    await page.getByText("1 job, no more").waitFor();
+    await submit('{"task":"echo","tags":["twice"]}');
+
+    await page.getByRole("button", { name: "Show 1 new" }).evaluate((button: HTMLElement) => {
+      button.click();
+      button.click();
+    });
+
+    assert.equal(await page.getByText("jobs, no more").innerText(), "2 jobs, no more");
   });
 
   it("hears of changes by a stream, without asking", async (test) => {

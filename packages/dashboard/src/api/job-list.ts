@@ -104,8 +104,18 @@ function withNews(pages: JobPages, jobs: readonly Job[]): JobPages {
   return isChanged ? { ...pages, pages: next } : pages;
 }
 
+/** The latest jobs that the pages lack. */
+function newJobs({ pages }: JobPages, latest: JobPage | undefined): readonly Job[] {
+  const listed = pages.flatMap(({ items }) => items).slice(0, 2 * PAGE_ROWS);
+  const known = new Set(listed.map(({ id }) => id));
+  return latest?.items.filter(({ id }) => !known.has(id)) ?? [];
+}
+
 /** Adds jobs that came since; starts anew when there may be others between them and the list. */
-function withNewJobs(pages: JobPages, latest: JobPage, added: readonly Job[]): JobPages {
+function withNewJobs(pages: JobPages, latest: JobPage): JobPages {
+  // From these pages, and not from those that were drawn last: they may lack what was just added.
+  const added = newJobs(pages, latest);
+  if (added.length === 0) return pages;
   const [first] = pages.pages;
   if (first === undefined || (added.length === latest.items.length && latest.nextCursor !== null)) {
     return { pages: [latest], pageParams: [FIRST_PAGE] };
@@ -154,13 +164,9 @@ export function useLiveJobs(
     client.setQueryData<JobPages>(queryKey, (old) => old && withNews(old, news));
   }, [client, latest, others]);
 
-  const known = useMemo(() => new Set(jobs.slice(0, 2 * PAGE_ROWS).map(({ id }) => id)), [jobs]);
-  const added = latest?.items.filter(({ id }) => !known.has(id)) ?? [];
+  const added = useMemo(() => newJobs(pages, latest), [pages, latest]);
   const showNew = () =>
-    client.setQueryData<JobPages>(
-      queryKey,
-      (old) => old && latest && withNewJobs(old, latest, added),
-    );
+    client.setQueryData<JobPages>(queryKey, (old) => old && latest && withNewJobs(old, latest));
   const isFirst = jobs.length === 0 && added.length > 0;
   useEffect(() => {
     if (isFirst) showNew();
