@@ -699,7 +699,7 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
     await page.getByText("1 job, no more").waitFor();
     await submit('{"task":"echo","tags":["twice"]}');
 
-    await page.getByRole("button", { name: "Show 1 new" }).evaluate((button: HTMLElement) => {
+    await page.getByRole("button", { name: "Show 1 new" }).evaluate((button: { click(): void }) => {
       button.click();
       button.click();
     });

@@ -9,7 +9,7 @@ import { aServer } from "./cli.ts";
 import { suiteCleanup } from "./suite.ts";
 
 const LOOPS = 100;
-/** Several times the 1,000 resets that close a connection. BATON_TEST_REQUESTS=50000 takes minutes. */
+/** Several times the 1,000 resets that close a connection. BATON_TEST_REQUESTS=50000 makes it a soak test. */
 const ROUNDS = Math.ceil(Number(process.env["BATON_TEST_REQUESTS"] ?? 5_000) / LOOPS) * LOOPS;
 
 describe("one connection", () => {
