@@ -71,6 +71,21 @@ describe("workflows", () => {
     assert.equal((await wait())?.dueAt, undefined);
   });
 
+  for (const version of [2 ** 31, 2 ** 53, -(2 ** 63), 1e308]) {
+    it(`finds no version ${version}`, async () => {
+      const { operations } = engine;
+      await operations.workflowPut({ name: "single", steps: { a: { pass: 1 } } });
+
+      for (const call of [
+        () => operations.workflowGet("single", version),
+        () => operations.workflowDelete("single", version),
+        () => operations.runStart({ workflow: "single", version, input: "null" }),
+      ]) {
+        await assert.rejects(call, { code: "workflow_not_found" });
+      }
+    });
+  }
+
   it("shows the steps of a workflow with what they need because they refer to it", async () => {
     const steps = { first: { task: "a" }, second: { task: "b", input: "${first.output}" } };
     await engine.operations.workflowPut({ name: "shown", steps });

@@ -1,4 +1,7 @@
-/** Statements about programs, and about the names and versions that they are known by. */
+/**
+ * Statements about programs, and about the names and versions that they are known by. A version that a caller names is compared
+ * as `numeric`, so that one beyond `integer` is not found, and does not fail the transaction.
+ */
 import type { WorkflowDefinition } from "../domain/workflow/definition.ts";
 import type { Program } from "../domain/workflow/program.ts";
 import { integerArray } from "./array-parameter.ts";
@@ -62,7 +65,7 @@ export async function workflowProgram(
     select name, version, program_id
       from baton.workflow
      where namespace_id = ${namespaceId} and name = ${name}
-       and version = coalesce(${version ?? null}::integer, version)
+       and version = coalesce(${version ?? null}::numeric, version)
      order by version desc
      limit 1`,
     "workflow_program",
@@ -81,7 +84,7 @@ export async function workflowFind(
     select name, version, program_id, created_at, definition
       from baton.workflow
      where namespace_id = ${namespaceId} and name = ${name}
-       ${version === undefined ? sql`` : sql`and version = ${version}`}
+       ${version === undefined ? sql`` : sql`and version = ${version}::numeric`}
      order by version desc
      limit 1`);
   return row;
@@ -143,7 +146,7 @@ export async function workflowDelete(
 ): Promise<boolean> {
   const gone = await db.query(sql`
     delete from baton.workflow
-     where namespace_id = ${namespaceId} and name = ${name} and version = ${version}
+     where namespace_id = ${namespaceId} and name = ${name} and version = ${version}::numeric
     returning version`);
   return gone.length > 0;
 }
