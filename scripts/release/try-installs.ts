@@ -16,6 +16,8 @@ const SERVER_NODE = server.engines.node.replace(">=", "");
 const TASKS_NODE = tasks.engines.node.replace(">=", "");
 /** Older than the last releases of Node 20, so it lacks some of their functions. */
 const FIRST_NODE_22 = "22.0.0";
+/** The oldest and the newest that docs/install.md names. The clone's own compiler lies between them. */
+const TYPESCRIPTS = ["5.9", "7.1"];
 
 /** @param folder for projects and Nodes; every account can read it */
 export async function tryTarballs(folder: string, tarballs: readonly string[]): Promise<void> {
@@ -30,9 +32,13 @@ export async function tryTarballs(folder: string, tarballs: readonly string[]): 
     "zod",
     "@types/node@24",
     "jest@30",
+    ...TYPESCRIPTS.map((version) => `typescript-${version}@npm:typescript@${version}`),
   );
   checkInstalled(project);
   await addExamples(project);
+  for (const version of TYPESCRIPTS) {
+    await run(project, "node", `node_modules/typescript-${version}/bin/tsc`, "-p", "commonjs");
+  }
   await tryDev(await onNode(project, TASKS_NODE), async (connected) => {
     for (const version of [SDK_NODE, FIRST_NODE_22]) await trySdk(await onNode(connected, version));
     await tryBundles(connected);
