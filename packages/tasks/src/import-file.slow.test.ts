@@ -17,13 +17,15 @@ const PROGRAM = `
     console.log(error.message);
   }`;
 
-/** Loads each tasks.ts and runs its tasks, in a process of its own because the hooks are global. */
+/** Loads each tasks.ts and runs its tasks, in a process of its own because the hooks are global. An array is a link. */
 async function outputOf(files: Readonly<Record<string, string | object>>): Promise<string> {
   await using folder = await temporaryFolder();
   for (const [name, content] of Object.entries({ ...files, "program.mjs": PROGRAM })) {
     const file = join(folder.path, name);
     await mkdir(dirname(file), { recursive: true });
-    await writeFile(file, typeof content === "string" ? content : JSON.stringify(content));
+    if (typeof content === "string") await writeFile(file, content);
+    else if (Array.isArray(content)) await symlink(String(content[0]), file);
+    else await writeFile(file, JSON.stringify(content));
   }
   await symlink(
     join(import.meta.dirname, "../../../node_modules"),
@@ -96,6 +98,66 @@ describe("loadTasks, TypeScript projects", () => {
 
       assert.equal(output, "a 2,x,late");
     });
+  }
+
+  // Node could strip the types of each of these files, and would run them in another way than tsc's output runs.
+  const FIELD =
+    "class A { v: number; constructor() { this.v = 7; } } export class B extends A { v: number; }";
+  const withField = (compilerOptions: object) => ({
+    "package.json": { type: "module" },
+    "tsconfig.json": { compilerOptions },
+    "b.ts": FIELD,
+    "tasks.ts": `import { B } from "./b.ts"; ${aTask("new B().v")}`,
+  });
+  const projects = {
+    "keeps inherited fields for an old target": [withField({ target: "ES2020" }), "7"],
+    "keeps inherited fields on request": [withField({ useDefineForClassFields: false }), "7"],
+    "defines fields for a new target": [withField({ target: "es2022" }), "undefined"],
+    "has __dirname in a package without a type": [
+      { "tasks.ts": aTask("typeof __dirname") },
+      "string",
+    ],
+    "has require in a package without a type": [
+      { "tasks.ts": `const { sep } = require("node:path"); ${aTask("sep")}` },
+      "/",
+    ],
+    "lets an ES module declare its own __dirname": [
+      { "tasks.ts": `const __dirname = await import.meta.dirname; ${aTask("typeof __dirname")}` },
+      "string",
+    ],
+    "compiles what is imported while the file runs": [
+      {
+        "package.json": { type: "module" },
+        "late.ts": "export enum Late { Yes = 'late' }",
+        "tasks.ts": `const { Late } = await import("./late.js"); ${aTask("Late.Yes")}`,
+      },
+      "late",
+    ],
+    "takes the aliases of a link's target": [
+      {
+        "app/tsconfig.json": { compilerOptions: { paths } },
+        "app/name.ts": "export const name = 'linked';",
+        "app/real.ts": `import { name } from "@/name"; ${aTask("name")}`,
+        "tasks.ts": ["app/real.ts"],
+      },
+      "linked",
+    ],
+    "takes the aliases of the referenced project that includes the file": [
+      {
+        "tsconfig.json": {
+          files: [],
+          references: [{ path: "./absent" }, { path: "./web" }, { path: "./tsconfig.app.json" }],
+        },
+        "web/tsconfig.json": { compilerOptions: { paths } },
+        "tsconfig.app.json": { compilerOptions: { paths }, include: ["src"] },
+        "src/name.ts": "export const name = 'referenced';",
+        "src/tasks.ts": `import { name } from "@/src/name"; ${aTask("name")}`,
+      },
+      "referenced",
+    ],
+  } as const;
+  for (const [name, [files, result]] of Object.entries(projects)) {
+    it(name, async () => assert.equal(await outputOf(files), `a ${result}`));
   }
 
   it("explains a top-level await in CommonJS", async () => {

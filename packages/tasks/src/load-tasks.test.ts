@@ -75,6 +75,18 @@ describe("loadTasks", () => {
     ["a default export", "a.ts", `${IMPORT}export default ${one("a")};`, ["a"]],
     ["a default array", "a.ts", `${IMPORT}export default [${one("a")}, ${one("b")}];`, ["a", "b"]],
     [
+      "a default object beside a named export",
+      "a.ts",
+      `${IMPORT}export const a = ${one("a")}; export default { a, b: ${one("b")}, n: 5 };`,
+      ["a", "b"],
+    ],
+    [
+      "an object that CommonJS computes",
+      "a.cjs",
+      `const { task } = require("@baton/sdk"); Object.assign(exports, { all: [${one("a")}] });`,
+      ["a"],
+    ],
+    [
       "named exports",
       "a.mts",
       `${IMPORT}export const a = ${one("a")}; export const b = ${one("b")};`,

@@ -12,8 +12,10 @@ const CHECK_MS_MAX = 10_000;
 /** Imports take milliseconds, and seconds on a machine that is busy. */
 const SLOW_MS = 3_000;
 
-/** Exports by file. A worker asks twice, for tasks and for workflows. */
-const loaded = new Map<string, object>();
+type Exports = readonly (readonly [name: string, value: unknown])[];
+
+/** By file. A worker asks twice, for tasks and for workflows. */
+const loaded = new Map<string, Exports>();
 
 export interface LoadTasksOptions {
   /** Called once with a message that names the file, when its import has not finished after `slowMs`. */
@@ -31,8 +33,8 @@ export class TasksNotLoaded extends Error {
 }
 
 /**
- * Loads one's own tasks from a module: TypeScript (compiled by tsx, whose hooks stay registered) or JavaScript. Taken are the
- * default export and all named exports that are tasks or arrays of tasks; other exports are left alone.
+ * Loads one's own tasks from a module: TypeScript (compiled by tsx, whose hooks stay registered) or JavaScript. Takes tasks and
+ * arrays of tasks from the named exports, the default export and the members of a default object; other exports are left alone.
  *
  * @param path relative to the working directory, or absolute
  * @throws TasksNotLoaded when there is no such file, it cannot be run, exports no task, or two tasks of one name
@@ -71,7 +73,7 @@ export async function loadTasks(
 export async function loadWorkflows(path: string): Promise<readonly Workflow[]> {
   const file = resolve(path);
   await assertFile(path, file);
-  const values: readonly unknown[] = Object.values(await importModule(path, file));
+  const values: readonly unknown[] = (await importModule(path, file)).map(([, value]) => value);
   return [...new Set(values.flat().filter(isWorkflow))];
 }
 
@@ -91,7 +93,7 @@ async function assertFile(path: string, file: string): Promise<void> {
   }
 }
 
-async function importModule(path: string, file: string): Promise<object> {
+async function importModule(path: string, file: string): Promise<Exports> {
   try {
     const exported = loaded.get(file) ?? exportsOf(await importFile(file));
     loaded.set(file, exported);
@@ -101,12 +103,19 @@ async function importModule(path: string, file: string): Promise<object> {
   }
 }
 
-/** Node only guesses the named exports of CommonJS; all of them are in the default export. */
-function exportsOf(module: unknown): object {
+/** With the members of a default export that is a plain object. For CommonJS that has all exports, of which Node only guesses some. */
+function exportsOf(module: unknown): Exports {
   assert(typeof module === "object" && module !== null, "import() returns a namespace");
+  const named: Exports = Object.entries(module);
   const all = "default" in module ? module.default : undefined;
-  const isCompiled = typeof all === "object" && all !== null && "__esModule" in all;
-  return isCompiled ? all : module;
+  const isGroup =
+    all instanceof Object &&
+    all !== module &&
+    Object.getPrototypeOf(all) === Object.prototype &&
+    !isTask(all) &&
+    !isWorkflow(all);
+  if (!isGroup) return named;
+  return "__esModule" in all ? exportsOf(all) : [...named, ...Object.entries(all)];
 }
 
 const USE_ESM =
@@ -169,10 +178,9 @@ async function placeOfSyntaxError(file: string): Promise<string | undefined> {
   return placeOf({ stack: stderr });
 }
 
-function exportedTasks(path: string, module: object): readonly Task[] {
+function exportedTasks(path: string, exports: Exports): readonly Task[] {
   const found = new Set<Task>();
-  for (const name of Object.keys(module)) {
-    const value: unknown = Reflect.get(module, name);
+  for (const [name, value] of exports) {
     const candidates: readonly unknown[] = Array.isArray(value) ? value : [value];
     const tasks = candidates.filter(isTask);
     if (tasks.length > 0 && tasks.length < candidates.length) {
