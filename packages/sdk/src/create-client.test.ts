@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { describe, it } from "node:test";
 import type { TestContext } from "node:test";
+import { inspect } from "node:util";
 
 import { z } from "zod";
 
@@ -612,6 +613,15 @@ describe("a call of a client", () => {
       message: /^token must be printable ASCII, got "\\n" at index 6 of 7 characters$/,
     });
   });
+
+  for (const timeoutMs of [Number.NaN, -1, "30s", {}]) {
+    it(`refuses the timeout ${inspect(timeoutMs)}`, () => {
+      assert.throws(() => Reflect.apply(createClient, undefined, [{ timeoutMs }]), {
+        code: "invalid_argument",
+        message: /^timeoutMs must be a number of at least 0, got /,
+      });
+    });
+  }
 
   it("refuses an option that does not exist", () => {
     assert.throws(() => Reflect.apply(createClient, undefined, [{ adress: "localhost:9000" }]), {

@@ -53,6 +53,7 @@ import { submitJob, submitJobs } from "./submit-jobs.ts";
 import { submitStream } from "./submit-stream.ts";
 import type { SubmitStreamOptions, SubmitStreamResult } from "./submit-stream.ts";
 import { SubmittedJob } from "./submitted-job.ts";
+import { checkedTimeoutMs } from "./timeout.ts";
 import type { JobCalls } from "./submitted-job.ts";
 import { isTask } from "./task.ts";
 import type { Task } from "./task.ts";
@@ -139,9 +140,9 @@ export class BatonClient implements Client {
   readonly audit: Client["audit"];
 
   constructor(options: ClientOptions) {
+    const timeoutMs = checkedTimeoutMs(options.timeoutMs ?? CALL_TIMEOUT_MS_DEFAULT);
     this.#services = openServices(resolveConnection(options));
     this.#streams = { ...this.#services, jobs: this.#services.raw };
-    const timeoutMs = options.timeoutMs ?? CALL_TIMEOUT_MS_DEFAULT;
     const connectTimeoutMs = options.connectTimeoutMs ?? CONNECT_TIMEOUT_MS_DEFAULT;
     this.#safe = { timeoutMs, connectTimeoutMs, repeat: "safe" };
     this.#once = { timeoutMs, connectTimeoutMs, repeat: "once" };

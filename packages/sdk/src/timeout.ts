@@ -23,6 +23,14 @@ export async function pause(delayMs: number, signal: AbortSignal | undefined): P
   await sleep(delayMs, undefined, { signal }).catch(() => undefined);
 }
 
+/** A caller's `timeoutMs`. Digits as text count too, as from an environment variable. @throws BatonError invalid_argument */
+export function checkedTimeoutMs(given: unknown): number {
+  const timeoutMs = typeof given === "string" && given.trim() !== "" ? Number(given) : given;
+  if (typeof timeoutMs === "number" && timeoutMs >= 0) return timeoutMs;
+  const message = `timeoutMs must be a number of at least 0, got ${shown(given)}`;
+  throw new BatonError("invalid_argument", message, { option: "timeoutMs" });
+}
+
 /**
  * Waits within a caller's timeout and signal.
  *
@@ -35,13 +43,10 @@ export async function withTimeout<Result>(
   wait: (signal: AbortSignal) => Promise<Result | undefined>,
 ): Promise<Result | undefined> {
   const { signal, timeoutMs } = options;
-  if (timeoutMs !== undefined && (typeof timeoutMs !== "number" || !(timeoutMs >= 0))) {
-    const message = `timeoutMs must be a number of at least 0, got ${shown(timeoutMs)}`;
-    throw new BatonError("invalid_argument", message, { option: "timeoutMs" });
-  }
+  const delayMs = timeoutMs === undefined ? undefined : checkedTimeoutMs(timeoutMs);
   signal?.throwIfAborted();
   const late = new AbortController();
-  const cancel = timeoutMs === undefined ? undefined : startTimer(timeoutMs, () => late.abort());
+  const cancel = delayMs === undefined ? undefined : startTimer(delayMs, () => late.abort());
   try {
     const result = await wait(signal ? AbortSignal.any([signal, late.signal]) : late.signal);
     if (result === undefined) signal?.throwIfAborted();
