@@ -70,6 +70,17 @@ describe("openDataDirectory", () => {
     assert.match(again.password, /^[\w-]{32}$/);
   });
 
+  it("keeps its secrets out of git, and hides no file of a directory that was there", async (t) => {
+    const base = await aBase(t);
+    await writeFile(path.join(base, "own.txt"), "");
+
+    await openDataDirectory(path.join(base, ".baton"));
+    await openDataDirectory(base);
+
+    assert.equal(await readFile(path.join(base, ".baton/.gitignore"), "utf8"), "*\n");
+    await assert.rejects(lstat(path.join(base, ".gitignore")), { code: "ENOENT" });
+  });
+
   it("keeps the mode of a directory that was there", async (t) => {
     const directory = path.join(await aBase(t), "data");
     await mkdir(directory);

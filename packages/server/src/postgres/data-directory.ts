@@ -3,6 +3,7 @@
  *
  * ```
  * <directory>/
+ *   .gitignore      keeps all of it out of the repository around it
  *   baton.json      the superuser's password; readable by its owner only
  *   baton.conf      Baton's settings for PostgreSQL, written at each start
  *   postgres/       PostgreSQL's own data, owned by the account that runs it
@@ -11,7 +12,7 @@
  * ```
  */
 import { createHash } from "node:crypto";
-import { chmod, lstat, mkdir } from "node:fs/promises";
+import { chmod, lstat, mkdir, writeFile } from "node:fs/promises";
 import path from "node:path";
 
 import { AppError } from "../errors.ts";
@@ -21,6 +22,7 @@ import { socketDirectoryOf } from "./socket-directory.ts";
 
 /** Where data directories go whose natural place PostgreSQL's account cannot reach; /var/lib is for such things. */
 const SYSTEM_DIRECTORY = "/var/lib/baton";
+const NAME_DEFAULT = ".baton";
 
 /**
  * The data directory when none is chosen: `.baton` in `base`. For root it is in /var/lib/baton when the account that
@@ -29,7 +31,7 @@ const SYSTEM_DIRECTORY = "/var/lib/baton";
  * @param base absolute; exists
  */
 export async function defaultDataDirectory(base: string = process.cwd()): Promise<string> {
-  const natural = path.join(base, ".baton");
+  const natural = path.join(base, NAME_DEFAULT);
   const account = await accountFor(path.join(natural, "postgres"));
   const target = (await exists(natural)) ? natural : base;
   if ((await unreachablePart(target, account)) === undefined) return natural;
@@ -79,7 +81,11 @@ export async function openDataDirectory(directory: string): Promise<DataDirector
 async function open(directory: string): Promise<DataDirectory> {
   const isRoot = process.getuid?.() === 0;
   // Below a root directory PostgreSQL's account must be able to pass; what it must not read is protected by itself.
+  // Any other directory that exists may also hold files of the user.
+  const isOwn = path.basename(directory) === NAME_DEFAULT || !(await exists(directory));
   await makeDirectory(directory, isRoot ? 0o711 : 0o700);
+  const ignoreFile = path.join(directory, ".gitignore");
+  if (isOwn && !(await exists(ignoreFile))) await writeFile(ignoreFile, "*\n");
 
   const pgdata = path.join(directory, "postgres");
   const account = await accountFor(pgdata);
