@@ -32,6 +32,8 @@ export async function openUnwatched(browser: string, url: string): Promise<First
   const sandbox = process.getuid?.() === 0 ? ["--no-sandbox"] : [];
   const child = spawn(browser, [...own, ...quiet, ...sandbox, "about:blank"], {
     stdio: ["ignore", "ignore", "pipe"],
+    // The command may be a script whose child is the browser, which must end with it.
+    detached: true,
   });
   const exit = once(child, "exit");
   try {
@@ -41,7 +43,7 @@ export async function openUnwatched(browser: string, url: string): Promise<First
     await sleep(VISIT_MS);
     return await readTimes(address, url);
   } finally {
-    child.kill();
+    if (child.pid !== undefined && child.exitCode === null) process.kill(-child.pid);
     await exit;
     await rm(directory, { recursive: true, force: true, maxRetries: 5 });
   }
