@@ -95,6 +95,7 @@ describe("the embedded PostgreSQL", { concurrency: 2 }, () => {
 
     const names = await readdir(site.dataDirectory);
     assert.deepEqual(names.sort(), [
+      ".gitignore",
       "baton.conf",
       "baton.json",
       "postgres",
