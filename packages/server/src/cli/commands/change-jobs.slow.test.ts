@@ -132,7 +132,7 @@ describe("commands that change jobs", () => {
 
       assert.match(
         stdout,
-        new RegExp(`\n${id} +test_sleep +default +1 .* {2}Error: Attempt 1 failed`),
+        new RegExp(`\n${id} +test_sleep +default +1 .* {2}Error: Attempt 1 failed: failTimes`),
       );
     });
 

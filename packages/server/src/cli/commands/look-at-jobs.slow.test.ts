@@ -70,7 +70,7 @@ describe("commands that look at jobs", () => {
         new RegExp(`^job +${job.id}\ntask +test_sleep\nqueue +default\nstate +succeeded\n`),
       );
       assert.match(stdout, /\nattempts +2, 1 failed\ntags +a, b\n/);
-      assert.match(stdout, /\n +1 {2}retry +test-worker .* {2}Error: Attempt 1 failed/);
+      assert.match(stdout, /\n +1 {2}retry +test-worker .* {2}Error: Attempt 1 failed: failTimes/);
       assert.match(stdout, /\n +2 {2}succeeded +test-worker /);
     });
 
