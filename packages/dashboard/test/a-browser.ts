@@ -7,7 +7,7 @@ import { type Browser, chromium } from "playwright-core";
 
 import { installPackage } from "../../server/test/install-package.ts";
 
-/** The headless shell takes half the CPU time: the full browser draws its own interface for every context. */
+/** The headless shell takes less CPU time: the full browser renders its own interface for every context. */
 const PACKAGES = ["chromium-headless-shell", "chromium"];
 const NAMES = [...PACKAGES, "chromium-browser", "google-chrome", "google-chrome-stable"];
 

@@ -23,7 +23,7 @@ export async function pause(delayMs: number, signal: AbortSignal | undefined): P
   await sleep(delayMs, undefined, { signal }).catch(() => undefined);
 }
 
-/** A caller's `timeoutMs`. Digits as text count too, as from an environment variable. @throws BatonError invalid_argument */
+/** Validates a caller's `timeoutMs`. Accepts numeric strings, such as environment variables. @throws BatonError invalid_argument */
 export function checkedTimeoutMs(given: unknown): number {
   const timeoutMs = typeof given === "string" && given.trim() !== "" ? Number(given) : given;
   if (typeof timeoutMs === "number" && timeoutMs >= 0) return timeoutMs;

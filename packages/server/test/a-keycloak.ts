@@ -52,7 +52,7 @@ export async function aKeycloak(cleanup: {
       KC_BOOTSTRAP_ADMIN_USERNAME: "admin",
       KC_BOOTSTRAP_ADMIN_PASSWORD: "admin",
       JAVA_OPTS_KC_HEAP: "-Xmx512m",
-      // The optimising compiler costs more than it saves in so short a life.
+      // The optimising JIT compiler does not pay off in a short-lived JVM.
       JAVA_OPTS_APPEND: "-XX:TieredStopAtLevel=1",
     },
   });

@@ -17,7 +17,7 @@ const PROGRAM = `
     console.log(error.message);
   }`;
 
-/** Loads each tasks.ts and runs its tasks, in a process of its own because the hooks are global. An array is a link. */
+/** Loads each tasks.ts and runs its tasks, in a process of its own because the hooks are global. `[target]` is a symlink. */
 async function outputOf(files: Readonly<Record<string, string | object>>): Promise<string> {
   await using folder = await temporaryFolder();
   for (const [name, content] of Object.entries({ ...files, "program.mjs": PROGRAM })) {

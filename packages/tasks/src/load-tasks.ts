@@ -103,7 +103,7 @@ async function importModule(path: string, file: string): Promise<Exports> {
   }
 }
 
-/** With the members of a default export that is a plain object. For CommonJS that has all exports, of which Node only guesses some. */
+/** Includes the members of a plain default object. For CommonJS it is `module.exports`, whose names Node detects only in part. */
 function exportsOf(module: unknown): Exports {
   assert(typeof module === "object" && module !== null, "import() returns a namespace");
   const named: Exports = Object.entries(module);

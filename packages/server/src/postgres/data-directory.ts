@@ -80,9 +80,9 @@ export async function openDataDirectory(directory: string): Promise<DataDirector
 
 async function open(directory: string): Promise<DataDirectory> {
   const isRoot = process.getuid?.() === 0;
-  // Below a root directory PostgreSQL's account must be able to pass; what it must not read is protected by itself.
-  // Any other directory that exists may also hold files of the user.
+  // An existing directory of another name may hold the user's files, which git must not ignore.
   const isOwn = path.basename(directory) === NAME_DEFAULT || !(await exists(directory));
+  // Below a root directory PostgreSQL's account must be able to pass; what it must not read is protected by itself.
   await makeDirectory(directory, isRoot ? 0o711 : 0o700);
   const ignoreFile = path.join(directory, ".gitignore");
   if (isOwn && !(await exists(ignoreFile))) await writeFile(ignoreFile, "*\n");
