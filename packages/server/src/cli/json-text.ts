@@ -2,17 +2,6 @@
 import { findJsonFault } from "../domain/json-fault.ts";
 import { CliError } from "./failure.ts";
 
-declare global {
-  interface JSON {
-    /** Keeps the source of a primitive through `JSON.stringify` (ECMAScript proposal, in Node since 21). */
-    rawJSON(text: string): unknown;
-    parse(
-      text: string,
-      reviver: (key: string, value: unknown, context: { readonly source: string }) => unknown,
-    ): unknown;
-  }
-}
-
 /** Servers take 200. */
 const DEPTH_MAX = 1_000;
 // 16 digits and more may not fit a double; an exponent of three digits may overflow it.

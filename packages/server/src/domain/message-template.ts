@@ -33,7 +33,9 @@ export function fillMessageTemplate(
   values: MessageValues,
   kind: ChannelKind,
 ): string | undefined {
-  const filled = templateInput(template, escaped(values, kind), TEXT_CHARACTERS_MAX);
+  const filled = templateInput(template, escaped(values, kind), {
+    charactersMax: TEXT_CHARACTERS_MAX,
+  });
   // A comparison of values that cannot be compared: the usual text is better than none.
   if (filled.kind === "problem") return undefined;
   const text = typeof filled.input === "string" ? filled.input : JSON.stringify(filled.input);

@@ -325,7 +325,7 @@ export function makeJob(
   const filled = templateInput(
     JSON.parse(spec.input),
     { ...tickContext(tick, nowMs, intervalStart) },
-    payloadBytesMax,
+    { charactersMax: payloadBytesMax },
   );
   if (filled.kind === "problem") return { kind: "problem", problem: filled.problem.message };
   const input = JSON.stringify(filled.input);

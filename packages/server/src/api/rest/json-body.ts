@@ -10,17 +10,6 @@ declare module "fastify" {
   }
 }
 
-declare global {
-  interface JSON {
-    /** Keeps the source of a primitive through `JSON.stringify` (ECMAScript proposal, in Node since 21). */
-    rawJSON(text: string): unknown;
-    parse(
-      text: string,
-      reviver: (key: string, value: unknown, context: { readonly source: string }) => unknown,
-    ): unknown;
-  }
-}
-
 /**
  * Makes a scope accept `application/json` and nothing else. Other types are refused even when their
  * content is JSON: a page of a foreign origin can make a browser send text/plain or a form to a

@@ -13,15 +13,20 @@ export type TemplatedInput =
   | { readonly kind: "input"; readonly input: unknown }
   | { readonly kind: "problem"; readonly problem: SpecProblem };
 
-/**
- * A JSON value with its references filled in, or the first problem with them.
- *
- * @param charactersMax of all that references insert: few references can name one large value many times
- */
+export interface TemplateOptions {
+  /** Of all that references insert: few references can name one large value many times. */
+  readonly charactersMax?: number;
+  /** The result is no job's input, so inserted text that looks like a reference to a secret needs no escape. */
+  readonly isPlainData?: boolean;
+  /** A member whose reference names an absent field is null. Default: it is absent too. */
+  readonly isAbsentNull?: boolean;
+}
+
+/** A JSON value with its references filled in, or the first problem with them. */
 export function templateInput(
   input: unknown,
   context: ExpressionContext,
-  charactersMax = PAYLOAD_BYTES_MAX_DEFAULT,
+  { charactersMax = PAYLOAD_BYTES_MAX_DEFAULT }: TemplateOptions = {},
 ): TemplatedInput {
   const known = new Map<unknown, { readonly value: unknown; readonly size: number }>();
   let characters = 0;

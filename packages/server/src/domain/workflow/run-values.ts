@@ -109,7 +109,7 @@ export class RunValues {
 
   /** A template with its references filled in. @throws StepProblem */
   fill(template: unknown, context: ExpressionContext): unknown {
-    const filled = templateInput(template, context, this.#facts.payloadBytesMax);
+    const filled = templateInput(template, context, { charactersMax: this.#facts.payloadBytesMax });
     if (filled.kind === "input") return filled.input;
     throw new StepProblem("invalid_reference", filled.problem.message);
   }
