@@ -3,7 +3,8 @@
  * a job takes permits of the keys of all limits that are for it.
  */
 import { checkName, checkWorkName, type SpecProblem } from "./check-spec.ts";
-import { ExpressionError } from "./expression/parse-expression.ts";
+import { canonicalJson, readJson } from "./exact-json.ts";
+import { ExpressionError, type Expression } from "./expression/parse-expression.ts";
 import { checkTemplate, fillText, namesIn } from "./expression/template-input.ts";
 import { evaluateExpression, type ExpressionContext } from "./expression/evaluate-expression.ts";
 import type { Share } from "./fair-share.ts";
@@ -249,18 +250,18 @@ function badKey(value: string): SpecProblem {
   };
 }
 
-/** A template filled in; undefined when one of its references has no value. */
+/** A template filled in; undefined when one of its references has no value. Equal numbers give the same text. */
 export function textOf(template: string, context: ExpressionContext): string | undefined {
   if (!template.includes("${")) return template;
   let isWhole = true;
+  const evaluate = (expression: Expression): string => {
+    const found = evaluateExpression(expression, context);
+    isWhole &&= found !== null;
+    return typeof found === "string" ? found : canonicalJson(found);
+  };
   try {
-    const value = fillText(template, (expression) => {
-      const found = evaluateExpression(expression, context);
-      isWhole &&= found !== null;
-      return found;
-    });
-    if (!isWhole) return undefined;
-    return typeof value === "string" ? value : JSON.stringify(value);
+    const text = fillText(template, evaluate, true);
+    return isWhole ? text : undefined;
   } catch (error) {
     // A comparison of values that cannot be compared.
     if (error instanceof ExpressionError) return undefined;
@@ -270,7 +271,7 @@ export function textOf(template: string, context: ExpressionContext): string | u
 
 function jsonOf(text: string): unknown {
   try {
-    return JSON.parse(text);
+    return readJson(text);
   } catch {
     return null;
   }

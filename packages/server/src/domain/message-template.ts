@@ -2,6 +2,7 @@
 import type { ChannelKind } from "./channel.ts";
 import type { SpecProblem } from "./check-spec.ts";
 import { cutText } from "./cut-text.ts";
+import { isJsonObject } from "./exact-json.ts";
 import { checkTemplate, templateInput } from "./expression/template-input.ts";
 
 /** Names that templates can use, each with its properties where it has some. */
@@ -35,6 +36,7 @@ export function fillMessageTemplate(
 ): string | undefined {
   const filled = templateInput(template, escaped(values, kind), {
     charactersMax: TEXT_CHARACTERS_MAX,
+    isPlainData: true,
   });
   // A comparison of values that cannot be compared: the usual text is better than none.
   if (filled.kind === "problem") return undefined;
@@ -56,7 +58,7 @@ export function escaped(value: unknown, kind: ChannelKind): unknown {
     return value.replace(/[&<>]/g, (sign) => ({ "&": "&amp;", "<": "&lt;" })[sign] ?? "&gt;");
   }
   if (Array.isArray(value)) return value.map((item: unknown) => escaped(item, kind));
-  if (typeof value !== "object" || value === null) return value;
+  if (!isJsonObject(value)) return value;
   return Object.fromEntries(
     Object.entries(value).map(([name, item]) => [name, escaped(item, kind)]),
   );

@@ -1,4 +1,5 @@
 /** References to secrets in a job's input, `${secret.name}`, and their values in what its worker says. */
+import { readJson } from "./exact-json.ts";
 import { SECRET_INPUT_CHARACTERS_MAX } from "./limits.ts";
 
 /** A value that an attempt was given. */
@@ -14,7 +15,7 @@ const REFERENCE = /\$?\$\{secret\.([^{}"\\\s]+)\}/g;
 /** A JSON value from elsewhere as part of an input, in which it must not name secrets. @param text the value as JSON */
 export function withoutReferences(value: unknown, text: string): unknown {
   if (!text.includes(SECRET_BEGIN)) return value;
-  return JSON.parse(text.replaceAll(SECRET_BEGIN, () => `$${SECRET_BEGIN}`));
+  return readJson(text.replaceAll(REFERENCE, (whole) => `$${whole}`));
 }
 
 /** Whether a text may name a secret. Costs next to nothing, as every input is asked. */
@@ -31,10 +32,12 @@ export function secretNames(input: string): readonly string[] {
   return [...names];
 }
 
-/** How many values {@link fillSecrets} would put into a text. */
-export function secretReferenceCount(text: string): number {
-  if (!mayNameSecrets(text)) return 0;
-  return [...text.matchAll(REFERENCE)].filter(([whole]) => !whole.startsWith("$$")).length;
+const REFERENCE_HERE = new RegExp(REFERENCE, "y");
+
+/** The reference that begins at an index of a text. */
+export function secretReferenceAt(text: string, index: number): string | undefined {
+  REFERENCE_HERE.lastIndex = index;
+  return REFERENCE_HERE.exec(text)?.[0];
 }
 
 export type FilledInput =

@@ -5,6 +5,7 @@
  *
  * Three round trips for up to 1,000 schedules: `begin` and the lock, all writes, `commit`.
  */
+import { readJson } from "../domain/exact-json.ts";
 import type { Owner } from "../domain/job.ts";
 import { newJobId } from "../domain/job-id.ts";
 import type { JobSpec } from "../domain/job-spec.ts";
@@ -323,9 +324,9 @@ export function makeJob(
   // Most inputs refer to nothing, and stay exactly as they came.
   if (!spec.input.includes("${")) return made(spec.input);
   const filled = templateInput(
-    JSON.parse(spec.input),
+    readJson(spec.input),
     { ...tickContext(tick, nowMs, intervalStart) },
-    { charactersMax: payloadBytesMax },
+    { charactersMax: payloadBytesMax, isPlainData: workflowOf(spec) !== undefined },
   );
   if (filled.kind === "problem") return { kind: "problem", problem: filled.problem.message };
   const input = JSON.stringify(filled.input);

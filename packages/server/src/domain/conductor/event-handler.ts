@@ -65,7 +65,7 @@ export function fillAction(action: EventAction, payload: object): FilledAction {
         throw new UnknownReference(`${jsonPath} may contain only property names and indexes`);
       },
     });
-    const filled = templateInput(template, { payload });
+    const filled = templateInput(template, { payload }, { isPlainData: true, isAbsentNull: true });
     if (filled.kind === "problem") return { kind: "problem", problem: filled.problem.message };
     const parsed = EventAction.safeParse(filled.input);
     if (parsed.success) return { kind: "action", action: parsed.data };

@@ -1,5 +1,4 @@
-import { isDeepStrictEqual } from "node:util";
-
+import { compareNumbers, isExactNumber, isJsonNumber, isSameJson } from "../exact-json.ts";
 import { ExpressionError, type Comparison, type Expression } from "./parse-expression.ts";
 
 /** What references can name: JSON values by name. */
@@ -7,7 +6,7 @@ export type ExpressionContext = Readonly<Record<string, unknown>>;
 
 /**
  * The value of an expression. A reference below a known name gives null for what does not exist; an unknown name is an error.
- * Values are compared with their types: `1 == "1"` is false, and `1 < "2"` an error. For `!`, `&&` and `||`, null is false.
+ * Numbers are compared by value, with all digits. Values are compared with their types: `1 == "1"` is false, and `1 < "2"` an error. For `!`, `&&` and `||`, null is false.
  *
  * @throws ExpressionError
  */
@@ -16,7 +15,7 @@ export function evaluateExpression(expression: Expression, context: ExpressionCo
     case "literal":
       return expression.value;
     case "reference":
-      return resolve(expression, context);
+      return resolveReference(expression, context) ?? null;
     case "not":
       return !isTrue(expression.operand, context, expression.position);
     case "and":
@@ -38,7 +37,12 @@ export function evaluateExpression(expression: Expression, context: ExpressionCo
   }
 }
 
-function resolve(
+/**
+ * The value of a reference; undefined at and below a field that its object or list lacks. Reads only the properties on the path.
+ *
+ * @throws ExpressionError
+ */
+export function resolveReference(
   { name, path, position }: Extract<Expression, { kind: "reference" }>,
   context: ExpressionContext,
 ): unknown {
@@ -49,12 +53,13 @@ function resolve(
       `expected one of the names ${known} at character ${position + 1}, got ${name}`,
     );
   }
-  let value = context[name];
+  let value: unknown = context[name] ?? null;
   for (const key of path) {
-    if (typeof value !== "object" || value === null || !Object.hasOwn(value, key)) return null;
-    value = Reflect.get(value, key);
+    if (typeof value !== "object" || value === null || isExactNumber(value)) return null;
+    value = Object.hasOwn(value, key) ? Reflect.get(value, key) : undefined;
+    if (value === undefined) break;
   }
-  return value ?? null;
+  return value;
 }
 
 function isTrue(operand: Expression, context: ExpressionContext, position: number): boolean {
@@ -67,10 +72,10 @@ function isTrue(operand: Expression, context: ExpressionContext, position: numbe
 }
 
 function compare(operator: Comparison, left: unknown, right: unknown, position: number): boolean {
-  if (operator === "==") return isDeepStrictEqual(left, right);
-  if (operator === "!=") return !isDeepStrictEqual(left, right);
-  if (typeof left === "number" && typeof right === "number")
-    return isOrdered(operator, left, right);
+  if (operator === "==") return isSameJson(left, right);
+  if (operator === "!=") return !isSameJson(left, right);
+  if (isJsonNumber(left) && isJsonNumber(right))
+    return isOrdered(operator, compareNumbers(left, right), 0);
   if (typeof left === "string" && typeof right === "string")
     return isOrdered(operator, left, right);
   throw new ExpressionError(
@@ -101,5 +106,6 @@ function typeOf(value: unknown): string {
   if (value === null) return "null";
   if (Array.isArray(value)) return "a list";
   if (typeof value === "string") return "text";
+  if (isExactNumber(value)) return "a number";
   return typeof value === "object" ? "an object" : `a ${typeof value}`;
 }

@@ -12,6 +12,7 @@
  * Names may contain hyphens, because the language does not calculate. There are no calls, no loops and no way to the program
  * around it.
  */
+import { canonicalNumber, readNumber, type ExactNumber } from "../exact-json.ts";
 import { EXPRESSION_CHARACTERS_MAX, EXPRESSION_DEPTH_MAX } from "../limits.ts";
 
 export const COMPARISONS = ["==", "!=", "<=", ">=", "<", ">"] as const;
@@ -19,7 +20,7 @@ export type Comparison = (typeof COMPARISONS)[number];
 
 /** `position` is the index of the part's first character in its text. */
 export type Expression =
-  | { readonly kind: "literal"; readonly value: string | number | boolean | null }
+  | { readonly kind: "literal"; readonly value: string | number | ExactNumber | boolean | null }
   | {
       readonly kind: "reference";
       readonly position: number;
@@ -164,7 +165,7 @@ class Parser {
     switch (token.kind) {
       case "number":
         this.#advance();
-        return { kind: "literal", value: Number(token.text) };
+        return { kind: "literal", value: numberOf(token.text) };
       case "text":
         this.#advance();
         return { kind: "literal", value: unquote(token.text) };
@@ -247,6 +248,11 @@ const LITERALS: ReadonlyMap<string, Expression> = new Map([
   ["false", { kind: "literal", value: false }],
   ["null", { kind: "literal", value: null }],
 ]);
+
+/** Unlike JSON, the language allows leading zeros. */
+function numberOf(text: string): number | ExactNumber {
+  return canonicalNumber(readNumber(text.replace(/^(-?)0+(?=\d)/, "$1")));
+}
 
 /** The text between quotes; a backslash keeps the character after it from ending the text. */
 function unquote(quoted: string): string {

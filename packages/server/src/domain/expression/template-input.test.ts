@@ -2,7 +2,10 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
 
+import { readJson } from "../exact-json.ts";
+import { JSON_DEPTH_MAX } from "../limits.ts";
 import { tickContext } from "../schedule/tick-context.ts";
+import { fillSecrets } from "../secret-text.ts";
 import { checkTemplate, templateInput } from "./template-input.ts";
 
 const CONTEXT = {
@@ -57,7 +60,93 @@ describe("templateInput", () => {
       kind: "input",
       input: ["$${secret.a}", "my $${secret.a}", ["$${secret.b}"]],
     });
-    assert.equal(filled("${input.half}ret.a}").kind, "problem");
+    assert.deepEqual(filled("${input.half}ret.a}"), { kind: "input", input: "$${secret.a}" });
+    assert.equal(filled("${secret.${input.items.length}}").kind, "problem");
+  });
+
+  it("delivers inserted text unchanged, whatever it looks like", () => {
+    const parts = fc.constantFrom(
+      "$",
+      "{",
+      "}",
+      "${secret.",
+      "${secret.pay}",
+      "pay",
+      '"',
+      "\u0001",
+    );
+    const texts = fc.array(parts, { maxLength: 5 }).map((some) => some.join(""));
+    const template = ["${a}", "${a}${b}} ${secret.key}", "${object}"];
+    fc.assert(
+      fc.property(texts, texts, (a, b) => {
+        const context = { a, b, object: { [a]: b } };
+        const job = templateInput(template, context);
+        const data = templateInput(template, context, { isPlainData: true });
+
+        assert.deepEqual(fillSecrets(JSON.stringify(job), new Map([["key", "K"]])), {
+          kind: "filled",
+          input: JSON.stringify({ kind: "input", input: [a, `${a}${b}} K`, { [a]: b }] }),
+          given: [{ name: "key", value: "K" }],
+        });
+        assert.deepEqual(data, {
+          kind: "input",
+          input: [a, `${a}${b}} \${secret.key}`, { [a]: b }],
+        });
+      }),
+      { seed: 27, numRuns: 2_000 },
+    );
+  });
+
+  it("keeps all digits of numbers in the template and in inserted values", () => {
+    const input = readJson('{"id":9007199254740993,"note":"${secret.a}"}');
+    const template = readJson('[1.10,"${input.id}","/users/${input.id}","${input}"]');
+
+    assert.equal(
+      JSON.stringify(templateInput(template, { input })),
+      '{"kind":"input","input":[1.10,9007199254740993,"/users/9007199254740993",' +
+        '{"id":9007199254740993,"note":"$${secret.a}"}]}',
+    );
+  });
+
+  it("omits a member that refers to an absent field, unless null is asked for", () => {
+    const context = { input: { none: null, items: [] } };
+    const absent = { a: "${input.x}", b: "${input.toString.y}", c: "${input.items[0]}" };
+    const template = { ...absent, d: "${input.none.x}", e: ["${input.x}"], f: "is ${input.x}" };
+    const rest = { d: null, e: [null], f: "is null" };
+
+    assert.deepEqual(templateInput(template, context), { kind: "input", input: rest });
+    assert.deepEqual(templateInput("${input.x}", context), { kind: "input", input: null });
+    assert.deepEqual(templateInput(template, context, { isAbsentNull: true }), {
+      kind: "input",
+      input: { a: null, b: null, c: null, ...rest },
+    });
+  });
+
+  for (const [template, depth, kind] of [
+    [["${deep}"], JSON_DEPTH_MAX - 1, "input"],
+    [["${deep}"], JSON_DEPTH_MAX, "problem"],
+    ["as text: ${deep}", 100_000, "problem"],
+    ["${deep == other}", 100_000, "input"],
+  ] as const) {
+    it(`gives ${kind} for ${JSON.stringify(template)} with ${depth} levels`, () => {
+      const text = "[".repeat(depth) + "]".repeat(depth);
+
+      const result = templateInput(template, { deep: readJson(text), other: readJson(text) });
+
+      assert.equal(result.kind, kind);
+    });
+  }
+
+  it("reads only the properties on the path, and lets their errors pass", () => {
+    const step = {
+      state: "failed",
+      get output(): never {
+        throw new RangeError("not loaded");
+      },
+    };
+
+    assert.deepEqual(templateInput("${step.state}", { step }), { kind: "input", input: "failed" });
+    assert.throws(() => templateInput("${step.output.id}", { step }), /not loaded/);
   });
 
   it("names the place of a reference that is wrong", () => {

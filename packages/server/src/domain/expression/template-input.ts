@@ -4,10 +4,22 @@
  * and so do references to secrets, which are filled in when a worker gets the job.
  */
 import type { SpecProblem } from "../check-spec.ts";
+import { isExactNumber } from "../exact-json.ts";
 import { JSON_DEPTH_MAX, PAYLOAD_BYTES_MAX_DEFAULT } from "../limits.ts";
-import { SECRET_BEGIN, secretReferenceCount, withoutReferences } from "../secret-text.ts";
-import { evaluateExpression, type ExpressionContext } from "./evaluate-expression.ts";
+import {
+  mayNameSecrets,
+  SECRET_BEGIN,
+  secretReferenceAt,
+  withoutReferences,
+} from "../secret-text.ts";
+import {
+  evaluateExpression,
+  resolveReference,
+  type ExpressionContext,
+} from "./evaluate-expression.ts";
 import { ExpressionError, parseBraced, type Expression } from "./parse-expression.ts";
+
+const TOO_DEEP = `expected at most ${JSON_DEPTH_MAX} levels of nesting, got more`;
 
 export type TemplatedInput =
   | { readonly kind: "input"; readonly input: unknown }
@@ -26,33 +38,71 @@ export interface TemplateOptions {
 export function templateInput(
   input: unknown,
   context: ExpressionContext,
-  { charactersMax = PAYLOAD_BYTES_MAX_DEFAULT }: TemplateOptions = {},
+  options: TemplateOptions = {},
 ): TemplatedInput {
-  const known = new Map<unknown, { readonly value: unknown; readonly size: number }>();
+  const { charactersMax = PAYLOAD_BYTES_MAX_DEFAULT, isPlainData, isAbsentNull } = options;
+  const known = new Map<unknown, Insert>();
   let characters = 0;
-  const evaluate = (expression: Expression): unknown => {
-    const found = evaluateExpression(expression, context);
-    let insert = known.get(found);
+  const insertOf = (value: unknown): Insert => {
+    let insert = known.get(value);
     if (insert === undefined) {
-      const text = JSON.stringify(found);
-      insert = { value: withoutReferences(found, text), size: text.length };
-      known.set(found, insert);
+      const depth = depthOf(value, JSON_DEPTH_MAX);
+      if (depth > JSON_DEPTH_MAX) throw new ExpressionError(0, TOO_DEEP);
+      const text = JSON.stringify(value);
+      const whole = isPlainData === true ? value : withoutReferences(value, text);
+      insert = { value, whole, size: text.length, depth };
+      known.set(value, insert);
     }
     characters += insert.size;
-    if (characters > charactersMax) {
-      throw new ExpressionError(
-        0,
-        `expected references to insert at most ${charactersMax} characters, got more`,
-      );
-    }
-    return insert.value;
+    if (characters <= charactersMax) return insert;
+    throw new ExpressionError(
+      0,
+      `expected references to insert at most ${charactersMax} characters, got more`,
+    );
+  };
+  const inText = (expression: Expression): unknown =>
+    insertOf(evaluateExpression(expression, context)).value;
+  const fill = (text: string, _field: string, depth: number): unknown => {
+    const only = onlyExpression(text);
+    if (only === undefined) return fillText(text, inText, isPlainData);
+    const value =
+      only.kind === "reference" && isAbsentNull !== true
+        ? resolveReference(only, context)
+        : evaluateExpression(only, context);
+    if (value === undefined) return undefined;
+    const insert = insertOf(value);
+    if (depth + insert.depth > JSON_DEPTH_MAX) throw new ExpressionError(0, TOO_DEEP);
+    return insert.whole;
   };
   try {
-    return { kind: "input", input: mapTexts(input, "input", (text) => fillText(text, evaluate)) };
+    return { kind: "input", input: mapTexts(input, "input", fill) ?? null };
   } catch (error) {
     if (error instanceof TemplateError) return { kind: "problem", problem: error.problem };
     throw error;
   }
+}
+
+interface Insert {
+  readonly value: unknown;
+  /** What replaces a text that is one reference. */
+  readonly whole: unknown;
+  readonly size: number;
+  readonly depth: number;
+}
+
+/** Levels of lists and objects; the count stops just above `levelsMax`. */
+function depthOf(value: unknown, levelsMax: number): number {
+  if (!isNested(value)) return 0;
+  let below = 0;
+  for (const member of Array.isArray(value) ? value : Object.values(value)) {
+    if (below >= levelsMax) break;
+    below = Math.max(below, depthOf(member, levelsMax - 1));
+  }
+  return below + 1;
+}
+
+function isNested(value: unknown): value is object {
+  return typeof value === "object" && value !== null && !isExactNumber(value);
 }
 
 /**
@@ -73,7 +123,9 @@ export function checkTemplate(
         return;
       case "reference":
         evaluateExpression(expression, context);
-        checkProperty(expression, properties[expression.name]);
+        if (Object.hasOwn(properties, expression.name)) {
+          checkProperty(expression, properties[expression.name]);
+        }
         return;
       case "not":
         check(expression.operand);
@@ -189,72 +241,97 @@ class TemplateError extends Error {
   }
 }
 
-/** A copy of a JSON value with other texts. */
+/** A copy of a JSON value with other texts. Where `map` gives undefined, a member is omitted and an item is null. */
 function mapTexts(
   value: unknown,
   field: string,
-  map: (text: string, field: string) => unknown,
+  map: (text: string, field: string, depth: number) => unknown,
   depth = 0,
 ): unknown {
   if (typeof value === "string") {
     try {
-      return map(value, field);
+      return map(value, field, depth);
     } catch (error) {
       if (error instanceof ExpressionError) throw new TemplateError(field, error.message);
       throw error;
     }
   }
-  if (typeof value !== "object" || value === null) return value;
-  if (depth >= JSON_DEPTH_MAX) {
-    throw new TemplateError(
-      field,
-      `expected at most ${JSON_DEPTH_MAX} levels of nesting, got more`,
-    );
-  }
+  if (!isNested(value)) return value;
+  if (depth >= JSON_DEPTH_MAX) throw new TemplateError(field, TOO_DEEP);
   if (Array.isArray(value)) {
     const items: readonly unknown[] = value;
-    return items.map((item, index) => mapTexts(item, `${field}[${index}]`, map, depth + 1));
+    return items.map((item, index) => mapTexts(item, `${field}[${index}]`, map, depth + 1) ?? null);
   }
-  return Object.fromEntries(
-    Object.entries(value).map(([name, item]) => [
-      name,
-      mapTexts(item, `${field}.${name}`, map, depth + 1),
-    ]),
-  );
+  const members: [string, unknown][] = [];
+  for (const [name, item] of Object.entries(value)) {
+    const mapped = mapTexts(item, `${field}.${name}`, map, depth + 1);
+    if (mapped !== undefined) members.push([name, mapped]);
+  }
+  return Object.fromEntries(members);
+}
+
+/** The expression of a text that consists of nothing else. @throws ExpressionError */
+function onlyExpression(text: string): Expression | undefined {
+  if (!text.startsWith("${") || text.startsWith(SECRET_BEGIN)) return undefined;
+  const { expression, end } = parseBraced(text, 2);
+  return end === text.length ? expression : undefined;
 }
 
 /**
- * Fills the references of one text.
+ * Fills the references of one text. The result names only the secrets that the text itself names: what lies between those is
+ * escaped as a whole, because values side by side could make a reference.
  *
- * @returns the value itself where the text is one reference
+ * @param isPlainData see {@link TemplateOptions}
  * @throws ExpressionError
  */
-export function fillText(text: string, evaluate: (expression: Expression) => unknown): unknown {
+export function fillText(
+  text: string,
+  evaluate: (expression: Expression) => unknown,
+  isPlainData = false,
+): string {
+  let escaped = "";
   let filled = "";
   let done = 0;
-  let hasInserted = false;
   for (let start = text.indexOf("${"); start >= 0; start = text.indexOf("${", done)) {
-    if (text.startsWith(SECRET_BEGIN, start)) {
-      filled += text.slice(done, start + SECRET_BEGIN.length);
-      done = start + SECRET_BEGIN.length;
+    const isEscape = start > done && text[start - 1] === "$";
+    filled += text.slice(done, isEscape ? start - 1 : start);
+    done = start + 2;
+    if (!isEscape && !text.startsWith(SECRET_BEGIN, start)) {
+      const { expression, end } = parseBraced(text, done);
+      const value = evaluate(expression);
+      filled += typeof value === "string" ? value : JSON.stringify(value);
+      done = end;
       continue;
     }
-    if (start > done && text[start - 1] === "$") {
-      filled += `${text.slice(done, start - 1)}\${`;
-      done = start + 2;
-      continue;
+    const secret = isEscape || isPlainData ? undefined : secretOf(text, start, filled);
+    if (secret === undefined) {
+      filled += "${";
+    } else {
+      escaped += withoutSecrets(filled) + secret;
+      filled = "";
+      done = start + secret.length;
     }
-    const { expression, end } = parseBraced(text, start + 2);
-    const value = evaluate(expression);
-    if (start === 0 && end === text.length) return value;
-    hasInserted = true;
-    filled += text.slice(done, start) + (typeof value === "string" ? value : JSON.stringify(value));
-    done = end;
   }
   filled += text.slice(done);
-  // Two inserted texts side by side could make one.
-  if (hasInserted && secretReferenceCount(filled) !== secretReferenceCount(text)) {
-    throw new ExpressionError(0, "expected inserted values without references to secrets");
+  return isPlainData || done === 0 ? filled : escaped + withoutSecrets(filled);
+}
+
+/** `${secret.${input.name}}` */
+const COMPUTED_SECRET = /\$\{secret\.[^{}\s$]*\$\{[^{}]*\}[^{}\s]*\}/y;
+
+/** The reference to a secret at `start`, if it is complete. @throws ExpressionError */
+function secretOf(text: string, start: number, before: string): string | undefined {
+  const secret = secretReferenceAt(text, start);
+  COMPUTED_SECRET.lastIndex = start;
+  if (COMPUTED_SECRET.test(text)) {
+    throw new ExpressionError(start, "expected the name of a secret, got a reference");
   }
-  return filled;
+  if (secret !== undefined && before.endsWith("$")) {
+    throw new ExpressionError(start, 'expected no inserted "$" directly before a secret');
+  }
+  return secret;
+}
+
+function withoutSecrets(text: string): string {
+  return mayNameSecrets(text) ? String(withoutReferences(text, JSON.stringify(text))) : text;
 }

@@ -1,6 +1,7 @@
 /** Reads the fields of a JSON object of unknown shape, and collects everything that is wrong with them. */
 import { checkName, type SpecProblem } from "../check-spec.ts";
 import { cutText } from "../cut-text.ts";
+import { isJsonObject, rounded } from "../exact-json.ts";
 import { DAY_SECONDS, END_SECOND, FIRST_SECOND } from "./days.ts";
 import { nearestName } from "./nearest-name.ts";
 
@@ -25,7 +26,7 @@ export class FieldReader {
   ) {
     this.problems = problems;
     this.#path = path;
-    const isObject = typeof value === "object" && value !== null && !Array.isArray(value);
+    const isObject = isJsonObject(value);
     this.#fields = new Map(isObject ? Object.entries(value) : []);
     if (!isObject) this.refuse(path, "an object", value);
     for (const name of this.#fields.keys()) {
@@ -107,10 +108,12 @@ export function readBoolean(
 }
 
 export function readInteger(min: number, max: number): Read<number> {
-  return (reader, value, field) =>
-    typeof value === "number" && Number.isInteger(value) && value >= min && value <= max
-      ? value
+  return (reader, value, field) => {
+    const number = rounded(value);
+    return typeof number === "number" && Number.isInteger(number) && number >= min && number <= max
+      ? number
       : reader.refuse(field, `a whole number from ${min} to ${max}`, value);
+  };
 }
 
 export function readMember<T extends string>(members: readonly T[]): Read<T> {
