@@ -43,6 +43,11 @@ export interface ClientOptions extends ConnectionOptions {
    * each warning once a minute. @default warnings and errors to stderr
    */
   readonly logger?: WorkerLogger | undefined;
+  /**
+   * Reads the inputs, results, progress, variables, log fields and definitions that the server sends. Give a parser of your own
+   * for numbers that a double cannot hold. @default JSON.parse
+   */
+  readonly parseJson?: ((text: string) => unknown) | undefined;
 }
 
 /** Options of all jobs of a bulk, or of each. */

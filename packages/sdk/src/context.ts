@@ -6,6 +6,11 @@ import type { JsonOf } from "./json-type.ts";
 export interface TaskContext extends Omittable<{ readonly enqueue?: EnqueueNext }> {
   readonly job: JobInfo;
   /**
+   * The job's input as JSON text, in which numbers have all their digits: the handler's `input` has doubles. Undefined for an
+   * input with another content type, and in a test context.
+   */
+  readonly inputText?: string | undefined;
+  /**
    * The fence: valid for this attempt only, growing with each one. Give it to your own writes (`where fence < $1`) and
    * a stale worker cannot overwrite what its successor wrote.
    */

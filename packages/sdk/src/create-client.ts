@@ -29,6 +29,7 @@ import {
   toWorker,
 } from "./from-wire.ts";
 import type { JobSpec, SubmitResponse } from "./gen/baton/v1/job.ts";
+import type { TaskDefinition as WireTaskDefinition } from "./gen/baton/v1/worker.ts";
 import { SubmittedBatch } from "./job-batch.ts";
 import type { BatchCalls, JobBatch } from "./job-batch.ts";
 import type { JobHandle } from "./job-handle.ts";
@@ -89,6 +90,7 @@ const OPTION_NAMES = optionNames<ClientOptions>({
   timeoutMs: true,
   connectTimeoutMs: true,
   logger: true,
+  parseJson: true,
 });
 
 const THROUGH_OUTAGES: UnaryOptions = {
@@ -141,7 +143,7 @@ export class BatonClient implements Client {
 
   constructor(options: ClientOptions) {
     const timeoutMs = checkedTimeoutMs(options.timeoutMs ?? CALL_TIMEOUT_MS_DEFAULT);
-    this.#services = openServices(resolveConnection(options));
+    this.#services = openServices(resolveConnection(options), options.parseJson);
     this.#streams = { ...this.#services, jobs: this.#services.raw };
     const connectTimeoutMs = options.connectTimeoutMs ?? CONNECT_TIMEOUT_MS_DEFAULT;
     this.#safe = { timeoutMs, connectTimeoutMs, repeat: "safe" };
@@ -160,16 +162,17 @@ export class BatonClient implements Client {
       onHold: (id, { kind, message }) =>
         this.#warnings.tell(message, { job: id }, PASSING_HOLDS.has(kind) ? "info" : "warn"),
     };
-    const { queues, tasks } = this.#services;
+    const { queues, tasks, parseJson } = this.#services;
+    const toTask = (task: WireTaskDefinition) => toTaskDefinition(task, parseJson);
     this.queues = {
       list: async () => (await this.#ask(queues.list, {})).queues.map(toQueue),
       pause: async (name, reason = "") => toQueue(await this.#ask(queues.pause, { name, reason })),
       resume: async (name) => toQueue(await this.#ask(queues.resume, { name })),
     };
     this.tasks = {
-      list: async () => (await this.#ask(tasks.list, {})).tasks.map(toTaskDefinition),
-      get: async (name) => toTaskDefinition(await this.#ask(tasks.get, { name })),
-      put: async (task) => toTaskDefinition(await this.#ask(tasks.put, toWireTaskDefinition(task))),
+      list: async () => (await this.#ask(tasks.list, {})).tasks.map(toTask),
+      get: async (name) => toTask(await this.#ask(tasks.get, { name })),
+      put: async (task) => toTask(await this.#ask(tasks.put, toWireTaskDefinition(task))),
     };
     const scheduleCalls: ScheduleCalls = {
       services: this.#services,
@@ -242,7 +245,8 @@ export class BatonClient implements Client {
   }
 
   async getJob<Output>(id: string): Promise<Job<Output>> {
-    return toJob<Output>(await this.#ask(this.#services.jobs.get, { jobId: id }), true);
+    const { jobs, parseJson } = this.#services;
+    return toJob<Output>(await this.#ask(jobs.get, { jobId: id }), true, parseJson);
   }
 
   listJobs(filter: JobFilter = {}, options: ListOptions = {}): Promise<JobPage> {
@@ -272,7 +276,7 @@ export class BatonClient implements Client {
       includePayloads,
     });
     return {
-      jobs: page.jobs.map((job) => toJob<Output>(job, includePayloads)),
+      jobs: page.jobs.map((job) => toJob<Output>(job, includePayloads, this.#services.parseJson)),
       nextCursor: page.nextCursor === "" ? undefined : page.nextCursor,
     };
   }
@@ -366,7 +370,7 @@ export class BatonClient implements Client {
     do {
       const request = { jobId, attempt: options.attempt ?? 0, limit: undefined, cursor };
       const page = await this.#ask(this.#services.jobs.listLogs, request);
-      yield* page.lines.map(toLogLine);
+      yield* page.lines.map((line) => toLogLine(line, this.#services.parseJson));
       cursor = page.nextCursor;
     } while (cursor !== "");
   }

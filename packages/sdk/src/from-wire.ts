@@ -98,7 +98,11 @@ const JITTERS: readonly NonNullable<RetryPolicy["jitter"]>[] = ["full", "none"];
  * @typeParam Output what the caller knows of the task's result; trusted, not checked
  * @param hasPayloads false for list entries without payloads, where an absent result does not mean null
  */
-export function toJob<Output = unknown>(job: WireJob, hasPayloads: boolean): Job<Output> {
+export function toJob<Output = unknown>(
+  job: WireJob,
+  hasPayloads: boolean,
+  parse?: ParseJson,
+): Job<Output> {
   const inputContentType = present(job.inputContentType);
   const state = toJobState(job.state);
   const result = job.result ?? (hasPayloads && state === "succeeded" ? JSON_NULL : undefined);
@@ -111,16 +115,16 @@ export function toJob<Output = unknown>(job: WireJob, hasPayloads: boolean): Job
     attempt: job.attempt,
     maxAttempts: job.maxAttempts,
     failureCount: job.failureCount,
-    input: hasPayloads ? toInput(job.input, inputContentType) : undefined,
+    input: hasPayloads ? toInput(job.input, inputContentType, parse) : undefined,
     inputContentType,
-    result: result === undefined ? undefined : parseTrusted<Output>(result, "result"),
+    result: result === undefined ? undefined : parseTrusted<Output>(result, "result", parse),
     error: toJobError(job.error),
     tags: job.tags,
     createdAt: job.createdAt ?? new Date(0),
     runAt: job.runAt,
     startedAt: job.startedAt,
     finishedAt: job.finishedAt,
-    progress: job.progress === undefined ? undefined : parseJson(job.progress, "progress"),
+    progress: job.progress === undefined ? undefined : parseJson(job.progress, "progress", parse),
     cancelRequestedAt: job.cancelRequestedAt,
     cancelReason: present(job.cancelReason),
     uniqueKey: present(job.uniqueKey),
@@ -183,13 +187,14 @@ export function toJobEvent(event: WireWatchResponse): JobEvent {
   };
 }
 
-export function toLogLine(line: WireLogLine): LogLine {
+export function toLogLine(line: WireLogLine, parse?: ParseJson): LogLine {
   return {
     attempt: line.attempt,
     at: line.at ?? new Date(0),
     level: oneOf(LOG_LEVELS, line.level, "log level"),
     message: line.message,
-    fields: line.fields.length === 0 ? undefined : toObject(parseJson(line.fields, "log fields")),
+    fields:
+      line.fields.length === 0 ? undefined : toObject(parseJson(line.fields, "log fields", parse)),
   };
 }
 
@@ -207,7 +212,7 @@ export function toQueue(queue: WireQueue): QueueView {
   };
 }
 
-export function toTaskDefinition(task: WireTaskDefinition): TaskDefinition {
+export function toTaskDefinition(task: WireTaskDefinition, parse?: ParseJson): TaskDefinition {
   return {
     name: task.name,
     description: present(task.description),
@@ -222,7 +227,7 @@ export function toTaskDefinition(task: WireTaskDefinition): TaskDefinition {
     inputSchema:
       task.inputSchema.length === 0
         ? undefined
-        : toObject(parseJson(task.inputSchema, "input schema")),
+        : toObject(parseJson(task.inputSchema, "input schema", parse)),
     limits: task.limits.length === 0 ? undefined : task.limits.map(toTaskLimit),
     notify: task.notify.length === 0 ? undefined : task.notify,
     updatedAt: task.updatedAt,
@@ -253,9 +258,13 @@ export function toServer(server: WireServer): ServerView {
 }
 
 /** Bytes of a payload as the handler or the caller sees them: parsed JSON, or a Buffer of another content type. */
-export function toInput(input: Buffer, contentType: string | undefined): unknown {
+export function toInput(
+  input: Buffer,
+  contentType: string | undefined,
+  parse?: ParseJson,
+): unknown {
   if (!isJson(contentType)) return input;
-  return input.length === 0 ? undefined : parseJson(input, "input");
+  return input.length === 0 ? undefined : parseJson(input, "input", parse);
 }
 
 /** Tells whether a content type means JSON; absent and "" do. */
@@ -313,14 +322,17 @@ export function oneOf<Name extends string>(
 
 /** The one place where JSON gets the type that its task or workflow declares: JSON carries none, so it is trusted. */
 // oxlint-disable-next-line typescript/no-unnecessary-type-parameters
-export function parseTrusted<Value>(json: Buffer | string, what: string): Value {
+export function parseTrusted<Value>(json: Buffer | string, what: string, parse?: ParseJson): Value {
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion
-  return parseJson(json, what) as Value;
+  return parseJson(json, what, parse) as Value;
 }
 
-function parseJson(json: Buffer | string, what: string): unknown {
+/** The client option `parseJson`. */
+export type ParseJson = (text: string) => unknown;
+
+function parseJson(json: Buffer | string, what: string, parse: ParseJson = JSON.parse): unknown {
   try {
-    return JSON.parse(String(json));
+    return parse(String(json));
   } catch (cause) {
     throw new BatonError("internal", `the server sent a ${what} that is not JSON`, {}, { cause });
   }

@@ -66,6 +66,7 @@ export type {
   SchedulePolicy,
   ScheduleRule,
   TaskSchedule,
+  WorkflowSchedule,
 } from "./schedule-options.ts";
 export type {
   AppliedSchedule,
@@ -129,17 +130,26 @@ export type {
   Flow,
   LoopOptions,
   NamedStep,
-  PlainWorkflowOptions,
-  RunContext,
-  SchemaWorkflowOptions,
   Step,
   StepOptions,
   TaskStepOptions,
+  WorkStep,
+} from "./flow.ts";
+export type {
+  FinallyContext,
+  PlainWorkflowOptions,
+  RunContext,
+  SchemaWorkflowOptions,
   Workflow,
 } from "./workflow-builder.ts";
 export { text } from "./reference.ts";
 export type { Reference, ReferenceTo, Template } from "./reference.ts";
-export type { StepDefinition, StepDefinitions, WorkflowDefinition } from "./workflow-definition.ts";
+export type {
+  Compensation,
+  StepDefinition,
+  StepDefinitions,
+  WorkflowDefinition,
+} from "./workflow-definition.ts";
 export type {
   Run,
   RunLogLine,

@@ -16,6 +16,7 @@ import type { Instant, ScheduleRule, TaskSchedule } from "./schedule-options.ts"
 import type { Calendar, PlannedTick, Schedule, Tick } from "./schedule-views.ts";
 import { shown } from "./shown.ts";
 import { isTask, stepsOf, type Task } from "./task.ts";
+import { extrasOf, type Workflow } from "./workflow-builder.ts";
 
 /** A schedule with its task, for `client.schedules.put`. */
 export interface ScheduleRequest extends TaskSchedule {
@@ -211,12 +212,13 @@ export function toCalendar(calendar: WireCalendar): Calendar {
   };
 }
 
-/** The schedules that a task has, as `client.schedules.apply` takes them. */
-export function schedulesOf(task: Task): readonly ScheduleRequest[] {
-  return stepsOf(task).schedules.map((schedule) => ({
+/** The schedules that a task or a workflow has, as `client.schedules.apply` takes them. */
+export function schedulesOf(owner: Task | Workflow): readonly ScheduleRequest[] {
+  const { schedules = [] } = isTask(owner) ? stepsOf(owner) : extrasOf(owner);
+  return schedules.map((schedule) => ({
     ...schedule,
-    name: schedule.name ?? task.name,
-    task,
+    name: schedule.name ?? owner.name,
+    task: isTask(owner) ? owner : `workflow:${owner.name}`,
   }));
 }
 

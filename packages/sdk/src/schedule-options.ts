@@ -1,5 +1,6 @@
 /** What a schedule is to its author: when it ticks, what it does when it is busy or late, and the job of each tick. */
 import type { EnqueueOptions } from "./enqueue-options.ts";
+import { BatonError } from "./errors.ts";
 import { checkOptionNames, optionNames } from "./option-names.ts";
 
 /** An instant: a `Date`, or RFC 3339 text with an offset. */
@@ -71,11 +72,18 @@ export interface TaskSchedule<Input = unknown>
   readonly name?: string | undefined;
   readonly description?: string | undefined;
   /**
-   * Texts in it may refer to the tick: `${tick.nominalTime}`, `${tick.intervalStart}`, `${tick.previousTime}`,
-   * `${tick.lastSuccessTime}`. @default null
+   * Texts in it may refer to the tick: `${tick.nominalTime}`, `${tick.localDate}`, `${tick.intervalStart}`,
+   * `${tick.previousTime}`, `${tick.lastSuccessTime}`. @default null
    */
   readonly input?: Input | undefined;
 }
+
+/** A schedule of a workflow. Its name is the workflow's unless it has its own; `tags` are those of the runs. */
+export interface WorkflowSchedule<Input = unknown>
+  extends
+    ScheduleRule,
+    SchedulePolicy,
+    Pick<TaskSchedule<Input>, "name" | "description" | "input" | "tags"> {}
 
 const RULE_NAMES = optionNames<ScheduleRule>({
   cron: true,
@@ -112,9 +120,30 @@ const JOB_NAMES = optionNames<ScheduledJobOptions>({
   prefers: true,
   slots: true,
 });
-const NAMES = ["name", "description", "input", ...RULE_NAMES, ...POLICY_NAMES, ...JOB_NAMES];
+const COMMON_NAMES = ["name", "description", "input", ...RULE_NAMES, ...POLICY_NAMES];
 
 /** @throws BatonError invalid_argument: an unknown option */
 export function checkScheduleOptions(schedule: TaskSchedule): void {
-  checkOptionNames(schedule, NAMES);
+  checkOptionNames(schedule, [...COMMON_NAMES, ...JOB_NAMES]);
+}
+
+/** @throws BatonError invalid_argument: an unknown option */
+export function checkWorkflowSchedule(schedule: WorkflowSchedule): void {
+  checkOptionNames(schedule, [...COMMON_NAMES, "tags"]);
+}
+
+/** Adds a schedule to those of a task or a workflow. @throws BatonError invalid_argument: one of them has its name */
+export function addSchedule(
+  schedules: TaskSchedule[],
+  schedule: TaskSchedule,
+  owner: { readonly kind: "task" | "workflow"; readonly name: string },
+): void {
+  const { name = owner.name } = schedule;
+  if (schedules.some((other) => (other.name ?? owner.name) === name)) {
+    throw new BatonError(
+      "invalid_argument",
+      `${owner.kind} "${owner.name}" has two schedules with the name "${name}"; schedule names must be unique`,
+    );
+  }
+  schedules.push(schedule);
 }

@@ -1,5 +1,6 @@
 /** The generated clients, on one channel, with their unary methods as plain functions. */
 import type { Connection } from "./connection.ts";
+import type { ParseJson } from "./from-wire.ts";
 import {
   NamespaceServiceClient,
   QueueServiceClient,
@@ -66,6 +67,7 @@ import type { CallTarget, UnaryMethod } from "./unary.ts";
 import { openWorkflowServices, type WorkflowServices } from "./workflow-services.ts";
 
 export interface Services extends CallTarget, ScheduleServices, WorkflowServices {
+  readonly parseJson: ParseJson | undefined;
   /** For its streams. */
   readonly raw: JobServiceClient;
   readonly jobs: {
@@ -110,7 +112,7 @@ export interface Services extends CallTarget, ScheduleServices, WorkflowServices
 }
 
 /** Makes the clients; the channel connects with the first call. */
-export function openServices(connection: Connection): Services {
+export function openServices(connection: Connection, parseJson?: ParseJson): Services {
   const { target, credentials, channelOptions } = connection;
   const serverSwitch = new ServerSwitch();
   const raw = new JobServiceClient(target, credentials, {
@@ -128,6 +130,7 @@ export function openServices(connection: Connection): Services {
     ...openScheduleServices(target, credentials, shared),
     ...openWorkflowServices(target, credentials, shared),
     connection,
+    parseJson,
     calls,
     serverSwitch,
     raw,

@@ -7,7 +7,7 @@ import { checkOptionNames, optionNames } from "./option-names.ts";
 import type { WorkerWants } from "./wants.ts";
 import type { RetryPolicy } from "./retry-policy.ts";
 import { invalidInput, isStandardSchema, jsonSchemaOf, validate } from "./schema.ts";
-import { checkScheduleOptions, type TaskSchedule } from "./schedule-options.ts";
+import { addSchedule, checkScheduleOptions, type TaskSchedule } from "./schedule-options.ts";
 import { shown } from "./shown.ts";
 import type { Validation } from "./schema.ts";
 
@@ -129,14 +129,7 @@ export function task(options: LooseTaskOptions): Task {
     },
     schedule: (schedule: TaskSchedule) => {
       checkScheduleOptions(schedule);
-      const { name = settings.name } = schedule;
-      if (schedules.some((other) => (other.name ?? settings.name) === name)) {
-        throw new BatonError(
-          "invalid_argument",
-          `task "${settings.name}" has two schedules with the name "${name}"; schedule names must be unique`,
-        );
-      }
-      schedules.push(schedule);
+      addSchedule(schedules, schedule, { kind: "task", name: settings.name });
       return made;
     },
     get inputSchema() {

@@ -3,7 +3,7 @@ import { status as Rpc, type ClientReadableStream } from "@grpc/grpc-js";
 
 import { checkMessage } from "./check-message.ts";
 import { BatonError } from "./errors.ts";
-import { toJob, toJobEvent } from "./from-wire.ts";
+import { toJob, toJobEvent, type ParseJson } from "./from-wire.ts";
 import type { JobServiceClient, WatchRequest, WatchResponse } from "./gen/baton/v1/job.ts";
 import { WATCH_END_MS_MAX, WATCH_HEALTHY_MS, WATCH_OUTAGE_MS_MAX } from "./limits.ts";
 import { isServiceError, isTransient, toBatonError, wasNeverSent } from "./rpc-error.ts";
@@ -14,6 +14,7 @@ import type { Job, JobEvent, JobFilter } from "./views.ts";
 
 export interface WatchTarget extends CallTarget {
   readonly jobs: JobServiceClient;
+  readonly parseJson?: ParseJson | undefined;
 }
 
 /**
@@ -32,7 +33,7 @@ export async function* watchJob<Output>(
   const isLast = ({ job }: WatchResponse): boolean =>
     job?.state === "succeeded" || job?.state === "dead" || job?.state === "cancelled";
   for await (const { job } of resumed(to, { ...jobsOf(to, () => request), isLast }, signal)) {
-    if (job !== undefined) yield toJob<Output>(job, true);
+    if (job !== undefined) yield toJob<Output>(job, true, to.parseJson);
   }
 }
 

@@ -4,6 +4,7 @@ import { describe, it } from "node:test";
 import { z } from "zod";
 
 import { text } from "./reference.ts";
+import { schedulesOf } from "./schedule-message.ts";
 import { task } from "./task.ts";
 import { workflow, type RunContext } from "./workflow-builder.ts";
 
@@ -99,6 +100,62 @@ describe("workflow", () => {
     });
   });
 
+  it("gives finally the input and the steps", () => {
+    const define = (name: string) =>
+      workflow({
+        name: "last",
+        input: z.object({ id: z.string().default("none"), items: z.array(z.number()) }),
+        steps: (flow, { input }) => flow.task("pay", pay, { amount: input.items.length }).output,
+        finally(flow, { input, step }) {
+          flow.task("check", check, { id: input.id }, { if: step<boolean>(name).output });
+        },
+      });
+
+    assert.deepEqual(define("pay").finally, {
+      check: { task: "check", input: { id: "${input.id}" }, if: "pay.output" },
+    });
+    assert.throws(() => define("paid"), { message: /has no step "paid"/ });
+  });
+
+  it("writes compensations, which read the step's output", () => {
+    const child = workflow({ name: "child", input: z.string(), steps: () => undefined });
+    const { steps } = workflow({
+      name: "undo",
+      steps(flow, { input }: RunContext<Order>) {
+        const a = flow.task("a", check, { id: input.id });
+        a.compensate(pay, { amount: a.output.total }, { maxAttempts: 9 });
+        flow
+          .each("b", input.items, label, (item) => ({ sku: item.sku }))
+          .compensate(label, ({ output, item }) => ({ sku: text`${output}/${item.sku}` }));
+        flow.task("c", check, { id: "1" }).compensate(child, ({ output }) => output.id);
+        flow.http("d", { url: "u" }).compensate(({ output }) => ({ http: { url: output.body } }));
+      },
+    });
+
+    assert.deepEqual(
+      Object.values(steps).map(({ compensate }) => compensate),
+      [
+        { task: "pay", input: { amount: "${a.output.total}" }, maxAttempts: 9 },
+        { task: "label", input: { sku: "${b.output}/${item.sku}" } },
+        { workflow: "child", input: "${c.output.id}" },
+        { http: { url: "${d.output.body}" } },
+      ],
+    );
+  });
+
+  it("has schedules, which are no part of its definition", () => {
+    const nightly = workflow({ name: "nightly", steps: (flow) => flow.pass("a", 1).output });
+
+    nightly.schedule({ cron: "@daily", input: 1 }).schedule({ name: "noon", cron: "0 12 * * *" });
+
+    assert.deepEqual(schedulesOf(nightly), [
+      { name: "nightly", task: "workflow:nightly", cron: "@daily", input: 1 },
+      { name: "noon", task: "workflow:nightly", cron: "0 12 * * *" },
+    ]);
+    assert.deepEqual(Object.keys(nightly), ["name", "steps", "output"]);
+    assert.throws(() => nightly.schedule({ cron: "@hourly" }), { message: /two schedules/ });
+  });
+
   it("refuses two steps with one name, also in different blocks", () => {
     const twice = () =>
       workflow({
@@ -133,6 +190,8 @@ describe("workflow", () => {
           });
           // @ts-expect-error dealyMs is no option
           flow.task("g", pay, { amount: 1 }, { dealyMs: 1 });
+          // @ts-expect-error a text in place of a number
+          checked.compensate(pay, ({ output }) => ({ amount: output.id }));
           flow.task("h", "known by name", { anything: checked.output });
         },
       });

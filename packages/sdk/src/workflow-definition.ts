@@ -71,6 +71,12 @@ export interface StepBranchLimits {
   readonly failuresMax?: number | undefined;
 }
 
+/** What undoes a step. Has exactly one of `task`, `script`, `jq`, `http` and `workflow`; its templates can read the step's output. */
+export interface Compensation
+  extends
+    StepJobOptions,
+    Pick<StepDefinition, "task" | "script" | "jq" | "http" | "workflow" | "input"> {}
+
 /** Has exactly one member that says what the step does: task, workflow, steps, switch, loop, wait, approval, set, end or pass. */
 export interface StepDefinition extends StepJobOptions, StepOrder, StepBranchLimits {
   readonly needs?: string | readonly string[] | undefined;
@@ -126,4 +132,6 @@ export interface StepDefinition extends StepJobOptions, StepOrder, StepBranchLim
   readonly pass?: unknown;
   /** With `task`, `workflow` or `steps`: a template of a list; once for each item. */
   readonly each?: unknown;
+  /** Runs when the step has succeeded and the run then fails, is cancelled or times out. */
+  readonly compensate?: Compensation | undefined;
 }

@@ -12,15 +12,15 @@ import type { ResultOptions } from "./job-handle.ts";
 import { PAGE_RUNS } from "./limits.ts";
 import { checkOptionNames, optionNames } from "./option-names.ts";
 import type { ScheduleCalls } from "./schedules.ts";
-import { invalidInput, validate } from "./schema.ts";
 import { submitOnce } from "./submit-once.ts";
 import type { WhenFull } from "./task-limit.ts";
 import { withTimeout } from "./timeout.ts";
 import { activeTraceParent } from "./tracing.ts";
 import type { CallLimits } from "./unary.ts";
 import { resumed } from "./watch.ts";
-import { isWorkflow, schemaOf, type Workflow } from "./workflow-builder.ts";
+import { extrasOf, isWorkflow, type Workflow } from "./workflow-builder.ts";
 import type { WorkflowDefinition } from "./workflow-definition.ts";
+import { validatedInput } from "./workflow-input.ts";
 import { jsonText, toRun, toRunLogLine, toRunSummary, toWorkflowView } from "./workflow-message.ts";
 import type { Run, RunLogLine, RunState, RunSummary, WorkflowView } from "./workflow-views.ts";
 
@@ -243,8 +243,9 @@ async function startRequest(
     whenFull: options.whenFull ?? "",
     traceParent: activeTraceParent() ?? "",
   };
-  if (isWorkflow(workflow)) await checkInput(workflow, request.input);
-  return request;
+  const schema = isWorkflow(workflow) ? extrasOf(workflow).schema : undefined;
+  if (schema === undefined) return request;
+  return { ...request, input: await validatedInput(request.workflow, schema, request.input) };
 }
 
 type Calls = Pick<ScheduleCalls, "services" | "ask" | "once">;
@@ -421,14 +422,6 @@ function targetOf(
   if (typeof workflow === "string") return { workflow };
   if (isWorkflow(workflow)) return { workflow: workflow.name };
   return { definition: jsonText("definition", workflow.definition) };
-}
-
-/** @throws BatonError invalid_input */
-async function checkInput(workflow: Workflow, input: string): Promise<void> {
-  const schema = schemaOf(workflow);
-  if (schema === undefined) return;
-  const validation = await validate(schema, JSON.parse(input));
-  if (validation.kind === "invalid") throw invalidInput(workflow.name, validation);
 }
 
 /** A new namespace has no workflows; the first one creates it. */

@@ -8,6 +8,7 @@ import type {
 } from "../context.ts";
 import type { EnqueueOptions } from "../enqueue-options.ts";
 import { BatonError } from "../errors.ts";
+import { isJson } from "../from-wire.ts";
 import type { JobHandle } from "../job-handle.ts";
 import { jsonFault } from "../json-fault.ts";
 import { PROGRESS_BYTES_MAX } from "../limits.ts";
@@ -49,6 +50,11 @@ export class AttemptContext implements HandlerContext {
   get job(): HandlerJobInfo {
     this.#job ??= toJobInfo(this.#attempt);
     return this.#job;
+  }
+
+  get inputText(): string | undefined {
+    const { input, inputContentType } = this.#attempt.job;
+    return input.length > 0 && isJson(inputContentType || undefined) ? String(input) : undefined;
   }
 
   get fence(): { readonly jobId: string; readonly attempt: number } {

@@ -52,7 +52,7 @@ export interface WorkerOptions extends ConnectionOptions {
    */
   readonly leaseMs?: number | undefined;
   /**
-   * Name of the program that keeps the schedules of `tasks`: what another source or a person has made stays as it is.
+   * Name of the program that keeps the schedules of `tasks` and `workflows`: what another source or a person has made stays as it is.
    *
    * @default "worker"
    */

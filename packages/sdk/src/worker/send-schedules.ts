@@ -1,4 +1,4 @@
-/** Tells the server of the schedules that a worker's tasks have. */
+/** Tells the server of the schedules that a worker's tasks and workflows have. */
 import { schedulesOf } from "../schedule-message.ts";
 import { applySchedules } from "../schedules.ts";
 import { CALL_TIMEOUT_MS_DEFAULT, CONNECT_TIMEOUT_MS_DEFAULT } from "../limits.ts";
@@ -14,8 +14,8 @@ const REPEATED = {
 
 /** Never rejects: a schedule that the server refuses is told to the author, and the worker goes on with its jobs. */
 export async function sendSchedules(settings: WorkerSettings): Promise<void> {
-  const { connection, tasks, source, version, logger, onError } = settings;
-  const schedules = [...tasks.values()].flatMap(schedulesOf);
+  const { connection, tasks, workflows, source, version, logger, onError } = settings;
+  const schedules = [...tasks.values(), ...workflows].flatMap(schedulesOf);
   if (schedules.length === 0) return;
   const services = openServices(connection);
   try {
@@ -32,7 +32,7 @@ export async function sendSchedules(settings: WorkerSettings): Promise<void> {
     }
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    logger.error(`the schedules of the tasks were refused: ${reason}`, { source });
+    logger.error(`the schedules were refused: ${reason}`, { source });
     onError(error, undefined);
   } finally {
     services.close();

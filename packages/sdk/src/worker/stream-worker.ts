@@ -252,8 +252,8 @@ class StreamWorker implements Worker {
     this.#attempts.abandon(welcome.stale);
     this.#outbox.discard(welcome.stale);
     this.#settings.logger.info("connected", { server: welcome.server });
-    void sendSchedules(this.#settings);
-    void sendWorkflows(this.#settings);
+    // Workflows first: a schedule may start one at once.
+    void sendWorkflows(this.#settings).then(() => sendSchedules(this.#settings));
     if (this.#phase !== "running") this.#session?.drain();
     this.#started.resolve();
     this.#attempts.pump();
