@@ -1,4 +1,5 @@
 /** Hides inputs and results from callers without the permission `payloads:read`. */
+import { isNested } from "../domain/exact-json.ts";
 import { aroundEach, isStream } from "./around-each.ts";
 import type { Operations } from "./operations.ts";
 
@@ -31,7 +32,7 @@ async function* hideEach(stream: AsyncIterable<unknown>, isWorker: boolean): Asy
 function hide(view: unknown, isWorker: boolean): unknown {
   if (Array.isArray(view)) return view.map((item) => hide(item, isWorker));
   // A worker's connection, or an instant, is no view.
-  if (typeof view !== "object" || view === null || !isPlain(view)) return view;
+  if (!isNested(view) || !isPlain(view)) return view;
   const members = Object.entries(view).filter(([name]) => !PAYLOADS.has(name));
   const shown = Object.fromEntries(members.map(([name, value]) => [name, hide(value, isWorker)]));
   // Only runs have a generation. Their input and variables are required fields, so they are emptied.

@@ -25,11 +25,20 @@ const SUSPECT_NUMBER = /(?:^|[:,[])\s*(-0[\d.eE+-]*|-?\d+[.eE][\d.eE+-]*|-?\d{16
 
 /** @throws SyntaxError */
 export function readJson(text: string): unknown {
-  // A reviver makes parsing several times slower.
+  return hasExactNumber(text) ? JSON.parse(text, keepDigits) : JSON.parse(text);
+}
+
+/** {@link readJson} for a text that `JSON.parse` has read already, as `parsed`. */
+export function exactJson(parsed: unknown, text: string): unknown {
+  return hasExactNumber(text) ? JSON.parse(text, keepDigits) : parsed;
+}
+
+/** A reviver makes parsing several times slower, and few texts need one. */
+function hasExactNumber(text: string): boolean {
   for (const [, source = ""] of text.matchAll(SUSPECT_NUMBER)) {
-    if (String(Number(source)) !== source) return JSON.parse(text, keepDigits);
+    if (String(Number(source)) !== source) return true;
   }
-  return JSON.parse(text);
+  return false;
 }
 
 function keepDigits(_key: string, value: unknown, context: { readonly source: string }): unknown {
@@ -48,9 +57,12 @@ export function isExactNumber(value: unknown): value is ExactNumber {
 
 /** Whether a value is a JSON object: not null, a list or a number. */
 export function isJsonObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return (
-    typeof value === "object" && value !== null && !Array.isArray(value) && !isExactNumber(value)
-  );
+  return isNested(value) && !Array.isArray(value);
+}
+
+/** Whether a value is a JSON object or a list. */
+export function isNested(value: unknown): value is object {
+  return typeof value === "object" && value !== null && !isExactNumber(value);
 }
 
 export function isJsonNumber(value: unknown): value is number | ExactNumber {
@@ -100,6 +112,12 @@ export function canonicalJson(value: unknown): string {
   return JSON.stringify(value, (_name, member: unknown) =>
     isExactNumber(member) ? canonicalNumber(member) : member,
   );
+}
+
+/** A compact JSON text with {@link canonicalJson}'s numbers, for fingerprints; any other text as it is. */
+export function withCanonicalNumbers(text: string): string {
+  const value = exactJson(undefined, text);
+  return JSON.stringify(value) === text ? canonicalJson(value) : text;
 }
 
 /** A canonical number has an exponent where it would need more zeros than these. */

@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 
 import { jobOptions, type JobOptions, type SpecProblem } from "./check-spec.ts";
+import { withCanonicalNumbers } from "./exact-json.ts";
 import type { Share } from "./fair-share.ts";
 import type { Permits } from "./job-limit.ts";
 import type { JobSpec } from "./job-spec.ts";
@@ -126,6 +127,7 @@ export function fingerprintOf(spec: JobSpec): string {
   // What is left away means the same as its default.
   const filled = {
     ...rest,
+    input: spec.inputContentType === undefined ? withCanonicalNumbers(spec.input) : spec.input,
     queue: spec.queue ?? DEFAULT_QUEUE,
     priority: spec.priority ?? 0,
     retry: retry && [retry.strategy, retry.baseMs, retry.maxMs, retry.jitter],

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 
 import pg from "pg";
 
+import { readJson } from "../domain/exact-json.ts";
 import { AppError } from "../errors.ts";
 import { answerWithin, breakOff, ConnectionWatch } from "./connection-watch.ts";
 import { errorCode } from "./error-code.ts";
@@ -57,6 +58,9 @@ export interface DatabaseOptions {
 const INT8_OID = 20;
 const types = new pg.TypeOverrides();
 types.setTypeParser(INT8_OID, Number);
+// json columns hold users' values, such as definitions, whose numbers keep all digits.
+const JSON_OID = 114;
+types.setTypeParser(JSON_OID, readJson);
 
 /**
  * The tables of a queue change faster than statistics: `baton.job` was empty when they were taken, and has a million rows

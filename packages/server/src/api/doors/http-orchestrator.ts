@@ -1,12 +1,13 @@
 /** `POST /job` and `GET /job/{id}`, for clients of the orchestrator whose gRPC service is `orchestrator.Orchestrator`. */
 import { Type } from "@fastify/type-provider-typebox";
+import { exactJson } from "../../domain/exact-json.ts";
 import type { JobState } from "../../domain/job.ts";
 import type { JobView } from "../../domain/views.ts";
 import { AppError } from "../../errors.ts";
 import type { Operations } from "../operations.ts";
 import type { HttpApp } from "../rest/app.ts";
 import { withJsonMembers } from "../rest/job-json.ts";
-import { exactJson, memberOf } from "../rest/json-body.ts";
+import { memberOf } from "../rest/json-body.ts";
 import { textOf } from "../rest/optional.ts";
 import { refusals } from "../rest/refusals.ts";
 import { plainJobId } from "./pulled-jobs.ts";

@@ -5,6 +5,7 @@
  */
 import { Type } from "@fastify/type-provider-typebox";
 import { cutText } from "../../domain/cut-text.ts";
+import { exactJson } from "../../domain/exact-json.ts";
 import type { JobState } from "../../domain/job.ts";
 import { isUuid } from "../../domain/job-id.ts";
 import type { JobView } from "../../domain/views.ts";
@@ -14,7 +15,7 @@ import type { Operations } from "../operations.ts";
 import type { HttpApp } from "../rest/app.ts";
 import { parseOptionalInstant } from "../rest/instant.ts";
 import { withJsonMembers } from "../rest/job-json.ts";
-import { exactJson, memberOf } from "../rest/json-body.ts";
+import { memberOf } from "../rest/json-body.ts";
 import { optional, orNull, textOf } from "../rest/optional.ts";
 import { refusals } from "../rest/refusals.ts";
 import { DagJobs, dagStatusJson, startDag, type PlatformStatus } from "./platform-dag.ts";

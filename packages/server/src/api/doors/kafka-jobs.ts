@@ -5,13 +5,14 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
 import type { KafkaRecord, TextConsumer, TextMessage } from "../../channels/kafka.ts";
+import { exactJson } from "../../domain/exact-json.ts";
 import { parseJsonText } from "../../domain/json-text.ts";
 import type { JobSpec } from "../../domain/job-spec.ts";
 import type { Caller } from "../../domain/scope.ts";
 import { AppError, ERRORS } from "../../errors.ts";
 import type { Entrance } from "../entrance.ts";
 import { type JobBody as Body, JobBody, jobSpecOf } from "../rest/job-body.ts";
-import { exactJson, memberOf } from "../rest/json-body.ts";
+import { memberOf } from "../rest/json-body.ts";
 import { compileShape, shapeError } from "../rest/shape.ts";
 
 export interface KafkaJobsOptions {

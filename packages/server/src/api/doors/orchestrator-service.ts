@@ -5,6 +5,7 @@
 import { BinaryReader } from "@bufbuild/protobuf/wire";
 import type { ServerDuplexStream } from "@grpc/grpc-js";
 
+import { readJson } from "../../domain/exact-json.ts";
 import { isUuid } from "../../domain/job-id.ts";
 import { NAME_CHARACTERS_MAX } from "../../domain/limits.ts";
 import type { JobView } from "../../domain/views.ts";
@@ -198,12 +199,12 @@ function statusMessage(job: JobView | undefined): {
 function textOf(json: string | undefined): string {
   if (json === undefined) return "";
   if (!json.startsWith('"')) return json;
-  const value: unknown = JSON.parse(json);
+  const value: unknown = readJson(json);
   return typeof value === "string" ? value : json;
 }
 
 function argsOf(input: string): string[] {
-  const value: unknown = JSON.parse(input);
+  const value: unknown = readJson(input);
   if (!Array.isArray(value)) return [input];
   return value.map((arg: unknown) => (typeof arg === "string" ? arg : JSON.stringify(arg)));
 }

@@ -22,6 +22,7 @@ import {
   WatchRunRequest,
   WorkflowServiceService,
 } from "@baton/sdk/contract";
+import { exactJson } from "../../domain/exact-json.ts";
 import { checkJsonText } from "../../domain/json-text.ts";
 import { MESSAGE_BYTES_MAX } from "../../domain/limits.ts";
 import { RUN_STATES } from "../../domain/workflow/run-view.ts";
@@ -50,7 +51,7 @@ export function workflowMethods(context: MethodContext): Methods<typeof Workflow
       service.put,
       decodeMessage(PutWorkflowRequest),
       async ({ definition, isNewOnly }, operations) => {
-        const { value } = readJson("definition", definition, MESSAGE_BYTES_MAX);
+        const value = definitionOf(definition);
         const { isNew, ...workflow } = await operations.workflowPut(value, { isNewOnly });
         return { workflow: workflowMessage(workflow), isNew };
       },
@@ -142,7 +143,7 @@ export function runMethods(
       service.restart,
       decodeMessage(RestartRunRequest),
       async ({ runId, input }, operations) => {
-        const given = input === "" ? undefined : readJson("input", input, payloadBytesMax).text;
+        const given = input === "" ? undefined : checkedJson("input", input, payloadBytesMax).text;
         await operations.runRestart(runId, given);
         return {};
       },
@@ -179,7 +180,7 @@ export function runMethods(
       service.signal,
       decodeMessage(SignalRunRequest),
       async ({ runId, name, payload, signalId }, operations) => {
-        const { text } = readJson("payload", payload || "null", payloadBytesMax);
+        const { text } = checkedJson("payload", payload || "null", payloadBytesMax);
         await operations.runSignal(runId, { name, payload: text, id: presentText(signalId) });
         return {};
       },
@@ -198,7 +199,7 @@ export function runMethods(
       service.rerun,
       decodeMessage(RerunStepRequest),
       async ({ runId, step, input }, operations) => {
-        const given = input === "" ? undefined : readJson("input", input, payloadBytesMax).text;
+        const given = input === "" ? undefined : checkedJson("input", input, payloadBytesMax).text;
         await operations.runRerun(runId, step, given);
         return {};
       },
@@ -216,7 +217,13 @@ export function runMethods(
 }
 
 /** @throws AppError malformed_json, payload_too_large */
-function readJson(
+function definitionOf(given: string): unknown {
+  const { value, text } = checkedJson("definition", given, MESSAGE_BYTES_MAX);
+  return exactJson(value, text);
+}
+
+/** @throws AppError malformed_json, payload_too_large */
+function checkedJson(
   field: string,
   text: string,
   bytesMax: number,
@@ -243,10 +250,9 @@ function runRequest(request: StartRunRequest, payloadBytesMax: number): RunReque
     ...runTargetOf({
       workflow: presentText(workflow),
       version,
-      definition:
-        definition === "" ? undefined : readJson("definition", definition, MESSAGE_BYTES_MAX).value,
+      definition: definition === "" ? undefined : definitionOf(definition),
     }),
-    input: readJson("input", input || "null", payloadBytesMax).text,
+    input: checkedJson("input", input || "null", payloadBytesMax).text,
     correlationId: presentText(correlationId),
     traceParent: presentText(keys.traceParent),
     tags: tags.length === 0 ? undefined : tags,

@@ -1,10 +1,11 @@
 /** Bodies with many jobs or runs. Their items are checked one by one, so that every bad one is reported with its index. */
 import type { ValidateFunction } from "ajv";
 
+import { exactJson } from "../../domain/exact-json.ts";
 import { show } from "../../domain/schema-fault.ts";
 import { AppError } from "../../errors.ts";
 import { readEach, type ReadSpecs } from "../read-each.ts";
-import { exactJson, memberOf } from "./json-body.ts";
+import { memberOf } from "./json-body.ts";
 import { compileShape, shapeError } from "./shape.ts";
 
 /** Checks a body with one list, but not the items in it. @param name of the list @param bounds `minItems` and `maxItems` */

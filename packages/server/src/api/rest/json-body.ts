@@ -68,22 +68,6 @@ function encodingFault({ headers }: FastifyRequest): AppError | undefined {
   return new AppError("unsupported_media_type", `expected a body in UTF-8, got charset ${charset}`);
 }
 
-// 16 digits and more may not fit a double; an exponent of three digits may overflow it.
-const LOSSY_NUMBER = /[\d.]{16}|\d[eE][+-]?\d{3}/;
-
-/**
- * A parsed body whose numbers `JSON.stringify` writes as the body had them, so that an input with a
- * 64-bit id reaches its worker unchanged. Without such numbers it is the value itself.
- */
-export function exactJson(value: unknown, text: string): unknown {
-  if (!LOSSY_NUMBER.test(text)) return value;
-  return JSON.parse(text, (_key, member, context) =>
-    typeof member === "number" && String(member) !== context.source
-      ? JSON.rawJSON(context.source)
-      : member,
-  );
-}
-
 /** A member of an object or array of unknown shape; `undefined` when there is none. */
 export function memberOf(value: unknown, key: string | number): unknown {
   if (typeof value !== "object" || value === null) return undefined;

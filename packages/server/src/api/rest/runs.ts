@@ -1,6 +1,7 @@
 /** Runs of workflows under `/runs`. */
 import { Type, type Static } from "@fastify/type-provider-typebox";
 
+import { exactJson } from "../../domain/exact-json.ts";
 import {
   LIST_LIMIT_DEFAULT,
   LIST_LIMIT_MAX,
@@ -19,7 +20,7 @@ import { listCompiler, readList } from "./bulk-items.ts";
 import { pageJson } from "./job-json.ts";
 import { traceOf } from "./job-submit.ts";
 import { Cursor, limitQuery, linkNext } from "./jobs.ts";
-import { acceptJson, exactJson, memberOf } from "./json-body.ts";
+import { acceptJson, memberOf } from "./json-body.ts";
 import { optional, textOf } from "./optional.ts";
 import { refusals } from "./refusals.ts";
 import type { RouteOptions } from "./routes.ts";

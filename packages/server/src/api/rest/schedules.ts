@@ -1,5 +1,6 @@
 /** Schedules, their ticks, and calendars. */
 import { type Static, Type } from "@fastify/type-provider-typebox";
+import { exactJson } from "../../domain/exact-json.ts";
 import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX, PREVIEW_TICKS_DEFAULT } from "../../domain/limits.ts";
 import type { Calendar } from "../../domain/schedule/rule.ts";
 import { jobTargetOf } from "../job-target.ts";
@@ -9,7 +10,7 @@ import { jobSpecOf } from "./job-body.ts";
 import { acceptNoBody, reason } from "./job-change.ts";
 import { Instant, pageJson } from "./job-json.ts";
 import { Cursor, limitQuery, linkNext } from "./jobs.ts";
-import { exactJson, memberOf } from "./json-body.ts";
+import { memberOf } from "./json-body.ts";
 import { optional, orNull, refTo, textOf } from "./optional.ts";
 import { refusals } from "./refusals.ts";
 import {

@@ -1,11 +1,12 @@
 import { type Static, Type } from "@fastify/type-provider-typebox";
+import { exactJson } from "../../domain/exact-json.ts";
 import type { RetryPolicy } from "../../domain/retry.ts";
 import type { TaskDefinition } from "../../domain/views.ts";
 import type { HttpApp } from "./app.ts";
 import { NotifyNames } from "./channels.ts";
 import { wantsOptions, RetryBody, sharedOptions, sharedOptionsOf } from "./job-body.ts";
 import { Instant, instantJson, withJsonMembers } from "./job-json.ts";
-import { exactJson, memberOf } from "./json-body.ts";
+import { memberOf } from "./json-body.ts";
 import { optional, orNull, textOf } from "./optional.ts";
 import { refusals } from "./refusals.ts";
 

@@ -1,10 +1,10 @@
 /** Workflows under `/workflows`. */
 import { Type } from "@fastify/type-provider-typebox";
 
+import { exactJson } from "../../domain/exact-json.ts";
 import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../domain/limits.ts";
 import type { HttpApp } from "./app.ts";
 import { Cursor, limitQuery, linkNext } from "./jobs.ts";
-import { exactJson } from "./json-body.ts";
 import { textOf } from "./optional.ts";
 import { refusals } from "./refusals.ts";
 import {

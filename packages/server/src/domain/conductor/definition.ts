@@ -1,10 +1,12 @@
 /** Definitions of Conductor, as far as they are translated. What is absent may also be null; other members are ignored. */
 import { z } from "zod";
 
+import { option, Payload } from "./json-schemas.ts";
+
 const text = z.string().nullish();
 const flag = z.boolean().nullish();
-const count = z.int().min(0).nullish();
-const object = z.record(z.string(), z.unknown()).nullish();
+const count = option(z.int().min(0)).nullish();
+const object = Payload.nullish();
 
 export const ConductorTaskDef = z.looseObject({
   name: z.string().min(1),
@@ -98,7 +100,7 @@ const ConductorTask: z.ZodType<ConductorTask> = z.lazy(() =>
     joinOn: z.array(z.string()).nullish(),
     defaultExclusiveJoinTask: z.array(z.string()).nullish(),
     sink: text,
-    mock: z.object({ status: z.string(), output: z.record(z.string(), z.unknown()) }).optional(),
+    mock: z.object({ status: z.string(), output: Payload }).optional(),
     dynamicForkTasksParam: text,
     dynamicForkTasksInputParamName: text,
     dynamicForkJoinTasksParam: text,
@@ -108,7 +110,7 @@ const ConductorTask: z.ZodType<ConductorTask> = z.lazy(() =>
     subWorkflowParam: z
       .object({
         name: text,
-        version: z.int32().nullish(),
+        version: option(z.int32()).nullish(),
         taskToDomain: z.unknown().optional(),
         workflowDefinition: z.unknown().optional(),
       })
@@ -128,8 +130,8 @@ export type SchemaRef = z.infer<typeof SchemaRef>;
 export const ConductorWorkflow = z.looseObject({
   name: z.string().min(1),
   description: text,
-  version: z.int32().min(1).nullish(),
-  schemaVersion: z.literal(2).nullish(),
+  version: option(z.int32().min(1)).nullish(),
+  schemaVersion: option(z.literal(2)).nullish(),
   tasks: z.array(ConductorTask).min(1),
   outputParameters: object,
   inputTemplate: object,

@@ -1,7 +1,9 @@
 /** Conductor's domains are queues. */
 import { checkName } from "../check-spec.ts";
+import { isJsonObject } from "../exact-json.ts";
 import { DEFAULT_QUEUE } from "../new-job.ts";
 import type { StepDefinition } from "../workflow/definition.ts";
+import { looseText } from "./references.ts";
 
 /** The queue of one domain of a list. */
 export function queueOf(domain: string): string {
@@ -10,9 +12,9 @@ export function queueOf(domain: string): string {
 
 /** For a step that starts a workflow. Who will poll is not known yet, so the last of several domains counts. */
 export function childQueues(taskToDomain: unknown): Pick<StepDefinition, "queues"> {
-  if (typeof taskToDomain !== "object" || taskToDomain === null) return {};
+  if (!isJsonObject(taskToDomain)) return {};
   const queues = Object.entries(taskToDomain)
-    .map(([task, domains]) => [task, queueOf(String(domains).split(",").at(-1) ?? "")] as const)
+    .map(([task, domains]) => [task, queueOf(looseText(domains).split(",").at(-1) ?? "")] as const)
     .filter(([, queue]) => checkName("taskToDomain", queue) === undefined);
   return queues.length === 0 ? {} : { queues: Object.fromEntries(queues) };
 }

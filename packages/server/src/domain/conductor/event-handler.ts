@@ -1,12 +1,14 @@
 /** What Conductor does when an event comes: conditions, and actions whose texts refer to the event's payload. */
 import { z } from "zod";
 
+import { canonicalJson, isJsonNumber } from "../exact-json.ts";
 import { templateInput } from "../expression/template-input.ts";
+import { option, Payload } from "./json-schemas.ts";
 import { translate, UnknownReference } from "./references.ts";
 
 /** What a payload fills in may be a number. */
-const text = z.union([z.string(), z.number().transform(String)]).nullish();
-const values = z.record(z.string(), z.unknown()).nullish();
+const text = z.union([z.string(), z.custom(isJsonNumber).transform(canonicalJson)]).nullish();
+const values = Payload.nullish();
 
 const TaskEnd = z.object({
   workflowId: text,
@@ -24,7 +26,7 @@ export const EventAction = z
     start_workflow: z
       .object({
         name: z.string().min(1),
-        version: z.int32().nullish(),
+        version: option(z.int32()).nullish(),
         correlationId: text,
         input: values,
       })

@@ -1,4 +1,5 @@
 /** Runs as Conductor shows them: an execution of a workflow with its tasks, in the order of its definition. */
+import { canonicalJson, readJson } from "../exact-json.ts";
 import type { JobState } from "../job.ts";
 import { DEFAULT_QUEUE, SYSTEM_QUEUE } from "../new-job.ts";
 import type { AttemptView, JobView } from "../views.ts";
@@ -360,7 +361,7 @@ class ExecutionReader {
       helper === undefined || evaluatorType === "value-param"
         ? memberOf(input, [simple])
         : helper.outputs.at(-1);
-    const label = typeof value === "string" ? value : JSON.stringify(value ?? null);
+    const label = typeof value === "string" ? value : canonicalJson(value ?? null);
     const branch = decisionCases?.[label] ?? defaultCase ?? [];
     // Conductor's ends before the tasks of its case begin.
     const { startTime, endTime } = attempt;
@@ -717,7 +718,7 @@ function ofJob(job: JobView, attempts: readonly AttemptView[]): Work {
   return {
     attempts: [...tried, last],
     task: job.task,
-    input: JSON.parse(job.input ?? "{}"),
+    input: readJson(job.input ?? "{}"),
     outputs: [...earlier.map(({ error }) => parseJson(error?.stack)), parseJson(result)],
   };
 }
@@ -759,7 +760,7 @@ function ofChild(child: RunView): Work {
   return {
     attempts: [attempt],
     task: child.workflow,
-    input: JSON.parse(child.input),
+    input: readJson(child.input),
     outputs: [{ subWorkflowId: id, ...outputOf(child) }],
   };
 }
@@ -803,5 +804,5 @@ function listOf(value: unknown): readonly unknown[] {
 }
 
 export function outputOf({ output }: Partial<Pick<RunView, "output">>): object {
-  return output === undefined ? {} : asObject(JSON.parse(output));
+  return output === undefined ? {} : asObject(readJson(output));
 }

@@ -1,6 +1,6 @@
 /** What a failure workflow learns of the execution that failed. */
 import { FATAL_TIMEOUT } from "../retry.ts";
-import { memberOf } from "./references.ts";
+import { looseText, memberOf } from "./references.ts";
 
 /** Error codes of jobs and runs that Conductor shows as TIMED_OUT. */
 export const TIMEOUTS: ReadonlySet<string | undefined> = new Set([
@@ -76,5 +76,5 @@ export function fitExecution(execution: ShownExecution, charactersMax: number): 
  */
 export function followerName(name: string, input: object): string {
   const [, member] = /^\$\{?workflow\.input\.([^}]+)\}?$/.exec(name) ?? [];
-  return member === undefined ? name : String(memberOf(input, member.split(".")));
+  return member === undefined ? name : looseText(memberOf(input, member.split(".")));
 }

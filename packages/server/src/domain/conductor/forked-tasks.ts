@@ -1,8 +1,9 @@
 /** What a dynamic fork runs, found out while the workflow runs, and what its JOIN makes of the results. */
+import { isJsonObject } from "../exact-json.ts";
 import { StepProblem } from "../workflow/step-problem.ts";
 import { allTasks, mapTasks, readTask, typeOf, type ConductorTask } from "./definition.ts";
 import { literal, resolveKnown, resolveParameters, rootsIn, type Scope } from "./parameters.ts";
-import { memberOf } from "./references.ts";
+import { looseText, memberOf } from "./references.ts";
 import { asObject, isSystemType, systemOutput } from "./system-output.ts";
 
 /** One branch, as a job or a run of Baton. */
@@ -142,16 +143,16 @@ function definitionsIn(given: unknown): readonly ConductorTask[] {
   const member = (name: string): unknown => memberOf(given, [name]) ?? undefined;
   if (member("forkTaskInputs") !== undefined) {
     const workflow = member("forkTaskWorkflow");
-    const version = Number(member("forkTaskWorkflowVersion") ?? 0);
+    const version = Number(looseText(member("forkTaskWorkflowVersion") ?? 0));
     const type = member("forkTaskType");
-    const ofType = CONTROL.has(String(type)) || isSystemType(String(type)) ? type : undefined;
+    const ofType = CONTROL.has(looseText(type)) || isSystemType(looseText(type)) ? type : undefined;
     const name = member("forkTaskName") ?? ofType ?? member("reference");
     return listIn(member("forkTaskInputs"), "forkTaskInputs").map((input, index) =>
       taskIn({
         name: workflow ?? name,
-        taskReferenceName: `_${String(name)}_${index}`,
+        taskReferenceName: `_${looseText(name)}_${index}`,
         type: workflow === undefined ? (type ?? "SIMPLE") : "SUB_WORKFLOW",
-        inputParameters: { ...asLiteral(isRecord(input) ? input : { input }), __index: index },
+        inputParameters: { ...asLiteral(isJsonObject(input) ? input : { input }), __index: index },
         ...(workflow !== undefined && { subWorkflowParam: { name: workflow, version } }),
       }),
     );
@@ -217,15 +218,15 @@ function branchOf(task: ConductorTask): Branch {
       return { ...own, name: workflow ?? name, definition: asObject(workflowDefinition) };
     }
     case "DYNAMIC":
-      return { ...own, name: String(memberOf(input, [task.dynamicTaskNameParam ?? ""])) };
+      return { ...own, name: looseText(memberOf(input, [task.dynamicTaskNameParam ?? ""])) };
     case "INLINE":
       return {
         ...own,
         name: "script",
-        input: scriptInput(String(memberOf(input, ["expression"])), input),
+        input: scriptInput(looseText(memberOf(input, ["expression"])), input),
       };
     case "LAMBDA": {
-      const code = `(function () { ${String(memberOf(input, ["scriptExpression"]))} })()`;
+      const code = `(function () { ${looseText(memberOf(input, ["scriptExpression"]))} })()`;
       return { ...own, name: "script", input: scriptInput(code, input) };
     }
     case "JSON_JQ_TRANSFORM":
@@ -288,10 +289,6 @@ function listIn(value: unknown, name: string): readonly unknown[] {
   if (Array.isArray(value)) return value;
   const got = (JSON.stringify(value) ?? "nothing").slice(0, 100);
   throw new StepProblem("invalid_fork", `The ${name} of the fork must be a list, got ${got}.`);
-}
-
-function isRecord(value: unknown): value is object {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 function asRecord(value: unknown): Readonly<Record<string, unknown>> {

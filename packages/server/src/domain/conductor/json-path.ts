@@ -1,4 +1,5 @@
 /** The parts of JSONPath that Baton's references do not have: `[*]`, `..name`, `[?(@.a > 1)]`, `[-1:]`, `.length()`. */
+import { isNested } from "../exact-json.ts";
 import { evaluateExpression } from "../expression/evaluate-expression.ts";
 import {
   ExpressionError,
@@ -91,7 +92,7 @@ function select(
 }
 
 function membersOf(value: unknown): readonly unknown[] {
-  return typeof value === "object" && value !== null ? Object.values(value) : [];
+  return isNested(value) ? Object.values(value) : [];
 }
 
 /** `@` is the item. @returns undefined for what Baton's expressions do not have */

@@ -1,4 +1,5 @@
 /** References of Conductor, followed in an execution as it is: for what people see. Running workflows use Baton's templates. */
+import { isNested } from "../exact-json.ts";
 import { findByPath, parseJsonPath } from "./json-path.ts";
 import { memberOf, splitPath } from "./references.ts";
 
@@ -43,7 +44,7 @@ function rootOf(reference: string): string {
 
 function mapTexts(value: unknown, map: (text: string) => unknown): unknown {
   if (typeof value === "string") return map(value);
-  if (typeof value !== "object" || value === null) return value;
+  if (!isNested(value)) return value;
   if (Array.isArray(value)) return value.map((item: unknown) => mapTexts(item, map));
   return Object.fromEntries(
     Object.entries(value).map(([name, item]) => [name, mapTexts(item, map)]),

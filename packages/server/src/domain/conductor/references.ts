@@ -2,6 +2,7 @@
  * Translates Conductor's references, `${charge.output.id}`, into Baton's templates. Some of what a reference names is known when
  * the workflow is registered, such as a task's input, and stands there as it is.
  */
+import { canonicalJson, isNested } from "../exact-json.ts";
 
 /** A JSON value whose texts may hold references of Baton. */
 export type Template = unknown;
@@ -21,7 +22,7 @@ export type Path = readonly (string | number)[];
 /** @throws UnknownReference */
 export function translate(value: unknown, roots: Roots): Template {
   if (typeof value === "string") return translateText(value, roots);
-  if (typeof value !== "object" || value === null) return value;
+  if (!isNested(value)) return value;
   if (Array.isArray(value)) return value.map((item: unknown) => translate(item, roots));
   return Object.fromEntries(
     Object.entries(value).map(([name, item]) => [name, translate(item, roots)]),
@@ -106,10 +107,16 @@ export function splitPath(reference: string): { readonly path: Path; readonly re
 export function memberOf(value: unknown, path: Path): unknown {
   let found = value;
   for (const key of path) {
-    if (typeof found !== "object" || found === null) return undefined;
+    if (!isNested(found)) return undefined;
     found = Object.getOwnPropertyDescriptor(found, key)?.value;
   }
   return found;
+}
+
+/** A value where a name or code is expected. `String` would throw for an exact number. */
+export function looseText(value: unknown): string {
+  if (Array.isArray(value)) return value.map(looseText).join();
+  return typeof value === "string" ? value : canonicalJson(value ?? null);
 }
 
 /** What stands at a path of a template. Below a reference, the reference goes on. */
@@ -119,7 +126,7 @@ export function at(template: Template, path: Path): Template {
   if (typeof template === "string" && isReference(template)) {
     return `${template.slice(0, -1)}${path.map(keyText).join("")}}`;
   }
-  if (typeof template !== "object" || template === null || !Object.hasOwn(template, key)) {
+  if (!isNested(template) || !Object.hasOwn(template, key)) {
     return null;
   }
   const member: unknown = Reflect.get(template, key);
@@ -137,8 +144,8 @@ function keyText(key: string | number): string {
 
 function asText(template: Template, reference: string): string {
   if (typeof template === "string") return template;
-  if (typeof template !== "object" || template === null) return String(template);
-  if (!JSON.stringify(template).includes("${")) return JSON.stringify(template);
+  const text = JSON.stringify(template) ?? "undefined";
+  if (!text.includes("${")) return text;
   throw new UnknownReference(
     `\${${reference}} is an object, which cannot be inserted into a string`,
   );

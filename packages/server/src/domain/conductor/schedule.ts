@@ -1,15 +1,17 @@
 /** Schedules of Conductor, and what they are here: schedules whose ticks start runs. */
 import { z } from "zod";
 
+import { readJson } from "../exact-json.ts";
 import type { ScheduleRule } from "../schedule/rule.ts";
 import type { ScheduleView, StartView } from "../schedule/schedule-view.ts";
 import { workflowOf, type ScheduleRequest } from "../schedule-spec.ts";
+import { option, Payload } from "./json-schemas.ts";
 import { asObject } from "./system-output.ts";
 
 const optionalText = z.string().nullish();
 /** The latest time that a date can have. */
 const MS_MAX = 8.64e15;
-const ms = z.int().min(0).max(MS_MAX).nullish();
+const ms = option(z.int().min(0).max(MS_MAX)).nullish();
 
 const CronSchedule = z.object({ cronExpression: z.string(), zoneId: optionalText });
 export const ConductorSchedule = z.object({
@@ -27,9 +29,9 @@ export const ConductorSchedule = z.object({
   updatedBy: optionalText,
   startWorkflowRequest: z.object({
     name: z.string().min(1),
-    version: z.int32().nullish(),
+    version: option(z.int32()).nullish(),
     correlationId: optionalText,
-    input: z.record(z.string(), z.unknown()).nullish(),
+    input: Payload.nullish(),
   }),
 });
 export type ConductorSchedule = z.infer<typeof ConductorSchedule>;
@@ -107,7 +109,7 @@ const REFERENCE_BEGIN = /\$\{(?!secret\.)/g;
 
 /** A value in which nothing refers to the tick: Conductor hands inputs of schedules on as they are. */
 export function withoutTemplates(value: Readonly<Record<string, unknown>>): object {
-  return asObject(JSON.parse(JSON.stringify(value).replaceAll(REFERENCE_BEGIN, () => "$${")));
+  return asObject(readJson(JSON.stringify(value).replaceAll(REFERENCE_BEGIN, () => "$${")));
 }
 
 /** As Conductor shows a schedule; undefined for one that starts no workflow, or not by a cron line. */
@@ -139,7 +141,7 @@ export function scheduleJson(view: ScheduleView): object | undefined {
   };
 }
 
-const WithStart = z.object({ startWorkflowRequest: z.record(z.string(), z.unknown()) });
+const WithStart = z.object({ startWorkflowRequest: Payload });
 
 /** As it was sent. A schedule that another door took has its workflow and its input. */
 function startRequestOf({ target: { job, run, origin } }: ScheduleView): object {
@@ -149,7 +151,7 @@ function startRequestOf({ target: { job, run, origin } }: ScheduleView): object 
     name: workflowOf(job),
     version,
     correlationId,
-    input: asObject(JSON.parse(job.input)),
+    input: asObject(readJson(job.input)),
   };
   return { input: {}, taskToDomain: {}, priority: 0, ...(sent ?? own) };
 }

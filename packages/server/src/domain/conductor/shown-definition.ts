@@ -1,4 +1,5 @@
 /** Definitions as Conductor answers with them: as they were sent, without nulls, and with its defaults. */
+import { rounded } from "../exact-json.ts";
 import { ConductorWorkflow, typeOf, type ConductorTask } from "./definition.ts";
 
 /** Finds the definition of a task by its name, as it is shown. */
@@ -96,5 +97,7 @@ export function shownTaskDef(definition: object): object {
 
 /** Conductor leaves out what is null, but not in maps such as `inputParameters`. */
 function withoutNulls(value: object): object {
-  return Object.fromEntries(Object.entries(value).filter(([, member]) => member !== null));
+  const members = Object.entries(value).filter(([, member]) => member !== null);
+  // A number at this level is an option, which typed clients read as an integer.
+  return Object.fromEntries(members.map(([name, member]) => [name, rounded(member)]));
 }

@@ -1,4 +1,5 @@
 /** What tasks that Conductor runs itself give, made of what Baton's own tasks gave in their place. */
+import { isJsonObject, readJson } from "../exact-json.ts";
 import { SYSTEM_TYPES, type SystemType } from "../workflow/program.ts";
 import type { ConductorTask } from "./definition.ts";
 import { memberOf } from "./references.ts";
@@ -63,7 +64,7 @@ export function eventOutput(
 
 /** Inputs and outputs are objects in Conductor. */
 export function asObject(value: unknown): object {
-  if (typeof value === "object" && value !== null && !Array.isArray(value)) return value;
+  if (isJsonObject(value)) return value;
   return value === null || value === undefined ? {} : { result: value };
 }
 
@@ -71,7 +72,7 @@ export function asObject(value: unknown): object {
 export function parseJson(text: string | undefined): unknown {
   if (text === undefined) return undefined;
   try {
-    return JSON.parse(text);
+    return readJson(text);
   } catch {
     return undefined;
   }

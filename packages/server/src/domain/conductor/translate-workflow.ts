@@ -3,6 +3,7 @@
  * step, and so forks and joins are only more of these needs. What Baton cannot do is refused with its reason.
  */
 import { checkWorkName, type SpecProblem } from "../check-spec.ts";
+import { canonicalJson, isJsonNumber, isNested, readJson, rounded } from "../exact-json.ts";
 import { ExpressionError, parseExpression } from "../expression/parse-expression.ts";
 import { EVENT_TASK, SYSTEM_QUEUE } from "../new-job.ts";
 import type { StepDefinition, WorkflowDefinition } from "../workflow/definition.ts";
@@ -322,7 +323,7 @@ class Translator {
   #startWorkflow(task: ConductorTask, input: Template): StepDefinition {
     const start = at(input, ["startWorkflow"]);
     const workflow = at(start, ["name"]);
-    const version = at(start, ["version"]);
+    const version = rounded(at(start, ["version"]));
     if (typeof workflow === "string") {
       const more = typeof version === "number" && version > 0 && { workflowVersion: version };
       return {
@@ -491,7 +492,7 @@ class Translator {
     this.#loops.delete(task.taskReferenceName);
     if (last.length === 0) this.#problem(task.taskReferenceName, "needs loopOver");
     const list = items ? this.#translate(task.taskReferenceName, items) : at(input, ["_items"]);
-    const keepLastN = at(input, ["keepLastN"]);
+    const keepLastN = rounded(at(input, ["keepLastN"]));
     const isFew = typeof keepLastN === "number" && keepLastN < ITERATIONS_KEPT;
     const bodies = Object.fromEntries(
       allTasks(loopOver ?? []).map((body) => [body.taskReferenceName, this.outputOf(body)]),
@@ -527,7 +528,7 @@ class Translator {
         }
         const value = at(input, [first ?? "", ...path]);
         const inner = typeof value === "string" ? /^\$\{([^}]*)\}$/.exec(value)?.[1] : undefined;
-        if (value === null || typeof value === "object") isSimple = false;
+        if (value === null || isNested(value)) isSimple = false;
         return inner ?? JSON.stringify(value);
       })
       .replaceAll(/([=!])==/g, "$1=");
@@ -823,14 +824,14 @@ class Translator {
 function mockedStep({ status, output }: Mock): StepDefinition {
   if (status !== "COMPLETED") return { end: { state: "failed", reason: `The task is ${status}.` } };
   // No references: it stands as it is.
-  return { pass: JSON.parse(JSON.stringify(output).replaceAll("${", () => "$${")) };
+  return { pass: readJson(JSON.stringify(output).replaceAll("${", () => "$${")) };
 }
 
 /** A member that is a text; numbers and booleans stand as texts too. */
 function textAt(template: Template, name: string): string | undefined {
   const value = at(template, [name]);
   if (typeof value === "string") return value;
-  return typeof value === "number" || typeof value === "boolean" ? String(value) : undefined;
+  return isJsonNumber(value) || typeof value === "boolean" ? canonicalJson(value) : undefined;
 }
 
 /** Servers write names of headers as they like: here they are as in `Content-Type`. */
@@ -856,11 +857,9 @@ function optionsOf({ startDelay, ...task }: ConductorTask): StepDefinition {
 }
 
 function isEmpty(output: Template): boolean {
-  return typeof output === "object" && output !== null && Object.keys(output).length === 0;
+  return isNested(output) && Object.keys(output).length === 0;
 }
 
 function asObject(value: unknown): Readonly<Record<string, unknown>> {
-  return typeof value === "object" && value !== null
-    ? Object.fromEntries(Object.entries(value))
-    : {};
+  return isNested(value) ? Object.fromEntries(Object.entries(value)) : {};
 }

@@ -1,4 +1,10 @@
-import { compareNumbers, isExactNumber, isJsonNumber, isSameJson } from "../exact-json.ts";
+import {
+  compareNumbers,
+  isExactNumber,
+  isJsonNumber,
+  isNested,
+  isSameJson,
+} from "../exact-json.ts";
 import { ExpressionError, type Comparison, type Expression } from "./parse-expression.ts";
 
 /** What references can name: JSON values by name. */
@@ -55,7 +61,7 @@ export function resolveReference(
   }
   let value: unknown = context[name] ?? null;
   for (const key of path) {
-    if (typeof value !== "object" || value === null || isExactNumber(value)) return null;
+    if (!isNested(value)) return null;
     value = Object.hasOwn(value, key) ? Reflect.get(value, key) : undefined;
     if (value === undefined) break;
   }

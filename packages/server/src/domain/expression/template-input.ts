@@ -4,7 +4,7 @@
  * and so do references to secrets, which are filled in when a worker gets the job.
  */
 import type { SpecProblem } from "../check-spec.ts";
-import { isExactNumber } from "../exact-json.ts";
+import { isNested } from "../exact-json.ts";
 import { JSON_DEPTH_MAX, PAYLOAD_BYTES_MAX_DEFAULT } from "../limits.ts";
 import {
   mayNameSecrets,
@@ -99,10 +99,6 @@ function depthOf(value: unknown, levelsMax: number): number {
     below = Math.max(below, depthOf(member, levelsMax - 1));
   }
   return below + 1;
-}
-
-function isNested(value: unknown): value is object {
-  return typeof value === "object" && value !== null && !isExactNumber(value);
 }
 
 /**

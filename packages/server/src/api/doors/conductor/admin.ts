@@ -1,10 +1,11 @@
 /** `/api/queue` and `/api/admin`: older ways to end tasks and to look at queues, which people still have in scripts. */
 import { z } from "zod";
 
+import { Payload } from "../../../domain/conductor/json-schemas.ts";
 import type { HttpApp } from "../../rest/app.ts";
 import { read } from "./conductor-error.ts";
 import type { PolledWorkers } from "./polled-workers.ts";
-import { ByReference, Outputs, STATUSES, update, updateByReference } from "./task-updates.ts";
+import { ByReference, STATUSES, update, updateByReference } from "./task-updates.ts";
 import { findTasks, readTasksOf } from "./task-search.ts";
 
 const hide = { schema: { hide: true } } as const;
@@ -24,7 +25,7 @@ export function adminRoutes(app: HttpApp, workers: PolledWorkers): void {
   });
   app.post("/queue/update/:workflowId/task/:taskId/:status", hide, async (request, reply) => {
     const { taskId, status } = read(ById, request.params);
-    const outputData = read(Outputs, request.body ?? {});
+    const outputData = read(Payload, request.body ?? {});
     await update(request.operations, workers, { taskId, status, outputData });
     return reply.send();
   });

@@ -12,6 +12,7 @@ import {
   type EventAction,
   type EventHandler,
 } from "../../../domain/conductor/event-handler.ts";
+import { readJson } from "../../../domain/exact-json.ts";
 import { PAYLOAD_BYTES_MAX_DEFAULT } from "../../../domain/limits.ts";
 import { EVENT_TASK, SYSTEM_QUEUE } from "../../../domain/new-job.ts";
 import type { ReportedOutcome } from "../../../domain/outcome.ts";
@@ -88,7 +89,7 @@ export class EventWorker {
       connection.logs([{ ...ref, at: new Date(), level: "warn", message, fields: undefined }]);
     let outcome: ReportedOutcome = { kind: "succeeded" };
     try {
-      const input: unknown = JSON.parse(job.input);
+      const input: unknown = readJson(job.input);
       const failed = FailedRun.safeParse(input).data;
       if (failed !== undefined) {
         const isStarted = await this.#followFailure(operations, failed);

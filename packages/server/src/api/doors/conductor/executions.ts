@@ -6,6 +6,7 @@ import { checkName } from "../../../domain/check-spec.ts";
 import { outputOf, workflowStatus } from "../../../domain/conductor/execution.ts";
 import { ConductorWorkflow } from "../../../domain/conductor/definition.ts";
 import { queueOf } from "../../../domain/conductor/domains.ts";
+import { option, Payload } from "../../../domain/conductor/json-schemas.ts";
 import { knownDefinition } from "../../../domain/conductor/known-definition.ts";
 import { parseTaskId } from "../../../domain/conductor/task-id.ts";
 import { isUuid } from "../../../domain/job-id.ts";
@@ -25,13 +26,12 @@ const hide = { schema: { hide: true } } as const;
 const END_MS_MAX = 2_000;
 
 const flag = z.enum(["true", "false"]).optional();
-const Input = z.record(z.string(), z.unknown());
-const Priority = z.coerce.number().pipe(z.int().min(0).max(99));
+const Priority = option(z.coerce.number().pipe(z.int().min(0).max(99)));
 export const StartRequest = z.object({
   name: z.string().nullish(),
-  version: z.int32().nullish(),
+  version: option(z.int32()).nullish(),
   correlationId: z.string().nullish(),
-  input: Input.nullish(),
+  input: Payload.nullish(),
   taskToDomain: z.record(z.string(), z.string()).nullish(),
   priority: Priority.nullish(),
   workflowDef: z.unknown().optional(),
@@ -46,9 +46,9 @@ const StartQuery = z.object({
 });
 const RestartQuery = z.object({ useLatestDefinitions: flag });
 const RerunRequest = z.object({
-  workflowInput: Input.nullish(),
+  workflowInput: Payload.nullish(),
   reRunFromTaskId: z.string().nullish(),
-  taskInput: Input.nullish(),
+  taskInput: Payload.nullish(),
   correlationId: z.string().nullish(),
 });
 const Id = z.object({ id: z.string() });
@@ -66,7 +66,7 @@ export function executionRoutes(app: HttpApp): void {
   );
   app.post("/workflow/:name", hide, async ({ operations, params, query, body }, reply) => {
     const { name } = read(Named, params);
-    const input = read(Input, body ?? {});
+    const input = read(Payload, body ?? {});
     const runId = await startExecution(operations, { ...read(StartQuery, query), name, input });
     return reply.type("text/plain").send(runId);
   });

@@ -10,6 +10,7 @@ import {
 import { knownDefinition } from "../../../domain/conductor/known-definition.ts";
 import { memberOf } from "../../../domain/conductor/references.ts";
 import { asObject } from "../../../domain/conductor/system-output.ts";
+import { readJson } from "../../../domain/exact-json.ts";
 import { AppError } from "../../../errors.ts";
 import type { Operations } from "../../operations.ts";
 import { startExecution } from "./executions.ts";
@@ -42,7 +43,7 @@ export async function startFailureWorkflow(
   const { input: text, correlationId, origin, error, finishedAt } = run;
   const { failureWorkflow, failureWorkflowVersion } = knownDefinition(origin)?.workflow ?? {};
   if (!failureWorkflow || finishedAt === undefined || !hasFailureWorkflow(run)) return false;
-  const input = asObject(JSON.parse(text));
+  const input = asObject(readJson(text));
   const left = payloadBytesMax - Buffer.byteLength(text) - OTHER_BYTES_MAX;
   // A character takes up to three bytes, and a task of the workflow gets more than this.
   const charactersMax = Math.max(0, Math.floor(Math.min(left / 3, payloadBytesMax / 4)));

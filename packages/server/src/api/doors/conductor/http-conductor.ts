@@ -5,6 +5,7 @@
 import { z } from "zod";
 
 import { WITHOUT_DEFINITION } from "../../../domain/conductor/task-definition.ts";
+import { exactJson } from "../../../domain/exact-json.ts";
 import { LOCAL_ADMINISTRATOR } from "../../../domain/scope.ts";
 import { AppError } from "../../../errors.ts";
 import type { Entrance } from "../../entrance.ts";
@@ -89,6 +90,10 @@ export function conductorDoor(app: HttpApp, options: ConductorDoorOptions): void
       const from = factsOf(request);
       const namespace = request.headers["baton-namespace"]?.toString();
       request.operations = await ownNamespace(entrance, { namespace, from });
+    });
+    scope.addHook("preHandler", (request, _reply, done) => {
+      request.body = exactJson(request.body, request.bodyText);
+      done();
     });
     metadataRoutes(scope);
     executionRoutes(scope);

@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
 import type { KafkaRecord, TextMessage } from "../../../channels/kafka.ts";
-import { asObject } from "../../../domain/conductor/system-output.ts";
+import { isJsonObject, readJson } from "../../../domain/exact-json.ts";
 import { EVENT_TASK, SYSTEM_QUEUE } from "../../../domain/new-job.ts";
 import type { Caller } from "../../../domain/scope.ts";
 import { AppError, ERRORS } from "../../../errors.ts";
@@ -181,10 +181,8 @@ async function submitEvent(
 /** What is no JSON object stands under `payload`. */
 function payloadOf(text: string): object {
   try {
-    const value: unknown = JSON.parse(text);
-    if (typeof value === "object" && value !== null && !Array.isArray(value))
-      return asObject(value);
-    return { payload: value };
+    const value: unknown = readJson(text);
+    return isJsonObject(value) ? value : { payload: value };
   } catch {
     return { payload: text };
   }

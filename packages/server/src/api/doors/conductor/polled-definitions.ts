@@ -1,5 +1,6 @@
 /** Definitions of the tasks that are polled: each poll needs its own, which seldom changes. */
 import { shownTaskDef } from "../../../domain/conductor/shown-definition.ts";
+import { isJsonObject } from "../../../domain/exact-json.ts";
 import type { Operations } from "../../operations.ts";
 
 export interface PolledDefinition {
@@ -48,6 +49,6 @@ async function readDefinition(operations: Operations, task: string): Promise<Pol
     silenceMs,
     timeoutMs,
     shown,
-    inputTemplate: typeof inputTemplate === "object" && inputTemplate !== null ? inputTemplate : {},
+    inputTemplate: isJsonObject(inputTemplate) ? inputTemplate : {},
   };
 }

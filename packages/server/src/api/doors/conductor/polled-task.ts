@@ -5,6 +5,7 @@ import { knownDefinition } from "../../../domain/conductor/known-definition.ts";
 import { shownWorkflowTask } from "../../../domain/conductor/shown-definition.ts";
 import { withTemplate } from "../../../domain/conductor/task-definition.ts";
 import { jobTaskId } from "../../../domain/conductor/task-id.ts";
+import { readJson } from "../../../domain/exact-json.ts";
 import type { StepPlace } from "../../../domain/workflow/run-view.ts";
 import type { PolledDefinition } from "./polled-definitions.ts";
 
@@ -43,7 +44,7 @@ export function polledTask(
     ...SAME,
     taskType: lane.task,
     taskDefName: isBranch ? lane.task : (task?.name ?? lane.task),
-    inputData: withTemplate(asObject(JSON.parse(job.input)), inputTemplate),
+    inputData: withTemplate(asObject(readJson(job.input)), inputTemplate),
     referenceTaskName: iteration > 0 ? `${reference}__${iteration}` : reference,
     taskId: jobTaskId({ jobId, attempt }),
     // A job that no workflow started stands for itself.

@@ -19,6 +19,7 @@ import { asObject } from "../../../domain/conductor/system-output.ts";
 import { memberOf } from "../../../domain/conductor/references.ts";
 import { withTemplate } from "../../../domain/conductor/task-definition.ts";
 import { parseTaskId } from "../../../domain/conductor/task-id.ts";
+import { readJson } from "../../../domain/exact-json.ts";
 import { LIST_LIMIT_MAX } from "../../../domain/limits.ts";
 import type { AttemptView, JobView } from "../../../domain/views.ts";
 import type { RunView } from "../../../domain/workflow/run-view.ts";
@@ -73,7 +74,7 @@ export async function readExecution(
     workflowId: run.id,
     parentWorkflowId: run.parentId,
     tasks: tasks.map((task, index) => shownTask(run, task, index + 1, taskDefs)),
-    input: asObject(JSON.parse(run.input)),
+    input: asObject(readJson(run.input)),
     output,
     correlationId: run.correlationId,
     reasonForIncompletion: reasonOf(run, tasks, failed),

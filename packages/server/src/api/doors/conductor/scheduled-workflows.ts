@@ -5,8 +5,10 @@
  */
 import { z } from "zod";
 
+import { option, Payload } from "../../../domain/conductor/json-schemas.ts";
 import { asObject } from "../../../domain/conductor/system-output.ts";
 import { withoutTemplates } from "../../../domain/conductor/schedule.ts";
+import { readJson } from "../../../domain/exact-json.ts";
 import type { ScheduleView, StartView } from "../../../domain/schedule/schedule-view.ts";
 import { workflowOf, type ScheduleTarget } from "../../../domain/schedule-spec.ts";
 import type { ServerView } from "../../../domain/views.ts";
@@ -25,10 +27,10 @@ type Status = z.infer<typeof Status>;
 
 const Definition = z.object({
   wfName: z.string().regex(/^[^:]+$/, "must be the name of a workflow, without a colon"),
-  wfVersion: z.int32().min(1).nullish(),
+  wfVersion: option(z.int32().min(1)).nullish(),
   status: Status,
   cronExpression: z.string(),
-  wfInput: z.record(z.string(), z.unknown()).nullish(),
+  wfInput: Payload.nullish(),
   createdBy: z.string().nullish(),
   updatedBy: z.string().nullish(),
   ownerApp: z.string().nullish(),
@@ -172,14 +174,14 @@ async function findDefinition(
 }
 
 const Origin = z.object({
-  wfInput: z.record(z.string(), z.unknown()),
+  wfInput: Payload,
   ownerApp: z.string().nullish(),
   createdBy: z.string(),
   updatedBy: z.string(),
 });
 
 function inputOf({ origin, job }: ScheduleTarget): object {
-  return Origin.safeParse(origin).data?.wfInput ?? asObject(JSON.parse(job.input));
+  return Origin.safeParse(origin).data?.wfInput ?? asObject(readJson(job.input));
 }
 
 function definitionJson({ name, target, rule, pause, ...view }: ScheduleView): object {

@@ -3,6 +3,7 @@ import { z } from "zod";
 
 import { workflowStatus, type WorkflowStatus } from "../../../domain/conductor/execution.ts";
 import { asObject } from "../../../domain/conductor/system-output.ts";
+import { readJson } from "../../../domain/exact-json.ts";
 import { isUuid } from "../../../domain/job-id.ts";
 import { LIST_LIMIT_MAX } from "../../../domain/limits.ts";
 import type { RunOutcome, RunSummary } from "../../../domain/workflow/run-view.ts";
@@ -220,8 +221,8 @@ export async function runsById(
 
 function summary(run: RunSummary): object {
   const { startedAt, finishedAt, jobDefaults, error } = run;
-  const input = summaryText(JSON.parse(run.input ?? "{}"));
-  const output = summaryText(run.output === undefined ? {} : asObject(JSON.parse(run.output)));
+  const input = summaryText(readJson(run.input ?? "{}"));
+  const output = summaryText(run.output === undefined ? {} : asObject(readJson(run.output)));
   return {
     workflowType: run.workflow,
     version: run.workflowVersion ?? 1,

@@ -1,6 +1,7 @@
 /** Secrets, environment variables, schemas and tags. */
 import { z } from "zod";
 
+import { option } from "../../../domain/conductor/json-schemas.ts";
 import { AppError } from "../../../errors.ts";
 import type { Operations } from "../../operations.ts";
 import type { HttpApp } from "../../rest/app.ts";
@@ -13,7 +14,10 @@ const NamedVersion = Named.extend({ version: z.coerce.number().pipe(z.int32()) }
 const Tag = z.looseObject({ key: z.string(), value: z.string() });
 type Tag = z.infer<typeof Tag>;
 const Tags = z.union([Tag.transform((tag) => [tag]), z.array(Tag).max(TAGS_MAX)]);
-const Schema = z.looseObject({ name: z.string().min(1), version: z.int32().min(1).default(1) });
+const Schema = z.looseObject({
+  name: z.string().min(1),
+  version: option(z.int32().min(1)).default(1),
+});
 
 /** What can have tags, by its path. */
 const TAGGED = [

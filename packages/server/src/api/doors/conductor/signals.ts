@@ -2,6 +2,7 @@
 import { z } from "zod";
 
 import { blockedTask } from "../../../domain/conductor/blocked-task.ts";
+import { Payload } from "../../../domain/conductor/json-schemas.ts";
 import { memberOf } from "../../../domain/conductor/references.ts";
 import { stepTaskId } from "../../../domain/conductor/task-id.ts";
 import type { RunView } from "../../../domain/workflow/run-view.ts";
@@ -10,7 +11,7 @@ import type { LongRequests } from "../../long-requests.ts";
 import type { Operations } from "../../operations.ts";
 import type { HttpApp } from "../../rest/app.ts";
 import { read } from "./conductor-error.ts";
-import { Outputs, STATUSES, signal } from "./task-updates.ts";
+import { STATUSES, signal } from "./task-updates.ts";
 import { readExecution, readTask } from "./read-execution.ts";
 import { untilBlocked } from "./until-blocked.ts";
 
@@ -64,7 +65,7 @@ async function signalBlocked(
 ): Promise<boolean> {
   const blocked = await findBlocked(operations, workflowId);
   if (blocked === undefined) return false;
-  const outputData = read(Outputs, body ?? {});
+  const outputData = read(Payload, body ?? {});
   const place = { kind: "step", runId: blocked.run.id, reference: blocked.reference } as const;
   const taskId = stepTaskId(place.runId, place.reference);
   await signal(operations, place, { taskId, status, outputData });

@@ -1,7 +1,9 @@
+import { isJsonObject } from "../../../domain/exact-json.ts";
+
 /** Inputs and outputs in the summaries of searches, which Conductor writes as Java shows maps: `{id=5, tags=[a, b]}`. */
 export function summaryText(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(summaryText).join(", ")}]`;
-  if (typeof value === "object" && value !== null) {
+  if (isJsonObject(value)) {
     const members = Object.entries(value).map(([name, member]) => `${name}=${summaryText(member)}`);
     return `{${members.join(", ")}}`;
   }

@@ -1,6 +1,7 @@
 /** What workers and others say of tasks. */
 import { z } from "zod";
 
+import { option, Payload } from "../../../domain/conductor/json-schemas.ts";
 import {
   jobTaskId,
   parseTaskId,
@@ -24,22 +25,22 @@ export const STATUSES = [
   "COMPLETED",
   "CANCELED",
 ] as const;
-export const Outputs = z.record(z.string(), z.unknown());
 export const TaskResult = z.object({
   workflowInstanceId: z.string().nullish(),
   taskId: z.string(),
   status: z.enum(STATUSES).nullish(),
-  outputData: Outputs.nullish(),
+  outputData: Payload.nullish(),
   reasonForIncompletion: z.string().nullish(),
-  callbackAfterSeconds: z
-    .number()
-    .min(0)
-    .max(DELAY_MS_MAX / 1_000)
-    .nullish(),
+  callbackAfterSeconds: option(
+    z
+      .number()
+      .min(0)
+      .max(DELAY_MS_MAX / 1_000),
+  ).nullish(),
   workerId: z.string().nullish(),
   extendLease: z.boolean().nullish(),
   logs: z
-    .array(z.object({ log: z.string().nullish(), createdTime: z.number().nullish() }))
+    .array(z.object({ log: z.string().nullish(), createdTime: option(z.number()).nullish() }))
     .nullish(),
 });
 export type TaskResult = z.infer<typeof TaskResult>;
@@ -156,7 +157,7 @@ export async function updateByReference(
       (task) => task.referenceTaskName === reference && task.endTime === 0,
     )?.taskId;
   if (taskId === undefined) return undefined;
-  await update(operations, workers, { taskId, status, outputData: read(Outputs, body ?? {}) });
+  await update(operations, workers, { taskId, status, outputData: read(Payload, body ?? {}) });
   return taskId;
 }
 

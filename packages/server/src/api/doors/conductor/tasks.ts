@@ -5,6 +5,7 @@ import { z } from "zod";
 import type { JobDelivery } from "../../../dispatch/worker-session.ts";
 import { asObject } from "../../../domain/conductor/system-output.ts";
 import { parseTaskId } from "../../../domain/conductor/task-id.ts";
+import { readJson } from "../../../domain/exact-json.ts";
 import { AppError } from "../../../errors.ts";
 import type { LongRequests } from "../../long-requests.ts";
 import type { Operations } from "../../operations.ts";
@@ -178,6 +179,6 @@ async function outputSoFar(
   { id, attempt }: JobDelivery,
 ): Promise<{ readonly outputData: object; readonly pollCount: number }> {
   const { error } = await operations.jobGet(id);
-  const output: unknown = error?.code === "IN_PROGRESS" ? JSON.parse(error.stack ?? "{}") : {};
+  const output: unknown = error?.code === "IN_PROGRESS" ? readJson(error.stack ?? "{}") : {};
   return { outputData: asObject(output), pollCount: attempt };
 }

@@ -1,6 +1,7 @@
 /** `/api/workflow/test`: runs a workflow whose tasks give what the caller says. */
 import { z } from "zod";
 
+import { Payload } from "../../../domain/conductor/json-schemas.ts";
 import { mockedTask, type Mocks } from "../../../domain/conductor/mocked-task.ts";
 import type { LongRequests } from "../../long-requests.ts";
 import type { HttpApp } from "../../rest/app.ts";
@@ -14,7 +15,7 @@ const RUN_MS_MAX = 30_000;
 
 const Mock = z.object({
   status: z.string().default("COMPLETED"),
-  output: z.record(z.string(), z.unknown()).nullish(),
+  output: Payload.nullish(),
 });
 const TestRequest = StartRequest.extend({
   taskRefToMockOutput: z.record(z.string(), z.array(Mock)).nullish(),
