@@ -1,7 +1,6 @@
 /** Schedules and calendars as messages. */
 import { BatonError } from "./errors.ts";
-import { toRetryPolicy } from "./from-wire.ts";
-import type { JobSpec as WireJobSpec } from "./gen/baton/v1/job.ts";
+import { toRetryPolicy, type ParseJson } from "./from-wire.ts";
 import type {
   Calendar as WireCalendar,
   PlannedTick as WirePlannedTick,
@@ -95,7 +94,7 @@ export function toWireCalendar(calendar: Calendar): WireCalendar {
   };
 }
 
-export function toSchedule(schedule: WireSchedule): Schedule {
+export function toSchedule(schedule: WireSchedule, parse: ParseJson = JSON.parse): Schedule {
   const { spec, pause } = schedule;
   const { rule, policy, job } = spec ?? {};
   return {
@@ -113,7 +112,7 @@ export function toSchedule(schedule: WireSchedule): Schedule {
     }),
     job: withoutAbsent({
       task: job?.task ?? "",
-      input: inputOf(job),
+      input: parse(job?.input.toString("utf8") || "null"),
       queue: present(job?.queue),
       priority: job?.priority,
       maxAttempts: job?.maxAttempts,
@@ -145,10 +144,6 @@ export function toSchedule(schedule: WireSchedule): Schedule {
     updatedAt: schedule.updatedAt ?? new Date(0),
     warnings: schedule.warnings,
   };
-}
-
-function inputOf(job: WireJobSpec | undefined): unknown {
-  return JSON.parse(job?.input.toString("utf8") || "null");
 }
 
 function toRule(rule: WireRule): Schedule["rule"] {

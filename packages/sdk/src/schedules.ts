@@ -1,5 +1,9 @@
 /** The part of the client that is about schedules and calendars. */
-import type { ApplySchedulesRequest, ApplySchedulesResponse } from "./gen/baton/v1/schedule.ts";
+import type {
+  ApplySchedulesRequest,
+  ApplySchedulesResponse,
+  Schedule as WireSchedule,
+} from "./gen/baton/v1/schedule.ts";
 import type { JobHandle } from "./job-handle.ts";
 import {
   toCalendar,
@@ -108,22 +112,23 @@ export interface ScheduleCalls {
 }
 
 export function makeSchedules({
-  services: { schedules },
+  services: { schedules, parseJson },
   ask,
   once,
   job,
 }: ScheduleCalls): Schedules {
+  const toView = (schedule: WireSchedule) => toSchedule(schedule, parseJson);
   return {
-    put: async (schedule) => toSchedule(await ask(schedules.put, await toWireSchedule(schedule))),
+    put: async (schedule) => toView(await ask(schedules.put, await toWireSchedule(schedule))),
     apply: (requests, source) =>
       applySchedules((request) => ask(schedules.apply, request), requests, source),
-    get: async (name) => toSchedule(await ask(schedules.get, { name })),
+    get: async (name) => toView(await ask(schedules.get, { name })),
     list: async function* ({ namePrefix = "", source = "", isPaused } = {}) {
       let cursor = "";
       do {
         const filter = { namePrefix, source, isPaused };
         const page = await ask(schedules.list, { ...filter, limit: undefined, cursor });
-        yield* page.schedules.map(toSchedule);
+        yield* page.schedules.map(toView);
         cursor = page.nextCursor;
       } while (cursor !== "");
     },
@@ -131,8 +136,8 @@ export function makeSchedules({
       await once(schedules.delete, { name });
     },
     pause: async (name, { reason = "", until } = {}) =>
-      toSchedule(await ask(schedules.pause, { name, reason, until })),
-    resume: async (name) => toSchedule(await ask(schedules.resume, { name })),
+      toView(await ask(schedules.pause, { name, reason, until })),
+    resume: async (name) => toView(await ask(schedules.resume, { name })),
     run: async (name) => job((await once(schedules.run, { name })).jobId),
     backfill: (name, { from, to, isConfirmed = false }) =>
       once(schedules.backfill, { name, from, to, isConfirmed }),

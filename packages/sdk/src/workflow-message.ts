@@ -1,6 +1,13 @@
 /** Workflows and runs as messages. */
 import { BatonError } from "./errors.ts";
-import { oneOf, parseTrusted, present, toJobError, toLogLine } from "./from-wire.ts";
+import {
+  oneOf,
+  parseTrusted,
+  present,
+  toJobError,
+  toLogLine,
+  type ParseJson,
+} from "./from-wire.ts";
 import type * as wire from "./gen/baton/v1/workflow.ts";
 import { jsonFault } from "./json-fault.ts";
 import type {
@@ -38,9 +45,12 @@ export function jsonText(name: string, value: unknown): string {
   throw new BatonError("invalid_argument", jsonFault(name, value, thrown), { field: name });
 }
 
-export function toWorkflowView(workflow: wire.Workflow | undefined): WorkflowView {
+export function toWorkflowView(
+  workflow: wire.Workflow | undefined,
+  parse?: ParseJson,
+): WorkflowView {
   const { name = "", version = 0, createdAt = new Date(0), definition = "" } = workflow ?? {};
-  return { name, version, createdAt, definition: parseTrusted(definition, "definition") };
+  return { name, version, createdAt, definition: parseTrusted(definition, "definition", parse) };
 }
 
 export function toRunSummary(run: wire.Run): RunSummary {
@@ -68,20 +78,23 @@ export function toRunSummary(run: wire.Run): RunSummary {
 }
 
 /** @typeParam Output what the caller knows of the run's output; trusted, not checked */
-export function toRun<Output>(run: wire.Run): Run<Output> {
+export function toRun<Output>(run: wire.Run, parse?: ParseJson): Run<Output> {
   return {
     ...toRunSummary(run),
-    input: parseTrusted(run.input, "input"),
-    output: run.output === "" ? undefined : parseTrusted<Output>(run.output, "output"),
-    variables: parseTrusted(run.variables, "variables"),
+    input: parseTrusted(run.input, "input", parse),
+    output: run.output === "" ? undefined : parseTrusted<Output>(run.output, "output", parse),
+    variables: parseTrusted(run.variables, "variables", parse),
     steps: run.steps.map(toRunStep),
   };
 }
 
-export function toRunLogLine({ step, branch, jobId, line }: wire.RunLogLine): RunLogLine {
+export function toRunLogLine(
+  { step, branch, jobId, line }: wire.RunLogLine,
+  parse?: ParseJson,
+): RunLogLine {
   if (line === undefined)
     throw new BatonError("internal", "the server sent a log line without text");
-  return { ...toLogLine(line), step, branch, jobId };
+  return { ...toLogLine(line, parse), step, branch, jobId };
 }
 
 function toRunStep(step: wire.RunStep): RunStep {

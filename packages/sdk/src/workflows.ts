@@ -250,19 +250,20 @@ async function startRequest(
 
 type Calls = Pick<ScheduleCalls, "services" | "ask" | "once">;
 
-export function makeWorkflows({ services: { workflows }, ask }: Calls): Workflows {
+export function makeWorkflows({ services: { workflows, parseJson }, ask }: Calls): Workflows {
   return {
     put: async (definition, { isNewOnly = false } = {}) => {
       const request = { definition: jsonText("definition", definition), isNewOnly };
       const { workflow, isNew } = await ask(workflows.put, request);
-      return { ...toWorkflowView(workflow), isNew };
+      return { ...toWorkflowView(workflow, parseJson), isNew };
     },
-    get: async (name, version) => toWorkflowView(await ask(workflows.get, { name, version })),
+    get: async (name, version) =>
+      toWorkflowView(await ask(workflows.get, { name, version }), parseJson),
     list: async function* () {
       let cursor = "";
       do {
         const page = await ask(workflows.list, { limit: undefined, cursor });
-        yield* page.workflows.map(toWorkflowView);
+        yield* page.workflows.map((workflow) => toWorkflowView(workflow, parseJson));
         cursor = page.nextCursor;
       } while (cursor !== "");
     },
@@ -270,7 +271,7 @@ export function makeWorkflows({ services: { workflows }, ask }: Calls): Workflow
 }
 
 export function makeRuns({ services, ask, once }: Calls, limits: CallLimits): Runs {
-  const { runs, workflows } = services;
+  const { runs, workflows, parseJson } = services;
   const watch = async function* <Output>(
     runId: string,
     { signal }: { readonly signal?: AbortSignal | undefined } = {},
@@ -280,7 +281,8 @@ export function makeRuns({ services, ask, once }: Calls, limits: CallLimits): Ru
       isResponse: (response: object): response is WireRun => "steps" in response,
       isLast: (run: WireRun) => run.state !== "running",
     };
-    for await (const message of resumed(services, watched, signal)) yield toRun<Output>(message);
+    for await (const message of resumed(services, watched, signal))
+      yield toRun<Output>(message, parseJson);
   };
   const wait = async <Output>(runId: string, options: WaitOptions = {}): Promise<Run<Output>> => {
     const ended = await withTimeout(options, async (signal) => {
@@ -361,13 +363,13 @@ export function makeRuns({ services, ask, once }: Calls, limits: CallLimits): Ru
       const started = await withWorkflow(workflow, start);
       return started.runs.map((run) => handle<Output>(run));
     },
-    get: async <Output>(runId: string) => toRun<Output>(await ask(runs.get, { runId })),
+    get: async <Output>(runId: string) => toRun<Output>(await ask(runs.get, { runId }), parseJson),
     watch,
     logs: async function* (runId) {
       let cursor = "";
       do {
         const page = await ask(runs.listLogs, { runId, limit: undefined, cursor });
-        yield* page.lines.map(toRunLogLine);
+        yield* page.lines.map((line) => toRunLogLine(line, parseJson));
         cursor = page.nextCursor;
       } while (cursor !== "");
     },

@@ -2,6 +2,7 @@
 import { createClient, type Client, type TlsOptions } from "@baton/sdk";
 import { Option, type Command } from "commander";
 
+import { readJson } from "../domain/exact-json.ts";
 import { SHARED_GROUP } from "./help-groups.ts";
 import { apiKeyFor } from "./saved-keys.ts";
 import { warningLogger } from "./warnings.ts";
@@ -94,6 +95,7 @@ export async function useClient<Result>(
     tls: tlsOf(flags),
     connectTimeoutMs,
     logger: warningLogger,
+    parseJson: readJson,
   });
   try {
     return await work(client);

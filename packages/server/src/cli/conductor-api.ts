@@ -1,4 +1,5 @@
 /** Calls to a server with Conductor's API. */
+import { isJsonObject, readJson } from "../domain/exact-json.ts";
 import { CliError } from "./failure.ts";
 
 const TIMEOUT_MS = 30_000;
@@ -49,13 +50,9 @@ export class ConductorApi {
   }
 }
 
-export function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
-}
-
 function parse(text: string): unknown {
   try {
-    return JSON.parse(text);
+    return readJson(text);
   } catch {
     return undefined;
   }
@@ -63,9 +60,9 @@ function parse(text: string): unknown {
 
 /** All that is wrong, when the server lists it. */
 function messageOf(value: unknown): string | undefined {
-  if (!isRecord(value)) return undefined;
+  if (!isJsonObject(value)) return undefined;
   const { validationErrors: errors, message } = value;
-  const listed = Array.isArray(errors) ? errors.filter(isRecord) : [];
+  const listed = Array.isArray(errors) ? errors.filter(isJsonObject) : [];
   if (listed.length > 0) return listed.map((error) => String(error["message"])).join("; ");
   return typeof message === "string" ? message : undefined;
 }

@@ -2,7 +2,8 @@
 import { readdir, readFile } from "node:fs/promises";
 import path from "node:path";
 
-import { isRecord, type ConductorApi } from "./conductor-api.ts";
+import { isJsonObject, readJson } from "../domain/exact-json.ts";
+import type { ConductorApi } from "./conductor-api.ts";
 import { CliError } from "./failure.ts";
 
 /** In the order in which they are imported: workflows name tasks, and schedules name workflows. */
@@ -44,7 +45,8 @@ export async function definitionsOfServer(server: ConductorApi): Promise<readonl
       const text = `${server.url} is not a Conductor server: GET ${PATHS[kind]} answered ${status} ${message}`;
       throw new CliError("invalid_argument", text);
     }
-    for (const body of value) if (isRecord(body)) found.push({ kind, name: nameOf(body), body });
+    for (const body of value)
+      if (isJsonObject(body)) found.push({ kind, name: nameOf(body), body });
   }
   return found;
 }
@@ -73,14 +75,14 @@ export async function definitionsOfFolder(folder: string): Promise<readonly Defi
 async function definitionsOfFile(file: string): Promise<readonly Definition[]> {
   let value: unknown;
   try {
-    value = JSON.parse(await readFile(file, "utf8"));
+    value = readJson(await readFile(file, "utf8"));
   } catch (error) {
     throw new CliError("invalid_file", `${file} is not a JSON file.`, {}, { cause: error });
   }
   const bodies: readonly unknown[] = Array.isArray(value) ? value : [value];
   return bodies.map((body) => {
-    const kind = isRecord(body) ? kindOf(body) : undefined;
-    if (!isRecord(body) || kind === undefined) {
+    const kind = isJsonObject(body) ? kindOf(body) : undefined;
+    if (!isJsonObject(body) || kind === undefined) {
       throw new CliError("invalid_file", `${file} does not contain Conductor definitions.`);
     }
     return { kind, name: nameOf(body), body };

@@ -1,7 +1,7 @@
 /** Brings definitions of Conductor to a server of Baton, through the API of Conductor that it serves. */
-import { isDeepStrictEqual } from "node:util";
 
-import { isRecord, type ConductorApi } from "./conductor-api.ts";
+import { isJsonNumber, isJsonObject, isSameJson, rounded } from "../domain/exact-json.ts";
+import type { ConductorApi } from "./conductor-api.ts";
 import { DEFINITION_KINDS, nameOf, PATHS, type Definition } from "./conductor-definitions.ts";
 
 export const IMPORT_RESULTS = ["create", "replace", "same", "keep", "refused"] as const;
@@ -47,7 +47,7 @@ export async function importDefinitions(
     if (given.length === 0) continue;
     const { value } = await target.call("GET", PATHS[kind]);
     const present = new Map(
-      (Array.isArray(value) ? value : []).filter(isRecord).map((body) => [keyOf(body), body]),
+      (Array.isArray(value) ? value : []).filter(isJsonObject).map((body) => [keyOf(body), body]),
     );
     for (const definition of given) {
       const there = present.get(keyOf(definition.body));
@@ -140,7 +140,7 @@ async function refusal(answer: ReturnType<ConductorApi["call"]>): Promise<string
 }
 
 function versionOf({ version }: Definition["body"]): number | undefined {
-  return typeof version === "number" ? version : undefined;
+  return isJsonNumber(version) ? Number(rounded(version)) : undefined;
 }
 
 function keyOf(body: Definition["body"]): string {
@@ -149,7 +149,7 @@ function keyOf(body: Definition["body"]): string {
 
 /** Whether all that a definition says is there already. What it leaves out has the same default on both sides. */
 function isSame(given: unknown, there: unknown): boolean {
-  if (!isRecord(given) || !isRecord(there)) return isDeepStrictEqual(given, there);
+  if (!isJsonObject(given) || !isJsonObject(there)) return isSameJson(given, there);
   return Object.entries(given).every(
     ([field, value]) => OWN_FIELDS.has(field) || value === null || isSame(value, there[field]),
   );

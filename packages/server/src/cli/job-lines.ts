@@ -8,7 +8,7 @@ import { z } from "zod";
 import { CliError } from "./failure.ts";
 import { decodeUtf8, INPUT_BYTES_MAX } from "./input.ts";
 import { JITTERS, ON_CONFLICT, STRATEGIES } from "./job-options.ts";
-import { parseJsonText } from "./json-text.ts";
+import { parseJsonText, withPlainOptions } from "./json-text.ts";
 import { instantHint, readInstant, shown } from "./option-values.ts";
 import { WrongLines } from "./wrong-lines.ts";
 
@@ -143,7 +143,7 @@ function readLine({ number, bytes }: Line, defaults: LineDefaults): ReadLine {
 }
 
 function parseLine(line: number, text: string, defaults: LineDefaults): JobRequest {
-  const value = withLine(line, () => parseJsonText(text, `line ${line}`));
+  const value = withPlainOptions(withLine(line, () => parseJsonText(text, `line ${line}`)));
   const parsed = JobObject.safeParse(value);
   if (!parsed.success) throw wrongLine(line, problemOf(parsed.error.issues, value));
   const { task = defaults.task, input, ...given } = parsed.data;

@@ -1,6 +1,7 @@
 /** Jobs for people. */
 import type { Attempt, ErrorGroup, Hold, Job, JobError, JobState } from "@baton/sdk";
 
+import { rounded } from "../domain/exact-json.ts";
 import { countText } from "./count-text.ts";
 import { sheetText, tableText, type Column } from "./table.ts";
 import { paint, printable, printableLines, type Style, withCommandName } from "./terminal.ts";
@@ -204,6 +205,6 @@ function payloadText(value: unknown): string | undefined {
 function percentOf(progress: unknown): number | undefined {
   if (typeof progress !== "object" || progress === null || !("percent" in progress))
     return undefined;
-  const { percent } = progress;
+  const percent = rounded(progress.percent);
   return typeof percent === "number" && percent >= 0 && percent <= 100 ? percent : undefined;
 }

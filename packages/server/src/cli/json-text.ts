@@ -1,11 +1,10 @@
 /** JSON that a person typed or a program wrote: read exactly, and refused with the place of the mistake. */
+import { isJsonObject, readJson, rounded } from "../domain/exact-json.ts";
 import { findJsonFault } from "../domain/json-fault.ts";
 import { CliError } from "./failure.ts";
 
 /** Servers take 200. */
 const DEPTH_MAX = 1_000;
-// 16 digits and more may not fit a double; an exponent of three digits may overflow it.
-const LOSSY_NUMBER = /[\d.]{16}|\d[eE][+-]?\d{3}/;
 
 /**
  * Reads JSON. Numbers that a double cannot hold are kept as they are written and come out of `JSON.stringify` so.
@@ -19,8 +18,7 @@ export function parseJsonText(text: string, what: string): unknown {
     throw new CliError("malformed_json", message);
   }
   try {
-    const value: unknown = JSON.parse(text);
-    return LOSSY_NUMBER.test(text) ? exactValue(text) : value;
+    return readJson(text);
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
     const fault = findJsonFault(text);
@@ -36,11 +34,15 @@ export function parseJsonText(text: string, what: string): unknown {
   }
 }
 
-function exactValue(text: string): unknown {
-  return JSON.parse(text, (_key, member, context) =>
-    typeof member === "number" && String(member) !== context.source
-      ? JSON.rawJSON(context.source)
-      : member,
+/** A value for a schema of options: only its members named `input` keep exact numbers, so `3.0` elsewhere is 3. */
+export function withPlainOptions(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withPlainOptions);
+  if (!isJsonObject(value)) return rounded(value);
+  return Object.fromEntries(
+    Object.entries(value).map(([name, member]) => [
+      name,
+      name === "input" ? member : withPlainOptions(member),
+    ]),
   );
 }
 

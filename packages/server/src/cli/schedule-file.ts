@@ -5,7 +5,7 @@ import { z } from "zod";
 
 import { CliError } from "./failure.ts";
 import { decodeUtf8, readInput } from "./input.ts";
-import { parseJsonText } from "./json-text.ts";
+import { parseJsonText, withPlainOptions } from "./json-text.ts";
 
 export interface ScheduleFile {
   readonly calendars: readonly Calendar[];
@@ -117,7 +117,7 @@ async function readShape<Value>(
   shape: z.ZodType<Value>,
   list: string,
 ): Promise<Value> {
-  const given = parseJsonText(decodeUtf8(await readInput(path), path), path);
+  const given = withPlainOptions(parseJsonText(decodeUtf8(await readInput(path), path), path));
   const value = Array.isArray(given) ? { [list]: given } : given;
   const checked = shape.safeParse(value);
   if (checked.success) return checked.data;

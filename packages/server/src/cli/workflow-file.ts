@@ -3,6 +3,7 @@ import { isMap, isScalar, isSeq, LineCounter, parseAllDocuments, visit, type Doc
 
 import { checkWorkflow } from "../domain/workflow/check-workflow.ts";
 import type { WorkflowDefinition } from "../domain/workflow/definition.ts";
+import { keepDigits } from "./exact-yaml.ts";
 import { CliError } from "./failure.ts";
 import { decodeUtf8, readInput } from "./input.ts";
 import { parseJsonText } from "./json-text.ts";
@@ -114,9 +115,9 @@ function repeatedKeys(document: Document): readonly { at: number; message: strin
   return repeated;
 }
 
-/** JSON is YAML, but its large numbers must stay as they are. */
 function valueOf(document: Document, file: string, text: string): unknown {
   if (file.endsWith(".json")) return parseJsonText(text, file);
+  keepDigits(document);
   try {
     return document.toJS({ maxAliasCount: ALIASES_MAX });
   } catch (cause) {

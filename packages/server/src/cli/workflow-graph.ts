@@ -1,4 +1,5 @@
 /** The graph of a workflow for people: its steps, what they do and when. */
+import { isNested } from "../domain/exact-json.ts";
 import { compileWorkflow } from "../domain/workflow/compile-workflow.ts";
 import type { WorkflowDefinition } from "../domain/workflow/definition.ts";
 import type { Program, Step, StepAction } from "../domain/workflow/program.ts";
@@ -131,9 +132,7 @@ function whenCell(step: Step): Cell {
 }
 
 function namesOf(variables: unknown): string {
-  return typeof variables === "object" && variables !== null
-    ? Object.keys(variables).join(", ")
-    : "variables";
+  return isNested(variables) ? Object.keys(variables).join(", ") : "variables";
 }
 
 function textOf(template: unknown): string {

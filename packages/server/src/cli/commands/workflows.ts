@@ -147,8 +147,8 @@ function showCommand(): Command {
         client.workflows.get(name, flags.workflowVersion),
       );
       if (flags.json) return writeJson(workflow);
-      const { stringify } = await import("yaml");
-      await writeLine(stringify(workflow.definition, { lineWidth: 0 }).trimEnd());
+      const { yamlText } = await import("../exact-yaml.ts");
+      await writeLine(yamlText(workflow.definition));
     });
 }
 
