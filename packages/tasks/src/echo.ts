@@ -3,6 +3,8 @@ import { isUtf8 } from "node:buffer";
 import { task } from "@baton/sdk";
 import { z } from "zod";
 
+import { exactInput } from "./all-digits.ts";
+
 /**
  * Returns its input: any JSON. Bytes that are no JSON come back as text when they are UTF-8, else as
  * `{ base64: "…" }`.
@@ -12,7 +14,10 @@ export function echoTask() {
     name: "echo",
     description: "Returns its input.",
     input: z.unknown().meta({ description: "Any JSON." }),
-    run: (input): unknown => (Buffer.isBuffer(input) ? echoOfBytes(input) : input),
+    run: (input, ctx): unknown => {
+      if (Buffer.isBuffer(input)) return echoOfBytes(input);
+      return ctx.job.task === "echo" ? exactInput(ctx, input) : input;
+    },
   });
 }
 

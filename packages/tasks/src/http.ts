@@ -1,8 +1,9 @@
 import { STATUS_CODES } from "node:http";
 
-import { task } from "@baton/sdk";
+import { task, type TaskContext } from "@baton/sdk";
 import { z } from "zod";
 
+import { exactInput, resultReader, type ReadJson } from "./all-digits.ts";
 import {
   joined,
   shown,
@@ -146,8 +147,8 @@ export function httpTask(network: Network) {
       const response = await network.request({
         url: request.url,
         method: request.method,
-        headers: requestHeaders(request, ctx.job.id),
-        body: requestBody(request),
+        headers: requestHeaders(request, ctx),
+        body: requestBody(request, ctx),
         timeoutMs: request.timeoutMs,
         responseBytesMax: request.responseBytesMax,
         redirectsMax: request.redirectsMax,
@@ -157,6 +158,7 @@ export function httpTask(network: Network) {
         const error = errorOfStatus(response);
         throw request.lenient ? new Error(error.message, { cause: error }) : error;
       }
+      const read = resultReader(ctx, "http");
       return {
         status: response.status,
         url: response.url.href,
@@ -165,8 +167,8 @@ export function httpTask(network: Network) {
           ? { statusText: STATUS_CODES[response.status], headers: headerLists(response.headers) }
           : { headers: response.headers }),
         ...(request.lenient && request.responseType === "auto"
-          ? jsonOrText(response)
-          : responseBody(response, request.responseType)),
+          ? jsonOrText(response, read)
+          : responseBody(response, request.responseType, read)),
         bodyBytes: response.body.length,
         durationMs: Math.round(performance.now() - startedAtMs),
       };
@@ -186,19 +188,20 @@ function headerLists(
   );
 }
 
-function requestHeaders(request: Input, jobId: string): Headers {
+function requestHeaders(request: Input, ctx: TaskContext): Headers {
   const given = Object.entries(request.headers)
     .filter(([, value]) => value !== null)
-    .map(
-      ([name, value]) =>
-        [name.toLowerCase(), Array.isArray(value) ? value : String(value)] as const,
-    );
+    .map(([name, value]) => {
+      const exact =
+        typeof value === "number" ? JSON.stringify(exactInput(ctx, value, "headers", name)) : value;
+      return [name.toLowerCase(), Array.isArray(exact) ? exact : String(exact)] as const;
+    });
   // A job may run more than once; a server that knows this header does the work only once.
   const isIdempotent = request.method !== "POST" && request.method !== "PATCH";
   return {
     "user-agent": USER_AGENT,
     accept: "*/*",
-    ...(!isIdempotent && { "idempotency-key": jobId }),
+    ...(!isIdempotent && { "idempotency-key": ctx.job.id }),
     ...(request.body !== undefined && {
       "content-type":
         typeof request.body === "string" ? "text/plain; charset=utf-8" : "application/json",
@@ -211,11 +214,13 @@ function canHaveBody(method: string): boolean {
   return method !== "GET" && method !== "HEAD";
 }
 
-function requestBody({ method, body, bodyBase64 }: Input): Buffer | undefined {
+function requestBody({ method, body, bodyBase64 }: Input, ctx: TaskContext): Buffer | undefined {
   if (!canHaveBody(method)) return undefined;
   if (bodyBase64 !== undefined) return Buffer.from(bodyBase64, "base64");
   if (body === undefined) return undefined;
-  return Buffer.from(typeof body === "string" ? body : JSON.stringify(body));
+  return Buffer.from(
+    typeof body === "string" ? body : JSON.stringify(exactInput(ctx, body, "body")),
+  );
 }
 
 function isExpected(status: number, expected: Input["expectedStatuses"]): boolean {
@@ -226,43 +231,47 @@ type ResponseBody =
   | { readonly bodyType: "json"; readonly body: unknown }
   | { readonly bodyType: "text" | "base64"; readonly body: string };
 
-function responseBody(response: BoundedResponse, wanted: Input["responseType"]): ResponseBody {
+function responseBody(
+  response: BoundedResponse,
+  wanted: Input["responseType"],
+  read: ReadJson,
+): ResponseBody {
   const contentType = joined(response.headers["content-type"])?.toLowerCase() ?? "";
   switch (wanted) {
     case "json":
-      return jsonBody(response);
+      return jsonBody(response, read);
     case "text":
       return { bodyType: "text", body: decoded(response.body, contentType) };
     case "base64":
       return { bodyType: "base64", body: response.body.toString("base64") };
     case "auto":
-      return guessedBody(response, contentType);
+      return guessedBody(response, contentType, read);
   }
 }
 
-function guessedBody(response: BoundedResponse, contentType: string): ResponseBody {
+function guessedBody(response: BoundedResponse, contentType: string, read: ReadJson): ResponseBody {
   const [mediaType = ""] = contentType.split(";", 1);
   const isJson = /^application\/([a-z0-9.+-]+\+)?json$/.test(mediaType.trim());
   const isText = /^(text\/|application\/(xml|javascript|x-www-form-urlencoded)|[^;]*\+xml)/.test(
     mediaType,
   );
   if (response.body.length === 0) return { bodyType: "text", body: "" };
-  if (isJson) return jsonBody(response);
-  return responseBody(response, isText ? "text" : "base64");
+  if (isJson) return jsonBody(response, read);
+  return responseBody(response, isText ? "text" : "base64", read);
 }
 
-function jsonOrText(response: BoundedResponse): ResponseBody {
+function jsonOrText(response: BoundedResponse, read: ReadJson): ResponseBody {
   if (response.body.length === 0) return { bodyType: "json", body: null };
   try {
-    return jsonBody(response);
+    return jsonBody(response, read);
   } catch {
-    return responseBody(response, "text");
+    return responseBody(response, "text", read);
   }
 }
 
-function jsonBody(response: BoundedResponse): ResponseBody {
+function jsonBody(response: BoundedResponse, read: ReadJson): ResponseBody {
   try {
-    const body: unknown = JSON.parse(response.body.toString("utf8"));
+    const body = read(response.body.toString("utf8"));
     return { bodyType: "json", body };
   } catch (cause) {
     // A proxy's error page in place of JSON is a matter of now.

@@ -3,6 +3,7 @@ import { availableParallelism } from "node:os";
 import { task } from "@baton/sdk";
 import { z } from "zod";
 
+import { exactInput, resultReader } from "./all-digits.ts";
 import { fatal } from "./faults.ts";
 import { IsolatedPool, IsolationError, moduleBeside } from "./isolation/isolated-pool.ts";
 import type { ScriptRequest } from "./script/serve-scripts.ts";
@@ -61,10 +62,9 @@ export function scriptTasks() {
     request: ScriptRequest,
     timeoutMs: number,
     signal: AbortSignal,
-  ): Promise<unknown> => {
+  ): Promise<string> => {
     try {
-      const text = await threads.run(request, { timeoutMs: timeoutMs + START_MS_MAX, signal });
-      return JSON.parse(text);
+      return await threads.run(request, { timeoutMs: timeoutMs + START_MS_MAX, signal });
     } catch (error) {
       if (!(error instanceof IsolationError) || error.kind === "failed") throw error;
       throw fatal(error.fault ?? "script_failed", error.message, { cause: error });
@@ -75,18 +75,20 @@ export function scriptTasks() {
       name: "script",
       description: "Runs a script in JavaScript that computes a value from its input.",
       input: scriptInput,
-      run: ({ code, input, timeoutMs }, { signal }) => {
-        const request = { kind: "script", code, input: JSON.stringify(input), timeoutMs } as const;
-        return run(request, timeoutMs, signal);
+      run: async ({ code, input, timeoutMs }, ctx): Promise<unknown> => {
+        const text = JSON.stringify(exactInput(ctx, input, "input"));
+        const request = { kind: "script", code, input: text, timeoutMs } as const;
+        return JSON.parse(await run(request, timeoutMs, ctx.signal));
       },
     }),
     task({
       name: "jq",
       description: "Applies a jq filter to its input.",
       input: jqInput,
-      run: async ({ filter, input, timeoutMs, all }, { signal }) => {
-        const request = { kind: "jq", filter, input: JSON.stringify(input) } as const;
-        const outputs = await run(request, timeoutMs, signal);
+      run: async ({ filter, input, timeoutMs, all }, ctx) => {
+        const text = JSON.stringify(exactInput(ctx, input, "input"));
+        const request = { kind: "jq", filter, input: text } as const;
+        const outputs = resultReader(ctx, "jq")(await run(request, timeoutMs, ctx.signal));
         if (all || !Array.isArray(outputs)) return outputs;
         const list: readonly unknown[] = outputs;
         return list[0] ?? null;

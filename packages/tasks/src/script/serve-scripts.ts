@@ -37,9 +37,7 @@ async function runScript(request: Extract<ScriptRequest, { kind: "script" }>): P
   using context = runtime.newContext();
   using input = context.newString(request.input);
   context.setProp(context.global, "inputText", input);
-  const begun = context.evalCode(
-    "globalThis.input = JSON.parse(inputText); delete globalThis.inputText;",
-  );
+  const begun = context.evalCode("globalThis.input = JSON.parse(inputText);");
   context.unwrapResult(begun).dispose();
   // The start of the sandbox does not count: on a busy machine it takes longer than a short limit.
   runtime.setInterruptHandler(shouldInterruptAfterDeadline(Date.now() + request.timeoutMs));

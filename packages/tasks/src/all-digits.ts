@@ -1,0 +1,49 @@
+/** Numbers that a double would change, for tasks that pass JSON on. `JSON.stringify` writes them as they were read. */
+import type { TaskContext } from "@baton/sdk";
+
+declare global {
+  /** Access to source text, in Node since 21. */
+  interface JSON {
+    rawJSON(text: string): { readonly rawJSON: string };
+    parse(
+      text: string,
+      reviver: (key: string, value: unknown, context: { readonly source: string }) => unknown,
+    ): unknown;
+  }
+}
+
+/** Finds all numbers that may change, and some that do not. A reviver makes parsing several times slower. */
+const SUSPECT_NUMBER = /(?:^|[:,[])\s*(?:-0|-?\d+[.eE]|-?\d{16})/;
+
+function readJson(text: string): unknown {
+  if (!SUSPECT_NUMBER.test(text)) return JSON.parse(text);
+  return JSON.parse(text, (_key, value, { source }) =>
+    typeof value === "number" && String(value) !== source ? JSON.rawJSON(source) : value,
+  );
+}
+
+/**
+ * A part of a task's input with all its digits.
+ *
+ * @param value the part as the handler got it
+ * @param path where it is in the input
+ */
+export function exactInput(ctx: TaskContext, value: unknown, ...path: readonly string[]): unknown {
+  const { inputText } = ctx;
+  if (inputText === undefined || !SUSPECT_NUMBER.test(inputText)) return value;
+  const exact = path.reduce<unknown>(
+    (outer, name) => Object.getOwnPropertyDescriptor(outer ?? {}, name)?.value,
+    readJson(inputText),
+  );
+  if (exact === undefined) return value;
+  // Another handler may call the task with its own context and a different input.
+  const rounded: unknown = JSON.parse(JSON.stringify(exact));
+  return JSON.stringify(rounded) === JSON.stringify(value) ? exact : value;
+}
+
+export type ReadJson = (text: string) => unknown;
+
+/** How a task reads JSON for its result: with all digits for the server, with doubles for a handler that calls it. */
+export function resultReader(ctx: TaskContext, task: string): ReadJson {
+  return ctx.job.task === task && ctx.inputText !== undefined ? readJson : JSON.parse;
+}
