@@ -69,7 +69,24 @@ export const workers = queryOptions({
 export const servers = list<Server>("servers");
 /** Servers and workers that were not let in. */
 export const refusals = list<Refusal>("refusals");
-export const tasks = list<Task>("tasks");
+
+export interface ListedTask extends Task {
+  /** JSON text. */
+  readonly inputSchemaText: string | undefined;
+}
+
+export const tasks = queryOptions({
+  queryKey: ["tasks"],
+  queryFn: async ({ signal }): Promise<readonly ListedTask[]> => {
+    const text = await call("GET", "tasks", { signal });
+    return rawItems(rawMembers(text).get("items") ?? "[]").map((item) => ({
+      ...parse<Task>(item),
+      inputSchemaText: rawMembers(item).get("inputSchema"),
+    }));
+  },
+  refetchInterval: refreshMs,
+});
+
 export const namespaces = list<Namespace>("namespaces");
 
 /** What the server keeps and accepts. It changes only when the server is started anew. */

@@ -1,4 +1,6 @@
-/** Describes a JSON Schema for users who write an input by hand. */
+/** Describes a JSON Schema for users who write an input by hand. Schemas and their parts are JSON text, so numbers keep their digits. */
+import { rawItems, rawMembers } from "../api/raw-members.ts";
+import { formatJson } from "./format-json.ts";
 
 export interface Field {
   readonly name: string;
@@ -7,73 +9,74 @@ export interface Field {
   readonly description: string | undefined;
 }
 
-type Schema = Readonly<Record<string, unknown>>;
-
-function asSchema(value: unknown): Schema | undefined {
-  return typeof value === "object" && value !== null ? { ...value } : undefined;
+function membersOf(text = ""): ReadonlyMap<string, string> {
+  return text.startsWith("{") ? rawMembers(text) : new Map();
 }
 
-function texts(value: unknown): readonly string[] {
-  return Array.isArray(value) ? value.filter((one) => typeof one === "string") : [];
+/** The items of a list; any other value is the only item. */
+function itemsOf(text: string | undefined): readonly string[] {
+  if (text === undefined) return [];
+  return text.startsWith("[") ? rawItems(text) : [text];
+}
+
+function texts(text: string | undefined): readonly string[] {
+  return itemsOf(text)
+    .filter((one) => one.startsWith('"'))
+    .map((one) => String(JSON.parse(one)));
 }
 
 /** The properties of an object's schema, those that are needed first. */
-export function fieldsOf(schema: unknown): readonly Field[] {
-  const properties = asSchema(asSchema(schema)?.["properties"]) ?? {};
-  const required = texts(asSchema(schema)?.["required"]);
-  return Object.entries(properties)
-    .map(([name, value]): Field => {
-      const property = asSchema(value) ?? {};
-      const { description } = property;
-      return {
-        name,
-        type: typeText(property),
-        isRequired: required.includes(name),
-        description: typeof description === "string" ? description : undefined,
-      };
-    })
+export function fieldsOf(schemaText: string | undefined): readonly Field[] {
+  const schema = membersOf(schemaText);
+  const required = texts(schema.get("required"));
+  return [...membersOf(schema.get("properties"))]
+    .map(([name, property]): Field => ({
+      name,
+      type: typeText(property),
+      isRequired: required.includes(name),
+      description: texts(membersOf(property).get("description"))[0],
+    }))
     .sort((one, other) => Number(other.isRequired) - Number(one.isRequired));
 }
 
-function typeText(schema: Schema): string {
-  if ("const" in schema) return JSON.stringify(schema["const"]);
-  if (Array.isArray(schema["enum"]))
-    return schema["enum"].map((one) => JSON.stringify(one)).join(" | ");
-  const choices = schema["anyOf"] ?? schema["oneOf"];
-  if (Array.isArray(choices)) {
-    return [...new Set(choices.map((one) => typeText(asSchema(one) ?? {})))].join(" | ");
-  }
-  const { type } = schema;
-  return Array.isArray(type) ? type.join(" | ") : typeof type === "string" ? type : "any";
+function typeText(schemaText: string): string {
+  const schema = membersOf(schemaText);
+  const choices = itemsOf(schema.get("anyOf") ?? schema.get("oneOf")).map(typeText);
+  const lists = [itemsOf(schema.get("enum")), [...new Set(choices)], texts(schema.get("type"))];
+  return schema.get("const") ?? lists.find((list) => list.length > 0)?.join(" | ") ?? "any";
 }
 
 const DEPTH_MAX = 5;
 
 /** An input to begin with: what is required, with values that schema or type suggest. */
-export function exampleOf(schema: unknown, depth = 0): unknown {
-  const known = asSchema(schema) ?? {};
-  if ("default" in known) return known["default"];
-  if ("const" in known) return known["const"];
-  const [example] = [known["examples"] ?? known["enum"] ?? []].flat();
-  if (example !== undefined) return example;
-  const choices = known["anyOf"] ?? known["oneOf"];
-  if (Array.isArray(choices)) return exampleOf(choices[0], depth + 1);
-  switch (known["type"]) {
-    case "string":
-      return "";
-    case "integer":
-    case "number":
-      return typeof known["minimum"] === "number" ? known["minimum"] : 0;
-    case "boolean":
-      return false;
-    case "array":
-      return [];
+export function exampleOf(schemaText: string | undefined): string {
+  return formatJson(suggestion(schemaText, 0));
+}
+
+function suggestion(schemaText: string | undefined, depth: number): string {
+  const schema = membersOf(schemaText);
+  const [example] = itemsOf(schema.get("examples") ?? schema.get("enum"));
+  const given = schema.get("default") ?? schema.get("const") ?? example;
+  if (given !== undefined) return given;
+  const [choice] = itemsOf(schema.get("anyOf") ?? schema.get("oneOf"));
+  if (choice !== undefined) return suggestion(choice, depth + 1);
+  switch (schema.get("type") ?? "") {
+    case '"string"':
+      return '""';
+    case '"integer"':
+    case '"number"':
+      return schema.get("minimum") ?? "0";
+    case '"boolean"':
+      return "false";
+    case '"array"':
+      return "[]";
     default: {
-      const properties = asSchema(known["properties"]) ?? {};
-      const names = depth < DEPTH_MAX ? texts(known["required"]) : [];
-      return Object.fromEntries(
-        names.map((name) => [name, exampleOf(properties[name], depth + 1)]),
+      const properties = membersOf(schema.get("properties"));
+      const names = depth < DEPTH_MAX ? texts(schema.get("required")) : [];
+      const members = names.map(
+        (name) => `${JSON.stringify(name)}:${suggestion(properties.get(name), depth + 1)}`,
       );
+      return `{${members.join()}}`;
     }
   }
 }

@@ -2,8 +2,7 @@ import { useMutation, useQuery } from "@tanstack/react-query";
 import { Link, useNavigate, useSearch } from "@tanstack/react-router";
 import { Play } from "lucide-react";
 import { type SubmitEvent, useState } from "react";
-import { job, jobSpec, type JobSpec, submitJob, tasks } from "../api/queries.ts";
-import type { Task } from "../gen/api.ts";
+import { job, jobSpec, submitJob, tasks, type JobSpec, type ListedTask } from "../api/queries.ts";
 import { formatJson, visibleText } from "../json/format-json.ts";
 import { jsonFault } from "../json/json-fault.ts";
 import { exampleOf } from "../json/schema.ts";
@@ -65,7 +64,7 @@ export function NewJobScreen() {
 }
 
 interface FormProps {
-  readonly tasks: readonly Task[];
+  readonly tasks: readonly ListedTask[];
   readonly taskName: string | undefined;
   readonly original: JobSpec | undefined;
   /** Until then, only the original can have its unique key. */
@@ -124,10 +123,6 @@ function keptText(name: string, value: object | string | number): string {
     .join(", ");
 }
 
-function startOf(task: Task | undefined): string {
-  return JSON.stringify(exampleOf(task?.inputSchema), null, 2);
-}
-
 function Form({ tasks: known, taskName, original: earlier, isOriginalOver }: FormProps) {
   const hasLostKey = !isOriginalOver && (earlier?.body.uniqueKey ?? null) !== null;
   const original =
@@ -142,7 +137,7 @@ function Form({ tasks: known, taskName, original: earlier, isOriginalOver }: For
   const [typed, setTyped] = useState<string>();
   const [queue, setQueue] = useState(original?.body.queue ?? "");
   const [priority, setPriority] = useState(String(original?.body.priority ?? 0));
-  const input = typed ?? begun ?? startOf(task);
+  const input = typed ?? begun ?? exampleOf(task?.inputSchemaText);
   const fault = jsonFault(input)?.message;
   const submit = useMutation({
     mutationFn: () =>
@@ -228,7 +223,7 @@ function Form({ tasks: known, taskName, original: earlier, isOriginalOver }: For
           <>
             <h2>{task.name}</h2>
             {task.description !== null && <p>{task.description}</p>}
-            <SchemaFields schema={task.inputSchema} />
+            <SchemaFields schemaText={task.inputSchemaText} />
           </>
         )}
       </div>

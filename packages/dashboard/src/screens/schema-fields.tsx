@@ -2,8 +2,8 @@ import { fieldsOf } from "../json/schema.ts";
 import styles from "./schema-fields.module.css";
 
 /** What an input may hold, as a list of its properties. */
-export function SchemaFields({ schema }: { readonly schema: unknown }) {
-  const fields = fieldsOf(schema);
+export function SchemaFields({ schemaText }: { readonly schemaText: string | undefined }) {
+  const fields = fieldsOf(schemaText);
   if (fields.length === 0) return <p>Takes any input.</p>;
   return (
     <dl className={styles.fields}>

@@ -2,6 +2,7 @@ import { useMutation, useQuery } from "@tanstack/react-query";
 import { Link, useNavigate, useParams, useSearch } from "@tanstack/react-router";
 import { Play } from "lucide-react";
 import { type SubmitEvent, useState } from "react";
+import { rawMembers } from "../api/raw-members.ts";
 import { run as runQuery, startRun, workflow as workflowQuery } from "../api/runs.ts";
 import type { WorkflowDetails } from "../gen/api.ts";
 import { formatJson, visibleText } from "../json/format-json.ts";
@@ -41,22 +42,27 @@ export function StartRun() {
         </Link>
       }
     >
-      <Form workflow={found.data.workflow} begun={original.data?.input} />
+      <Form
+        workflow={found.data.workflow}
+        schemaText={rawMembers(found.data.definition).get("inputSchema")}
+        begun={original.data?.input}
+      />
     </Page>
   );
 }
 
 interface FormProps {
   readonly workflow: WorkflowDetails;
+  readonly schemaText: string | undefined;
   /** JSON text. */
   readonly begun: string | undefined;
 }
 
-function Form({ workflow: { name, version, definition }, begun }: FormProps) {
+function Form({ workflow: { name, version, definition }, schemaText, begun }: FormProps) {
   const navigate = useNavigate();
   const schema = inputSchemaOf(definition);
   const [input, setInput] = useState(() =>
-    begun === undefined ? JSON.stringify(exampleOf(schema), null, 2) : formatJson(begun),
+    begun === undefined ? exampleOf(schemaText) : formatJson(begun),
   );
   const fault = jsonFault(input)?.message;
   const start = useMutation({
@@ -95,7 +101,7 @@ function Form({ workflow: { name, version, definition }, begun }: FormProps) {
           {visibleText(name)}, version {version}
         </h2>
         <p>{visibleText(descriptionOf(definition))}</p>
-        <SchemaFields schema={schema} />
+        <SchemaFields schemaText={schemaText} />
       </div>
     </form>
   );

@@ -1,8 +1,7 @@
 import { useInfiniteQuery, useQuery } from "@tanstack/react-query";
 import { Link, useParams } from "@tanstack/react-router";
 import { Play } from "lucide-react";
-import { jobs, tasks, workers } from "../api/queries.ts";
-import type { Task } from "../gen/api.ts";
+import { jobs, tasks, workers, type ListedTask } from "../api/queries.ts";
 import { buttonClass } from "../parts/button.tsx";
 import { Empty, Note } from "../parts/note.tsx";
 import { Unread, Page, Section } from "../parts/page.tsx";
@@ -46,7 +45,7 @@ export function TaskScreen() {
   );
 }
 
-function Details({ task }: { readonly task: Task }) {
+function Details({ task }: { readonly task: ListedTask }) {
   const { data: connected } = useQuery(workers);
   const recent = useInfiniteQuery(jobs({ task: task.name }, RECENT_JOBS));
   const latest = recent.data?.pages[0]?.items ?? [];
@@ -82,7 +81,7 @@ function Details({ task }: { readonly task: Task }) {
       )}
       <JobFlow of={{ task: task.name }} />
       <Section title="Input">
-        <SchemaFields schema={task.inputSchema} />
+        <SchemaFields schemaText={task.inputSchemaText} />
       </Section>
       {latest.length > 0 && (
         <Section
