@@ -2,7 +2,7 @@
 import type { JsonOf } from "./json-type.ts";
 import type { Reference, ReferenceTo, Template } from "./reference.ts";
 import type { Task } from "./task.ts";
-import type { Workflow } from "./workflow-builder.ts";
+import type { Workflow } from "./typed-workflow.ts";
 import type {
   Compensation,
   StepBranchLimits,

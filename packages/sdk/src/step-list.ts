@@ -260,15 +260,14 @@ class StepList implements Flow {
     }
     const make = (branch: object = {}): object => {
       const done = { output: this.#draft.step(name).output, ...branch };
-      const given: object = Object(resultOf(undo, done));
+      const given = resultOf(undo, done);
+      if (typeof given !== "object" || given === null) {
+        const message = `the compensation of "${name}" must be a task, a workflow or a definition, got ${shown(given)}`;
+        throw new BatonError("invalid_argument", message);
+      }
+      const kind = isTask(given) ? "task" : "workflow";
       const compensate =
-        "name" in given
-          ? {
-              [isTask(given) ? "task" : "workflow"]: given.name,
-              input: resultOf(input, done),
-              ...options,
-            }
-          : given;
+        "name" in given ? { [kind]: given.name, input: resultOf(input, done), ...options } : given;
       this.#draft.templates.check(`steps.${name}.compensate`, compensate);
       return compensate;
     };

@@ -30,7 +30,7 @@ export class TemplateCheck {
     // `jsonText` reports cycles.
     if (typeof value !== "object" || value === null || parents.includes(value)) return;
     if ("toJSON" in value && typeof value.toJSON === "function") {
-      return this.check(field, value.toJSON(), [...parents, value]);
+      return this.check(field, Reflect.apply(value.toJSON, value, []), [...parents, value]);
     }
     for (const [key, member] of Object.entries(value)) {
       if (key.match(REFERENCE)?.some((found) => this.converted.has(found))) {
