@@ -13,6 +13,7 @@ export type ClientErrorCode =
 export type ServerErrorCode =
   | "invalid_argument"
   | "invalid_input"
+  | "input_check_timed_out"
   | "malformed_json"
   | "invalid_cursor"
   | "bulk_rejected"

@@ -15,6 +15,7 @@ import { Announcer } from "./dispatch/announcer.ts";
 import { HoldReader } from "./dispatch/hold-reader.ts";
 import type { JobSpans } from "./dispatch/job-spans.ts";
 import type { Lane } from "./dispatch/lane.ts";
+import { InputCheck } from "./dispatch/input-check.ts";
 import { Lanes } from "./dispatch/lanes.ts";
 import { Leaser } from "./dispatch/leaser.ts";
 import { Outcomes } from "./dispatch/outcomes.ts";
@@ -51,7 +52,8 @@ import { wakeWaitingJobs } from "./operations/permits.ts";
 import { Programs } from "./operations/programs.ts";
 import { runOwner } from "./operations/run-owner.ts";
 import { scheduleOwner } from "./operations/schedule-owner.ts";
-import { withScheduledRuns } from "./operations/start-scheduled-runs.ts";
+import type { RunInputParts } from "./operations/run-input-parts.ts";
+import { refusedRuns, withScheduledRuns } from "./operations/start-scheduled-runs.ts";
 import { changeBulkOnce, type FailedSteps } from "./services/bulk-changer.ts";
 import { tidyLeasesOnce } from "./services/lease-tidier.ts";
 import { Ageing } from "./services/ageing.ts";
@@ -324,7 +326,8 @@ function wireDispatch(core: Core) {
   const reports = new Reports({ ...core, announce });
   const holds = new HoldReader({ ...core, db: core.reads, lanes, workers });
   const watchers = new Watchers({ db, lanes, holds, pollMs: SLOW_POLL_MS, hasOthers, onError });
-  const runs = wireRuns(core, lanes, placement);
+  const runInputs = new InputCheck(core);
+  const runs = wireRuns(core, { lanes, placement, runInputs });
   const schedules = wireSchedules(core, runs);
   const runStarts = new RunStarts({ ...core, runs, announce });
   const workflowLookup = new WorkflowLookup(db, runs.programs);
@@ -359,6 +362,7 @@ function wireDispatch(core: Core) {
     holds,
     schedules,
     runs,
+    runInputs,
     runStarts,
     workflowLookup,
     dueService,
@@ -367,10 +371,15 @@ function wireDispatch(core: Core) {
 }
 
 /** What fires schedules. They own the jobs of their ticks. */
-function wireSchedules(core: Core, runs: RunParts): ScheduleParts {
+function wireSchedules(core: Core, runs: RunParts & RunInputParts): ScheduleParts {
   const { owners, payloadBytesMax } = core;
   const insertJobs = withScheduledRuns(runs, runs.insertJobs);
-  const schedules: ScheduleParts = { owners, payloadBytesMax, insertJobs };
+  const schedules: ScheduleParts = {
+    owners,
+    payloadBytesMax,
+    insertJobs,
+    refusals: refusedRuns(runs),
+  };
   owners.schedule = scheduleOwner(schedules);
   return schedules;
 }
@@ -400,7 +409,14 @@ function watchLanes(
 }
 
 /** What advances runs of workflows. They own the jobs of their steps. */
-function wireRuns(core: Core, lanes: Lanes, placement: Placement): RunParts {
+function wireRuns(
+  core: Core,
+  {
+    lanes,
+    placement,
+    runInputs,
+  }: { readonly lanes: Lanes; readonly placement: Placement; readonly runInputs: InputCheck },
+): RunParts & RunInputParts {
   const { owners, payloadBytesMax } = core;
   const { insert: insertJobs } = new OwnedJobs(lanes, placement);
   const approvalUrl: RunParts["approvalUrl"] = (runId, step, nowMs) => {
@@ -412,7 +428,8 @@ function wireRuns(core: Core, lanes: Lanes, placement: Placement): RunParts {
     return `${core.publicUrl ?? `${core.lease.httpAddress ?? ""}/`}approvals/${token}`;
   };
   const programs = new Programs();
-  const runs: RunParts = { owners, payloadBytesMax, insertJobs, programs, approvalUrl };
+  const checkInputs = runInputs.checkRuns.bind(runInputs);
+  const runs = { owners, payloadBytesMax, insertJobs, programs, approvalUrl, checkInputs };
   owners.run = runOwner(runs);
   return runs;
 }

@@ -8,6 +8,7 @@ export const ERRORS = {
   invalid_argument: { http: 400, rpc: Rpc.INVALID_ARGUMENT, isRetryable: false },
   invalid_workflow: { http: 400, rpc: Rpc.INVALID_ARGUMENT, isRetryable: false },
   invalid_input: { http: 400, rpc: Rpc.INVALID_ARGUMENT, isRetryable: false },
+  input_check_timed_out: { http: 400, rpc: Rpc.INVALID_ARGUMENT, isRetryable: false },
   malformed_json: { http: 400, rpc: Rpc.INVALID_ARGUMENT, isRetryable: false },
   invalid_cursor: { http: 400, rpc: Rpc.INVALID_ARGUMENT, isRetryable: false },
   sequence_expired: { http: 410, rpc: Rpc.OUT_OF_RANGE, isRetryable: false },

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import type { HoldReader } from "../dispatch/hold-reader.ts";
 import type { Lanes } from "../dispatch/lanes.ts";
+import type { InputCheck } from "../dispatch/input-check.ts";
 import type { RunStarts } from "../dispatch/run-starts.ts";
 import type { Submissions } from "../dispatch/submit.ts";
 import type { WorkflowLookup } from "../dispatch/workflow-lookup.ts";
@@ -111,6 +112,7 @@ export interface OperationsParts {
   /** Sends messages through channels. */
   readonly send: Send;
   readonly runs: RunParts;
+  readonly runInputs: InputCheck;
   readonly runStarts: RunStarts;
   readonly workflowLookup: WorkflowLookup;
   /** How long idempotency keys are kept. */

@@ -1,5 +1,8 @@
 /** The operations that start runs. */
-import { checkWorkName, type SpecProblem } from "../domain/check-spec.ts";
+import { setImmediate } from "node:timers/promises";
+
+import { checkRunOptions, checkWorkName, type SpecProblem } from "../domain/check-spec.ts";
+import { withCanonicalNumbers } from "../domain/exact-json.ts";
 import { hashText } from "../domain/hash-text.ts";
 import { newJobId } from "../domain/job-id.ts";
 import {
@@ -12,8 +15,10 @@ import { numberedSpecs, repeatedKey } from "../domain/new-job.ts";
 import { validTraceParent } from "../domain/trace-parent.ts";
 import { checkWorkflow } from "../domain/workflow/check-workflow.ts";
 import type { WorkflowDefinition } from "../domain/workflow/definition.ts";
+import type { Program } from "../domain/workflow/program.ts";
 import { limitOfRun } from "../domain/workflow/run-limit.ts";
 import type { StartedRun } from "../domain/workflow/run-view.ts";
+import type { InputCheck } from "../dispatch/input-check.ts";
 import type { JobSpans } from "../dispatch/job-spans.ts";
 import type { RunStarts } from "../dispatch/run-starts.ts";
 import type { WorkflowLookup } from "../dispatch/workflow-lookup.ts";
@@ -31,6 +36,7 @@ import type { RunRequest, WorkflowOperations } from "./workflow-operations.ts";
 export interface RunStartingParts {
   readonly db: Database;
   readonly runs: RunParts;
+  readonly runInputs: InputCheck;
   readonly runStarts: RunStarts;
   readonly workflowLookup: WorkflowLookup;
   readonly idempotencyMs: number;
@@ -39,14 +45,20 @@ export interface RunStartingParts {
   readonly spans?: JobSpans | undefined;
 }
 
+type RunProgram = Pick<RunStart, "programId" | "workflow" | "workflowVersion">;
+
+interface FoundRun {
+  readonly request: RunRequest;
+  readonly program: RunProgram;
+  readonly compiled: Program | undefined;
+}
+
 export function runStarting(
   namespaceId: number,
   parts: RunStartingParts,
 ): Pick<WorkflowOperations, "runStart" | "runStartMany"> {
   const { db, announce } = parts;
-  const programOf = async (
-    request: RunRequest,
-  ): Promise<Pick<RunStart, "programId" | "workflow" | "workflowVersion">> => {
+  const programOf = async (request: RunRequest): Promise<RunProgram> => {
     if ("workflow" in request) {
       const { workflow, version } = request;
       const found =
@@ -60,16 +72,54 @@ export function runStarting(
     const programId = await withRetry(db, () => keepProgram(db, definition));
     return { programId, workflow: definition.name, workflowVersion: undefined };
   };
-  /** Checks a run and finds its program. It starts later. */
-  const prepareRun = async (request: RunRequest): Promise<KeyedRun> => {
-    refuse(checkRequest(request));
-    const program = await programOf(request);
-    const { programId, workflow } = program;
-    const known = await withRetry(db, () => parts.runs.programs.read(db, [programId]));
-    const compiled = known.get(programId);
-    parts.runStarts.checkInput(namespaceId, workflow, compiled?.inputSchema, request.input);
-    const { input, correlationId, tags, idempotencyKey } = request;
-    const own = request.limit ? undefined : compiled && limitOfRun(compiled, workflow, input);
+  /** Checks the runs of one call and finds their programs. They start later. */
+  const prepareRuns = async (
+    requests: readonly { readonly spec: RunRequest; readonly index: number }[],
+  ): Promise<{ readonly runs: readonly KeyedRun[]; readonly problems: readonly BadJob[] }> => {
+    const problems: BadJob[] = [];
+    const note = (index: number, error: unknown): [] => {
+      if (!(error instanceof AppError) || error.code === "unavailable") throw error;
+      problems.push({ index, error });
+      return [];
+    };
+    const keys = new Map<string, number>();
+    const programOfCall = oneDefinitionAtATime(programOf);
+    const finding = requests.map(async ({ spec: request, index }) => {
+      try {
+        refuse(repeatedKey(keys, request, index) ?? checkRequest(request));
+        const program = await programOfCall(request);
+        const known = await withRetry(db, () => parts.runs.programs.read(db, [program.programId]));
+        return [{ request, index, program, compiled: known.get(program.programId) }];
+      } catch (error) {
+        return note(index, error);
+      }
+    });
+    const found = (await Promise.all(finding)).flat();
+    const inputs = await parts.runInputs.checkRuns(
+      namespaceId,
+      found.map(({ request, program, compiled }) => ({
+        workflow: program.workflow,
+        schema: compiled?.inputSchema,
+        input: request.input,
+        isNew: "definition" in request,
+      })),
+    );
+    const runs = found.flatMap((run, place) => {
+      try {
+        const input = inputs[place] ?? run.request.input;
+        return typeof input === "string" ? [keyedRun(run, input)] : note(run.index, input);
+      } catch (error) {
+        return note(run.index, error);
+      }
+    });
+    return { runs, problems };
+  };
+  /** @param input with the defaults of its schema */
+  const keyedRun = ({ request, program, compiled }: FoundRun, input: string): KeyedRun => {
+    const { correlationId, tags, idempotencyKey } = request;
+    const own = request.limit
+      ? undefined
+      : compiled && limitOfRun(compiled, program.workflow, input);
     const { limit = own?.limit, whenFull = own?.whenFull ?? "wait" } = request;
     const { traceParent, jobDefaults, depth } = request;
     const inherited = { traceParent, jobDefaults, depth };
@@ -81,7 +131,13 @@ export function runStarting(
         : {
             key: idempotencyKey,
             fingerprint: hashText(
-              JSON.stringify([program, input, correlationId, tags, request.limit]),
+              JSON.stringify([
+                program,
+                withCanonicalNumbers(request.input),
+                correlationId,
+                tags,
+                request.limit,
+              ]),
             ),
             keepMs: parts.idempotencyMs,
           };
@@ -101,7 +157,12 @@ export function runStarting(
     request: RunRequest,
     requestId: string | undefined,
   ): Promise<StartedRun> => {
-    const run = await prepareRun(request);
+    const {
+      runs: [run],
+      problems,
+    } = await prepareRuns([{ spec: request, index: 0 }]);
+    if (run === undefined)
+      throw problems[0]?.error ?? new Error("a run was neither prepared nor refused");
     const { start, keys } = run;
     if (keys.idempotency === undefined && start.limit === undefined) {
       await parts.runStarts.add(start, requestId);
@@ -121,22 +182,9 @@ export function runStarting(
       const message = `One call starts 1 to ${BULK_RUNS_MAX} runs, got ${count}.`;
       throw new AppError("invalid_argument", message);
     }
-    const problems: BadJob[] = [...unread];
-    const keys = new Map<string, number>();
-    const prepared = await Promise.all(
-      numberedSpecs(requests, unread).map(async ({ spec: request, index }) => {
-        try {
-          refuse(repeatedKey(keys, request, index));
-          return await prepareRun(request);
-        } catch (error) {
-          if (!(error instanceof AppError) || error.code === "unavailable") throw error;
-          problems.push({ index, error });
-          return undefined;
-        }
-      }),
-    );
-    refuseBadJobs(problems, count, "run");
-    const runs = withIdsInOrder(prepared.filter((run) => run !== undefined));
+    const prepared = await prepareRuns(numberedSpecs(requests, unread));
+    refuseBadJobs([...unread, ...prepared.problems], count, "run");
+    const runs = withIdsInOrder(prepared.runs);
     const start = (): Promise<readonly StartedRun[]> =>
       withRequestId(db, { namespaceId, requestId }, () => startKeyed(runs, requestId));
     return isLimitedBulk(runs) ? parts.runStarts.afterOthers(start) : start();
@@ -164,6 +212,29 @@ export function runStarting(
   };
 }
 
+/** Compiles the definitions of one call in turn, equal ones once: all at once would stall the server and take all its connections. */
+function oneDefinitionAtATime(
+  programOf: (request: RunRequest) => Promise<RunProgram>,
+): typeof programOf {
+  const byText = new Map<string, Promise<RunProgram>>();
+  let last: Promise<unknown> = Promise.resolve();
+  return (request) => {
+    if ("workflow" in request) return programOf(request);
+    const text = JSON.stringify(request.definition);
+    const known = byText.get(text);
+    if (known !== undefined) return known;
+    const program = last.then(() => programOf(request));
+    byText.set(text, program);
+    last = program.catch((error: unknown) => {
+      // The call fails as a whole, so the others need not wait for the database too.
+      if (error instanceof AppError && error.code === "unavailable") throw error;
+      return setImmediate();
+    });
+    last.catch(() => undefined);
+    return program;
+  };
+}
+
 /** Runs wait for their limits in the order of their ids, and those of one millisecond are in none. */
 function withIdsInOrder(runs: readonly KeyedRun[]): readonly KeyedRun[] {
   const ids = runs.map(({ start }) => start.id).sort();
@@ -185,7 +256,8 @@ export function readDefinition(value: unknown): WorkflowDefinition {
   return checked.definition;
 }
 
-function checkRequest({ limit, idempotencyKey, depth }: RunRequest): SpecProblem | undefined {
+function checkRequest(request: RunRequest): SpecProblem | undefined {
+  const { limit, idempotencyKey, depth } = request;
   if (depth !== undefined && depth > RUN_DEPTH_MAX) {
     const message = `Child workflows can be nested at most ${RUN_DEPTH_MAX} deep.`;
     return { field: "depth", message };
@@ -200,7 +272,8 @@ function checkRequest({ limit, idempotencyKey, depth }: RunRequest): SpecProblem
     return { field, message };
   }
   const count = limit?.count ?? 1;
-  if (Number.isInteger(count) && count >= 1 && count <= RUN_LIMIT_MAX) return undefined;
+  if (Number.isInteger(count) && count >= 1 && count <= RUN_LIMIT_MAX)
+    return checkRunOptions(request);
   const message = `limit.count must be a whole number from 1 to ${RUN_LIMIT_MAX}, got ${count}`;
   return { field: "limit.count", message };
 }

@@ -5,11 +5,15 @@ import { builtInTasks } from "@baton/tasks";
 
 import { InputCheck } from "./input-check.ts";
 
+function anInputCheck(onError: (error: unknown) => void = assert.ifError): InputCheck {
+  return new InputCheck({ payloadBytesMax: 1_000, onError });
+}
+
 /** What the check says of one input: its message, or undefined when the job is accepted. */
-function check(schema: unknown, input: unknown, inputs = new InputCheck(assert.ifError)) {
+async function check(schema: unknown, input: unknown, inputs = anInputCheck()) {
   const spec = { task: "t", input: JSON.stringify(input) };
   const task = { name: "t", inputSchema: JSON.stringify(schema) };
-  return inputs.find(1, [spec], () => task).get(spec)?.message;
+  return (await inputs.checkJobs(1, [spec], () => task)).get(spec)?.message;
 }
 
 const object = (properties: object, rest: object = {}): object => ({
@@ -59,8 +63,8 @@ describe("what does not fit a schema", () => {
     [shape, { kind: "square", side: "1" }, 'input.side must be a number, got "1"'],
     [shape, { kind: "line" }, "input must have one of its allowed forms, got an object"],
   ] as const) {
-    it(`is told as: ${message}`, () => {
-      assert.equal(check(schema, input), message);
+    it(`is told as: ${message}`, async () => {
+      assert.equal(await check(schema, input), message);
     });
   }
 });
@@ -73,13 +77,13 @@ describe("what fits a schema", () => {
     ["a pattern that only older JavaScript takes", { pattern: String.raw`^\#\d$` }, "#1"],
     ["a referenced schema", { $ref: "#/$defs/a", $defs: { a: { type: "string" } } }, "x"],
   ] as const) {
-    it(`is accepted: ${what}`, () => {
-      assert.equal(check(schema, input), undefined);
+    it(`is accepted: ${what}`, async () => {
+      assert.equal(await check(schema, input), undefined);
     });
   }
 
-  it("is every example of the built-in tasks' own schemas", () => {
-    const inputs = new InputCheck(assert.ifError);
+  it("is every example of the built-in tasks' own schemas", async () => {
+    const inputs = anInputCheck();
     const tasks = builtInTasks().map(({ name, inputSchema }) => ({
       name,
       inputSchema: inputSchema && JSON.stringify(inputSchema),
@@ -96,41 +100,30 @@ describe("what fits a schema", () => {
       },
     ];
 
-    const problems = inputs.find(1, specs, (name) => tasks.find((task) => task.name === name));
+    const problems = await inputs.checkJobs(1, specs, (name) =>
+      tasks.find((task) => task.name === name),
+    );
 
     assert.deepEqual([...problems.values()], []);
   });
 });
 
 describe("a schema that cannot be used", () => {
-  const deep = "[".repeat(150) + "]".repeat(150);
-  const twice = { $ref: "#/$defs/list" };
   for (const [what, schema, input, reason] of [
     ["that is no schema", { type: "thing" }, 1, /type must be JSONType/],
     ["that is text", "string", 1, /it is not an object/],
     ["that refers to another server", { $ref: "https://example.com/a.json" }, 1, /can't resolve/],
     ["with a pattern that is none", { pattern: "(" }, "x", /Invalid regular expression/],
     ["that refers to itself only", { $ref: "#" }, 1, /Maximum call stack size exceeded/],
-    ["that is huge", { description: "x".repeat(20_000) }, 1, /it has 20018 characters/],
-    [
-      "with a pattern that backtracks without end",
-      { pattern: "^(a|aa)+$" },
-      `${"a".repeat(100)}b`,
-      /timed out after 500ms/,
-    ],
-    [
-      "whose references double the work at each level of the input",
-      { ...twice, $defs: { list: { items: { allOf: [twice, twice] } } } },
-      JSON.parse(deep),
-      /timed out after 500ms/,
-    ],
+    ["that is huge", { description: "x".repeat(70_000) }, 1, /it has 70018 characters/],
+    ["that is asynchronous", { $async: true, type: "string" }, 1, /\$async/],
   ] as const) {
-    it(`never keeps a job out: one ${what}`, () => {
+    it(`never keeps a job out: one ${what}`, async () => {
       const errors: unknown[] = [];
-      const inputs = new InputCheck((error) => errors.push(error));
+      const inputs = anInputCheck((error) => errors.push(error));
 
       assert.deepEqual(
-        [check(schema, input, inputs), check(schema, input, inputs)],
+        [await check(schema, input, inputs), await check(schema, input, inputs)],
         [undefined, undefined],
       );
       assert.equal(errors.length, 1);
@@ -139,20 +132,20 @@ describe("a schema that cannot be used", () => {
     });
   }
 
-  it("is looked at again when the task gets another one", () => {
-    const inputs = new InputCheck(() => undefined);
-    check({ type: "thing" }, 1, inputs);
+  it("is looked at again when the task gets another one", async () => {
+    const inputs = anInputCheck(() => undefined);
+    await check({ type: "thing" }, 1, inputs);
 
-    assert.equal(check({ type: "string" }, 1, inputs), "input must be a string, got 1");
+    assert.equal(await check({ type: "string" }, 1, inputs), "input must be a string, got 1");
   });
 
-  it("is told once in each namespace, though others have a task of the same name", () => {
+  it("is told once in each namespace, though others have a task of the same name", async () => {
     const errors: unknown[] = [];
-    const inputs = new InputCheck((error) => errors.push(error));
+    const inputs = anInputCheck((error) => errors.push(error));
     const specs = [{ task: "t", input: "1" }];
 
     for (const namespaceId of [1, 2, 1, 2]) {
-      inputs.find(namespaceId, specs, () => ({
+      await inputs.checkJobs(namespaceId, specs, () => ({
         name: "t",
         inputSchema: `{"type":${namespaceId}}`,
       }));
@@ -161,8 +154,51 @@ describe("a schema that cannot be used", () => {
     assert.equal(errors.length, 2);
   });
 
-  it("does not keep the other jobs of its call from being checked", () => {
-    const inputs = new InputCheck(() => undefined);
+  it("is refused for a new workflow", async () => {
+    await assert.rejects(anInputCheck().requireUsable(1, { pattern: "(" }), {
+      code: "invalid_workflow",
+      message: /^inputSchema cannot be used: Invalid regular expression/,
+    });
+  });
+});
+
+describe("a slow check", () => {
+  const twice = { $ref: "#/$defs/list" };
+  const deep: unknown = JSON.parse("[".repeat(150) + "]".repeat(150));
+  for (const [what, schema, input] of [
+    ["a pattern that backtracks", { pattern: "^(a|aa)+$" }, `${"a".repeat(100)}b`],
+    [
+      "references that multiply",
+      { ...twice, $defs: { list: { items: { allOf: [twice, twice] } } } },
+      deep,
+    ],
+  ] as const) {
+    it(`refuses its input, and the next one is checked: ${what}`, async () => {
+      const inputs = anInputCheck();
+      const strict = { ...schema, type: ["string", "array"] };
+
+      assert.match((await check(strict, input, inputs)) ?? "", /took more than 200 ms/);
+      assert.match((await check(strict, 1, inputs)) ?? "", /must be a string or an array/);
+    });
+  }
+
+  it("shares one time limit with its call, and lets other calls pass", async () => {
+    const inputs = anInputCheck();
+    const runs = Array.from({ length: 1_000 }, (_, index) => ({
+      workflow: "w",
+      schema: { title: String(index), pattern: "^(a+)+$" },
+      input: `"${"a".repeat(50)}!"`,
+    }));
+
+    const hostile = inputs.checkRuns(1, runs);
+    const first = await Promise.race([hostile, check({ type: "string" }, "a", inputs)]);
+
+    assert.equal(first, undefined);
+    assert.match(String((await hostile).at(-1)), /the inputs of this call took more than 2000 ms/);
+  });
+
+  it("does not keep the other jobs of its call from being checked", async () => {
+    const inputs = anInputCheck(() => undefined);
     const slow = { name: "slow", inputSchema: '{"pattern":"^(a|aa)+$"}' };
     const good = { name: "good", inputSchema: '{"pattern":"^a+$"}' };
     const specs = [
@@ -171,11 +207,69 @@ describe("a schema that cannot be used", () => {
       { task: "good", input: '"c"' },
     ];
 
-    const problems = inputs.find(1, specs, (name) => (name === "slow" ? slow : good));
+    const problems = await inputs.checkJobs(1, specs, (name) => (name === "slow" ? slow : good));
 
     assert.deepEqual(
       specs.map((spec) => problems.has(spec)),
-      [true, false, true],
+      [true, true, true],
     );
+  });
+});
+
+describe("the defaults of a workflow's schema", () => {
+  const n = object({ n: { default: 1 } });
+  const kind = (name: string, value: number) =>
+    object({ kind: { const: name }, n: { default: value } });
+  const node = object({ next: { $ref: "#", default: {} } });
+  for (const [what, schema, input, filled] of [
+    ["not for null", n, '{"n":null}', '{"n":null}'],
+    ["for a required property", { ...n, required: ["n"] }, "{}", '{"n":1}'],
+    ["that do not fit", object({ n: { type: "string", default: null } }), "{}", '{"n":null}'],
+    ["in lists", { items: n }, '[{},{"n":2.0}]', '[{"n":1},{"n":2.0}]'],
+    ["in records", { additionalProperties: n }, '{"a":{}}', '{"a":{"n":1}}'],
+    ["in defaults", object({ a: { ...n, default: {} } }), "{}", '{"a":{"n":1}}'],
+    ["behind references", { $ref: "#/$defs/n", $defs: { n } }, "{}", '{"n":1}'],
+    ["that contain themselves", node, "{}", '{"next":{}}'],
+    [
+      "of a nullable object",
+      object({ "a/b c": { anyOf: [{ type: "null" }, n] } }),
+      '{"a/b c":{}}',
+      '{"a/b c":{"n":1}}',
+    ],
+    [
+      "of the alternative that fits",
+      { $id: "https://example.com/s", oneOf: [kind("a", 1), kind("b", 2)] },
+      '{"kind":"b"}',
+      '{"kind":"b","n":2}',
+    ],
+    ["of the whole input", { ...n, default: {} }, "null", '{"n":1}'],
+    [
+      "with any name",
+      object({ constructor: { type: "number", default: 1 }, ["__proto__"]: { default: 2 } }),
+      "{}",
+      '{"constructor":1,"__proto__":2}',
+    ],
+    [
+      "with all digits",
+      object({ n: { default: JSON.rawJSON("9007199254740993") } }),
+      "{}",
+      '{"n":9007199254740993}',
+    ],
+  ] as const) {
+    it(`are filled in: ${what}`, async () => {
+      assert.deepEqual(await anInputCheck().checkRuns(1, [{ workflow: "w", schema, input }]), [
+        filled,
+      ]);
+    });
+  }
+
+  it("cannot make an input larger than the limit", async () => {
+    const input = JSON.stringify(Array.from({ length: 300 }, () => ({})));
+
+    const [result] = await anInputCheck().checkRuns(1, [
+      { workflow: "w", schema: { items: n }, input },
+    ]);
+
+    assert.match(String(result), /at most 1000 bytes with the defaults/);
   });
 });

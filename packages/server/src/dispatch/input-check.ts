@@ -1,238 +1,191 @@
 /**
- * Checks inputs against the JSON Schemas of their tasks, so that a job whose worker would refuse it is refused at once.
+ * Checks inputs against the JSON Schemas of their tasks and workflows. Schemas and inputs come from users, and some checks take
+ * exponentially long: patterns that backtrack, references that multiply, comparisons of all items with each other. So:
  *
- * The schemas come from workers, so none of them may harm the server, and none may keep a job out by its own fault:
- * - A schema is compiled with the first job that needs it. One that is too large or that the validator cannot use is
- *   ignored: the worker checks its jobs.
- * - Some checks can take exponentially long: patterns that backtrack, references that multiply, comparisons of all items
- *   with each other. They run under a time limit, and a schema that exceeds it is ignored from then on. The limit costs
- *   0.1 ms for each call, a hundred times an ordinary check, so the others run without it.
+ * - Checks that are certainly short run at once.
+ * - Others, and compiling, get one short turn on the main thread, while their namespace has credit for it.
+ * - What is left goes to a thread, with a time limit for each input and one for the call. An input beyond it is refused.
  */
-import { createContext, Script } from "node:vm";
-import { Ajv2020, type ValidateFunction } from "ajv/dist/2020.js";
-
 import type { JobSpec } from "../domain/job-spec.ts";
-import { faultPath, faultText, mainFault } from "../domain/schema-fault.ts";
+import { INPUT_CHECK_MS_MAX, INPUT_CHECKS_MS_MAX } from "../domain/limits.ts";
 import type { TaskDefinition } from "../domain/views.ts";
 import { AppError } from "../errors.ts";
+import { invalidWorkflow } from "../operations/keep-program.ts";
+import type { RunInput } from "../operations/run-input-parts.ts";
+import { checkInThread } from "./input-check-threads.ts";
+import type { SchemaInput, Verdict } from "./input-schema.ts";
+import { InputSchemas } from "./input-schemas.ts";
 
-/** Characters of a schema that is used; compiling so many takes about 0.1 s. */
-const SCHEMA_CHARACTERS_MAX = 16 * 1024;
-/** Parts of a schema, counted again for each reference to them. */
-const SCHEMA_PARTS_MAX = 5_000;
-/** Compiled schemas that are kept: about 10 KiB each. */
-const SCHEMAS_MAX = 1_000;
-/** Longer inputs are always checked under the time limit. */
-const INPUT_CHARACTERS_MAX = 16 * 1024;
-/** Long enough for every honest schema on a busy machine; a server can stand still for so long without harm. */
-const CHECK_MS_MAX = 500;
-/**
- * Compiling happens once for each schema, and takes 0.1 s of a processor that a busy machine gives only in small shares.
- * Well below the time after which other servers declare this one dead.
- */
-const COMPILE_MS_MAX = 2_000;
+/** Steps of the checks of one call that need no time limit: some milliseconds at worst. */
+const UNTIMED_COST_MAX = 2_000_000;
+const TURN_MS_MAX = 40;
+/** A namespace earns this share of the main thread's time, and saves up to `CREDIT_MS_MAX`. */
+const CREDIT_SHARE = 0.2;
+const CREDIT_MS_MAX = 120;
+/** A longer schema would not compile in one turn. */
+const TURN_SCHEMA_CHARACTERS_MAX = 8 * 1024;
+const TOLD_MAX = 1_000;
 
-interface InputSchema {
-  /** The schema that it was made from. */
-  readonly text: string;
-  readonly needsTimeLimit: boolean;
-  /** Undefined when the schema is ignored. */
-  validate: ValidateFunction | undefined;
+export interface InputCheckOptions {
+  readonly payloadBytesMax: number;
+  /** Told of schemas that cannot be used, once each. */
+  readonly onError: (error: unknown) => void;
 }
 
-/** A job of a task with a schema. */
-interface Check {
-  readonly spec: JobSpec;
-  readonly schema: InputSchema;
-}
+type TaskOf = (name: string) => TaskDefinition | undefined;
 
 export class InputCheck {
-  readonly #onError: (error: unknown) => void;
-  /** By namespace and task. */
-  readonly #schemas = new Map<string, InputSchema>();
+  readonly #options: InputCheckOptions;
+  readonly #schemas = new InputSchemas();
+  /** By namespace: when its credit is full again. */
+  readonly #fullAtMs = new Map<number, number>();
+  readonly #told = new Set<string>();
 
-  /** @param onError told of schemas that are ignored, once each */
-  constructor(onError: (error: unknown) => void) {
-    this.#onError = onError;
+  constructor(options: InputCheckOptions) {
+    this.#options = options;
   }
 
-  /** Finds the jobs whose input does not fit the schema of their task, and why. Never throws. */
-  find(
+  /** Whether all jobs are known to fit without a wait. */
+  jobsFitNow(namespaceId: number, specs: readonly JobSpec[], taskOf: TaskOf): boolean {
+    const inputs = jobInputs(specs, taskOf);
+    const verdicts = this.#checkHere(namespaceId, inputs);
+    return inputs.every(({ spec }, index) => {
+      const verdict = verdicts[index];
+      return verdict !== undefined && !this.#refusal(namespaceId, spec.task, verdict);
+    });
+  }
+
+  /** The jobs of a call that are refused, and why. A schema that cannot be used refuses none: the worker checks them. */
+  async checkJobs(
     namespaceId: number,
     specs: readonly JobSpec[],
-    taskOf: (name: string) => TaskDefinition | undefined,
-  ): ReadonlyMap<JobSpec, AppError> {
+    taskOf: TaskOf,
+  ): Promise<ReadonlyMap<JobSpec, AppError>> {
     const problems = new Map<JobSpec, AppError>();
-    const slow: Check[] = [];
-    const run = ({ spec, schema }: Check): void => {
-      const problem = this.#problem(spec, schema);
-      if (problem !== undefined) problems.set(spec, problem);
-    };
-    for (const spec of specs) {
-      const schema = this.#schemaOf(namespaceId, spec, taskOf(spec.task));
-      if (schema?.validate === undefined) continue;
-      const check = { spec, schema };
-      if (schema.needsTimeLimit || spec.input.length > INPUT_CHARACTERS_MAX) slow.push(check);
-      else run(check);
+    for (const [{ spec }, verdict] of await this.#check(namespaceId, jobInputs(specs, taskOf))) {
+      const error = this.#refusal(namespaceId, spec.task, verdict);
+      if (error !== undefined) problems.set(spec, error);
     }
-    while (slow.length > 0) this.#runWithinTime(slow, run);
     return problems;
   }
 
-  /** Runs checks, and takes them off the list, until one takes too long. */
-  #runWithinTime(checks: Check[], run: (check: Check) => void): void {
-    let current: Check | undefined;
-    try {
-      withinTime(CHECK_MS_MAX, () => {
-        while ((current = checks.pop()) !== undefined) run(current);
-        return checks;
-      });
-    } catch (error) {
-      if (current !== undefined) this.#ignore(current.spec.task, current.schema, error);
-    }
-  }
-
-  #problem(spec: JobSpec, schema: InputSchema): AppError | undefined {
-    const { validate } = schema;
-    if (validate === undefined) return undefined;
-    try {
-      if (validate(JSON.parse(spec.input))) return undefined;
-    } catch (error) {
-      // References that lead back to themselves fill the stack.
-      this.#ignore(spec.task, schema, error);
-      return undefined;
-    }
-    const fault = mainFault(validate.errors ?? []);
-    if (fault === undefined) return undefined;
-    const field = faultPath(fault, "input");
-    return new AppError("invalid_input", faultText(fault, field), { field, task: spec.task });
-  }
-
-  #schemaOf(
+  /** See `RunInputParts`. @throws AppError resource_exhausted */
+  async checkRuns(
     namespaceId: number,
-    spec: JobSpec,
-    task: TaskDefinition | undefined,
-  ): InputSchema | undefined {
-    // A schema says nothing of bytes.
-    if (task?.inputSchema === undefined || spec.inputContentType !== undefined) return undefined;
-    const key = `${namespaceId} ${task.name}`;
-    const known = this.#schemas.get(key);
-    if (known?.text === task.inputSchema) return known;
-    const schema = this.#compile(task.name, task.inputSchema);
-    this.#schemas.delete(key);
-    this.#schemas.set(key, schema);
-    const [oldest] = this.#schemas.keys();
-    if (this.#schemas.size > SCHEMAS_MAX && oldest !== undefined) this.#schemas.delete(oldest);
-    return schema;
+    runs: readonly RunInput[],
+  ): Promise<readonly (string | AppError)[]> {
+    const results: (string | AppError)[] = runs.map(({ input }) => input);
+    const texts = new Map<unknown, string>();
+    const filledBytesMax = this.#options.payloadBytesMax;
+    const inputs = runs.flatMap((run, index) => {
+      if (run.schema === undefined) return [];
+      const schema = texts.get(run.schema) ?? JSON.stringify(run.schema);
+      texts.set(run.schema, schema);
+      return [{ ...run, index, schema, filledBytesMax }];
+    });
+    for (const [run, verdict] of await this.#check(namespaceId, inputs)) {
+      const filled = verdict.kind === "fits" ? verdict.filled : undefined;
+      results[run.index] =
+        verdict.kind === "unusable" && run.isNew === true
+          ? unusableSchema(verdict.reason)
+          : (this.#refusal(namespaceId, run.workflow, verdict) ?? filled ?? run.input);
+    }
+    return results;
   }
 
-  #compile(task: string, text: string): InputSchema {
-    const ignored = { text, needsTimeLimit: false, validate: undefined };
-    try {
-      if (text.length > SCHEMA_CHARACTERS_MAX) {
-        throw new Error(
-          `it has ${text.length} characters, at most ${SCHEMA_CHARACTERS_MAX} are used`,
-        );
+  /** @throws AppError invalid_workflow, resource_exhausted */
+  async requireUsable(namespaceId: number, schema: unknown): Promise<void> {
+    if (schema === undefined) return;
+    const probe = { schema: JSON.stringify(schema), input: "null" };
+    for (const [, verdict] of await this.#check(namespaceId, [probe])) {
+      if (verdict.kind === "unusable") throw unusableSchema(verdict.reason);
+      if (verdict.kind === "call_slow") throw unusableSchema("compiling it takes too long");
+    }
+  }
+
+  async #check<Given extends SchemaInput>(
+    namespaceId: number,
+    inputs: readonly Given[],
+  ): Promise<readonly (readonly [Given, Verdict])[]> {
+    const verdicts = this.#checkHere(namespaceId, inputs);
+    const left = inputs
+      .slice(verdicts.length)
+      .map(({ schema, input, filledBytesMax }) => ({ schema, input, filledBytesMax }));
+    if (left.length > 0) verdicts.push(...(await checkInThread(namespaceId, left)));
+    return inputs.map((given, index) => [given, verdicts[index] ?? { kind: "call_slow" }]);
+  }
+
+  /** The verdicts of as many of the first inputs as the main thread has time for. */
+  #checkHere(namespaceId: number, inputs: readonly SchemaInput[]): Verdict[] {
+    const schemas = this.#schemas;
+    let cost = 0;
+    for (const { schema, input } of inputs) {
+      cost += (schemas.known(schema)?.cost ?? Infinity) * input.length;
+    }
+    if (cost <= UNTIMED_COST_MAX) {
+      return inputs.flatMap((given) => schemas.known(given.schema)?.check(given) ?? []);
+    }
+    const startMs = performance.now();
+    const fullAtMs = Math.max(this.#fullAtMs.get(namespaceId) ?? 0, startMs);
+    if ((fullAtMs - startMs) * CREDIT_SHARE > CREDIT_MS_MAX - TURN_MS_MAX) return [];
+    const leftMs = (): number => startMs + TURN_MS_MAX - performance.now();
+    for (const { schema } of inputs) {
+      if (schema.length > TURN_SCHEMA_CHARACTERS_MAX) break;
+      if (schemas.known(schema) === undefined && !schemas.compileWithin(leftMs(), schema)) break;
+    }
+    const verdicts = schemas.checkWithin(leftMs(), inputs);
+    this.#fullAtMs.set(namespaceId, fullAtMs + (performance.now() - startMs) / CREDIT_SHARE);
+    return verdicts;
+  }
+
+  /** @param task the name of a task or a workflow */
+  #refusal(namespaceId: number, task: string, verdict: Verdict): AppError | undefined {
+    const details = { field: "input", task };
+    switch (verdict.kind) {
+      case "fits":
+        return undefined;
+      case "unfit":
+        return new AppError("invalid_input", verdict.message, { field: verdict.field, task });
+      case "too_large": {
+        const bytesMax = this.#options.payloadBytesMax;
+        const message = `input must be at most ${bytesMax} bytes with the defaults of its schema, got more`;
+        return new AppError("payload_too_large", message, { ...details, bytesMax });
       }
-      return withinTime(COMPILE_MS_MAX, () => compile(text));
-    } catch (error) {
-      this.#ignore(task, ignored, error);
-      return ignored;
+      case "slow": {
+        const message = `Checking the input against the schema of ${task} took more than ${INPUT_CHECK_MS_MAX} ms. Simplify the schema's patterns, or send a smaller input.`;
+        return new AppError("input_check_timed_out", message, details);
+      }
+      case "call_slow": {
+        const message = `Checking the inputs of this call took more than ${INPUT_CHECKS_MS_MAX} ms. Simplify the schemas, or send fewer inputs.`;
+        return new AppError("input_check_timed_out", message, details);
+      }
+      case "unusable":
+        this.#tell(namespaceId, task, verdict.reason);
+        return undefined;
     }
   }
 
-  #ignore(task: string, schema: InputSchema, cause: unknown): void {
-    schema.validate = undefined;
-    const reason = cause instanceof Error ? cause.message : String(cause);
+  #tell(namespaceId: number, task: string, reason: string): void {
+    const key = `${namespaceId} ${task} ${reason}`;
+    if (this.#told.has(key)) return;
+    if (this.#told.size === TOLD_MAX) this.#told.clear();
+    this.#told.add(key);
     const message = `Inputs of ${task} are accepted unchecked, because its schema cannot be used: ${reason}`;
-    this.#onError(new Error(message, { cause }));
+    this.#options.onError(new Error(message));
   }
 }
 
-function compile(text: string): InputSchema {
-  const schema: unknown = JSON.parse(text);
-  if (typeof schema !== "object" || schema === null) throw new Error("it is not an object");
-  let needsTimeLimit = text.includes('"uniqueItems"') || !isSmall(schema);
-  const toRegExp = (source: string, flags: string): RegExp => {
-    needsTimeLimit ||= mayBacktrack(source);
-    try {
-      return new RegExp(source, flags);
-    } catch {
-      // Validators give the source of any JavaScript pattern; with the flag "u" fewer escapes are allowed.
-      return new RegExp(source);
-    }
-  };
-  // One for each schema: what one says of itself, such as its $id, is nothing to the others.
-  const ajv = new Ajv2020({
-    strict: false,
-    // Formats have many readings, and the worker's own counts.
-    validateFormats: false,
-    validateSchema: false,
-    meta: false,
-    logger: false,
-    // What was received, for the message.
-    verbose: true,
-    // As validators of workers do it: 0.3 is a multiple of 0.1.
-    multipleOfPrecision: 9,
-    code: { regExp: Object.assign(toRegExp, { code: "toRegExp" }) },
+function jobInputs(specs: readonly JobSpec[], taskOf: TaskOf) {
+  return specs.flatMap((spec) => {
+    const schema = taskOf(spec.task)?.inputSchema;
+    // A schema says nothing of bytes.
+    if (schema === undefined || spec.inputContentType !== undefined) return [];
+    return [{ spec, schema, input: spec.input }];
   });
-  const validate = ajv.compile(schema);
-  return { text, needsTimeLimit, validate };
 }
 
-/** Whether a schema stays small when each reference is replaced by what it leads to; one that recurs does not. */
-function isSmall(root: object): boolean {
-  let partCount = 0;
-  const visit = (part: unknown): boolean => {
-    if (typeof part !== "object" || part === null) return true;
-    partCount += 1;
-    if (partCount > SCHEMA_PARTS_MAX) return false;
-    return Object.entries(part).every(([key, value]) =>
-      REFERENCES.has(key) && typeof value === "string"
-        ? visit(targetOf(root, value))
-        : visit(value),
-    );
-  };
-  try {
-    return visit(root);
-  } catch {
-    return false;
-  }
-}
-
-const REFERENCES: ReadonlySet<string> = new Set(["$ref", "$dynamicRef"]);
-
-/** What a reference such as `#/$defs/address` leads to; other kinds lead to the whole. */
-function targetOf(root: object, reference: string): unknown {
-  if (!reference.startsWith("#/")) return root;
-  return reference
-    .slice(2)
-    .split("/")
-    .map((name) => decodeURIComponent(name).replaceAll("~1", "/").replaceAll("~0", "~"))
-    .reduce<unknown>((part, name): unknown => Reflect.get(Object(part), name), root);
-}
-
-/** Whether a pattern has a choice to come back to: a quantifier with a range, or many alternatives. */
-function mayBacktrack(source: string): boolean {
-  const plain = source.replaceAll(/\\.|\[(?:\\.|[^\]\\])*\]|\(\?[:=!<]+/gs, "x");
-  return /[*+?]|\{\d+,/.test(plain) || plain.split("|").length > ALTERNATIVES_MAX;
-}
-
-const ALTERNATIVES_MAX = 8;
-
-const limited = createContext({});
-const callWork = new Script("work()");
-
-/** Runs a function, and stops it after this time. @throws Error what the function throws, or that it was stopped */
-function withinTime<Result extends object>(timeoutMs: number, work: () => Result): Result {
-  const results: Result[] = [];
-  limited["work"] = () => void results.push(work());
-  try {
-    callWork.runInContext(limited, { timeout: timeoutMs });
-  } finally {
-    limited["work"] = undefined;
-  }
-  const [result] = results;
-  if (result === undefined) throw new Error("it ended without a result");
-  return result;
+function unusableSchema(reason: string): AppError {
+  return invalidWorkflow([
+    { field: "inputSchema", message: `inputSchema cannot be used: ${reason}` },
+  ]);
 }

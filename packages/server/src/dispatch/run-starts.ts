@@ -13,7 +13,6 @@ import { withRetry } from "../store/retry.ts";
 import { requireReplicated } from "../store/replication.ts";
 import { runsPresent } from "../store/run.ts";
 import { Batcher } from "./batcher.ts";
-import { InputCheck } from "./input-check.ts";
 
 export interface RunStartsOptions {
   readonly db: Database;
@@ -32,12 +31,10 @@ interface StartCall {
 export class RunStarts {
   readonly #options: RunStartsOptions;
   readonly #batcher: Batcher<StartCall>;
-  readonly #inputs: InputCheck;
   #bulk: Promise<unknown> = Promise.resolve();
 
   constructor(options: RunStartsOptions) {
     this.#options = options;
-    this.#inputs = new InputCheck(options.onError);
     this.#batcher = new Batcher({
       write: (calls) => this.#write(calls),
       writesMax: 2,
@@ -48,15 +45,6 @@ export class RunStarts {
       what: "runs",
       onError: options.onError,
     });
-  }
-
-  /** @param schema JSON Schema of the workflow's input. @throws AppError invalid_input */
-  checkInput(namespaceId: number, workflow: string, schema: unknown, input: string): void {
-    if (schema === undefined) return;
-    const definition = { name: workflow, inputSchema: JSON.stringify(schema) };
-    const spec = { task: workflow, input };
-    const problem = this.#inputs.find(namespaceId, [spec], () => definition).get(spec);
-    if (problem !== undefined) throw problem;
   }
 
   /** Resolves when the run is durable. @throws AppError resource_exhausted, unavailable */

@@ -66,7 +66,7 @@ export class SubmitCheck {
 
   constructor(options: SubmitCheckOptions) {
     this.#options = options;
-    this.#inputs = new InputCheck(options.onError);
+    this.#inputs = new InputCheck(options);
   }
 
   /**
@@ -110,7 +110,9 @@ export class SubmitCheck {
       jobs.push(admitted(spec, lane, task, limits));
       hasSchema ||= task.inputSchema !== undefined;
     }
-    return hasSchema && this.#unfitInputs(namespaceId, specs).size > 0 ? undefined : jobs;
+    if (!hasSchema) return jobs;
+    const taskOf = (name: string) => lanes.task(namespaceId, name);
+    return this.#inputs.jobsFitNow(namespaceId, specs, taskOf) ? jobs : undefined;
   }
 
   async #admitSlowly(
@@ -133,7 +135,7 @@ export class SubmitCheck {
       namespaceId,
       new Set(sound.map(({ spec }) => spec.task)),
     );
-    const unfitInputs = await this.#unfitInputsNow(
+    const unfitInputs = await this.#unfitInputs(
       namespaceId,
       sound.map(({ spec }) => spec),
     );
@@ -170,23 +172,21 @@ export class SubmitCheck {
     );
   }
 
-  #unfitInputs(namespaceId: number, specs: readonly JobSpec[]): ReadonlyMap<JobSpec, AppError> {
-    return this.#inputs.find(namespaceId, specs, (name) =>
-      this.#options.lanes.task(namespaceId, name),
-    );
-  }
-
-  /** The same by the latest schemas, which another server may have been told of. */
-  async #unfitInputsNow(
+  /** By the latest schemas, which another server may have been told of. */
+  async #unfitInputs(
     namespaceId: number,
     specs: readonly JobSpec[],
   ): Promise<ReadonlyMap<JobSpec, AppError>> {
-    const unfit = this.#unfitInputs(namespaceId, specs);
+    const { lanes } = this.#options;
+    const taskOf = (name: string) => lanes.task(namespaceId, name);
+    const used = new Map(specs.map(({ task }) => [task, taskOf(task)?.inputSchema]));
+    const unfit = await this.#inputs.checkJobs(namespaceId, specs, taskOf);
     if (unfit.size === 0) return unfit;
-    const names = new Set([...unfit.keys()].map(({ task }) => task));
+    const names = [...new Set([...unfit.keys()].map(({ task }) => task))];
     // Without the database those that are known here count.
-    await this.#options.lanes.refreshTasks(namespaceId, [...names]).catch(() => undefined);
-    return this.#unfitInputs(namespaceId, specs);
+    await lanes.refreshTasks(namespaceId, names).catch(() => undefined);
+    const isSame = names.every((name) => taskOf(name)?.inputSchema === used.get(name));
+    return isSame ? unfit : this.#inputs.checkJobs(namespaceId, specs, taskOf);
   }
 
   /** @param name of the lane that was made: the task's definition may have changed since */

@@ -97,6 +97,21 @@ export function checkSpec(spec: JobSpec): SpecProblem | undefined {
   );
 }
 
+/** The first problem of the options that runs share with jobs. */
+export function checkRunOptions(
+  run: Pick<JobSpec, "tags" | "delayMs" | "runAt"> & {
+    readonly correlationId?: string | undefined;
+  },
+): SpecProblem | undefined {
+  return (
+    checkInteger("delayMs", run.delayMs, 0, DELAY_MS_MAX) ??
+    checkRunAt(run) ??
+    checkTags(run.tags) ??
+    // Conductor's clients send an empty one for none.
+    checkKey("correlationId", run.correlationId === "" ? undefined : run.correlationId)
+  );
+}
+
 /** The part of a spec that a task's definition shares. */
 export function checkDefinition(
   spec: Omit<TaskDefinition, "name" | "updatedAt" | "inputSchema">,
@@ -225,7 +240,7 @@ function checkText(
   };
 }
 
-function checkRunAt(spec: JobSpec): SpecProblem | undefined {
+function checkRunAt(spec: Pick<JobSpec, "delayMs" | "runAt">): SpecProblem | undefined {
   const { runAt, delayMs } = spec;
   if (runAt === undefined) return undefined;
   if (delayMs !== undefined) {

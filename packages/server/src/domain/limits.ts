@@ -371,3 +371,8 @@ assert(BULK_JOBS_MAX <= INTAKE_PENDING_MAX);
 export const RECEIPT_KEPT_MS = 15 * 60_000;
 /** How long a call that its client gave up is kept from committing, as after a server was frozen. */
 export const TOMBSTONE_KEPT_MS = 7 * 24 * 3_600_000;
+
+/** Checking one input against its schema. An ordinary check of the largest input takes a tenth of this. */
+export const INPUT_CHECK_MS_MAX = 200;
+/** Compiling the schemas and checking the inputs of one call. */
+export const INPUT_CHECKS_MS_MAX = 2 * SECOND_MS;

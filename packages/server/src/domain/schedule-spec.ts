@@ -1,5 +1,5 @@
 /** What a schedule consists of, and the check of one that comes from outside. */
-import { checkName, checkSpec, type SpecProblem } from "./check-spec.ts";
+import { checkName, checkRunOptions, checkSpec, type SpecProblem } from "./check-spec.ts";
 import { checkTemplate } from "./expression/template-input.ts";
 import type { JobSpec } from "./job-spec.ts";
 import { DESCRIPTION_CHARACTERS_MAX } from "./limits.ts";
@@ -79,6 +79,7 @@ export function checkSchedule(
     ...(rule.kind === "problems" ? rule.problems : []),
     ...(policy.kind === "problems" ? policy.problems : []),
     inJob(checkSpec(job)),
+    checkRunOptions(run ?? {}),
     inJob(checkTemplate(JSON.parse(job.input), ["tick"], { tick: TICK_PROPERTIES })),
   ].filter((problem) => problem !== undefined);
   if (rule.kind === "problems" || policy.kind === "problems" || problems.length > 0) {

@@ -53,6 +53,10 @@ export interface ScheduleParts {
   readonly payloadBytesMax: number;
   /** Inserts jobs in a transaction. They reach their workers with its commit. */
   readonly insertJobs: (tx: Transaction, jobs: readonly OwnedJob[]) => Promise<Effects>;
+  /** By id, why `insertJobs` would refuse some of these jobs. Absent: it refuses none. */
+  readonly refusals?:
+    | ((tx: Transaction, jobs: readonly OwnedJob[]) => Promise<ReadonlyMap<string, string>>)
+    | undefined;
 }
 
 /** A locked schedule with what follows from its rule. */
@@ -306,7 +310,13 @@ type MadeJob =
 /** The job of a tick, its input filled in. */
 export function makeJob(
   { payloadBytesMax }: Pick<ScheduleParts, "payloadBytesMax">,
-  { id: scheduleId, namespace_id: namespaceId, now_ms: nowMs, target }: store.DueSchedule,
+  {
+    id: scheduleId,
+    namespace_id: namespaceId,
+    now_ms: nowMs,
+    target,
+    rule_text: ruleText,
+  }: store.DueSchedule,
   tick: StartedTick,
   intervalStart: () => number | undefined,
 ): MadeJob {
@@ -325,7 +335,7 @@ export function makeJob(
   if (!spec.input.includes("${")) return made(spec.input);
   const filled = templateInput(
     readJson(spec.input),
-    { ...tickContext(tick, nowMs, intervalStart) },
+    { ...tickContext({ ...tick, ruleText }, nowMs, intervalStart) },
     { charactersMax: payloadBytesMax, isPlainData: workflowOf(spec) !== undefined },
   );
   if (filled.kind === "problem") return { kind: "problem", problem: filled.problem.message };

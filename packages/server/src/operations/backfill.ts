@@ -4,7 +4,7 @@ import { TICK_BATCH_MAX } from "../domain/limits.ts";
 import { RulesInForce } from "../domain/schedule/rules-in-force.ts";
 import type { Db, Database } from "../store/db.ts";
 import * as store from "../store/schedule.ts";
-import { tickInsert } from "../store/tick.ts";
+import { tickInsert, type NewTick } from "../store/tick.ts";
 import { firedRow, makeJob, type OwnedJob, type ScheduleParts } from "./advance-schedules.ts";
 import { NO_EFFECTS, type Effects } from "./effects.ts";
 
@@ -32,19 +32,28 @@ export function backfillOnce(
       } as const;
       const made = makeJob(parts, row, tick, () => intervalStartMs);
       const entry = firedRow(row, tick);
-      if (made.kind === "problem") {
-        return { ...entry, outcome: "skipped", jobId: undefined, reason: made.problem } as const;
-      }
+      if (made.kind === "problem") return skipped(entry, made.problem);
       jobs.push(made.job);
       return entry;
     });
+    // One tick that is refused must not hold up this backfill, and all behind it.
+    const refusals = await parts.refusals?.(tx, jobs);
+    const accepted = jobs.filter(({ id }) => refusals?.has(id) !== true);
+    const ledger = entries.map((entry) => {
+      const reason = refusals?.get(entry.jobId ?? "");
+      return reason === undefined ? entry : skipped(entry, reason);
+    });
     const [effects] = await Promise.all([
-      jobs.length === 0 ? NO_EFFECTS : parts.insertJobs(tx, jobs),
-      entries.length === 0 ? undefined : tickInsert(tx, entries),
+      accepted.length === 0 ? NO_EFFECTS : parts.insertJobs(tx, accepted),
+      ledger.length === 0 ? undefined : tickInsert(tx, ledger),
       store.backfillAdvance(tx, backfill.id, last && last.nominalMs + 1),
     ]);
     return { count: ticks.length, effects };
   });
+}
+
+function skipped(entry: NewTick, reason: string): NewTick {
+  return { ...entry, outcome: "skipped", jobId: undefined, reason };
 }
 
 /** The rules of a schedule, each for its time. */

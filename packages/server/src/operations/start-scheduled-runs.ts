@@ -7,27 +7,23 @@ import { workflowFind } from "../store/workflow.ts";
 import type { RunParts, RunStart } from "./advance-runs.ts";
 import type { OwnedJob, ScheduleParts } from "./advance-schedules.ts";
 import { mergeEffects } from "./effects.ts";
-import { startLimitedRuns } from "./start-limited-runs.ts";
+import type { RunInputParts } from "./run-input-parts.ts";
+import { startLimitedRuns, type LimitedStart } from "./start-limited-runs.ts";
 
-/** Inserts the jobs of ticks, and starts runs in place of those whose task is a workflow. */
+/**
+ * Inserts the jobs of ticks, and starts runs in place of those whose task is a workflow. When a run is refused it throws the
+ * AppError, which the ledger then tells as the reason why the tick was skipped.
+ */
 export function withScheduledRuns(
-  parts: RunParts,
+  parts: RunParts & RunInputParts,
   insertJobs: ScheduleParts["insertJobs"],
 ): ScheduleParts["insertJobs"] {
   return async (tx, jobs) => {
     if (jobs.every(({ spec }) => workflowOf(spec) === undefined)) return insertJobs(tx, jobs);
     const plain = jobs.filter(({ spec }) => workflowOf(spec) === undefined);
-    const starts: RunStart[] = [];
-    for (const job of jobs) {
-      const name = workflowOf(job.spec);
-      if (name !== undefined) starts.push(await startOf(tx, job, name));
-    }
-    const programIds = [...new Set(starts.map(({ programId }) => programId))];
-    const programs = await parts.programs.read(tx, programIds);
-    const runs = starts.map((start) => {
-      const program = programs.get(start.programId);
-      const own = program && limitOfRun(program, start.workflow, start.input);
-      return { start: { ...start, limit: own?.limit }, whenFull: own?.whenFull ?? "wait" };
+    const runs = [...(await runsOf(tx, parts, jobs)).values()].map((run) => {
+      if (run instanceof AppError) throw run;
+      return run;
     });
     const started = await startLimitedRuns(tx, parts, runs);
     if (plain.length === 0) return started;
@@ -35,16 +31,60 @@ export function withScheduledRuns(
   };
 }
 
-/** @throws AppError workflow_not_found, which the ledger then tells as the reason why the tick was skipped */
+/** Tells which ticks {@link withScheduledRuns} would refuse. */
+export function refusedRuns(parts: RunParts & RunInputParts): ScheduleParts["refusals"] {
+  return async (tx, jobs) => {
+    const runs = [...(await runsOf(tx, parts, jobs))];
+    return new Map(
+      runs.flatMap(([id, run]) => (run instanceof AppError ? [[id, run.message]] : [])),
+    );
+  };
+}
+
+/** By id, the runs of the jobs whose task is a workflow: checked, or refused. */
+async function runsOf(
+  tx: Transaction,
+  parts: RunParts & RunInputParts,
+  jobs: readonly OwnedJob[],
+): Promise<ReadonlyMap<string, LimitedStart | AppError>> {
+  const runs = new Map<string, LimitedStart | AppError>();
+  const starts: RunStart[] = [];
+  for (const job of jobs) {
+    const name = workflowOf(job.spec);
+    if (name === undefined) continue;
+    const start = await startOf(tx, job, name);
+    if (start instanceof AppError) runs.set(job.id, start);
+    else starts.push(start);
+  }
+  const programs = await parts.programs.read(tx, [...new Set(starts.map((s) => s.programId))]);
+  for (const [namespaceId, own] of Map.groupBy(starts, (start) => start.namespaceId)) {
+    const inputs = await parts.checkInputs(
+      namespaceId,
+      own.map((start) => ({ ...start, schema: programs.get(start.programId)?.inputSchema })),
+    );
+    for (const [index, start] of own.entries()) {
+      const input = inputs[index] ?? start.input;
+      const program = programs.get(start.programId);
+      if (input instanceof AppError) runs.set(start.id, input);
+      else {
+        const { limit, whenFull = "wait" } =
+          (program && limitOfRun(program, start.workflow, input)) ?? {};
+        runs.set(start.id, { start: { ...start, input, limit }, whenFull });
+      }
+    }
+  }
+  return runs;
+}
+
 async function startOf(
   tx: Transaction,
   { id, namespaceId, owner, spec, run }: OwnedJob,
   name: string,
-): Promise<RunStart> {
+): Promise<RunStart | AppError> {
   const workflow = await workflowFind(tx, namespaceId, name, run?.version);
   if (workflow === undefined) {
     const version = run?.version === undefined ? "" : ` with version ${run.version}`;
-    throw new AppError("workflow_not_found", `Workflow ${name}${version} not found.`, { name });
+    return new AppError("workflow_not_found", `Workflow ${name}${version} not found.`, { name });
   }
   return {
     id,

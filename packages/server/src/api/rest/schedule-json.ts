@@ -141,7 +141,7 @@ const ScheduledJobBody = Type.Object(targetProperties, {
   additionalProperties: false,
   description:
     "The job that each tick starts. Texts in its input may refer to the tick: ${tick.nominalTime}, " +
-    "${tick.intervalStart}, ${tick.previousTime}, ${tick.lastSuccessTime}.",
+    "${tick.localDate}, ${tick.intervalStart}, ${tick.previousTime}, ${tick.lastSuccessTime}.",
 });
 
 export const ScheduleBody = Type.Object(

@@ -96,7 +96,10 @@ function putCommand(): Command {
     .description("Creates or replaces a schedule. A paused schedule stays paused.")
     .argument("<schedule>", "name of the schedule")
     .argument("<task>", "task of its jobs")
-    .argument("[input]", "JSON; strings can refer to ${tick.nominalTime} (default: null)")
+    .argument(
+      "[input]",
+      "JSON; strings can refer to ${tick.nominalTime} or ${tick.localDate} (default: null)",
+    )
     .option("--description <text>", "description shown with the schedule");
   withClientOptions(withScheduledJobOptions(withPolicyOptions(withRuleOptions(command))));
   return command.action(

@@ -1,3 +1,7 @@
+import { splitZone } from "./parse-cron.ts";
+import type { ScheduleRule } from "./rule.ts";
+import { zoneOffsets } from "./zone-offsets.ts";
+
 /** What the input of a schedule can refer to. Instants are ISO 8601 in UTC; null when there was none. */
 export interface TickContext {
   readonly tick: {
@@ -7,6 +11,8 @@ export interface TickContext {
     readonly nominalMs: number;
     readonly firedMs: number;
     readonly nominalTime: string;
+    /** The date of the nominal time in the schedule's time zone: `2026-12-26`. */
+    readonly localDate: string;
     /** Nominal time of the tick that ran before this one. */
     readonly previousTime: string | null;
     /** Nominal time of the latest tick whose job or run succeeded. */
@@ -23,6 +29,7 @@ export const TICK_PROPERTIES = [
   "nominalMs",
   "firedMs",
   "nominalTime",
+  "localDate",
   "previousTime",
   "lastSuccessTime",
   "intervalStart",
@@ -34,6 +41,8 @@ export interface TickTimes {
   readonly nominalMs: number;
   readonly previousMs: number | undefined;
   readonly lastSuccessMs: number | undefined;
+  /** The schedule's rule as JSON text, for its time zone. @default one in UTC */
+  readonly ruleText?: string;
 }
 
 /**
@@ -43,7 +52,7 @@ export interface TickTimes {
  * @param intervalStart gives the nominal time of the rule's tick before, which takes a search
  */
 export function tickContext(
-  { jobId, nominalMs, previousMs, lastSuccessMs }: TickTimes,
+  { jobId, nominalMs, previousMs, lastSuccessMs, ruleText = "{}" }: TickTimes,
   firedMs: number,
   intervalStart: () => number | undefined,
 ): TickContext {
@@ -54,6 +63,9 @@ export function tickContext(
       firedMs,
       get nominalTime() {
         return new Date(nominalMs).toISOString();
+      },
+      get localDate() {
+        return localDateOf(nominalMs, ruleText);
       },
       get previousTime() {
         return textOf(previousMs);
@@ -69,6 +81,15 @@ export function tickContext(
       },
     },
   };
+}
+
+/** Without a time zone of the rule, that of its first cron line counts. */
+function localDateOf(ms: number, ruleText: string): string {
+  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- it was checked before it was stored
+  const { timeZone, cron } = JSON.parse(ruleText) as ScheduleRule;
+  const zone = timeZone ?? splitZone(cron?.[0] ?? "").timeZone ?? "UTC";
+  const { offset } = zoneOffsets(zone).spanAt(Math.floor(ms / 1_000));
+  return new Date(ms + offset * 1_000).toISOString().slice(0, "2026-12-26".length);
 }
 
 function textOf(ms: number | undefined): string | null {

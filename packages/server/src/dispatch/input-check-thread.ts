@@ -1,0 +1,28 @@
+/** The program of a thread that checks inputs: answers the inputs of one call with their verdicts, within the call's time limit. */
+import { parentPort } from "node:worker_threads";
+
+import { INPUT_CHECK_MS_MAX, INPUT_CHECKS_MS_MAX } from "../domain/limits.ts";
+import type { SchemaInput, Verdict } from "./input-schema.ts";
+import { InputSchemas } from "./input-schemas.ts";
+
+const schemas = new InputSchemas();
+
+parentPort?.on("message", (inputs: readonly SchemaInput[]) =>
+  // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread, not a window
+  parentPort?.postMessage(check(inputs)),
+);
+
+function check(inputs: readonly SchemaInput[]): readonly Verdict[] {
+  const endMs = performance.now() + INPUT_CHECKS_MS_MAX;
+  const leftMs = (): number => endMs - performance.now();
+  const verdicts: Verdict[] = [];
+  for (let next = inputs[0]; next !== undefined; next = inputs[verdicts.length]) {
+    const schema = schemas.compileWithin(leftMs(), next.schema);
+    if (schema === undefined || leftMs() < INPUT_CHECK_MS_MAX) break;
+    // An input that was interrupted is the first of the next round, and so has the whole time.
+    const round = schemas.checkWithin(INPUT_CHECK_MS_MAX, inputs.slice(verdicts.length));
+    if (round.length === 0) verdicts.push({ kind: "slow" });
+    verdicts.push(...round);
+  }
+  return inputs.map((_, index) => verdicts[index] ?? { kind: "call_slow" });
+}

@@ -1,0 +1,65 @@
+/** The compiled schemas of one thread, and checks with a time limit. */
+import { createContext, Script } from "node:vm";
+
+import { compileSchema, type InputSchema, type SchemaInput, type Verdict } from "./input-schema.ts";
+
+/** Characters of the schemas that are kept; a compiled one takes about ten times its text. */
+const KEPT_CHARACTERS_MAX = 4 * 1024 * 1024;
+const KEPT_MAX = 1_000;
+
+export class InputSchemas {
+  readonly #byText = new Map<string, InputSchema>();
+  #characters = 0;
+
+  /** A schema that was compiled before. */
+  known(text: string): InputSchema | undefined {
+    return this.#byText.get(text);
+  }
+
+  /** Compiles a schema unless it is known. Undefined when that takes longer than the limit. */
+  compileWithin(timeoutMs: number, text: string): InputSchema | undefined {
+    const known = this.#byText.get(text);
+    if (known !== undefined) return known;
+    const compiled: InputSchema[] = [];
+    withinTime(timeoutMs, () => compiled.push(compileSchema(text)));
+    const [schema] = compiled;
+    if (schema === undefined) return undefined;
+    this.#byText.set(text, schema);
+    this.#characters += text.length;
+    for (const oldest of this.#byText.keys()) {
+      if (this.#byText.size <= KEPT_MAX && this.#characters <= KEPT_CHARACTERS_MAX) break;
+      this.#byText.delete(oldest);
+      this.#characters -= oldest.length;
+    }
+    return schema;
+  }
+
+  /** The verdicts of the first inputs: up to the time limit, or up to one whose schema is not compiled. */
+  checkWithin(timeoutMs: number, inputs: readonly SchemaInput[]): Verdict[] {
+    const verdicts: Verdict[] = [];
+    withinTime(timeoutMs, () => {
+      for (const given of inputs) {
+        const schema = this.#byText.get(given.schema);
+        if (schema === undefined) return;
+        verdicts.push(schema.check(given));
+      }
+    });
+    return verdicts;
+  }
+}
+
+const limited = createContext({});
+const callWork = new Script("work()");
+
+/** Runs a function, and stops it after this time. The limit costs 0.1 ms, a hundred times an ordinary check. */
+function withinTime(timeoutMs: number, work: () => unknown): void {
+  if (timeoutMs < 1) return;
+  limited["work"] = work;
+  try {
+    callWork.runInContext(limited, { timeout: Math.floor(timeoutMs) });
+  } catch (error) {
+    if (Reflect.get(Object(error), "code") !== "ERR_SCRIPT_EXECUTION_TIMEOUT") throw error;
+  } finally {
+    limited["work"] = undefined;
+  }
+}
