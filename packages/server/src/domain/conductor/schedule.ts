@@ -104,12 +104,9 @@ function bound(name: "startAt" | "endAt", at: number | null | undefined): object
   return at ? { [name]: new Date(at).toISOString() } : {};
 }
 
-/** References to secrets are no references to the tick, and stay as they are. */
-const REFERENCE_BEGIN = /\$\{(?!secret\.)/g;
-
 /** A value in which nothing refers to the tick: Conductor hands inputs of schedules on as they are. */
 export function withoutTemplates(value: Readonly<Record<string, unknown>>): object {
-  return asObject(readJson(JSON.stringify(value).replaceAll(REFERENCE_BEGIN, () => "$${")));
+  return asObject(readJson(JSON.stringify(value).replaceAll("${", () => "$${")));
 }
 
 /** As Conductor shows a schedule; undefined for one that starts no workflow, or not by a cron line. */
