@@ -5,6 +5,9 @@ import { INPUT_CHECK_MS_MAX, INPUT_CHECKS_MS_MAX } from "../domain/limits.ts";
 import type { SchemaInput, Verdict } from "./input-schema.ts";
 import { InputSchemas } from "./input-schemas.ts";
 
+/** Compiling a schema counts for the time limit only beyond this: a call may have 1,000 ordinary ones. */
+const FREE_COMPILE_MS = 25;
+
 const schemas = new InputSchemas();
 
 parentPort?.on("message", (inputs: readonly SchemaInput[]) =>
@@ -13,11 +16,13 @@ parentPort?.on("message", (inputs: readonly SchemaInput[]) =>
 );
 
 function check(inputs: readonly SchemaInput[]): readonly Verdict[] {
-  const endMs = performance.now() + INPUT_CHECKS_MS_MAX;
+  let endMs = performance.now() + INPUT_CHECKS_MS_MAX;
   const leftMs = (): number => endMs - performance.now();
   const verdicts: Verdict[] = [];
   for (let next = inputs[0]; next !== undefined; next = inputs[verdicts.length]) {
+    const startMs = performance.now();
     const schema = schemas.compileWithin(leftMs(), next.schema);
+    endMs += Math.min(performance.now() - startMs, FREE_COMPILE_MS);
     if (schema === undefined || leftMs() < INPUT_CHECK_MS_MAX) break;
     // An input that was interrupted is the first of the next round, and so has the whole time.
     const round = schemas.checkWithin(INPUT_CHECK_MS_MAX, inputs.slice(verdicts.length));

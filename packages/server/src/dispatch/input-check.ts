@@ -3,7 +3,7 @@
  * exponentially long: patterns that backtrack, references that multiply, comparisons of all items with each other. So:
  *
  * - Checks that are certainly short run at once.
- * - Others, and compiling, get one short turn on the main thread, while their namespace has credit for it.
+ * - Others, and compiling, get one short turn on the main thread. A namespace that has used up its credit gets a minimal one.
  * - What is left goes to a thread, with a time limit for each input and one for the call. An input beyond it is refused.
  */
 import type { JobSpec } from "../domain/job-spec.ts";
@@ -18,10 +18,12 @@ import { InputSchemas } from "./input-schemas.ts";
 
 /** Steps of the checks of one call that need no time limit: some milliseconds at worst. */
 const UNTIMED_COST_MAX = 2_000_000;
-const TURN_MS_MAX = 40;
-/** A namespace earns this share of the main thread's time, and saves up to `CREDIT_MS_MAX`. */
+const TURN = { compileMs: 100, checkMs: 20 };
+/** Enough for ordinary inputs, which so do not wait behind the slow ones of their namespace. */
+const MINIMAL_TURN = { compileMs: 0, checkMs: 3 };
+/** A namespace earns this share of the main thread's time, and saves up to `CREDIT_MS_MAX`. One turn may overdraw it. */
 const CREDIT_SHARE = 0.2;
-const CREDIT_MS_MAX = 120;
+const CREDIT_MS_MAX = 60;
 /** A longer schema would not compile in one turn. */
 const TURN_SCHEMA_CHARACTERS_MAX = 8 * 1024;
 const TOLD_MAX = 1_000;
@@ -127,14 +129,16 @@ export class InputCheck {
     }
     const startMs = performance.now();
     const fullAtMs = Math.max(this.#fullAtMs.get(namespaceId) ?? 0, startMs);
-    if ((fullAtMs - startMs) * CREDIT_SHARE > CREDIT_MS_MAX - TURN_MS_MAX) return [];
-    const leftMs = (): number => startMs + TURN_MS_MAX - performance.now();
+    const hasCredit = (fullAtMs - startMs) * CREDIT_SHARE < CREDIT_MS_MAX;
+    const { compileMs, checkMs } = hasCredit ? TURN : MINIMAL_TURN;
+    const leftMs = (): number => startMs + compileMs - performance.now();
     for (const { schema } of inputs) {
       if (schema.length > TURN_SCHEMA_CHARACTERS_MAX) break;
       if (schemas.known(schema) === undefined && !schemas.compileWithin(leftMs(), schema)) break;
     }
-    const verdicts = schemas.checkWithin(leftMs(), inputs);
-    this.#fullAtMs.set(namespaceId, fullAtMs + (performance.now() - startMs) / CREDIT_SHARE);
+    const verdicts = schemas.checkWithin(checkMs, inputs);
+    const usedMs = hasCredit ? performance.now() - startMs : 0;
+    this.#fullAtMs.set(namespaceId, fullAtMs + usedMs / CREDIT_SHARE);
     return verdicts;
   }
 

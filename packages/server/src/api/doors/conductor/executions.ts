@@ -2,7 +2,7 @@
 import type { FastifyRequest } from "fastify";
 import { z } from "zod";
 
-import { checkName } from "../../../domain/check-spec.ts";
+import { checkName, checkRunOptions } from "../../../domain/check-spec.ts";
 import { outputOf, workflowStatus } from "../../../domain/conductor/execution.ts";
 import { ConductorWorkflow } from "../../../domain/conductor/definition.ts";
 import { queueOf } from "../../../domain/conductor/domains.ts";
@@ -14,6 +14,7 @@ import { DEFAULT_QUEUE } from "../../../domain/new-job.ts";
 import type { RunSummary, RunView } from "../../../domain/workflow/run-view.ts";
 import { AppError } from "../../../errors.ts";
 import type { Operations } from "../../operations.ts";
+import { refuse } from "../../pages.ts";
 import type { HttpApp } from "../../rest/app.ts";
 import type { RunRequest, RunTarget } from "../../workflow-operations.ts";
 import { invalid, read } from "./conductor-error.ts";
@@ -135,7 +136,9 @@ export function executionRoutes(app: HttpApp): void {
       await operations.runRerun(id, step, input);
     } else {
       const input = workflowInput ? JSON.stringify(workflowInput) : undefined;
-      await operations.runRestart(id, input, { correlationId: more.correlationId ?? undefined });
+      const options = { correlationId: more.correlationId ?? undefined };
+      refuse(checkRunOptions(options));
+      await operations.runRestart(id, input, options);
     }
     return reply.type("text/plain").send(id);
   });
