@@ -22,6 +22,8 @@ export interface LoadTasksOptions {
   readonly onSlow?: (message: string) => void;
   /** @default 3,000 */
   readonly slowMs?: number;
+  /** A module without tasks is no error. @default false */
+  readonly mayBeEmpty?: boolean;
 }
 
 /** A file of tasks that cannot be used. The message names the file, what is wrong and what to do. */
@@ -41,7 +43,7 @@ export class TasksNotLoaded extends Error {
  */
 export async function loadTasks(
   path: string,
-  { onSlow, slowMs = SLOW_MS }: LoadTasksOptions = {},
+  { onSlow, slowMs = SLOW_MS, mayBeEmpty = false }: LoadTasksOptions = {},
 ): Promise<readonly Task[]> {
   const file = resolve(path);
   await assertFile(path, file);
@@ -50,7 +52,7 @@ export async function loadTasks(
     path,
     await importModule(path, file).finally(() => clearTimeout(timer)),
   );
-  if (tasks.length === 0) {
+  if (tasks.length === 0 && !mayBeEmpty) {
     throw new TasksNotLoaded(
       path,
       "it exports no task. Export what task({ name, run }) of @baton/sdk returns, by name, as default, or in an array.",

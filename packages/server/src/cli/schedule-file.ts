@@ -1,4 +1,4 @@
-/** Schedules and calendars from a file: JSON, or a module whose tasks have schedules. */
+/** Schedules and calendars from a file: JSON, or a module whose tasks or workflows have schedules. */
 import { schedulesOf, type Calendar, type ScheduleRequest } from "@baton/sdk";
 import { issueText } from "@baton/sdk/contract";
 import { z } from "zod";
@@ -90,8 +90,10 @@ const CalendarFileShape = z.strictObject({ calendars: z.array(CalendarShape) });
 /** @throws CliError invalid_file, malformed_json, file_unreadable; TasksNotLoaded */
 export async function readScheduleFile(path: string): Promise<ScheduleFile> {
   if (/\.[cm]?[jt]s$/.test(path)) {
-    const { loadTasks } = await import("@baton/tasks");
-    return { calendars: [], schedules: (await loadTasks(path)).flatMap(schedulesOf) };
+    const { loadTasks, loadWorkflows } = await import("@baton/tasks");
+    const workflows = await loadWorkflows(path);
+    const tasks = await loadTasks(path, { mayBeEmpty: workflows.length > 0 });
+    return { calendars: [], schedules: [...tasks, ...workflows].flatMap(schedulesOf) };
   }
   const { calendars, schedules } = await readShape(path, FileShape, "schedules");
   return {

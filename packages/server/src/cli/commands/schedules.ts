@@ -128,7 +128,10 @@ function applyCommand(): Command {
   return withClientOptions(
     new Command("apply")
       .description("Creates and updates schedules from a file.")
-      .argument("<file>", 'JSON, a module whose tasks have schedules, or "-" for standard input')
+      .argument(
+        "<file>",
+        'JSON, a module whose tasks or workflows have schedules, or "-" for standard input',
+      )
       .option("--source <name>", "the application that owns the schedules", "cli")
       .option(
         "--source-version <version>",
