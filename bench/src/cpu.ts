@@ -63,6 +63,12 @@ export async function memoryMib(pid: number): Promise<number> {
   return (Number(text.split(" ")[1] ?? 0) * PAGE_BYTES) / 2 ** 20;
 }
 
+/** The most resident memory that one process has had, in MiB. */
+export async function peakMemoryMib(pid: number): Promise<number> {
+  const text = await readFile(`/proc/${pid}/status`, "utf8").catch(() => "");
+  return Number(/^VmHWM:\s*(\d+) kB$/m.exec(text)?.[1] ?? 0) / 1_024;
+}
+
 /** CPU time of a process and its children, those that ended included: PostgreSQL's sessions come and go. */
 async function familyCpuSeconds(pid: number): Promise<number> {
   const pids = (await readdir("/proc").catch(() => [])).filter((name) => /^\d+$/.test(name));

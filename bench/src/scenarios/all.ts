@@ -22,6 +22,8 @@ import { SCHEDULES_SCENARIO } from "./schedules.ts";
 import { SINGLE_SUBMIT } from "./single-submit.ts";
 import { START } from "./start.ts";
 import { THREE_SERVERS } from "./three-servers.ts";
+import { WORKFLOW_BOUNDS } from "./workflow-bounds.ts";
+import { WORKFLOW_SCALING } from "./workflow-scaling.ts";
 import { WORKFLOWS } from "./workflows.ts";
 
 /** In the order in which they run: short ones first. */
@@ -46,6 +48,8 @@ export const SCENARIOS: readonly Scenario[] = [
   SCHEDULES_SCENARIO,
   WORKFLOWS,
   LARGE_WORKFLOWS,
+  WORKFLOW_SCALING,
+  WORKFLOW_BOUNDS,
   DASHBOARD,
   HISTORY,
   OPEN_TRANSACTION,
