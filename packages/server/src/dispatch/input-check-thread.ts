@@ -7,6 +7,8 @@ import { InputSchemas } from "./input-schemas.ts";
 
 /** Compiling a schema counts for the time limit only beyond this: a call may have 1,000 ordinary ones. */
 const FREE_COMPILE_MS = 25;
+/** Inputs whose schemas are compiled together; so many of the largest can be kept. */
+const COMPILED_MAX = 50;
 
 const schemas = new InputSchemas();
 
@@ -20,13 +22,15 @@ function check(inputs: readonly SchemaInput[]): readonly Verdict[] {
   const leftMs = (): number => endMs - performance.now();
   const verdicts: Verdict[] = [];
   for (let next = inputs[0]; next !== undefined; next = inputs[verdicts.length]) {
+    const left = inputs.slice(verdicts.length);
+    const texts = left.slice(0, COMPILED_MAX).map(({ schema }) => schema);
     const startMs = performance.now();
-    const schema = schemas.compileWithin(leftMs(), next.schema);
-    endMs += Math.min(performance.now() - startMs, FREE_COMPILE_MS);
-    if (schema === undefined || leftMs() < INPUT_CHECK_MS_MAX) break;
+    const compiledCount = schemas.compileWithin(leftMs(), texts);
+    endMs += Math.min(performance.now() - startMs, FREE_COMPILE_MS * compiledCount);
+    if (leftMs() < INPUT_CHECK_MS_MAX) break;
     // An input that was interrupted is the first of the next round, and so has the whole time.
-    const round = schemas.checkWithin(INPUT_CHECK_MS_MAX, inputs.slice(verdicts.length));
-    if (round.length === 0) verdicts.push({ kind: "slow" });
+    const round = schemas.checkWithin(INPUT_CHECK_MS_MAX, left);
+    if (round.length === 0 && schemas.known(next.schema)) verdicts.push({ kind: "slow" });
     verdicts.push(...round);
   }
   return inputs.map((_, index) => verdicts[index] ?? { kind: "call_slow" });

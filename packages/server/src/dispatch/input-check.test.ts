@@ -190,7 +190,9 @@ describe("a slow check", () => {
       input: `"${"a".repeat(50)}!"`,
     }));
 
-    const hostile = inputs.checkRuns(1, runs);
+    await check({ type: "string" }, "a", inputs);
+
+    const hostile = inputs.checkRuns(2, runs);
     const first = await Promise.race([hostile, check({ type: "string" }, "a", inputs)]);
 
     assert.equal(first, undefined);

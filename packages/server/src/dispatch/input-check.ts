@@ -131,11 +131,11 @@ export class InputCheck {
     const fullAtMs = Math.max(this.#fullAtMs.get(namespaceId) ?? 0, startMs);
     const hasCredit = (fullAtMs - startMs) * CREDIT_SHARE < CREDIT_MS_MAX;
     const { compileMs, checkMs } = hasCredit ? TURN : MINIMAL_TURN;
-    const leftMs = (): number => startMs + compileMs - performance.now();
-    for (const { schema } of inputs) {
-      if (schema.length > TURN_SCHEMA_CHARACTERS_MAX) break;
-      if (schemas.known(schema) === undefined && !schemas.compileWithin(leftMs(), schema)) break;
-    }
+    const texts = inputs.map(({ schema }) => schema);
+    schemas.compileWithin(
+      compileMs,
+      texts.filter((text) => text.length <= TURN_SCHEMA_CHARACTERS_MAX),
+    );
     const verdicts = schemas.checkWithin(checkMs, inputs);
     const usedMs = hasCredit ? performance.now() - startMs : 0;
     this.#fullAtMs.set(namespaceId, fullAtMs + usedMs / CREDIT_SHARE);

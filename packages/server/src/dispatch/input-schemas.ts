@@ -16,14 +16,19 @@ export class InputSchemas {
     return this.#byText.get(text);
   }
 
-  /** Compiles a schema unless it is known. Undefined when that takes longer than the limit. */
-  compileWithin(timeoutMs: number, text: string): InputSchema | undefined {
-    const known = this.#byText.get(text);
-    if (known !== undefined) return known;
-    const compiled: InputSchema[] = [];
-    withinTime(timeoutMs, () => compiled.push(compileSchema(text)));
-    const [schema] = compiled;
-    if (schema === undefined) return undefined;
+  /** Compiles those of the schemas that are not known, in their order, up to the time limit. Returns how many. */
+  compileWithin(timeoutMs: number, texts: readonly string[]): number {
+    const missing = [...new Set(texts)].filter((text) => !this.#byText.has(text));
+    if (missing.length === 0) return 0;
+    const compiled: (readonly [string, InputSchema])[] = [];
+    withinTime(timeoutMs, () => {
+      for (const text of missing) compiled.push([text, compileSchema(text)]);
+    });
+    for (const [text, schema] of compiled) this.#keep(text, schema);
+    return compiled.length;
+  }
+
+  #keep(text: string, schema: InputSchema): void {
     this.#byText.set(text, schema);
     this.#characters += text.length;
     for (const oldest of this.#byText.keys()) {
@@ -31,7 +36,6 @@ export class InputSchemas {
       this.#byText.delete(oldest);
       this.#characters -= oldest.length;
     }
-    return schema;
   }
 
   /** The verdicts of the first inputs: up to the time limit, or up to one whose schema is not compiled. */
