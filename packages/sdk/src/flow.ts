@@ -18,18 +18,15 @@ export interface NamedStep {
 }
 
 /** A step with its output, for inputs and conditions of others. */
-export interface Step<Output = unknown> extends NamedStep {
+export interface Step<Output = unknown>
+  extends NamedStep, Undoable<Output, { readonly output: Reference<Output> }> {
   readonly output: Reference<Output>;
   /** Of a step that failed. */
   readonly error: Reference<{ readonly code: string; readonly message: string }>;
 }
 
-/**
- * A step that can be undone.
- *
- * @typeParam Result what its compensation reads as `output`: with `each`, the result of one item
- */
-export interface WorkStep<Output = unknown, Result = Output, Item = never> extends Step<Output> {
+/** @typeParam Done what the compensation can refer to */
+interface Undoable<Output, Done> {
   /**
    * Says what undoes the step when it has succeeded and the run then fails, is cancelled or times out. Returns the step.
    *
@@ -38,17 +35,23 @@ export interface WorkStep<Output = unknown, Result = Output, Item = never> exten
    */
   compensate<Input>(
     undo: Task<Input> | Workflow<Input>,
-    input: Template<NoInfer<Input>> | ((done: Done<Result, Item>) => Template<NoInfer<Input>>),
+    input: Template<NoInfer<Input>> | ((done: Done) => Template<NoInfer<Input>>),
     options?: StepJobOptions,
   ): Step<Output>;
   /** The same in the fields of a definition: for a script, a jq filter, a request, or work known by name. */
-  compensate(undo: Compensation | ((done: Done<Result, Item>) => Compensation)): Step<Output>;
+  compensate(undo: Compensation | ((done: Done) => Compensation)): Step<Output>;
 }
 
-/** What a compensation can refer to. */
-type Done<Result, Item> = { readonly output: Reference<Result> } & ([Item] extends [never]
-  ? unknown
-  : { readonly item: Reference<Item>; readonly index: Reference<number> });
+/** A step of `flow.each`. Its compensation runs for each item, with the item's result as `output`. */
+export type EachStep<Result, Item> = Undoable<
+  readonly (Result | null)[],
+  {
+    readonly output: Reference<Result>;
+    readonly item: Reference<Item>;
+    readonly index: Reference<number>;
+  }
+> &
+  Step<readonly (Result | null)[]>;
 
 /** An expression, or a reference to a boolean. */
 type Condition = string | ReferenceTo<boolean | null | undefined>;
@@ -79,47 +82,47 @@ export interface Flow {
     task: string,
     input?: unknown,
     options?: TaskStepOptions,
-  ): WorkStep<Output>;
-  task<Output>(name: string, task: Task<undefined, Output>): WorkStep<JsonOf<Output>>;
+  ): Step<Output>;
+  task<Output>(name: string, task: Task<undefined, Output>): Step<JsonOf<Output>>;
   task<Input, Output, Needed extends Needs>(
     name: string,
     task: Task<Input, Output>,
     input: StepInput<NoInfer<Input>, NoInfer<Needed>>,
     options?: TaskStepOptions<Needed>,
-  ): WorkStep<JsonOf<Output>>;
+  ): Step<JsonOf<Output>>;
   /** Computes its output by JavaScript, which sees `input`. Needs no worker of yours. */
   script<Output = unknown>(
     name: string,
     code: string,
     input?: unknown,
     options?: TaskStepOptions,
-  ): WorkStep<Output>;
+  ): Step<Output>;
   /** Applies a jq filter to `input`. Needs no worker of yours. */
   jq<Output = unknown>(
     name: string,
     filter: string,
     input?: unknown,
     options?: TaskStepOptions,
-  ): WorkStep<Output>;
+  ): Step<Output>;
   /** Sends an HTTP request, the input of the built-in task `http`. Needs no worker of yours. */
   http(
     name: string,
     request: Readonly<Record<string, unknown>>,
     options?: TaskStepOptions,
-  ): WorkStep<{ readonly status: number; readonly body: unknown }>;
+  ): Step<{ readonly status: number; readonly body: unknown }>;
   /** Runs another workflow, and waits for its end. */
   workflow<Output = unknown>(
     name: string,
     workflow: string,
     input?: unknown,
     options?: StepOptions,
-  ): WorkStep<Output>;
+  ): Step<Output>;
   workflow<Input, Output, Needed extends Needs>(
     name: string,
     workflow: Workflow<Input, Output>,
     input: StepInput<NoInfer<Input>, NoInfer<Needed>>,
     options?: StepOptions<Needed>,
-  ): WorkStep<Output>;
+  ): Step<Output>;
   /**
    * Runs a job for each item of a list. Its output is the list of theirs, with null for those that failed.
    *
@@ -131,7 +134,7 @@ export interface Flow {
     task: Task<Input, Output>,
     input: (item: Reference<Item>, index: Reference<number>) => Template<NoInfer<Input>>,
     options?: TaskStepOptions & StepBranchLimits,
-  ): WorkStep<readonly (JsonOf<Output> | null)[], JsonOf<Output>, Item>;
+  ): EachStep<JsonOf<Output>, Item>;
   /** Runs several steps for each item of a list. */
   eachSteps<Item>(
     name: string,

@@ -127,13 +127,13 @@ export type {
 } from "./views.ts";
 export { isWorkflow, workflow } from "./workflow-builder.ts";
 export type {
+  EachStep,
   Flow,
   LoopOptions,
   NamedStep,
   Step,
   StepOptions,
   TaskStepOptions,
-  WorkStep,
 } from "./flow.ts";
 export type {
   FinallyContext,

@@ -13,7 +13,7 @@ import type { StepDefinition, StepDefinitions } from "./workflow-definition.ts";
 type Named = { readonly name: string } | string;
 
 /** What the methods below return: their types come from {@link Flow}. */
-interface UntypedStep extends Omit<Step, "output"> {
+interface UntypedStep extends Omit<Step, "output" | "compensate"> {
   readonly output: never;
   readonly compensate: (undo: unknown, input?: unknown, options?: object) => UntypedStep;
 }

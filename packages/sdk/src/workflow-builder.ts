@@ -25,7 +25,7 @@ export interface RunContext<Input> {
 /** What `finally` steps can refer to. */
 export interface FinallyContext<Input> extends RunContext<Input> {
   /** A step by its name, for its state, output and error. @throws BatonError invalid_argument: there is none */
-  readonly step: <Output = unknown>(name: string) => Step<Output>;
+  readonly step: <Output = unknown>(name: string) => Omit<Step<Output>, "compensate">;
 }
 
 /** The input as steps get it: with defaults, where the validator's output has the type of its input. */
@@ -94,7 +94,7 @@ export function workflow(options: LooseOptions): Workflow {
     output = Reflect.apply(addSteps, undefined, [flow, context]);
     refuseAsync("steps", output);
   });
-  const step = (name: string): Step => {
+  const step = (name: string) => {
     if (draft.names.has(name)) return draft.step(name);
     throw new BatonError("invalid_argument", `the workflow has no step "${name}"`, { step: name });
   };
