@@ -81,6 +81,7 @@ export function toRunSummary(run: wire.Run): RunSummary {
 export function toRun<Output>(run: wire.Run, parse?: ParseJson): Run<Output> {
   return {
     ...toRunSummary(run),
+    startsAt: run.startsAt,
     input: parseTrusted(run.input, "input", parse),
     output: run.output === "" ? undefined : parseTrusted<Output>(run.output, "output", parse),
     variables: parseTrusted(run.variables, "variables", parse),
@@ -105,6 +106,7 @@ function toRunStep(step: wire.RunStep): RunStep {
     block: present(step.block),
     case: present(step.case),
     isFinally: step.isFinally,
+    compensates: present(step.compensates),
     state: oneOf(STEP_STATES, step.state, "step state"),
     startedAt: step.startedAt,
     finishedAt: step.finishedAt,

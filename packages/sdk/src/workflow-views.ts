@@ -38,6 +38,8 @@ export interface RunSummary {
 }
 
 export interface Run<Output = unknown> extends RunSummary {
+  /** Of a delayed run: when its first steps start. */
+  readonly startsAt: Date | undefined;
   readonly input: unknown;
   /** Of a run that succeeded. */
   readonly output: Output | undefined;
@@ -81,6 +83,8 @@ export interface RunStep {
   readonly case: string | undefined;
   /** It runs at the end, whatever happened. */
   readonly isFinally: boolean;
+  /** Of a compensation, which has the name `<step>.compensate`: the step that it undoes. */
+  readonly compensates: string | undefined;
   readonly state: StepState;
   readonly startedAt: Date | undefined;
   readonly finishedAt: Date | undefined;

@@ -1,6 +1,7 @@
 /** The part of the client that is about workflows and their runs. */
 import { brand } from "./brand.ts";
 import { checkMessage } from "./check-message.ts";
+import { checkEnqueueOptions } from "./enqueue-options.ts";
 import { BatonError, hasItemCode } from "./errors.ts";
 import type {
   Run as WireRun,
@@ -54,6 +55,13 @@ export interface StartRunOptions {
   readonly limit?: { readonly key: string; readonly count: number } | undefined;
   /** What happens beyond the limit; `drop` cancels the new run, `replace` the others. @default "wait" */
   readonly whenFull?: WhenFull | undefined;
+  /**
+   * Time until the first steps and the timeout start, 0 to 10 years. The run exists at once, and counts for its limit. Not together
+   * with `runAt`.
+   */
+  readonly delayMs?: number | undefined;
+  /** When the first steps and the timeout start. */
+  readonly runAt?: Date | undefined;
 }
 
 export interface RunFilter {
@@ -108,8 +116,8 @@ export interface Runs {
    * With what `workflow()` has made, the input is typed and checked, and a server that does not know the workflow yet is
    * given it.
    *
-   * @throws BatonError workflow_not_found, invalid_workflow, invalid_input, payload_too_large, idempotency_conflict,
-   *   run_limit_reached
+   * @throws BatonError workflow_not_found, invalid_workflow, invalid_input, input_check_timed_out, payload_too_large,
+   *   idempotency_conflict, run_limit_reached
    */
   start<Input, Output>(
     workflow: Workflow<Input, Output>,
@@ -218,6 +226,8 @@ const START_OPTION_NAMES = optionNames<StartRunOptions>({
   idempotencyKey: true,
   limit: true,
   whenFull: true,
+  delayMs: true,
+  runAt: true,
 });
 
 type StartedWorkflow = string | Workflow | { readonly definition: WorkflowDefinition };
@@ -229,7 +239,8 @@ async function startRequest(
   options: StartRunOptions,
 ): Promise<StartRunRequest> {
   checkOptionNames(options, START_OPTION_NAMES);
-  const { version, correlationId = "", tags = [], idempotencyKey = "" } = options;
+  const { version, correlationId = "", tags = [], idempotencyKey = "", delayMs, runAt } = options;
+  checkEnqueueOptions({ delayMs, runAt });
   const request = {
     workflow: "",
     definition: "",
@@ -241,6 +252,8 @@ async function startRequest(
     idempotencyKey,
     limit: options.limit,
     whenFull: options.whenFull ?? "",
+    delayMs,
+    runAt,
     traceParent: activeTraceParent() ?? "",
   };
   const schema = isWorkflow(workflow) ? extrasOf(workflow).schema : undefined;

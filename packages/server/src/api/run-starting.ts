@@ -124,7 +124,9 @@ export function runStarting(
     const { traceParent, jobDefaults, depth } = request;
     const inherited = { traceParent, jobDefaults, depth };
     const id = newJobId(Date.now());
-    const start = { id, namespaceId, ...program, input, correlationId, tags, limit, ...inherited };
+    const delay = delayOf(request);
+    const given = { input, correlationId, tags, limit, ...(delay && { delay }) };
+    const start = { id, namespaceId, ...program, ...given, ...inherited };
     const idempotency =
       idempotencyKey === undefined
         ? undefined
@@ -137,6 +139,8 @@ export function runStarting(
                 correlationId,
                 tags,
                 request.limit,
+                // Stored fingerprints of runs without a delay stay valid.
+                ...(delay === undefined ? [] : [delay]),
               ]),
             ),
             keepMs: parts.idempotencyMs,
@@ -210,6 +214,11 @@ export function runStarting(
         requestId,
       ),
   };
+}
+
+function delayOf({ delayMs, runAt }: RunRequest): RunStart["delay"] {
+  if (runAt !== undefined) return { untilMs: runAt.getTime() };
+  return delayMs === undefined ? undefined : { forMs: delayMs };
 }
 
 /** Compiles the definitions of one call in turn, equal ones once: all at once would stall the server and take all its connections. */

@@ -32,6 +32,9 @@ export type RunRequest = RunTarget & {
   readonly limit?: { readonly key: string; readonly count: number } | undefined;
   /** What happens beyond the limit. Default: `wait`. */
   readonly whenFull?: WhenFull | undefined;
+  /** Time until the first steps and the timeout start. Not together with `runAt`. */
+  readonly delayMs?: number | undefined;
+  readonly runAt?: Date | undefined;
   /** The caller's span, as the header `traceparent` names it. */
   readonly traceParent?: string | undefined;
   readonly jobDefaults?: JobDefaults | undefined;

@@ -71,6 +71,10 @@ export function runText(run: Run, now = new Date()): string {
     ["workflow", workflowText(run)],
     ["state", paint(STATE_STYLES[run.state], runStateText(run))],
     ["started", agoText(run.startedAt, now)],
+    [
+      "delayed until",
+      run.startsAt && `${run.startsAt.toISOString()}, ${agoText(run.startsAt, now)}`,
+    ],
     ["took", run.finishedAt && tookText(run)],
     [
       "paused",

@@ -23,6 +23,7 @@ export function workflowMessage(workflow: WorkflowView): WorkflowMessage {
 export function runMessage(run: RunView): RunMessage {
   return {
     ...runEntryMessage(run),
+    startsAt: run.startsAt,
     input: run.input,
     output: run.output ?? (run.state === "succeeded" ? "null" : ""),
     variables: JSON.stringify(run.variables),
@@ -48,6 +49,7 @@ export function runEntryMessage(run: RunSummary): RunMessage {
     limitKey: run.limitKey ?? "",
     isWaiting: run.isWaiting,
     generation: run.generation,
+    startsAt: undefined,
     input: "",
     output: "",
     variables: "",
@@ -67,6 +69,7 @@ function stepMessage(step: StepView): RunStepMessage {
     block: step.block ?? "",
     case: step.case ?? "",
     isFinally: step.isFinally,
+    compensates: step.compensates ?? "",
     state: step.state,
     startedAt: step.startedAt,
     finishedAt: step.finishedAt,

@@ -258,6 +258,8 @@ function runRequest(request: StartRunRequest, payloadBytesMax: number): RunReque
     tags: tags.length === 0 ? undefined : tags,
     idempotencyKey: presentText(keys.idempotencyKey),
     limit: keys.limit,
+    delayMs: keys.delayMs,
+    runAt: keys.runAt,
     whenFull: keys.whenFull === "" ? undefined : memberOf(WHEN_FULL, "whenFull", keys.whenFull),
   };
 }

@@ -3,6 +3,7 @@ import { Type, type Static } from "@fastify/type-provider-typebox";
 
 import { exactJson } from "../../domain/exact-json.ts";
 import {
+  DELAY_MS_MAX,
   LIST_LIMIT_DEFAULT,
   LIST_LIMIT_MAX,
   LOG_LIST_LIMIT_DEFAULT,
@@ -17,6 +18,7 @@ import type { HttpApp } from "./app.ts";
 import { acceptNoBody, reason } from "./job-change.ts";
 import { eventStream, problemEvent } from "./job-events.ts";
 import { listCompiler, readList } from "./bulk-items.ts";
+import { parseOptionalInstant } from "./instant.ts";
 import { pageJson } from "./job-json.ts";
 import { traceOf } from "./job-submit.ts";
 import { Cursor, limitQuery, linkNext } from "./jobs.ts";
@@ -80,6 +82,17 @@ const RunBody = Type.Object(
           "Beyond the limit. drop cancels the new run, replace the others. Default: wait.",
       }),
     ),
+    delayMs: optional(
+      Type.Integer({
+        description: `Milliseconds until the first steps and the timeout start, 0 to ${DELAY_MS_MAX}. Not together with runAt.`,
+      }),
+    ),
+    runAt: optional(
+      Type.String({
+        description: "When the first steps and the timeout start: RFC 3339 with an offset.",
+        examples: ["2026-11-22T14:00:00Z"],
+      }),
+    ),
   },
   { additionalProperties: false },
 );
@@ -101,6 +114,8 @@ function runRequestOf(body: Static<typeof RunBody>, exact: unknown): RunRequest 
     idempotencyKey: idempotencyKey ?? undefined,
     limit,
     whenFull: whenFull ?? undefined,
+    delayMs: body.delayMs ?? undefined,
+    runAt: parseOptionalInstant("runAt", body.runAt),
   };
 }
 

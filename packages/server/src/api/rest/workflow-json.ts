@@ -92,6 +92,9 @@ export const RunStep = Type.Object(
     block: orNull(Type.String({ description: "The enclosing step." })),
     case: orNull(Type.String()),
     isFinally: Type.Boolean(),
+    compensates: orNull(
+      Type.String({ description: "Of a compensation: the step that it undoes." }),
+    ),
     state: Type.Enum(STEP_STATES, { type: "string" }),
     startedAt: orNull(Instant),
     finishedAt: orNull(Instant),
@@ -138,6 +141,12 @@ export const WorkflowDetails = Type.Object(
 export const Run = Type.Object(
   {
     ...summary,
+    startsAt: orNull(
+      Type.String({
+        format: "date-time",
+        description: "Of a delayed run: when its first steps start.",
+      }),
+    ),
     input: Type.Unknown(),
     output: Type.Unknown(),
     variables: Type.Record(Type.String(), Type.Unknown()),
@@ -201,7 +210,12 @@ export function workflowDetailsJson({ steps, ...workflow }: WorkflowDetailsView)
 /** Text: the input and the output are sent as they came. */
 export function runJson(run: RunView): string {
   const { variables, steps, input, output = "null" } = run;
-  const members = { ...runEntryJson(run), variables, steps: steps.map(stepJson) };
+  const members = {
+    ...runEntryJson(run),
+    startsAt: instantJson(run.startsAt),
+    variables,
+    steps: steps.map(stepJson),
+  };
   return withJsonMembers(members, { input, output });
 }
 
@@ -210,6 +224,7 @@ function stepJson(step: StepView): object {
     ...step,
     block: step.block ?? null,
     case: step.case ?? null,
+    compensates: step.compensates ?? null,
     startedAt: instantJson(step.startedAt),
     finishedAt: instantJson(step.finishedAt),
     task: step.task ?? null,

@@ -4,9 +4,10 @@ import { Command, Option } from "commander";
 
 import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
 import { CliError } from "../failure.ts";
+import { findApproval } from "../find-approval.ts";
 import { decodeUtf8, readInput, STDIN } from "../input.ts";
 import { parseJsonText } from "../json-text.ts";
-import { parseChoices, parseDuration, parseInteger } from "../option-values.ts";
+import { parseChoices, parseDuration, parseInstant, parseInteger } from "../option-values.ts";
 import { note, writeJson, writeJsonLine, writeLine } from "../output.ts";
 import { runLogLineText, runsText, runText } from "../run-text.ts";
 import { commandName, printable } from "../terminal.ts";
@@ -108,6 +109,8 @@ interface StartFlags extends ClientFlags {
   readonly limitKey?: string;
   readonly limitCount?: number;
   readonly whenFull?: WhenFull;
+  readonly delayMs?: number;
+  readonly runAt?: Date;
   readonly wait?: true;
   readonly waitTimeoutMs?: number;
 }
@@ -137,6 +140,16 @@ function startCommand(): Command {
           WHEN_FULL,
         ),
       )
+      .addOption(
+        new Option("--delay-ms <duration>", "start the first steps after this delay")
+          .argParser(parseDuration)
+          .conflicts("runAt"),
+      )
+      .option(
+        "--run-at <instant>",
+        "start the first steps at this time, for example 2026-11-22T14:00:00Z",
+        parseInstant,
+      )
       .option("--wait", "wait until the run ends and print its output")
       .option(
         "--wait-timeout-ms <duration>",
@@ -145,12 +158,28 @@ function startCommand(): Command {
       ),
   ).action(async (name: string, text: string | undefined, flags: StartFlags) => {
     const { workflowVersion: version, correlationId, tag: tags, waitTimeoutMs: timeoutMs } = flags;
-    const { idempotencyKey, limitKey: key, limitCount: count = 1, whenFull } = flags;
+    const {
+      idempotencyKey,
+      limitKey: key,
+      limitCount: count = 1,
+      whenFull,
+      delayMs,
+      runAt,
+    } = flags;
     if (key === undefined && (flags.limitCount ?? whenFull) !== undefined) {
       throw new CliError("invalid_argument", "--limit-count and --when-full need --limit-key.");
     }
     const limit = key === undefined ? undefined : { key, count };
-    const options = { version, correlationId, tags, idempotencyKey, limit, whenFull };
+    const options = {
+      version,
+      correlationId,
+      tags,
+      idempotencyKey,
+      limit,
+      whenFull,
+      delayMs,
+      runAt,
+    };
     const input =
       text === STDIN
         ? parseJsonText(decodeUtf8(await readInput(STDIN), "the input"), "the input")
@@ -255,31 +284,24 @@ interface ApproveFlags extends ClientFlags {
 
 function approveCommand(): Command {
   return withRun("approve", "Approves or rejects a step that is awaiting approval.")
-    .argument("[step]", "name of the step (default: the only one that waits)")
+    .argument(
+      "[step]",
+      "name of the step; in an `each`, the item that has waited longest (default: the only one that waits)",
+    )
     .option("--reject", "reject it: the step fails")
     .option("--comment <text>", "kept in the output of the step")
     .action(async (run: string, step: string | undefined, flags: ApproveFlags) => {
       const isApproved = flags.reject !== true;
       await useClient(flags, async (client) => {
-        const name = step ?? (await onlyApproval(client, run));
-        await client.runs.approve(run, name, { isApproved, comment: flags.comment });
-        if (flags.json) return writeJson({ runId: run, step: name, isApproved });
-        await writeLine(`Step ${printable(name)} is ${isApproved ? "approved" : "rejected"}.`);
+        const { runId, name } = await findApproval(client, run, step);
+        await client.runs.approve(runId, name, { isApproved, comment: flags.comment });
+        if (flags.json) return writeJson({ runId, step: name, isApproved });
+        const where = runId === run ? "" : ` of run ${runId}`;
+        await writeLine(
+          `Step ${printable(name)}${where} is ${isApproved ? "approved" : "rejected"}.`,
+        );
       });
     });
-}
-
-async function onlyApproval(client: Client, runId: string): Promise<string> {
-  const { steps } = await client.runs.get(runId);
-  const waiting = steps.filter(({ kind, state }) => kind === "approval" && state === "running");
-  const [only] = waiting;
-  if (only !== undefined && waiting.length === 1) return only.name;
-  const names = waiting.map(({ name }) => name).join(", ");
-  const message =
-    only === undefined
-      ? `No step of run ${runId} is awaiting approval.`
-      : `Several steps are awaiting approval; name one of them: ${names}.`;
-  throw new CliError("invalid_argument", message);
 }
 
 function rerunCommand(): Command {

@@ -91,6 +91,9 @@ export interface StartRunRequest {
   whenFull: string;
   /** The caller's span as a W3C traceparent: the run's jobs belong to it. */
   traceParent: string;
+  /** Milliseconds from acceptance to the start of the first steps, 0 to 10 years. Not together with run_at. */
+  delayMs?: number | undefined;
+  runAt: Date | undefined;
 }
 
 /** At most this number of runs with the key run at the same time. */
@@ -196,6 +199,8 @@ export interface Run {
   isWaiting: boolean;
   /** Counts from 1: a restart begins the next one. */
   generation: number;
+  /** Of a delayed run: when its first steps start. Absent in lists. */
+  startsAt: Date | undefined;
 }
 
 export interface RunPause {
@@ -233,7 +238,11 @@ export interface RunStep {
     | number
     | undefined;
   /** Of a step that runs for each item of a list. */
-  branches: StepBranches | undefined;
+  branches:
+    | StepBranches
+    | undefined;
+  /** Of a compensation: the step that it undoes. */
+  compensates: string;
 }
 
 export interface StepBranches {
@@ -752,6 +761,8 @@ function createBaseStartRunRequest(): StartRunRequest {
     limit: undefined,
     whenFull: "",
     traceParent: "",
+    delayMs: undefined,
+    runAt: undefined,
   };
 }
 
@@ -786,6 +797,12 @@ export const StartRunRequest: MessageFns<StartRunRequest> = {
     }
     if (message.traceParent !== "") {
       writer.uint32(82).string(message.traceParent);
+    }
+    if (message.delayMs !== undefined) {
+      writer.uint32(88).int64(message.delayMs);
+    }
+    if (message.runAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.runAt), writer.uint32(98).fork()).join();
     }
     return writer;
   },
@@ -883,6 +900,22 @@ export const StartRunRequest: MessageFns<StartRunRequest> = {
             message.traceParent = reader.string();
             continue;
           }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.delayMs = longToNumber(reader.int64());
+            continue;
+          }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.runAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -912,6 +945,8 @@ export const StartRunRequest: MessageFns<StartRunRequest> = {
       : undefined;
     message.whenFull = object.whenFull ?? "";
     message.traceParent = object.traceParent ?? "";
+    message.delayMs = object.delayMs ?? undefined;
+    message.runAt = object.runAt ?? undefined;
     return message;
   },
 };
@@ -1721,6 +1756,7 @@ function createBaseRun(): Run {
     limitKey: "",
     isWaiting: false,
     generation: 0,
+    startsAt: undefined,
   };
 }
 
@@ -1779,6 +1815,9 @@ export const Run: MessageFns<Run> = {
     }
     if (message.generation !== 0) {
       writer.uint32(144).int32(message.generation);
+    }
+    if (message.startsAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.startsAt), writer.uint32(154).fork()).join();
     }
     return writer;
   },
@@ -1940,6 +1979,14 @@ export const Run: MessageFns<Run> = {
             message.generation = reader.int32();
             continue;
           }
+          case 19: {
+            if (tag !== 154) {
+              break;
+            }
+
+            message.startsAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1979,6 +2026,7 @@ export const Run: MessageFns<Run> = {
     message.limitKey = object.limitKey ?? "";
     message.isWaiting = object.isWaiting ?? false;
     message.generation = object.generation ?? 0;
+    message.startsAt = object.startsAt ?? undefined;
     return message;
   },
 };
@@ -2079,6 +2127,7 @@ function createBaseRunStep(): RunStep {
     error: undefined,
     iteration: undefined,
     branches: undefined,
+    compensates: "",
   };
 }
 
@@ -2128,6 +2177,9 @@ export const RunStep: MessageFns<RunStep> = {
     }
     if (message.branches !== undefined) {
       StepBranches.encode(message.branches, writer.uint32(122).fork()).join();
+    }
+    if (message.compensates !== "") {
+      writer.uint32(130).string(message.compensates);
     }
     return writer;
   },
@@ -2265,6 +2317,14 @@ export const RunStep: MessageFns<RunStep> = {
             message.branches = StepBranches.decode(reader, reader.uint32());
             continue;
           }
+          case 16: {
+            if (tag !== 130) {
+              break;
+            }
+
+            message.compensates = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2301,6 +2361,7 @@ export const RunStep: MessageFns<RunStep> = {
     message.branches = (object.branches !== undefined && object.branches !== null)
       ? StepBranches.fromPartial(object.branches)
       : undefined;
+    message.compensates = object.compensates ?? "";
     return message;
   },
 };
@@ -3829,6 +3890,17 @@ function fromTimestamp(t: Timestamp): Date {
   let millis = (t.seconds || 0) * 1_000;
   millis += (t.nanos || 0) / 1_000_000;
   return new globalThis.Date(millis);
+}
+
+function longToNumber(int64: { toString(): string }): number {
+  const num = globalThis.Number(int64.toString());
+  if (num > globalThis.Number.MAX_SAFE_INTEGER) {
+    throw new globalThis.Error("Value is larger than Number.MAX_SAFE_INTEGER");
+  }
+  if (num < globalThis.Number.MIN_SAFE_INTEGER) {
+    throw new globalThis.Error("Value is smaller than Number.MIN_SAFE_INTEGER");
+  }
+  return num;
 }
 
 export interface MessageFns<T> {
