@@ -17,6 +17,7 @@ export function aStep(
     block: null,
     case: null,
     isFinally: false,
+    compensates: null,
     state: to === undefined ? (from === undefined ? "pending" : "running") : "succeeded",
     startedAt: at(from),
     finishedAt: at(to),

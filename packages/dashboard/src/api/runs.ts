@@ -35,23 +35,58 @@ export interface RunDetails {
   readonly variables: string;
 }
 
+async function readRun(id: string, signal: AbortSignal): Promise<RunDetails> {
+  const text = await call("GET", `runs/${encodeURIComponent(id)}`, { signal });
+  const raw = rawMembers(text);
+  return {
+    run: parse<Run>(text),
+    input: raw.get("input") ?? "null",
+    output: raw.get("output") ?? "null",
+    variables: raw.get("variables") ?? "{}",
+  };
+}
+
 export const run = (id: string) =>
   queryOptions({
     queryKey: ["run", id],
-    queryFn: async ({ queryKey, signal }): Promise<RunDetails> => {
-      const path = `runs/${encodeURIComponent(id)}`;
-      const text = await measured(queryKey, () => call("GET", path, { signal }));
-      const raw = rawMembers(text);
-      return {
-        run: parse<Run>(text),
-        input: raw.get("input") ?? "null",
-        output: raw.get("output") ?? "null",
-        variables: raw.get("variables") ?? "{}",
-      };
-    },
+    queryFn: ({ queryKey, signal }) => measured(queryKey, () => readRun(id, signal)),
     // A run with thousands of steps is read less often.
     refetchInterval: (query) =>
       Math.max(query.state.data?.run.state === "running" ? WATCH_MS : OVER_MS, costMs(query)),
+  });
+
+/** Running items that are searched for approvals: each costs a request. */
+const ITEMS_SEARCHED_MAX = 50;
+const ITEMS_LISTED_MAX = 1_000;
+const ITEMS_WATCH_MS = 3_000;
+
+/** Whether a run has child runs for the items of a list, in which approvals may wait. */
+export function hasItemRuns({ steps }: Run): boolean {
+  return steps.some(
+    ({ kind, task, state }) => kind === "each" && task === null && state === "running",
+  );
+}
+
+/** The oldest running child runs below a run's `each` steps, at any depth. */
+export const itemRuns = (id: string) =>
+  queryOptions({
+    queryKey: ["runs", "items", id],
+    queryFn: ({ queryKey, signal }) =>
+      measured(queryKey, async () => {
+        const found: RunDetails[] = [];
+        const parents = [id];
+        for (const parentId of parents) {
+          if (found.length === ITEMS_SEARCHED_MAX) break;
+          const query = { parentId, state: "running", limit: ITEMS_LISTED_MAX };
+          const { items } = parse<RunPage>(await call("GET", "runs", { query, signal }));
+          const oldest = items.toReversed().slice(0, ITEMS_SEARCHED_MAX - found.length);
+          const read = await Promise.all(oldest.map((item) => readRun(item.id, signal)));
+          found.push(...read);
+          parents.push(...read.flatMap((child) => (hasItemRuns(child.run) ? child.run.id : [])));
+        }
+        return found;
+      }),
+    refetchInterval: (query) => Math.max(ITEMS_WATCH_MS, costMs(query)),
   });
 
 /** The state of each step by its name. What a run that is over did does not change, so it is read once. */

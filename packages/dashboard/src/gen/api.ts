@@ -659,6 +659,8 @@ export type Run = {
     readonly by: string;
     readonly reason: string | null;
   } | null;
+  /** Of a delayed run: when its first steps start. */
+  readonly startsAt: string | null;
   readonly input: unknown;
   readonly output: unknown;
   readonly variables: Readonly<Record<string, unknown>>;
@@ -723,6 +725,8 @@ export type RunStep = {
   readonly block: string | null;
   readonly case: string | null;
   readonly isFinally: boolean;
+  /** Of a compensation: the step that it undoes. */
+  readonly compensates: string | null;
   readonly state: "pending" | "running" | "succeeded" | "failed" | "ignored" | "skipped" | "blocked" | "cancelled";
   readonly startedAt: string | null;
   readonly finishedAt: string | null;
@@ -838,7 +842,7 @@ export type Schedule = {
     /** Channels to notify of dead jobs and failed runs, or notification rules to apply. */
     readonly notify?: readonly (string)[] | null;
   };
-  /** The job that each tick starts. Texts in its input may refer to the tick: ${tick.nominalTime}, ${tick.intervalStart}, ${tick.previousTime}, ${tick.lastSuccessTime}. */
+  /** The job that each tick starts. Texts in its input may refer to the tick: ${tick.nominalTime}, ${tick.localDate}, ${tick.intervalStart}, ${tick.previousTime}, ${tick.lastSuccessTime}. */
   readonly job: {
     /** Name of a registered task. */
     readonly task: string;
@@ -935,7 +939,7 @@ export type ScheduleBody = {
     /** Channels to notify of dead jobs and failed runs, or notification rules to apply. */
     readonly notify?: readonly (string)[] | null;
   };
-  /** The job that each tick starts. Texts in its input may refer to the tick: ${tick.nominalTime}, ${tick.intervalStart}, ${tick.previousTime}, ${tick.lastSuccessTime}. */
+  /** The job that each tick starts. Texts in its input may refer to the tick: ${tick.nominalTime}, ${tick.localDate}, ${tick.intervalStart}, ${tick.previousTime}, ${tick.lastSuccessTime}. */
   readonly job: {
     /** Name of a registered task. */
     readonly task: string;

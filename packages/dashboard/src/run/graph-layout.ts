@@ -9,7 +9,7 @@ import { numberText } from "../parts/count-text.ts";
 /** What a layout depends on: it stays the same while the steps run. */
 export type StepShape = Pick<
   RunStep,
-  "name" | "kind" | "needs" | "block" | "case" | "isFinally" | "task"
+  "name" | "kind" | "needs" | "block" | "case" | "isFinally" | "compensates" | "task"
 >;
 
 export interface GraphNode {
@@ -83,17 +83,25 @@ export function graphLayout(steps: readonly StepShape[]): GraphLayout | undefine
   const top = inside.get(null) ?? [];
   const items = itemsOf(top.filter(({ isFinally }) => !isFinally));
   const last = top.filter(({ isFinally }) => isFinally);
-  const end = last.length === 0 ? [] : [partOf("finally", "At the end, whatever happened", last)];
-  if (countOf([...items, ...end]) > NODES_MAX) return undefined;
+  const undoing = last.filter(({ compensates }) => compensates !== null);
+  const cleanup = last.filter(({ compensates }) => compensates === null);
+  const ends = [
+    partOf("compensation", "After a failure, cancel or timeout", undoing),
+    partOf("finally", "At the end, whatever happened", cleanup),
+  ].filter(({ inner }) => inner?.length !== 0);
+  if (countOf([...items, ...ends]) > NODES_MAX) return undefined;
 
-  const main = placed(items, 0);
-  if (end.length === 0) return main;
-  const foot = placed(end, 0);
-  const width = Math.max(main.width, foot.width);
-  return joined([
-    [main, (width - main.width) / 2, 0],
-    [foot, (width - foot.width) / 2, main.height + GAP],
-  ]);
+  return ends.reduce(
+    (above, end) => {
+      const foot = placed([end], 0);
+      const width = Math.max(above.width, foot.width);
+      return joined([
+        [above, (width - above.width) / 2, 0],
+        [foot, (width - foot.width) / 2, above.height + GAP],
+      ]);
+    },
+    placed(items, 0),
+  );
 }
 
 function countOf(items: readonly Item[]): number {

@@ -17,7 +17,13 @@ const KINDS: Readonly<Record<string, string>> = {
   pass: "gives an output",
 };
 
-export function stepWords({ kind, task, branches, iteration, signal }: RunStep): string {
+export function stepWords(step: RunStep): string {
+  const words = actionWords(step);
+  return step.compensates === null ? words : `${words}, undoes ${step.compensates}`;
+}
+
+/** Without what a compensation undoes. */
+export function actionWords({ kind, task, branches, iteration, signal }: RunStep): string {
   if (branches !== null) {
     const count = numberText(branches.count);
     return task === null ? `${count} runs` : `${count} × ${task}`;

@@ -1,5 +1,9 @@
+import { useQuery } from "@tanstack/react-query";
+import { Link } from "@tanstack/react-router";
 import { Check, X } from "lucide-react";
 import { useState } from "react";
+import { rawMembers } from "../api/raw-members.ts";
+import { hasItemRuns, itemRuns, type RunDetails } from "../api/runs.ts";
 import type { Run, RunStep } from "../gen/api.ts";
 import { visibleText } from "../json/format-json.ts";
 import { Button } from "../parts/button.tsx";
@@ -13,25 +17,51 @@ const SHOWN_MAX = 20;
 
 /** Steps that wait for people come first: the run cannot continue without them. */
 export function Decisions({ run }: { readonly run: Run }) {
-  const waiting = run.steps.filter(({ kind, state }) => kind === "approval" && state === "running");
+  const { data } = useQuery({ ...itemRuns(run.id), enabled: hasItemRuns(run) });
+  const items = hasItemRuns(run) ? (data ?? []) : [];
+  const waiting = [undefined, ...items].flatMap((item) => {
+    const { id, steps } = item?.run ?? run;
+    return steps
+      .filter(({ kind, state }) => kind === "approval" && state === "running")
+      .map((step) => ({ id, item, step }));
+  });
   if (waiting.length === 0) return null;
   return (
     <ul className={styles.decisions} aria-label="Waits for a decision">
-      {waiting.slice(0, SHOWN_MAX).map((step) => (
-        <li key={step.name}>
+      {waiting.slice(0, SHOWN_MAX).map(({ id, item, step }) => (
+        <li key={`${id} ${step.name}`}>
           <span>
             <strong>{visibleText(step.name)}</strong> waits for a decision
+            {item !== undefined && (
+              <>
+                {" for "}
+                <Link to="/runs/$id" params={{ id }}>
+                  {itemText(item)}
+                </Link>
+              </>
+            )}
             {step.startedAt !== null && (
               <>
                 , asked <Time at={step.startedAt} />
               </>
             )}
           </span>
-          <Decide runId={run.id} step={step} />
+          <Decide runId={id} step={step} />
         </li>
       ))}
       {waiting.length > SHOWN_MAX && <li>and {waiting.length - SHOWN_MAX} more</li>}
     </ul>
+  );
+}
+
+const ITEM_CHARACTERS_MAX = 80;
+
+/** The item of a child run. Its input has the item only when its steps read it. */
+function itemText({ run, input }: RunDetails): string {
+  const text =
+    (input.startsWith("{") && rawMembers(input).get("item")) || `run …${run.id.slice(-8)}`;
+  return visibleText(
+    text.length > ITEM_CHARACTERS_MAX ? `${text.slice(0, ITEM_CHARACTERS_MAX)}…` : text,
   );
 }
 

@@ -102,6 +102,15 @@ function Trouble({ run }: { readonly run: Run }) {
       </Note>
     );
   }
+  if (run.state === "running" && run.startsAt !== null && steps.every(isPending)) {
+    return (
+      <Note look="plain" title="Delayed">
+        <p>
+          Its first steps start at <ExactTime at={run.startsAt} />.
+        </p>
+      </Note>
+    );
+  }
   if (run.isWaiting) {
     return (
       <Note look="plain" title="Waits for its turn">
@@ -125,6 +134,10 @@ function Trouble({ run }: { readonly run: Run }) {
       )}
     </Note>
   );
+}
+
+function isPending({ state }: RunStep): boolean {
+  return state === "pending";
 }
 
 const VIEW_LOOKS: Readonly<

@@ -24,7 +24,7 @@ import { StateIcon } from "../parts/state-mark.tsx";
 import { durationText } from "../parts/time-text.ts";
 import { graphLayout, type GraphNode, type StepShape } from "../run/graph-layout.ts";
 import { shownState } from "../run/step-tree.ts";
-import { stepWords } from "../run/step-words.ts";
+import { actionWords } from "../run/step-words.ts";
 import type { StepViewProps } from "./run-timeline.tsx";
 import { Frame } from "./step-frame.tsx";
 import styles from "./step-graph.module.css";
@@ -106,8 +106,8 @@ export function StepGraph({ tree, steps, selected, onSelect, isPlan = false }: S
 }
 
 function shapeOf(step: RunStep): StepShape {
-  const { name, kind, needs, block, case: ofCase, isFinally, task } = step;
-  return { name, kind, needs, block, case: ofCase, isFinally, task };
+  const { name, kind, needs, block, case: ofCase, isFinally, compensates, task } = step;
+  return { name, kind, needs, block, case: ofCase, isFinally, compensates, task };
 }
 
 function useWidth(frame: React.RefObject<HTMLElement | null>): number {
@@ -188,7 +188,7 @@ function weightOf({ state }: RunStep): number {
 
 function detailsOf(step: RunStep, isPlan: boolean): string {
   const { branches, startedAt, finishedAt } = step;
-  const words = visibleText(stepWords(step));
+  const words = visibleText(actionWords(step));
   if (isPlan) return words;
   if (branches !== null && branches.failed > 0) {
     return `${words} · ${numberText(branches.failed)} failed`;
