@@ -702,6 +702,7 @@ create table baton.run (
   limit_key text,
   limit_count integer,
   tags text[],
+  is_ending boolean default false not null,
   constraint run_pkey PRIMARY KEY (id),
   constraint children_name_their_step CHECK ((parent_id IS NULL) = (parent_step IS NULL)),
   constraint keys_have_a_limit CHECK ((limit_key IS NULL) = (limit_count IS NULL))
@@ -755,6 +756,12 @@ create table baton.run_step (
 ) partition by range (at);
 CREATE INDEX run_step_run ON baton.run_step USING btree (run_id, revision);
 alter table baton.run_step alter column changes set statistics 0;
+
+create table baton.run_tree (
+  root_id uuid not null,
+  descendant_count integer not null,
+  constraint run_tree_pkey PRIMARY KEY (root_id)
+);
 
 create table baton.run_value (
   run_id uuid not null,
@@ -859,6 +866,14 @@ create table baton.shared_lane (
   constraint shared_lane_pkey PRIMARY KEY (lane_id)
 ) with (fillfactor=50);
 
+create table baton.signal_wait (
+  owner_id uuid not null,
+  signal_hash text not null,
+  number bigint generated always as identity not null,
+  run_id uuid not null,
+  constraint signal_wait_pkey PRIMARY KEY (owner_id, signal_hash, number)
+);
+
 create table baton.task (
   namespace_id integer not null,
   name text not null,
@@ -912,9 +927,11 @@ create table baton.timer (
   branch integer,
   what text not null,
   child_id uuid,
+  namespace_id integer default 0 not null,
   constraint timer_pkey PRIMARY KEY (id)
 );
 CREATE INDEX timer_due ON baton.timer USING btree (due_at);
+CREATE INDEX timer_namespace ON baton.timer USING btree (namespace_id, due_at);
 CREATE INDEX timer_run ON baton.timer USING btree (run_id);
 
 create table baton.worker (

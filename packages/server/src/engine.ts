@@ -11,6 +11,7 @@ import { createEntrance, type Entrance } from "./api/entrance.ts";
 import { Identities, type ConnectionFacts, type IdentitiesOptions } from "./api/identities.ts";
 import { Quotas } from "./api/quotas.ts";
 import { applyLimitsOnce, limitRedrivenBy, promoteFairly } from "./dispatch/apply-limits.ts";
+import { dialectOf } from "./domain/conductor/dialect.ts";
 import { Announcer } from "./dispatch/announcer.ts";
 import { HoldReader } from "./dispatch/hold-reader.ts";
 import type { JobSpans } from "./dispatch/job-spans.ts";
@@ -44,15 +45,15 @@ import type { SchedulingPolicy } from "./domain/scheduling-policy.ts";
 import { loadTimeZones } from "./domain/schedule/zone-offsets.ts";
 import { APPROVAL_LINK_MS, sealApproval } from "./domain/workflow/approval-link.ts";
 import { AppError } from "./errors.ts";
-import type { RunParts } from "./operations/advance-runs.ts";
+import type { RunParts } from "./operations/run-parts.ts";
 import { drainServer } from "./operations/change-cluster.ts";
 import type { ScheduleParts } from "./operations/advance-schedules.ts";
 import type { JobOwners } from "./operations/job-owner.ts";
 import { wakeWaitingJobs } from "./operations/permits.ts";
 import { Programs } from "./operations/programs.ts";
+import { ValueCache } from "./operations/read-values.ts";
 import { runOwner } from "./operations/run-owner.ts";
 import { scheduleOwner } from "./operations/schedule-owner.ts";
-import type { RunInputParts } from "./operations/run-input-parts.ts";
 import { refusedRuns, withScheduledRuns } from "./operations/start-scheduled-runs.ts";
 import { changeBulkOnce, type FailedSteps } from "./services/bulk-changer.ts";
 import { tidyLeasesOnce } from "./services/lease-tidier.ts";
@@ -371,7 +372,7 @@ function wireDispatch(core: Core) {
 }
 
 /** What fires schedules. They own the jobs of their ticks. */
-function wireSchedules(core: Core, runs: RunParts & RunInputParts): ScheduleParts {
+function wireSchedules(core: Core, runs: RunParts): ScheduleParts {
   const { owners, payloadBytesMax } = core;
   const insertJobs = withScheduledRuns(runs, runs.insertJobs);
   const schedules: ScheduleParts = {
@@ -416,7 +417,7 @@ function wireRuns(
     placement,
     runInputs,
   }: { readonly lanes: Lanes; readonly placement: Placement; readonly runInputs: InputCheck },
-): RunParts & RunInputParts {
+): RunParts {
   const { owners, payloadBytesMax } = core;
   const { insert: insertJobs } = new OwnedJobs(lanes, placement);
   const approvalUrl: RunParts["approvalUrl"] = (runId, step, nowMs) => {
@@ -429,7 +430,8 @@ function wireRuns(
   };
   const programs = new Programs();
   const checkInputs = runInputs.checkRuns.bind(runInputs);
-  const runs = { owners, payloadBytesMax, insertJobs, programs, approvalUrl, checkInputs };
+  const rules = { dialectOf, approvalUrl, checkInputs, payloadBytesMax };
+  const runs = { owners, insertJobs, programs, values: new ValueCache(), ...rules };
   owners.run = runOwner(runs);
   return runs;
 }

@@ -4,10 +4,12 @@ import { before, describe, it } from "node:test";
 
 import { newJobId } from "../src/domain/job-id.ts";
 import { DEFAULT_NAMESPACE } from "../src/domain/scope.ts";
-import type { RunParts } from "../src/operations/advance-runs.ts";
+import type { RunParts } from "../src/operations/run-parts.ts";
 import { NO_EFFECTS } from "../src/operations/effects.ts";
 import { endDeadlocks } from "../src/operations/end-deadlocks.ts";
 import { keepProgram } from "../src/operations/keep-program.ts";
+import { dialectOf } from "../src/domain/conductor/dialect.ts";
+import { ValueCache } from "../src/operations/read-values.ts";
 import { Programs } from "../src/operations/programs.ts";
 import type { Database, Db } from "../src/store/db.ts";
 import { runInsert, runLock, type NewRun } from "../src/store/run.ts";
@@ -24,6 +26,9 @@ const PAGES_MAX = 50;
 const NO_PARTS: RunParts = {
   owners: {},
   programs: new Programs(),
+  values: new ValueCache(),
+  dialectOf,
+  checkInputs: () => Promise.resolve([]),
   payloadBytesMax: 0,
   approvalUrl: () => "",
   insertJobs: () => Promise.resolve(NO_EFFECTS),

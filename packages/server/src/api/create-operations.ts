@@ -44,7 +44,8 @@ import type {
 import { AppError, jobNotFound } from "../errors.ts";
 import type { JobSpans } from "../dispatch/job-spans.ts";
 import type { SubmitResult } from "../domain/job-spec.ts";
-import type { RunParts } from "../operations/advance-runs.ts";
+import { repairRun } from "../operations/change-runs.ts";
+import type { RunParts } from "../operations/run-parts.ts";
 import type { ScheduleParts } from "../operations/advance-schedules.ts";
 import { limitRedrivenBy } from "../dispatch/apply-limits.ts";
 import { cancelJob, cancelJobs, redriveJob, redriveJobs } from "../operations/change-jobs.ts";
@@ -360,8 +361,15 @@ function operationsIn(
     redrive: async (jobId) => {
       const job = await requireJob(jobId);
       const owner = await withRetry(db, async () => (await jobOwner(db, jobId)).map(ownerOf)[0]);
-      // A dead step revives its run, which starts a new job for it.
-      if (owner?.kind === "run" && job.state === "dead") return workflows.runRetry(owner.id);
+      if (owner?.kind === "run" && job.state === "dead") {
+        // Its step starts a new job.
+        const redriven = { kind: "redriven", step: owner.step, branch: owner.branch } as const;
+        return announce(
+          await withConflictRetry(db, () =>
+            repairRun(db, parts.runs, namespaceId, owner.id, () => redriven),
+          ),
+        );
+      }
       const laneIds = await withConflictRetry(db, () =>
         redriveJob(db, limitRedrivenBy(lanes), namespaceId, jobId),
       );

@@ -2,6 +2,7 @@
 
 import { checkReason, checkWorkName } from "../domain/check-spec.ts";
 import { cutText } from "../domain/cut-text.ts";
+import { readJson } from "../domain/exact-json.ts";
 import { hashText } from "../domain/hash-text.ts";
 import { isUuid } from "../domain/job-id.ts";
 import {
@@ -13,7 +14,8 @@ import {
 } from "../domain/limits.ts";
 import type { Scope } from "../domain/scope.ts";
 import { approvalSignal, openApproval } from "../domain/workflow/approval-link.ts";
-import { initialState, readState, StepStates } from "../domain/workflow/run-state.ts";
+import type { WorkflowDefinition } from "../domain/workflow/definition.ts";
+import { initialState, readState, startsAtMs, StepStates } from "../domain/workflow/run-state.ts";
 import type { RunView, WorkflowView } from "../domain/workflow/run-view.ts";
 import {
   NO_HISTORY,
@@ -26,6 +28,8 @@ import type { Watchers } from "../dispatch/watchers.ts";
 import { AppError } from "../errors.ts";
 import * as change from "../operations/change-runs.ts";
 import type { Effects } from "../operations/effects.ts";
+import { lockWaitingItem } from "../operations/hand-signals.ts";
+import { putWorkflow, storedBefore } from "../operations/put-workflow.ts";
 import type { Database } from "../store/db.ts";
 import { runRemove } from "../store/run-remove.ts";
 import { withConflictRetry, withRetry } from "../store/retry.ts";
@@ -124,11 +128,13 @@ export function workflowOperations(
     const program = programs.get(row.program_id);
     if (program === undefined) throw new Error(`program ${row.program_id} does not exist`);
     const state = readState(row.state, program);
+    const startMs = startsAtMs(state, row.created_at.getTime());
     return {
       ...runs.toSummary(row),
       input: row.input,
       output: row.output ?? undefined,
       variables: state.variables,
+      startsAt: startMs === undefined ? undefined : new Date(startMs),
       origin: program.origin,
       jobDefaults: state.jobDefaults ?? {},
       steps: viewSteps(program, state, {
@@ -155,10 +161,18 @@ export function workflowOperations(
 
   return {
     workflowPut: async (given, options = {}) => {
-      const definition = readDefinition(given);
-      refuse(checkWorkName("name", definition.name));
+      let definition: WorkflowDefinition;
+      try {
+        definition = readDefinition(given);
+        await parts.runInputs.requireUsable(namespaceId, definition.inputSchema);
+      } catch (error) {
+        // Workers send their definitions whenever they connect, also those that an earlier version accepted.
+        const stored = await withRetry(db, () => storedBefore(db, namespaceId, given));
+        if (stored === undefined) throw error;
+        return { ...workflowView(stored), isNew: false };
+      }
       const { workflow, isNew } = await withRetry(db, () =>
-        change.putWorkflow(db, namespaceId, definition, options),
+        putWorkflow(db, namespaceId, definition, options),
       );
       return { ...workflowView(workflow), isNew };
     },
@@ -227,6 +241,10 @@ export function workflowOperations(
     },
     runApprovalLink: async (runId, step) => {
       const { steps } = await runGet(runId);
+      const item = await withConflictRetry(db, () =>
+        db.transaction((tx) => lockWaitingItem(tx, parts.runs, runId, approvalSignal(step))),
+      );
+      if (item !== undefined) return { url: parts.runs.approvalUrl(item.row.id, step, Date.now()) };
       requireStep(
         steps.findIndex(({ name, kind }) => name === step && kind === "approval"),
         step,
@@ -308,18 +326,18 @@ export function workflowOperations(
       await tell(runId, () => change.changeRun(db, parts.runs, namespaceId, runId, happening));
     },
     runSignal: (runId, { name, payload, id, error }) => {
-      const said: unknown = JSON.parse(payload);
+      const said: unknown = readJson(payload);
       const happening = { kind: "signalled", signal: name, payload: said, id, error } as const;
       return tell(runId, () => change.changeRun(db, parts.runs, namespaceId, runId, happening));
     },
     runRetry: (runId) =>
       tell(runId, () =>
-        change.reviveRun(db, parts.runs, namespaceId, runId, () => ({ kind: "retried" })),
+        change.repairRun(db, parts.runs, namespaceId, runId, () => ({ kind: "retried" })),
       ),
     runRerun: (runId, step, input) => {
-      const given: unknown = input === undefined ? undefined : JSON.parse(input);
+      const given: unknown = input === undefined ? undefined : readJson(input);
       return tell(runId, () =>
-        change.reviveRun(db, parts.runs, namespaceId, runId, (program) => ({
+        change.repairRun(db, parts.runs, namespaceId, runId, (program) => ({
           kind: "rerun",
           step: requireStep(stepNumber(program, step), step),
           input: given,
@@ -328,7 +346,7 @@ export function workflowOperations(
     },
     runSkip: (runId, step) =>
       tell(runId, () =>
-        change.reviveRun(db, parts.runs, namespaceId, runId, (program) => ({
+        change.repairRun(db, parts.runs, namespaceId, runId, (program) => ({
           kind: "skipped",
           step: requireStep(stepNumber(program, step), step),
         })),

@@ -23,7 +23,7 @@ import type { JobSpans } from "../dispatch/job-spans.ts";
 import type { RunStarts } from "../dispatch/run-starts.ts";
 import type { WorkflowLookup } from "../dispatch/workflow-lookup.ts";
 import { AppError, refuseBadJobs, type BadJob } from "../errors.ts";
-import type { RunParts, RunStart } from "../operations/advance-runs.ts";
+import type { RunParts, RunStart } from "../operations/run-parts.ts";
 import type { Effects } from "../operations/effects.ts";
 import { invalidWorkflow, keepProgram } from "../operations/keep-program.ts";
 import { isLimitedBulk, startKeyedRuns, type KeyedRun } from "../operations/start-keyed-runs.ts";

@@ -11,7 +11,7 @@ import { INPUT_CHECK_MS_MAX, INPUT_CHECKS_MS_MAX } from "../domain/limits.ts";
 import type { TaskDefinition } from "../domain/views.ts";
 import { AppError } from "../errors.ts";
 import { invalidWorkflow } from "../operations/keep-program.ts";
-import type { RunInput } from "../operations/run-input-parts.ts";
+import type { RunInput } from "../operations/run-parts.ts";
 import { checkInThread } from "./input-check-threads.ts";
 import type { SchemaInput, Verdict } from "./input-schema.ts";
 import { InputSchemas } from "./input-schemas.ts";
@@ -71,7 +71,7 @@ export class InputCheck {
     return problems;
   }
 
-  /** See `RunInputParts`. @throws AppError resource_exhausted */
+  /** See `RunParts.checkInputs`. @throws AppError resource_exhausted */
   async checkRuns(
     namespaceId: number,
     runs: readonly RunInput[],

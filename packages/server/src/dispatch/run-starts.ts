@@ -5,7 +5,8 @@ import {
   INTAKE_PENDING_MAX,
   RUN_BATCH_MAX,
 } from "../domain/limits.ts";
-import { startRuns, type RunParts, type RunStart } from "../operations/advance-runs.ts";
+import { startRuns } from "../operations/advance-runs.ts";
+import type { RunParts, RunStart } from "../operations/run-parts.ts";
 import type { Effects } from "../operations/effects.ts";
 import { isDatabaseTrouble, type Database } from "../store/db.ts";
 import { receiptInsert } from "../store/receipt.ts";

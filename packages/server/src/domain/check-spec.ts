@@ -275,7 +275,7 @@ function checkRetry(retry: RetryPolicy | undefined): SpecProblem | undefined {
   return undefined;
 }
 
-function checkTags(tags: readonly string[] | undefined): SpecProblem | undefined {
+export function checkTags(tags: readonly string[] | undefined): SpecProblem | undefined {
   if (tags === undefined || tags.length === 0) return undefined;
   if (tags.length > TAGS_MAX) {
     return { field: "tags", message: `at most ${TAGS_MAX} tags are kept, got ${tags.length}` };

@@ -359,6 +359,10 @@ export const RUN_STATE_CHARACTERS_MAX = 1024 * 1024;
 /** JSON of a run's variables, and of the signals that wait for a step: both are part of its state. */
 export const RUN_VARIABLES_CHARACTERS_MAX = 256 * 1024;
 export const RUN_SIGNALS_CHARACTERS_MAX = 256 * 1024;
+/** Runs below one root run: twice the items of the largest `each`. Without a bound, a workflow that calls itself never ends. */
+export const RUN_DESCENDANTS_MAX = 200_000;
+/** The outputs of one step's branches that are read together. Parsing so much takes about 0.1 s. */
+export const RUN_GATHERED_BYTES_MAX = 16 * 1024 * 1024;
 
 // The server renews several times before a worker of its could count as lost.
 assert(SERVER_RENEW_MS * 2 <= WORKER_LEASE_MS_MIN);

@@ -1,76 +1,21 @@
 /** What people do to runs. */
-import type { Happening } from "../domain/workflow/decision.ts";
-import type { WorkflowDefinition } from "../domain/workflow/definition.ts";
-import { RefusedChange } from "../domain/workflow/decide.ts";
+import { approvedStep } from "../domain/workflow/approval-link.ts";
+import { RefusedChange, UnchangedRun, type Happening } from "../domain/workflow/decision.ts";
 import type { Program } from "../domain/workflow/program.ts";
 import { limitOfRun } from "../domain/workflow/run-limit.ts";
-import { initialState, writeState } from "../domain/workflow/run-state.ts";
+import { initialState, writeState, type Repair } from "../domain/workflow/run-state.ts";
 import { AppError } from "../errors.ts";
 import type { Database, Db } from "../store/db.ts";
 import * as store from "../store/run.ts";
-import {
-  workflowCompile,
-  workflowFind,
-  workflowHad,
-  workflowInsert,
-  workflowLock,
-  type WorkflowRow,
-} from "../store/workflow.ts";
+import { workflowFind } from "../store/workflow.ts";
+import { runDescendantsForget } from "../store/run-tree.ts";
 import { timerDeleteTimeouts } from "../store/timer.ts";
 import type { Transaction } from "../store/transaction.ts";
-import { advanceRuns, programOf, type RunParts } from "./advance-runs.ts";
-import { mergeEffects, type Effects } from "./effects.ts";
-import { keepProgram } from "./keep-program.ts";
+import { advanceRuns, isItem } from "./advance-runs.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
+import { handSignals, lockWaitingItem } from "./hand-signals.ts";
 import { lockForEnds, requireRoom, wakeWaiting } from "./run-limits.ts";
-
-export interface PutOptions {
-  readonly isSameOriginOnly?: boolean | undefined;
-  readonly isNewOnly?: boolean | undefined;
-  readonly version?: number | undefined;
-}
-
-/**
- * Keeps a definition as the next version, unless it is the latest one already.
- *
- * @param options `isNewOnly`: changes nothing either when an earlier version says the same; `version`: in place of the next one,
- *   where another definition is replaced
- * @throws AppError invalid_workflow
- */
-export function putWorkflow(
-  database: Database,
-  namespaceId: number,
-  definition: WorkflowDefinition,
-  { isNewOnly = false, isSameOriginOnly = false, version: given }: PutOptions = {},
-): Promise<{ readonly workflow: WorkflowRow; readonly isNew: boolean }> {
-  const { name } = definition;
-  return database.transaction(async (tx) => {
-    await workflowLock(tx, namespaceId, name);
-    const programId = await keepProgram(tx, definition);
-    const latest = await workflowFind(tx, namespaceId, name, given);
-    if (
-      isSameOriginOnly &&
-      JSON.stringify(latest?.definition.origin) !== JSON.stringify(definition.origin)
-    ) {
-      throw new AppError("change_refused", `Cannot translate ${name} again: it has changed.`);
-    }
-    const text = JSON.stringify(definition);
-    if (latest !== undefined && JSON.stringify(latest.definition) === text) {
-      // An earlier Baton may have made another program of it.
-      if (latest.program_id !== programId) {
-        await workflowCompile(tx, namespaceId, { ...latest, program_id: programId });
-      }
-      return { workflow: latest, isNew: false };
-    }
-    if (latest !== undefined && isNewOnly && (await workflowHad(tx, namespaceId, name, text))) {
-      return { workflow: latest, isNew: false };
-    }
-    const version = given ?? (latest?.version ?? 0) + 1;
-    await workflowInsert(tx, namespaceId, { name, version, program_id: programId, definition });
-    const workflow = await workflowFind(tx, namespaceId, name, version);
-    if (workflow === undefined) throw new Error(`version ${version} of ${name} is not there`);
-    return { workflow, isNew: true };
-  });
-}
+import { programOf, type RunParts } from "./run-parts.ts";
 
 /** Tells a live run of something. @throws AppError run_not_found, run_finished, change_refused */
 export function changeRun(
@@ -83,38 +28,74 @@ export function changeRun(
   return database
     .transaction(async (tx) => {
       const row = await lockLive(tx, namespaceId, runId);
-      return advanceRuns(tx, parts, [row], () => [happening]);
+      const mayBeForItem = happening.kind === "signalled" && row.state.forks !== undefined;
+      if (!mayBeForItem) return advanceRuns(tx, parts, [row], () => [happening]);
+      // A decision about an approval is never buffered.
+      const { signal } = happening;
+      const item =
+        approvedStep(signal) === undefined
+          ? undefined
+          : await lockWaitingItem(tx, parts, runId, signal);
+      const effects = await advanceRuns(tx, parts, [item?.row ?? row], () => [happening]);
+      return mergeEffects([effects, await handSignals(tx, parts, runId)]);
     })
-    .catch((error: unknown) => {
-      throw asRefused(error, runId);
-    });
+    .catch((error: unknown) => unlessRefused(error, runId));
 }
 
-/** The same for a run that may be over: it goes on then. @param happeningOf of the run's program */
-export function reviveRun(
+/** The same for a run that may be over: it goes on then. @param repairOf of the run's program */
+export function repairRun(
   database: Database,
   parts: RunParts,
   namespaceId: number,
   runId: string,
-  happeningOf: (program: Program) => Happening,
+  repairOf: (program: Program) => Repair,
 ): Promise<Effects> {
   return database
-    .transaction(async (tx) => {
-      const { row, wasOver } = await lockRevived(tx, namespaceId, runId);
-      if (wasOver) await requireOwnRoom(tx, parts, row);
-      const programs = await parts.programs.read(tx, [row.program_id]);
-      const program = programs.get(row.program_id);
-      if (program === undefined) throw new Error(`program ${row.program_id} does not exist`);
-      return advanceRuns(tx, parts, [row], () => [happeningOf(program)]);
-    })
-    .catch((error: unknown) => {
-      throw asRefused(error, runId);
-    });
+    .transaction((tx) => repairIn(tx, parts, namespaceId, runId, repairOf))
+    .catch((error: unknown) => unlessRefused(error, runId));
 }
 
-function asRefused(error: unknown, runId: string): unknown {
-  if (!(error instanceof RefusedChange)) return error;
-  return new AppError("change_refused", error.message, { runId });
+async function repairIn(
+  tx: Transaction,
+  parts: RunParts,
+  namespaceId: number,
+  runId: string,
+  repairOf: (program: Program) => Repair,
+): Promise<Effects> {
+  const { row, wasOver } = await lockRevived(tx, namespaceId, runId);
+  if (wasOver) await requireOwnRoom(tx, parts, row);
+  const program = programOf(await parts.programs.read(tx, [row.program_id]), row.program_id);
+  const effects = await advanceRuns(tx, parts, [row], () => [repairOf(program)]);
+  return mergeEffects([effects, await reopenParent(tx, parts, row)]);
+}
+
+/** Continues the step that has failed with a run which now goes on. If the parent cannot, the run goes on alone. */
+async function reopenParent(tx: Transaction, parts: RunParts, row: store.RunRow): Promise<Effects> {
+  const { namespace_id: namespaceId, parent_id: parentId, parent_step: step } = row;
+  if (parentId === null || step === null || !row.is_parent_told) return NO_EFFECTS;
+  const program = programOf(await parts.programs.read(tx, [row.program_id]), row.program_id);
+  if (!isItem(row) && !parts.dialectOf(program).isReopenedByChild) return NO_EFFECTS;
+  const outcome = await store.runOutcome(tx, namespaceId, row.id);
+  if (outcome !== "running" && outcome !== "succeeded") return NO_EFFECTS;
+  const redriven = { kind: "redriven", step, branch: row.parent_branch ?? undefined } as const;
+  try {
+    return await tx.savepoint((part) =>
+      repairIn(part, parts, namespaceId, parentId, () => redriven),
+    );
+  } catch (error) {
+    const isGoneOrFull =
+      error instanceof AppError && ["run_not_found", "run_limit_reached"].includes(error.code);
+    if (error instanceof RefusedChange || isGoneOrFull) return NO_EFFECTS;
+    throw error;
+  }
+}
+
+/** @throws AppError change_refused, and any other error */
+function unlessRefused(error: unknown, runId: string): Effects {
+  if (error instanceof UnchangedRun) return NO_EFFECTS;
+  throw error instanceof RefusedChange
+    ? new AppError("change_refused", error.message, { runId })
+    : error;
 }
 
 /**
@@ -165,12 +146,13 @@ export function restartRun(
     const isLive = isLatest && (await store.runLock(tx, [runId])).length > 0;
     if (isLive) throw new AppError("change_refused", `Run ${runId} has not ended.`, { runId });
     const { row, wasOver } = await lockRevived(tx, namespaceId, runId);
+    const before = { ...row, input: await store.runInput(tx, row) };
     await store.runRestart(tx, runId, { input, correlationId });
+    await runDescendantsForget(tx, runId);
     const latest = isLatest ? await workflowFind(tx, namespaceId, row.workflow) : undefined;
     if (latest !== undefined) {
       const programs = await parts.programs.read(tx, [latest.program_id]);
-      const program = programs.get(latest.program_id);
-      if (program === undefined) throw new Error(`program ${latest.program_id} does not exist`);
+      const program = programOf(programs, latest.program_id);
       // Executions go on counting: what is left of the old program belongs to none of these.
       const { executions = 0 } = row.state;
       const state = { ...initialState(program, row.state), executions, isStarted: true };
@@ -178,22 +160,28 @@ export function restartRun(
       await store.runProgramSet(tx, runId, { programId, version, state: writeState(state) });
     }
     const [restarted = row] = await store.runLock(tx, [runId]);
-    const moved = await withNewLimit(tx, parts, row, restarted);
+    const moved = await withNewLimit(tx, parts, before, {
+      ...restarted,
+      input: input ?? before.input,
+    });
     if (moved !== undefined) return restartWithLimit(tx, parts, row, moved);
     if (wasOver) await requireOwnRoom(tx, parts, row);
-    return advanceRuns(tx, parts, [restarted], () => [{ kind: "restarted" }]);
+    const effects = await advanceRuns(tx, parts, [restarted], () => [{ kind: "restarted" }]);
+    return mergeEffects([effects, await reopenParent(tx, parts, row)]);
   });
 }
+
+type RowWithInput = store.RunRow & { readonly input: string };
 
 /** The restarted run with the limit that follows from its input and its program. @returns undefined when it keeps its limit */
 async function withNewLimit(
   tx: Db,
   parts: RunParts,
-  before: store.RunRow,
-  after: store.RunRow,
+  before: RowWithInput,
+  after: RowWithInput,
 ): Promise<store.RunRow | undefined> {
   const programs = await parts.programs.read(tx, [before.program_id, after.program_id]);
-  const limitOf = ({ program_id: programId, workflow, input }: store.RunRow) => {
+  const limitOf = ({ program_id: programId, workflow, input }: RowWithInput) => {
     const limit = limitOfRun(programOf(programs, programId), workflow, input)?.limit;
     return { limit_key: limit?.key ?? null, limit_count: limit?.count ?? null };
   };

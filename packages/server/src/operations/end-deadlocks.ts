@@ -9,7 +9,8 @@ import type { RunRow } from "../store/run.ts";
 import * as store from "../store/run-limit.ts";
 import { timerInsert } from "../store/timer.ts";
 import type { Transaction } from "../store/transaction.ts";
-import { breakRuns, type RunParts } from "./advance-runs.ts";
+import { breakRuns } from "./advance-runs.ts";
+import type { RunParts } from "./run-parts.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
 
 /** @param waiting locked runs that were woken and found no room */

@@ -4,16 +4,20 @@ import { isDatabaseTrouble, type Database } from "../store/db.ts";
 import { runEndRead, runLock, runLockFree, type RunEndRow, type RunRow } from "../store/run.ts";
 import {
   FORCED,
+  RESUME_KINDS,
   timerDeleteOrphans,
   timerDueRuns,
   timerTake,
   type TimerRow,
 } from "../store/timer.ts";
 import type { Transaction } from "../store/transaction.ts";
-import { advanceRuns, breakRuns, type RunParts } from "./advance-runs.ts";
+import { advanceRuns, failRuns, PARENT_ENDS } from "./advance-runs.ts";
+import { childEnded } from "./child-runs.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
 import { endDeadlocks } from "./end-deadlocks.ts";
+import { handSignals } from "./hand-signals.ts";
 import { passLimits } from "./run-limits.ts";
+import type { RunParts } from "./run-parts.ts";
 
 /** Advances up to `limit` runs whose timers are due. @returns how many there were, and what that caused */
 export async function fireDueTimers(
@@ -46,9 +50,11 @@ async function fireAlone(database: Database, parts: RunParts, id: string): Promi
     if (isDatabaseTrouble(error)) throw error;
     const reason = error instanceof Error ? error.message : String(error);
     const failure = { code: "run_broken", message: `The run could not continue: ${reason}` };
-    return database.transaction(async (tx) =>
-      breakRuns(tx, parts, await runLock(tx, [id]), failure),
-    );
+    return database.transaction(async (tx) => {
+      const rows = await runLock(tx, [id]);
+      const happenings = await takeDue(tx, [id]);
+      return failRuns(tx, parts, rows, failure, () => happenings.get(id) ?? []);
+    });
   }
 }
 
@@ -60,12 +66,17 @@ async function fire(tx: Transaction, parts: RunParts, rows: readonly RunRow[]): 
   );
   const happeningsOf = ({ id }: RunRow): readonly Happening[] => happenings.get(id) ?? [];
   const isWoken = (row: RunRow): boolean =>
-    happeningsOf(row).every(({ kind }) => kind !== "cancelled");
+    happeningsOf(row).length > 0 && happeningsOf(row).every(({ kind }) => kind !== "cancelled");
   const passed = await passLimits(tx, parts.owners, rows, isWoken);
-  const effects = await advanceRuns(tx, parts, passed, happeningsOf);
+  const effects = [await advanceRuns(tx, parts, passed, happeningsOf)];
+  for (const row of passed) {
+    const mayHand = row.state.signals !== undefined && row.state.forks !== undefined;
+    const isWokenByItem = happeningsOf(row).some(({ kind }) => kind === "woken");
+    if (mayHand && isWokenByItem) effects.push(await handSignals(tx, parts, row.id));
+  }
   // Last: what it locks is released soon.
   const stillWaiting = passed.filter((row) => row.is_waiting && isWoken(row));
-  return mergeEffects([effects, await endDeadlocks(tx, parts, stillWaiting)]);
+  return mergeEffects([...effects, await endDeadlocks(tx, parts, stillWaiting)]);
 }
 
 async function takeDue(
@@ -93,11 +104,11 @@ function toHappening(timer: TimerRow, ends: ReadonlyMap<string, RunEndRow>): Hap
     case "start":
       return { kind: "started" };
     case "resume":
-      return { kind: "resumed" };
+      return { kind: RESUME_KINDS[step] ?? "resumed" };
     case "cancel":
       return {
         kind: "cancelled",
-        reason: "The parent run is ending.",
+        reason: PARENT_ENDS,
         isForced: step === FORCED,
       };
     case "wait":
@@ -106,15 +117,12 @@ function toHappening(timer: TimerRow, ends: ReadonlyMap<string, RunEndRow>): Hap
     case "step_timeout":
     case "step_retry":
       return { kind: "due", step, what };
-    case "child_ended": {
-      const branch = timer.branch ?? undefined;
-      const end = timer.child_id === null ? undefined : ends.get(timer.child_id);
-      const child = { childId: timer.child_id ?? undefined, result: end?.output ?? undefined };
-      if (end?.outcome === "succeeded") {
-        return { kind: "ended", step, branch, state: "succeeded", ...child };
-      }
-      const state = end?.outcome === "cancelled" ? "cancelled" : "dead";
-      return { kind: "ended", step, branch, state, error: end?.error ?? undefined, ...child };
-    }
+    case "child_ended":
+      return childEnded(
+        step,
+        timer.branch ?? undefined,
+        timer.child_id ?? undefined,
+        ends.get(timer.child_id ?? ""),
+      );
   }
 }

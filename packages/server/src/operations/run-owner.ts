@@ -1,9 +1,10 @@
 /** What a run does when jobs of its steps end: the next steps start in the same transaction. */
 import { runHold, runLock, type RunRow } from "../store/run.ts";
 import type { Transaction } from "../store/transaction.ts";
-import { advanceRuns, breakRuns, type RunParts } from "./advance-runs.ts";
+import { advanceRuns, failRuns } from "./advance-runs.ts";
 import type { Effects } from "./effects.ts";
 import type { EndedJob, JobOwner } from "./job-owner.ts";
+import type { RunParts } from "./run-parts.ts";
 
 export function runOwner(parts: RunParts): JobOwner {
   const advance = (
@@ -29,7 +30,7 @@ export function runOwner(parts: RunParts): JobOwner {
     },
     fail: async (tx, ended, failure) => {
       const rows = await runLock(tx, [...new Set(ended.map(({ owner }) => owner.id))]);
-      return breakRuns(tx, parts, rows, failure);
+      return failRuns(tx, parts, rows, failure, () => ended.flatMap(toHappening));
     },
   };
 }

@@ -8,7 +8,7 @@ import { runsPresent } from "../store/run.ts";
 import type { Transaction } from "../store/transaction.ts";
 import type { WhenFull } from "../domain/when-full.ts";
 import type { StartedRun } from "../domain/workflow/run-view.ts";
-import type { RunParts, RunStart } from "./advance-runs.ts";
+import type { RunParts, RunStart } from "./run-parts.ts";
 import type { Effects } from "./effects.ts";
 import { startLimitedRuns } from "./start-limited-runs.ts";
 

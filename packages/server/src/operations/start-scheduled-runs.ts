@@ -4,10 +4,9 @@ import { limitOfRun } from "../domain/workflow/run-limit.ts";
 import { AppError } from "../errors.ts";
 import type { Transaction } from "../store/transaction.ts";
 import { workflowFind } from "../store/workflow.ts";
-import type { RunParts, RunStart } from "./advance-runs.ts";
+import type { RunParts, RunStart } from "./run-parts.ts";
 import type { OwnedJob, ScheduleParts } from "./advance-schedules.ts";
 import { mergeEffects } from "./effects.ts";
-import type { RunInputParts } from "./run-input-parts.ts";
 import { startLimitedRuns, type LimitedStart } from "./start-limited-runs.ts";
 
 /**
@@ -15,7 +14,7 @@ import { startLimitedRuns, type LimitedStart } from "./start-limited-runs.ts";
  * AppError, which the ledger then tells as the reason why the tick was skipped.
  */
 export function withScheduledRuns(
-  parts: RunParts & RunInputParts,
+  parts: RunParts,
   insertJobs: ScheduleParts["insertJobs"],
 ): ScheduleParts["insertJobs"] {
   return async (tx, jobs) => {
@@ -32,7 +31,7 @@ export function withScheduledRuns(
 }
 
 /** Tells which ticks {@link withScheduledRuns} would refuse. */
-export function refusedRuns(parts: RunParts & RunInputParts): ScheduleParts["refusals"] {
+export function refusedRuns(parts: RunParts): ScheduleParts["refusals"] {
   return async (tx, jobs) => {
     const runs = [...(await runsOf(tx, parts, jobs))];
     return new Map(
@@ -44,7 +43,7 @@ export function refusedRuns(parts: RunParts & RunInputParts): ScheduleParts["ref
 /** By id, the runs of the jobs whose task is a workflow: checked, or refused. */
 async function runsOf(
   tx: Transaction,
-  parts: RunParts & RunInputParts,
+  parts: RunParts,
   jobs: readonly OwnedJob[],
 ): Promise<ReadonlyMap<string, LimitedStart | AppError>> {
   const runs = new Map<string, LimitedStart | AppError>();

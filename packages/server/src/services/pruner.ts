@@ -10,7 +10,8 @@ import { jobMinutePrune } from "../store/job-minute.ts";
 import { memberPrune } from "../store/limit-member.ts";
 import { workerPausePrune } from "../store/pause.ts";
 import { receiptPrune } from "../store/receipt.ts";
-import { runValuePrune } from "../store/run.ts";
+import { runTreePrune } from "../store/run-tree.ts";
+import { runValuePrune } from "../store/run-value.ts";
 import { serverPrune } from "../store/server.ts";
 import { workerPrune } from "../store/worker.ts";
 import { sharePrune } from "../store/permit.ts";
@@ -57,6 +58,7 @@ export async function pruneOnce(db: Database, retention: Retention): Promise<rea
   await untilDone((limit) => sharePrune(db, limit));
   await forgetUnusedKeys(db);
   await untilDone((limit) => runValuePrune(db, limit));
+  await untilDone((limit) => runTreePrune(db, limit));
   await untilDone((limit) => credentialPrune(db, keptDays, limit));
   await untilDone((limit) => bulkChangePrune(db, keptDays, limit));
   return dropped;

@@ -1,6 +1,6 @@
 /** Wakes runs whose timers are due. Every server does; the locks of the runs share out the work. */
 import { RUN_BATCH_MAX } from "../domain/limits.ts";
-import type { RunParts } from "../operations/advance-runs.ts";
+import type { RunParts } from "../operations/run-parts.ts";
 import type { Effects } from "../operations/effects.ts";
 import { fireDueTimers } from "../operations/fire-timers.ts";
 import type { Database } from "../store/db.ts";

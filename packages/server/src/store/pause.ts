@@ -138,8 +138,8 @@ export async function laneHoldsRefresh(tx: Db, namespaceId: number): Promise<voi
 /** Wakes the live runs of a workflow that was paused. */
 export async function pausedRunsWake(tx: Db, namespaceId: number, workflow: string): Promise<void> {
   await tx.query(sql`
-    insert into baton.timer (due_at, run_id, step, what)
-    select baton.clock(), id, 0, 'resume'
+    insert into baton.timer (due_at, run_id, step, what, namespace_id)
+    select baton.clock(), id, 0, 'resume', namespace_id
       from baton.run
      where namespace_id = ${namespaceId} and workflow = ${workflow}`);
 }

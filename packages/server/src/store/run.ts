@@ -1,6 +1,6 @@
 /** Statements about runs. A transaction that changes a run or its steps locks its row first. */
 import type { JobError } from "../domain/job.ts";
-import type { SavedValue, StepChange, ValueRef } from "../domain/workflow/decision.ts";
+import type { StepChange } from "../domain/workflow/decision.ts";
 import type { RunState } from "../domain/workflow/run-state.ts";
 import { integerArray, textArray, uuidArray } from "./array-parameter.ts";
 import type { Db } from "./db.ts";
@@ -12,8 +12,10 @@ export interface RunRow {
   readonly namespace_id: number;
   readonly program_id: number;
   readonly revision: number;
+  readonly generation: number;
   readonly state: Partial<RunState>;
-  readonly input: string;
+  /** Null: it is large, see {@link runInput}. */
+  readonly input: string | null;
   readonly workflow: string;
   readonly parent_id: string | null;
   readonly parent_step: number | null;
@@ -39,12 +41,16 @@ const ms = (instant: Statement): Statement =>
  * Whether a run or its workflow is paused. The lock makes the end of the pause wait for this transaction, so that it finds
  * each run which it has to wake.
  */
-const isRunPaused = sql`(paused_at is not null or exists (
+export const isRunPaused = sql`(paused_at is not null or exists (
            select from baton.pause
             where pause.namespace_id = run.namespace_id and pause.kind = 'workflow' and pause.name = run.workflow
               for key share))`;
 
-const columns = sql`id, namespace_id, program_id, revision, state, input, workflow, parent_id, parent_step, parent_branch, depth,
+/** A run decides at each end of a job, and mostly needs little of a large input. */
+const INPUT_BYTES_MAX = sql`4096`;
+
+const columns = sql`id, namespace_id, program_id, revision, generation, state,
+         case when octet_length(input) <= ${INPUT_BYTES_MAX} then input end as input, workflow, parent_id, parent_step, parent_branch, depth,
          ${isRunPaused} as is_paused, is_waiting, is_parent_told, limit_key, limit_count, schedule_id, correlation_id, ${ms(sql`created_at`)} as started_ms, ${ms(sql`baton.clock()`)} as now_ms`;
 
 /** Locks live runs in the order of their ids, without reading them. */
@@ -78,7 +84,20 @@ export async function runRead(db: Db, id: string): Promise<RunRow | undefined> {
   return row;
 }
 
-/** The same, passing over those that another transaction has locked. */
+/** The input of a live run, as JSON text. */
+export async function runInput(
+  db: Db,
+  { id, input }: Pick<RunRow, "id" | "input">,
+): Promise<string> {
+  if (input !== null) return input;
+  const [row] = await db.query<{ readonly input: string }>(
+    sql`select input from baton.run where id = ${id}`,
+  );
+  if (row === undefined) throw new Error(`run ${id} is not live`);
+  return row.input;
+}
+
+/** Like {@link runLock}, passing over those that another transaction has locked. */
 export function runLockFree(tx: Db, ids: readonly string[]): Promise<readonly RunRow[]> {
   return tx.query<RunRow>(
     sql`
@@ -156,6 +175,8 @@ export interface AdvancedRun {
   readonly id: string;
   /** JSON text. */
   readonly state: string;
+  /** It was stopped. */
+  readonly isEnding?: boolean;
 }
 
 /** What changed in a run by one decision. */
@@ -176,8 +197,12 @@ export async function runAdvance(
     sql`
     with advanced as (
       update baton.run
-         set revision = run.revision + 1, state = new.state::json
-        from unnest(${ids}::uuid[], ${textArray(runs.map((run) => run.state))}::text[]) as new(id, state)
+         set revision = run.revision + 1, state = new.state::json, is_ending = new.is_ending = 1
+        from unnest(
+               ${ids}::uuid[],
+               ${textArray(runs.map((run) => run.state))}::text[],
+               ${integerArray(runs.map((run) => (run.isEnding === true ? 1 : 0)))}::integer[]
+             ) as new(id, state, is_ending)
        where run.id = new.id
          and run.id = any(${ids}::uuid[])
     )
@@ -235,99 +260,19 @@ function insertHistory(entries: readonly HistoryEntry[]): Statement {
            ) as entry(run_id, revision, changes)`;
 }
 
-/** The branch of a value that belongs to the step itself. */
-const NO_BRANCH = -1;
-
-/** Saves values that are too large for the state; a later iteration of a loop replaces those of an earlier one. */
-export async function runValueSave(
-  tx: Db,
-  values: readonly (SavedValue & { readonly runId: string })[],
-): Promise<void> {
-  await tx.query(sql`
-    insert into baton.run_value (run_id, step, what, branch, value)
-    -- A loop can repeat a step within one decision, and no statement may write a row twice.
-    select distinct on (run_id, step, what, branch) run_id, step, what, branch, value
-      from unnest(
-             ${uuidArray(values.map((value) => value.runId))}::uuid[],
-             ${integerArray(values.map((value) => value.step))}::integer[],
-             ${textArray(values.map((value) => value.what))}::text[],
-             ${values.map((value) => value.branch ?? NO_BRANCH)}::integer[],
-             ${textArray(values.map((value) => value.value))}::text[]
-           ) with ordinality as saved(run_id, step, what, branch, value, place)
-     order by run_id, step, what, branch, place desc
-    on conflict (run_id, step, what, branch) do update set value = excluded.value`);
-}
-
-/** For each reference: the list or the output of a step, or the outputs of its branches, by branch. */
-export async function runValueRead(
-  tx: Db,
-  runId: string,
-  refs: readonly ValueRef[],
-): Promise<readonly unknown[]> {
-  const rows = await tx.query<{
-    readonly n: number;
-    readonly branch: number;
-    readonly value: string;
-  }>(
-    sql`
-    select ref.n::integer, found.branch, found.value
-      from unnest(
-             ${integerArray(refs.map(({ step }) => step))}::integer[],
-             ${textArray(refs.map(({ what }) => (what === "list" ? "list" : "output")))}::text[],
-             ${integerArray(refs.map(({ what }) => (what === "branches" ? 1 : 0)))}::integer[]
-           ) with ordinality as ref(step, what, is_branches, n)
-     cross join lateral (
-             select branch, value
-               from baton.run_value
-              where run_id = ${runId} and step = ref.step and what = ref.what
-                and (branch = ${NO_BRANCH}) = (ref.is_branches = 0)
-           ) as found`,
-    "run_value_read",
-  );
-  const found = refs.map((): unknown[] => []);
-  for (const { n, branch, value } of rows) {
-    const values = found[n - 1];
-    if (values !== undefined) values[Math.max(0, branch)] = JSON.parse(value);
-  }
-  return refs.map(({ what }, index) =>
-    what === "branches" ? found[index] : (found[index]?.[0] ?? null),
-  );
-}
-
-/** Live jobs of runs. @param steps those of this step of each run; absent: all */
+/** Live jobs of one step of each run. */
 export function runJobs(
   tx: Db,
   runIds: readonly string[],
-  steps?: readonly number[],
+  steps: readonly number[],
 ): Promise<readonly { readonly id: string }[]> {
   const ids = uuidArray(runIds);
-  if (steps === undefined) {
-    return tx.query(sql`select id from baton.job where run_id = any(${ids}::uuid[]) order by id`);
-  }
   return tx.query(sql`
     select job.id
       from baton.job
       join unnest(${ids}::uuid[], ${integerArray(steps)}::integer[]) as stopped(run_id, step)
         on job.run_id = stopped.run_id and job.step = stopped.step
      order by job.id`);
-}
-
-/** Live children of runs. @param steps those of this step of each run; absent: all */
-export function runChildren(
-  tx: Db,
-  runIds: readonly string[],
-  steps?: readonly number[],
-): Promise<readonly { readonly id: string; readonly parent_id: string }[]> {
-  if (steps === undefined) {
-    return tx.query(sql`
-      select id, parent_id from baton.run where parent_id = any(${uuidArray(runIds)}::uuid[]) order by id`);
-  }
-  return tx.query(sql`
-    select run.id, run.parent_id
-      from baton.run
-      join unnest(${uuidArray(runIds)}::uuid[], ${integerArray(steps)}::integer[]) as stopped(run_id, step)
-        on run.parent_id = stopped.run_id and run.parent_step = stopped.step
-     order by run.id`);
 }
 
 export interface RunEndRow {
@@ -378,6 +323,10 @@ export async function runReopen(tx: Db, namespaceId: number, id: string): Promis
       delete from baton.timer
        where run_id = (select parent_id from back) and child_id = ${id}
       returning child_id
+    ),
+    -- A cancel that came too late must not stop what follows.
+    outdated as (
+      delete from baton.timer where run_id = (select id from back)
     )
     insert into baton.run
       (id, created_at, namespace_id, program_id, revision, generation, workflow, workflow_version, state, input,
@@ -507,18 +456,4 @@ export async function runEventInsert(
            ) as event(kind, namespace_id, data)`,
     "run_event_insert",
   );
-}
-
-/** Deletes values of runs that are gone. @returns how many of at most `limit` */
-export async function runValuePrune(db: Db, limit: number): Promise<number> {
-  const rows = await db.query(sql`
-    delete from baton.run_value
-     where ctid = any(array(
-             select value.ctid
-               from baton.run_value as value
-              where not exists (select from baton.run where run.id = value.run_id)
-                and not exists (select from baton.run_finished where run_finished.id = value.run_id)
-              limit ${limit}))
-    returning run_id`);
-  return rows.length;
 }

@@ -1,22 +1,28 @@
 /** Statements about timers: what runs wait for. */
+import type { TimerKind } from "../domain/workflow/decision.ts";
 import { integerArray, textArray, uuidArray } from "./array-parameter.ts";
 import type { Db } from "./db.ts";
 import { sql } from "./sql.ts";
 
-/** Timers of the decider, those by which a run hears of another one, and the one that ends the pause of its workflow. */
-export type TimerWhat =
-  | "wait"
-  | "branches"
-  | "run_timeout"
-  | "step_timeout"
-  | "step_retry"
-  | "start"
-  | "resume"
-  | "cancel"
-  | "child_ended";
+/** Timers of the decider, and those by which a run hears of another one or of the end of a pause. */
+export type TimerWhat = Exclude<TimerKind, "wake"> | "start" | "resume" | "cancel" | "child_ended";
 
-/** The step of a `cancel` that stops the steps for the end, too. */
+/** The step of a `cancel` that stops compensations and `finally`, too. */
 export const FORCED = 1;
+
+/**
+ * By the step of a `resume`, what it means. A server of 0.1.0 fails a run whose timer has a kind that it does not know, but a
+ * `resume` only makes it look at the run again.
+ */
+export const RESUME_KINDS = ["resumed", "woken", "continued", "undone"] as const;
+
+export function resumeTimer(
+  runId: string,
+  kind: (typeof RESUME_KINDS)[number],
+  dueMs?: number,
+): NewTimer {
+  return { runId, step: RESUME_KINDS.indexOf(kind), what: "resume", dueMs };
+}
 
 export interface NewTimer {
   readonly runId: string;
@@ -39,8 +45,9 @@ export interface TimerRow {
 export async function timerInsert(tx: Db, timers: readonly NewTimer[]): Promise<void> {
   await tx.query(
     sql`
-    insert into baton.timer (due_at, run_id, step, branch, what, child_id)
-    select coalesce(to_timestamp(due_ms::float8 / 1000), baton.clock()), run_id, step, branch::integer, what, child_id::uuid
+    insert into baton.timer (due_at, run_id, step, branch, what, child_id, namespace_id)
+    select coalesce(to_timestamp(due_ms::float8 / 1000), baton.clock()), run_id, step, branch::integer, what, child_id::uuid,
+           coalesce((select namespace_id from baton.run where id = run_id), 0)
       from unnest(
              ${textArray(timers.map((timer) => timer.dueMs?.toString()))}::text[],
              ${uuidArray(timers.map((timer) => timer.runId))}::uuid[],
@@ -53,30 +60,60 @@ export async function timerInsert(tx: Db, timers: readonly NewTimer[]): Promise<
   );
 }
 
-/** Runs that have timers that are due. */
+/** Runs that have timers that are due: the first ones of each namespace, in turn. */
 export function timerDueRuns(
   db: Db,
   limit: number,
 ): Promise<readonly { readonly run_id: string }[]> {
   return db.query(
     sql`
+    with recursive space as (
+      select min(namespace_id) as id from baton.timer
+      union all
+      select (select min(namespace_id) from baton.timer where namespace_id > space.id) from space where id is not null
+    )
     select distinct run_id
-      from (select run_id from baton.timer where due_at <= baton.clock() order by due_at limit ${limit}) as due`,
+      from (select run_id
+              from space
+             cross join lateral (
+                     select run_id, row_number() over (order by due_at) as turn
+                       from baton.timer
+                      where namespace_id = space.id and due_at <= (select baton.clock())
+                      order by due_at
+                      limit ${limit}) as own
+             order by turn
+             limit ${limit}) as due`,
     "timer_due_runs",
   );
 }
 
-/** Takes what is due for locked runs. */
+/** Of the timers of one transaction: how many there are for each run, and the bytes of the outputs of child runs. */
+const TAKEN_MAX = 2_000;
+const TAKEN_BYTES_MAX = 8 * 1024 * 1024;
+
+/** Takes what is due for locked runs. Commands come first, then a cancel: what a cancelled run has not started shall not start. */
 export function timerTake(tx: Db, runIds: readonly string[]): Promise<readonly TimerRow[]> {
+  const rank = sql`case when what = 'resume' and step >= ${RESUME_KINDS.indexOf("continued")} then 0 when what = 'cancel' then 1 else 2 end`;
   return tx.query<TimerRow>(
     sql`
-    with taken as (
+    with due as (
+      select id, rank, sum(bytes) over (order by rank, id) - bytes as bytes_before
+        from unnest(${uuidArray(runIds)}::uuid[]) as run(run_id)
+       cross join lateral (
+               select id, rank, coalesce((select octet_length(output) from baton.run_finished
+                                           where child_id is not null and run_finished.id = child_id limit 1), 0) as bytes
+                 from (select id, child_id, ${rank} as rank
+                         from baton.timer
+                        where timer.run_id = run.run_id and due_at <= baton.clock()
+                        order by rank, id
+                        limit ${TAKEN_MAX}) as first) as own
+    ),
+    taken as (
       delete from baton.timer
-       where run_id = any(${uuidArray(runIds)}::uuid[]) and due_at <= baton.clock()
+       where id = any(array(select id from due where bytes_before < ${TAKEN_BYTES_MAX}))
       returning id, run_id, step, branch, what, child_id
     )
-    -- What a cancelled run has not started yet shall not start.
-    select run_id, step, branch, what, child_id from taken order by what <> 'cancel', id`,
+    select run_id, step, branch, what, child_id from taken order by ${rank}, id`,
     "timer_take",
   );
 }

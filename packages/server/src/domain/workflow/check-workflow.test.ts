@@ -68,9 +68,50 @@ describe("checkWorkflow", () => {
       "steps.ship.needs[0] names pakc, which does not exist: did you mean pack?",
     ],
     [
-      "a step that needs one inside of a block",
-      { block: { steps: { inner: pass } }, b: { ...pass, needs: "inner" } },
-      "steps.b.needs names inner, which is inside of block: name steps of the same block",
+      "a step that needs one inside of a unit",
+      { block: { optional: true, steps: { inner: pass } }, b: { ...pass, needs: "inner" } },
+      "steps.b.needs names inner, which is on the other side of block, which is no plain group",
+    ],
+    [
+      "a step that needs the group around it",
+      { block: { steps: { inner: { ...pass, needs: "block" } } } },
+      "steps.block.steps.inner.needs names block, which is around or inside this step",
+    ],
+    [
+      "a step that reads itself",
+      { a: { pass: "${a.output}" } },
+      "steps.a refers to a, which cannot have ended when this step starts",
+    ],
+    [
+      "a loop that reads a step after it",
+      {
+        l: { loop: { items: [1] }, steps: { a: { pass: "${b.output}" } } },
+        b: { ...pass, needs: "l" },
+      },
+      "steps.l.needs is a cycle, in which no step can start: l needs b needs l",
+    ],
+    [
+      "variables that an item would lose",
+      { all: { each: [1], steps: { a: { set: { x: 1 } } } } },
+      "steps.all.steps.a.set cannot be inside each: items share no variables. Use the outputs of the items",
+    ],
+    [
+      "a compensation that does nothing",
+      { a: { ...pass, compensate: { input: 1 } } },
+      "steps.a.compensate must have one action: task, script, jq, http or workflow; got none",
+    ],
+    [
+      "a compensation that reads a later step",
+      {
+        a: { ...pass, compensate: { task: "t", input: "${b.output}" } },
+        b: { ...pass, needs: "a" },
+      },
+      "steps.a.needs is a cycle, in which no step can start: a needs b needs a",
+    ],
+    [
+      "a broken reference in an item, once",
+      { all: { each: [1], steps: { a: { pass: "${b.id}" } } }, b: pass },
+      "steps.all.steps.a.pass refers to b.id, which steps do not have: did you mean b.output.id?",
     ],
     [
       "a reference to a step that does not exist",

@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 
 import type { SpecProblem } from "../check-spec.ts";
+import { readJson } from "../exact-json.ts";
 import {
   addNames,
   checkTemplate,
@@ -12,13 +13,13 @@ import {
 } from "../expression/template-input.ts";
 import { ExpressionError, parseExpression } from "../expression/parse-expression.ts";
 import { RUN_VARIABLES_CHARACTERS_MAX } from "../limits.ts";
-import { SYSTEM_QUEUE } from "../new-job.ts";
-import type { JobTarget } from "../schedule-spec.ts";
 import { nearestName } from "../schedule/nearest-name.ts";
 import { approvalSignal } from "./approval-link.ts";
 import type { StepDefinition, StepDefinitions, WorkflowDefinition } from "./definition.ts";
+import { partInput } from "./part-input.ts";
 import {
   PROGRAM_STEPS_MAX,
+  STEP_NUMBERS,
   type EachAction,
   type JobAction,
   type Program,
@@ -26,6 +27,8 @@ import {
   type Step,
   type StepAction,
 } from "./program.ts";
+import { jobOf } from "./step-job.ts";
+import { cyclesOf, dependenciesOf, isInside, unitOf, type Dependencies } from "./step-order.ts";
 
 const ITERATIONS_MAX_DEFAULT = 1_000;
 /** Names that templates can use in every step. */
@@ -74,8 +77,8 @@ class Compiler {
   readonly #placed: Placed[] = [];
   readonly #numbers = new Map<string, number>();
   readonly #outerNames: ReadonlySet<string>;
-  /** Names of the program around this one that its templates use. */
-  readonly usedOuterNames = new Set<string>();
+  /** What its templates name of the program around this one. */
+  readonly outerReferences: Reference[] = [];
 
   /** @param outerNames of the program around this one */
   constructor(parts: Map<string, Program>, outerNames: Iterable<string> = []) {
@@ -100,8 +103,11 @@ class Compiler {
       const most = `at most ${RUN_VARIABLES_CHARACTERS_MAX} characters as JSON`;
       this.#problem("variables", `must have ${most}, got ${length}`);
     }
-    const steps = this.#placed.map((placed, number) => this.#step(placed, number, finallyFrom));
-    this.#checkCycles(steps);
+    const own = this.#placed.map((placed, number) => this.#step(placed, number, finallyFrom));
+    const steps = this.#withCompensations(own, finallyFrom);
+    const dependencies = dependenciesOf({ steps, finallyFrom, dialect: definition.dialect });
+    for (const cycle of cyclesOf(steps, dependencies)) this.#cycle(cycle);
+    if (definition.dialect === undefined) this.#checkOrder(own, finallyFrom);
     this.#checkEnds(steps);
     const limitProblem = checkTemplate(definition.limit?.key ?? "", ["input"]);
     if (limitProblem !== undefined) {
@@ -111,13 +117,16 @@ class Compiler {
     const isRight = given === undefined || this.#checkTemplate(given, "output", false);
     // Names that are wrong make no templates.
     const output =
-      isRight && this.problems.length === 0 ? (given ?? defaultOutput(steps, finallyFrom)) : null;
+      isRight && this.problems.length === 0
+        ? (given ?? defaultOutput(steps, finallyFrom, dependencies))
+        : null;
     const outputReads = this.#stepsOf(namesIn(output));
     return {
       steps: withLoopReads(steps, outputReads),
       finallyFrom,
       output,
       outputReads,
+      ...(given === undefined && { isOutputDefault: true }),
       ...(definition.inputSchema !== undefined && { inputSchema: definition.inputSchema }),
       ...(definition.variables && { variables: definition.variables }),
       ...(definition.timeoutMs !== undefined && { timeoutMs: definition.timeoutMs }),
@@ -169,9 +178,7 @@ class Compiler {
     finallyFrom: number,
   ): Step {
     const action = this.#action(definition, field, number);
-    const reads = new Set(
-      this.#checkTemplates(definition, field) ? this.#stepsOf(namesIn(templatesOf(action))) : [],
-    );
+    const reads = new Set(this.#readsOf(definition, action, field));
     if (definition.if !== undefined) {
       for (const read of this.#readsOfExpression(definition.if, `${field}.if`)) reads.add(read);
     }
@@ -184,16 +191,21 @@ class Compiler {
       this.#checkTemplate(action.onDemand ?? {}, `${field}.onDemand`, false)
         ? this.#stepsOf(namesIn(action.onDemand ?? {}))
         : [];
-    const needs = this.#needs(definition, field, number, finallyFrom);
+    const named = this.#needs(definition, field, number, finallyFrom);
+    const needs = new Set(named.filter((need) => this.#placed[need]?.block === block));
     for (const read of reads) {
       const before = this.#siblingBefore(read, number);
       if (before !== undefined && before >= finallyFrom === number >= finallyFrom)
         needs.add(before);
     }
+    const isImplied = (need: number): boolean =>
+      named.includes(need) || (reads.has(need) && definition.needsAny !== true);
+    const saysSame = named.every((need) => needs.has(need)) && [...needs].every(isImplied);
     return {
       name,
       action,
       ...(needs.size > 0 && { needs: [...needs] }),
+      ...(!saysSame && { named }),
       ...(definition.needsAny === true && { needsAny: true }),
       ...(definition.when !== undefined && { when: definition.when }),
       ...(definition.if !== undefined && { if: definition.if }),
@@ -208,13 +220,90 @@ class Compiler {
     };
   }
 
+  /** The steps that the templates of an action refer to. */
+  #readsOf(
+    definition: StepDefinition,
+    action: StepAction,
+    field: string,
+    hasItem = definition.each !== undefined,
+  ): readonly number[] {
+    const isRight = this.#checkTemplates(definition, field, hasItem);
+    // The input of a part is made of the references in it.
+    if (isRight && definition.steps !== undefined && action.kind === "each") {
+      this.#checkTemplate(templatesOf(action.action), field, true);
+    }
+    return isRight ? this.#stepsOf(namesIn(templatesOf(action))) : [];
+  }
+
+  /** Adds a step behind all others for each step that can be undone, which depends on what that one reads. */
+  #withCompensations(steps: readonly Step[], finallyFrom: number): readonly Step[] {
+    const added: Step[] = [];
+    const own = steps.map((step, number): Step => {
+      const { definition: { compensate, each } = {}, field = "" } = this.#placed[number] ?? {};
+      const items = step.action.kind === "each" ? step.action.action : undefined;
+      const part = items?.kind === "run" && items.isUndoable === true ? items : undefined;
+      const at = `${field}.compensate`;
+      const action = compensate === undefined ? part : this.#work(compensate, at);
+      if (action === undefined) return step;
+      if (number >= finallyFrom) this.#problem(at, "cannot be in finally, which is never undone");
+      const reads =
+        compensate === undefined ? [] : this.#readsOf(compensate, action, at, each !== undefined);
+      const others = reads.filter((read) => !isInside(steps, read, number));
+      // The condition keeps servers of 0.1.0 from running it as a step of `finally`.
+      const name = `${step.name}.compensate`;
+      added.push({ name, action, if: "false", compensates: number, reads });
+      return others.length === 0
+        ? step
+        : { ...step, reads: [...new Set([...(step.reads ?? []), ...others])] };
+    });
+    if (own.length + added.length > STEP_NUMBERS) {
+      this.#problem("steps", `must be at most ${STEP_NUMBERS} steps and compensations together`);
+    }
+    return [...own, ...added];
+  }
+
+  /** What cannot be ordered as it is written. */
+  #checkOrder(steps: readonly Step[], finallyFrom: number): void {
+    for (const [number, { action, named = [], reads = [] }] of steps.entries()) {
+      const { field = "" } = this.#placed[number] ?? {};
+      if (action.kind === "set" && this.#outerNames.size > 0) {
+        this.#problem(
+          `${field}.set`,
+          "cannot be inside each: items share no variables. Use the outputs of the items",
+        );
+      }
+      for (const need of named) {
+        const unit = [unitOf(steps, need, number), unitOf(steps, number, need)].find(
+          (one) => one !== need && one !== number,
+        );
+        const isNested = isInside(steps, need, number) || isInside(steps, number, need);
+        if (unit === undefined && (!isNested || need === number)) continue;
+        const where =
+          unit === undefined
+            ? "around or inside this step"
+            : `on the other side of ${steps[unit]?.name}, which is no plain group`;
+        this.#problem(`${field}.needs`, `names ${steps[need]?.name}, which is ${where}`);
+      }
+      for (const read of reads) {
+        const { kind } = steps[read]?.action ?? {};
+        const isAround = isInside(steps, number, read) && kind !== "loop" && kind !== "switch";
+        const isWithin = isInside(steps, read, number) && action.kind !== "loop";
+        if (!isAround && !isWithin && (read < finallyFrom || number >= finallyFrom)) continue;
+        this.#problem(
+          field,
+          `refers to ${steps[read]?.name}, which cannot have ended when this step starts`,
+        );
+      }
+    }
+  }
+
   /** The steps that it names itself. */
   #needs(
     { needs = [], when }: StepDefinition,
     field: string,
     number: number,
     finallyFrom: number,
-  ): Set<number> {
+  ): readonly number[] {
     const found = new Set<number>();
     const given = typeof needs === "string" ? [needs] : needs;
     for (const [index, need] of given.entries()) {
@@ -224,15 +313,10 @@ class Compiler {
         this.#problem(at, `names ${need}, which does not exist${this.#guess(need, [])}`);
         continue;
       }
-      const { block } = this.#placed[needed] ?? {};
       const isFinally = needed >= finallyFrom;
       if (isFinally !== number >= finallyFrom) {
         const places = isFinally ? ["the end", "before it"] : ["before the end", "at the end"];
         this.#problem(at, `names ${need}, which runs ${places[0]}; this step runs ${places[1]}`);
-      } else if (block !== this.#placed[number]?.block) {
-        const where =
-          block === undefined ? "outside of this block" : `inside of ${this.#placed[block]?.name}`;
-        this.#problem(at, `names ${need}, which is ${where}: name steps of the same block`);
       } else {
         found.add(needed);
       }
@@ -240,7 +324,7 @@ class Compiler {
     if (when === "failed" && given.length === 0) {
       this.#problem(`${field}.when`, "is failed, but the step needs no other that could fail");
     }
-    return found;
+    return [...found];
   }
 
   /**
@@ -358,8 +442,14 @@ class Compiler {
     this.#addProblems(compiler, field);
     const hash = hashOf(program);
     this.parts.set(hash, program);
-    const used = [...compiler.usedOuterNames].map((name) => [name, `\${${name}}`]);
-    return { kind: "run", workflow: { programHash: hash }, input: Object.fromEntries(used) };
+    const isUndoable = program.steps.some(({ compensates }) => compensates !== undefined);
+    const input = compiler.problems.length > 0 ? null : partInput(compiler.outerReferences);
+    return {
+      kind: "run",
+      workflow: { programHash: hash },
+      input,
+      ...(isUndoable && { isUndoable }),
+    };
   }
 
   /** Of a program that is part of this one. */
@@ -373,9 +463,8 @@ class Compiler {
   }
 
   /** Whether all templates of a step are right. */
-  #checkTemplates(definition: StepDefinition, field: string): boolean {
+  #checkTemplates(definition: StepDefinition, field: string, isForEach: boolean): boolean {
     const { task, workflow, input, each, loop, wait, set, end, pass } = definition;
-    const isForEach = each !== undefined;
     const templates: readonly (readonly [unknown, string, boolean])[] = [
       [task, "task", isForEach],
       [definition.http, "http", isForEach],
@@ -411,7 +500,10 @@ class Compiler {
     return problems.length === 0;
   }
 
-  #referenceProblem({ name, path }: Reference, hasItem: boolean): string | undefined {
+  #referenceProblem(reference: Reference, hasItem: boolean): string | undefined {
+    const { name, path } = reference;
+    const isOwnItem = hasItem && ITEM_NAMES.includes(name);
+    if (this.#outerNames.has(name) && !isOwnItem) this.outerReferences.push(reference);
     if (RUN_NAMES.includes(name)) return undefined;
     if (ITEM_NAMES.includes(name)) {
       if (hasItem || this.#outerNames.has(name)) return undefined;
@@ -453,44 +545,10 @@ class Compiler {
   }
 
   #stepsOf(names: ReadonlySet<string>): readonly number[] {
-    const steps: number[] = [];
-    for (const name of names) {
-      const number = this.#numbers.get(name);
-      if (number !== undefined) steps.push(number);
-      else if (this.#outerNames.has(name)) this.usedOuterNames.add(name);
-    }
-    return steps;
+    return [...names].flatMap((name) => this.#numbers.get(name) ?? []);
   }
 
   /** Each cycle is told as the path that closes it. */
-  #checkCycles(steps: readonly Step[]): void {
-    const next = steps.map((): number[] => []);
-    const waiting = steps.map(({ needs = [] }) => needs.length);
-    for (const [number, { needs = [] }] of steps.entries()) {
-      for (const need of needs) next[need]?.push(number);
-    }
-    const ready = [...steps.keys()].filter((number) => waiting[number] === 0);
-    for (let number = ready.pop(); number !== undefined; number = ready.pop()) {
-      for (const after of next[number] ?? []) {
-        waiting[after] = (waiting[after] ?? 0) - 1;
-        if (waiting[after] === 0) ready.push(after);
-      }
-    }
-    // What is left is in a cycle or behind one: who follows its needs comes back.
-    const seen = new Set<number>();
-    for (const [number, count] of waiting.entries()) {
-      const path: number[] = [];
-      let at = count === 0 ? undefined : number;
-      while (at !== undefined && !seen.has(at)) {
-        seen.add(at);
-        path.push(at);
-        at = steps[at]?.needs?.find((need) => waiting[need] !== 0);
-      }
-      const start = at === undefined ? -1 : path.indexOf(at);
-      if (start >= 0) this.#cycle(path.slice(start));
-    }
-  }
-
   #cycle(cycle: readonly number[]): void {
     const names = cycle.map((number) => this.#placed[number]?.name ?? "");
     const shown = names.length <= 10 ? names : [...names.slice(0, 9), "…"];
@@ -536,12 +594,19 @@ function withLoopReads(steps: readonly Step[], outputReads: readonly number[]): 
   });
 }
 
-/** The outputs of the steps that no other step needs: one alone, or several by name. */
-function defaultOutput(steps: readonly Step[], finallyFrom: number): unknown {
-  const needed = new Set(steps.flatMap((step) => step.needs ?? []));
-  const last = steps.filter(
-    (step, number) => number < finallyFrom && step.block === undefined && !needed.has(number),
-  );
+/** The outputs of the steps that no step depends on: one alone, or several by name. */
+function defaultOutput(
+  steps: readonly Step[],
+  finallyFrom: number,
+  dependencies: readonly Dependencies[],
+): unknown {
+  const needed = new Set(dependencies.flatMap(({ all, any }) => [...all, ...any]));
+  const lastGroups = new Set<number | undefined>([undefined]);
+  const last = steps.filter(({ action, block }, number) => {
+    if (number >= finallyFrom || !lastGroups.has(block) || needed.has(number)) return false;
+    if (action.kind === "group") lastGroups.add(number);
+    return action.kind !== "group";
+  });
   const [only] = last;
   if (last.length === 1 && only !== undefined) return `\${${only.name}.output}`;
   return Object.fromEntries(last.map(({ name }) => [name, `\${${name}.output}`]));
@@ -553,7 +618,7 @@ function templatesOf(action: StepAction): unknown {
     case "job":
       return [
         action.job.task,
-        JSON.parse(action.job.input),
+        readJson(action.job.input),
         action.job.tags ?? null,
         action.optionsFrom ?? null,
       ];
@@ -579,50 +644,4 @@ function templatesOf(action: StepAction): unknown {
     case "pass":
       return action.output ?? null;
   }
-}
-
-/** The job of a step: of its task, or of the built-in task that does what the step says. */
-function jobOf(definition: StepDefinition): JobTarget | undefined {
-  const { task, script, jq, http, input = null } = definition;
-  const jobFor = (name: string, given: unknown): JobTarget => ({
-    ...jobOptionsOf(definition),
-    task: name,
-    input: JSON.stringify(given),
-  });
-  if (task !== undefined) return jobFor(task, input);
-  const systemJobFor = (name: string, given: unknown): JobTarget => ({
-    queue: SYSTEM_QUEUE,
-    ...jobFor(name, given),
-  });
-  if (script !== undefined) return systemJobFor("script", { code: literal(script), input });
-  if (jq !== undefined) return systemJobFor("jq", { filter: literal(jq), input });
-  return http === undefined ? undefined : systemJobFor("http", http);
-}
-
-/** A text that is no template: in JavaScript, `${` is something else. */
-function literal(text: string): string {
-  return text.replaceAll("${", () => "$${");
-}
-
-function jobOptionsOf(definition: StepDefinition): Omit<JobTarget, "task" | "input"> {
-  const { queue, priority, maxAttempts, retry, attemptTimeoutMs, queueTimeoutMs } = definition;
-  const { deadlineMs, heartbeatTimeoutMs, cancelGraceMs, tags } = definition;
-  const { requires, prefers, slots } = definition;
-  const options = {
-    queue,
-    priority,
-    maxAttempts,
-    retry,
-    attemptTimeoutMs,
-    queueTimeoutMs,
-    deadlineMs,
-    heartbeatTimeoutMs,
-    cancelGraceMs,
-    tags,
-    requires,
-    prefers,
-    slots,
-  };
-  // The program's hash must not depend on members that are not there.
-  return Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined));
 }

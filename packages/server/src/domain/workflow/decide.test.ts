@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
+import { dialectOf } from "../conductor/dialect.ts";
 import { compileWorkflow } from "./compile-workflow.ts";
 import { decide } from "./decide.ts";
 import {
@@ -13,6 +14,8 @@ import {
 import type { StepDefinitions, WorkflowDefinition } from "./definition.ts";
 import type { Program } from "./program.ts";
 import { initialState, type RunState } from "./run-state.ts";
+
+const BUDGET = { characters: Infinity, changes: Infinity };
 
 type JobResult = { readonly fails: string } | { readonly gives: unknown };
 
@@ -54,28 +57,30 @@ class Rehearsal {
       isWaiting: false,
       payloadBytesMax: 1_000_000,
       approvalUrl: (step: string) => `/approvals/${step}`,
+      dialect: dialectOf(this.program),
+      budget: BUDGET,
     };
-    for (;;) {
-      const decided = decide(this.program, facts, this.#state, [happening], this.#rows);
-      if (decided.kind === "needs") {
-        for (const ref of decided.values) this.#rows.set(valueKey(ref), null);
-        continue;
+    const decided = decide(this.program, facts, this.#state, [happening], (ref) => {
+      return {
+        value: this.#rows.get(valueKey({ ...ref, branchCount: undefined })) ?? null,
+        characters: 0,
+      };
+    });
+    assert(decided.kind === "decided");
+    this.#state = JSON.parse(JSON.stringify(decided.state)) as RunState;
+    for (const { step, what, branch, value } of decided.values) {
+      if (branch === undefined) this.#rows.set(valueKey({ step, what }), JSON.parse(value));
+      else {
+        const key = valueKey({ step, what: "branches" });
+        const outputs = (this.#rows.get(key) as unknown[] | undefined) ?? [];
+        outputs[branch] = JSON.parse(value);
+        this.#rows.set(key, outputs);
       }
-      this.#state = JSON.parse(JSON.stringify(decided.state)) as RunState;
-      for (const { step, what, branch, value } of decided.values) {
-        if (branch === undefined) this.#rows.set(valueKey({ step, what }), JSON.parse(value));
-        else {
-          const key = valueKey({ step, what: "branches" });
-          const outputs = (this.#rows.get(key) as unknown[] | undefined) ?? [];
-          outputs[branch] = JSON.parse(value);
-          this.#rows.set(key, outputs);
-        }
-      }
-      this.timers.push(...decided.timers);
-      this.#waiting.push(...decided.jobs);
-      this.end = decided.end;
-      return this;
     }
+    this.timers.push(...decided.timers);
+    this.#waiting.push(...decided.jobs);
+    this.end = decided.end;
+    return this;
   }
 
   start(input?: unknown): this {
@@ -182,7 +187,14 @@ describe("a run", () => {
     const decideAll = (state: RunState, happenings: readonly Happening[]): Decided => {
       const decided = decide(
         program,
-        { ...facts, isPaused: false, isWaiting: false, payloadBytesMax: 1_000 },
+        {
+          ...facts,
+          dialect: dialectOf(program),
+          budget: BUDGET,
+          isPaused: false,
+          isWaiting: false,
+          payloadBytesMax: 1_000,
+        },
         state,
         happenings,
       );

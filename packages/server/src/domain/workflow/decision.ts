@@ -1,12 +1,17 @@
 /** What the decider is told and what it answers. Steps are named by `packStep`. */
 import type { FinalState, JobError } from "../job.ts";
 import type { JobTarget } from "../schedule-spec.ts";
+import type { Dialect } from "./dialect.ts";
 import type { TranslatedLater } from "./program.ts";
-import type { RunState, StepState } from "./run-state.ts";
+import type { Repair, RunState, StepState } from "./run-state.ts";
 
 /** Something that happened to a run. What belongs to an earlier execution of a step changes nothing. */
 export type Happening =
   | { readonly kind: "started" }
+  /** Work that was left for later is due. */
+  | { readonly kind: "woken" }
+  /** An earlier try to decide about the other happenings threw. */
+  | { readonly kind: "broken"; readonly error: JobError }
   /** The job or the child run of a step ended. */
   | {
       readonly kind: "ended";
@@ -29,36 +34,49 @@ export type Happening =
       /** A second signal with the same id counts for nothing. */
       readonly id?: string | undefined;
     }
+  /** An item of `each` has taken the first buffered signal of this name. */
+  | { readonly kind: "handed"; readonly signal: string }
   | { readonly kind: "resumed" }
   | {
       readonly kind: "cancelled";
       readonly reason: string | undefined;
-      /** Whether steps for the end are stopped too. Absent: the second time. */
+      /** Whether compensations and `finally` are stopped too. Absent: the second time. */
       readonly isForced?: boolean | undefined;
     }
-  /** Steps that failed or were cancelled run again, and those that did not run because of them. */
-  | { readonly kind: "retried" }
-  /** Everything runs again. */
   | { readonly kind: "restarted" }
-  /** A step and all that follow it run again. */
-  | { readonly kind: "rerun"; readonly step: number; readonly input?: unknown }
-  /** A step that has not succeeded counts as done. */
-  | { readonly kind: "skipped"; readonly step: number };
+  /** The parent of a run that has ended retries it. */
+  | { readonly kind: "continued" }
+  /** The parent of an item that has ended undoes it. */
+  | { readonly kind: "undone" }
+  | Repair;
 
-export const TIMER_KINDS = [
-  "wait",
-  "branches",
-  "run_timeout",
-  "step_timeout",
-  "step_retry",
-] as const;
-export type TimerKind = (typeof TIMER_KINDS)[number];
+/** A requested change of a run is not possible. */
+export class RefusedChange extends Error {}
+
+/** A requested change has nothing to do. The caller writes nothing, and reports success. */
+export class UnchangedRun extends Error {}
+
+export type TimerKind =
+  | "wait"
+  | "wake"
+  | "branches"
+  | "run_timeout"
+  | "step_timeout"
+  | "step_retry";
+
+/** What one decision may do before it leaves the rest to the next. It makes at least one change, unless `changes` is used up. */
+export interface Budget {
+  /** Of values that it reads and templates that it fills in. */
+  readonly characters: number;
+  /** Of steps, and items of `each` that it starts. */
+  readonly changes: number;
+}
 
 /** What a decision needs to know of a run beside its state. */
 export interface RunFacts {
   readonly id: string;
-  /** JSON text. */
-  readonly input: string;
+  /** JSON text. Absent: it is large, and read like the values in rows. */
+  readonly input: string | undefined;
   readonly correlationId?: string | undefined;
   readonly startedMs: number;
   readonly nowMs: number;
@@ -66,28 +84,43 @@ export interface RunFacts {
   /** For its limit: nothing starts. */
   readonly isWaiting: boolean;
   readonly payloadBytesMax: number;
+  readonly dialect: Dialect;
+  readonly budget: Budget;
   /** The address at which people decide about an approval step. */
   readonly approvalUrl: (step: string) => string;
 }
 
-/** A value that stands in rows of its own: the list that a step goes through, its output, or the outputs of its branches. */
+/**
+ * What stands in rows: the list that a step goes through, its output, the variables that it replaced, or an entry of the undo log.
+ */
+export type ValueKind = "list" | "output" | "replaced" | "undo";
+
 export interface ValueRef {
   readonly step: number;
-  readonly what: "list" | "output" | "branches";
+  /** `branches`: the outputs of all branches. */
+  readonly what: ValueKind | "branches" | "input";
+  readonly branch?: number | undefined;
+  /** Of `branches`: an earlier execution may have left more. */
+  readonly branchCount?: number | undefined;
+  /** Tells values apart that never change, so that they can be cached. */
+  readonly version?: string | undefined;
 }
 
-/** Values from rows, by {@link valueKey}. */
-export type KnownValues = ReadonlyMap<string, unknown>;
+/** A value from rows. `value` is absent if it was too large to be read. */
+export interface KnownValue {
+  readonly value?: unknown;
+  readonly characters: number;
+}
 
-export function valueKey({ step, what }: ValueRef): string {
-  return `${step} ${what}`;
+export type KnownValues = (ref: ValueRef) => KnownValue | undefined;
+
+export function valueKey({ step, what, branch, branchCount }: ValueRef): string {
+  return `${step} ${what} ${branch ?? branchCount ?? ""}`;
 }
 
 /** A value that gets a row of its own. */
-export interface SavedValue {
-  readonly step: number;
-  readonly what: "list" | "output";
-  readonly branch: number | undefined;
+export interface SavedValue extends ValueRef {
+  readonly what: ValueKind;
   /** JSON text. */
   readonly value: string;
 }
@@ -110,7 +143,15 @@ export interface StartedRun {
   readonly isDetached?: boolean | undefined;
   /** JSON text. */
   readonly input: string;
+  readonly earlier?: EarlierChild | undefined;
 }
+
+/** A child run that a step continues or undoes in place of starting one: by its id, or by the step that it belongs to. */
+export type EarlierChild = ({ readonly childId: string } | { readonly step: number }) & {
+  readonly order: "continued" | "undone";
+  /** Otherwise there may have been none, and a new one starts. */
+  readonly isRequired: boolean;
+};
 
 export interface StartedTimer {
   readonly step: number;
@@ -146,9 +187,13 @@ export interface Decided {
   /** In the order in which they came about. */
   readonly changes: readonly StepChange[];
   readonly end: RunEnd | undefined;
+  /** Signals that steps of a part have begun to wait for. */
+  readonly awaited: readonly string[];
+  /** What it has used of its budget. */
+  readonly spent: Budget;
 }
 
-/** The caller reads these values, and asks again. */
+/** The caller reads the first of these values, and of the others what is cheap to read, and asks again. */
 export interface Needs {
   readonly kind: "needs";
   readonly values: readonly ValueRef[];

@@ -57,6 +57,8 @@ export interface StepDefinition extends Partial<Omit<JobTarget, "task" | "input"
   /** An expression; the step is left out when it is false. */
   readonly if?: string | undefined;
   readonly optional?: boolean | undefined;
+  /** A job or a workflow that undoes the step if the run fails or is cancelled. */
+  readonly compensate?: StepDefinition | undefined;
   /** A template: of a job or of a workflow. */
   readonly input?: unknown;
   readonly delayMs?: number | undefined;

@@ -17,7 +17,7 @@ export type StepCondition = (typeof STEP_CONDITIONS)[number];
 
 export interface Program {
   readonly steps: readonly Step[];
-  /** Steps from this number on run when all others have ended, whatever happened. */
+  /** Steps from this number on are those of `finally`, and then the compensations. */
   readonly finallyFrom: number;
   /** JSON Schema that the input must fit. */
   readonly inputSchema?: unknown;
@@ -25,6 +25,8 @@ export interface Program {
   readonly variables?: Readonly<Record<string, unknown>> | undefined;
   /** A template of the run's output. */
   readonly output: unknown;
+  /** The definition has no `output`. */
+  readonly isOutputDefault?: boolean | undefined;
   /** Steps whose outputs the run's output refers to. */
   readonly outputReads: readonly number[];
   readonly timeoutMs?: number | undefined;
@@ -57,8 +59,12 @@ export interface WorkflowLimit {
 export interface Step {
   readonly name: string;
   readonly action: StepAction;
-  /** The steps that must have ended before it, of the same block. */
+  /** The steps of its block that it names, reads, or reads a step of. Servers of 0.1.0 wait for these; see `step-order.ts`. */
   readonly needs?: readonly number[] | undefined;
+  /** The steps that its `needs` names. Absent: `needs` says the same. */
+  readonly named?: readonly number[] | undefined;
+  /** The step that it undoes. */
+  readonly compensates?: number | undefined;
   /** Default: `succeeded`. */
   readonly when?: StepCondition | undefined;
   /** It starts when the first step that it needs has succeeded, not when all have ended. */
@@ -133,6 +139,8 @@ export interface RunAction {
   readonly queues?: Readonly<Record<string, string>> | undefined;
   /** Nothing waits for its end. */
   readonly isDetached?: boolean | undefined;
+  /** It is a part whose steps have compensations. */
+  readonly isUndoable?: boolean | undefined;
 }
 
 /** Runs a job or a workflow for each item of a list. */
@@ -154,7 +162,7 @@ export type BlockAction =
   | { readonly kind: "group" }
   /** Runs the steps of the case that `on`, a template, names, else those of the case `default`. */
   | { readonly kind: "switch"; readonly on: unknown; readonly cases: readonly string[] }
-  /** Runs its steps again and again. */
+  /** Repeats its steps. */
   | {
       readonly kind: "loop";
       /** A template of a list: one iteration for each item. */
@@ -223,6 +231,10 @@ export const SYSTEM_TYPES = [
   "EVENT",
 ] as const;
 export type SystemType = (typeof SYSTEM_TYPES)[number];
+
+export function isBlock(action: StepAction): action is BlockAction {
+  return action.kind === "group" || action.kind === "switch" || action.kind === "loop";
+}
 
 /** Whether the output of a step stands nowhere else: no job and no child run has it. */
 export function isOutputKept({ action }: Step): boolean {

@@ -1,5 +1,6 @@
 /** Reads a definition that comes from outside, and tells everything that is wrong with its shape. `compile-workflow.ts` checks its meaning. */
 import { checkWanted, checkWorkName, type SpecProblem } from "../check-spec.ts";
+import { isJsonObject as isObject } from "../exact-json.ts";
 import {
   DELAY_MS_MAX,
   DESCRIPTION_CHARACTERS_MAX,
@@ -106,6 +107,7 @@ const STEP_FIELDS = [
   "when",
   "if",
   "optional",
+  "compensate",
   "input",
   "workflowVersion",
   "workflowVersionFrom",
@@ -262,6 +264,7 @@ function readStep(
     when: reader.field("when", readMember(STEP_CONDITIONS)),
     if: reader.field("if", readText),
     optional: reader.field("optional", readBoolean),
+    compensate: reader.field("compensate", readCompensation),
     task: reader.field("task", readTaskName),
     script: reader.field("script", readText),
     jq: reader.field("jq", readText),
@@ -309,6 +312,17 @@ function readStep(
     prefers: reader.field("prefers", readLabels),
     slots: reader.field("slots", readInteger(1, WORKER_SLOTS_MAX)),
   });
+}
+
+function readCompensation(outer: FieldReader, value: unknown, field: string): StepDefinition {
+  const names = [...JOB_ACTIONS, "workflow", "workflowVersion", "input", ...JOB_FIELDS];
+  const { length } = outer.problems;
+  const reader = new FieldReader(value, field, names, outer.problems);
+  if (outer.problems.length > length) return {};
+  if ([...JOB_ACTIONS, "workflow"].some((name) => reader.has(name)))
+    return readStep(outer, value, field, 0);
+  reader.note(field, `must have one action: ${JOB_ACTIONS.join(", ")} or workflow; got none`);
+  return {};
 }
 
 /** A name, or a template of one, which is checked when it is filled in. */
@@ -451,10 +465,6 @@ function readObject(
 ): Readonly<Record<string, unknown>> | undefined {
   if (!isObject(value)) return reader.refuse(field, "an object", value);
   return Object.fromEntries(Object.entries(value));
-}
-
-function isObject(value: unknown): value is object {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 function readDescription(reader: FieldReader, value: unknown, field: string): string | undefined {

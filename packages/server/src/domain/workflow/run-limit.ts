@@ -1,5 +1,6 @@
 /** The limit that a workflow brings for its own runs. */
 import { checkName } from "../check-spec.ts";
+import { readJson } from "../exact-json.ts";
 import { textOf } from "../job-limit.ts";
 import { KEY_CHARACTERS_MAX } from "../limits.ts";
 import type { WhenFull } from "../when-full.ts";
@@ -18,7 +19,7 @@ export function limitOfRun(
 ): LimitOfRun | undefined {
   if (limit === undefined) return undefined;
   const { count, key = "", whenFull = "wait" } = limit;
-  const value = key === "" ? "" : textOf(key, { input: JSON.parse(input) });
+  const value = key === "" ? "" : textOf(key, { input: readJson(input) });
   if (value === undefined) return undefined;
   // A space ends the name, so names that may have spaces are quoted.
   const name = checkName("name", workflow) === undefined ? workflow : JSON.stringify(workflow);

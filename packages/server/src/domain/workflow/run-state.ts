@@ -17,6 +17,11 @@ export const STEP_STATES = [
 ] as const;
 export type StepState = (typeof STEP_STATES)[number];
 
+/** A cancelled step has not ended for the steps after it: a retry continues it. */
+export function hasEnded(state: StepState): boolean {
+  return state !== "pending" && state !== "running" && state !== "cancelled";
+}
+
 const LETTERS = {
   pending: ".",
   running: "r",
@@ -72,11 +77,13 @@ export interface Fork {
   started: number;
   running: number;
   failed: number[];
-  /** Branches that run once more after a retry. */
+  /** Branches that were cancelled, or that run once more after a retry. */
   again?: number[];
+  /** Those of `failed` and `again` that have no child run to continue. Absent: that is not known. */
+  childless?: number[];
   /** Of the latest branch that failed. */
   error?: JobError;
-  /** No more branches start, and running ones are told to stop. */
+  /** No more branches start, and running ones are cancelled. */
   isStopping?: boolean;
 }
 
@@ -96,7 +103,33 @@ export interface Ending {
   readonly state: "succeeded" | "failed" | "cancelled";
   readonly output?: unknown;
   readonly error?: JobError | undefined;
+  /** The `end` step that said so. */
+  readonly by?: number | undefined;
 }
+
+/** An operator's command that resets or continues steps. */
+export type Repair =
+  | { readonly kind: "retried" }
+  /** @param step see `packStep` */
+  | { readonly kind: "redriven"; readonly step: number; readonly branch?: number | undefined }
+  | { readonly kind: "rerun"; readonly step: number; readonly input?: unknown }
+  | { readonly kind: "skipped"; readonly step: number };
+
+/** A stack of what must be undone if the run fails. Its entries stand in rows, by number. */
+export interface UndoLog {
+  /** Entries below this number have not been tried. */
+  count: number;
+  /** Entries whose compensation failed, by its step. */
+  failed: Record<number, number[]>;
+  /** Entries that are tried again, before all others and from the last. */
+  again: number[];
+  running?: { readonly entry: number; readonly step: number };
+  /** Steps that were undone. Absent: compensation has not begun. */
+  undone?: number[];
+}
+
+/** Of the start of a run. */
+export type RunDelay = { readonly forMs: number } | { readonly untilMs: number };
 
 /** What the jobs of a run have that name nothing else. The runs that it starts have it too. */
 export interface JobDefaults {
@@ -110,23 +143,48 @@ export interface Inherited {
   /** Of the span that started the run: its jobs belong to it. */
   readonly traceParent?: string | undefined;
   readonly jobDefaults?: JobDefaults | undefined;
+  /** The run whose budget of descendants it counts for. Absent: it is a root run. */
+  readonly rootId?: string | undefined;
+  /** Of an item of `each`: the nearest run above it that is no item. */
+  readonly ownerId?: string | undefined;
 }
 
 export interface RunState extends Inherited {
   isStarted?: boolean;
+  delay?: RunDelay;
+  /** When `timeoutMs` is over. Earlier timers are void. */
+  timeoutAtMs?: number;
   /** See {@link StepStates}. */
   steps: string;
   /** How many executions of steps there were. */
   executions: number;
+  /** How many of them were before the latest restart. */
+  executionsBefore?: number;
   /** The latest execution of each step that runs or can be tried again. */
   open: Record<number, number>;
-  /** How many steps run in each block. */
+  /** How many steps run in each block. Only servers of 0.1.0 read it. */
   running: Record<number, number>;
   forks: Record<number, Fork>;
   loops: Record<number, Loop>;
   values: Record<number, KeptValue>;
   /** The lists that forks and loops go through, when they are small. */
   lists: Record<number, readonly unknown[]>;
+  /** When the large ones were saved. */
+  listedAtMs?: Record<number, number>;
+  /** Of `workflow` steps: the execution, see `packStep`, whose child run a retry continues. */
+  children?: Record<number, { readonly step: number; readonly isRequired: boolean }>;
+  /** The place in `cases` of the case that each switch chose last. */
+  cases?: Record<number, number>;
+  /** Steps that an operator has skipped. */
+  skips?: number[];
+  /** The execution of the `set` step, see `packStep`, that wrote each variable. */
+  setBy?: Record<string, number>;
+  /** What `set` steps have replaced, when it is small. */
+  replaced?: Record<number, unknown>;
+  undo?: UndoLog;
+  /** Commands that wait until the run, or an `each`, has stopped its work. */
+  deferred?: Repair[];
+  isRestarting?: boolean;
   /** Of steps with `attempts`: how many have failed, and whether the next one is still to start. */
   retries?: Record<number, { readonly count: number; isDelayed: boolean }>;
   /** Why steps failed. */
@@ -138,14 +196,12 @@ export interface RunState extends Inherited {
   signals: Record<string, unknown[]>;
   signalIds: string[];
   ending?: Ending;
-  /** The steps for the end have begun. */
+  /** `finally` has begun. */
   isClosing?: boolean;
   /** A person cancelled it. */
   isCancelled?: boolean;
-  /** Not even the steps for the end start any more. */
+  /** Not even compensations and `finally` start any more. */
   isForced?: boolean;
-  /** Steps that ended while the run was paused. */
-  held: number[];
   /** Some values stand in rows of their own. */
   hasRows?: boolean;
   /** There are timers. */
@@ -154,11 +210,20 @@ export interface RunState extends Inherited {
 
 export function initialState(
   { steps, variables = {} }: Program,
-  { traceParent, jobDefaults }: Inherited = {},
+  {
+    traceParent,
+    jobDefaults,
+    rootId,
+    ownerId,
+    delay,
+  }: Inherited & { readonly delay?: RunDelay | undefined } = {},
 ): RunState {
   return {
     ...(traceParent !== undefined && { traceParent }),
     ...(jobDefaults !== undefined && { jobDefaults }),
+    ...(rootId !== undefined && { rootId }),
+    ...(ownerId !== undefined && { ownerId }),
+    ...(delay !== undefined && { delay }),
     steps: LETTERS.pending.repeat(steps.length),
     executions: 0,
     open: {},
@@ -172,12 +237,17 @@ export function initialState(
     variables: { ...variables },
     signals: {},
     signalIds: [],
-    held: [],
   };
 }
 
-/** The state of a run that ends though steps run: their work is stopped, and a retry starts them again. */
-export function breakOff(state: RunState): RunState {
+/** When a delayed run starts; undefined for all others, and once it has started. */
+export function startsAtMs({ delay, isStarted }: RunState, createdMs: number): number | undefined {
+  if (delay === undefined || isStarted === true) return undefined;
+  return "forMs" in delay ? createdMs + delay.forMs : delay.untilMs;
+}
+
+/** The state of a run that ends without a decision: its work is cancelled, and a retry starts it again. */
+export function breakOff(state: RunState, error: JobError): RunState {
   const steps = new StepStates(state.steps);
   const forks = { ...state.forks };
   for (const step of Object.keys(state.open).map(Number)) {
@@ -185,7 +255,19 @@ export function breakOff(state: RunState): RunState {
     steps.set(step, "cancelled");
     delete forks[step];
   }
-  return { ...state, steps: steps.toString(), forks, running: {}, retries: {} };
+  const { running, ...log } = state.undo ?? { count: 0, failed: {}, again: [] };
+  const undo = { ...log, again: running === undefined ? log.again : [...log.again, running.entry] };
+  const ended = { ending: { state: "failed", error }, isRestarting: false } as const;
+  return {
+    ...state,
+    ...ended,
+    steps: steps.toString(),
+    forks,
+    running: {},
+    retries: {},
+    undo,
+    deferred: [],
+  };
 }
 
 /** Leaves out what is empty: most members are, most of the time. */

@@ -84,6 +84,8 @@ export interface StepView {
   readonly block: string | undefined;
   readonly case: string | undefined;
   readonly isFinally: boolean;
+  /** Of a compensation: the step that it undoes. */
+  readonly compensates?: string | undefined;
   readonly state: StepState;
   readonly startedAt: Date | undefined;
   readonly finishedAt: Date | undefined;
@@ -159,6 +161,8 @@ export interface RunView extends RunSummary {
   /** JSON text; of a run that succeeded. */
   readonly output: string | undefined;
   readonly variables: Readonly<Record<string, unknown>>;
+  /** Of a delayed run that has not started. */
+  readonly startsAt?: Date | undefined;
   /** What the run's definition was translated from, if a compatibility door did that. */
   readonly origin?: unknown;
   /** In the order of the definition. */

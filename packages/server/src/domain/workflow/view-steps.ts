@@ -1,7 +1,14 @@
 /** The steps of a run as people see them: from its program, its state and its history. */
 import type { StepChange } from "./decision.ts";
+import { graphOf, shownState } from "./program-graph.ts";
 import { isOutputKept, unpackStep, type Program, type Step } from "./program.ts";
-import { StepStates, type Fork, type KeptValue, type RunState } from "./run-state.ts";
+import {
+  StepStates,
+  type Fork,
+  type KeptValue,
+  type RunState,
+  type StepState,
+} from "./run-state.ts";
 import type { BranchFailure, StepKind, StepView } from "./run-view.ts";
 
 export interface StepWork {
@@ -80,17 +87,28 @@ export function viewSteps(
   const branchesByStep = new Map(branches.map((counts) => [counts.step, counts]));
   const nameOf = (number: number | undefined): string | undefined =>
     number === undefined ? undefined : program.steps[number]?.name;
+  const { dependencies } = graphOf(program);
+  const stateOf = (number: number): StepState => {
+    const shown = shownState(program, states, number);
+    if (shown !== "pending" && shown !== "blocked") return shown;
+    // What an `end` step has left out will never run.
+    const isLeftOut = state.ending?.state === "succeeded" && number < program.finallyFrom;
+    const isSkipped = (isLeftOut && program.dialect === undefined) || state.skips?.includes(number);
+    return isSkipped === true ? "skipped" : shown;
+  };
   return program.steps.map((step, number): StepView => {
+    const { all = [], any = [] } = dependencies[number] ?? {};
     const fork = state.forks[number];
     const job = jobByStep.get(number);
-    const stepState = states.get(number);
+    const stepState = stateOf(number);
     return {
       name: step.name,
       kind: kindOf(step),
-      needs: (step.needs ?? []).flatMap((need) => nameOf(need) ?? []),
+      needs: [...any, ...all].flatMap((need) => nameOf(need) ?? []),
       block: nameOf(step.block),
       case: step.case,
       isFinally: number >= program.finallyFrom,
+      compensates: nameOf(step.compensates),
       state: stepState,
       startedAt: started.get(number),
       finishedAt: finished.get(number),

@@ -1,0 +1,52 @@
+/** What the dependencies of a step say about it. */
+import { shownState } from "../program-graph.ts";
+import { hasEnded, type StepState } from "../run-state.ts";
+import type { RunDraft } from "./run-draft.ts";
+
+export type Readiness = "ready" | "pending" | "skipped" | "blocked";
+
+export function readiness(run: RunDraft, step: number): Readiness {
+  const { when } = run.stepAt(step);
+  const { all = [], any = [] } = run.graph.dependencies[step] ?? {};
+  const hasWinner = any.some((need) => run.steps.get(need) === "succeeded");
+  let hasFailed = false;
+  // From the last, which is the most likely to be still running.
+  for (const need of (hasWinner ? all : [...all, ...any]).toReversed()) {
+    const state = passedState(run, need);
+    if (!hasEnded(state)) return "pending";
+    const isLenient = when === undefined && run.stepAt(need).isPermissive === true;
+    hasFailed ||= state === "blocked" || (state === "failed" && !isLenient);
+  }
+  if (when === "ended") return "ready";
+  if (when === "failed") return hasFailed ? "ready" : "skipped";
+  if (hasFailed) return "blocked";
+  return any.length > 0 && !hasWinner ? "skipped" : "ready";
+}
+
+/** The state of a step for those that depend on it. One that was skipped ahead of its turn passes on what it waits for. */
+export function passedState(run: RunDraft, step: number): StepState {
+  for (let at: number | undefined = step; at !== undefined; at = run.stepAt(at).block) {
+    if (isPassedOver(run, at)) {
+      const passed = readiness(run, at);
+      return passed === "ready" ? "skipped" : passed;
+    }
+    if (run.steps.get(at) !== "pending") break;
+  }
+  return shownState(run.program, run.steps, step);
+}
+
+export function isPassedOver(run: RunDraft, step: number): boolean {
+  if (run.steps.get(step) !== "skipped") return false;
+  return isSkippedByHand(run, step) || run.facts.dialect.isPassedOver(run.stepAt(step));
+}
+
+export function isSkippedByHand({ state }: RunDraft, step: number): boolean {
+  return state.skips?.includes(step) === true;
+}
+
+/** Whether none of the steps directly in a block will do anything more. */
+export function isOver(run: RunDraft, block: number): boolean {
+  const isOpen = (step: number): boolean =>
+    run.isStopped(step) ? run.steps.get(step) === "running" : !hasEnded(passedState(run, step));
+  return run.childrenOf(block).findLast(isOpen) === undefined;
+}

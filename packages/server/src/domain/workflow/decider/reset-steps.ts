@@ -1,0 +1,104 @@
+/** The one mechanism behind retry, redrive, rerun and skip: "reset" and "continue" of docs/workflow-reference.md. */
+import { isBlock } from "../program.ts";
+import { hasBegun } from "./block.ts";
+import { continueFork } from "./fork.ts";
+import type { RunDraft } from "./run-draft.ts";
+import { takeBack } from "./variables.ts";
+
+export interface Reset {
+  readonly reset?: readonly number[];
+  /** Steps that have failed or were cancelled. Those without progress are reset. */
+  readonly continued?: readonly number[];
+  /** Also undoes operators' skips, and resets steps that another of their `needs` has started. */
+  readonly isRerun?: boolean;
+  /** Work whose child run goes on in any dialect. */
+  readonly kept?: { readonly step: number; readonly branch?: number | undefined } | undefined;
+}
+
+export function resetSteps(
+  run: RunDraft,
+  { reset = [], continued = [], isRerun = false, kept }: Reset,
+): void {
+  const { state, steps, graph, facts } = run;
+  /** Steps whose results no longer hold. It grows while it is walked. */
+  const changed = new Set<number>();
+  const wiped = new Set<number>();
+  const succeeded = new Set<number>();
+
+  const reopen = (step: number | undefined): void => {
+    if (step === undefined || steps.get(step) === "running") return;
+    reopen(run.stepAt(step).block);
+    if (state.open[step] === undefined) run.nextExecution(step);
+    delete state.errors[step];
+    run.change(step, "running");
+    changed.add(step);
+  };
+  const wipe = (step: number): void => {
+    wiped.add(step);
+    delete state.children?.[step];
+    if (steps.get(step) === "pending") return;
+    reopen(run.stepAt(step).block);
+    let loopEnd = 0;
+    for (let inner = step; inner < run.endOf(step); inner += 1) {
+      // What an operator said about one iteration must not hold for another.
+      const isInLoop = inner < loopEnd;
+      if (run.stepAt(inner).action.kind === "loop") loopEnd = Math.max(loopEnd, run.endOf(inner));
+      if (isRerun || isInLoop) state.skips &&= state.skips.filter((one) => one !== inner);
+      if (steps.get(inner) === "running") run.cancelWork(inner);
+      if (steps.get(inner) === "succeeded") succeeded.add(inner);
+      if (state.ending?.by === inner) delete state.ending;
+      const isUnused = !isInLoop && ["pending", "blocked", "skipped"].includes(steps.get(inner));
+      const input = isUnused ? state.inputs[inner] : undefined;
+      run.forget(inner);
+      if (input !== undefined) state.inputs[inner] = input;
+      if (steps.get(inner) !== "pending") run.change(inner, "pending");
+      changed.add(inner);
+    }
+  };
+  const proceed = (step: number): void => {
+    const { action } = run.stepAt(step);
+    const fork = state.forks[step];
+    const isAnew = (branch?: number): boolean =>
+      facts.dialect.isRepairPlain && (kept?.step !== step || kept.branch !== branch);
+    if (fork !== undefined)
+      continueFork(
+        fork,
+        (branch) => action.kind === "each" && action.action.kind === "run" && isAnew(branch),
+      );
+    if (fork !== undefined || (isBlock(action) && hasBegun(run, step))) return reopen(step);
+    // Servers of 0.1.0 did not note whether there was a child.
+    const child = state.children?.[step] ?? { step: run.packed(step), isRequired: false };
+    wipe(step);
+    wiped.delete(step);
+    if (action.kind === "run" && !isAnew()) state.children = { ...state.children, [step]: child };
+  };
+
+  // A loop that has ended cannot go on from its middle.
+  const isEndedLoop = (block: number): boolean =>
+    run.stepAt(block).action.kind === "loop" && !hasBegun(run, block);
+  for (const step of reset) wipe(run.blocksAround(step).findLast(isEndedLoop) ?? step);
+  for (const step of continued)
+    if (["failed", "cancelled"].includes(steps.get(step))) proceed(step);
+  for (const step of changed) {
+    for (const next of graph.next[step] ?? []) {
+      const { any = [] } = graph.dependencies[next] ?? {};
+      const isStartedByOther =
+        any.includes(step) && any.some((one) => steps.get(one) === "succeeded");
+      if (!wiped.has(next) && !isUnchosen(run, next) && (isRerun || !isStartedByOther)) wipe(next);
+    }
+  }
+  takeBack(run, succeeded);
+  run.touchAll();
+}
+
+/** Whether a step is in a case that its switch did not choose. */
+export function isUnchosen(run: RunDraft, step: number): boolean {
+  const { block, case: own } = run.stepAt(step);
+  if (block === undefined || own === undefined) return false;
+  const chosen = run.state.cases?.[block];
+  const { action } = run.stepAt(block);
+  if (chosen !== undefined && action.kind === "switch") return action.cases[chosen] !== own;
+  // Servers of 0.1.0 did not note the case.
+  const ofCase = run.childrenOf(block).filter((inner) => run.stepAt(inner).case === own);
+  return ofCase.every((inner) => run.steps.get(inner) === "skipped");
+}

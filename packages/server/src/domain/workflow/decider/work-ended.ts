@@ -1,0 +1,23 @@
+/** What the end of a job or a child run means for its step. */
+import type { Ended } from "../dialect.ts";
+import { errorOf, failAttempt, timeOut } from "./attempts.ts";
+import { compensationEnded, succeed } from "./compensate.ts";
+import { branchEnded } from "./fork.ts";
+import type { RunDraft } from "./run-draft.ts";
+
+export function workEnded(run: RunDraft, ended: Ended): void {
+  const step = run.runningStep(ended.step);
+  if (step === undefined) return;
+  const { dialect } = run.facts;
+  const { action, compensates } = run.stepAt(step);
+  if (compensates !== undefined) return compensationEnded(run, step, ended);
+  if (dialect.isRunTimeout(ended.error)) return timeOut(run, step, errorOf(ended), ended.branch);
+  const output = dialect.outputOf(ended, run.stepAt(step));
+  if (action.kind === "each") return branchEnded(run, step, action, ended, output);
+  if (ended.state === "succeeded") return succeed(run, step, output);
+  if (ended.childId !== undefined && !dialect.isRepairPlain) {
+    run.state.children = { ...run.state.children, [step]: { step: ended.step, isRequired: true } };
+  }
+  if (ended.state === "cancelled" && run.isStopped(step)) run.settle(step, "cancelled");
+  else failAttempt(run, step, errorOf(ended), output);
+}

@@ -1,0 +1,67 @@
+/** The rules in which a workflow that was translated from another system differs from Baton's own. */
+import type { JobError } from "../job.ts";
+import type { JobTarget } from "../schedule-spec.ts";
+import type { JobSpec } from "../job-spec.ts";
+import type { Happening, RunEnd } from "./decision.ts";
+import type { Computation, Program, Step } from "./program.ts";
+
+export type Ended = Extract<Happening, { readonly kind: "ended" }>;
+
+export interface ComputationFacts {
+  readonly nowMs: number;
+  /** Fills in those of the step's `onDemand` templates that have these names. */
+  readonly onDemand: (names: readonly string[]) => Readonly<Record<string, unknown>>;
+}
+
+/** The fields of definitions that only translations use. Every program has them, because definitions may. */
+export interface Extensions {
+  /** For `compute`. @throws StepProblem */
+  compute(name: Computation, input: unknown, facts: ComputationFacts): unknown;
+  /** For `optionsFrom`. */
+  jobOptions(filled: unknown): Partial<JobTarget>;
+  /** For `attempts`: whether none follows this error. */
+  isFinalError(error: JobError, isOfChild: boolean): boolean;
+  /** For `onFailureCompute`: the job that starts the failure workflow of a run that has ended, if there is one. */
+  failureJob(
+    program: Program,
+    end: RunEnd,
+    run: { readonly id: string; readonly depth: number },
+  ): JobSpec | undefined;
+}
+
+export interface Rules {
+  /** What other steps see of work that has ended. @returns JSON text */
+  outputOf(ended: Ended, step: Step): string | undefined;
+  /** The options of a job whose task has no definition. */
+  taskDefaults(isBranch: boolean): Pick<JobSpec, "maxAttempts"> | undefined;
+  /** Whether this error of one job makes the whole run time out. */
+  isRunTimeout(error: JobError | undefined): boolean;
+  /** Whether steps after a step that is `skipped` for any reason still wait for its dependencies. */
+  isPassedOver(step: Step): boolean;
+  /** A wait for a signal succeeds when its time is over. */
+  readonly isTimeoutSuccess: boolean;
+  readonly hasOutputWhenIgnored: boolean;
+  /** See `TemplateOptions`. */
+  readonly isAbsentNull: boolean;
+  /** `each` fails with the code of its item, also if that was cancelled. */
+  readonly hasErrorOfItem: boolean;
+  /** Retry starts child runs anew, reset keeps variables, and `end` steps can be skipped. */
+  readonly isRepairPlain: boolean;
+  /** A child workflow that is retried by hand continues its parent. */
+  readonly isReopenedByChild: boolean;
+}
+
+export type Dialect = Extensions & Rules;
+
+export const NATIVE_RULES: Rules = {
+  outputOf: ({ state, result }) => (state === "succeeded" ? result : undefined),
+  taskDefaults: () => undefined,
+  isRunTimeout: () => false,
+  isPassedOver: () => false,
+  isTimeoutSuccess: false,
+  hasOutputWhenIgnored: false,
+  isAbsentNull: false,
+  hasErrorOfItem: false,
+  isRepairPlain: false,
+  isReopenedByChild: false,
+};

@@ -1,0 +1,57 @@
+/**
+ * Signals for steps inside `each`. They are sent to the run that owns the items and wait in its buffer. An item that begins to wait
+ * wakes that run, so whichever comes second finds the other.
+ */
+import { awaits } from "../domain/workflow/decide.ts";
+import type { Happening } from "../domain/workflow/decision.ts";
+import { readState } from "../domain/workflow/run-state.ts";
+import type { Db } from "../store/db.ts";
+import { runLock, type RunRow } from "../store/run.ts";
+import { signalWaitDelete, signalWaitFirst } from "../store/run-tree.ts";
+import type { Transaction } from "../store/transaction.ts";
+import { advanceRuns } from "./advance-runs.ts";
+import { mergeEffects, type Effects } from "./effects.ts";
+import { programOf, type RunParts } from "./run-parts.ts";
+
+/** Hands the buffered signals of a locked run to the items that wait for them. */
+export async function handSignals(
+  tx: Transaction,
+  parts: RunParts,
+  ownerId: string,
+): Promise<Effects> {
+  const owners = await runLock(tx, [ownerId]);
+  const effects: Effects[] = [];
+  const handed: Happening[] = [];
+  for (const [signal, payloads] of Object.entries(owners[0]?.state.signals ?? {})) {
+    for (const payload of payloads) {
+      const item = await lockWaitingItem(tx, parts, ownerId, signal);
+      if (item === undefined) break;
+      await signalWaitDelete(tx, ownerId, signal, item.number);
+      effects.push(
+        await advanceRuns(tx, parts, [item.row], () => [{ kind: "signalled", signal, payload }]),
+      );
+      handed.push({ kind: "handed", signal });
+    }
+  }
+  return mergeEffects([...effects, await advanceRuns(tx, parts, owners, () => handed)]);
+}
+
+/** The item of a run that has waited longest for a signal, and the number of its wait. */
+export async function lockWaitingItem(
+  tx: Db,
+  parts: RunParts,
+  ownerId: string,
+  signal: string,
+): Promise<{ readonly row: RunRow; readonly number: number } | undefined> {
+  for (;;) {
+    const wait = await signalWaitFirst(tx, ownerId, signal);
+    if (wait === undefined) return undefined;
+    const [row] = await runLock(tx, [wait.run_id]);
+    if (row !== undefined) {
+      const program = programOf(await parts.programs.read(tx, [row.program_id]), row.program_id);
+      if (awaits(program, readState(row.state, program), signal))
+        return { row, number: wait.number };
+    }
+    await signalWaitDelete(tx, ownerId, signal, wait.number);
+  }
+}

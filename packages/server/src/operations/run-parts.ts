@@ -1,0 +1,71 @@
+/** What the transactions about runs share. */
+import type { Dialect } from "../domain/workflow/dialect.ts";
+import type { Program } from "../domain/workflow/program.ts";
+import type { Inherited, RunDelay } from "../domain/workflow/run-state.ts";
+import type { AppError } from "../errors.ts";
+import type { RunLimit } from "../store/run.ts";
+import type { Transaction } from "../store/transaction.ts";
+import type { OwnedJob } from "./advance-schedules.ts";
+import type { Effects } from "./effects.ts";
+import type { JobOwners } from "./job-owner.ts";
+import type { Programs } from "./programs.ts";
+import type { ValueCache } from "./read-values.ts";
+
+/** What runs need from the rest of the engine. */
+export interface RunParts {
+  readonly owners: JobOwners;
+  readonly programs: Programs;
+  readonly values: ValueCache;
+  readonly dialectOf: (program: Program) => Dialect;
+  readonly payloadBytesMax: number;
+  /** The link by which people decide about an approval step. */
+  readonly approvalUrl: (runId: string, step: string, nowMs: number) => string;
+  /** Inserts jobs in a transaction. They reach their workers with its commit. */
+  readonly insertJobs: (tx: Transaction, jobs: readonly OwnedJob[]) => Promise<Effects>;
+  /**
+   * For each run its input with the schema's defaults, or why it is refused: invalid_input, input_check_timed_out,
+   * payload_too_large. All runs of one call share one time limit.
+   *
+   * @throws AppError resource_exhausted: too many slow checks of the namespace are waiting
+   */
+  readonly checkInputs: (
+    namespaceId: number,
+    runs: readonly RunInput[],
+  ) => Promise<readonly (string | AppError)[]>;
+}
+
+export interface RunInput {
+  readonly workflow: string;
+  /** The `inputSchema` of its program. Undefined: any input fits. */
+  readonly schema: unknown;
+  /** JSON text. */
+  readonly input: string;
+  /** The definition came with the run: a schema that cannot be used refuses it. That of a stored one checks nothing. */
+  readonly isNew?: boolean | undefined;
+}
+
+/** A run that starts. */
+export interface RunStart extends Inherited {
+  readonly id: string;
+  readonly namespaceId: number;
+  readonly programId: number;
+  readonly workflow: string;
+  readonly workflowVersion: number | undefined;
+  /** JSON text. */
+  readonly input: string;
+  readonly correlationId?: string | undefined;
+  readonly limit?: RunLimit | undefined;
+  /** The schedule whose tick starts it. */
+  readonly scheduleId?: string | undefined;
+  /** It exists at once and counts for its limit. Its steps and its timeout start later. */
+  readonly delay?: RunDelay | undefined;
+  readonly tags?: readonly string[] | undefined;
+  /** How many runs led to it, one after another: see RUN_DEPTH_MAX. @default 0 */
+  readonly depth?: number | undefined;
+}
+
+export function programOf(programs: ReadonlyMap<number, Program>, id: number): Program {
+  const program = programs.get(id);
+  if (program === undefined) throw new Error(`program ${id} does not exist`);
+  return program;
+}

@@ -1,0 +1,223 @@
+/** The decider against the reference interpreter: generated workflows, failures, orders of completion and commands. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import fc from "fast-check";
+
+import {
+  FEATURES,
+  generateWorkflow,
+  MODEL_INPUT,
+  type Choose,
+} from "../src/cli/torture/model/generate-workflow.ts";
+import { ReferenceWorld } from "../src/cli/torture/model/reference-world.ts";
+import type { Move, Sight } from "../src/cli/torture/model/world.ts";
+import type { StepDefinition, WorkflowDefinition } from "../src/domain/workflow/definition.ts";
+import { DeciderWorld } from "./decider-world.ts";
+
+const CASES = Number(process.env["BATON_TEST_CASES"] || 300);
+
+/** A sequence of choices. It shrinks towards few and small ones, which are the simplest. */
+const choices = (length: number) =>
+  fc
+    .noBias(fc.array(fc.nat(839), { maxLength: length, size: "max" }))
+    .map((values) => (): Choose => {
+      let at = 0;
+      return (count) => (values[at++] ?? 0) % count;
+    });
+
+function stepsIn({
+  steps,
+  finally: last = {},
+}: Pick<WorkflowDefinition, "steps" | "finally">): [string, StepDefinition][] {
+  return Object.entries({ ...steps, ...last }).flatMap(([name, step]) => [
+    [name, step] as [string, StepDefinition],
+    ...[step.steps ?? {}, ...Object.values(step.cases ?? {})].flatMap((inner) =>
+      stepsIn({ steps: inner }),
+    ),
+  ]);
+}
+
+function randomMove(
+  choose: Choose,
+  definition: WorkflowDefinition,
+  sight: Sight,
+  dead: string[],
+  turn: number,
+): Move {
+  const pick = <Value>(values: readonly Value[]) => values[choose(values.length)] as Value;
+  const steps = stepsIn(definition);
+  if (sight.jobs.length > 0 && choose(4) < 3) {
+    const { input: job, isCancelled } = pick(sight.jobs);
+    const states = isCancelled
+      ? (["cancelled", "cancelled", "succeeded", "failed"] as const)
+      : ([
+          "succeeded",
+          "succeeded",
+          "succeeded",
+          "succeeded",
+          "succeeded",
+          "failed",
+          "failed",
+          "cancelled",
+        ] as const);
+    // Long results stand in rows of their own.
+    return {
+      kind: "end",
+      job,
+      state: pick(states),
+      result: choose(20) === 19 ? "x".repeat(1_100) : turn,
+    };
+  }
+  const [step, { task, each }] = pick(steps.filter(([name]) => name in sight.states));
+  const approvals = steps.filter(([, { approval }]) => approval);
+  const input = task && !each && choose(2) === 1 ? { id: `repair ${turn}` } : undefined;
+  const repairs: Move[] = [
+    { kind: "retry" },
+    { kind: "retry" },
+    { kind: "retry" },
+    { kind: "rerun", step, input },
+    { kind: "rerun", step, input },
+    { kind: "skip", step },
+    { kind: "skip", step },
+    dead.length > 0 ? { kind: "redrive", job: pick(dead.slice(-3)) } : { kind: "retry" },
+    { kind: choose(3) === 2 ? "restart" : "retry" },
+  ];
+  if (sight.end !== undefined || choose(3) === 2) return pick(repairs);
+  const go = { kind: "signal", name: "go", payload: turn } as const;
+  const decision = (): Move => {
+    const name = `approval:${pick(approvals)[0]}`;
+    return { kind: "signal", name, payload: { isApproved: choose(4) < 3, comment: "" } };
+  };
+  const others = ["resume", "resume", "pause", "cancel", "timeout"] as const;
+  return pick([go, approvals.length > 0 ? decision() : go, { kind: pick(others) }]);
+}
+
+/** Ends jobs and waits until the run ends. @returns the inputs of the jobs that succeeded */
+function finish(
+  world: DeciderWorld,
+  definition: WorkflowDefinition,
+  fails = (_job: string) => false,
+) {
+  const succeeded: string[] = [];
+  const approvals = stepsIn(definition).filter(([, { approval }]) => approval);
+  for (let turn = 0; turn < 5_000; turn += 1) {
+    const { jobs, end } = world.look();
+    const [job] = jobs;
+    if (job !== undefined) {
+      const state = job.isCancelled ? "cancelled" : fails(job.input) ? "failed" : "succeeded";
+      if (state === "succeeded") succeeded.push(job.input);
+      world.play({
+        kind: "end",
+        job: job.input,
+        state,
+        result: (JSON.parse(job.input) as { id: string }).id,
+      });
+    } else if (end !== undefined) {
+      return succeeded;
+    } else {
+      world.play({ kind: "resume" });
+      world.play({ kind: "signal", name: "go", payload: null });
+      for (const [name] of approvals)
+        world.play({ kind: "signal", name: `approval:${name}`, payload: {} });
+    }
+  }
+  return assert.fail(`the run is stuck: ${JSON.stringify(world.look())}`);
+}
+
+function check(
+  property: (choose: Choose, moves: Choose, note: (fact: unknown) => void) => void,
+  numRuns: number,
+) {
+  const withStory = (shape: () => Choose, moves: () => Choose) => {
+    const story: unknown[] = [];
+    try {
+      property(shape(), moves(), (fact) => story.push(fact));
+    } catch (cause) {
+      if (cause instanceof fc.PreconditionFailure) throw cause;
+      throw new Error(story.map((fact) => JSON.stringify(fact)).join("\n"), { cause });
+    }
+  };
+  fc.assert(fc.property(choices(400), choices(200), withStory), { numRuns, reporter });
+}
+
+function reporter<Values>({ failed, seed, numRuns, errorInstance }: fc.RunDetails<Values>) {
+  if (failed) throw new Error(`Case ${numRuns} of seed ${seed} failed.`, { cause: errorInstance });
+}
+
+describe("a generated workflow", () => {
+  it("starts the jobs that the reference starts, and ends as it does, whatever is done to it", () => {
+    check((shape, choose, note) => {
+      const definition = generateWorkflow(shape, FEATURES);
+      note(definition);
+      const reference = new ReferenceWorld(definition, MODEL_INPUT);
+      const engine = new DeciderWorld(definition, MODEL_INPUT);
+      const dead: string[] = [];
+      for (let turn = 0; turn < 40; turn += 1) {
+        const sight = reference.look();
+        assert.deepEqual(engine.look(), sight);
+        const move = randomMove(choose, definition, sight, dead, turn);
+        if (move.kind === "end" && move.state === "failed") dead.push(move.job);
+        note(move);
+        assert.equal(engine.play(move), reference.play(move), "only one of them accepts the move");
+      }
+      finish(engine, definition);
+    }, CASES);
+  });
+
+  it("repeats no job and gives the same output when it fails and is retried", () => {
+    check((shape, choose, note) => {
+      const definition = { ...generateWorkflow(shape, ["crossing"]), finally: {} };
+      note(definition);
+      const smooth = new DeciderWorld(definition, MODEL_INPUT);
+      const expected = finish(smooth, definition);
+      // A child's `finally` runs at each of its ends.
+      fc.pre(
+        smooth.look().end?.state === "succeeded" &&
+          !JSON.stringify(definition.steps).includes("finally"),
+      );
+      const rough = new DeciderWorld(definition, MODEL_INPUT);
+      const succeeded = finish(rough, definition, () => choose(3) === 2);
+      while (rough.look().end?.state !== "succeeded") {
+        rough.play({ kind: "retry" });
+        succeeded.push(...finish(rough, definition, () => choose(3) === 2));
+      }
+      assert.deepEqual([succeeded.sort(), rough.look()], [expected.sort(), smooth.look()]);
+    }, CASES / 10);
+  });
+
+  it("does the same when some of its steps are wrapped in a group", () => {
+    check((shape, choose, note) => {
+      const flat = generateWorkflow(shape, FEATURES);
+      const entries = Object.entries(flat.steps);
+      const from = choose(entries.length);
+      const inner = entries.splice(from, 1 + choose(3));
+      const wrapper = ["wrapper", { steps: Object.fromEntries(inner) }] as const;
+      const wrapped = {
+        ...flat,
+        steps: Object.fromEntries(entries.toSpliced(from, 0, [...wrapper])),
+      };
+      note(wrapped);
+      const failing = choose(5);
+      const [one, other] = [flat, wrapped].map((definition) => {
+        const world = new DeciderWorld(definition, MODEL_INPUT);
+        const succeeded = finish(world, flat, (job) => job.length % 5 === failing);
+        const { states, end } = world.look();
+        return { succeeded, end, states: { ...states, wrapper: undefined } };
+      });
+      assert.deepEqual(other, one);
+    }, CASES / 10);
+  });
+
+  it("does the same when each decision may make only one change", () => {
+    check((shape, _choose, note) => {
+      const definition = generateWorkflow(shape, ["crossing", "compensate"]);
+      note(definition);
+      const [whole, portioned] = [Infinity, 1].map((changes) => {
+        const world = new DeciderWorld(definition, MODEL_INPUT, { characters: Infinity, changes });
+        return { succeeded: finish(world, definition).sort(), sight: world.look() };
+      });
+      fc.pre(whole?.sight.end?.state === "succeeded");
+      assert.deepEqual(portioned, whole);
+    }, CASES / 10);
+  });
+});
