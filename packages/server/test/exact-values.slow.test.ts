@@ -10,7 +10,9 @@ import { before, describe, it } from "node:test";
 import { createClient, createWorker, task, type Client } from "@baton/sdk";
 import { builtInTasks } from "@baton/tasks";
 
+import { memberOf } from "../src/domain/conductor/references.ts";
 import { readJson } from "../src/domain/exact-json.ts";
+import { SYSTEM_QUEUE } from "../src/domain/new-job.ts";
 import { aServer, runCli, type TestServer } from "./cli.ts";
 import { suiteCleanup } from "./suite.ts";
 import { until } from "./until.ts";
@@ -23,7 +25,7 @@ const MEMBERS = `"id":${ID},"sum":${SUM},"price":1.50`;
 const VALUE = `{${MEMBERS}}`;
 const YAML = `{ id: +${ID}, sum: 0${SUM}, price: 1.50 }`;
 
-const cleanup = suiteCleanup();
+let cleanup: ReturnType<typeof suiteCleanup>;
 let server: TestServer;
 let client: Client;
 let directory: string;
@@ -67,6 +69,24 @@ async function jobResult(answer: string): Promise<string> {
 
 async function resultOf(name: string, input: string): Promise<string> {
   return jobResult(await post("/api/v1/jobs", `{"task":"${name}","input":${input}}`));
+}
+
+async function startRun(steps: string, input = VALUE, more = ""): Promise<string> {
+  const definition = `{"name":"inline","steps":${steps}${more}}`;
+  return idIn(await post("/api/v1/runs", `{"definition":${definition},"input":${input}}`));
+}
+
+/** The output of a run, which must succeed. */
+async function runOutput(id: string): Promise<string> {
+  await until(async () => (await client.runs.get(id)).state !== "running");
+  const { state, error, output } = await client.runs.get(id);
+  assert.equal(state, "succeeded", error?.message);
+  return JSON.stringify(output);
+}
+
+function startExecution(tasks: string, output: string, input = VALUE): Promise<string> {
+  const definition = `{"name":"inline","tasks":${tasks},"outputParameters":${output}}`;
+  return post("/api/workflow", `{"name":"inline","workflowDef":${definition},"input":${input}}`);
 }
 
 /** The next task of a type, as a worker of Conductor gets it. */
@@ -140,9 +160,7 @@ const PATHS: Readonly<Record<string, () => Promise<string>>> = {
   "Conductor's input template": async () => {
     await post("/api/metadata/taskdefs", `[{"name":"filled","inputTemplate":${VALUE}}]`);
     await post("/api/v1/jobs", '{"task":"filled"}');
-    return JSON.stringify(
-      Reflect.get(Object(Object(readJson(await polled("filled")))[0]), "inputData"),
-    );
+    return JSON.stringify(memberOf(readJson(await polled("filled")), [0, "inputData"]));
   },
   "Conductor's schedule": async () => {
     await post(
@@ -156,9 +174,71 @@ const PATHS: Readonly<Record<string, () => Promise<string>>> = {
     );
     return get("/api/scheduler/schedules/timed");
   },
+  "references between steps": async () => {
+    const members = '{"id":"${a.output.id}","sum":"${a.output.sum}","price":"${a.output.price}"}';
+    const steps = `{"a":{"task":"echo","input":"\${input}"},"b":{"task":"echo","input":${members}}}`;
+    return runOutput(await startRun(steps));
+  },
+  "a text and a condition": async () => {
+    const condition = `input.id == ${ID} && input.id < ${NEXT_ID} && input.price == 1.5`;
+    return runOutput(await startRun(`{"a":{"if":"${condition}","pass":"is \${input}"}}`));
+  },
+  "a stored step's input": async () =>
+    runOutput(await startRun(`{"a":{"task":"echo","maxAttempts":3.0,"input":${VALUE}}}`, "null")),
+  "a fan-out": async () =>
+    runOutput(
+      await startRun('{"a":{"each":"${input}","task":"echo","input":"${item}"}}', `[${VALUE}]`),
+    ),
+  "a child run": async () => {
+    await put("/api/v1/workflows/child", '{"steps":{"a":{"pass":"${input}"}}}');
+    return runOutput(await startRun('{"a":{"workflow":"child","input":"${input}"}}'));
+  },
+  "a signal": async () => {
+    const id = await startRun('{"a":{"wait":{"signal":"paid"}}}', "null");
+    await post(`/api/v1/runs/${id}/signals/paid`, `{"payload":${VALUE}}`);
+    return runOutput(id);
+  },
+  "a rerun": async () => {
+    const id = await startRun('{"a":{"task":"echo"}}', "null");
+    await runOutput(id);
+    await post(`/api/v1/runs/${id}/steps/a/rerun`, `{"input":${VALUE}}`);
+    return runOutput(id);
+  },
+  "a run's variables": async () => {
+    const id = await startRun(
+      '{"a":{"set":{"kept":"${input}"}}}',
+      VALUE,
+      ',"variables":{"kept":0}',
+    );
+    await runOutput(id);
+    return JSON.stringify(memberOf(readJson(await get(`/api/v1/runs/${id}`)), ["variables"]));
+  },
+  "baton runs start --wait": async () => {
+    await put("/api/v1/workflows/same", '{"steps":{"a":{"task":"echo","input":"${input}"}}}');
+    return cli("runs", "start", "same", VALUE, "--wait");
+  },
+  "Conductor's start, poll, update and execution": async () => {
+    const tasks =
+      '[{"name":"work","taskReferenceName":"a","inputParameters":{"v":"${workflow.input}"}}]';
+    await post("/api/metadata/taskdefs", '[{"name":"work"}]');
+    const id = await startExecution(tasks, '{"v":"${a.output.v}"}');
+    const first = memberOf(readJson(await polled("work")), [0]);
+    const [taskId, outputData] = [memberOf(first, ["taskId"]), memberOf(first, ["inputData"])];
+    await post("/api/tasks", JSON.stringify({ taskId, status: "COMPLETED", outputData }));
+    await runOutput(id);
+    return JSON.stringify(memberOf(readJson(await get(`/api/workflow/${id}`)), ["output"]));
+  },
+  "Conductor's JSONPath and jq": async () => {
+    const found = `\${workflow.input.all[?(@.id == ${ID})]}`;
+    const input = `{"found":"${found}","queryExpression":".found[-1]"}`;
+    const tasks = `[{"type":"JSON_JQ_TRANSFORM","taskReferenceName":"a","inputParameters":${input}}]`;
+    const all = `{"all":[${VALUE},{"id":${NEXT_ID}}]}`;
+    return runOutput(await startExecution(tasks, '{"v":"${a.output.result}"}', all));
+  },
 };
 
 describe("numbers", () => {
+  cleanup = suiteCleanup();
   before(async () => {
     server = await aServer(cleanup);
     const { address } = server;
@@ -174,7 +254,7 @@ describe("numbers", () => {
         run: (input: object) => Object.values(input).map((one) => typeof one),
       }),
     ];
-    const worker = createWorker({ address, logger, tasks });
+    const worker = createWorker({ address, logger, tasks, queues: ["default", SYSTEM_QUEUE] });
     cleanup.after(() => worker.stop());
     await worker.start();
     directory = await mkdtemp(path.join(tmpdir(), "baton-exact-"));
@@ -194,6 +274,13 @@ describe("numbers", () => {
       assert.ok(text.includes(MEMBERS), text);
     });
   }
+
+  it("pass through steps beside text that looks like a secret", async () => {
+    const input = `[${ID},"\${secret.pay}","$\${secret.pay}","\${secret."]`;
+    const steps = '{"a":{"pass":"${input}"},"b":{"task":"echo","input":"${a.output}"}}';
+
+    assert.ok((await runOutput(await startRun(steps, input))).includes(input));
+  });
 
   it("are doubles for JavaScript handlers", async () => {
     assert.equal(await resultOf("types", VALUE), '["number","number","number"]');
