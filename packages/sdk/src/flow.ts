@@ -42,7 +42,7 @@ interface Undoable<Output, Done> {
   compensate(undo: Compensation | ((done: Done) => Compensation)): Step<Output>;
 }
 
-/** A step of `flow.each`. Its compensation runs for each item, with the item's result as `output`. */
+/** A step of `flow.each` or `flow.eachSteps`. Its compensation runs for each item, with the item's result as `output`. */
 export type EachStep<Result, Item> = Undoable<
   readonly (Result | null)[],
   {
@@ -141,7 +141,7 @@ export interface Flow {
     items: ReferenceTo<readonly Item[]>,
     steps: (flow: Flow, item: Reference<Item>, index: Reference<number>) => void,
     options?: StepOptions & StepBranchLimits,
-  ): Step<readonly unknown[]>;
+  ): EachStep<unknown, Item>;
   /** Steps that belong together, such as those that are optional together. */
   group(name: string, steps: (flow: Flow) => void, options?: StepOptions): Step;
   /**

@@ -75,7 +75,10 @@ export interface StepBranchLimits {
 export interface Compensation
   extends
     StepJobOptions,
-    Pick<StepDefinition, "task" | "script" | "jq" | "http" | "workflow" | "input"> {}
+    Pick<
+      StepDefinition,
+      "task" | "script" | "jq" | "http" | "workflow" | "workflowVersion" | "input"
+    > {}
 
 /** Has exactly one member that says what the step does: task, workflow, steps, switch, loop, wait, approval, set, end or pass. */
 export interface StepDefinition extends StepJobOptions, StepOrder, StepBranchLimits {
