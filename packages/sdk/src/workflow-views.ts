@@ -38,7 +38,7 @@ export interface RunSummary {
 }
 
 export interface Run<Output = unknown> extends RunSummary {
-  /** Of a delayed run: when its first steps start. */
+  /** When the first steps of a delayed run start; unset from then on. */
   readonly startsAt: Date | undefined;
   readonly input: unknown;
   /** Of a run that succeeded. */

@@ -659,7 +659,7 @@ export type Run = {
     readonly by: string;
     readonly reason: string | null;
   } | null;
-  /** Of a delayed run: when its first steps start. */
+  /** When the first steps of a delayed run start; unset from then on. */
   readonly startsAt: string | null;
   readonly input: unknown;
   readonly output: unknown;

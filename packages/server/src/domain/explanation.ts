@@ -207,6 +207,10 @@ export function explainRun(run: RunView, { pauses, jobHolds }: RunFacts): Explan
       since: run.startedAt,
     });
   }
+  if (run.startsAt !== undefined) {
+    const message = `A delay holds the run until ${run.startsAt.toISOString()}.`;
+    holds.push({ kind: "time_awaited", message, since: run.startedAt, until: run.startsAt });
+  }
   const active = run.steps.filter(({ state }) => state === "running");
   holds.push(...active.flatMap((step) => stepHolds(run, step, jobHolds)));
   const working = active.filter((step) => stepHolds(run, step, jobHolds).length === 0);

@@ -144,7 +144,7 @@ export const Run = Type.Object(
     startsAt: orNull(
       Type.String({
         format: "date-time",
-        description: "Of a delayed run: when its first steps start.",
+        description: "When the first steps of a delayed run start; unset from then on.",
       }),
     ),
     input: Type.Unknown(),

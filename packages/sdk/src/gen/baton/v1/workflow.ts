@@ -199,7 +199,7 @@ export interface Run {
   isWaiting: boolean;
   /** Counts from 1: a restart begins the next one. */
   generation: number;
-  /** Of a delayed run: when its first steps start. Absent in lists. */
+  /** When the first steps of a delayed run start; unset from then on. Absent in lists. */
   startsAt: Date | undefined;
 }
 
