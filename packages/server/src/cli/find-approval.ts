@@ -1,55 +1,32 @@
-/** Finds the approval that `baton runs approve` means. Those inside an `each` with steps wait in the child runs of its items. */
+/** Finds the approval that `baton runs approve` means when it names no step. */
 import type { Client } from "@baton/sdk";
 
 import { CliError } from "./failure.ts";
 
-/** The search ends when it has found so many. */
+/** Approvals that the error names; the search ends there. */
 const FOUND_MAX = 20;
 
-interface Approval {
-  readonly runId: string;
-  readonly name: string;
-  readonly sinceMs: number;
-}
-
-/**
- * The approval step with this name that has waited longest, or without a name the only one that waits.
- *
- * @throws CliError invalid_argument: no name was given, and none or several wait
- */
-export async function findApproval(
-  client: Client,
-  runId: string,
-  name: string | undefined,
-): Promise<Pick<Approval, "runId" | "name">> {
-  const found: Approval[] = [];
-  for await (const approval of waitingApprovals(client, runId)) {
-    if (name !== undefined && approval.name !== name) continue;
-    found.push(approval);
-    // Names are unique in a run.
-    if (found.length === FOUND_MAX || (name !== undefined && approval.runId === runId)) break;
+/** The name of the only approval that waits. @throws CliError invalid_argument: none or several wait */
+export async function onlyApproval(client: Client, runId: string): Promise<string> {
+  const names: string[] = [];
+  for await (const name of waitingApprovals(client, runId)) {
+    if (names.push(name) === FOUND_MAX) break;
   }
-  const [first] = found.toSorted((one, other) => one.sinceMs - other.sinceMs);
-  // When none waits, the server says why.
-  if (name !== undefined) return first ?? { runId, name };
-  if (first !== undefined && found.length === 1) return first;
-  const names = [...new Set(found.map((approval) => approval.name))].join(", ");
+  const [only] = names;
+  if (only !== undefined && names.length === 1) return only;
   const message =
-    first === undefined
+    only === undefined
       ? `No step of run ${runId} is awaiting approval.`
-      : `Several steps are awaiting approval; name one of them: ${names}.`;
+      : `Several steps are awaiting approval; name one of them: ${[...new Set(names)].join(", ")}.`;
   throw new CliError("invalid_argument", message);
 }
 
-/** Those of a run, then those of its items, oldest item first. */
-async function* waitingApprovals(client: Client, runId: string): AsyncGenerator<Approval> {
+/** Those of a run, then those in the items of its `each` steps: child runs without a workflow name. */
+async function* waitingApprovals(client: Client, runId: string): AsyncGenerator<string> {
   const running = (await client.runs.get(runId)).steps.filter(({ state }) => state === "running");
-  for (const { kind, name, startedAt } of running) {
-    if (kind === "approval") yield { runId, name, sinceMs: startedAt?.getTime() ?? 0 };
-  }
+  yield* running.filter(({ kind }) => kind === "approval").map(({ name }) => name);
   if (!running.some(({ kind, task }) => kind === "each" && task === undefined)) return;
-  const children = client.runs.list({ parentId: runId, states: ["running"] });
-  for (const { id } of (await Array.fromAsync(children)).toReversed()) {
-    yield* waitingApprovals(client, id);
+  for await (const { id, workflow } of client.runs.list({ parentId: runId, states: ["running"] })) {
+    if (workflow === "") yield* waitingApprovals(client, id);
   }
 }

@@ -96,10 +96,11 @@ export function runText(run: Run, now = new Date()): string {
 function runGraphText({ steps, startedAt, finishedAt }: Run, now: Date): string {
   const numberOf = new Map(steps.map(({ name }, number) => [name, number]));
   const lines = stepLines(
-    steps.map(({ needs, block, isFinally, kind, task }) => ({
+    steps.map(({ needs, block, isFinally, compensates, kind, task }) => ({
       needs: needs.flatMap((need) => numberOf.get(need) ?? []),
       block: block === undefined ? undefined : numberOf.get(block),
       isFinally,
+      isCompensation: compensates !== undefined,
       kind: `${kind} ${task}`,
     })),
   );

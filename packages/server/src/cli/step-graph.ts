@@ -7,6 +7,8 @@ export interface GraphStep {
   /** The step that it is in. */
   readonly block: number | undefined;
   readonly isFinally: boolean;
+  /** A compensation of the run, which counts as a `finally` step too. */
+  readonly isCompensation?: boolean;
   /** Parallel steps of the same kind may share a line. */
   readonly kind: string;
 }
@@ -18,8 +20,11 @@ export interface StepLine {
   readonly steps: readonly number[];
   /** Blocks around it. */
   readonly depth: number;
-  readonly isFinally: boolean;
+  readonly section: (typeof SECTIONS)[number];
 }
+
+/** In the order in which they run. */
+const SECTIONS = ["steps", "compensation", "finally"] as const;
 
 /** More parallel steps of the same kind than this share one line. */
 const PARALLEL_LINES_MAX = 12;
@@ -34,9 +39,12 @@ interface Node {
 /** Lines from the first step to the last, and then those of the steps for the end. */
 export function stepLines(steps: readonly GraphStep[]): readonly StepLine[] {
   const flat = flatNeeds(steps);
-  return [false, true].flatMap((isFinally) => {
-    const chosen = [...steps.keys()].filter((step) => steps[step]?.isFinally === isFinally);
-    return sectionLines(steps, flat, chosen).map((line) => ({ ...line, isFinally }));
+  const sections = steps.map(({ isFinally, isCompensation }) =>
+    isCompensation === true ? "compensation" : isFinally ? "finally" : "steps",
+  );
+  return SECTIONS.flatMap((section) => {
+    const chosen = [...steps.keys()].filter((step) => sections[step] === section);
+    return sectionLines(steps, flat, chosen).map((line) => ({ ...line, section }));
   });
 }
 
@@ -44,7 +52,7 @@ function sectionLines(
   steps: readonly GraphStep[],
   flat: readonly (readonly number[])[],
   chosen: readonly number[],
-): readonly Omit<StepLine, "isFinally">[] {
+): readonly Omit<StepLine, "section">[] {
   if (chosen.length === 0) return [];
   const depthOf = (step: number | undefined): number => {
     const block = step === undefined ? undefined : steps[step]?.block;

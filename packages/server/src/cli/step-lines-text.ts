@@ -12,6 +12,12 @@ export interface StepCells {
   readonly cells: readonly Cell[];
 }
 
+const TITLES = {
+  steps: undefined,
+  compensation: "after a failure, cancel or timeout",
+  finally: "at the end",
+};
+
 const GAP = 2;
 const CELL_CHARACTERS_MAX = 60;
 
@@ -45,8 +51,8 @@ export function stepLinesText(
         return (style === undefined || cell === "" ? cell : paint(style, cell)) + space;
       })
       .join("");
-    const isFirstOfEnd = line.isFinally && lines[index - 1]?.isFinally !== true;
-    return [...(isFirstOfEnd ? ["", paint("dim", "at the end")] : []), (drawn + text).trimEnd()];
+    const title = line.section === lines[index - 1]?.section ? undefined : TITLES[line.section];
+    return [...(title === undefined ? [] : ["", paint("dim", title)]), (drawn + text).trimEnd()];
   });
   const heads = head.map((title, at) => title.padEnd((widths[at] ?? 0) + GAP)).join("");
   return [" ".repeat(graphWidth) + paint("bold", heads.trimEnd()), ...texts].join("\n");

@@ -51,9 +51,11 @@ function addSteps(
     const isFinally = around?.isFinally ?? number >= program.finallyFrom;
     const block = step.block === undefined ? around?.block : places[step.block];
     const kind = `${step.action.kind} ${whatCell(step)[0]}`;
+    const isCompensation = around === undefined && step.compensates !== undefined;
     // Numbers of the program until all places are known.
-    steps.push({ step, needs: step.needs ?? [], block, isFinally, kind });
-    const part = partOf(step.action, parts);
+    steps.push({ step, needs: step.needs ?? [], block, isFinally, isCompensation, kind });
+    // The compensation of an `each` with steps runs those of its part, which is shown already.
+    const part = step.compensates === undefined ? partOf(step.action, parts) : undefined;
     if (part !== undefined) addSteps(steps, part, parts, { block: place, isFinally });
   }
   for (const place of places) {
@@ -118,6 +120,9 @@ function waitText(action: Extract<StepAction, { kind: "wait" }>): string {
 }
 
 function whenCell(step: Step): Cell {
+  if (step.compensates !== undefined) {
+    return [`undoes ${step.name.replace(/\.compensate$/, "")}`, "dim"];
+  }
   const conditions = [
     step.case === undefined ? undefined : `case ${step.case}`,
     step.when === "failed" ? "when one before it failed" : undefined,

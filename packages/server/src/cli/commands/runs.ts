@@ -4,7 +4,7 @@ import { Command, Option } from "commander";
 
 import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
 import { CliError } from "../failure.ts";
-import { findApproval } from "../find-approval.ts";
+import { onlyApproval } from "../find-approval.ts";
 import { decodeUtf8, readInput, STDIN } from "../input.ts";
 import { parseJsonText } from "../json-text.ts";
 import { parseChoices, parseDuration, parseInstant, parseInteger } from "../option-values.ts";
@@ -293,13 +293,10 @@ function approveCommand(): Command {
     .action(async (run: string, step: string | undefined, flags: ApproveFlags) => {
       const isApproved = flags.reject !== true;
       await useClient(flags, async (client) => {
-        const { runId, name } = await findApproval(client, run, step);
-        await client.runs.approve(runId, name, { isApproved, comment: flags.comment });
-        if (flags.json) return writeJson({ runId, step: name, isApproved });
-        const where = runId === run ? "" : ` of run ${runId}`;
-        await writeLine(
-          `Step ${printable(name)}${where} is ${isApproved ? "approved" : "rejected"}.`,
-        );
+        const name = step ?? (await onlyApproval(client, run));
+        await client.runs.approve(run, name, { isApproved, comment: flags.comment });
+        if (flags.json) return writeJson({ runId: run, step: name, isApproved });
+        await writeLine(`Step ${printable(name)} is ${isApproved ? "approved" : "rejected"}.`);
       });
     });
 }

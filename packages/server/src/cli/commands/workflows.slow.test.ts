@@ -9,6 +9,7 @@ import { createWorker, task, type WorkerLogger } from "@baton/sdk";
 
 import { aServer, runCli, type CliOptions, type CliResult } from "../../../test/cli.ts";
 import { suiteCleanup } from "../../../test/suite.ts";
+import { until } from "../../../test/until.ts";
 
 const ORDER = `
 name: order
@@ -65,6 +66,36 @@ describe("baton workflows", () => {
 
     assert.equal(exitCode, 0);
     assert.match(stderr, /No connected worker has the task unheard-of\./);
+  });
+
+  const start = async (definition: string, ...more: readonly string[]): Promise<string> => {
+    const file = join(folder, "once.yaml");
+    await writeFile(file, definition);
+    return (await baton(["runs", "start", file, ...more])).stdout.trim();
+  };
+
+  it("approves the steps that wait inside the items of a list", async () => {
+    const inner = "{ each: [1, 2], steps: { check: { approval: {} } } }";
+    const id = await start(`name: w\nsteps: { all: { each: [1], steps: { inner: ${inner} } } }`);
+    const approve = (...step: readonly string[]) => baton(["runs", "approve", id, ...step]);
+    await until(async () => /Several steps/.test((await approve()).stderr));
+
+    const [named, only] = [await approve("check"), await approve()];
+
+    assert.deepEqual([named.stdout, only.stdout], Array(2).fill("Step check is approved.\n"));
+    assert.equal((await baton(["runs", "watch", id])).exitCode, 0);
+  });
+
+  it("shows a delay and a compensation", async () => {
+    const input = "name: w\nsteps: { pay: { task: double, compensate: { task: refund } } }";
+    const id = await start(input, "--run-at", "2100-01-01T00:00:00Z");
+
+    const status = await baton(["runs", "status", id]);
+    const graph = await baton(["workflows", "graph", join(folder, "once.yaml")]);
+
+    assert.match(status.stdout, /delayed until +2100-01-01T00:00:00.000Z/);
+    assert.match(status.stdout, /pay\.compensate +pending/);
+    assert.match(graph.stdout, /pay\.compensate +refund +undoes pay/);
   });
 
   it("applies a file, and runs it to its end", async () => {
