@@ -132,6 +132,43 @@ describe("runs in the dashboard", { skip: whyNoBrowser() }, () => {
     await page.getByText('"comment": "Checked with Ada"').waitFor();
   });
 
+  it("approves the steps that wait inside the items of a list", async (test) => {
+    const inner = { check: { approval: {} }, ship: { pass: "${item}", needs: "check" } };
+    const steps = { all: { each: "${input}", steps: inner } };
+    const page = await visit(test, `/ui/runs/${await start(steps, ["tea", "cup"])}`);
+
+    for (const item of ["tea", "cup"]) {
+      const row = page.getByRole("listitem").filter({ hasText: item });
+      await row.getByRole("button", { name: "Approve", exact: true }).click();
+      await page.getByRole("dialog").getByRole("button", { name: "Approve" }).click();
+      await row.waitFor({ state: "detached" });
+    }
+
+    await heading(page, "order", "succeeded");
+  });
+
+  it("shows compensations apart from the other steps", async (test) => {
+    const id = await start({
+      pay: { task: "echo", compensate: { task: "echo", input: "${pay.output}" } },
+      ship: { task: "charge", needs: "pay" },
+    });
+    const page = await visit(test, `/ui/runs/${id}?view=graph`);
+
+    await heading(page, "order", "failed");
+    await page.getByText("After a failure, cancel or timeout").waitFor();
+    await page.getByRole("button", { name: "pay.compensate" }).click();
+    await page.getByRole("complementary").getByText("echo, undoes pay").waitFor();
+  });
+
+  it("says when a delayed run starts", async (test) => {
+    const definition = { name: "later", steps: { only: { pass: 1 } } };
+    const { id } = await baton.client.runs.start({ definition }, null, { delayMs: 3_600_000 });
+
+    const page = await visit(test, `/ui/runs/${id}`);
+
+    await page.getByText("A delay holds the run.").waitFor();
+  });
+
   it("pauses a run, sends it a signal, resumes it, and restarts it", async (test) => {
     const id = await start({
       paid: { wait: { signal: "paid" } },

@@ -28,6 +28,19 @@ describe("criticalPath", () => {
     assert.deepEqual([...criticalPath(tree, 45).names], ["unlock", "inner", "first"]);
   });
 
+  it("leads through the compensations in the order in which they ran", () => {
+    const tree = stepTree([
+      aStep("ship", { from: 0, to: 10 }),
+      aStep("unlock", { from: 30, to: 40, isFinally: true }),
+      aStep("a.compensate", { from: 20, to: 30, isFinally: true, compensates: "a" }),
+      aStep("b.compensate", { from: 10, to: 20, isFinally: true, compensates: "b" }),
+    ]);
+
+    const { names } = criticalPath(tree, 40);
+
+    assert.deepEqual([...names], ["unlock", "a.compensate", "b.compensate", "ship"]);
+  });
+
   it("tells waiting from work", () => {
     const jobStartedAt = new Date(30).toISOString();
     const tree = stepTree([

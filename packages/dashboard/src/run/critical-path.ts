@@ -1,6 +1,6 @@
 /** The chain of steps that decided how long a run took: to make it faster, make one of these faster. */
 import type { RunStep } from "../gen/api.ts";
-import { isBlock, isWait, type StepTree } from "./step-tree.ts";
+import { isBlock, isWait, phaseOf, type StepTree } from "./step-tree.ts";
 
 export interface CriticalPath {
   readonly names: ReadonlySet<string>;
@@ -30,7 +30,10 @@ export function criticalPath(tree: StepTree, nowMs: number): CriticalPath {
     const block = step.block === null ? undefined : tree.byName.get(step.block);
     if (block !== undefined) return before(block);
     if (!step.isFinally) return undefined;
-    return last((tree.inside.get(undefined) ?? []).filter(({ isFinally }) => !isFinally));
+    // Compensations run one at a time.
+    const isEarlier = (other: RunStep): boolean =>
+      phaseOf(other) < phaseOf(step) || (other.compensates !== null && endOf(other) < endOf(step));
+    return last((tree.inside.get(undefined) ?? []).filter(isEarlier));
   };
   const names = new Set<string>();
   let queuedMs = 0;

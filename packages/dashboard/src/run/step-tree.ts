@@ -10,7 +10,8 @@ export interface StepTree {
   readonly depths: ReadonlyMap<string, number>;
 }
 
-export function stepTree(steps: readonly RunStep[]): StepTree {
+export function stepTree(given: readonly RunStep[]): StepTree {
+  const steps = given.toSorted((one, other) => phaseOf(one) - phaseOf(other));
   const byName = new Map(steps.map((step) => [step.name, step]));
   const inside = new Map<string | undefined, RunStep[]>();
   const depths = new Map<string, number>();
@@ -23,6 +24,11 @@ export function stepTree(steps: readonly RunStep[]): StepTree {
     depths.set(step.name, block === undefined ? 0 : (depths.get(block) ?? 0) + 1);
   }
   return { steps, byName, inside, depths };
+}
+
+/** In the order in which they run: 0 for ordinary steps, 1 for compensations, 2 for `finally`. */
+export function phaseOf({ isFinally, compensates }: RunStep): number {
+  return compensates === null ? (isFinally ? 2 : 0) : 1;
 }
 
 /** Steps that contain others. */

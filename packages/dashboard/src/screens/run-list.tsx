@@ -40,7 +40,7 @@ function RunRow({ run }: { readonly run: RunEntry }) {
       </td>
       <td className={styles.workflowCell}>
         <Link to="/runs/$id" params={{ id: run.id }} className={table.rowLink} data-row>
-          {visibleText(run.workflow)}
+          {nameOf(run)}
         </Link>
         {run.workflowVersion !== null && (
           <span className={styles.version}> v{run.workflowVersion}</span>
@@ -57,6 +57,11 @@ function RunRow({ run }: { readonly run: RunEntry }) {
       </td>
     </tr>
   );
+}
+
+/** The child run for an item of a list has no workflow of its own. */
+export function nameOf({ workflow }: Pick<RunEntry, "workflow">): string {
+  return workflow === "" ? "Item of a run" : visibleText(workflow);
 }
 
 /** A pause, and the wait for a place among runs with the same key, matter more than that a run is not over. */

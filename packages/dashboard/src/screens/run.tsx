@@ -17,7 +17,7 @@ import { KeptUntil } from "./kept-until.tsx";
 import { RunHolds } from "./holds.tsx";
 import { RunActions } from "./run-actions.tsx";
 import { Decisions } from "./run-decisions.tsx";
-import { stateOf } from "./run-list.tsx";
+import { nameOf, stateOf } from "./run-list.tsx";
 import { RunPanel } from "./run-panel.tsx";
 import { StepFilter, useShownSteps } from "./step-filter.tsx";
 import { StepTable } from "./step-table.tsx";
@@ -37,7 +37,7 @@ export function RunScreen() {
   const { run } = data;
   return (
     <Page
-      title={visibleText(run.workflow)}
+      title={nameOf(run)}
       above={<Link to="/runs">Runs</Link>}
       beside={<StateMark state={stateOf(run)} />}
       actions={<RunActions details={data} />}
@@ -66,6 +66,11 @@ function Facts({ run }: { readonly run: Run }) {
       <span>
         started <ExactTime at={run.startedAt} />
       </span>
+      {run.startsAt !== null && (
+        <span>
+          delayed until <ExactTime at={run.startsAt} />
+        </span>
+      )}
       <span>
         {run.finishedAt === null ? "runs for" : "took"}{" "}
         <Took from={run.startedAt} to={run.finishedAt} />
@@ -102,15 +107,6 @@ function Trouble({ run }: { readonly run: Run }) {
       </Note>
     );
   }
-  if (run.state === "running" && run.startsAt !== null && steps.every(isPending)) {
-    return (
-      <Note look="plain" title="Delayed">
-        <p>
-          Its first steps start at <ExactTime at={run.startsAt} />.
-        </p>
-      </Note>
-    );
-  }
   if (run.isWaiting) {
     return (
       <Note look="plain" title="Waits for its turn">
@@ -136,10 +132,6 @@ function Trouble({ run }: { readonly run: Run }) {
   );
 }
 
-function isPending({ state }: RunStep): boolean {
-  return state === "pending";
-}
-
 const VIEW_LOOKS: Readonly<
   Record<(typeof RUN_VIEWS)[number], { readonly name: string; readonly icon: LucideIcon }>
 > = {
@@ -154,7 +146,7 @@ function Views({ details }: { readonly details: RunDetails }) {
   const navigate = useNavigate({ from: "/runs/$id" });
   const { view = "time", step: selected } = search;
   const tree = useMemo(() => stepTree(run.steps), [run.steps]);
-  const shown = useShownSteps(run.steps, search);
+  const shown = useShownSteps(tree.steps, search);
   // Each selection is a step of the browser's history; each letter of a search is not.
   const change = (next: RunView, replace = false) =>
     void navigate({ search: next, replace, resetScroll: false });

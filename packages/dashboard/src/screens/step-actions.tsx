@@ -18,6 +18,11 @@ export function StepActions({ runId, step }: { readonly runId: string; readonly 
   const { state, signal } = step;
   const name = visibleText(step.name);
   const isRunning = state === "running";
+  // A compensation is repeated by a retry of its run.
+  const isCompensation = step.compensates !== null;
+  const canSkip = isCompensation
+    ? state === "failed" || state === "cancelled"
+    : state !== "succeeded" && state !== "skipped";
   const close = () => setAsked(undefined);
   return (
     <>
@@ -32,13 +37,13 @@ export function StepActions({ runId, step }: { readonly runId: string; readonly 
           Send the signal
         </Button>
       )}
-      {step.startedAt !== null && !isRunning && (
+      {step.startedAt !== null && !isRunning && !isCompensation && (
         <Button needs="runs:change" onClick={() => setAsked("rerun")} disabled={isPending}>
           <StepForward size={16} aria-hidden="true" />
           Run again from here
         </Button>
       )}
-      {state !== "succeeded" && state !== "skipped" && (
+      {canSkip && (
         <Button needs="runs:change" onClick={() => setAsked("skip")} disabled={isPending}>
           <SkipForward size={16} aria-hidden="true" />
           Skip
@@ -57,7 +62,11 @@ export function StepActions({ runId, step }: { readonly runId: string; readonly 
       {asked === "skip" && (
         <ChangeDialog
           title={`Skip ${name}?`}
-          consequence={`The run continues as if ${name} had succeeded without an output.${isRunning ? " What it runs is stopped." : ""}`}
+          consequence={
+            isCompensation
+              ? "This records that you have undone the step by hand."
+              : `The run continues as if ${name} had succeeded without an output.${isRunning ? " What it runs is stopped." : ""}`
+          }
           action="Skip the step"
           isDanger={isRunning}
           onClose={close}
