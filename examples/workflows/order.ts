@@ -1,14 +1,14 @@
 /**
- * An order from its check to its parcels: a fork and a join, a step for each item, a decision by a person, and what to do when
- * something fails.
+ * An order from its check to its parcels: a fork and a join, a step for each item, a decision by a person, and a refund when
+ * the run fails, is cancelled or times out after the charge.
  *
  *     npx baton worker --tasks ./examples/workflows/order.ts
  *     npx baton workflows graph order
  *     npx baton runs start order '{"id": "A1", "items": [{"sku": "tea", "cents": 900}]}' --wait
  *
- * An order of more than 100 euros waits for an approval, or for this command, which goes on without one:
+ * An order of more than 100 euros waits for an approval:
  *
- *     npx baton runs skip RUN approve
+ *     npx baton runs approve RUN
  */
 import { task, text, workflow } from "@baton/sdk";
 import { z } from "zod";
@@ -34,6 +34,12 @@ export const printLabel = task({
   run: ({ order, sku }) => `${order}/${sku}`,
 });
 
+export const ship = task({
+  name: "order.ship",
+  input: z.object({ payment: z.string(), labels: z.array(z.string().nullable()).readonly() }),
+  run: (parcel) => parcel,
+});
+
 export const refund = task({
   name: "order.refund",
   input: z.object({ payment: z.string() }),
@@ -54,6 +60,7 @@ export const order = workflow({
       { order: input.id, cents: check.output.cents },
       { needs: { approve }, maxAttempts: 5 },
     );
+    pay.compensate(refund, { payment: pay.output.payment }, { maxAttempts: 10 });
     // It does not wait for the payment.
     const labels = flow.each(
       "labels",
@@ -62,13 +69,6 @@ export const order = workflow({
       (item) => ({ order: input.id, sku: item.sku }),
       { needs: { check }, parallelMax: 10 },
     );
-    // Runs only when one of both failed, and has paid before.
-    flow.task(
-      "refund",
-      refund,
-      { payment: pay.output.payment },
-      { needs: { pay, labels }, when: "failed", if: text`${pay.state} == "succeeded"` },
-    );
-    return flow.pass("parcel", { payment: pay.output.payment, labels: labels.output }).output;
+    return flow.task("ship", ship, { payment: pay.output.payment, labels: labels.output }).output;
   },
 });

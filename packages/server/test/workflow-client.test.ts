@@ -12,6 +12,7 @@ import {
   type WorkerLogger,
   type WorkerOptions,
 } from "@baton/sdk";
+import { z } from "zod";
 
 import * as example from "../../../examples/workflows/order.ts";
 
@@ -160,9 +161,51 @@ describe("a client", () => {
     assert.deepEqual([old.version, old.isNew], [2, false]);
   });
 
+  it("gives steps the input with its defaults, as its validator normalises it", async (t) => {
+    const { mock } = t.mock.method(process, "emitWarning", () => undefined);
+    const input = z.object({
+      id: z
+        .string()
+        .trim()
+        .refine((id) => id !== "A1", "not A1"),
+      currency: z.string().default("EUR"),
+    });
+    const tidy = workflow({
+      name: "tidy",
+      input,
+      steps: (flow, run) => flow.pass("a", run.input).output,
+    });
+    const cents = workflow({
+      name: "cents",
+      input: z.number().transform((euros) => euros * 100),
+      steps: (flow, run) => flow.pass("a", run.input).output,
+    });
+
+    const tidied = await client.runs.start(tidy, { id: " A2 " });
+    const untouched = await client.runs.start(cents, 5);
+
+    assert.deepEqual(await tidied.result(), { id: "A2", currency: "EUR" });
+    await assert.rejects(client.runs.start(tidy, { id: " A1" }), { message: /not A1/ });
+    assert.equal(await untouched.result(), 5);
+    assert.match(String(mock.calls.at(-1)?.arguments[0]), /before the validator's transform/);
+  });
+
+  it("has the schedules of a worker's workflows", async () => {
+    const nightly = workflow({
+      name: "nightly",
+      steps: (flow, { input }) => flow.pass("a", input).output,
+    }).schedule({ cron: "30 0 * * *", timeZone: "Europe/Berlin", input: "${tick.localDate}" });
+    await connect({ tasks: [task({ name: "idle", run: () => 1 })], workflows: [nightly] });
+    await until(async () => (await Array.fromAsync(client.schedules.list())).length > 0);
+
+    const { id } = await client.schedules.run("nightly");
+
+    assert.match(String((await client.runs.wait(id)).output), /^\d{4}-\d\d-\d\d$/);
+  });
+
   it("runs the example of an order", async () => {
-    const { order, checkOrder, charge, printLabel, refund } = example;
-    await connect({ tasks: [checkOrder, charge, printLabel, refund], workflows: [order] });
+    const { order, checkOrder, charge, printLabel, ship, refund } = example;
+    await connect({ tasks: [checkOrder, charge, printLabel, ship, refund], workflows: [order] });
     const items = [
       { sku: "tea", cents: 900 },
       { sku: "cup", cents: 1_200 },
