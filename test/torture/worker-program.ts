@@ -7,6 +7,7 @@ import { createWorker } from "@baton/sdk";
 import { onParentExit } from "../../packages/server/src/cli/parent.ts";
 import { JournalWriter } from "../../packages/server/src/cli/torture/journal.ts";
 import { loadTask } from "../../packages/server/src/cli/torture/load-task.ts";
+import { modelTask } from "../../packages/server/src/cli/torture/model-task.ts";
 import type { WorkerProgramInput } from "./worker-process.ts";
 
 const input: WorkerProgramInput = JSON.parse(process.argv[2] ?? "{}");
@@ -17,7 +18,7 @@ const worker = createWorker({
   name: input.name,
   slots: input.slots,
   ...(input.leaseMs !== undefined && { leaseMs: input.leaseMs }),
-  tasks: [loadTask(journal)],
+  tasks: [loadTask(journal), modelTask(journal, input.journals)],
   logger: {
     debug: (message, fields) => tell("debug", message, fields),
     info: (message, fields) => tell("info", message, fields),

@@ -49,12 +49,12 @@ export class JournalWriter {
 
 /** Follows the journals of a directory. */
 export class JournalReader {
-  readonly #directory: string;
+  readonly directory: string;
   readonly #files = new Map<string, { readonly file: number; rest: string }>();
   readonly #buffer = Buffer.alloc(1024 * 1024);
 
   constructor(directory: string) {
-    this.#directory = directory;
+    this.directory = directory;
   }
 
   /** What was written since the last call; of each process in its order. */
@@ -62,7 +62,7 @@ export class JournalReader {
     const entries: JournalEntry[] = [];
     for (const name of this.#names()) {
       const journal = this.#files.get(name) ?? {
-        file: openSync(path.join(this.#directory, name), "r"),
+        file: openSync(path.join(this.directory, name), "r"),
         rest: "",
       };
       this.#files.set(name, journal);
@@ -83,8 +83,8 @@ export class JournalReader {
   }
 
   #names(): string[] {
-    if (!existsSync(this.#directory)) return [];
-    return readdirSync(this.#directory).filter((name) => name.endsWith(".journal"));
+    if (!existsSync(this.directory)) return [];
+    return readdirSync(this.directory).filter((name) => name.endsWith(".journal"));
   }
 }
 

@@ -18,7 +18,7 @@ export interface LoadInput {
   readonly isFailingOften?: boolean;
   /** Jobs with one key share a limit. */
   readonly limitKey?: string;
-  /** Of a job of a workflow: `run/step`, and `/branch` where the step has several jobs. */
+  /** Of a job of a workflow: `run/step`. */
   readonly place?: string;
 }
 

@@ -1,4 +1,4 @@
-/** Runs of every shape, and what each shape must have done in the end. */
+/** Runs with what generated workflows lack: timers, limits, `finally` after a cancel, and `onFailure`. Each shape says what it must do. */
 import type { Client, StartRunOptions, WorkflowDefinition } from "@baton/sdk";
 
 import { LOAD_TASK, type LoadInput } from "./load-job.ts";
@@ -19,78 +19,18 @@ export interface RunShape {
 export const LIMIT = 2;
 const LIMIT_KEYS = 3;
 
-/** @param place the step, and what tells apart its jobs */
-const work = (place: string, different: Partial<LoadInput> = {}) => ({
+const work = (step: string, different: Partial<LoadInput> = {}) => ({
   task: LOAD_TASK,
   input: {
     number: 1,
     durationMs: 5,
     isFailingOnce: false,
-    place: `\${run.id}/${place}`,
+    place: `\${run.id}/${step}`,
     ...different,
   },
 });
 
-const CHAIN = { first: work("first"), second: { ...work("second"), needs: "first" } };
-const CHAIN_JOBS = { first: 1, second: 1 };
-const CHAIN_ORDER = [["first", "second"]] as const;
-
 export const SHAPES: Readonly<Record<string, RunShape>> = {
-  "torture-chain": {
-    definition: {
-      name: "torture-chain",
-      steps: { ...CHAIN, third: { ...work("third", { isFailingOnce: true }), needs: "second" } },
-    },
-    outcome: "succeeded",
-    jobs: { ...CHAIN_JOBS, third: 1 },
-    order: [...CHAIN_ORDER, ["second", "third"]],
-  },
-  "torture-fork": {
-    definition: {
-      name: "torture-fork",
-      steps: {
-        split: work("split"),
-        parts: { ...work("parts/${index}"), each: [1, 2, 3, 4, 5], parallelMax: 3, needs: "split" },
-        side: { ...work("side", { durationMs: 50 }), needs: "split" },
-        join: { ...work("join"), needs: ["parts", "side"] },
-      },
-    },
-    outcome: "succeeded",
-    jobs: { split: 1, parts: 5, side: 1, join: 1 },
-    order: [
-      ["split", "parts"],
-      ["split", "side"],
-      ["parts", "join"],
-      ["side", "join"],
-    ],
-  },
-  "torture-loop": {
-    definition: {
-      name: "torture-loop",
-      steps: {
-        again: { loop: { items: [1, 2, 3] }, steps: { turn: work("turn/${again.iteration}") } },
-        after: { ...work("after"), needs: "again" },
-      },
-    },
-    outcome: "succeeded",
-    jobs: { turn: 3, after: 1 },
-    order: [["turn", "after"]],
-  },
-  "torture-parent": {
-    definition: {
-      name: "torture-parent",
-      steps: {
-        before: work("before"),
-        one: { workflow: "torture-chain", needs: "before" },
-        many: { workflow: "torture-fork", each: [1, 2], needs: "before" },
-        after: { ...work("after"), needs: ["one", "many"] },
-      },
-    },
-    outcome: "succeeded",
-    jobs: { before: 1, after: 1 },
-    order: [["before", "after"]],
-    childCount: 3,
-  },
   "torture-waits": {
     definition: {
       name: "torture-waits",
@@ -98,7 +38,7 @@ export const SHAPES: Readonly<Record<string, RunShape>> = {
         before: work("before"),
         pause: { wait: { forMs: 700 }, needs: "before" },
         signal: { wait: { signal: "go" }, needs: "pause" },
-        after: { ...work("after"), needs: "signal" },
+        after: { ...work("after", { isFailingOnce: true }), needs: "signal" },
       },
     },
     outcome: "succeeded",
@@ -106,10 +46,13 @@ export const SHAPES: Readonly<Record<string, RunShape>> = {
     order: [["before", "after"]],
   },
   "torture-limited": {
-    definition: { name: "torture-limited", steps: CHAIN },
+    definition: {
+      name: "torture-limited",
+      steps: { first: work("first"), second: { ...work("second"), needs: "first" } },
+    },
     outcome: "succeeded",
-    jobs: CHAIN_JOBS,
-    order: CHAIN_ORDER,
+    jobs: { first: 1, second: 1 },
+    order: [["first", "second"]],
   },
   "torture-cancelled": {
     definition: {
@@ -154,23 +97,14 @@ export const SHAPES: Readonly<Record<string, RunShape>> = {
 };
 
 /** Those that the load starts; the others are started by these. */
-const STARTED = [
-  "torture-chain",
-  "torture-fork",
-  "torture-loop",
-  "torture-parent",
-  "torture-waits",
-  "torture-limited",
-  "torture-cancelled",
-  "torture-failing",
-];
+const STARTED = ["torture-waits", "torture-limited", "torture-cancelled", "torture-failing"];
 
 /** The shape and the options of a run, from its number alone. */
 export function loadRun(number: number): {
   readonly workflow: string;
   readonly options: StartRunOptions;
 } {
-  const workflow = STARTED[number % STARTED.length] ?? "torture-chain";
+  const workflow = STARTED[number % STARTED.length] ?? "torture-waits";
   if (workflow !== "torture-limited") {
     return { workflow, options: number % 2 === 0 ? { idempotencyKey: `run ${number}` } : {} };
   }

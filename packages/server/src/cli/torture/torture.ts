@@ -16,6 +16,7 @@ import { Interventions } from "./interventions.ts";
 import type { JournalReader } from "./journal.ts";
 import { Load } from "./load.ts";
 import { PAUSED_TASK, PERMITS, TICK_TASK } from "./load-job.ts";
+import { driveModelRuns } from "./model-runs.ts";
 import { ANY_PID, ledgerUntil, recordedAttempts, recordedJobs } from "./recorded.ts";
 import { runFaults } from "./run-faults.ts";
 import { tickFaults } from "./tick-faults.ts";
@@ -61,10 +62,11 @@ const TICK_MS = 1_000;
 const SCHEDULES = 5;
 /** Among this number of jobs there is one that is cancelled, one that dies, one with a limit, and one whose queue is paused. */
 const JOBS_PER_INTERVENTION = 10;
-const JOBS_PER_RUN = 20;
+const JOBS_PER_RUN = 40;
 /** Limits let only a few of these run at a time. More would not end in time, and look as if they were stuck. */
 const INTERVENTIONS_PER_SECOND_MAX = 5;
-const RUNS_PER_SECOND_MAX = 5;
+const RUNS_PER_SECOND_MAX = 3;
+const GENERATED_RUNS_AT_ONCE_MAX = 10;
 
 /** @throws Error when no fault is possible */
 export async function torture(options: TortureOptions): Promise<Verdict> {
@@ -88,12 +90,26 @@ export async function torture(options: TortureOptions): Promise<Verdict> {
   await runs.start();
   load.start();
   others.start();
+  let isHurting = true;
+  const stuck = new AbortController();
+  const generated = driveModelRuns({
+    client,
+    failures: runs.failures,
+    directory: journals.directory,
+    seed,
+    tag,
+    concurrency: Math.min(Math.ceil(ratePerSecond / 10), GENERATED_RUNS_AT_ONCE_MAX),
+    hasMore: () => isHurting,
+    signal: stuck.signal,
+  });
   let faultCount: number;
   try {
     faultCount = await hurt(faults, options);
   } finally {
+    isHurting = false;
+    setTimeout(() => stuck.abort(), QUIET_MS_MAX).unref();
     say("waiting until every call is answered");
-    await Promise.all([load.stop(), others.stop(), runs.stop()]);
+    await Promise.all([load.stop(), others.stop(), runs.stop(), generated]);
   }
   say("waiting until everything has ended");
   await untilQuiet(client, tag, say, async () => {
@@ -114,6 +130,7 @@ export async function torture(options: TortureOptions): Promise<Verdict> {
   const journal = withoutHaltedTime(journals.read(), halts, LEASE_MS);
   say("reading the runs");
   const recordedRuns = await runs.recorded(journal);
+  const model = await generated;
   say("checking the history");
   const acknowledged = [...load.acknowledged, ...others.acknowledged];
   const ofRuns = new Set(
@@ -142,11 +159,12 @@ export async function torture(options: TortureOptions): Promise<Verdict> {
       ...limitFaults(times, new Map(keys), PERMITS),
       ...pauseFaults(times, ofPausable, others.pauses),
       ...runFaults(recordedRuns, runs.accepted, journal),
+      ...model.violations,
       ...ledgers.flatMap((ticks, index) => tickFaults(`tick ${index}`, ticks, TICK_MS)),
     ],
     acceptedCount: new Set(acknowledged.map(({ jobId }) => jobId)).size,
     attemptCount: attempts.length,
-    runCount: recordedRuns.runs.length,
+    runCount: recordedRuns.runs.length + model.runCount,
     tickCount: ledgers.flat().length,
     faultCount,
     failures: load.failures,

@@ -1,4 +1,4 @@
-/** Starts runs of every shape, does what people must do for them, and tells in the end what became of them. */
+/** Starts runs of the shapes in run-load.ts, does what people must do for them, and tells in the end what became of them. */
 import { setTimeout as sleep } from "node:timers/promises";
 
 import type { Client, RunSummary } from "@baton/sdk";
@@ -120,7 +120,7 @@ export class TorturedRuns {
   }
 }
 
-/** Each job that began, with its place: `run/step`, or `run/step/branch`. */
+/** Each job that began, with its place: `run/step`. */
 function stepJobs(journal: readonly JournalEntry[]): readonly RecordedStepJob[] {
   const jobs = new Map<string, RecordedStepJob>();
   for (const { kind, jobId, place } of journal) {
