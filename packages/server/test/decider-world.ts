@@ -242,6 +242,8 @@ export class DeciderWorld implements World {
     if (child.end === undefined) return;
     if (earlier?.order === "continued" && child.end.state === "succeeded") return report(child);
     child.end = undefined;
+    // Reopening deletes its timers, but anything else can reach it before the command.
+    child.mailbox.splice(0, Infinity, { kind: "woken" });
     child.mailbox.push({ kind: earlier?.order ?? "continued" });
   }
 

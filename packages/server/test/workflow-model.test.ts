@@ -14,7 +14,7 @@ import type { Move, Sight } from "../src/cli/torture/model/world.ts";
 import type { StepDefinition, WorkflowDefinition } from "../src/domain/workflow/definition.ts";
 import { DeciderWorld } from "./decider-world.ts";
 
-const CASES = Number(process.env["BATON_TEST_CASES"] || 300);
+const CASES = Number(process.env["BATON_TEST_CASES"] || 5_000);
 
 /** A sequence of choices. It shrinks towards few and small ones, which are the simplest. */
 const choices = (length: number) =>
@@ -152,7 +152,8 @@ describe("a generated workflow", () => {
       const reference = new ReferenceWorld(definition, MODEL_INPUT);
       const engine = new DeciderWorld(definition, MODEL_INPUT);
       const dead: string[] = [];
-      for (let turn = 0; turn < 40; turn += 1) {
+      const turns = 10 + choose(30);
+      for (let turn = 0; turn < turns; turn += 1) {
         const sight = reference.look();
         assert.deepEqual(engine.look(), sight);
         const move = randomMove(choose, definition, sight, dead, turn);

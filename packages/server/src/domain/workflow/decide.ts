@@ -11,6 +11,7 @@ import { advanceStep } from "./decider/advance-step.ts";
 import { attemptTimedOut, nextAttempt } from "./decider/attempts.ts";
 import { cancel, repair, restart } from "./decider/commands.ts";
 import { undoAll } from "./decider/compensate.ts";
+import { countRunning } from "./decider/count-running.ts";
 import { RunDraft } from "./decider/run-draft.ts";
 import { UnknownValue } from "./decider/run-values.ts";
 import { handed, signalled, waitingFor, waitOver } from "./decider/wait.ts";
@@ -26,6 +27,9 @@ import {
 } from "./decision.ts";
 import type { Program } from "./program.ts";
 import { readState, startsAtMs, StepStates, type RunState } from "./run-state.ts";
+
+/** What is no command. */
+const NEWS: ReadonlySet<Happening["kind"]> = new Set(["started", "woken", "resumed", "ended", "due", "signalled", "handed"]);
 
 /**
  * @param state is changed and becomes that of the answer, unless the answer is that values are needed
@@ -45,7 +49,9 @@ export function decide(
   const run = new RunDraft(program, facts, draft, known);
   try {
     for (const happening of happenings) take(run, happening);
-    goOn(run);
+    const isIdle = run.spent().changes === 0 && happenings.every(({ kind }) => NEWS.has(kind));
+    if (draft.isClosed !== true || !isIdle) goOn(run);
+    draft.running = countRunning(run);
     return run.result();
   } catch (error) {
     if (error instanceof UnknownValue) return { kind: "needs", values: error.refs };
@@ -128,6 +134,7 @@ function timerDue(run: RunDraft, packed: number, what: TimerKind): void {
 }
 
 function goOn(run: RunDraft): void {
+  if (run.state.isClosed === true) delete run.state.isClosed;
   const before = run.spent().changes;
   while (run.state.isStarted === true && run.end === undefined && !run.isHeld()) {
     if (run.isSpent() && (run.spent().changes > before || run.facts.budget.changes <= 0)) {

@@ -14,6 +14,8 @@ export const FINALLY = -2;
 
 export interface ProgramGraph {
   readonly dependencies: readonly Dependencies[];
+  /** Steps with a dependency that their `needs` lacks. */
+  readonly derived: readonly number[];
   /** The steps that depend on a step. */
   readonly next: readonly (readonly number[])[];
   /** The steps that refer to a step's output. `TOP`: the run's output does. */
@@ -59,7 +61,11 @@ function build(program: Program): ProgramGraph {
     const block = steps[number]?.block;
     if (block !== undefined) end[block] = Math.max(end[block] ?? 0, end[number] ?? 0);
   }
-  return { dependencies, next, readers, children, end, compensations };
+  const derived = [...steps.keys()].filter((number) => {
+    const { all = [], any = [] } = dependencies[number] ?? {};
+    return !new Set(steps[number]?.needs).isSupersetOf(new Set([...all, ...any]));
+  });
+  return { dependencies, derived, next, readers, children, end, compensations };
 }
 
 /** A program of 0.1.0 can have cycles that its compiler did not see. It gets the best order that has none. */

@@ -198,6 +198,8 @@ export interface RunState extends Inherited {
   ending?: Ending;
   /** `finally` has begun. */
   isClosing?: boolean;
+  /** It has ended. If it is live all the same, its parent has reopened it, and a command is on its way. */
+  isClosed?: boolean;
   /** A person cancelled it. */
   isCancelled?: boolean;
   /** Not even compensations and `finally` start any more. */

@@ -72,7 +72,7 @@ class Generator {
   #steps(place: Place): Pick<Place, "readable" | "nameable"> & { readonly steps: StepDefinitions } {
     const entries: (readonly [string, StepDefinition])[] = [];
     let { readable, nameable } = place;
-    for (let left = this.#choose(place.depth === 0 ? 5 : 3); left >= 0; left -= 1) {
+    for (let left = this.#choose([5, 3, 2][place.depth] ?? 2); left >= 0; left -= 1) {
       const name = `s${(this.#count += 1)}`;
       const made = this.#step(name, { ...place, readable, nameable });
       entries.push([name, made.step]);

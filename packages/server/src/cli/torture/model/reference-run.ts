@@ -166,7 +166,7 @@ export class ReferenceRun {
       this.writes.push({ name, value: fill(template, scope), by });
     }
     this.finish(node, "succeeded", fill(step.pass ?? null, scope) ?? null);
-    if (step.end === undefined) return;
+    if (step.end === undefined || (step.end.state === "succeeded" && this.undone)) return;
     this.halt({ state: step.end.state, output: fill(step.end.output ?? null, scope), by: node });
   }
 

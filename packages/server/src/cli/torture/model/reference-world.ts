@@ -231,6 +231,7 @@ export class ReferenceWorld implements World {
       if (child.end === undefined) return;
       if (order === "retry" && child.end.state === "succeeded") return this.#report(member);
       child.end = undefined;
+      member.mailbox.length = 0;
       this.#tell(child, () => {
         if (order === "retry") return commands.applyRepair(child, { kind: "retry" });
         Object.assign(child, { stop: { state: "cancelled" }, isForced: false });

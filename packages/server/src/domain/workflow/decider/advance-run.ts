@@ -45,6 +45,7 @@ function close(run: RunDraft): void {
   for (const step of run.graph.compensations.values()) {
     if (run.steps.get(step) === "pending" && !hasLeftovers(run.state)) run.change(step, "skipped");
   }
+  run.state.isClosed = true;
   const end = endOf(run, output);
   run.end = hasLeftovers(run.state) ? { ...end, error: compensationFailure(run, end) } : end;
 }

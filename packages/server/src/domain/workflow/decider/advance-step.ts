@@ -125,6 +125,7 @@ function end(
   const message =
     reason === null ? `The step ${run.stepAt(step).name} ended the run.` : asText(reason);
   succeed(run, step, undefined);
+  if (state === "succeeded" && run.state.undo?.undone !== undefined) return;
   const error = state === "succeeded" ? undefined : { code: `run_${state}`, message };
   run.stop({ state, output, error, by: step });
 }

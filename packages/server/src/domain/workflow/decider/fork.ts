@@ -80,33 +80,26 @@ function startBranches(run: RunDraft, step: number, action: EachAction, fork: Fo
   if (!hasNext()) return;
   const list = run.values.listOf(step);
   const context = run.values.contextOf(step);
-  const childless = new Set(fork.childless);
+  const earlier = { step: run.packed(step), order: "continued", isRequired: fork.childless !== undefined } as const;
   // One that cannot start leaves its room to the next.
   do {
     const again = fork.again?.shift();
     const branch = again ?? fork.started++;
-    const hasChild =
-      again !== undefined && action.action.kind === "run" && !childless.delete(again);
-    const isRequired = fork.childless !== undefined;
-    const earlier = { step: run.packed(step), order: "continued", isRequired } as const;
+    const place = again === undefined ? -1 : (fork.childless?.indexOf(again) ?? -1);
+    if (place >= 0) fork.childless?.splice(place, 1);
+    const hasChild = again !== undefined && action.action.kind === "run" && place < 0;
     const names = withNames(context, { item: list[branch] ?? null, index: branch });
     run.branchCount += hasChild ? CONTINUED_CHANGES : 1;
     try {
-      startWork(run, step, action.action, names, {
-        branch,
-        earlier: hasChild ? earlier : undefined,
-      });
+      startWork(run, step, action.action, names, { branch, earlier: hasChild ? earlier : undefined });
       fork.running += 1;
     } catch (error) {
       if (!(error instanceof StepProblem)) throw error;
-      if (!hasChild) childless.add(branch);
-      fork.childless &&= [...childless];
+      if (!hasChild) fork.childless?.push(branch);
       run.values.keepBranch(step, branch, undefined);
       branchFailed(run, step, action, branch, { code: error.code, message: error.message });
-      for (const withdrawn of fork.childless ?? []) childless.add(withdrawn);
     }
   } while (hasNext() && !run.isSpent());
-  fork.childless &&= [...childless];
 }
 
 /** @param output JSON text */

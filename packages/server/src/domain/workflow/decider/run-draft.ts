@@ -24,7 +24,6 @@ import {
 import {
   hasEnded,
   StepStates,
-  TOP,
   type Ending,
   type RunState,
   type StepState,
@@ -68,11 +67,6 @@ export class RunDraft {
   result(): Decided {
     const { state, jobs, runs, timers, awaited, end } = this;
     state.steps = this.steps.toString();
-    state.running = {};
-    for (const step of this.runningSteps()) {
-      const { block = TOP } = this.stepAt(step);
-      state.running[block] = (state.running[block] ?? 0) + 1;
-    }
     if (timers.length > 0) state.hasTimers = true;
     return {
       ...{ kind: "decided", state, jobs, runs, timers, awaited, end, spent: this.spent() },
