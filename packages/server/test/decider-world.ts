@@ -52,6 +52,7 @@ export class DeciderWorld implements World {
   readonly #dead = new Map<string, Place>();
   #waiters: { run: Run; signal: string }[] = [];
   #isPaused = false;
+  readonly #paused = new Set<Run>();
 
   constructor(
     definition: WorkflowDefinition,
@@ -157,8 +158,14 @@ export class DeciderWorld implements World {
       const happening = run?.mailbox.shift();
       if (run !== undefined && happening !== undefined) {
         if (run.end === undefined) this.#decide(run, happening);
-      } else if (!this.#handSignal()) return;
+      } else if (!this.#handSignal() && !this.#release()) return;
     }
+  }
+
+  #release(): boolean {
+    const run = [...this.#paused].find((one) => !this.#isRunPaused(one));
+    run?.mailbox.push({ kind: "resumed" });
+    return run !== undefined && this.#paused.delete(run);
   }
 
   #handSignal(): boolean {
@@ -178,7 +185,13 @@ export class DeciderWorld implements World {
 
   #isRunPaused(run: Run): boolean {
     if (run.parent === undefined) return this.#isPaused;
-    return run.program.isPart === true && this.#isRunPaused(run.parent.run);
+    const parent = run.parent.run;
+    return (
+      run.program.isPart === true &&
+      run.isAwaited &&
+      this.#isRunPaused(parent) &&
+      !stateOf(parent).ending
+    );
   }
 
   #decide(run: Run, happening: Happening): void {
@@ -199,6 +212,7 @@ export class DeciderWorld implements World {
 
   #carryOut(run: Run, decided: Decided): void {
     this.decisions.push(decided);
+    if (!decided.state.ending && this.#isRunPaused(run)) this.#paused.add(run);
     run.state = writeState(decided.state);
     run.end = decided.end;
     for (const { step, what, branch = -1, value } of decided.values) {

@@ -89,18 +89,14 @@ export async function advanceRuns(
         isForced: false,
       });
     }
-    if (happenings.some(({ kind }) => kind === "resumed") && own.state.forks)
-      resumedIds.push(own.id);
     const row = isPaused ? { ...own, is_paused: true } : own;
-    advanced.push(
-      await decideRun(
-        tx,
-        parts,
-        { row, program: programOf(programs, row.program_id) },
-        happenings,
-        budget,
-      ),
-    );
+    const program = programOf(programs, row.program_id);
+    const run = await decideRun(tx, parts, { row, program }, happenings, budget);
+    advanced.push(run);
+    // A run that is stopped ends although it is paused, and so must the items in its `finally`.
+    const isReleased = isPaused && own.state.ending === undefined && run.state.ending !== undefined;
+    const isResumed = isReleased || happenings.some(({ kind }) => kind === "resumed");
+    if (isResumed && own.state.forks !== undefined) resumedIds.push(own.id);
   }
   const resumed = resumedIds.length === 0 ? NO_EFFECTS : await resumeItems(tx, resumedIds);
   return mergeEffects([resumed, await writeRuns(tx, parts, advanced, { isNew: false })]);

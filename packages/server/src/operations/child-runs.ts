@@ -313,6 +313,8 @@ async function findProgram(
       return { error: { code: error.code, message: error.message } };
     }
   }
+  // The database cannot even compare such a name.
+  if (workflow.name?.includes("\0") === true) return notFound(JSON.stringify(workflow.name));
   if ("programHash" in workflow) {
     const { programHash, name = "" } = workflow;
     const id = await programFind(tx, programHash);

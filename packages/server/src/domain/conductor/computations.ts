@@ -1,20 +1,14 @@
 /** What steps compute from their input in the decision that starts them. Programs are kept, so these names stay. */
 import { readTask } from "./definition.ts";
 import { CANCELLATIONS, failureInput } from "./failure.ts";
-import { joinForked, planFork, type EarlierTasks } from "./forked-tasks.ts";
+import { joinForked, planFork } from "./forked-tasks.ts";
 import { findByPath, parseJsonPath } from "./json-path.ts";
-import { memberOf } from "./references.ts";
+import { looseText, memberOf } from "./references.ts";
 import { asObject, parseJson, systemOutput } from "./system-output.ts";
 import { ownOptionsOf } from "./task-definition.ts";
 import { waitEnd } from "./wait-time.ts";
-import type { Happening } from "../workflow/decision.ts";
+import type { ComputationFacts, Ended } from "../workflow/dialect.ts";
 import type { Computation, SystemType } from "../workflow/program.ts";
-
-interface ComputationFacts {
-  readonly nowMs: number;
-  /** What the step has `onDemand`, by name. */
-  readonly onDemand: EarlierTasks;
-}
 
 /** @throws StepProblem */
 export const COMPUTATIONS: Readonly<
@@ -24,17 +18,17 @@ export const COMPUTATIONS: Readonly<
   conductor_join: joinForked,
   conductor_exclusive_join: firstSucceeded,
   conductor_failure: failureInput,
-  conductor_status: (input) => TASK_STATUS[String(memberOf(input, ["state"]))] ?? null,
+  conductor_status: (input) => TASK_STATUS[looseText(memberOf(input, ["state"]))] ?? null,
   conductor_wait: (input, { nowMs }) => waitEnd(input, nowMs),
   json_path: (input) => {
-    const path = parseJsonPath(String(memberOf(input, ["path"])));
+    const path = parseJsonPath(looseText(memberOf(input, ["path"])));
     return findByPath(memberOf(input, ["value"]), path ?? []);
   },
 };
 
 /** What other tasks see of one whose job or child run has ended. @returns JSON text; undefined when there is none */
 export function taskOutput(
-  { state, result, error, childId }: Extract<Happening, { readonly kind: "ended" }>,
+  { state, result, error, childId }: Ended,
   type: SystemType | undefined,
 ): string | undefined {
   if (type !== undefined) {

@@ -29,7 +29,15 @@ import type { Program } from "./program.ts";
 import { readState, startsAtMs, StepStates, type RunState } from "./run-state.ts";
 
 /** What is no command. */
-const NEWS: ReadonlySet<Happening["kind"]> = new Set(["started", "woken", "resumed", "ended", "due", "signalled", "handed"]);
+const NEWS: ReadonlySet<Happening["kind"]> = new Set([
+  "started",
+  "woken",
+  "resumed",
+  "ended",
+  "due",
+  "signalled",
+  "handed",
+]);
 
 /**
  * @param state is changed and becomes that of the answer, unless the answer is that values are needed

@@ -259,7 +259,11 @@ export function breakOff(state: RunState, error: JobError): RunState {
   }
   const { running, ...log } = state.undo ?? { count: 0, failed: {}, again: [] };
   const undo = { ...log, again: running === undefined ? log.again : [...log.again, running.entry] };
-  const ended = { ending: { state: "failed", error }, isRestarting: false } as const;
+  const ended = {
+    ending: { state: "failed", error },
+    isRestarting: false,
+    isStarted: true,
+  } as const;
   return {
     ...state,
     ...ended,

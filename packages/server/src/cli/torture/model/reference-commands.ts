@@ -3,7 +3,7 @@ import type { Item, Node, ReferenceRun } from "./reference-run.ts";
 import { blocksAround, isBlock, isIn } from "./reference-steps.ts";
 
 export type Repair =
-  | { readonly kind: "retry" }
+  | { readonly kind: "retry"; readonly compensationOf?: string }
   | { readonly kind: "redrive"; readonly node: Node; readonly item: Item | undefined }
   | { readonly kind: "rerun"; readonly node: Node; readonly input: unknown }
   | { readonly kind: "skip"; readonly node: Node };
@@ -33,7 +33,10 @@ export function waitsForEach(run: ReferenceRun, { kind }: Repair): boolean {
 }
 
 export function isRefused(run: ReferenceRun, repair: Repair): boolean {
-  if (repair.kind === "retry") return false;
+  if (repair.kind === "retry") {
+    const name = repair.compensationOf;
+    return name !== undefined && !run.failedUndos.some(({ node }) => node.name === name);
+  }
   const { node } = repair;
   if (run.hasLeftovers() || run.undoing !== undefined) return true;
   const willUndo = isEnding(run) && run.isBusy() && run.outcome() !== "succeeded";

@@ -24,6 +24,7 @@ export class ReferenceWorld implements World {
   readonly #dead = new Map<string, Work>();
   #waiters: { readonly member: Member; readonly signal: string }[] = [];
   #isPaused = false;
+  readonly #held = new Set<Member>();
 
   constructor(definition: WorkflowDefinition, input: unknown) {
     this.#root = this.#add(new ReferenceRun(definition, { input }), undefined);
@@ -105,9 +106,12 @@ export class ReferenceWorld implements World {
     const isRoot = item === undefined && original.definition === this.#root.run.definition;
     const member = isRoot ? this.#root : this.#memberOf(original);
     const { run, isItem, isAwaited, work } = member;
-    if (item === undefined && !run.failedUndos.some((undo) => undo.node.name === node.name))
-      return false;
-    if (!this.#repair(member, item ? { kind: "redrive", node, item } : { kind: "retry" }))
+    if (
+      !this.#repair(
+        member,
+        item ? { kind: "redrive", node, item } : { kind: "retry", compensationOf: node.name },
+      )
+    )
       return false;
     const isGood = (run.end?.state ?? "succeeded") === "succeeded";
     if (isItem && !isAwaited && isGood && work !== undefined) this.#redrive(work);
@@ -142,8 +146,16 @@ export class ReferenceWorld implements World {
     for (;;) {
       const message = this.#members.find(({ mailbox }) => mailbox.length > 0)?.mailbox.shift();
       if (message !== undefined) message();
-      else if (!this.#handSignal()) return;
+      else if (!this.#handSignal() && !this.#release()) return;
     }
+  }
+
+  /** Wakes a run that a pause no longer holds. */
+  #release(): boolean {
+    const member = [...this.#held].find((one) => !this.#isHeld(one));
+    return (
+      member !== undefined && this.#held.delete(member) && this.#tell(member.run, () => undefined)
+    );
   }
 
   #handSignal(): boolean {
@@ -166,6 +178,7 @@ export class ReferenceWorld implements World {
       if (!member.run.advance() && !this.#advanceRun(member)) break;
     }
     const { run } = member;
+    if (this.#isHeld(member)) this.#held.add(member);
     for (const work of before.cancelled.splice(0)) this.#stop(work, run.isForced);
     for (const work of run.started.splice(0)) this.#start(work);
     for (const signal of run.awaited.splice(0)) {
@@ -176,11 +189,10 @@ export class ReferenceWorld implements World {
   }
 
   #isHeld(member: Member): boolean {
-    const isPaused = (one: Member): boolean =>
-      one.work === undefined
-        ? this.#isPaused
-        : one.isItem && isPaused(this.#memberOf(one.work.run));
-    return member.run.stop === undefined && isPaused(member);
+    const { run, work, isItem, isAwaited } = member;
+    if (run.stop !== undefined) return false;
+    if (work === undefined) return this.#isPaused;
+    return isItem && isAwaited && this.#isHeld(this.#memberOf(work.run));
   }
 
   #advanceRun(member: Member): boolean {

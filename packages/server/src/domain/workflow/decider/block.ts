@@ -1,11 +1,11 @@
 /** Groups and switches, and what loops share with them. */
+import { canonicalJson } from "../../exact-json.ts";
 import type { ExpressionContext } from "../../expression/evaluate-expression.ts";
 import type { BlockAction } from "../program.ts";
 import { succeed } from "./compensate.ts";
 import { endIteration, startLoop } from "./loop.ts";
 import { isOver, passedState } from "./readiness.ts";
 import type { RunDraft } from "./run-draft.ts";
-import { asText } from "./run-values.ts";
 
 export function startBlock(
   run: RunDraft,
@@ -15,8 +15,10 @@ export function startBlock(
 ): void {
   if (action.kind === "loop") startLoop(run, step, action, context);
   if (action.kind === "switch") {
-    const value = asText(run.values.fill(action.on, context));
-    const chosen = action.cases.includes(value) ? value : "default";
+    const value = run.values.fill(action.on, context);
+    const spellings =
+      typeof value === "string" ? [value] : [JSON.stringify(value), canonicalJson(value)];
+    const chosen = spellings.find((text) => action.cases.includes(text)) ?? "default";
     run.values.keep(step, JSON.stringify({ case: chosen }));
     run.state.cases = { ...run.state.cases, [step]: action.cases.indexOf(chosen) };
     for (const inner of run.childrenOf(step)) {

@@ -9,7 +9,10 @@ import type { RunDraft } from "./run-draft.ts";
 export function countRunning(run: RunDraft): RunState["running"] {
   const isOverlooked = (step: number): boolean => {
     const { block, needs = [] } = run.stepAt(step);
-    const isTurn = block === undefined ? run.isFinally(step) === (run.state.isClosing === true) : run.steps.get(block) === "running";
+    const isTurn =
+      block === undefined
+        ? run.isFinally(step) === (run.state.isClosing === true)
+        : run.steps.get(block) === "running";
     if (!isTurn || run.steps.get(step) !== "pending" || run.isStopped(step)) return false;
     return needs.every((need) => hasEnded(run.steps.get(need)));
   };

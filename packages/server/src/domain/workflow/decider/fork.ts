@@ -80,7 +80,11 @@ function startBranches(run: RunDraft, step: number, action: EachAction, fork: Fo
   if (!hasNext()) return;
   const list = run.values.listOf(step);
   const context = run.values.contextOf(step);
-  const earlier = { step: run.packed(step), order: "continued", isRequired: fork.childless !== undefined } as const;
+  const earlier = {
+    step: run.packed(step),
+    order: "continued",
+    isRequired: fork.childless !== undefined,
+  } as const;
   // One that cannot start leaves its room to the next.
   do {
     const again = fork.again?.shift();
@@ -91,7 +95,10 @@ function startBranches(run: RunDraft, step: number, action: EachAction, fork: Fo
     const names = withNames(context, { item: list[branch] ?? null, index: branch });
     run.branchCount += hasChild ? CONTINUED_CHANGES : 1;
     try {
-      startWork(run, step, action.action, names, { branch, earlier: hasChild ? earlier : undefined });
+      startWork(run, step, action.action, names, {
+        branch,
+        earlier: hasChild ? earlier : undefined,
+      });
       fork.running += 1;
     } catch (error) {
       if (!(error instanceof StepProblem)) throw error;

@@ -21,13 +21,7 @@ import {
   type Program,
   type Step,
 } from "../program.ts";
-import {
-  hasEnded,
-  StepStates,
-  type Ending,
-  type RunState,
-  type StepState,
-} from "../run-state.ts";
+import { hasEnded, StepStates, type Ending, type RunState, type StepState } from "../run-state.ts";
 import { RunValues } from "./run-values.ts";
 
 /** Errors of failed steps that no other step reads. */
@@ -98,7 +92,12 @@ export class RunDraft {
     const { block } = this.stepAt(step);
     if (block !== undefined) this.touch(block);
     for (let inner = step; inner < this.endOf(step); inner += 1) {
-      for (const next of this.graph.next[inner] ?? []) this.touch(next);
+      for (const next of this.graph.next[inner] ?? []) {
+        const isNew = this.#touched[next] === 0;
+        this.touch(next);
+        // One that was skipped ahead of its turn ends now.
+        if (isNew && this.state.skips?.includes(next) === true) this.touchAfter(next);
+      }
     }
   }
 

@@ -25,7 +25,7 @@ export const INLINE_CHARACTERS_MAX = 1_024;
  * In programs with more steps, outputs that were read move to rows of their own, and so do those beyond as many: the state must
  * not grow with each step.
  */
-export const INLINE_STEPS_MAX = 64;
+const INLINE_STEPS_MAX = 64;
 /** What reading a row counts for in the budget beside its size: the decision begins anew for it. */
 const ROW_CHARACTERS = 50_000;
 
@@ -241,23 +241,29 @@ export class RunValues {
       throw new UnknownValue([ref, ...unknown]);
     }
     this.characters += ROW_CHARACTERS + known.characters;
-    if (!("value" in known)) {
-      const { name } = this.#run.program.steps[ref.step] ?? {};
-      const size = `at most ${RUN_GATHERED_BYTES_MAX} bytes, got ${known.characters}`;
-      throw new StepProblem("output_too_large", `the outputs of ${name} must have ${size}`);
-    }
+    if (!("value" in known)) throw this.#tooLarge(ref.step, known.characters);
     this.#rows.set(key, { value: known.value });
     return known.value;
   }
 
   /** The outputs of a step's branches, or of the iterations that it keeps. */
   branchesOf(step: number, branchCount: number): readonly unknown[] {
-    const outputs = [...asList(this.read({ step, what: "branches", branchCount }))];
+    const ref = { step, what: "branches", branchCount } as const;
+    const outputs = [...asList(this.read(ref))];
+    let characters = this.#hadRows ? (this.#known(ref)?.characters ?? 0) : 0;
     for (const { step: saved, what, branch, value } of this.saved) {
-      if (saved === step && what === "output" && branch !== undefined)
-        outputs[branch] = readJson(value);
+      if (saved !== step || what !== "output" || branch === undefined) continue;
+      characters += value.length;
+      if (characters > RUN_GATHERED_BYTES_MAX) throw this.#tooLarge(step, characters);
+      outputs[branch] = readJson(value);
     }
     return outputs;
+  }
+
+  #tooLarge(step: number, characters: number): StepProblem {
+    const { name } = this.#run.program.steps[step] ?? {};
+    const size = `at most ${RUN_GATHERED_BYTES_MAX} bytes, got ${characters} or more`;
+    return new StepProblem("output_too_large", `the outputs of ${name} must have ${size}`);
   }
 
   #input(): unknown {
