@@ -275,6 +275,16 @@ describe("numbers", () => {
     });
   }
 
+  it("select the case of a switch by value", async () => {
+    const cases = `{"1":{"one":{"pass":1}},"${ID}":{"id":{"pass":1}},"${NEXT_ID}":{"next":{"pass":1}}}`;
+    const steps = `{"a":{"switch":"\${input}","cases":${cases}}}`;
+    const chosen = async (input: string) =>
+      runOutput(await startRun(steps, input, ',"output":["${one.output}","${next.output}"]'));
+
+    assert.equal(await chosen("1.0"), "[1,null]");
+    assert.equal(await chosen(NEXT_ID), "[null,1]");
+  });
+
   it("pass through steps beside text that looks like a secret", async () => {
     const input = `[${ID},"\${secret.pay}","$\${secret.pay}","\${secret."]`;
     const steps = '{"a":{"pass":"${input}"},"b":{"task":"echo","input":"${a.output}"}}';
