@@ -116,6 +116,8 @@ async function runWithPostgres(): Promise<number> {
 /** Stops at the first round that fails. @returns the exit code */
 async function runRounds(): Promise<number> {
   if (options.long !== true) return runFiles(SEED);
+  // Ten rounds check a million workflows against the reference interpreter.
+  process.env["BATON_TEST_CASES"] ??= "100000";
   for (let round = 0; round < options.rounds; round += 1) {
     const exitCode = await runFiles(randomInt(2 ** 31));
     if (exitCode !== 0) return exitCode;

@@ -174,6 +174,13 @@ const CASES: Readonly<Record<string, RunCase>> = {
     calls: PAIR_CALLS,
     output: PAIR_OUTPUT,
   },
+  "failure-in-item": {
+    main: { each: [1], steps: { get: call("a"), put: call("fatal", { needs: "get" }) } },
+    isHalted: ({ state }) => state === "failed",
+    resume: ({ client }, id) => client.runs.retry(id),
+    calls: [["a", "fatal"], ["fatal"]],
+    output: [{ value: "fatal" }],
+  },
   failure: {
     main: call("fatal"),
     isHalted: ({ state }) => state === "failed",

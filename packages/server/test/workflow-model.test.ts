@@ -17,13 +17,12 @@ import { DeciderWorld } from "./decider-world.ts";
 const CASES = Number(process.env["BATON_TEST_CASES"] || 5_000);
 
 /** A sequence of choices. It shrinks towards few and small ones, which are the simplest. */
-const choices = (length: number) =>
-  fc
-    .noBias(fc.array(fc.nat(839), { maxLength: length, size: "max" }))
-    .map((values) => (): Choose => {
-      let at = 0;
-      return (count) => (values[at++] ?? 0) % count;
-    });
+const choices = (maxLength: number) => fc.noBias(fc.array(fc.nat(839), { maxLength, size: "max" }));
+
+function chooser(values: readonly number[]): Choose {
+  let at = 0;
+  return (count) => (values[at++] ?? 0) % count;
+}
 
 function stepsIn({
   steps,
@@ -127,20 +126,16 @@ function check(
   property: (choose: Choose, moves: Choose, note: (fact: unknown) => void) => void,
   numRuns: number,
 ) {
-  const withStory = (shape: () => Choose, moves: () => Choose) => {
+  const withStory = (shape: readonly number[], moves: readonly number[]) => {
     const story: unknown[] = [];
     try {
-      property(shape(), moves(), (fact) => story.push(fact));
+      property(chooser(shape), chooser(moves), (fact) => story.push(fact));
     } catch (cause) {
       if (cause instanceof fc.PreconditionFailure) throw cause;
       throw new Error(story.map((fact) => JSON.stringify(fact)).join("\n"), { cause });
     }
   };
-  fc.assert(fc.property(choices(400), choices(200), withStory), { numRuns, reporter });
-}
-
-function reporter<Values>({ failed, seed, numRuns, errorInstance }: fc.RunDetails<Values>) {
-  if (failed) throw new Error(`Case ${numRuns} of seed ${seed} failed.`, { cause: errorInstance });
+  fc.assert(fc.property(choices(400), choices(200), withStory), { numRuns });
 }
 
 describe("a generated workflow", () => {

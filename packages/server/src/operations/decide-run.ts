@@ -3,7 +3,8 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 
 import { RUN_STATE_CHARACTERS_MAX } from "../domain/limits.ts";
 import { decide } from "../domain/workflow/decide.ts";
-import type { Budget, Decided, Happening, RunEnd, RunFacts } from "../domain/workflow/decision.ts";
+import type { Budget, Decided, Happening, RunEnd } from "../domain/workflow/decision.ts";
+import type { DialectFacts } from "../domain/workflow/dialect.ts";
 import type { Program } from "../domain/workflow/program.ts";
 import { readState, writeState, type RunState } from "../domain/workflow/run-state.ts";
 import type { RunRow } from "../store/run.ts";
@@ -50,7 +51,7 @@ export async function decideRun(
     characters: Math.max(batch.characters, RUN_BUDGET_MIN.characters),
     changes: Math.max(batch.changes, RUN_BUDGET_MIN.changes),
   };
-  const facts: RunFacts = {
+  const facts: DialectFacts = {
     id: row.id,
     input: row.input ?? undefined,
     correlationId: row.correlation_id ?? undefined,

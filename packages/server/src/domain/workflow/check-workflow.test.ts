@@ -78,6 +78,11 @@ describe("checkWorkflow", () => {
       "steps.block.steps.inner.needs names block, which is around or inside this step",
     ],
     [
+      "a step that needs itself",
+      { a: { ...pass, needs: "a" } },
+      "steps.a.needs names a, which is around or inside this step",
+    ],
+    [
       "a step that reads itself",
       { a: { pass: "${a.output}" } },
       "steps.a refers to a, which cannot have ended when this step starts",

@@ -15,6 +15,7 @@ import { ExpressionError, parseExpression } from "../expression/parse-expression
 import { RUN_VARIABLES_CHARACTERS_MAX } from "../limits.ts";
 import { nearestName } from "../schedule/nearest-name.ts";
 import { approvalSignal } from "./approval-link.ts";
+import { orderProblems } from "./check-order.ts";
 import type { StepDefinition, StepDefinitions, WorkflowDefinition } from "./definition.ts";
 import { partInput } from "./part-input.ts";
 import {
@@ -28,7 +29,7 @@ import {
   type StepAction,
 } from "./program.ts";
 import { jobOf } from "./step-job.ts";
-import { cyclesOf, dependenciesOf, isInside, unitOf, type Dependencies } from "./step-order.ts";
+import { dependenciesOf, isInside, type Dependencies } from "./step-order.ts";
 
 const ITERATIONS_MAX_DEFAULT = 1_000;
 /** Names that templates can use in every step. */
@@ -106,9 +107,15 @@ class Compiler {
     const own = this.#placed.map((placed, number) => this.#step(placed, number, finallyFrom));
     const steps = this.#withCompensations(own, finallyFrom);
     const dependencies = dependenciesOf({ steps, finallyFrom, dialect: definition.dialect });
-    for (const cycle of cyclesOf(steps, dependencies)) this.#cycle(cycle);
-    if (definition.dialect === undefined) this.#checkOrder(own, finallyFrom);
-    this.#checkEnds(steps);
+    const program = {
+      steps,
+      finallyFrom,
+      dialect: definition.dialect,
+      isPart: this.#outerNames.size > 0,
+    };
+    for (const [step, field, problem] of orderProblems(program, dependencies)) {
+      this.#problem(`${this.#placed[step]?.field}${field}`, problem);
+    }
     const limitProblem = checkTemplate(definition.limit?.key ?? "", ["input"]);
     if (limitProblem !== undefined) {
       this.#problem("limit.key", limitProblem.message.replace(/^input\S* /, ""));
@@ -260,41 +267,6 @@ class Compiler {
       this.#problem("steps", `must be at most ${STEP_NUMBERS} steps and compensations together`);
     }
     return [...own, ...added];
-  }
-
-  /** What cannot be ordered as it is written. */
-  #checkOrder(steps: readonly Step[], finallyFrom: number): void {
-    for (const [number, { action, named = [], reads = [] }] of steps.entries()) {
-      const { field = "" } = this.#placed[number] ?? {};
-      if (action.kind === "set" && this.#outerNames.size > 0) {
-        this.#problem(
-          `${field}.set`,
-          "cannot be inside each: items share no variables. Use the outputs of the items",
-        );
-      }
-      for (const need of named) {
-        const unit = [unitOf(steps, need, number), unitOf(steps, number, need)].find(
-          (one) => one !== need && one !== number,
-        );
-        const isNested = isInside(steps, need, number) || isInside(steps, number, need);
-        if (unit === undefined && (!isNested || need === number)) continue;
-        const where =
-          unit === undefined
-            ? "around or inside this step"
-            : `on the other side of ${steps[unit]?.name}, which is no plain group`;
-        this.#problem(`${field}.needs`, `names ${steps[need]?.name}, which is ${where}`);
-      }
-      for (const read of reads) {
-        const { kind } = steps[read]?.action ?? {};
-        const isAround = isInside(steps, number, read) && kind !== "loop" && kind !== "switch";
-        const isWithin = isInside(steps, read, number) && action.kind !== "loop";
-        if (!isAround && !isWithin && (read < finallyFrom || number >= finallyFrom)) continue;
-        this.#problem(
-          field,
-          `refers to ${steps[read]?.name}, which cannot have ended when this step starts`,
-        );
-      }
-    }
   }
 
   /** The steps that it names itself. */
@@ -546,33 +518,6 @@ class Compiler {
 
   #stepsOf(names: ReadonlySet<string>): readonly number[] {
     return [...names].flatMap((name) => this.#numbers.get(name) ?? []);
-  }
-
-  /** Each cycle is told as the path that closes it. */
-  #cycle(cycle: readonly number[]): void {
-    const names = cycle.map((number) => this.#placed[number]?.name ?? "");
-    const shown = names.length <= 10 ? names : [...names.slice(0, 9), "…"];
-    const [first = 0] = cycle;
-    const path = [...shown, names[0]].join(" needs ");
-    this.#problem(
-      `${this.#placed[first]?.field}.needs`,
-      `is a cycle, in which no step can start: ${path}`,
-    );
-  }
-
-  /** Nothing follows a step that ends the run. */
-  #checkEnds(steps: readonly Step[]): void {
-    for (const [number, { needs = [], when = "succeeded" }] of steps.entries()) {
-      const end = needs.find((need) => {
-        const step = steps[need];
-        return step?.action.kind === "end" && step.if === undefined && step.when === undefined;
-      });
-      if (end === undefined || when !== "succeeded") continue;
-      this.#problem(
-        this.#placed[number]?.field ?? "steps",
-        `can never run: it comes after ${steps[end]?.name}, which ends the run`,
-      );
-    }
   }
 
   #problem(field: string, message: string): void {

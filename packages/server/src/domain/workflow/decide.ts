@@ -5,7 +5,6 @@
  * A decision first records the happenings. Then it advances the steps that may be affected, always the first in the program, until
  * none can go on or its budget is spent. Nothing but the states of steps says what is left to do, so any later decision can do it.
  */
-import { readJson } from "../exact-json.ts";
 import { advanceRun } from "./decider/advance-run.ts";
 import { advanceStep } from "./decider/advance-step.ts";
 import { attemptTimedOut, nextAttempt } from "./decider/attempts.ts";
@@ -22,11 +21,11 @@ import {
   type Happening,
   type KnownValues,
   type Needs,
-  type RunFacts,
   type TimerKind,
 } from "./decision.ts";
+import type { DialectFacts } from "./dialect.ts";
 import type { Program } from "./program.ts";
-import { readState, startsAtMs, StepStates, type RunState } from "./run-state.ts";
+import { copyState, startsAtMs, StepStates, type RunState } from "./run-state.ts";
 
 /** What is no command. */
 const NEWS: ReadonlySet<Happening["kind"]> = new Set([
@@ -46,14 +45,14 @@ const NEWS: ReadonlySet<Happening["kind"]> = new Set([
  */
 export function decide(
   program: Program,
-  facts: RunFacts,
+  facts: DialectFacts,
   state: RunState,
   happenings: readonly Happening[],
   known: KnownValues = () => undefined,
 ): Decided | Needs {
   // Only of runs with values in rows may the decision have to begin once more.
   const mayNeed = state.hasRows === true || facts.input === undefined;
-  const draft = mayNeed ? readState(Object(readJson(JSON.stringify(state))), program) : state;
+  const draft = mayNeed ? copyState(state) : state;
   const run = new RunDraft(program, facts, draft, known);
   try {
     for (const happening of happenings) take(run, happening);

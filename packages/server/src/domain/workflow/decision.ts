@@ -1,7 +1,6 @@
 /** What the decider is told and what it answers. Steps are named by `packStep`. */
 import type { FinalState, JobError } from "../job.ts";
 import type { JobTarget } from "../schedule-spec.ts";
-import type { Dialect } from "./dialect.ts";
 import type { TranslatedLater } from "./program.ts";
 import type { Repair, RunState, StepState } from "./run-state.ts";
 
@@ -84,7 +83,6 @@ export interface RunFacts {
   /** For its limit: nothing starts. */
   readonly isWaiting: boolean;
   readonly payloadBytesMax: number;
-  readonly dialect: Dialect;
   readonly budget: Budget;
   /** The address at which people decide about an approval step. */
   readonly approvalUrl: (step: string) => string;

@@ -2,7 +2,7 @@
 import type { JobError } from "../job.ts";
 import type { JobTarget } from "../schedule-spec.ts";
 import type { JobSpec } from "../job-spec.ts";
-import type { Happening, RunEnd } from "./decision.ts";
+import type { Happening, RunEnd, RunFacts } from "./decision.ts";
 import type { Computation, Program, Step } from "./program.ts";
 
 export type Ended = Extract<Happening, { readonly kind: "ended" }>;
@@ -45,13 +45,15 @@ export interface Rules {
   readonly isAbsentNull: boolean;
   /** `each` fails with the code of its item, also if that was cancelled. */
   readonly hasErrorOfItem: boolean;
-  /** Retry starts child runs anew, reset keeps variables, and `end` steps can be skipped. */
+  /** Retry starts child runs anew, reset keeps variables, and commands are refused only if they cannot be carried out. */
   readonly isRepairPlain: boolean;
   /** A child workflow that is retried by hand continues its parent. */
   readonly isReopenedByChild: boolean;
 }
 
 export type Dialect = Extensions & Rules;
+
+export type DialectFacts = RunFacts & { readonly dialect: Dialect };
 
 export const NATIVE_RULES: Rules = {
   outputOf: ({ state, result }) => (state === "succeeded" ? result : undefined),

@@ -1,4 +1,5 @@
 /** What a run knows between two decisions. It is kept as JSON text; only {@link decide} reads and changes it. */
+import { readJson } from "../exact-json.ts";
 import type { JobError } from "../job.ts";
 import type { Program } from "./program.ts";
 
@@ -287,6 +288,11 @@ export function writeState(state: RunState): string {
 /** @param kept what {@link writeState} made, parsed */
 export function readState(kept: Partial<RunState>, program: Program): RunState {
   return { ...initialState(program), variables: {}, ...kept };
+}
+
+/** `structuredClone` refuses exact numbers. */
+export function copyState(state: RunState): RunState {
+  return Object.assign({}, state, readJson(JSON.stringify(state)));
 }
 
 function isEmpty(value: unknown): boolean {

@@ -106,7 +106,8 @@ function refusalOf(run: RunDraft, command: Repair): string | undefined {
   const { name, action } = run.stepAt(step);
   const input = command.kind === "rerun" ? command.input : undefined;
   const takesInput = ["job", "run", "each"].includes(action.kind) && !isCompensation(run, command);
-  if (input !== undefined && !takesInput) return `Step ${name} takes no other input.`;
+  if (input !== undefined && !takesInput && !run.facts.dialect.isRepairPlain)
+    return `Step ${name} takes no other input.`;
   if (isCompensation(run, command)) {
     return state.undo?.failed[step] === undefined ? `Step ${name} has not failed.` : undefined;
   }

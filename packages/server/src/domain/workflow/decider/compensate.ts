@@ -9,7 +9,7 @@ import type { RunState, UndoLog } from "../run-state.ts";
 import { StepProblem } from "../step-problem.ts";
 import { errorOf } from "./attempts.ts";
 import type { RunDraft } from "./run-draft.ts";
-import { withNames } from "./run-values.ts";
+import { asRecord, withNames } from "./run-values.ts";
 import { fillWork, sendWork, type Work } from "./start-work.ts";
 
 export const COMPENSATION_FAILED = "compensation_failed";
@@ -85,7 +85,13 @@ function save({ values }: RunDraft, number: number, entry: Entry): void {
 }
 
 function entryAt({ values }: RunDraft, number: number): Entry {
-  return Object(values.read({ step: 0, what: "undo", branch: number }));
+  const entry = values.read({ step: 0, what: "undo", branch: number });
+  if (!isEntry(entry)) throw new Error(`the undo log has no entry ${number}`);
+  return entry;
+}
+
+function isEntry(value: unknown): value is Entry {
+  return typeof asRecord(value)["step"] === "number";
 }
 
 /** Starts the next compensation of a run that does not succeed. @returns whether there was one */
@@ -125,7 +131,7 @@ export function compensationEnded(run: RunDraft, step: number, ended: Ended): vo
   if (
     isItem ? state === "cancelled" && error?.code !== COMPENSATION_FAILED : state === "succeeded"
   ) {
-    return undone(run, log, step);
+    return markUndone(run, log, step);
   }
   (log.failed[step] ??= []).push(number);
   if (work !== undefined && !isItem && childId !== undefined) {
@@ -138,7 +144,7 @@ export function compensationEnded(run: RunDraft, step: number, ended: Ended): vo
   run.keepError(step, errorOf(ended));
 }
 
-function undone(run: RunDraft, log: UndoLog, step: number): void {
+function markUndone(run: RunDraft, log: UndoLog, step: number): void {
   const { compensates = 0 } = run.stepAt(step);
   log.undone = [...new Set([...(log.undone ?? []), compensates])];
   run.settle(step, log.failed[step] === undefined ? "succeeded" : "failed");
@@ -149,7 +155,7 @@ export function skipCompensation(run: RunDraft, step: number): void {
   const log = run.state.undo;
   if (log === undefined) return;
   delete log.failed[step];
-  undone(run, log, step);
+  markUndone(run, log, step);
   run.change(step, "skipped");
 }
 

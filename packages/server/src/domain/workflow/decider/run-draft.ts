@@ -6,12 +6,12 @@ import type {
   Decided,
   KnownValues,
   RunEnd,
-  RunFacts,
   StartedJob,
   StartedRun,
   StartedTimer,
   StepChange,
 } from "../decision.ts";
+import type { DialectFacts } from "../dialect.ts";
 import { graphOf, type ProgramGraph } from "../program-graph.ts";
 import {
   EXECUTIONS_MAX,
@@ -31,7 +31,7 @@ const ERROR_CHARACTERS_MAX = 1_000;
 export class RunDraft {
   readonly program: Program;
   readonly graph: ProgramGraph;
-  readonly facts: RunFacts;
+  readonly facts: DialectFacts;
   readonly state: RunState;
   readonly steps: StepStates;
   readonly values: RunValues;
@@ -48,7 +48,7 @@ export class RunDraft {
   readonly #touched: Uint8Array;
   #touchedFrom = 0;
 
-  constructor(program: Program, facts: RunFacts, state: RunState, known: KnownValues) {
+  constructor(program: Program, facts: DialectFacts, state: RunState, known: KnownValues) {
     this.program = program;
     this.graph = graphOf(program);
     this.facts = facts;

@@ -7,13 +7,8 @@ import {
 import { ExpressionError, parseExpression } from "../../expression/parse-expression.ts";
 import { templateInput } from "../../expression/template-input.ts";
 import { RUN_GATHERED_BYTES_MAX } from "../../limits.ts";
-import {
-  valueKey,
-  type KnownValues,
-  type RunFacts,
-  type SavedValue,
-  type ValueRef,
-} from "../decision.ts";
+import { valueKey, type KnownValues, type SavedValue, type ValueRef } from "../decision.ts";
+import type { DialectFacts } from "../dialect.ts";
 import { shownState, type ProgramGraph } from "../program-graph.ts";
 import { isOutputKept, type Program } from "../program.ts";
 import { TOP, type RunState, type StepStates } from "../run-state.ts";
@@ -42,7 +37,7 @@ export class UnknownValue extends Error {
 interface ValuesOfRun {
   readonly program: Program;
   readonly graph: ProgramGraph;
-  readonly facts: RunFacts;
+  readonly facts: DialectFacts;
   readonly state: RunState;
   readonly steps: StepStates;
 }

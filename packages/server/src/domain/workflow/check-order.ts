@@ -1,0 +1,81 @@
+/** What is wrong with the order of a program's steps. */
+import type { Program, Step } from "./program.ts";
+import { cyclesOf, isInside, unitOf, type Dependencies } from "./step-order.ts";
+
+/** `field` follows the path of the step, such as `.needs`. */
+type Problem = readonly [step: number, field: string, problem: string];
+
+export function* orderProblems(
+  {
+    steps,
+    finallyFrom,
+    dialect,
+    isPart,
+  }: Pick<Program, "steps" | "finallyFrom" | "dialect" | "isPart">,
+  dependencies: readonly Dependencies[],
+): Generator<Problem> {
+  for (const cycle of cyclesOf(steps, dependencies)) {
+    const names = cycle.map((number) => steps[number]?.name ?? "");
+    const shown = names.length <= 10 ? names : [...names.slice(0, 9), "…"];
+    yield [
+      cycle[0] ?? 0,
+      ".needs",
+      `is a cycle, in which no step can start: ${[...shown, names[0]].join(" needs ")}`,
+    ];
+  }
+  for (const [number, { action, needs = [], when = "succeeded", compensates }] of steps.entries()) {
+    const end = needs.map((need) => steps[need]).find(isCertainEnd);
+    if (end !== undefined && when === "succeeded") {
+      yield [number, "", `can never run: it comes after ${end.name}, which ends the run`];
+    }
+    if (action.kind === "set" && isPart === true) {
+      yield [
+        number,
+        ".set",
+        "cannot be inside each: items share no variables. Use the outputs of the items",
+      ];
+    }
+    if (dialect === undefined && compensates === undefined)
+      yield* crossings(steps, finallyFrom, number);
+  }
+}
+
+function isCertainEnd(step: Step | undefined): boolean {
+  return step?.action.kind === "end" && step.if === undefined && step.when === undefined;
+}
+
+/** The steps that a step names or reads, and cannot wait for. */
+function* crossings(
+  steps: readonly Step[],
+  finallyFrom: number,
+  number: number,
+): Generator<Problem> {
+  const { action, needs = [], named = needs, reads = [] } = steps[number] ?? {};
+  for (const need of named) {
+    const unit = [unitOf(steps, need, number), unitOf(steps, number, need)].find(
+      (one) => one !== need && one !== number,
+    );
+    const names = `names ${steps[need]?.name}, which is`;
+    if (unit !== undefined) {
+      yield [
+        number,
+        ".needs",
+        `${names} on the other side of ${steps[unit]?.name}, which is no plain group`,
+      ];
+    } else if (isInside(steps, need, number) || isInside(steps, number, need)) {
+      yield [number, ".needs", `${names} around or inside this step`];
+    }
+  }
+  for (const read of reads) {
+    const { kind } = steps[read]?.action ?? {};
+    const isAround = isInside(steps, number, read) && kind !== "loop" && kind !== "switch";
+    const isWithin = isInside(steps, read, number) && action?.kind !== "loop";
+    if (isAround || isWithin || (read >= finallyFrom && number < finallyFrom)) {
+      yield [
+        number,
+        "",
+        `refers to ${steps[read]?.name}, which cannot have ended when this step starts`,
+      ];
+    }
+  }
+}
