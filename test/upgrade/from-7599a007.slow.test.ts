@@ -6,7 +6,7 @@ import { it } from "node:test";
 import { missingHistory } from "../../scripts/revisions.ts";
 import { leaveExecutions, leaveSystemExecutions } from "./conductor-runs.ts";
 import { leaveJobs } from "./jobs.ts";
-import { leaveNativeRuns, leaveNativeSystemRuns } from "./native-runs.ts";
+import { leaveNativeRuns, leaveNativeSystemRuns, leaveStoredWorkflow } from "./native-runs.ts";
 import { TODAY } from "./release.ts";
 import { leaveChannel, leaveResources } from "./resources.ts";
 import { ADMIN_KEY, testUpgrade, type Site, type Work } from "./upgrade.ts";
@@ -33,6 +33,7 @@ async function fill(site: Site): Promise<readonly Work[]> {
     ...(await leaveResources(site)),
     await leaveChannel(site, url),
     ...(await leaveNativeRuns(site)),
+    await leaveStoredWorkflow(site),
     ...(await leaveExecutions(site)),
   ];
   // Paused last and resumed first: conditions of Conductor's loops run in this queue, too.

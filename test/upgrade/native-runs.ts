@@ -251,6 +251,23 @@ async function leaveRun(site: Site, name: string, one: RunCase): Promise<Work> {
   };
 }
 
+/** The release starts `inner` at once, with null. Its compiler also made `middle` wait for the whole group. */
+export async function leaveStoredWorkflow({ client }: Site): Promise<Work> {
+  const steps = {
+    slow: { wait: { forMs: 50 } },
+    group: { steps: { first: { pass: "${slow.state}" }, inner: { pass: "${middle.output}" } } },
+    middle: { pass: "${first.output}" },
+  };
+  await client.workflows.put({ name: "stored", steps, output: "${inner.output}" });
+  return {
+    name: "a stored workflow whose steps read across a group",
+    read: () => client.workflows.get("stored").then(({ definition }) => definition),
+    finish: async () => {
+      assert.equal(await (await client.runs.start("stored", null)).result(WAIT), "succeeded");
+    },
+  };
+}
+
 async function leaveLimitedRun({ client: { runs }, calls }: Site): Promise<Work> {
   const start = () => runs.start("child", "run-limit", { limit: { key: "one", count: 1 } });
   await start();

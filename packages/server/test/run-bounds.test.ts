@@ -121,6 +121,14 @@ describe("a large or odd run", () => {
     }
   });
 
+  it("checks the new input of a restart, and fills in its defaults", async () => {
+    const inputSchema = { type: "object", properties: { currency: { default: "EUR" } } };
+    const runId = await bench.start({ inputSchema, steps: { a: { pass: "${input}" } } }, {});
+    await assert.rejects(bench.operations.runRestart(runId, "1"), { code: "invalid_input" });
+    await bench.operations.runRestart(runId, '{"id":1}');
+    assert.equal((await bench.over(runId)).output, '{"id":1,"currency":"EUR"}');
+  });
+
   it("leaves other namespaces their turn among the timers", async () => {
     const first = "00000000-0000-7000-8000-000000000001";
     await assert.rejects(

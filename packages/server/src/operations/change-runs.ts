@@ -140,23 +140,29 @@ export function restartRun(
   parts: RunParts,
   namespaceId: number,
   runId: string,
-  { input, isLatest = false, correlationId }: Restart,
+  { input: given, isLatest = false, correlationId }: Restart,
 ): Promise<Effects> {
   return database.transaction(async (tx) => {
     const isLive = isLatest && (await store.runLock(tx, [runId])).length > 0;
     if (isLive) throw new AppError("change_refused", `Run ${runId} has not ended.`, { runId });
     const { row, wasOver } = await lockRevived(tx, namespaceId, runId);
     const before = { ...row, input: await store.runInput(tx, row) };
+    const latest = isLatest ? await workflowFind(tx, namespaceId, row.workflow) : undefined;
+    const { program_id: programId } = latest ?? row;
+    const program = programOf(await parts.programs.read(tx, [programId]), programId);
+    const inputs =
+      given === undefined
+        ? []
+        : [{ workflow: row.workflow, schema: program.inputSchema, input: given }];
+    const [input] = await parts.checkInputs(namespaceId, inputs);
+    if (input instanceof AppError) throw input;
     await store.runRestart(tx, runId, { input, correlationId });
     await runDescendantsForget(tx, runId);
-    const latest = isLatest ? await workflowFind(tx, namespaceId, row.workflow) : undefined;
     if (latest !== undefined) {
-      const programs = await parts.programs.read(tx, [latest.program_id]);
-      const program = programOf(programs, latest.program_id);
       // Executions go on counting: what is left of the old program belongs to none of these.
       const { executions = 0 } = row.state;
       const state = { ...initialState(program, row.state), executions, isStarted: true };
-      const { version, program_id: programId } = latest;
+      const { version } = latest;
       await store.runProgramSet(tx, runId, { programId, version, state: writeState(state) });
     }
     const [restarted = row] = await store.runLock(tx, [runId]);

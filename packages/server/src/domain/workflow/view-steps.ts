@@ -70,7 +70,10 @@ export function viewSteps(
       if (iteration !== undefined) iterations.set(step, iteration);
       if (to === "running") {
         // A loop says so at each iteration.
-        if (executions.get(step) !== execution) started.set(step, at);
+        const isSame = executions.get(step) === execution;
+        // A compensation has an execution for each thing that it undoes.
+        const isNext = program.steps[step]?.compensates !== undefined && started.has(step);
+        if (!isSame && !isNext) started.set(step, at);
         executions.set(step, execution);
         finished.delete(step);
       } else if (to === "pending") {

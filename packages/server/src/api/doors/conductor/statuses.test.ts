@@ -31,6 +31,23 @@ describe("statuses of Conductor's executions", () => {
       const found = await door.call("GET", "/workflow/search?query=status=TERMINATED");
       assert.ok(found.text.includes(`"workflowId":"${id}"`));
     });
+
+    for (const command of ["retry", "restart"]) {
+      it(`are RUNNING again after a ${command} of their ${name} SUB_WORKFLOW`, async () => {
+        const id = await door.start(tasks);
+        const failing = await door.poll("inner");
+        await door.update(failing, "FAILED_WITH_TERMINAL_ERROR");
+        assert.equal((await door.ended(id)).status, "FAILED");
+
+        await door.call("POST", `/workflow/${failing.workflowInstanceId}/${command}`);
+
+        assert.match((await door.call("GET", `/workflow/${id}/status`)).text, /RUNNING/);
+        const again = await door.poll("inner");
+        assert.equal(again.workflowInstanceId, failing.workflowInstanceId);
+        await door.update(again, "COMPLETED");
+        assert.equal((await door.ended(id)).status, "COMPLETED");
+      });
+    }
   }
 
   it("are TERMINATED with a task that is CANCELED", async () => {
