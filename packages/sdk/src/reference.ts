@@ -51,6 +51,18 @@ const NAME = /^[A-Za-z_][\w-]*$/;
 const SCALAR_TYPES: readonly unknown[] = ["string", "number", "integer", "boolean"];
 /** Marks references, so that they are known even across two copies of this package. */
 const REFERENCE = Symbol.for("@baton/sdk reference");
+/**
+ * How a reference begins once it is part of a string, so that a dollar sign before it differs from the escape `$${`. The mark is
+ * white space for the server.
+ */
+export const MARKED = "${\uFEFF";
+
+/** Removes the marks of references, and keeps dollar signs directly before one from escaping it. */
+export function withoutMarks(written: string): string {
+  return written.replace(/(?<!\$)(\$*)\$\{\uFEFF/g, (_found, signs: string) =>
+    signs === "" ? "${" : `\${'${signs}'}\${`,
+  );
+}
 
 /** @param place without braces, for instance `check.output` */
 export function referenceTo<Value>(place: string, facts: ReferenceFacts): Reference<Value> {
@@ -68,7 +80,7 @@ export function referenceTo<Value>(place: string, facts: ReferenceFacts): Refere
     // Only `+` and `==` give the hint "default"; all other conversions ask for a string.
     if (hint === "default") facts.converted.set(written, type);
     else if (!facts.converted.has(written)) facts.converted.set(written, "string");
-    return written;
+    return MARKED + written.slice(2);
   };
   const member = (name: string): unknown => {
     if (name.includes("${")) refuse(`use a reference as a key of ${place}`, COMPUTE);
@@ -126,8 +138,7 @@ export function text(
   const parts = texts.map((before, index) => {
     if (index === values.length) return before;
     const value: unknown = values[index];
-    // Directly before a reference, a dollar sign would escape it.
-    if (isReference(value)) return before.replace(/\$$/, () => '${"$"}') + value.toJSON();
+    if (isReference(value)) return before + MARKED + value.toJSON().slice(2);
     const written = String(value);
     if (value !== undefined && !written.startsWith("[object ")) return before + written;
     throw new BatonError(

@@ -24,22 +24,27 @@ export class Draft {
   readonly templates: TemplateCheck;
   /** How many `each` surround the code that runs now. */
   #eachDepth = 0;
-  #openBlocks = 0;
+  /** The blocks whose functions run now, the innermost last. */
+  readonly #open: { readonly list: StepList; readonly what: string }[] = [];
 
   constructor(workflow: string) {
     this.templates = new TemplateCheck(workflow);
   }
 
-  /** Whether the functions of the workflow have returned. */
-  get isClosed(): boolean {
-    return this.#openBlocks === 0;
+  /** @throws BatonError invalid_argument: `added` would land in another block than the one whose function adds it */
+  requireInnermost(list: StepList, added: string): void {
+    const innermost = this.#open.at(-1);
+    if (innermost?.list === list) return;
+    const message = this.#open.some((block) => block.list === list)
+      ? `cannot add ${added} to an outer flow inside ${innermost?.what}; use the flow that their function receives, or move it out of that function`
+      : `cannot add ${added}: the function that received its flow has returned`;
+    throw new BatonError("invalid_argument", message);
   }
 
   /** The steps that a function adds. @param what they are, for messages */
   block(what: string, add: (flow: Flow) => unknown): StepDefinitions {
     const list = new StepList(this);
-    const countBefore = this.names.size;
-    this.#openBlocks += 1;
+    this.#open.push({ list, what });
     try {
       const result = add(list);
       // An async function that awaits nothing has added all its steps. Only `inspect` tells that at once.
@@ -47,11 +52,7 @@ export class Draft {
         refuseAsync(what, result);
       }
     } finally {
-      this.#openBlocks -= 1;
-    }
-    if (list.definitions.size === 0 && this.names.size > countBefore) {
-      const message = `${what} were added to the outer flow; use the flow that their function receives`;
-      throw new BatonError("invalid_argument", message);
+      this.#open.pop();
     }
     return Object.fromEntries(list.definitions);
   }
@@ -223,7 +224,7 @@ class StepList implements Flow {
       const got = isReference(name) ? "a reference" : shown(name);
       throw new BatonError("invalid_argument", `the name of a step must be a string, got ${got}`);
     }
-    this.#requireOpen(`step "${name}"`);
+    this.#draft.requireInnermost(this, `step "${name}"`);
     if (names.has(name)) {
       throw new BatonError(
         "invalid_argument",
@@ -253,7 +254,7 @@ class StepList implements Flow {
   }
 
   #compensate(name: string, undo: unknown, input?: unknown, options?: object): void {
-    this.#requireOpen(`the compensation of "${name}"`);
+    this.#draft.requireInnermost(this, `the compensation of "${name}"`);
     const definition = this.definitions.get(name);
     if (definition?.compensate !== undefined) {
       throw new BatonError("invalid_argument", `step "${name}" has two compensations`);
@@ -276,11 +277,6 @@ class StepList implements Flow {
         ? make()
         : this.#draft.withItem((item, index) => make({ item, index }));
     this.definitions.set(name, { ...definition, compensate });
-  }
-
-  #requireOpen(what: string): void {
-    if (!this.#draft.isClosed) return;
-    throw new BatonError("invalid_argument", `cannot add ${what}: workflow() has returned`);
   }
 }
 

@@ -1,9 +1,13 @@
 /** Finds what JavaScript did wrong with references and values before they reached a step of `workflow()`. */
 import { BatonError } from "./errors.ts";
-import { COMPUTE, isReference } from "./reference.ts";
+import { COMPUTE, isReference, MARKED, withoutMarks } from "./reference.ts";
 import { shown } from "./shown.ts";
 
 const REFERENCE = /\$\{(?:"(?:[^"\\]|\\.)*"|[^}])*\}/g;
+const REFERENCE_OR_QUOTED = new RegExp(
+  String.raw`${REFERENCE.source}|"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'`,
+  "g",
+);
 /** What is left of a sum without its references: nothing, or numbers. */
 const NUMBERS = /^(?:-?(?:0|[1-9]\d*)(?:\.\d+)?)?$/;
 /** JSON has `{}` for these, or an object of indexes. */
@@ -23,7 +27,7 @@ export class TemplateCheck {
 
   /** @throws BatonError invalid_argument */
   check(field: string, value: unknown, parents: readonly unknown[] = []): void {
-    if (typeof value === "string") return this.#checkText(field, value);
+    if (typeof value === "string") return this.#checkText(field, withoutMarks(value));
     // Throws when the reference is out of its scope.
     if (isReference(value)) return void value.toJSON();
     if (!isJson(value)) throw fault(field, `must be JSON, got ${shown(value)}`);
@@ -33,8 +37,11 @@ export class TemplateCheck {
       return this.check(field, Reflect.apply(value.toJSON, value, []), [...parents, value]);
     }
     for (const [key, member] of Object.entries(value)) {
-      if (key.match(REFERENCE)?.some((found) => this.converted.has(found))) {
-        throw fault(field, `has a reference as a key, which is not filled in: ${key}. ${COMPUTE}`);
+      if (key.includes(MARKED)) {
+        throw fault(
+          field,
+          `has a reference as a key, which is not filled in: ${withoutMarks(key)}. ${COMPUTE}`,
+        );
       }
       const below = Array.isArray(value) ? `${field}[${key}]` : `${field}.${key}`;
       this.check(below, member, [...parents, value]);
@@ -49,7 +56,18 @@ export class TemplateCheck {
       throw fault(field, `must be a condition such as ${example}, got ${shown(condition)}`);
     }
     this.check(field, condition);
-    return condition.replace(REFERENCE, (found) => found.slice(2, -1));
+    return withoutMarks(condition).replace(
+      REFERENCE_OR_QUOTED,
+      (found, at: number, whole: string) => {
+        if (found.startsWith("$")) return found.slice(2, -1);
+        if (!whole.includes("}", at)) return found;
+        if (!/(?<!\$)\$\{/.test(found)) return found.replaceAll("$${", "${");
+        throw fault(
+          field,
+          'has a reference inside quotes, which is not filled in. Remove the quotes, as in text`${input.kind} == "a"`; join strings in a flow.pass first',
+        );
+      },
+    );
   }
 
   /** `==`, `table[reference]` and string functions convert a reference to a string, and then drop that. */
@@ -62,8 +80,7 @@ export class TemplateCheck {
   }
 
   #checkText(field: string, text: string): void {
-    for (const found of text.includes("%7B") ? this.converted.keys() : []) {
-      if (!text.includes(encodeURIComponent(found.slice(1)))) continue;
+    if (text.includes(encodeURIComponent(MARKED.slice(1)))) {
       throw fault(field, `has a URL-encoded reference, which is not filled in. ${COMPUTE}`);
     }
     const references = text.match(REFERENCE) ?? [];

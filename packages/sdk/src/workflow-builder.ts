@@ -5,7 +5,7 @@ import { BatonError } from "./errors.ts";
 import type { Flow, Step } from "./flow.ts";
 import { parseTrusted } from "./from-wire.ts";
 import type { JsonOf } from "./json-type.ts";
-import { referenceTo, type Reference, type ReferenceTo } from "./reference.ts";
+import { referenceTo, withoutMarks, type Reference, type ReferenceTo } from "./reference.ts";
 import { addSchedule, checkWorkflowSchedule, type WorkflowSchedule } from "./schedule-options.ts";
 import { Draft, refuseAsync } from "./step-list.ts";
 import { WORKFLOW, type Workflow } from "./typed-workflow.ts";
@@ -113,7 +113,10 @@ export function workflow(options: LooseOptions): Workflow {
     output,
   };
   // References become texts.
-  const plain = parseTrusted<WorkflowDefinition>(jsonText("workflow", definition), "workflow");
+  const plain = parseTrusted<WorkflowDefinition>(
+    withoutMarks(jsonText("workflow", definition)),
+    "workflow",
+  );
   const schedules: WorkflowSchedule[] = [];
   const made: Workflow<unknown> = {
     ...plain,

@@ -70,6 +70,11 @@ describe("misuse of a reference", () => {
     ["text`${undefined}`", /text takes references/],
     ["text`${{ id: input.id }}`", /text takes references/],
     ["1, { if: input.id === 'a' }", /steps.b.if must be a condition.*got false/],
+    ['1, { if: text`"${input.id}" != "x"` }', /steps.b.if has a reference inside quotes/],
+    ["1, { if: `${input.id} == 'no ${input.count}'` }", /inside quotes/],
+    ["1, { if: text`'$${input.count}' == ${input.id}` }", /inside quotes/],
+    ['1, { if: text`"${a.output["b c"]}" == "x"` }', /inside quotes/],
+    [`1, { if: '"\${input.id}" == "x"' }`, /inside quotes/],
     ["1, { needs: { a: a.output } }", /steps.b.needs must hold steps/],
   ] as const) {
     it(`throws: ${expression}`, () => {
@@ -88,7 +93,31 @@ describe("misuse of a reference", () => {
     ["(flow) => { flow.loop('l', (l) => { l.pass('a', 1); }); }", /steps.l.loop.while must be/],
     [
       "(flow, { input }) => { flow.switch('s', input.id, { a: () => flow.pass('a', 1) }); }",
-      /the steps of "s" were added to the outer flow/,
+      /cannot add step "a" to an outer flow inside the steps of "s"/,
+    ],
+    [
+      "(flow) => { flow.eachSteps('e', [1], (g) => { g.pass('a', 1); flow.pass('b', 1); }); }",
+      /cannot add step "b" to an outer flow inside the steps of "e"/,
+    ],
+    [
+      "(flow) => { flow.group('g', (g) => { g.group('h', (h) => { h.pass('a', 1); g.pass('b', 1); }); }); }",
+      /cannot add step "b" to an outer flow inside the steps of "h"/,
+    ],
+    [
+      "(flow) => { let kept; flow.group('g', (g) => { kept = g; g.pass('a', 1); }); kept.pass('b', 1); }",
+      /cannot add step "b": the function that received its flow has returned/,
+    ],
+    [
+      "(flow) => { let a; flow.group('g', (g) => { a = g.task('a', echo); }); a.compensate(echo); }",
+      /cannot add the compensation of "a": the function/,
+    ],
+    [
+      "(flow) => { const a = flow.task('a', echo); flow.group('g', () => { a.compensate(echo); }); }",
+      /cannot add the compensation of "a" to an outer flow/,
+    ],
+    [
+      "(flow) => { flow.loop('l', (l) => text`'${l.pass('a', 1).output}' == 'x'`); }",
+      /steps.l.loop.while has a reference inside quotes/,
     ],
     [
       `(flow, { input }) => { flow.eachSteps("outer", input.items, (inner, item) => {
@@ -137,7 +166,16 @@ describe("correct use of a reference", () => {
     ["[a.output.name, a.output.then]", ["${a.output.name}", "${a.output.then}"]],
     ["{ at: new Date(0), absent: undefined }", { at: "1970-01-01T00:00:00.000Z" }],
     ["new (class { id = input.id; method() {} })()", { id: "${input.id}" }],
-    ["text`costs $${input.count}`", 'costs ${"$"}${input.count}'],
+    ["text`costs $${input.count}`", "costs ${'$'}${input.count}"],
+    ["`$${input.count}`", "${'$'}${input.count}"],
+    ["'$$' + input.count", "${'$$'}${input.count}"],
+    ["text`${'$'}${input.count}`", "${'$'}${input.count}"],
+    ["text`$${text`${input.count}`}`", "${'$'}${input.count}"],
+    ["JSON.stringify([`$${input.count}`])", `["\${'$'}\${input.count}"]`],
+    [
+      "[`${input.id}`, '$${input.id}', '${input.id}']",
+      ["${input.id}", "$${input.id}", "${input.id}"],
+    ],
     ["a", { name: "a", output: "${a.output}", state: "${a.state}", error: "${a.error}" }],
   ] as const) {
     it(`builds without a warning: ${expression}`, (t) => {
@@ -145,6 +183,19 @@ describe("correct use of a reference", () => {
         warningsOf(t, () => assert.deepEqual(inputOf(expression), input)),
         "",
       );
+    });
+  }
+
+  for (const [condition, written] of [
+    ["`${input.id} == \"it's\" || ${input.id} == '$'`", `input.id == "it's" || input.id == '$'`],
+    ['text`${input["it\'s"]} == ${input["it\'s not"]}`', `input["it's"] == input["it's not"]`],
+    ["text`${input.id} == ${JSON.stringify('$${a}')}`", 'input.id == "${a}"'],
+    [`'input.id == "\${"'`, 'input.id == "${"'],
+  ] as const) {
+    it(`keeps quoted text in a condition: ${condition}`, () => {
+      const { steps } = build(`(flow, { input }) => { flow.pass("a", 1, { if: ${condition} }); }`);
+
+      assert.equal(steps["a"]?.if, written);
     });
   }
 
