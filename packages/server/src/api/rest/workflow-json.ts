@@ -20,6 +20,7 @@ const JobError = Type.Object({ code: Type.String(), message: Type.String() });
 /** Steps are checked by the operation, which tells everything that is wrong with them at once. */
 export const WorkflowBody = Type.Object(
   {
+    name: optional(Type.String({ description: "Must equal the name in the path." })),
     description: optional(Type.String()),
     inputSchema: Type.Optional(Type.Unknown({ description: "JSON Schema of the input." })),
     variables: Type.Optional(Type.Unknown({ description: "Initial values, by name." })),

@@ -1,8 +1,10 @@
 /** Workflows under `/workflows`. */
 import { Type } from "@fastify/type-provider-typebox";
 
+import { cutText } from "../../domain/cut-text.ts";
 import { exactJson } from "../../domain/exact-json.ts";
 import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../domain/limits.ts";
+import { AppError } from "../../errors.ts";
 import type { HttpApp } from "./app.ts";
 import { Cursor, limitQuery, linkNext } from "./jobs.ts";
 import { textOf } from "./optional.ts";
@@ -79,8 +81,14 @@ export function workflowRoutes(app: HttpApp): void {
       },
     },
     async (request, reply) => {
+      const { name } = request.params;
+      const inBody = request.body.name ?? name;
+      if (inBody !== name) {
+        const message = `name is ${JSON.stringify(cutText(inBody, 200))} in the body, but ${JSON.stringify(name)} in the path. Make them equal, or omit it from the body.`;
+        throw new AppError("invalid_argument", message, { field: "name" });
+      }
       const body = exactJson(request.body, request.bodyText);
-      const definition = { ...asObject(body), name: request.params.name };
+      const definition = { ...asObject(body), name };
       const workflow = await request.operations.workflowPut(definition);
       return reply
         .code(workflow.isNew ? 201 : 200)
