@@ -186,7 +186,7 @@ export interface Runs {
   approve(id: string, step: string, decision?: ApprovalDecision): Promise<void>;
   /** Begins a run anew, whatever its state is. @param input in place of its own. @throws BatonError run_not_found */
   restart(id: string, input?: unknown): Promise<void>;
-  /** Runs failed and cancelled steps again, and those behind them. @throws BatonError run_not_found, run_not_failed */
+  /** Runs failed and cancelled steps again, and those behind them. A succeeded run stays as it is. @throws BatonError run_not_found */
   retry(id: string): Promise<void>;
   /**
    * Runs a step and all that follow it again.

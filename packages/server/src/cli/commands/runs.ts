@@ -50,14 +50,7 @@ export function createCommand(): Command {
         (client, run, reason) => client.runs.cancel(run, reason),
       ),
     )
-    .addCommand(
-      plain(
-        "retry",
-        "Retries a run's failed and cancelled steps and their downstream steps.",
-        "runs again",
-        (client, run) => client.runs.retry(run),
-      ),
-    )
+    .addCommand(retryCommand())
     .addCommand(restartCommand())
     .addCommand(signalCommand())
     .addCommand(approveCommand())
@@ -301,15 +294,22 @@ function approveCommand(): Command {
     });
 }
 
+function retryCommand(): Command {
+  return withRun(
+    "retry",
+    "Retries a run's failed and cancelled steps and their downstream steps.",
+  ).action((run: string, flags: ClientFlags) =>
+    repair("retry", run, undefined, flags, (client) => client.runs.retry(run)),
+  );
+}
+
 function rerunCommand(): Command {
   return withRun("rerun", "Reruns a step and its downstream steps.")
     .argument("<step>", "name of the step")
     .argument("[input]", "JSON that replaces the step's input")
     .action(async (run: string, step: string, text: string | undefined, flags: ClientFlags) => {
       const input = text === undefined ? undefined : parseJsonText(text, "the input");
-      await change(run, flags, `continues from ${printable(step)}`, (client) =>
-        client.runs.rerun(run, step, input),
-      );
+      await repair("rerun", run, step, flags, (client) => client.runs.rerun(run, step, input));
     });
 }
 
@@ -317,10 +317,46 @@ function skipCommand(): Command {
   return withRun("skip", "Skips a step, as if it had succeeded without an output.")
     .argument("<step>", "name of the step")
     .action(async (run: string, step: string, flags: ClientFlags) => {
-      await change(run, flags, `continues without ${printable(step)}`, (client) =>
-        client.runs.skip(run, step),
-      );
+      await repair("skip", run, step, flags, (client) => client.runs.skip(run, step));
     });
+}
+
+const REPAIR_RULES = {
+  retry: "A retry does nothing for steps that no failure or cancellation has affected.",
+  rerun: "The step runs when its dependencies and its condition allow it.",
+  skip: "A skip does nothing for a step that has succeeded.",
+} as const;
+
+/** The server also accepts commands that change nothing or take effect later, so the message says what the run shows. */
+async function repair(
+  command: keyof typeof REPAIR_RULES,
+  run: string,
+  step: string | undefined,
+  flags: ClientFlags,
+  work: (client: Client) => Promise<void>,
+): Promise<void> {
+  if (flags.json) return change(run, flags, command, work);
+  const [before, after] = await useClient(flags, async (client) => {
+    // A caller may be allowed to change runs without reading them.
+    const look = () => client.runs.get(run).catch(() => undefined);
+    const first = await look();
+    await work(client);
+    return [first, await look()];
+  });
+  const endedMs = before?.finishedAt?.getTime();
+  if (endedMs !== undefined && endedMs === after?.finishedAt?.getTime()) {
+    const ended = after.state === "cancelled" ? "been cancelled" : after.state;
+    return writeLine(`Run ${printable(run)} has already ${ended}. Nothing changed.`);
+  }
+  const named = after?.steps.find(({ name }) => name === step);
+  const ofStep = named === undefined ? "" : `; step ${printable(named.name)}: ${named.state}`;
+  const state = after === undefined ? "" : ` State: ${after.state}${ofStep}.`;
+  await writeLine(`Run ${printable(run)} accepted the ${command}.${state}`);
+  if (endedMs === undefined && after?.finishedAt === undefined) {
+    await writeLine(
+      `${REPAIR_RULES[command]} If the run is ending, the ${command} can take effect later.`,
+    );
+  }
 }
 
 function plain(

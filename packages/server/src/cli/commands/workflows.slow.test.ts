@@ -86,6 +86,28 @@ describe("baton workflows", () => {
     assert.equal((await baton(["runs", "watch", id])).exitCode, 0);
   });
 
+  it("says what a retry, a rerun and a skip have done", async () => {
+    const say = async (command: string, id: string, ...step: readonly string[]) =>
+      (await baton(["runs", command, id, ...step])).stdout.replace(id, "R");
+    const done = await start("name: w\nsteps: { a: { pass: 1 } }");
+    const ending = await start(
+      "name: w\nsteps: { a: { wait: { signal: a } } }\nfinally: { z: { wait: { signal: z } } }",
+    );
+    await baton(["runs", "cancel", ending]);
+
+    const unchanged = "Run R has already succeeded. Nothing changed.\n";
+    assert.equal(await say("retry", done), unchanged);
+    assert.equal(await say("skip", done, "a"), unchanged);
+    assert.equal(
+      await say("rerun", done, "a"),
+      "Run R accepted the rerun. State: succeeded; step a: succeeded.\n",
+    );
+    assert.match(
+      await say("skip", ending, "a"),
+      /^Run R accepted the skip. State: running; step a: cancelled.\n.*If the run is ending/,
+    );
+  });
+
   it("shows a delay and a compensation", async () => {
     const input = "name: w\nsteps: { pay: { task: double, compensate: { task: refund } } }";
     const id = await start(input, "--run-at", "2100-01-01T00:00:00Z");
