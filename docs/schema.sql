@@ -871,6 +871,7 @@ create table baton.signal_wait (
   signal_hash text not null,
   number bigint generated always as identity not null,
   run_id uuid not null,
+  step integer not null,
   constraint signal_wait_pkey PRIMARY KEY (owner_id, signal_hash, number)
 );
 

@@ -7,13 +7,15 @@ create table baton.run_tree (
   descendant_count integer not null
 );
 
--- Items of `each` that have begun to wait for a signal, which is sent to the run that owns them. A row can be outdated.
+-- Items of `each` that have begun to wait for a signal, which is sent to the run that owns them. A row outlives its wait.
 create table baton.signal_wait (
-  owner_id    uuid   not null,
+  owner_id    uuid    not null,
   -- Of the signal's name, which can be longer than an index allows.
-  signal_hash text   not null,
-  number      bigint not null generated always as identity,
-  run_id      uuid   not null,
+  signal_hash text    not null,
+  number      bigint  not null generated always as identity,
+  run_id      uuid    not null,
+  -- The execution that waits.
+  step        integer not null,
   primary key (owner_id, signal_hash, number)
 );
 

@@ -5,7 +5,7 @@ import type { Move, Sight, World } from "../src/cli/torture/model/world.ts";
 import { dialectOf } from "../src/domain/conductor/dialect.ts";
 import { readJson } from "../src/domain/exact-json.ts";
 import { compileWorkflow } from "../src/domain/workflow/compile-workflow.ts";
-import { awaits, decide } from "../src/domain/workflow/decide.ts";
+import { decide } from "../src/domain/workflow/decide.ts";
 import {
   RefusedChange,
   UnchangedRun,
@@ -20,7 +20,13 @@ import {
 } from "../src/domain/workflow/decision.ts";
 import type { WorkflowDefinition } from "../src/domain/workflow/definition.ts";
 import type { Program } from "../src/domain/workflow/program.ts";
-import { initialState, readState, writeState } from "../src/domain/workflow/run-state.ts";
+import {
+  initialState,
+  readState,
+  runningStep,
+  StepStates,
+  writeState,
+} from "../src/domain/workflow/run-state.ts";
 import { NO_HISTORY, stepNumber, viewSteps } from "../src/domain/workflow/view-steps.ts";
 
 interface Place {
@@ -42,15 +48,15 @@ interface Run {
 }
 
 export class DeciderWorld implements World {
-  /** The size of each decision's work, for tests of bounds. */
-  readonly decisions: Decided[] = [];
+  /** Leaves messages undelivered until a later move. */
+  isLagging = () => false;
   readonly #parts: ReadonlyMap<string, Program>;
   readonly #budget: Budget;
   readonly #runs: Run[] = [];
   readonly #root: Run;
   #jobs: (Place & { input: string; isCancelled: boolean })[] = [];
   readonly #dead = new Map<string, Place>();
-  #waiters: { run: Run; signal: string }[] = [];
+  #waiters: { run: Run; step: number; signal: string }[] = [];
   #isPaused = false;
   readonly #paused = new Set<Run>();
 
@@ -65,10 +71,6 @@ export class DeciderWorld implements World {
     this.#budget = budget;
     this.#root = this.#add(compiled.program, JSON.stringify(input), undefined);
     this.#deliver();
-  }
-
-  get error() {
-    return this.#root.end?.error;
   }
 
   look(): Sight {
@@ -120,7 +122,7 @@ export class DeciderWorld implements World {
     if (root.end !== undefined) return false;
     if (move.kind === "signal") {
       const { name: signal, payload } = move;
-      const waiter = this.#waiters.find(({ run }) => awaits(run.program, stateOf(run), signal));
+      const waiter = this.#waiters.find((one) => one.signal === signal);
       const isForItem = waiter && signal.startsWith("approval:");
       return this.#command(isForItem ? waiter.run : root, { kind: "signalled", signal, payload });
     }
@@ -153,7 +155,7 @@ export class DeciderWorld implements World {
   }
 
   #deliver(): void {
-    for (;;) {
+    while (!this.isLagging()) {
       const run = this.#runs.find(({ mailbox }) => mailbox.length > 0);
       const happening = run?.mailbox.shift();
       if (run !== undefined && happening !== undefined) {
@@ -169,15 +171,15 @@ export class DeciderWorld implements World {
   }
 
   #handSignal(): boolean {
-    this.#waiters = this.#waiters.filter(({ run, signal }) =>
-      awaits(run.program, stateOf(run), signal),
-    );
+    this.#waiters = this.#waiters.filter(({ run, step }) => {
+      const state = stateOf(run);
+      return runningStep(state, new StepStates(state.steps), step) !== undefined;
+    });
     if (this.#waiters.length === 0 || this.#root.end !== undefined) return false;
     const { signals } = stateOf(this.#root);
     const waiter = this.#waiters.find(({ signal }) => (signals[signal]?.length ?? 0) > 0);
     if (waiter === undefined) return false;
     const { run, signal } = waiter;
-    this.#waiters = this.#waiters.filter((one) => one !== waiter);
     run.mailbox.push({ kind: "signalled", signal, payload: signals[signal]?.[0] });
     this.#root.mailbox.push({ kind: "handed", signal });
     return true;
@@ -211,7 +213,6 @@ export class DeciderWorld implements World {
   }
 
   #carryOut(run: Run, decided: Decided): void {
-    this.decisions.push(decided);
     if (!decided.state.ending && this.#isRunPaused(run)) this.#paused.add(run);
     run.state = writeState(decided.state);
     run.end = decided.end;
@@ -235,7 +236,7 @@ export class DeciderWorld implements World {
       this.#jobs.push({ run, step, branch, input: job.input, isCancelled: false });
     }
     for (const started of decided.runs) this.#startChild(run, started);
-    for (const signal of decided.awaited ?? []) this.#waiters.push({ run, signal });
+    for (const wait of decided.awaited) this.#waiters.push({ run, ...wait });
     if (decided.timers.some(({ what }) => what === "wake")) run.mailbox.push({ kind: "woken" });
     if (run.end !== undefined && run === this.#root) this.#isPaused = false;
     report(run);

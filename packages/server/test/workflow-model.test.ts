@@ -90,6 +90,11 @@ function randomMove(
   return pick([go, approvals.length > 0 ? decision() : go, { kind: pick(others) }]);
 }
 
+function endOf({ input: job, isCancelled }: Sight["jobs"][number], fails: boolean) {
+  const state = isCancelled ? "cancelled" : fails ? "failed" : "succeeded";
+  return { kind: "end", job, state, result: (JSON.parse(job) as { id: string }).id } as const;
+}
+
 /** Ends jobs and waits until the run ends. @returns the inputs of the jobs that succeeded */
 function finish(
   world: DeciderWorld,
@@ -102,14 +107,9 @@ function finish(
     const { jobs, end } = world.look();
     const [job] = jobs;
     if (job !== undefined) {
-      const state = job.isCancelled ? "cancelled" : fails(job.input) ? "failed" : "succeeded";
-      if (state === "succeeded") succeeded.push(job.input);
-      world.play({
-        kind: "end",
-        job: job.input,
-        state,
-        result: (JSON.parse(job.input) as { id: string }).id,
-      });
+      const move = endOf(job, fails(job.input));
+      if (move.state === "succeeded") succeeded.push(job.input);
+      world.play(move);
     } else if (end !== undefined) {
       return succeeded;
     } else {
@@ -160,25 +160,48 @@ describe("a generated workflow", () => {
     }, CASES);
   });
 
-  it("repeats no job and gives the same output when it fails and is retried", () => {
+  it("is done exactly once in the end, however it fails, is stopped and retried, and however late its messages come", () => {
     check((shape, choose, note) => {
-      const definition = { ...generateWorkflow(shape, ["crossing"]), finally: {} };
+      const definition = { ...generateWorkflow(shape, ["crossing", "compensate"]), finally: {} };
       note(definition);
       const smooth = new DeciderWorld(definition, MODEL_INPUT);
-      const expected = finish(smooth, definition);
+      const expected = finish(smooth, definition).sort();
+      const text = JSON.stringify(definition.steps);
       // A child's `finally` runs at each of its ends.
-      fc.pre(
-        smooth.look().end?.state === "succeeded" &&
-          !JSON.stringify(definition.steps).includes("finally"),
-      );
-      const rough = new DeciderWorld(definition, MODEL_INPUT);
-      const succeeded = finish(rough, definition, () => choose(3) === 2);
-      while (rough.look().end?.state !== "succeeded") {
-        rough.play({ kind: "retry" });
-        succeeded.push(...finish(rough, definition, () => choose(3) === 2));
+      fc.pre(smooth.look().end?.state === "succeeded" && !text.includes("finally"));
+      const rough = new DeciderWorld(definition, MODEL_INPUT, {
+        characters: Infinity,
+        changes: 1 + choose(5),
+      });
+      const succeeded: string[] = [];
+      rough.isLagging = () => choose(3) === 2;
+      for (let turn = 0; turn < 40; turn += 1) {
+        const { jobs } = rough.look();
+        const job = choose(3) < 2 ? jobs[choose(jobs.length || 1)] : undefined;
+        const command = (["retry", "resume", "retry", "pause", "cancel", "timeout"] as const)[
+          choose(6)
+        ];
+        const move = job ? endOf(job, choose(4) === 3) : { kind: command ?? "retry" };
+        if (move.kind === "end" && move.state === "succeeded") succeeded.push(move.job);
+        note(move);
+        rough.play(move);
       }
-      assert.deepEqual([succeeded.sort(), rough.look()], [expected.sort(), smooth.look()]);
-    }, CASES / 10);
+      rough.isLagging = () => false;
+      for (let retries = 0; retries < 10; retries += 1) {
+        rough.play({ kind: "retry" });
+        succeeded.push(...finish(rough, definition));
+      }
+      assert.deepEqual(rough.look(), smooth.look());
+      if (!text.includes("compensate")) return assert.deepEqual(succeeded.sort(), expected);
+      // What was undone is done again, with all that depends on it. A child workflow that has succeeded is not undone.
+      const count = (jobs: readonly string[], id: string) =>
+        jobs.filter((job) => job.startsWith(`{"id":"${id}`)).length;
+      for (const [name, { task, compensate }] of stepsIn(definition)) {
+        if (task === undefined || compensate === undefined) continue;
+        const left = count(succeeded, `${name} `) - count(succeeded, `undo ${name} `);
+        assert.equal(left, count(expected, `${name} `), name);
+      }
+    }, CASES / 5);
   });
 
   it("does the same when some of its steps are wrapped in a group", () => {
@@ -201,19 +224,6 @@ describe("a generated workflow", () => {
         return { succeeded, end, states: { ...states, wrapper: undefined } };
       });
       assert.deepEqual(other, one);
-    }, CASES / 10);
-  });
-
-  it("does the same when each decision may make only one change", () => {
-    check((shape, _choose, note) => {
-      const definition = generateWorkflow(shape, ["crossing", "compensate"]);
-      note(definition);
-      const [whole, portioned] = [Infinity, 1].map((changes) => {
-        const world = new DeciderWorld(definition, MODEL_INPUT, { characters: Infinity, changes });
-        return { succeeded: finish(world, definition).sort(), sight: world.look() };
-      });
-      fc.pre(whole?.sight.end?.state === "succeeded");
-      assert.deepEqual(portioned, whole);
     }, CASES / 10);
   });
 });

@@ -242,9 +242,9 @@ export function workflowOperations(
     runApprovalLink: async (runId, step) => {
       const { steps } = await runGet(runId);
       const item = await withConflictRetry(db, () =>
-        db.transaction((tx) => lockWaitingItem(tx, parts.runs, runId, approvalSignal(step))),
+        db.transaction((tx) => lockWaitingItem(tx, runId, approvalSignal(step))),
       );
-      if (item !== undefined) return { url: parts.runs.approvalUrl(item.row.id, step, Date.now()) };
+      if (item !== undefined) return { url: parts.runs.approvalUrl(item.id, step, Date.now()) };
       requireStep(
         steps.findIndex(({ name, kind }) => name === step && kind === "approval"),
         step,

@@ -33,10 +33,8 @@ export function changeRun(
       // A decision about an approval is never buffered.
       const { signal } = happening;
       const item =
-        approvedStep(signal) === undefined
-          ? undefined
-          : await lockWaitingItem(tx, parts, runId, signal);
-      const effects = await advanceRuns(tx, parts, [item?.row ?? row], () => [happening]);
+        approvedStep(signal) === undefined ? undefined : await lockWaitingItem(tx, runId, signal);
+      const effects = await advanceRuns(tx, parts, [item ?? row], () => [happening]);
       return mergeEffects([effects, await handSignals(tx, parts, runId)]);
     })
     .catch((error: unknown) => unlessRefused(error, runId));

@@ -3,7 +3,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 
 import { RUN_STATE_CHARACTERS_MAX } from "../domain/limits.ts";
 import { decide } from "../domain/workflow/decide.ts";
-import type { Budget, Decided, Happening, RunEnd } from "../domain/workflow/decision.ts";
+import type { Decided, Happening, RunEnd } from "../domain/workflow/decision.ts";
 import type { DialectFacts } from "../domain/workflow/dialect.ts";
 import type { Program } from "../domain/workflow/program.ts";
 import { readState, writeState, type RunState } from "../domain/workflow/run-state.ts";
@@ -14,16 +14,20 @@ import { startChildren, startFollower, type Children } from "./child-runs.ts";
 import { ValueReader } from "./read-values.ts";
 import type { RunParts } from "./run-parts.ts";
 
-/** What the runs of one transaction share: about 50 ms of work. */
-const BATCH_BUDGET: Budget = { characters: 4 * 1024 * 1024, changes: 2_000 };
-/** What each run gets when that is used up, so that small runs never wait for large ones. */
-const RUN_BUDGET_MIN: Budget = { characters: 256 * 1024, changes: 100 };
-
-export type BatchBudget = { -readonly [Name in keyof Budget]: number };
-
-export function batchBudget(): BatchBudget {
-  return { ...BATCH_BUDGET };
+/** `ms` counts the time in the decider. */
+export interface BatchBudget {
+  characters: number;
+  changes: number;
+  ms: number;
 }
+
+/** What the runs of one transaction share. */
+export function batchBudget(): BatchBudget {
+  return { characters: 4 * 1024 * 1024, changes: 2_000, ms: 100 };
+}
+
+/** What each run gets when that is used up, so that small runs never wait for large ones. */
+const RUN_BUDGET_MIN = { characters: 256 * 1024, changes: 100, ms: 10 };
 
 type Writes = Pick<Decided, "jobs" | "timers" | "values" | "stopped" | "changes" | "awaited">;
 
@@ -50,7 +54,9 @@ export async function decideRun(
   const budget = {
     characters: Math.max(batch.characters, RUN_BUDGET_MIN.characters),
     changes: Math.max(batch.changes, RUN_BUDGET_MIN.changes),
+    ms: Math.max(batch.ms, RUN_BUDGET_MIN.ms),
   };
+  let sinceMs = 0;
   const facts: DialectFacts = {
     id: row.id,
     input: row.input ?? undefined,
@@ -62,6 +68,7 @@ export async function decideRun(
     payloadBytesMax: parts.payloadBytesMax,
     dialect: parts.dialectOf(program),
     budget,
+    isOutOfTime: () => performance.now() - sinceMs > budget.ms,
     approvalUrl: (step) => parts.approvalUrl(row.id, step, row.now_ms),
   };
   let values = new ValueReader(row, parts.values);
@@ -70,7 +77,10 @@ export async function decideRun(
   let state = readState(row.state, program);
   let end: RunEnd | undefined;
   for (let next = happenings; next.length > 0;) {
+    sinceMs = performance.now();
     const answer = decide(program, facts, state, next, values.known);
+    const tookMs = performance.now() - sinceMs;
+    if (tookMs > RUN_BUDGET_MIN.ms) await nextTurn();
     if (answer.kind === "needs") {
       await values.read(tx, answer.values);
       continue;
@@ -79,8 +89,8 @@ export async function decideRun(
     for (const left of [budget, batch]) {
       left.characters -= answer.spent.characters;
       left.changes -= answer.spent.changes;
+      left.ms -= tookMs;
     }
-    if (answer.spent.characters > RUN_BUDGET_MIN.characters) await nextTurn();
     next =
       answer.runs.length === 0 ? [] : await startChildren(tx, parts, row, answer.runs, children);
     if (next.length === 0 || answer.values.length === 0) {

@@ -2,16 +2,15 @@
  * Signals for steps inside `each`. They are sent to the run that owns the items and wait in its buffer. An item that begins to wait
  * wakes that run, so whichever comes second finds the other.
  */
-import { awaits } from "../domain/workflow/decide.ts";
 import type { Happening } from "../domain/workflow/decision.ts";
-import { readState } from "../domain/workflow/run-state.ts";
+import { runningStep, StepStates } from "../domain/workflow/run-state.ts";
 import type { Db } from "../store/db.ts";
 import { runLock, type RunRow } from "../store/run.ts";
 import { signalWaitDelete, signalWaitFirst } from "../store/run-tree.ts";
 import type { Transaction } from "../store/transaction.ts";
 import { advanceRuns } from "./advance-runs.ts";
 import { mergeEffects, type Effects } from "./effects.ts";
-import { programOf, type RunParts } from "./run-parts.ts";
+import type { RunParts } from "./run-parts.ts";
 
 /** Hands the buffered signals of a locked run to the items that wait for them. */
 export async function handSignals(
@@ -24,11 +23,10 @@ export async function handSignals(
   const handed: Happening[] = [];
   for (const [signal, payloads] of Object.entries(owners[0]?.state.signals ?? {})) {
     for (const payload of payloads) {
-      const item = await lockWaitingItem(tx, parts, ownerId, signal);
+      const item = await lockWaitingItem(tx, ownerId, signal);
       if (item === undefined) break;
-      await signalWaitDelete(tx, ownerId, signal, item.number);
       effects.push(
-        await advanceRuns(tx, parts, [item.row], () => [{ kind: "signalled", signal, payload }]),
+        await advanceRuns(tx, parts, [item], () => [{ kind: "signalled", signal, payload }]),
       );
       handed.push({ kind: "handed", signal });
     }
@@ -36,22 +34,18 @@ export async function handSignals(
   return mergeEffects([...effects, await advanceRuns(tx, parts, owners, () => handed)]);
 }
 
-/** The item of a run that has waited longest for a signal, and the number of its wait. */
+/** The item of a run that has waited longest for a signal. */
 export async function lockWaitingItem(
   tx: Db,
-  parts: RunParts,
   ownerId: string,
   signal: string,
-): Promise<{ readonly row: RunRow; readonly number: number } | undefined> {
+): Promise<RunRow | undefined> {
   for (;;) {
     const wait = await signalWaitFirst(tx, ownerId, signal);
     if (wait === undefined) return undefined;
     const [row] = await runLock(tx, [wait.run_id]);
-    if (row !== undefined) {
-      const program = programOf(await parts.programs.read(tx, [row.program_id]), row.program_id);
-      if (awaits(program, readState(row.state, program), signal))
-        return { row, number: wait.number };
-    }
+    const { state = {} } = row ?? {};
+    if (runningStep(state, new StepStates(state.steps ?? ""), wait.step) !== undefined) return row;
     await signalWaitDelete(tx, ownerId, signal, wait.number);
   }
 }

@@ -237,7 +237,7 @@ function waitsOf({ row, decided }: DecidedRun): readonly SignalWait[] {
   const ownerId = row.state.ownerId ?? row.parent_id;
   if (ownerId === null) return [];
   return decided.flatMap(({ awaited }) =>
-    awaited.map((signal) => ({ ownerId, runId: row.id, signal })),
+    awaited.map((wait) => ({ ownerId, runId: row.id, ...wait })),
   );
 }
 

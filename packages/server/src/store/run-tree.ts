@@ -125,16 +125,24 @@ export async function runDescendantsForget(tx: Db, rootId: string): Promise<void
 export interface SignalWait {
   readonly ownerId: string;
   readonly runId: string;
+  readonly step: number;
   readonly signal: string;
 }
 
 export async function signalWaitInsert(tx: Db, waits: readonly SignalWait[]): Promise<void> {
   await tx.query(sql`
-    insert into baton.signal_wait (owner_id, signal_hash, run_id)
+    insert into baton.signal_wait (owner_id, signal_hash, run_id, step)
     select * from unnest(
              ${uuidArray(waits.map((wait) => wait.ownerId))}::uuid[],
              ${textArray(waits.map((wait) => hashText(wait.signal)))}::text[],
-             ${uuidArray(waits.map((wait) => wait.runId))}::uuid[])`);
+             ${uuidArray(waits.map((wait) => wait.runId))}::uuid[],
+             ${integerArray(waits.map((wait) => wait.step))}::integer[])`);
+}
+
+interface WaitRow {
+  readonly number: number;
+  readonly run_id: string;
+  readonly step: number;
 }
 
 /** The item that has waited longest for a signal, as far as the rows say. */
@@ -142,9 +150,9 @@ export async function signalWaitFirst(
   db: Db,
   ownerId: string,
   signal: string,
-): Promise<{ readonly number: number; readonly run_id: string } | undefined> {
-  const [row] = await db.query<{ readonly number: number; readonly run_id: string }>(sql`
-    select number, run_id
+): Promise<WaitRow | undefined> {
+  const [row] = await db.query<WaitRow>(sql`
+    select number, run_id, step
       from baton.signal_wait
      where owner_id = ${ownerId} and signal_hash = ${hashText(signal)}
        and exists (select from baton.run where id = run_id offset 0)

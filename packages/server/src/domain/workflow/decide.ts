@@ -13,7 +13,7 @@ import { undoAll } from "./decider/compensate.ts";
 import { countRunning } from "./decider/count-running.ts";
 import { RunDraft } from "./decider/run-draft.ts";
 import { UnknownValue } from "./decider/run-values.ts";
-import { handed, signalled, waitingFor, waitOver } from "./decider/wait.ts";
+import { handed, signalled, waitOver } from "./decider/wait.ts";
 import { workEnded } from "./decider/work-ended.ts";
 import {
   RefusedChange,
@@ -25,7 +25,7 @@ import {
 } from "./decision.ts";
 import type { DialectFacts } from "./dialect.ts";
 import type { Program } from "./program.ts";
-import { copyState, startsAtMs, StepStates, type RunState } from "./run-state.ts";
+import { copyState, startsAtMs, type RunState } from "./run-state.ts";
 
 /** What is no command. */
 const NEWS: ReadonlySet<Happening["kind"]> = new Set([
@@ -64,11 +64,6 @@ export function decide(
     if (error instanceof UnknownValue) return { kind: "needs", values: error.refs };
     throw error;
   }
-}
-
-/** Whether a step of a run waits for this signal. */
-export function awaits(program: Program, state: RunState, signal: string): boolean {
-  return waitingFor({ program, state, steps: new StepStates(state.steps) }, signal) !== undefined;
 }
 
 function take(run: RunDraft, happening: Happening): void {

@@ -84,6 +84,8 @@ export interface RunFacts {
   readonly isWaiting: boolean;
   readonly payloadBytesMax: number;
   readonly budget: Budget;
+  /** Ends a decision like its budget, for work that this does not count, such as comparisons of large values. */
+  readonly isOutOfTime?: (() => boolean) | undefined;
   /** The address at which people decide about an approval step. */
   readonly approvalUrl: (step: string) => string;
 }
@@ -157,6 +159,11 @@ export interface StartedTimer {
   readonly dueMs: number;
 }
 
+export interface AwaitedSignal {
+  readonly step: number;
+  readonly signal: string;
+}
+
 export interface StepChange {
   /** The number of the step in its program. */
   readonly step: number;
@@ -186,7 +193,7 @@ export interface Decided {
   readonly changes: readonly StepChange[];
   readonly end: RunEnd | undefined;
   /** Signals that steps of a part have begun to wait for. */
-  readonly awaited: readonly string[];
+  readonly awaited: readonly AwaitedSignal[];
   /** What it has used of its budget. */
   readonly spent: Budget;
 }

@@ -1,7 +1,7 @@
 /** What a run knows between two decisions. It is kept as JSON text; only {@link decide} reads and changes it. */
 import { readJson } from "../exact-json.ts";
 import type { JobError } from "../job.ts";
-import type { Program } from "./program.ts";
+import { unpackStep, type Program } from "./program.ts";
 
 export const STEP_STATES = [
   "pending",
@@ -241,6 +241,16 @@ export function initialState(
     signals: {},
     signalIds: [],
   };
+}
+
+/** The step that a job, a timer or a child run belongs to, if that execution of it still runs. */
+export function runningStep(
+  { open }: Partial<RunState>,
+  steps: StepStates,
+  packed: number,
+): number | undefined {
+  const { step, execution } = unpackStep(packed);
+  return open?.[step] === execution && steps.get(step) === "running" ? step : undefined;
 }
 
 /** When a delayed run starts; undefined for all others, and once it has started. */

@@ -54,7 +54,7 @@ export class ReferenceRun {
   started: Work[] = [];
   cancelled: Work[] = [];
   /** Signals that steps have begun to wait for. */
-  awaited: string[] = [];
+  awaited: { readonly signal: string; readonly isWaiting: () => boolean }[] = [];
   signals: { readonly name: string; readonly payload: unknown }[] = [];
   writes: { readonly name: string; readonly value: unknown; readonly by: Progress }[] = [];
   stop: { readonly state: Outcome; readonly output?: unknown; readonly by?: Node } | undefined;
@@ -158,7 +158,8 @@ export class ReferenceRun {
     if (signal !== undefined) {
       const buffered = this.signals.find(({ name }) => name === signal);
       this.signals = this.signals.filter((one) => one !== buffered);
-      if (buffered === undefined) this.awaited.push(signal);
+      const isWaiting = (): boolean => node.state === "running" && node.progress === by;
+      if (buffered === undefined) this.awaited.push({ signal, isWaiting });
       else this.take(node, buffered.payload);
       return;
     }

@@ -22,7 +22,7 @@ export class ReferenceWorld implements World {
   readonly #root: Member;
   #jobs: { readonly work: Work; readonly input: string; isCancelled: boolean }[] = [];
   readonly #dead = new Map<string, Work>();
-  #waiters: { readonly member: Member; readonly signal: string }[] = [];
+  #waiters: (ReferenceRun["awaited"][number] & { readonly member: Member })[] = [];
   #isPaused = false;
   readonly #held = new Set<Member>();
 
@@ -95,7 +95,7 @@ export class ReferenceWorld implements World {
     const { run } = this.#root;
     const waiting = waitingFor(run, name);
     if (waiting !== undefined) return this.#tell(run, () => run.take(waiting, payload));
-    const isAwaited = this.#waiters.some(({ member }) => waitingFor(member.run, name));
+    const isAwaited = this.#waiters.some(({ signal }) => signal === name);
     if (name.startsWith("approval:") && !isAwaited) return false;
     run.signals.push({ name, payload });
     return true;
@@ -160,14 +160,13 @@ export class ReferenceWorld implements World {
 
   #handSignal(): boolean {
     const { run } = this.#root;
-    this.#waiters = this.#waiters.filter((one) => waitingFor(one.member.run, one.signal));
+    this.#waiters = this.#waiters.filter(({ isWaiting }) => isWaiting());
     const waiter = this.#waiters.find(({ signal }) =>
       run.signals.some(({ name }) => name === signal),
     );
     const signal = run.signals.find(({ name }) => name === waiter?.signal);
     if (waiter === undefined || signal === undefined || run.end !== undefined) return false;
     run.signals = run.signals.filter((one) => one !== signal);
-    this.#waiters = this.#waiters.filter((one) => one !== waiter);
     const item = waiter.member.run;
     return this.#tell(item, () => item.take(need(waitingFor(item, signal.name)), signal.payload));
   }
@@ -181,8 +180,8 @@ export class ReferenceWorld implements World {
     if (this.#isHeld(member)) this.#held.add(member);
     for (const work of before.cancelled.splice(0)) this.#stop(work, run.isForced);
     for (const work of run.started.splice(0)) this.#start(work);
-    for (const signal of run.awaited.splice(0)) {
-      if (member.isItem) this.#waiters.push({ member, signal });
+    for (const wait of run.awaited.splice(0)) {
+      if (member.isItem) this.#waiters.push({ member, ...wait });
     }
     if (run.end !== undefined && member === this.#root) this.#isPaused = false;
     this.#report(member);

@@ -2,6 +2,7 @@
 import { cutText } from "../../cut-text.ts";
 import type { JobError } from "../../job.ts";
 import type {
+  AwaitedSignal,
   Budget,
   Decided,
   KnownValues,
@@ -13,15 +14,15 @@ import type {
 } from "../decision.ts";
 import type { DialectFacts } from "../dialect.ts";
 import { graphOf, type ProgramGraph } from "../program-graph.ts";
+import { EXECUTIONS_MAX, isBlock, packStep, type Program, type Step } from "../program.ts";
 import {
-  EXECUTIONS_MAX,
-  isBlock,
-  packStep,
-  unpackStep,
-  type Program,
-  type Step,
-} from "../program.ts";
-import { hasEnded, StepStates, type Ending, type RunState, type StepState } from "../run-state.ts";
+  hasEnded,
+  runningStep,
+  StepStates,
+  type Ending,
+  type RunState,
+  type StepState,
+} from "../run-state.ts";
 import { RunValues } from "./run-values.ts";
 
 /** Errors of failed steps that no other step reads. */
@@ -38,7 +39,7 @@ export class RunDraft {
   jobs: StartedJob[] = [];
   runs: StartedRun[] = [];
   readonly timers: StartedTimer[] = [];
-  readonly awaited: string[] = [];
+  readonly awaited: AwaitedSignal[] = [];
   end: RunEnd | undefined;
   /** Items of `each` that it has started. */
   branchCount = 0;
@@ -74,7 +75,8 @@ export class RunDraft {
 
   isSpent(): boolean {
     const { characters, changes } = this.spent();
-    return characters >= this.facts.budget.characters || changes >= this.facts.budget.changes;
+    const { budget, isOutOfTime } = this.facts;
+    return characters >= budget.characters || changes >= budget.changes || isOutOfTime?.() === true;
   }
 
   touch(step: number): void {
@@ -134,15 +136,15 @@ export class RunDraft {
     return step >= this.program.finallyFrom;
   }
 
+  /** In the order of the program. */
   runningSteps(): readonly number[] {
-    return runningSteps(this);
+    return Object.keys(this.state.open)
+      .map(Number)
+      .filter((step) => this.steps.get(step) === "running");
   }
 
-  /** The step that a job, a timer or a child run belongs to, if that execution of it still runs. */
   runningStep(packed: number): number | undefined {
-    const { step, execution } = unpackStep(packed);
-    const isCurrent = this.state.open[step] === execution;
-    return isCurrent && this.steps.get(step) === "running" ? step : undefined;
+    return runningStep(this.state, this.steps, packed);
   }
 
   /** The latest execution of a step. */
@@ -283,14 +285,4 @@ export class RunDraft {
     if (hasWork) this.#stopped.push(packed);
     return hasWork;
   }
-}
-
-/** What tells which steps of a run are running. */
-export type StepFacts = Pick<RunDraft, "program" | "state" | "steps">;
-
-/** In the order of the program. */
-export function runningSteps({ state, steps }: StepFacts): readonly number[] {
-  return Object.keys(state.open)
-    .map(Number)
-    .filter((step) => steps.get(step) === "running");
 }

@@ -7,7 +7,7 @@ import type { WaitAction } from "../program.ts";
 import { StepProblem } from "../step-problem.ts";
 import { failAttempt } from "./attempts.ts";
 import { succeed } from "./compensate.ts";
-import { runningSteps, type RunDraft, type StepFacts } from "./run-draft.ts";
+import type { RunDraft } from "./run-draft.ts";
 import { asRecord, asText } from "./run-values.ts";
 
 /** Signals of one name that wait for a step, and ids of signals that are remembered. */
@@ -23,7 +23,8 @@ export function startWait(
   const dueMs = dueOf(run, action, context);
   const buffered = signal === undefined ? undefined : handed(run, signal);
   if (buffered !== undefined) return take(run, step, buffered.payload);
-  if (signal !== undefined && run.program.isPart === true) run.awaited.push(signal);
+  if (signal !== undefined && run.program.isPart === true)
+    run.awaited.push({ step: run.packed(step), signal });
   if (dueMs === undefined) return;
   if (dueMs > run.facts.nowMs) run.timers.push({ step: run.packed(step), what: "wait", dueMs });
   else waitOver(run, step);
@@ -52,10 +53,10 @@ export function waitOver(run: RunDraft, step: number): void {
 }
 
 /** The first step that waits for a signal. */
-export function waitingFor(run: StepFacts, signal: string): number | undefined {
-  return runningSteps(run).find((step) => {
-    const action = run.program.steps[step]?.action;
-    return action?.kind === "wait" && action.signal === signal;
+function waitingFor(run: RunDraft, signal: string): number | undefined {
+  return run.runningSteps().find((step) => {
+    const { action } = run.stepAt(step);
+    return action.kind === "wait" && action.signal === signal;
   });
 }
 
