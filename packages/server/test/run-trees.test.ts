@@ -127,6 +127,24 @@ describe("a run with children", () => {
     assert.equal(bench.ran.join(), "undo charge 1,charge 1,mail 1,charge 2,mail 2");
   });
 
+  it("does not replace a child workflow whose refund has failed", async () => {
+    const inner = {
+      charge: job("charge", { compensate: job("refund") }),
+      mail: job("mail", { needs: "charge" }),
+    };
+    const call = { needs: "reserve", workflow: "pay", definition: { name: "pay", steps: inner } };
+    const steps = { reserve: job("reserve", { compensate: job("release") }), call };
+    const runId = await bench.start({ steps }, null, ["mail", "refund"]);
+    assert.equal((await bench.over(runId)).error?.code, "child_compensation_failed");
+    await assert.rejects(bench.operations.runRetry(runId), /Retry that run, then rerun the step/);
+    const [{ id: childId } = assert.fail()] = await bench.children(runId);
+    await bench.operations.runRetry(childId);
+    await bench.over(childId);
+    await bench.operations.runRerun(runId, "call", undefined);
+    assert.equal((await bench.over(runId)).state, "succeeded");
+    assert.equal(bench.ran.join(), "reserve,charge,mail,refund,release,refund,reserve,charge,mail");
+  });
+
   it("goes on when an operator has undone a step by hand", async () => {
     const steps = {
       charge: job("charge", { compensate: job("undo") }),

@@ -188,7 +188,8 @@ describe("a generated workflow", () => {
       }
       rough.isLagging = () => false;
       for (let retries = 0; retries < 10; retries += 1) {
-        rough.play({ kind: "retry" });
+        // An operator would have to repair a child workflow first.
+        fc.pre(rough.play({ kind: "retry" }));
         succeeded.push(...finish(rough, definition));
       }
       assert.deepEqual(rough.look(), smooth.look());

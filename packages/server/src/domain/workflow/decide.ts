@@ -8,7 +8,7 @@
 import { advanceRun } from "./decider/advance-run.ts";
 import { advanceStep } from "./decider/advance-step.ts";
 import { attemptTimedOut, nextAttempt } from "./decider/attempts.ts";
-import { cancel, repair, restart } from "./decider/commands.ts";
+import { cancel, repair, restart, retryForParent } from "./decider/commands.ts";
 import { undoAll } from "./decider/compensate.ts";
 import { countRunning } from "./decider/count-running.ts";
 import { RunDraft } from "./decider/run-draft.ts";
@@ -88,8 +88,7 @@ function take(run: RunDraft, happening: Happening): void {
     case "restarted":
       return restart(run);
     case "continued":
-      // An operator may have been faster.
-      return run.state.isRestarting === true ? undefined : repair(run, { kind: "retried" });
+      return retryForParent(run);
     case "undone":
       return undoAll(run);
     case "retried":

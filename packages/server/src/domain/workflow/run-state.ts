@@ -84,6 +84,8 @@ export interface Fork {
   childless?: number[];
   /** Of the latest branch that failed. */
   error?: JobError;
+  /** Of a branch whose child workflow has left compensations over. */
+  leftover?: JobError;
   /** No more branches start, and running ones are cancelled. */
   isStopping?: boolean;
 }

@@ -33,6 +33,10 @@ export function waitsForEach(run: ReferenceRun, { kind }: Repair): boolean {
 }
 
 export function isRefused(run: ReferenceRun, repair: Repair): boolean {
+  const isAfterUndo =
+    (run.undone?.size ?? 0) > 0 && !run.hasLeftovers() && run.undoing === undefined;
+  if (isAfterUndo && ["retry", "redrive"].includes(repair.kind) && run.hasLeftoverChild())
+    return true;
   if (repair.kind === "retry") {
     const name = repair.compensationOf;
     return name !== undefined && !run.failedUndos.some(({ node }) => node.name === name);
@@ -160,7 +164,8 @@ function reset(
       if (node.progress === undefined || isBlock(node)) continue;
       node.progress.isStopping = false;
       for (const item of node.progress.items)
-        if (item.state !== "succeeded") item.state = "pending";
+        if (item.state !== "succeeded")
+          Object.assign(item, { state: "pending", isLeftOver: false });
       continue;
     }
     const child = run.children.get(node);

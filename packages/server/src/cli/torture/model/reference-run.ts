@@ -33,6 +33,8 @@ export interface Item {
   output: unknown;
   work: Work | undefined;
   child: ReferenceRun | undefined;
+  /** Its child workflow has compensations left over. */
+  isLeftOver?: boolean;
 }
 
 export interface Progress {
@@ -277,6 +279,9 @@ export class ReferenceRun {
     item.state = state === "cancelled" && !isStopped ? "failed" : state;
     item.output = state === "succeeded" ? output : null;
     item.child = child;
+    item.isLeftOver = hasLeftovers
+      ? node.step.steps === undefined
+      : state !== "succeeded" && child?.hasLeftoverChild() === true;
     if (node.step.each === undefined) {
       if (child !== undefined) this.children.set(node, child);
       return void this.finish(node, item.state, output);
@@ -325,6 +330,13 @@ export class ReferenceRun {
 
   hasLeftovers(): boolean {
     return this.undone !== undefined && this.undos.length + this.failedUndos.length > 0;
+  }
+
+  hasLeftoverChild(): boolean {
+    return this.nodes.some(
+      ({ state, progress }) =>
+        ["failed", "cancelled"].includes(state) && progress?.items.some((item) => item.isLeftOver),
+    );
   }
 
   /** Whether the steps before `finally`, or those in it, are over. */

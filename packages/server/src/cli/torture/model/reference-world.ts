@@ -244,7 +244,11 @@ export class ReferenceWorld implements World {
       child.end = undefined;
       member.mailbox.length = 0;
       this.#tell(child, () => {
-        if (order === "retry") return commands.applyRepair(child, { kind: "retry" });
+        if (order === "retry") {
+          if (!commands.isRefused(child, { kind: "retry" }))
+            commands.applyRepair(child, { kind: "retry" });
+          return;
+        }
         Object.assign(child, { stop: { state: "cancelled" }, isForced: false });
         child.undos.push(...child.failedUndos.splice(0));
       });

@@ -5,7 +5,12 @@ import { FINALLY } from "../program-graph.ts";
 import { TOP } from "../run-state.ts";
 import { StepProblem } from "../step-problem.ts";
 import { applyDeferred, beginAgain, isEnding, waitsForFork, willSucceed } from "./commands.ts";
-import { compensateNext, COMPENSATION_FAILED, hasLeftovers } from "./compensate.ts";
+import {
+  compensateNext,
+  COMPENSATION_FAILED,
+  hasLeftovers,
+  stepWithLeftovers,
+} from "./compensate.ts";
 import { isOver } from "./readiness.ts";
 import type { RunDraft } from "./run-draft.ts";
 
@@ -47,7 +52,9 @@ function close(run: RunDraft): void {
   }
   run.state.isClosed = true;
   const end = endOf(run, output);
-  run.end = hasLeftovers(run.state) ? { ...end, error: compensationFailure(run, end) } : end;
+  const step = end.state === "succeeded" ? undefined : stepWithLeftovers(run);
+  if (hasLeftovers(run.state)) run.end = { ...end, error: compensationFailure(run, end) };
+  else run.end = step === undefined ? end : { ...end, error: run.failureOf(step) };
 }
 
 function outputOf({ program, values }: RunDraft): string {

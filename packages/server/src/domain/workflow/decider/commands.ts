@@ -4,7 +4,12 @@ import { FINALLY } from "../program-graph.ts";
 import { unpackStep } from "../program.ts";
 import { initialState, TOP, type Repair, type StepState } from "../run-state.ts";
 import { hasBegun } from "./block.ts";
-import { hasLeftovers, retryCompensations, skipCompensation } from "./compensate.ts";
+import {
+  hasLeftovers,
+  retryCompensations,
+  skipCompensation,
+  stepWithLeftovers,
+} from "./compensate.ts";
 import { isOver } from "./readiness.ts";
 import { isUnchosen, resetSteps } from "./reset-steps.ts";
 import type { RunDraft } from "./run-draft.ts";
@@ -61,6 +66,12 @@ export function repair(run: RunDraft, command: Repair): void {
   }
 }
 
+/** Retries a run for its parent. One that cannot go on ends again as it did. */
+export function retryForParent(run: RunDraft): void {
+  const command = { kind: "retried" } as const;
+  if (refusalOf(run, command) === undefined && !isUnchanged(run, command)) repair(run, command);
+}
+
 /** Applies the first deferred command, unless the run has overtaken it. @returns whether there was one */
 export function applyDeferred(run: RunDraft): boolean {
   const command = run.state.deferred?.shift();
@@ -102,6 +113,15 @@ function refusalOf(run: RunDraft, command: Repair): string | undefined {
   const { state, steps } = run;
   if (state.isRestarting === true) return "The run is restarting.";
   const step = stepOf(command);
+  // Resetting the undone steps could replace that child, and repeat what it has not undone.
+  const isAfterUndo = (state.undo?.undone ?? []).length > 0 && !hasLeftovers(state);
+  const risky =
+    isAfterUndo && (command.kind === "retried" || command.kind === "redriven")
+      ? stepWithLeftovers(run)
+      : undefined;
+  if (risky !== undefined) {
+    return `A child run of step ${run.stepAt(risky).name} has compensations left over. Retry that run, then rerun the step.`;
+  }
   if (step === undefined) return undefined;
   const { name, action } = run.stepAt(step);
   const input = command.kind === "rerun" ? command.input : undefined;

@@ -13,6 +13,7 @@ import { asRecord, withNames } from "./run-values.ts";
 import { fillWork, sendWork, type Work } from "./start-work.ts";
 
 export const COMPENSATION_FAILED = "compensation_failed";
+export const CHILD_COMPENSATION_FAILED = "child_compensation_failed";
 /** A decision cannot yield between the items whose ends it records. */
 const ITEM_UNDO_CHARACTERS_MAX = 64 * 1024;
 
@@ -172,6 +173,23 @@ export function undoAll(run: RunDraft): void {
   run.state.ending = { state: "cancelled", error };
   delete run.state.isForced;
   retryCompensations(run);
+}
+
+/** The error of a step whose child has left compensations over that this run's log does not have. */
+export function leftoverError({ error }: Ended, isItem: boolean): JobError | undefined {
+  const isLeftOver =
+    error?.code === CHILD_COMPENSATION_FAILED || (error?.code === COMPENSATION_FAILED && !isItem);
+  return isLeftOver ? { code: CHILD_COMPENSATION_FAILED, message: error.message } : undefined;
+}
+
+/** A step that has such an error. */
+export function stepWithLeftovers({ state, steps }: RunDraft): number | undefined {
+  return Object.keys(state.errors)
+    .map(Number)
+    .find(
+      (step) =>
+        state.errors[step]?.code === CHILD_COMPENSATION_FAILED && steps.get(step) !== "ignored",
+    );
 }
 
 /** Whether compensation has begun, and is not complete. */

@@ -7,7 +7,7 @@ import type { EachAction } from "../program.ts";
 import type { Fork } from "../run-state.ts";
 import { StepProblem } from "../step-problem.ts";
 import { errorOf } from "./attempts.ts";
-import { rememberChild, rememberItem } from "./compensate.ts";
+import { leftoverError, rememberChild, rememberItem } from "./compensate.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { withNames } from "./run-values.ts";
 import { startWork } from "./start-work.ts";
@@ -64,11 +64,12 @@ export function advanceFork(run: RunDraft, step: number, action: EachAction): vo
     run.settle(step, "succeeded");
     return run.values.moveReadBy(step);
   }
+  if (fork.leftover !== undefined) run.keepError(step, fork.leftover);
   if (run.isStopped(step)) return run.settle(step, "cancelled");
   const reason = fork.error === undefined ? "" : ` The last failure: ${fork.error.message}`;
   const message = `${fork.failed.length} of ${fork.count} branches failed.${reason}`;
   const code = run.facts.dialect.hasErrorOfItem ? fork.error?.code : undefined;
-  run.fail(step, { code: code ?? "branches_failed", message });
+  run.fail(step, fork.leftover ?? { code: code ?? "branches_failed", message });
 }
 
 function startBranches(run: RunDraft, step: number, action: EachAction, fork: Fork): void {
@@ -122,8 +123,10 @@ export function branchEnded(
   fork.running -= 1;
   run.touch(step);
   run.values.keepBranch(step, branch, output);
-  if (action.action.kind === "run" && action.action.isUndoable === true)
-    rememberChild(run, step, ended);
+  const isUndoable = action.action.kind === "run" && action.action.isUndoable === true;
+  if (isUndoable) rememberChild(run, step, ended);
+  const leftover = leftoverError(ended, isUndoable);
+  if (leftover !== undefined) fork.leftover = leftover;
   if (state === "succeeded") {
     return rememberItem(run, step, () => ({
       item: run.values.listOf(step)[branch] ?? null,
@@ -160,6 +163,7 @@ export function continueFork(fork: Fork, isAnew: (branch: number) => boolean): v
   fork.again = [...(fork.again ?? []), ...fork.failed].sort((a, b) => a - b);
   fork.failed = [];
   delete fork.isStopping;
+  delete fork.leftover;
   const anew = fork.again.filter(isAnew);
   if (anew.length > 0) fork.childless = [...new Set([...(fork.childless ?? []), ...anew])];
 }
