@@ -420,12 +420,8 @@ function wireRuns(
 ): RunParts {
   const { owners, payloadBytesMax } = core;
   const { insert: insertJobs } = new OwnedJobs(lanes, placement);
-  const approvalUrl: RunParts["approvalUrl"] = (runId, step, nowMs) => {
-    const token = sealApproval(core.linkKey, {
-      runId,
-      step,
-      expiresMs: nowMs + APPROVAL_LINK_MS,
-    });
+  const approvalUrl: RunParts["approvalUrl"] = (approval, nowMs) => {
+    const token = sealApproval(core.linkKey, { ...approval, expiresMs: nowMs + APPROVAL_LINK_MS });
     return `${core.publicUrl ?? `${core.lease.httpAddress ?? ""}/`}approvals/${token}`;
   };
   const programs = new Programs();

@@ -6,6 +6,7 @@ import { dialectOf } from "../src/domain/conductor/dialect.ts";
 import { readJson } from "../src/domain/exact-json.ts";
 import { compileWorkflow } from "../src/domain/workflow/compile-workflow.ts";
 import { decide } from "../src/domain/workflow/decide.ts";
+import { hasLeftovers } from "../src/domain/workflow/decider/compensate.ts";
 import {
   RefusedChange,
   UnchangedRun,
@@ -137,6 +138,7 @@ export class DeciderWorld implements World {
 
   #redrive({ run, step, branch }: Place): boolean {
     const wasAwaited = run.isAwaited;
+    if (run.program.isInSaga && !wasAwaited && !hasLeftovers(stateOf(run))) return false;
     if (!this.#command(run, { kind: "redriven", step, branch })) return false;
     const isGood = (run.end?.state ?? "succeeded") === "succeeded";
     if (run.program.isPart && !wasAwaited && isGood && run.parent) this.#redrive(run.parent);

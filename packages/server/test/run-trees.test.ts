@@ -137,12 +137,39 @@ describe("a run with children", () => {
     const runId = await bench.start({ steps }, null, ["mail", "refund"]);
     assert.equal((await bench.over(runId)).error?.code, "child_compensation_failed");
     await assert.rejects(bench.operations.runRetry(runId), /Retry that run, then rerun the step/);
+    await assert.rejects(bench.operations.runSkip(runId, "call"), /has left compensations over/);
     const [{ id: childId } = assert.fail()] = await bench.children(runId);
     await bench.operations.runRetry(childId);
     await bench.over(childId);
     await bench.operations.runRerun(runId, "call", undefined);
     assert.equal((await bench.over(runId)).state, "succeeded");
     assert.equal(bench.ran.join(), "reserve,charge,mail,refund,release,refund,reserve,charge,mail");
+  });
+
+  it("refuses to repair an item alone that it would then not undo", async () => {
+    const steps = { ...forEach(REFUNDED, { failuresMax: 1 }), go: { wait: { signal: "go" } } };
+    const runId = await bench.start({ steps }, [1], ["mail 1"]);
+    await until(async () => (await bench.operations.runGet(runId)).steps[0]?.state === "succeeded");
+    const [{ id: itemId } = assert.fail()] = await bench.children(runId);
+    await assert.rejects(bench.operations.runRetry(itemId), /Retry or rerun its parent/);
+    await assert.rejects(
+      bench.operations.runRestart(itemId, undefined),
+      /Retry or rerun its parent/,
+    );
+  });
+
+  it("does not tolerate an item whose refund has failed", async () => {
+    const failing = ["mail 1", "undo charge 1", "undo charge 1"];
+    const runId = await bench.start({ steps: forEach(REFUNDED, { failuresMax: 1 }) }, [1], failing);
+    assert.equal((await bench.over(runId)).error?.code, "compensation_failed");
+  });
+
+  it("stays failed when it has undone its steps and its finally is repaired", async () => {
+    const steps = { charge: job("charge", { compensate: job("undo") }) };
+    const runId = await bench.start({ steps, finally: { mail: job("mail") } }, null, ["mail"]);
+    await bench.over(runId);
+    await bench.operations.runSkip(runId, "mail");
+    assert.equal((await bench.over(runId)).error?.code, "run_undone");
   });
 
   it("goes on when an operator has undone a step by hand", async () => {

@@ -13,9 +13,15 @@ import {
   REASON_CHARACTERS_MAX,
 } from "../domain/limits.ts";
 import type { Scope } from "../domain/scope.ts";
-import { approvalSignal, openApproval } from "../domain/workflow/approval-link.ts";
+import { approvalSignal, openApproval, type Approval } from "../domain/workflow/approval-link.ts";
 import type { WorkflowDefinition } from "../domain/workflow/definition.ts";
-import { initialState, readState, startsAtMs, StepStates } from "../domain/workflow/run-state.ts";
+import {
+  initialState,
+  isLinkVoid,
+  readState,
+  startsAtMs,
+  StepStates,
+} from "../domain/workflow/run-state.ts";
 import type { RunView, WorkflowView } from "../domain/workflow/run-view.ts";
 import {
   NO_HISTORY,
@@ -85,7 +91,7 @@ export function workflowOperations(
 
   const approvalOf = async (
     token: string,
-  ): Promise<{ readonly row: RunRow; readonly step: string; readonly isWaiting: boolean }> => {
+  ): Promise<Approval & { readonly row: RunRow; readonly isWaiting: boolean }> => {
     const approval = openApproval(await withRetry(db, () => linkKey(db)), token);
     const row =
       approval === undefined || approval.expiresMs < Date.now()
@@ -107,8 +113,16 @@ export function workflowOperations(
     const programs = await parts.runs.programs.read(db, [row.program_id]);
     const program = programs.get(row.program_id);
     const number = program && stepNumber(program, step);
+    if (isLinkVoid(row.state, number ?? 0, approval.executions)) {
+      const message = "This approval link is for an earlier request. Request a new one.";
+      throw new AppError("approval_link_invalid", message);
+    }
     const states = new StepStates(row.state.steps ?? "");
-    return { row, step, isWaiting: number !== undefined && states.get(number) === "running" };
+    return {
+      ...approval,
+      row,
+      isWaiting: number !== undefined && states.get(number) === "running",
+    };
   };
   const runGet = async (runId: string): Promise<RunView> => {
     const row = isUuid(runId)
@@ -224,7 +238,7 @@ export function workflowOperations(
       return { workflow: row.workflow, step, isWaiting };
     },
     approvalDecide: async (token, { isApproved, comment }) => {
-      const { row, step, isWaiting } = await approvalOf(token);
+      const { row, step, isWaiting, executions } = await approvalOf(token);
       if (!isWaiting) {
         throw new AppError("approval_not_waiting", `Step ${step} is not awaiting approval.`);
       }
@@ -234,6 +248,7 @@ export function workflowOperations(
         signal: approvalSignal(step),
         payload: { isApproved, comment: cutText(comment, REASON_CHARACTERS_MAX) },
         id: hashText(token),
+        executions,
       } as const;
       await tell(row.id, () =>
         change.changeRun(db, parts.runs, row.namespace_id, row.id, happening),
@@ -244,12 +259,11 @@ export function workflowOperations(
       const item = await withConflictRetry(db, () =>
         db.transaction((tx) => lockWaitingItem(tx, runId, approvalSignal(step))),
       );
-      if (item !== undefined) return { url: parts.runs.approvalUrl(item.id, step, Date.now()) };
-      requireStep(
-        steps.findIndex(({ name, kind }) => name === step && kind === "approval"),
-        step,
-      );
-      return { url: parts.runs.approvalUrl(runId, step, Date.now()) };
+      const number = steps.findIndex(({ name, kind }) => name === step && kind === "approval");
+      if (item === undefined) requireStep(number, step);
+      const row = item ?? (await withRetry(db, () => runs.runFull(db, namespaceId, runId)));
+      const approval = { runId: row?.id ?? runId, step, executions: row?.state.executions ?? 0 };
+      return { url: parts.runs.approvalUrl(approval, Date.now()) };
     },
     watchRun: (runId, signal) => {
       if (!isUuid(runId)) throw change.runNotFound(runId);

@@ -1,5 +1,10 @@
 /** What people do to runs. */
 import { approvedStep } from "../domain/workflow/approval-link.ts";
+import {
+  CHILD_COMPENSATION_FAILED,
+  COMPENSATION_FAILED,
+  hasLeftovers,
+} from "../domain/workflow/decider/compensate.ts";
 import { RefusedChange, UnchangedRun, type Happening } from "../domain/workflow/decision.ts";
 import type { Program } from "../domain/workflow/program.ts";
 import { limitOfRun } from "../domain/workflow/run-limit.ts";
@@ -8,7 +13,7 @@ import { AppError } from "../errors.ts";
 import type { Database, Db } from "../store/db.ts";
 import * as store from "../store/run.ts";
 import { workflowFind } from "../store/workflow.ts";
-import { runDescendantsForget } from "../store/run-tree.ts";
+import { runDescendantsForget, runsEndedWith } from "../store/run-tree.ts";
 import { timerDeleteTimeouts } from "../store/timer.ts";
 import type { Transaction } from "../store/transaction.ts";
 import { advanceRuns, isItem } from "./advance-runs.ts";
@@ -61,10 +66,36 @@ async function repairIn(
   repairOf: (program: Program) => Repair,
 ): Promise<Effects> {
   const { row, wasOver } = await lockRevived(tx, namespaceId, runId);
-  if (wasOver) await requireOwnRoom(tx, parts, row);
   const program = programOf(await parts.programs.read(tx, [row.program_id]), row.program_id);
-  const effects = await advanceRuns(tx, parts, [row], () => [repairOf(program)]);
+  const repair = repairOf(program);
+  // Otherwise it only runs the rest of its compensations, which nothing may hold up.
+  if (!hasLeftovers(row.state)) {
+    requireIndependent(row, program);
+    if (wasOver) await requireOwnRoom(tx, parts, row);
+    if (repair.kind === "rerun" || repair.kind === "skipped") await requireChildrenUndone(tx, row);
+  }
+  const effects = await advanceRuns(tx, parts, [row], () => [repair]);
   return mergeEffects([effects, await reopenParent(tx, parts, row)]);
+}
+
+/** What such an item did alone, its parent would neither undo nor count. @throws AppError change_refused */
+function requireIndependent(
+  { id, parent_id: parentId, is_parent_told: isTold }: store.RunRow,
+  program: Program,
+): void {
+  if (program.isInSaga !== true || !isTold) return;
+  const message = `Run ${id} is an item of a workflow with compensations, and has ended. Retry or rerun its parent ${parentId} instead.`;
+  throw new AppError("change_refused", message, { runId: id });
+}
+
+/** A reset would forget the compensations that a child workflow has left over. @throws AppError change_refused */
+async function requireChildrenUndone(tx: Db, { id, state }: store.RunRow): Promise<void> {
+  if (!Object.values(state.errors ?? {}).some(({ code }) => code === CHILD_COMPENSATION_FAILED))
+    return;
+  const [child] = await runsEndedWith(tx, id, COMPENSATION_FAILED, CHILD_COMPENSATION_FAILED);
+  if (child === undefined) return;
+  const message = `The child run ${child.id} has left compensations over. Retry it, or skip them in it, first.`;
+  throw new AppError("change_refused", message, { runId: id });
 }
 
 /** Continues the step that has failed with a run which now goes on. If the parent cannot, the run goes on alone. */
@@ -148,6 +179,7 @@ export function restartRun(
     const latest = isLatest ? await workflowFind(tx, namespaceId, row.workflow) : undefined;
     const { program_id: programId } = latest ?? row;
     const program = programOf(await parts.programs.read(tx, [programId]), programId);
+    requireIndependent(row, program);
     const inputs =
       given === undefined
         ? []

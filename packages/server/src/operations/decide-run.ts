@@ -69,7 +69,8 @@ export async function decideRun(
     dialect: parts.dialectOf(program),
     budget,
     isOutOfTime: () => performance.now() - sinceMs > budget.ms,
-    approvalUrl: (step) => parts.approvalUrl(row.id, step, row.now_ms),
+    approvalUrl: (step, executions) =>
+      parts.approvalUrl({ runId: row.id, step, executions }, row.now_ms),
   };
   let values = new ValueReader(row, parts.values);
   const decided: Writes[] = [];

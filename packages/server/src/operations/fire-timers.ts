@@ -108,7 +108,7 @@ function toHappening(timer: TimerRow, ends: ReadonlyMap<string, RunEndRow>): Hap
     case "cancel":
       return {
         kind: "cancelled",
-        reason: PARENT_ENDS,
+        reason: timer.has_parent ? PARENT_ENDS : "Its limit has dropped or replaced the run.",
         isForced: step === FORCED,
       };
     case "wait":

@@ -1,4 +1,5 @@
 /** What the transactions about runs share. */
+import type { Approval } from "../domain/workflow/approval-link.ts";
 import type { Dialect } from "../domain/workflow/dialect.ts";
 import type { Program } from "../domain/workflow/program.ts";
 import type { Inherited, RunDelay } from "../domain/workflow/run-state.ts";
@@ -19,7 +20,7 @@ export interface RunParts {
   readonly dialectOf: (program: Program) => Dialect;
   readonly payloadBytesMax: number;
   /** The link by which people decide about an approval step. */
-  readonly approvalUrl: (runId: string, step: string, nowMs: number) => string;
+  readonly approvalUrl: (approval: Omit<Approval, "expiresMs">, nowMs: number) => string;
   /** Inserts jobs in a transaction. They reach their workers with its commit. */
   readonly insertJobs: (tx: Transaction, jobs: readonly OwnedJob[]) => Promise<Effects>;
   /**

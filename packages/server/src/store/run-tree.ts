@@ -3,7 +3,7 @@ import { hashText } from "../domain/hash-text.ts";
 import { integerArray, textArray, uuidArray } from "./array-parameter.ts";
 import type { Db } from "./db.ts";
 import { isRunPaused } from "./run.ts";
-import { sql } from "./sql.ts";
+import { sql, type Statement } from "./sql.ts";
 
 export interface AncestorRow {
   readonly id: string;
@@ -73,6 +73,28 @@ export function runChildrenOfSteps(
     union all
     select id, parent_step, parent_branch from baton.run_finished where ${where}
      order by id`);
+}
+
+/** One finished run below a run that has this error code, where the runs in between have the other one. */
+export function runsEndedWith(
+  db: Db,
+  id: string,
+  code: string,
+  codeAbove: string,
+): Promise<readonly { readonly id: string }[]> {
+  // The operators of json refuse a message with NUL.
+  const has = (wanted: string): Statement =>
+    sql`starts_with(error::text, ${`{"code":"${wanted}"`})`;
+  return db.query(sql`
+    with recursive below as (
+      select ${id}::uuid as id, false as is_found
+      union all
+      select child.*
+        from below
+       cross join lateral (
+               select id, ${has(code)} from baton.run_finished where parent_id = below.id and (${has(code)} or ${has(codeAbove)}) offset 0) as child
+    )
+    select id from below where is_found limit 1`);
 }
 
 /** Lets a step wait for a live run, which is locked afterwards. @returns whether the run is live */

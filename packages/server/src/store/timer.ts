@@ -40,6 +40,8 @@ export interface TimerRow {
   readonly branch: number | null;
   readonly what: TimerWhat;
   readonly child_id: string | null;
+  /** Of a `cancel`. */
+  readonly has_parent: boolean;
 }
 
 export async function timerInsert(tx: Db, timers: readonly NewTimer[]): Promise<void> {
@@ -113,7 +115,10 @@ export function timerTake(tx: Db, runIds: readonly string[]): Promise<readonly T
        where id = any(array(select id from due where bytes_before < ${TAKEN_BYTES_MAX}))
       returning id, run_id, step, branch, what, child_id
     )
-    select run_id, step, branch, what, child_id from taken order by ${rank}, id`,
+    select run_id, step, branch, what, child_id,
+           what = 'cancel' and (select parent_id is not null from baton.run where run.id = run_id) as has_parent
+      from taken
+     order by ${rank}, id`,
     "timer_take",
   );
 }

@@ -3,7 +3,12 @@ import { describe, it } from "node:test";
 
 import { openApproval, sealApproval } from "./approval-link.ts";
 
-const APPROVAL = { runId: "01a20136-0000-7000-8000-000000000001", step: "approve", expiresMs: 5 };
+const APPROVAL = {
+  runId: "01a20136-0000-7000-8000-000000000001",
+  step: "approve",
+  executions: 3,
+  expiresMs: 5,
+};
 
 describe("a link for an approval", () => {
   it("says what it was made for", () => {

@@ -6,6 +6,8 @@ export interface Approval {
   /** The name of the step. */
   readonly step: string;
   readonly expiresMs: number;
+  /** Of the run, when the link was made: see `isLinkVoid`. */
+  readonly executions: number;
 }
 
 /** The signal that carries the decision about an approval step. */
@@ -24,8 +26,13 @@ const APPROVAL = "approval:";
 export const APPROVAL_LINK_MS = 30 * 86_400_000;
 
 /** @param key only the servers of one database know it */
-export function sealApproval(key: string, { runId, step, expiresMs }: Approval): string {
-  const said = Buffer.from(JSON.stringify([runId, step, expiresMs])).toString("base64url");
+export function sealApproval(
+  key: string,
+  { runId, step, expiresMs, executions }: Approval,
+): string {
+  const said = Buffer.from(JSON.stringify([runId, step, expiresMs, executions])).toString(
+    "base64url",
+  );
   return `${said}.${sign(key, said)}`;
 }
 
@@ -36,11 +43,12 @@ export function openApproval(key: string, token: string): Approval | undefined {
   if (given.length !== right.length || !timingSafeEqual(given, right)) return undefined;
   const parts: unknown = JSON.parse(Buffer.from(said, "base64url").toString());
   const list: readonly unknown[] = Array.isArray(parts) ? parts : [];
-  const [runId, step, expiresMs] = list;
+  const [runId, step, expiresMs, executions] = list;
   if (typeof runId !== "string" || typeof step !== "string" || typeof expiresMs !== "number") {
     return undefined;
   }
-  return { runId, step, expiresMs };
+  // Links of 0.1.0 have no count.
+  return { runId, step, expiresMs, executions: typeof executions === "number" ? executions : 0 };
 }
 
 function sign(key: string, said: string): string {

@@ -78,6 +78,7 @@ class Compiler {
   readonly #placed: Placed[] = [];
   readonly #numbers = new Map<string, number>();
   readonly #outerNames: ReadonlySet<string>;
+  #isSaga = false;
   /** What its templates name of the program around this one. */
   readonly outerReferences: Reference[] = [];
 
@@ -87,7 +88,8 @@ class Compiler {
     this.#outerNames = new Set(outerNames);
   }
 
-  compile(definition: WorkflowDefinition): Program {
+  compile(definition: WorkflowDefinition, isInSaga = false): Program {
+    this.#isSaga = isInSaga || hasCompensation(definition.steps);
     this.#place(definition.steps, "steps", undefined, undefined);
     const finallyFrom = this.#placed.length;
     this.#place(definition.finally ?? {}, "finally", undefined, undefined);
@@ -145,6 +147,7 @@ class Compiler {
       ...(definition.dialect && { dialect: definition.dialect }),
       ...(definition.origin !== undefined && { origin: definition.origin }),
       ...(this.#outerNames.size > 0 && { isPart: true }),
+      ...(isInSaga && { isInSaga }),
     };
   }
 
@@ -410,7 +413,7 @@ class Compiler {
       ...new Set([...RUN_NAMES, ...ITEM_NAMES, ...this.#numbers.keys(), ...this.#outerNames]),
     ];
     const compiler = new Compiler(this.parts, outer);
-    const program = compiler.compile({ name: field, steps });
+    const program = compiler.compile({ name: field, steps }, this.#isSaga);
     this.#addProblems(compiler, field);
     const hash = hashOf(program);
     this.parts.set(hash, program);
@@ -523,6 +526,14 @@ class Compiler {
   #problem(field: string, message: string): void {
     this.problems.push({ field, message: `${field} ${message}` });
   }
+}
+
+function hasCompensation(steps: StepDefinitions = {}): boolean {
+  return Object.values(steps).some(
+    ({ compensate, steps: inner, cases = {} }) =>
+      compensate !== undefined ||
+      [inner, ...Object.values(cases)].some((one) => hasCompensation(one)),
+  );
 }
 
 /** A loop keeps the outputs of its steps, unless its own output is never read, or its definition says what it keeps. */

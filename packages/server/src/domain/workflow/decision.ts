@@ -32,6 +32,8 @@ export type Happening =
       readonly error?: JobError | undefined;
       /** A second signal with the same id counts for nothing. */
       readonly id?: string | undefined;
+      /** Of the approval link by which it comes. */
+      readonly executions?: number | undefined;
     }
   /** An item of `each` has taken the first buffered signal of this name. */
   | { readonly kind: "handed"; readonly signal: string }
@@ -87,7 +89,7 @@ export interface RunFacts {
   /** Ends a decision like its budget, for work that this does not count, such as comparisons of large values. */
   readonly isOutOfTime?: (() => boolean) | undefined;
   /** The address at which people decide about an approval step. */
-  readonly approvalUrl: (step: string) => string;
+  readonly approvalUrl: (step: string, executions: number) => string;
 }
 
 /**

@@ -46,6 +46,8 @@ export interface Program {
   readonly origin?: unknown;
   /** It runs for each item of another program's list: templates refer to the members of its input by their names. */
   readonly isPart?: boolean | undefined;
+  /** It is a part of a workflow that has compensations anywhere. */
+  readonly isInSaga?: boolean | undefined;
 }
 
 export interface WorkflowLimit {

@@ -84,8 +84,6 @@ export interface Fork {
   childless?: number[];
   /** Of the latest branch that failed. */
   error?: JobError;
-  /** Of a branch whose child workflow has left compensations over. */
-  leftover?: JobError;
   /** No more branches start, and running ones are cancelled. */
   isStopping?: boolean;
 }
@@ -178,6 +176,10 @@ export interface RunState extends Inherited {
   children?: Record<number, { readonly step: number; readonly isRequired: boolean }>;
   /** The place in `cases` of the case that each switch chose last. */
   cases?: Record<number, number>;
+  /** Groups and switches whose steps can start or have started. */
+  entered?: Record<number, true>;
+  /** Of approval steps: links are void that were made when there were fewer executions. */
+  linksFrom?: Record<number, number>;
   /** Steps that an operator has skipped. */
   skips?: number[];
   /** The execution of the `set` step, see `packStep`, that wrote each variable. */
@@ -253,6 +255,15 @@ export function runningStep(
 ): number | undefined {
   const { step, execution } = unpackStep(packed);
   return open?.[step] === execution && steps.get(step) === "running" ? step : undefined;
+}
+
+/** @param executions of the run when the link was made */
+export function isLinkVoid(
+  { linksFrom, executionsBefore = 0 }: Partial<RunState>,
+  step: number,
+  executions: number,
+): boolean {
+  return executions < Math.max(executionsBefore, linksFrom?.[step] ?? 0);
 }
 
 /** When a delayed run starts; undefined for all others, and once it has started. */

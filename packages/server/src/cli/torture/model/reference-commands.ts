@@ -10,7 +10,11 @@ export type Repair =
 
 function hasBegun(node: Node): boolean {
   if (node.step.loop !== undefined) return node.progress !== undefined && !isDone(node);
-  if (isBlock(node)) return node.children.some(({ state }) => state !== "pending");
+  if (isBlock(node))
+    return (
+      node.progress !== undefined &&
+      (!isDone(node) || node.children.some(({ state }) => state !== "pending"))
+    );
   return node.progress !== undefined && node.step.each !== undefined;
 }
 
@@ -35,8 +39,7 @@ export function waitsForEach(run: ReferenceRun, { kind }: Repair): boolean {
 export function isRefused(run: ReferenceRun, repair: Repair): boolean {
   const isAfterUndo =
     (run.undone?.size ?? 0) > 0 && !run.hasLeftovers() && run.undoing === undefined;
-  if (isAfterUndo && ["retry", "redrive"].includes(repair.kind) && run.hasLeftoverChild())
-    return true;
+  if (isAfterUndo && repair.kind === "retry" && run.hasLeftoverChild()) return true;
   if (repair.kind === "retry") {
     const name = repair.compensationOf;
     return name !== undefined && !run.failedUndos.some(({ node }) => node.name === name);
@@ -50,7 +53,9 @@ export function isRefused(run: ReferenceRun, repair: Repair): boolean {
     const { item } = repair;
     const isCurrent = item?.state === "failed" && node.progress?.items.includes(item) === true;
     const isCancelled = run.stop?.state === "cancelled" && !node.isFinally;
-    return !isCurrent || node.state !== "failed" || isTolerated(node) || isCancelled;
+    return (
+      !isCurrent || node.state !== "failed" || isTolerated(node) || isCancelled || undone.length > 0
+    );
   }
   if (repair.kind === "skip" && node.step.end !== undefined) return true;
   if (undone.length > 0 && blocksAround(node).some(({ step }) => step.loop)) return true;
@@ -181,9 +186,8 @@ function reset(
     return !wiped.has(node) && !isUnchosen && causes.some((one) => changed.has(one));
   };
   for (let node; (node = run.nodes.find(isAffected)) !== undefined;) wipe(node);
-  for (let at = run.writes.length - 1; at >= 0; at -= 1) {
-    const [write, ...later] = run.writes.slice(at);
-    const isLatest = !later.some(({ name }) => name === write?.name);
-    if (isLatest && takenBack.has(write?.by)) run.writes.splice(at, 1);
+  // The generated workflows have one variable.
+  for (let by; (by = run.writes.at(-1)?.by.findLast((one) => takenBack.has(one))) !== undefined;) {
+    run.writes = [...by.writes];
   }
 }

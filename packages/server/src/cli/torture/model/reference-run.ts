@@ -41,7 +41,8 @@ export interface Progress {
   readonly items: Item[];
   isStopping: boolean;
   iteration: number;
-  last: unknown;
+  /** Of variables, before it. */
+  readonly writes: ReferenceRun["writes"];
 }
 
 export type Node = steps.Node<Progress>;
@@ -58,7 +59,8 @@ export class ReferenceRun {
   /** Signals that steps have begun to wait for. */
   awaited: { readonly signal: string; readonly isWaiting: () => boolean }[] = [];
   signals: { readonly name: string; readonly payload: unknown }[] = [];
-  writes: { readonly name: string; readonly value: unknown; readonly by: Progress }[] = [];
+  writes: { readonly name: string; readonly value: unknown; readonly by: readonly Progress[] }[] =
+    [];
   stop: { readonly state: Outcome; readonly output?: unknown; readonly by?: Node } | undefined;
   /** Child workflows that a retry continues. */
   readonly children = new Map<Node, ReferenceRun>();
@@ -138,7 +140,7 @@ export class ReferenceRun {
         child: this.children.get(node),
       };
     });
-    const progress = { items, isStopping: false, iteration: 1, last: null };
+    const progress = { items, isStopping: false, iteration: 1, writes: [...this.writes] };
     Object.assign(node, { state: "running", output: null, progress });
     if (step.loop !== undefined && list.length === 0) {
       return this.finish(node, "succeeded", { iterations: 0, last: null, kept: [] });
@@ -166,7 +168,14 @@ export class ReferenceRun {
       return;
     }
     for (const [name, template] of Object.entries(step.set ?? {})) {
-      this.writes.push({ name, value: fill(template, scope), by });
+      this.writes.push({
+        name,
+        value: fill(template, scope),
+        by: [
+          by,
+          ...steps.blocksAround(node).flatMap((one) => (one.step.loop && one.progress) ?? []),
+        ],
+      });
     }
     this.finish(node, "succeeded", fill(step.pass ?? null, scope) ?? null);
     if (step.end === undefined || (step.end.state === "succeeded" && this.undone)) return;
@@ -264,7 +273,8 @@ export class ReferenceRun {
     if (work === this.undoing?.work) {
       const { undo } = this.undoing;
       this.undoing = undefined;
-      const isDone = work.order === "undo" ? !hasLeftovers : state === "succeeded";
+      const isDone =
+        work.order === "undo" ? !hasLeftovers && !child?.hasLeftoverChild() : state === "succeeded";
       if (isDone) this.undone?.add(node);
       else
         this.failedUndos.unshift({
@@ -279,15 +289,21 @@ export class ReferenceRun {
     item.state = state === "cancelled" && !isStopped ? "failed" : state;
     item.output = state === "succeeded" ? output : null;
     item.child = child;
-    item.isLeftOver = hasLeftovers
-      ? node.step.steps === undefined
-      : state !== "succeeded" && child?.hasLeftoverChild() === true;
+    const isLeftOver = hasLeftovers || child?.hasLeftoverChild() === true;
+    item.isLeftOver = hasLeftovers ? node.step.steps === undefined : isLeftOver;
     if (node.step.each === undefined) {
       if (child !== undefined) this.children.set(node, child);
-      return void this.finish(node, item.state, output);
+      if (!isLeftOver) return void this.finish(node, item.state, output);
+      node.state = "failed";
+      return this.halt({ state: "failed" });
     }
     if (hasCompensation(node.step.steps) && (state === "succeeded" || hasLeftovers)) {
       this.undos.push({ node, step: node.step, input: null, order: "undo", child });
+    }
+    if (isLeftOver) {
+      item.state = "cancelled";
+      this.cancelWork(node);
+      this.halt({ state: "failed" });
     }
     if (state === "succeeded") {
       const index = node.progress.items.indexOf(item);
@@ -350,7 +366,7 @@ export class ReferenceRun {
 
   outcome(): Outcome {
     const hasFailed = this.nodes.some(({ parent, state }) => !parent && state === "failed");
-    return this.stop?.state ?? (hasFailed ? "failed" : "succeeded");
+    return this.stop?.state ?? (hasFailed || this.undone ? "failed" : "succeeded");
   }
 
   /** Starts the next compensation, or `finally`. */
@@ -381,7 +397,9 @@ export class ReferenceRun {
     const outputs = last.map(({ name }) => [name, `\${${name}.output}`] as const);
     const usual = last.length === 1 ? outputs[0]?.[1] : Object.fromEntries(outputs);
     const output = this.stop ? this.stop.output : fill(this.definition.output ?? usual, scope);
-    const state = this.outcome();
+    const isLeftOver = this.hasLeftovers() || this.hasLeftoverChild();
+    const isKnown = this.isForced && this.outcome() === "cancelled";
+    const state = isLeftOver && !isKnown ? "failed" : this.outcome();
     this.end = { state, output: state === "succeeded" ? (output ?? null) : null };
   }
 }
@@ -394,7 +412,7 @@ function count({ progress }: Node, state: Item["state"]): number {
   return progress?.items.filter((item) => item.state === state).length ?? 0;
 }
 
-function hasCompensation(inner: StepDefinitions = {}): boolean {
+export function hasCompensation(inner: StepDefinitions = {}): boolean {
   return Object.values(inner).some(
     (step) =>
       step.compensate !== undefined ||

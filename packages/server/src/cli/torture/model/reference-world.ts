@@ -1,7 +1,7 @@
 /** A root run of the reference interpreter with its jobs and child runs. Runs tell each other things by messages. */
 import type { WorkflowDefinition } from "../../../domain/workflow/definition.ts";
 import * as commands from "./reference-commands.ts";
-import { ReferenceRun, signalOf, type Node, type Work } from "./reference-run.ts";
+import { hasCompensation, ReferenceRun, signalOf, type Node, type Work } from "./reference-run.ts";
 import { shownState } from "./reference-steps.ts";
 import type { Move, Sight, World } from "./world.ts";
 
@@ -106,6 +106,7 @@ export class ReferenceWorld implements World {
     const isRoot = item === undefined && original.definition === this.#root.run.definition;
     const member = isRoot ? this.#root : this.#memberOf(original);
     const { run, isItem, isAwaited, work } = member;
+    if (isItem && !isAwaited && !run.hasLeftovers() && this.#isInSaga(member)) return false;
     if (
       !this.#repair(
         member,
@@ -116,6 +117,12 @@ export class ReferenceWorld implements World {
     const isGood = (run.end?.state ?? "succeeded") === "succeeded";
     if (isItem && !isAwaited && isGood && work !== undefined) this.#redrive(work);
     return true;
+  }
+
+  #isInSaga({ run, work, isItem }: Member): boolean {
+    return isItem && work
+      ? this.#isInSaga(this.#memberOf(work.run))
+      : hasCompensation(run.definition.steps);
   }
 
   #repair(member: Member, repair: commands.Repair): boolean {

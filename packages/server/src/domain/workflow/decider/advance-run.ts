@@ -4,7 +4,7 @@ import type { RunEnd } from "../decision.ts";
 import { FINALLY } from "../program-graph.ts";
 import { TOP } from "../run-state.ts";
 import { StepProblem } from "../step-problem.ts";
-import { applyDeferred, beginAgain, isEnding, waitsForFork, willSucceed } from "./commands.ts";
+import { applyDeferred, beginAgain, waitsForFork } from "./commands.ts";
 import {
   compensateNext,
   COMPENSATION_FAILED,
@@ -12,7 +12,13 @@ import {
   stepWithLeftovers,
 } from "./compensate.ts";
 import { isOver } from "./readiness.ts";
+import { isEnding, willSucceed } from "./refusals.ts";
 import type { RunDraft } from "./run-draft.ts";
+
+const UNDONE = {
+  code: "run_undone",
+  message: "The steps of the run were undone. Retry it to run them again.",
+};
 
 /** @returns whether anything changed */
 export function advanceRun(run: RunDraft): boolean {
@@ -52,9 +58,12 @@ function close(run: RunDraft): void {
   }
   run.state.isClosed = true;
   const end = endOf(run, output);
-  const step = end.state === "succeeded" ? undefined : stepWithLeftovers(run);
-  if (hasLeftovers(run.state)) run.end = { ...end, error: compensationFailure(run, end) };
-  else run.end = step === undefined ? end : { ...end, error: run.failureOf(step) };
+  const step = stepWithLeftovers(run);
+  const ofChild = step === undefined ? undefined : run.failureOf(step);
+  const error = hasLeftovers(run.state) ? compensationFailure(run, end) : ofChild;
+  // As a failure it reaches `onFailure` and notifications. Who cancels twice knows.
+  const state = run.state.isForced === true && end.state === "cancelled" ? "cancelled" : "failed";
+  run.end = error === undefined ? end : { state, output: undefined, error };
 }
 
 function outputOf({ program, values }: RunDraft): string {
@@ -67,8 +76,9 @@ function endOf(run: RunDraft, output: string | undefined): RunEnd {
     const given = ending.output === undefined ? undefined : JSON.stringify(ending.output);
     return { state: ending.state, output: given, error: ending.error };
   }
-  const error = run.firstFailure([...run.childrenOf(TOP), ...run.childrenOf(FINALLY)]);
-  return { state: error === undefined ? "succeeded" : "failed", output, error };
+  if (willSucceed(run)) return { state: "succeeded", output, error: undefined };
+  const error = run.firstFailure([...run.childrenOf(TOP), ...run.childrenOf(FINALLY)]) ?? UNDONE;
+  return { state: "failed", output: undefined, error };
 }
 
 function compensationFailure(run: RunDraft, { error }: RunEnd): JobError {

@@ -82,7 +82,7 @@ function start(run: RunDraft, step: number, context: ExpressionContext): void {
     case "wait":
       return startWait(run, step, action, context);
     case "set":
-      setVariables(run, step, asRecord(run.values.fill(action.variables, context)));
+      setVariables(run, step, action.variables, context);
       return succeed(run, step, undefined);
     case "pass":
       return pass(run, step, action, context);

@@ -13,7 +13,6 @@ export function startBlock(
   action: BlockAction,
   context: ExpressionContext,
 ): void {
-  if (action.kind === "loop") startLoop(run, step, action, context);
   if (action.kind === "switch") {
     const value = run.values.fill(action.on, context);
     const spellings =
@@ -25,6 +24,8 @@ export function startBlock(
       if (run.stepAt(inner).case !== chosen) run.change(inner, "skipped");
     }
   }
+  if (action.kind === "loop") startLoop(run, step, action, context);
+  else (run.state.entered ??= {})[step] = true;
   run.touch(step);
   for (const inner of run.childrenOf(step)) run.touch(inner);
 }
@@ -48,5 +49,6 @@ export function endBlock(run: RunDraft, step: number, action: BlockAction): void
 /** Whether a block has progress to go on from. */
 export function hasBegun(run: RunDraft, block: number): boolean {
   if (run.stepAt(block).action.kind === "loop") return run.state.loops[block] !== undefined;
+  if (run.state.entered?.[block] === true) return true;
   return run.childrenOf(block).some((inner) => run.steps.get(inner) !== "pending");
 }

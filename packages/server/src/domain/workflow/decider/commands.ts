@@ -1,17 +1,18 @@
 /** What operators do to a run: the section "Commands" of docs/workflow-reference.md. */
 import { RefusedChange, UnchangedRun, type Happening } from "../decision.ts";
 import { FINALLY } from "../program-graph.ts";
-import { unpackStep } from "../program.ts";
-import { initialState, TOP, type Repair, type StepState } from "../run-state.ts";
-import { hasBegun } from "./block.ts";
-import {
-  hasLeftovers,
-  retryCompensations,
-  skipCompensation,
-  stepWithLeftovers,
-} from "./compensate.ts";
+import { initialState, startsAtMs, TOP, type Repair, type StepState } from "../run-state.ts";
+import { hasLeftovers, retryCompensations, skipCompensation } from "./compensate.ts";
 import { isOver } from "./readiness.ts";
-import { isUnchosen, resetSteps } from "./reset-steps.ts";
+import {
+  isCompensation,
+  isEnding,
+  isTolerated,
+  refusalOf,
+  stepOf,
+  willSucceed,
+} from "./refusals.ts";
+import { resetSteps } from "./reset-steps.ts";
 import type { RunDraft } from "./run-draft.ts";
 
 const DEFERRED_MAX = 100;
@@ -38,7 +39,9 @@ export function restart(run: RunDraft): void {
 
 export function beginAgain(run: RunDraft): void {
   const { state, program } = run;
-  const { executions, signals, signalIds, hasRows, hasTimers } = state;
+  const { signals, signalIds, hasRows, hasTimers } = state;
+  // One more, so that all approval links are older.
+  const executions = state.executions + 1;
   const kept = { executions, executionsBefore: executions, signals, signalIds, hasRows, hasTimers };
   const fresh = { ...initialState(program, state), ...kept, isStarted: true };
   for (const name of Object.keys(state)) Reflect.deleteProperty(state, name);
@@ -48,6 +51,15 @@ export function beginAgain(run: RunDraft): void {
   }
   run.limitTime();
   run.touchAll();
+  keepDelay(run);
+}
+
+/** A delayed run that was cancelled before its start goes back to waiting for it. */
+function keepDelay({ state, facts, timers }: RunDraft): void {
+  const dueMs = startsAtMs({ ...state, isStarted: false }, facts.startedMs);
+  if (dueMs === undefined) return;
+  delete state.isStarted;
+  timers.push({ step: 0, what: "wake", dueMs });
 }
 
 /** Takes a command now, or when the run has stopped its work. @throws RefusedChange, UnchangedRun */
@@ -83,87 +95,10 @@ export function applyDeferred(run: RunDraft): boolean {
   return true;
 }
 
-export function isEnding({ state }: RunDraft): boolean {
-  return state.ending !== undefined || state.isClosing === true || state.undo?.undone !== undefined;
-}
-
 /** An `each` that cancels its items fails afterwards, and only then can it be continued. */
 export function waitsForFork(run: RunDraft, { kind }: Repair): boolean {
   if (kind !== "retried" && kind !== "redriven") return false;
   return run.runningSteps().some((step) => run.state.forks[step]?.isStopping === true);
-}
-
-export function willSucceed(run: RunDraft): boolean {
-  if (run.state.ending !== undefined) return run.state.ending.state === "succeeded";
-  const steps = [...run.childrenOf(TOP), ...run.childrenOf(FINALLY)];
-  return steps.every((step) => run.steps.get(step) !== "failed");
-}
-
-function stepOf(command: Repair): number | undefined {
-  if (command.kind === "retried") return undefined;
-  return command.kind === "redriven" ? unpackStep(command.step).step : command.step;
-}
-
-function isCompensation(run: RunDraft, command: Repair): boolean {
-  const step = stepOf(command);
-  return step !== undefined && run.stepAt(step).compensates !== undefined;
-}
-
-function refusalOf(run: RunDraft, command: Repair): string | undefined {
-  const { state, steps } = run;
-  if (state.isRestarting === true) return "The run is restarting.";
-  const step = stepOf(command);
-  // Resetting the undone steps could replace that child, and repeat what it has not undone.
-  const isAfterUndo = (state.undo?.undone ?? []).length > 0 && !hasLeftovers(state);
-  const risky =
-    isAfterUndo && (command.kind === "retried" || command.kind === "redriven")
-      ? stepWithLeftovers(run)
-      : undefined;
-  if (risky !== undefined) {
-    return `A child run of step ${run.stepAt(risky).name} has compensations left over. Retry that run, then rerun the step.`;
-  }
-  if (step === undefined) return undefined;
-  const { name, action } = run.stepAt(step);
-  const input = command.kind === "rerun" ? command.input : undefined;
-  const takesInput = ["job", "run", "each"].includes(action.kind) && !isCompensation(run, command);
-  if (input !== undefined && !takesInput && !run.facts.dialect.isRepairPlain)
-    return `Step ${name} takes no other input.`;
-  if (isCompensation(run, command)) {
-    return state.undo?.failed[step] === undefined ? `Step ${name} has not failed.` : undefined;
-  }
-  const isBusy = isEnding(run) && run.runningSteps().length > 0;
-  if (hasLeftovers(state) || (isBusy && (state.undo?.count ?? 0) > 0 && !willSucceed(run))) {
-    return "The run's compensations are not complete. Wait for its end, and retry it if they fail.";
-  }
-  const blocks = run.blocksAround(step);
-  if (command.kind === "redriven") {
-    const fork = state.forks[step];
-    const isCurrent =
-      run.packed(step) === command.step && fork?.failed.includes(command.branch ?? 0) !== false;
-    if (!isCurrent || steps.get(step) !== "failed" || isTolerated(run, step)) {
-      return `Step ${name} is not failed because of this job. Rerun the step instead.`;
-    }
-    const isCancelled = state.ending?.state === "cancelled" && !run.isFinally(step);
-    return isCancelled && !run.facts.dialect.isRepairPlain
-      ? "The run was cancelled. Retry it instead."
-      : undefined;
-  }
-  if (command.kind === "skipped" && action.kind === "end" && !run.facts.dialect.isRepairPlain) {
-    return `Step ${name} ends the run, and cannot be skipped.`;
-  }
-  if (steps.get(step) === "skipped" && isUnchosen(run, step))
-    return `Step ${name} is in a case that was not chosen.`;
-  const hasUndone = (state.undo?.undone ?? []).length > 0 && !run.isFinally(step);
-  for (const block of blocks) {
-    const outer = run.stepAt(block);
-    const isLoop = outer.action.kind === "loop";
-    if (isLoop && hasUndone)
-      return `Step ${name} is in the loop ${outer.name}. Retry the run first.`;
-    if (steps.get(block) === "running" || hasBegun(run, block)) continue;
-    const hasEnded = isLoop && ["succeeded", "ignored"].includes(steps.get(block));
-    return `Step ${name} is in ${hasEnded ? `the loop ${outer.name}, which has ended` : `${outer.name}, which has not run`}.`;
-  }
-  return undefined;
 }
 
 function isUnchanged(run: RunDraft, command: Repair): boolean {
@@ -196,6 +131,7 @@ function apply(run: RunDraft, command: Repair): void {
   const continued = unfinished.filter((one) => !isTolerated(run, one));
   if (!isFinally || step === undefined) delete state.ending;
   if (!isFinally) leaveEnd(run);
+  if (!isFinally) keepDelay(run);
   if (command.kind === "rerun") resetSteps(run, { reset: [command.step], isRerun: true });
   if (command.kind === "skipped") reset.push(command.step);
   const kept = command.kind === "redriven" ? { ...command, step: step ?? 0 } : undefined;
@@ -257,8 +193,4 @@ function stepsIn(run: RunDraft, isFinally: boolean, states: readonly StepState[]
       run.stepAt(step).compensates === undefined &&
       states.includes(run.steps.get(step)),
   );
-}
-
-function isTolerated(run: RunDraft, step: number): boolean {
-  return run.blocksAround(step).some((block) => run.steps.get(block) === "ignored");
 }

@@ -129,9 +129,7 @@ export function compensationEnded(run: RunDraft, step: number, ended: Ended): vo
   const { state, error, childId } = ended;
   const isItem = work?.earlier?.order === "undone";
   delete log.running;
-  if (
-    isItem ? state === "cancelled" && error?.code !== COMPENSATION_FAILED : state === "succeeded"
-  ) {
+  if (isItem ? state === "cancelled" && error?.code === "run_cancelled" : state === "succeeded") {
     return markUndone(run, log, step);
   }
   (log.failed[step] ??= []).push(number);
@@ -175,14 +173,33 @@ export function undoAll(run: RunDraft): void {
   retryCompensations(run);
 }
 
-/** The error of a step whose child has left compensations over that this run's log does not have. */
-export function leftoverError({ error }: Ended, isItem: boolean): JobError | undefined {
-  const isLeftOver =
-    error?.code === CHILD_COMPENSATION_FAILED || (error?.code === COMPENSATION_FAILED && !isItem);
-  return isLeftOver ? { code: CHILD_COMPENSATION_FAILED, message: error.message } : undefined;
+/**
+ * Fails the run if a child has left compensations over: neither `optional` nor `failuresMax` may hide that.
+ *
+ * @param isLogged this run's log has the child, and so tries them again. @returns whether it has left any
+ */
+export function stopForLeftovers(
+  run: RunDraft,
+  step: number,
+  { error, childId }: Ended,
+  isLogged: boolean,
+): boolean {
+  if (childId === undefined) return false;
+  if (error?.code !== CHILD_COMPENSATION_FAILED && error?.code !== COMPENSATION_FAILED)
+    return false;
+  const isOwn =
+    isLogged &&
+    error.code === COMPENSATION_FAILED &&
+    run.state.errors[step]?.code !== CHILD_COMPENSATION_FAILED;
+  const code = isOwn ? "branches_failed" : CHILD_COMPENSATION_FAILED;
+  run.keepError(step, { code, message: error.message }, { isNeeded: true });
+  if (run.state.forks[step] === undefined) run.settle(step, "failed");
+  else run.cancelWork(step);
+  run.stop({ state: "failed", error: run.failureOf(step) });
+  return true;
 }
 
-/** A step that has such an error. */
+/** A step whose child workflow has left compensations over. */
 export function stepWithLeftovers({ state, steps }: RunDraft): number | undefined {
   return Object.keys(state.errors)
     .map(Number)
@@ -193,7 +210,7 @@ export function stepWithLeftovers({ state, steps }: RunDraft): number | undefine
 }
 
 /** Whether compensation has begun, and is not complete. */
-export function hasLeftovers({ undo: log }: RunState): boolean {
+export function hasLeftovers({ undo: log }: Partial<RunState>): boolean {
   if (log?.undone === undefined) return false;
   const count = log.count + log.again.length + Object.keys(log.failed).length;
   return count > 0 || log.running !== undefined;

@@ -7,7 +7,7 @@ import type { EachAction } from "../program.ts";
 import type { Fork } from "../run-state.ts";
 import { StepProblem } from "../step-problem.ts";
 import { errorOf } from "./attempts.ts";
-import { leftoverError, rememberChild, rememberItem } from "./compensate.ts";
+import { rememberChild, rememberItem, stopForLeftovers } from "./compensate.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { withNames } from "./run-values.ts";
 import { startWork } from "./start-work.ts";
@@ -64,12 +64,11 @@ export function advanceFork(run: RunDraft, step: number, action: EachAction): vo
     run.settle(step, "succeeded");
     return run.values.moveReadBy(step);
   }
-  if (fork.leftover !== undefined) run.keepError(step, fork.leftover);
   if (run.isStopped(step)) return run.settle(step, "cancelled");
   const reason = fork.error === undefined ? "" : ` The last failure: ${fork.error.message}`;
   const message = `${fork.failed.length} of ${fork.count} branches failed.${reason}`;
   const code = run.facts.dialect.hasErrorOfItem ? fork.error?.code : undefined;
-  run.fail(step, fork.leftover ?? { code: code ?? "branches_failed", message });
+  run.fail(step, run.state.errors[step] ?? { code: code ?? "branches_failed", message });
 }
 
 function startBranches(run: RunDraft, step: number, action: EachAction, fork: Fork): void {
@@ -125,8 +124,6 @@ export function branchEnded(
   run.values.keepBranch(step, branch, output);
   const isUndoable = action.action.kind === "run" && action.action.isUndoable === true;
   if (isUndoable) rememberChild(run, step, ended);
-  const leftover = leftoverError(ended, isUndoable);
-  if (leftover !== undefined) fork.leftover = leftover;
   if (state === "succeeded") {
     return rememberItem(run, step, () => ({
       item: run.values.listOf(step)[branch] ?? null,
@@ -135,7 +132,8 @@ export function branchEnded(
     }));
   }
   if (childId === undefined && error?.code !== "child_run_gone") fork.childless?.push(branch);
-  if (state === "cancelled" && fork.isStopping === true)
+  const isCancelled = state === "cancelled" && fork.isStopping === true;
+  if (stopForLeftovers(run, step, ended, isUndoable) || isCancelled)
     return void (fork.again ??= []).push(branch);
   const isCause = state === "dead" || run.facts.dialect.hasErrorOfItem;
   branchFailed(run, step, action, branch, isCause ? errorOf(ended) : undefined);
@@ -163,7 +161,6 @@ export function continueFork(fork: Fork, isAnew: (branch: number) => boolean): v
   fork.again = [...(fork.again ?? []), ...fork.failed].sort((a, b) => a - b);
   fork.failed = [];
   delete fork.isStopping;
-  delete fork.leftover;
   const anew = fork.again.filter(isAnew);
   if (anew.length > 0) fork.childless = [...new Set([...(fork.childless ?? []), ...anew])];
 }

@@ -8,6 +8,7 @@ import { succeed } from "./compensate.ts";
 import { takeList } from "./fork.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { asRecord, INLINE_CHARACTERS_MAX } from "./run-values.ts";
+import { noteLoopVariables } from "./variables.ts";
 
 type LoopAction = Extract<BlockAction, { readonly kind: "loop" }>;
 
@@ -20,6 +21,7 @@ export function startLoop(
   const count = action.items === undefined ? undefined : takeList(run, step, action.items, context);
   const loop = { iteration: count === 0 ? 0 : 1, ...(count !== undefined && { count }), kept: [] };
   run.state.loops[step] = loop;
+  noteLoopVariables(run, step);
   if (count === 0) endLoop(run, step, action, loop);
   else run.change(step, "running");
 }
@@ -47,6 +49,7 @@ export function endIteration(run: RunDraft, step: number, action: LoopAction): v
   state.skips &&= state.skips.filter((skipped) => skipped <= step || skipped >= end);
   for (let inner = step + 1; inner < end; inner += 1) {
     run.forget(inner);
+    run.voidLinks(inner);
     run.steps.set(inner, "pending");
     run.touch(inner);
   }

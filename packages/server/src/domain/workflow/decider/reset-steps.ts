@@ -23,17 +23,18 @@ export function resetSteps(
   /** Steps whose results no longer hold. It grows while it is walked. */
   const changed = new Set<number>();
   const wiped = new Set<number>();
-  const succeeded = new Set<number>();
+  const written = new Set<number>();
 
   const reopen = (step: number | undefined): void => {
     if (step === undefined || steps.get(step) === "running") return;
     reopen(run.stepAt(step).block);
     if (state.open[step] === undefined) run.nextExecution(step);
     delete state.errors[step];
+    if (isBlock(run.stepAt(step).action)) (state.entered ??= {})[step] = true;
     run.change(step, "running");
     changed.add(step);
   };
-  const wipe = (step: number): void => {
+  const wipe = (step: number, isSameRequest = false): void => {
     wiped.add(step);
     delete state.children?.[step];
     if (steps.get(step) === "pending") return;
@@ -42,10 +43,15 @@ export function resetSteps(
     for (let inner = step; inner < run.endOf(step); inner += 1) {
       // What an operator said about one iteration must not hold for another.
       const isInLoop = inner < loopEnd;
-      if (run.stepAt(inner).action.kind === "loop") loopEnd = Math.max(loopEnd, run.endOf(inner));
+      const isLoop = run.stepAt(inner).action.kind === "loop";
+      if (isLoop) loopEnd = Math.max(loopEnd, run.endOf(inner));
       if (isRerun || isInLoop) state.skips &&= state.skips.filter((one) => one !== inner);
       if (steps.get(inner) === "running") run.cancelWork(inner);
-      if (steps.get(inner) === "succeeded") succeeded.add(inner);
+      const mayHaveSet = isLoop
+        ? state.loops[inner] !== undefined || steps.get(inner) === "ignored"
+        : false;
+      if (mayHaveSet || steps.get(inner) === "succeeded") written.add(inner);
+      if (!isSameRequest) run.voidLinks(inner);
       if (state.ending?.by === inner) delete state.ending;
       const isUnused = !isInLoop && ["pending", "blocked", "skipped"].includes(steps.get(inner));
       const input = isUnused ? state.inputs[inner] : undefined;
@@ -68,7 +74,7 @@ export function resetSteps(
     if (fork !== undefined || (isBlock(action) && hasBegun(run, step))) return reopen(step);
     // Servers of 0.1.0 did not note whether there was a child.
     const child = state.children?.[step] ?? { step: run.packed(step), isRequired: false };
-    wipe(step);
+    wipe(step, true);
     wiped.delete(step);
     if (action.kind === "run" && !isAnew()) state.children = { ...state.children, [step]: child };
   };
@@ -87,7 +93,7 @@ export function resetSteps(
       if (!wiped.has(next) && !isUnchosen(run, next) && (isRerun || !isStartedByOther)) wipe(next);
     }
   }
-  takeBack(run, succeeded);
+  takeBack(run, written);
   run.touchAll();
 }
 

@@ -29,6 +29,20 @@ import { RunValues } from "./run-values.ts";
 const KEPT_ERRORS_MAX = 100;
 const ERROR_CHARACTERS_MAX = 1_000;
 
+/** What the state has of the latest execution of each step. */
+const OF_EXECUTIONS = [
+  "open",
+  "forks",
+  "loops",
+  "lists",
+  "errors",
+  "inputs",
+  "listedAtMs",
+  "retries",
+  "children",
+  "entered",
+] as const;
+
 export class RunDraft {
   readonly program: Program;
   readonly graph: ProgramGraph;
@@ -203,20 +217,14 @@ export class RunDraft {
 
   /** Drops what belongs to the latest execution of a step. */
   forget(step: number): void {
-    const { open, forks, loops, lists, errors, inputs, listedAtMs, retries, children } = this.state;
-    for (const ofSteps of [
-      open,
-      forks,
-      loops,
-      lists,
-      errors,
-      inputs,
-      listedAtMs,
-      retries,
-      children,
-    ]) {
-      delete ofSteps?.[step];
-    }
+    for (const name of OF_EXECUTIONS) delete this.state[name]?.[step];
+  }
+
+  /** A link is for one request: those made so far cannot decide about what a step asks next. */
+  voidLinks(step: number): void {
+    const { action } = this.stepAt(step);
+    if (action.kind !== "wait" || action.isApproval !== true) return;
+    this.state.linksFrom = { ...this.state.linksFrom, [step]: (this.state.executions += 1) };
   }
 
   /** @param output JSON text; see {@link RunValues.hasOutput} */
@@ -231,9 +239,10 @@ export class RunDraft {
     this.stop({ state: "failed", error: this.failureOf(step, error) });
   }
 
-  keepError(step: number, { code, message }: JobError): void {
+  keepError(step: number, { code, message }: JobError, { isNeeded = false } = {}): void {
     const { errors } = this.state;
-    if (!this.values.isRead(step) && Object.keys(errors).length >= KEPT_ERRORS_MAX) return;
+    if (!isNeeded && !this.values.isRead(step) && Object.keys(errors).length >= KEPT_ERRORS_MAX)
+      return;
     errors[step] = { code, message: cutText(message, ERROR_CHARACTERS_MAX) };
   }
 

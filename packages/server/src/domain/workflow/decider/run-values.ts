@@ -104,11 +104,13 @@ export class RunValues {
 
   /** By the names of approval steps. */
   #links(): Readonly<Record<string, string>> {
-    const { program, facts } = this.#run;
+    const { program, facts, state } = this.#run;
     const approvals = program.steps.filter(
       ({ action }) => action.kind === "wait" && action.isApproval === true,
     );
-    return Object.fromEntries(approvals.map(({ name }) => [name, facts.approvalUrl(name)]));
+    return Object.fromEntries(
+      approvals.map(({ name }) => [name, facts.approvalUrl(name, state.executions)]),
+    );
   }
 
   /** A template with its references filled in. @throws StepProblem */

@@ -4,6 +4,7 @@ import { RUN_SIGNALS_CHARACTERS_MAX } from "../../limits.ts";
 import { approvedStep } from "../approval-link.ts";
 import { RefusedChange, type Happening } from "../decision.ts";
 import type { WaitAction } from "../program.ts";
+import { isLinkVoid } from "../run-state.ts";
 import { StepProblem } from "../step-problem.ts";
 import { failAttempt } from "./attempts.ts";
 import { succeed } from "./compensate.ts";
@@ -39,7 +40,10 @@ function dueOf(
   if (until === undefined) return undefined;
   const text = asText(run.values.fill(until, context));
   const dueMs = Date.parse(text);
-  if (!Number.isNaN(dueMs)) return dueMs;
+  // `Date.parse` takes 30 February for a day in March.
+  const [date] = /^\d{4}-\d\d-\d\d/.exec(text) ?? [];
+  const isDay = date === undefined || new Date(date).toJSON()?.startsWith(date);
+  if (!Number.isNaN(dueMs) && isDay) return dueMs;
   throw new StepProblem("not_an_instant", `until must be an instant, got ${JSON.stringify(text)}`);
 }
 
@@ -63,7 +67,13 @@ function waitingFor(run: RunDraft, signal: string): number | undefined {
 /** @throws RefusedChange */
 export function signalled(
   run: RunDraft,
-  { signal, payload, id, error }: Extract<Happening, { readonly kind: "signalled" }>,
+  {
+    signal,
+    payload,
+    id,
+    error,
+    executions = Infinity,
+  }: Extract<Happening, { readonly kind: "signalled" }>,
 ): void {
   const { signalIds } = run.state;
   const approved = approvedStep(signal);
@@ -72,7 +82,10 @@ export function signalled(
     return;
   }
   const waiting = waitingFor(run, signal);
-  if (waiting === undefined && approved !== undefined) {
+  if (
+    approved !== undefined &&
+    (waiting === undefined || isLinkVoid(run.state, waiting, executions))
+  ) {
     // Kept, it would decide about what the approver has not seen yet: the next iteration, or the step after a retry.
     throw new RefusedChange(`Step ${approved} is not awaiting approval.`);
   }

@@ -1,7 +1,7 @@
 /** What the end of a job or a child run means for its step. */
 import type { Ended } from "../dialect.ts";
 import { errorOf, failAttempt, timeOut } from "./attempts.ts";
-import { compensationEnded, leftoverError, succeed } from "./compensate.ts";
+import { compensationEnded, stopForLeftovers, succeed } from "./compensate.ts";
 import { branchEnded } from "./fork.ts";
 import type { RunDraft } from "./run-draft.ts";
 
@@ -18,10 +18,7 @@ export function workEnded(run: RunDraft, ended: Ended): void {
   if (ended.childId !== undefined && !dialect.isRepairPlain) {
     run.state.children = { ...run.state.children, [step]: { step: ended.step, isRequired: true } };
   }
-  const leftover = leftoverError(ended, false);
-  if (ended.state !== "cancelled" || !run.isStopped(step)) {
-    return failAttempt(run, step, leftover ?? errorOf(ended), output);
-  }
-  run.settle(step, "cancelled");
-  if (leftover !== undefined) run.keepError(step, leftover);
+  if (stopForLeftovers(run, step, ended, false)) return;
+  if (ended.state === "cancelled" && run.isStopped(step)) run.settle(step, "cancelled");
+  else failAttempt(run, step, errorOf(ended), output);
 }

@@ -1,0 +1,98 @@
+/** What repairs of a run do to its approval links, variables and delay. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+
+import { job, RunBench } from "./a-run-bench.ts";
+import { until } from "./until.ts";
+
+describe("a run that is repaired", () => {
+  const bench = new RunBench();
+  const ASKING = { ask: job("${links.approve}"), approve: { approval: {} } };
+  const decide = async (request: number, isApproved = true) => {
+    await until(() => bench.ran.length > request);
+    const token = String(bench.ran[request]).split("/").at(-1) ?? "";
+    return bench.operations.approvalDecide(token, { isApproved, comment: "" });
+  };
+
+  it("takes no link from before a restart", async () => {
+    const runId = await bench.start({ steps: ASKING });
+    await decide(0);
+    await bench.over(runId);
+    await bench.operations.runRestart(runId, "99999");
+    await assert.rejects(decide(0), { code: "approval_link_invalid" });
+    await decide(1);
+  });
+
+  it("takes no link of an earlier iteration, or from before a rerun", async () => {
+    const inner = { ...ASKING, approve: { approval: {}, needs: "ask" } };
+    const runId = await bench.start({ steps: { all: { loop: { items: [1, 2] }, steps: inner } } });
+    const asked = (count: number) =>
+      until(
+        async () =>
+          bench.ran.length === count &&
+          (await bench.operations.runGet(runId)).steps[2]?.state === "running",
+      );
+    await asked(1);
+    await bench.operations.runSkip(runId, "approve");
+    await asked(2);
+    await assert.rejects(decide(0), { code: "approval_link_invalid" });
+    await bench.operations.runRerun(runId, "ask", undefined);
+    await asked(3);
+    await assert.rejects(decide(1), { code: "approval_link_invalid" });
+    await decide(2);
+  });
+
+  it("takes the link that was sent after a retry of the same request", async () => {
+    const runId = await bench.start({ steps: ASKING });
+    await until(() => bench.ran.length > 0);
+    await bench.operations.runCancel(runId, undefined);
+    await bench.over(runId);
+    await bench.operations.runRetry(runId);
+    await decide(0);
+  });
+
+  it("begins a loop again with the variables from before it", async () => {
+    const add = { set: { seen: "${variables.seen}${all.item.id}", last: "${all.item.last}" } };
+    const steps = { all: { loop: { items: [{ id: 1, last: 1 }, { id: 2 }] }, steps: { add } } };
+    const runId = await bench.start({ steps, variables: { seen: "" }, output: "${variables}" });
+    await bench.operations.runRerun(runId, "all", undefined);
+    assert.equal((await bench.over(runId)).output, '{"seen":"12","last":null}');
+  });
+
+  for (const command of ["runRetry", "runRestart"] as const) {
+    it(`keeps the delay that was cancelled, with ${command}`, async () => {
+      const definition = { name: "x", steps: { pay: { pass: 1 } } };
+      const { runId } = await bench.operations.runStart({
+        definition,
+        input: "1",
+        delayMs: 3_600_000,
+      });
+      await bench.operations.runCancel(runId, undefined);
+      await bench.operations[command](runId, undefined);
+      const { state, startsAt } = await bench.operations.runGet(runId);
+      assert.deepEqual([state, startsAt !== undefined], ["running", true]);
+    });
+  }
+
+  it("runs its leftover compensations though its limit is full", async () => {
+    const steps = {
+      a: job("a", { compensate: job("undo") }),
+      b: job("b", { needs: "a" }),
+      go: { needs: "b", wait: { signal: "go" } },
+    };
+    const definition = { name: "limited", limit: { count: 1 }, steps };
+    const failed = await bench.start(definition, null, ["b", "undo"]);
+    await bench.over(failed);
+    await bench.start(definition);
+    await bench.operations.runRetry(failed);
+    assert.equal((await bench.over(failed)).error?.code, "Error");
+  });
+
+  it("does not wait for a day that does not exist", async () => {
+    const runId = await bench.start(
+      { steps: { a: { wait: { until: "${input}" } } } },
+      "2099-02-30T00:00:00Z",
+    );
+    assert.equal((await bench.over(runId)).error?.code, "not_an_instant");
+  });
+});
