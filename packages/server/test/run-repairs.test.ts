@@ -2,6 +2,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
+import { clockSkip } from "../src/store/clock.ts";
+import { pruneOnce } from "../src/services/pruner.ts";
+import { sql } from "../src/store/sql.ts";
 import { job, RunBench } from "./a-run-bench.ts";
 import { until } from "./until.ts";
 
@@ -86,6 +89,81 @@ describe("a run that is repaired", () => {
     await bench.start(definition);
     await bench.operations.runRetry(failed);
     assert.equal((await bench.over(failed)).error?.code, "Error");
+  });
+
+  it("shows no output of the earlier generation after a restart with the latest version", async () => {
+    const all = job("${item}", { each: [1, 2], parallelMax: 1, failuresMax: 1 });
+    await bench.operations.workflowPut({ name: "generations", steps: { all } });
+    const { runId } = await bench.operations.runStart({ workflow: "generations", input: "null" });
+    await bench.over(runId);
+    bench.failing = [1];
+    await bench.operations.runRestart(runId, undefined, { isLatest: true });
+    assert.equal((await bench.over(runId)).output, "[null,2]");
+  });
+
+  describe("whose child must wait for its limit to be continued", () => {
+    const waitingChild = async (name: string) => {
+      const hold = { if: "input.holds == true", wait: { signal: "go" } };
+      const steps = {
+        hold,
+        a: job("a ${input.key}", { needs: "hold" }),
+        b: job("b ${input.key}", { needs: "a" }),
+      };
+      await bench.operations.workflowPut({
+        name,
+        timeoutMs: 60_000,
+        limit: { count: 1, key: "${input.key}" },
+        steps,
+      });
+      const runId = await bench.start(
+        { steps: { call: { workflow: name, input: { key: 1 } } } },
+        null,
+        ["b 1"],
+      );
+      await bench.over(runId);
+      const holder = await bench.operations.runStart({
+        workflow: name,
+        input: '{"key":1,"holds":true}',
+      });
+      await bench.operations.runRetry(runId);
+      await until(async () => (await bench.children(runId))[0]?.steps[2]?.state === "pending");
+      const [{ id: childId } = assert.fail()] = await bench.children(runId);
+      return { runId, childId, holderId: holder.runId };
+    };
+
+    it("starts the child's timeout with its permit", async () => {
+      const { runId, childId, holderId } = await waitingChild("timed");
+      assert.equal(
+        (await bench.database.query(sql`select from baton.timer where run_id = ${childId}`)).length,
+        0,
+      );
+      await bench.operations.runCancel(holderId, undefined);
+      assert.equal((await bench.over(runId)).state, "succeeded");
+    });
+
+    it("lets the child begin anew under another key", async () => {
+      const { runId, childId } = await waitingChild("keyed");
+      await bench.operations.runRestart(childId, '{"key":2}');
+      await bench.over(runId);
+      assert.equal(bench.ran.join(), "a 1,b 1,a 2,b 2");
+    });
+  });
+
+  it("keeps the items that it may have to undo beyond their retention", async () => {
+    const inner = { each: [1], steps: { charge: job("charge", { compensate: job("refund") }) } };
+    const steps = {
+      all: { each: [1], steps: { inner } },
+      go: { needs: "all", wait: { signal: "go" } },
+    };
+    const runId = await bench.start({ steps });
+    await until(async () => (await bench.operations.runGet(runId)).steps[1]?.state === "running");
+    await clockSkip(bench.database, 33 * 86_400_000);
+    assert.notDeepEqual(await pruneOnce(bench.database, { finishedDays: 7, deadDays: 30 }), []);
+    await bench.operations.runCancel(runId, undefined);
+    assert.deepEqual(
+      [(await bench.over(runId)).state, bench.ran],
+      ["cancelled", ["charge", "refund"]],
+    );
   });
 
   it("does not wait for a day that does not exist", async () => {

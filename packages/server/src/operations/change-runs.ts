@@ -190,8 +190,8 @@ export function restartRun(
     await runDescendantsForget(tx, runId);
     if (latest !== undefined) {
       // Executions go on counting: what is left of the old program belongs to none of these.
-      const { executions = 0 } = row.state;
-      const state = { ...initialState(program, row.state), executions, isStarted: true };
+      const { executions = 0, hasRows = false } = row.state;
+      const state = { ...initialState(program, row.state), executions, hasRows, isStarted: true };
       const { version } = latest;
       await store.runProgramSet(tx, runId, { programId, version, state: writeState(state) });
     }
@@ -239,7 +239,7 @@ async function restartWithLimit(
   await requireOwnRoom(tx, parts, after);
   await store.runLimitSet(tx, after);
   const hasNext = await wakeWaiting(tx, [before]);
-  const kind = before.is_waiting ? "started" : "restarted";
+  const kind = before.state.isStarted === true ? "restarted" : "started";
   const effects = await advanceRuns(tx, parts, [after], () => [{ kind }]);
   return mergeEffects([effects, { timerInMs: hasNext ? 0 : undefined }]);
 }

@@ -10,7 +10,7 @@ import { jobMinutePrune } from "../store/job-minute.ts";
 import { memberPrune } from "../store/limit-member.ts";
 import { workerPausePrune } from "../store/pause.ts";
 import { receiptPrune } from "../store/receipt.ts";
-import { runTreePrune } from "../store/run-tree.ts";
+import { runChildrenRenew, runTreePrune } from "../store/run-tree.ts";
 import { runValuePrune } from "../store/run-value.ts";
 import { serverPrune } from "../store/server.ts";
 import { workerPrune } from "../store/worker.ts";
@@ -43,6 +43,8 @@ export async function pruneOnce(db: Database, retention: Retention): Promise<rea
     run_finished: Math.max(retention.finishedDays, retention.deadDays),
     run_step: Math.max(retention.finishedDays, retention.deadDays),
   };
+  // Each round reaches the children of those before.
+  while ((await runChildrenRenew(db, daysKept.run_finished, SWEEP_BATCH_MAX)) > 0);
   const dropped: string[] = [];
   for (const table of PARTITIONED)
     dropped.push(...(await partitionDrop(db, table, daysKept[table])));

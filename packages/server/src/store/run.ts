@@ -272,6 +272,7 @@ export function runJobs(
       from baton.job
       join unnest(${ids}::uuid[], ${integerArray(steps)}::integer[]) as stopped(run_id, step)
         on job.run_id = stopped.run_id and job.step = stopped.step
+     where job.run_id = any(${ids}::uuid[])
      order by job.id`);
 }
 

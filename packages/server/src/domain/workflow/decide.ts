@@ -11,7 +11,7 @@ import { attemptTimedOut, nextAttempt } from "./decider/attempts.ts";
 import { cancel, repair, restart, retryForParent } from "./decider/commands.ts";
 import { undoAll } from "./decider/compensate.ts";
 import { countRunning } from "./decider/count-running.ts";
-import { RunDraft } from "./decider/run-draft.ts";
+import { NOT_YET, RunDraft } from "./decider/run-draft.ts";
 import { UnknownValue } from "./decider/run-values.ts";
 import { handed, signalled, waitOver } from "./decider/wait.ts";
 import { workEnded } from "./decider/work-ended.ts";
@@ -55,6 +55,7 @@ export function decide(
   const draft = mayNeed ? copyState(state) : state;
   const run = new RunDraft(program, facts, draft, known);
   try {
+    if (draft.timeoutAtMs === NOT_YET) run.limitTime();
     for (const happening of happenings) take(run, happening);
     const isIdle = run.spent().changes === 0 && happenings.every(({ kind }) => NEWS.has(kind));
     if (draft.isClosed !== true || !isIdle) goOn(run);

@@ -45,7 +45,10 @@ export interface Rules {
   readonly isAbsentNull: boolean;
   /** `each` fails with the code of its item, also if that was cancelled. */
   readonly hasErrorOfItem: boolean;
-  /** Retry starts child runs anew, reset keeps variables, and commands are refused only if they cannot be carried out. */
+  /**
+   * Retry starts child runs anew and repeats no step that has succeeded, reset keeps variables, and commands are refused only if they
+   * cannot be carried out.
+   */
   readonly isRepairPlain: boolean;
   /** A child workflow that is retried by hand continues its parent. */
   readonly isReopenedByChild: boolean;

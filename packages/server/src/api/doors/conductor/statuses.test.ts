@@ -59,6 +59,18 @@ describe("statuses of Conductor's executions", () => {
     assert.deepEqual([status, tasks[0]?.status], ["TERMINATED", "CANCELED"]);
   });
 
+  it("repeat only the permissive task that failed when they are retried", async () => {
+    const id = await door.start([aTask("audit", { permissive: true }), aTask("charge")]);
+    await door.update(await door.poll("audit"), "FAILED_WITH_TERMINAL_ERROR");
+    await door.update(await door.poll("charge"), "COMPLETED");
+    assert.equal((await door.ended(id)).status, "FAILED");
+
+    await door.call("POST", `/workflow/${id}/retry`);
+    await door.update(await door.poll("audit"), "COMPLETED");
+
+    assert.equal((await door.ended(id)).status, "COMPLETED");
+  });
+
   const permissiveFork = [
     aTask("fork", {
       type: "FORK_JOIN",

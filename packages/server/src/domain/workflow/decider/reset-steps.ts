@@ -90,7 +90,9 @@ export function resetSteps(
       const { any = [] } = graph.dependencies[next] ?? {};
       const isStartedByOther =
         any.includes(step) && any.some((one) => steps.get(one) === "succeeded");
-      if (!wiped.has(next) && !isUnchosen(run, next) && (isRerun || !isStartedByOther)) wipe(next);
+      if (wiped.has(next) || isUnchosen(run, next) || (isStartedByOther && !isRerun)) continue;
+      if (isRerun || !facts.dialect.isRepairPlain || steps.get(next) === "blocked") wipe(next);
+      else if (steps.get(next) === "skipped") changed.add(next);
     }
   }
   takeBack(run, written);

@@ -28,6 +28,8 @@ import { RunValues } from "./run-values.ts";
 /** Errors of failed steps that no other step reads. */
 const KEPT_ERRORS_MAX = 100;
 const ERROR_CHARACTERS_MAX = 1_000;
+/** The end of a timeout that has not begun. */
+export const NOT_YET = Number.MAX_SAFE_INTEGER;
 
 /** What the state has of the latest execution of each step. */
 const OF_EXECUTIONS = [
@@ -178,9 +180,10 @@ export class RunDraft {
     );
   }
 
-  /** Gives the run its whole `timeoutMs` from now on. */
+  /** Gives the run its whole `timeoutMs` from now on, or from when it has a permit of its limit. */
   limitTime(): void {
     if (this.program.timeoutMs === undefined) return;
+    if (this.facts.isWaiting) return void (this.state.timeoutAtMs = NOT_YET);
     const dueMs = this.facts.nowMs + this.program.timeoutMs;
     this.state.timeoutAtMs = dueMs;
     if (this.timers.some(({ what }) => what === "run_timeout")) return;
