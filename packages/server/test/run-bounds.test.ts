@@ -100,7 +100,7 @@ describe("a large or odd run", () => {
     };
     assert.equal(
       await outcomeOf({ steps, output: "${valueOf.output}" }, {}),
-      '{"hasOwnProperty":1}',
+      '{"toString":null,"hasOwnProperty":1}',
     );
   });
 
