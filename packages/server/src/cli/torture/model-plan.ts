@@ -1,8 +1,9 @@
 /**
  * Plans a generated run: its definition, the commands that it gets, and what the reference interpreter expects of each round.
  *
- * Real servers end jobs in any order, so a plan must have the same outcome in every order. Without the feature "races", only an
- * `each` that cancels its running items depends on the order. There are two kinds of plans:
+ * Real servers end jobs in any order, so a plan must have the same outcome in every order. Without the feature "races", two things
+ * depend on the order. A failed compensation in an item or child workflow stops the parent, so only those of the root run fail. And an
+ * `each` that fails cancels its running items, so there are two kinds of plans:
  *
  * - **Stepwise**: every `each` runs one item at a time, or tolerates all failures. Each end of the run is compared.
  * - **Retried**: items are cancelled, and so is the run, but nothing reacts to a failure. The run is retried until it succeeds, and
@@ -77,10 +78,12 @@ function planOnce(choose: Choose, isRetried: boolean, tag: string): Plan {
   const features = isRetried ? [] : (["compensate", "reactions"] as const);
   const steps = new Map<string, StepDefinition>();
   const generated = generateWorkflow(choose, ["crossing", "signals", ...features]);
-  const definition = mapSteps(generated, isRetried, (name, step) => {
+  const definition = mapSteps(generated, isRetried, (name, step, isInRoot) => {
     steps.set(name, step);
+    const isSafe = !isInRoot && name.endsWith(".compensate");
     return {
       ...step,
+      ...(isSafe && { input: Object.assign({}, step.input, { isSafe }) }),
       ...(step.task !== undefined && { maxAttempts: ATTEMPTS_MAX, tags: [tag] }),
       ...(step.each !== undefined && { each: distinctItems(step) }),
       ...(step.each !== undefined && !isRetried && withoutCancelling(choose, step)),
@@ -186,26 +189,40 @@ export function playRound(
 
 export const GO = { kind: "signal", name: "go", payload: "went" } as const;
 
-/** Changes all steps at any depth, compensations included. @param dropsFinally a `finally` would run at every end */
+/**
+ * Changes all steps at any depth, compensations included.
+ *
+ * @param dropsFinally a `finally` would run at every end
+ * @param change is told whether the step belongs to the root run
+ */
 function mapSteps(
   workflow: WorkflowDefinition,
   dropsFinally: boolean,
-  change: (name: string, step: StepDefinition) => StepDefinition,
+  change: (name: string, step: StepDefinition, isInRoot: boolean) => StepDefinition,
 ): WorkflowDefinition {
   const mapValues = <Value>(
     record: Readonly<Record<string, Value>>,
     map: (value: Value, name: string) => Value,
   ) => Object.fromEntries(Object.entries(record).map(([name, one]) => [name, map(one, name)]));
-  const all = (steps: StepDefinitions): StepDefinitions =>
-    mapValues(steps, (step, name) =>
-      change(name, {
+  const all = (inner: StepDefinitions, isInRoot: boolean): StepDefinitions =>
+    mapValues(inner, (step, name) => {
+      const { steps, each, cases, compensate, definition } = step;
+      const mapped = {
         ...step,
-        ...(step.steps && { steps: all(step.steps) }),
-        ...(step.cases && { cases: mapValues(step.cases, all) }),
-        ...(step.compensate && { compensate: change(`${name}.compensate`, step.compensate) }),
-        ...(step.definition && { definition: mapSteps(step.definition, dropsFinally, change) }),
-      }),
-    );
-  const { finally: last, ...rest } = workflow;
-  return { ...rest, steps: all(rest.steps), ...(last && !dropsFinally && { finally: all(last) }) };
+        ...(steps && { steps: all(steps, isInRoot && each === undefined) }),
+        ...(cases && { cases: mapValues(cases, (ofCase) => all(ofCase, isInRoot)) }),
+        ...(compensate && { compensate: change(`${name}.compensate`, compensate, isInRoot) }),
+        ...(definition && { definition: whole(definition, false) }),
+      };
+      return change(name, mapped, isInRoot);
+    });
+  const whole = (
+    { finally: last, ...rest }: WorkflowDefinition,
+    isRoot: boolean,
+  ): WorkflowDefinition => ({
+    ...rest,
+    steps: all(rest.steps, isRoot),
+    ...(last && !dropsFinally && { finally: all(last, isRoot) }),
+  });
+  return whole(workflow, true);
 }

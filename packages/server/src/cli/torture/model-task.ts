@@ -24,12 +24,15 @@ const DURATION_MS_MAX = 40;
 const LONG_CHARACTERS = 1_100;
 const LONG_RATE = 0.05;
 
-/** @param input as JSON */
+/** @param input as JSON. With `isSafe` in it, the job never fails */
 export function jobEnd({ seed, failureRate, mark }: Luck, input: string) {
   const hash = crc32(input);
   const length = randomOf(hash)() < LONG_RATE ? LONG_CHARACTERS : 0;
   return {
-    state: randomOf(seed, hash)() < failureRate ? "failed" : "succeeded",
+    state:
+      randomOf(seed, hash)() < failureRate && !input.includes('"isSafe":true')
+        ? "failed"
+        : "succeeded",
     result: `${hash} of round ${mark}`.padEnd(length, "."),
   } as const;
 }
