@@ -182,7 +182,7 @@ export interface WorkflowOperations {
   ): Promise<void>;
   /** The link by which people decide about an approval step. @throws AppError run_not_found, step_not_found */
   runApprovalLink(runId: string, step: string): Promise<{ readonly url: string }>;
-  /** Runs failed and cancelled steps again, and those behind them. @throws AppError run_not_found, run_not_failed */
+  /** Continues failed and cancelled steps, and resets what depends on them. @throws AppError run_not_found, change_refused */
   runRetry(runId: string): Promise<void>;
   /** Runs a step and all that follow it again. @param input a template in place of the step's own; JSON text */
   runRerun(runId: string, step: string, input: string | undefined): Promise<void>;
