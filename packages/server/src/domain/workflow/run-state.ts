@@ -304,7 +304,9 @@ export function breakOff(state: RunState, error: JobError): RunState {
 export function writeState(state: RunState): string {
   const kept: Record<string, unknown> = {};
   let name: keyof RunState;
-  for (name in state) if (!isEmpty(state[name])) kept[name] = state[name];
+  for (name in state) if (name !== "steps" && !isEmpty(state[name])) kept[name] = state[name];
+  // Last: PostgreSQL does not log the unchanged end of a row, and the steps that are still pending stand there.
+  kept["steps"] = state.steps;
   return JSON.stringify(kept);
 }
 
