@@ -37,7 +37,9 @@ export async function checkOut(root: string, revision: string): Promise<Checkout
     // Forced twice: git still lists a worktree whose folder was deleted.
     await git(root, "worktree", "add", "--detach", "--force", "--force", directory, id);
   }
-  const changes = await git(directory, "status", "--porcelain", "--", ".", `:!${BENCH}`);
+  // Installed packages can be links, which `node_modules/` in .gitignore does not match.
+  const own = [`:!${BENCH}`, ":!*node_modules"];
+  const changes = await git(directory, "status", "--porcelain", "--", ".", ...own);
   if (changes !== "") {
     throw new LaunchError(
       `Cannot measure ${shortId}: its checkout has local changes. Delete ${directory} and start again.\n${changes}`,
