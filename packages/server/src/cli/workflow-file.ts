@@ -116,7 +116,7 @@ function repeatedKeys(document: Document): readonly { at: number; message: strin
 }
 
 function valueOf(document: Document, file: string, text: string): unknown {
-  if (file.endsWith(".json")) return parseJsonText(text, file);
+  if (/\.json$/i.test(file)) return parseJsonText(text, file);
   keepDigits(document);
   try {
     return document.toJS({ maxAliasCount: ALIASES_MAX });

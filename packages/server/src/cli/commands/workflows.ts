@@ -156,7 +156,7 @@ function graphCommand(): Command {
   return withVersion("graph", "Draws the steps of a workflow.")
     .argument("<workflow>", "name of the workflow, or a file with one")
     .action(async (name: string, flags: VersionFlags) => {
-      const definitions = /\.(ya?ml|json|[cm]?[jt]s)$/.test(name)
+      const definitions = /\.(ya?ml|json|[cm]?[jt]s)$/i.test(name)
         ? await definitionsIn(name)
         : [await definitionOf(name, flags)];
       if (flags.json) return writeJson({ items: definitions });
