@@ -129,9 +129,9 @@ export function workflowOperations(
       ? await withRetry(db, () => runs.runFull(db, namespaceId, runId))
       : undefined;
     if (row === undefined) throw change.runNotFound(runId);
-    const [programs, entries, jobs, children, waits, branches] = await withRetry(db, () =>
+    const [program, entries, jobs, children, waits, branches] = await withRetry(db, () =>
       Promise.all([
-        parts.runs.programs.read(db, [row.program_id]),
+        parts.runs.programs.get(db, row.program_id),
         runs.runHistory(db, runId, RUN_HISTORY_MAX),
         runs.runStepJobs(db, runId, RUN_HISTORY_MAX),
         runs.runStepChildren(db, runId, RUN_HISTORY_MAX),
@@ -139,8 +139,6 @@ export function workflowOperations(
         runs.runBranches(db, runId, FAILURES_MAX),
       ]),
     );
-    const program = programs.get(row.program_id);
-    if (program === undefined) throw new Error(`program ${row.program_id} does not exist`);
     const state = readState(row.state, program);
     const startMs = startsAtMs(state, row.created_at.getTime());
     return {
@@ -192,9 +190,7 @@ export function workflowOperations(
     },
     workflowGet: async (name, version) => {
       const row = await workflowOf(name, version);
-      const programs = await withRetry(db, () => parts.runs.programs.read(db, [row.program_id]));
-      const program = programs.get(row.program_id);
-      if (program === undefined) throw new Error(`program ${row.program_id} does not exist`);
+      const program = await withRetry(db, () => parts.runs.programs.get(db, row.program_id));
       return {
         ...workflowView(row),
         steps: viewSteps(program, initialState(program), NO_HISTORY),

@@ -15,7 +15,8 @@ import type { Transaction } from "../store/transaction.ts";
 import { startFollower, type Children } from "./child-runs.ts";
 import { batchBudget, decideRun, type DecidedRun } from "./decide-run.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
-import { programOf, type RunParts, type RunStart } from "./run-parts.ts";
+import { programOf } from "./programs.ts";
+import type { RunParts, RunStart } from "./run-parts.ts";
 import { writeRuns } from "./write-runs.ts";
 
 /** Starts runs, and their first steps with them. */

@@ -20,7 +20,8 @@ import { advanceRuns, isItem } from "./advance-runs.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
 import { handSignals, lockWaitingItem } from "./hand-signals.ts";
 import { lockForEnds, requireRoom, wakeWaiting } from "./run-limits.ts";
-import { programOf, type RunParts } from "./run-parts.ts";
+import { programOf } from "./programs.ts";
+import type { RunParts } from "./run-parts.ts";
 
 /** Tells a live run of something. @throws AppError run_not_found, run_finished, change_refused */
 export function changeRun(
@@ -66,7 +67,7 @@ async function repairIn(
   repairOf: (program: Program) => Repair,
 ): Promise<Effects> {
   const { row, wasOver } = await lockRevived(tx, namespaceId, runId);
-  const program = programOf(await parts.programs.read(tx, [row.program_id]), row.program_id);
+  const program = await parts.programs.get(tx, row.program_id);
   const repair = repairOf(program);
   // Otherwise it only runs the rest of its compensations, which nothing may hold up.
   if (!hasLeftovers(row.state)) {
@@ -102,7 +103,7 @@ async function requireChildrenUndone(tx: Db, { id, state }: store.RunRow): Promi
 async function reopenParent(tx: Transaction, parts: RunParts, row: store.RunRow): Promise<Effects> {
   const { namespace_id: namespaceId, parent_id: parentId, parent_step: step } = row;
   if (parentId === null || step === null || !row.is_parent_told) return NO_EFFECTS;
-  const program = programOf(await parts.programs.read(tx, [row.program_id]), row.program_id);
+  const program = await parts.programs.get(tx, row.program_id);
   if (!isItem(row) && !parts.dialectOf(program).isReopenedByChild) return NO_EFFECTS;
   const outcome = await store.runOutcome(tx, namespaceId, row.id);
   if (outcome !== "running" && outcome !== "succeeded") return NO_EFFECTS;
@@ -178,7 +179,7 @@ export function restartRun(
     const before = { ...row, input: await store.runInput(tx, row) };
     const latest = isLatest ? await workflowFind(tx, namespaceId, row.workflow) : undefined;
     const { program_id: programId } = latest ?? row;
-    const program = programOf(await parts.programs.read(tx, [programId]), programId);
+    const program = await parts.programs.get(tx, programId);
     requireIndependent(row, program);
     const inputs =
       given === undefined

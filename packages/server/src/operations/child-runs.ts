@@ -16,7 +16,7 @@ import { resumeTimer, type NewTimer } from "../store/timer.ts";
 import type { Transaction } from "../store/transaction.ts";
 import { programFind, workflowProgram, type WorkflowProgram } from "../store/workflow.ts";
 import { keepGiven } from "./keep-program.ts";
-import { programOf, type RunParts } from "./run-parts.ts";
+import type { RunParts } from "./run-parts.ts";
 
 /** What one run's decisions do to the runs below it. */
 export interface Children {
@@ -294,7 +294,7 @@ async function programFor(
     programs.set(key, stored);
     return stored;
   }
-  const program = programOf(await parts.programs.read(tx, [stored.program_id]), stored.program_id);
+  const program = await parts.programs.get(tx, stored.program_id);
   // A translation is inserted, and may be rolled back to a savepoint.
   if (!("conductor" in workflow)) programs.set(key, { ...stored, program });
   return { ...stored, program };

@@ -9,6 +9,10 @@ const REMEMBERED_MAX = 1_000;
 export class Programs {
   readonly #byId = new Map<number, Program>();
 
+  async get(db: Db, id: number): Promise<Program> {
+    return programOf(await this.read(db, [id]), id);
+  }
+
   /** @returns the programs with these ids */
   async read(db: Db, ids: readonly number[]): Promise<ReadonlyMap<number, Program>> {
     const found = new Map<number, Program>();
@@ -29,4 +33,10 @@ export class Programs {
     }
     return found;
   }
+}
+
+export function programOf(programs: ReadonlyMap<number, Program>, id: number): Program {
+  const program = programs.get(id);
+  if (program === undefined) throw new Error(`program ${id} does not exist`);
+  return program;
 }

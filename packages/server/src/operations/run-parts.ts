@@ -64,9 +64,3 @@ export interface RunStart extends Inherited {
   /** How many runs led to it, one after another: see RUN_DEPTH_MAX. @default 0 */
   readonly depth?: number | undefined;
 }
-
-export function programOf(programs: ReadonlyMap<number, Program>, id: number): Program {
-  const program = programs.get(id);
-  if (program === undefined) throw new Error(`program ${id} does not exist`);
-  return program;
-}

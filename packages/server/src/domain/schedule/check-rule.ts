@@ -1,4 +1,5 @@
 /** Checks rules, policies and calendars that come from outside, and tells every problem at once. */
+import { isDate } from "../is-date.ts";
 import type { SpecProblem } from "../check-spec.ts";
 import { checkName } from "../check-spec.ts";
 import {
@@ -20,7 +21,6 @@ import { MONTHS_END } from "./days.ts";
 import { CATCH_UPS, OVERLAPS, type SchedulePolicy } from "./decide-ticks.ts";
 import {
   FieldReader,
-  isDate,
   readBoolean,
   readInstant,
   readInteger,

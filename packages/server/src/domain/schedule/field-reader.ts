@@ -2,7 +2,8 @@
 import { checkName, type SpecProblem } from "../check-spec.ts";
 import { cutText } from "../cut-text.ts";
 import { isJsonObject, rounded } from "../exact-json.ts";
-import { DAY_SECONDS, END_SECOND, FIRST_SECOND } from "./days.ts";
+import { isDate } from "../is-date.ts";
+import { END_SECOND, FIRST_SECOND } from "./days.ts";
 import { nearestName } from "./nearest-name.ts";
 
 type Read<T> = (reader: FieldReader, value: unknown, field: string) => T | undefined;
@@ -137,13 +138,6 @@ export function readInstant(
   }
   const example = "2026-03-29T09:00:00Z or 2026-03-29T09:00:00+01:00";
   return reader.refuse(field, `an instant before 2100 like ${example}`, value);
-}
-
-/** Whether a text is a date of the calendar, `YYYY-MM-DD`. */
-export function isDate(text: string): boolean {
-  if (!/^\d{4}-\d\d-\d\d$/.test(text)) return false;
-  const day = Date.parse(text) / (DAY_SECONDS * 1_000);
-  return !Number.isNaN(day) && new Date(text).toISOString().startsWith(text);
 }
 
 function show(value: unknown): string {

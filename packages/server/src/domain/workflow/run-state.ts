@@ -23,6 +23,11 @@ export function hasEnded(state: StepState): boolean {
   return state !== "pending" && state !== "running" && state !== "cancelled";
 }
 
+/** Whether a step has ended without failing its block. */
+export function isDone(state: StepState): boolean {
+  return state === "succeeded" || state === "skipped" || state === "ignored";
+}
+
 const LETTERS = {
   pending: ".",
   running: "r",

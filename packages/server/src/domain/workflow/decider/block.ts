@@ -2,6 +2,7 @@
 import { canonicalJson } from "../../exact-json.ts";
 import type { ExpressionContext } from "../../expression/evaluate-expression.ts";
 import type { BlockAction } from "../program.ts";
+import { isDone } from "../run-state.ts";
 import { succeed } from "./compensate.ts";
 import { endIteration, startLoop } from "./loop.ts";
 import { isOver, passedState } from "./readiness.ts";
@@ -34,9 +35,7 @@ export function startBlock(
 export function endBlock(run: RunDraft, step: number, action: BlockAction): void {
   if (!isOver(run, step)) return;
   const inner = run.childrenOf(step);
-  const isGood = inner.every((one) =>
-    ["succeeded", "skipped", "ignored"].includes(passedState(run, one)),
-  );
+  const isGood = inner.every((one) => isDone(passedState(run, one)));
   if (run.isStopped(step) && (!isGood || action.kind === "loop"))
     return run.settle(step, "cancelled");
   const failure = run.firstFailure(inner);

@@ -1,7 +1,14 @@
 /** What operators do to a run: the section "Commands" of docs/workflow-reference.md. */
 import { RefusedChange, UnchangedRun, type Happening } from "../decision.ts";
 import { FINALLY } from "../program-graph.ts";
-import { initialState, startsAtMs, TOP, type Repair, type StepState } from "../run-state.ts";
+import {
+  initialState,
+  isDone,
+  startsAtMs,
+  TOP,
+  type Repair,
+  type StepState,
+} from "../run-state.ts";
 import { hasLeftovers, retryCompensations, skipCompensation } from "./compensate.ts";
 import { isOver } from "./readiness.ts";
 import {
@@ -152,12 +159,10 @@ function apply(run: RunDraft, command: Repair): void {
 /** Whether a retry has anything to do before `finally`. */
 function hasMainWork(run: RunDraft): boolean {
   const { undo } = run.state;
-  const isDone = (step: number): boolean =>
-    ["succeeded", "skipped", "ignored"].includes(run.steps.get(step));
   return (
     guardsIn(run, false).length > 0 ||
     (undo?.undone ?? []).length > 0 ||
-    !run.childrenOf(TOP).every(isDone)
+    !run.childrenOf(TOP).every((step) => isDone(run.steps.get(step)))
   );
 }
 

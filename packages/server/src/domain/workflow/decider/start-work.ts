@@ -1,6 +1,6 @@
 /** Starts the job or the child run of a step, or of one of its items. */
 import { checkTags, checkWorkName, type SpecProblem } from "../../check-spec.ts";
-import { isExactNumber, readJson } from "../../exact-json.ts";
+import { readJson, rounded } from "../../exact-json.ts";
 import type { ExpressionContext } from "../../expression/evaluate-expression.ts";
 import type { EarlierChild, StartedJob, StartedRun } from "../decision.ts";
 import type { JobAction, RunAction } from "../program.ts";
@@ -89,7 +89,7 @@ function nameFrom(field: string, template: string, fill: Fill): string {
 
 function versionOf(value: unknown): number | undefined {
   if (value === null) return undefined;
-  const version = Number(isExactNumber(value) ? value.rawJSON : value);
+  const version = Number(rounded(value));
   if (Number.isInteger(version) && version > 0) return version;
   const got = JSON.stringify(value);
   throw new StepProblem("invalid_version", `a version of a workflow is a number, got ${got}`);

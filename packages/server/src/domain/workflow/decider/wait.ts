@@ -1,10 +1,11 @@
 /** Waits for times, signals and approvals. */
 import type { ExpressionContext } from "../../expression/evaluate-expression.ts";
+import { isDate } from "../../is-date.ts";
 import { RUN_SIGNALS_CHARACTERS_MAX } from "../../limits.ts";
 import { approvedStep } from "../approval-link.ts";
 import { RefusedChange, type Happening } from "../decision.ts";
 import type { WaitAction } from "../program.ts";
-import { isLinkVoid } from "../run-state.ts";
+import { isLinkVoid, type RunState } from "../run-state.ts";
 import { StepProblem } from "../step-problem.ts";
 import { failAttempt } from "./attempts.ts";
 import { succeed } from "./compensate.ts";
@@ -40,10 +41,8 @@ function dueOf(
   if (until === undefined) return undefined;
   const text = asText(run.values.fill(until, context));
   const dueMs = Date.parse(text);
-  // `Date.parse` takes 30 February for a day in March.
   const [date] = /^\d{4}-\d\d-\d\d/.exec(text) ?? [];
-  const isDay = date === undefined || new Date(date).toJSON()?.startsWith(date);
-  if (!Number.isNaN(dueMs) && isDay) return dueMs;
+  if (!Number.isNaN(dueMs) && (date === undefined || isDate(date))) return dueMs;
   throw new StepProblem("not_an_instant", `until must be an instant, got ${JSON.stringify(text)}`);
 }
 
@@ -97,8 +96,12 @@ export function signalled(
   else failAttempt(run, waiting, error, JSON.stringify(payload));
 }
 
+function bufferOf({ signals }: RunState, signal: string): unknown[] {
+  return Object.hasOwn(signals, signal) ? (signals[signal] ?? []) : [];
+}
+
 function buffer({ state }: RunDraft, signal: string, payload: unknown): void {
-  const kept = Object.hasOwn(state.signals, signal) ? (state.signals[signal] ?? []) : [];
+  const kept = bufferOf(state, signal);
   if (kept.length >= KEPT_SIGNALS_MAX) {
     throw new RefusedChange(
       `${KEPT_SIGNALS_MAX} signals ${JSON.stringify(signal)} are already buffered.`,
@@ -116,7 +119,7 @@ export function handed(
   { state }: RunDraft,
   signal: string,
 ): { readonly payload: unknown } | undefined {
-  const kept = Object.hasOwn(state.signals, signal) ? (state.signals[signal] ?? []) : [];
+  const kept = bufferOf(state, signal);
   if (kept.length <= 1) delete state.signals[signal];
   return kept.length === 0 ? undefined : { payload: kept.shift() };
 }
