@@ -17,8 +17,8 @@ describe("a large or odd run", () => {
   const decisionsOf = async (runId: string) =>
     (await bench.database.query(sql`select from baton.run_step where run_id = ${runId}`)).length;
 
-  it("starts the items of a fan-out in portions of bytes", async () => {
-    const steps = { all: { task: "nobody", each: "${input.ids}", input: "${input.html}" } };
+  it("starts the items of a fan-out in batches of bounded size", async () => {
+    const steps = { all: { task: "without-worker", each: "${input.ids}", input: "${input.html}" } };
     const runId = await bench.start({ steps }, { ids: numbers(40), html: "x".repeat(800_000) });
     await bench.operations.runCancel(runId, undefined);
     await bench.over(runId);

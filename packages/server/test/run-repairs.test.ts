@@ -77,7 +77,7 @@ describe("a run that is repaired", () => {
     });
   }
 
-  it("runs its leftover compensations though its limit is full", async () => {
+  it("runs its unfinished compensations though its limit is full", async () => {
     const steps = {
       a: job("a", { compensate: job("undo") }),
       b: job("b", { needs: "a" }),

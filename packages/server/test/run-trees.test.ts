@@ -109,7 +109,7 @@ describe("a run with children", () => {
     assert.deepEqual(bench.ran.slice(6), ["undo charge 3", "undo charge 2", "undo charge 1"]);
   });
 
-  it("charges nobody again until a refund that failed has succeeded", async () => {
+  it("repeats no charge until its failed refund has succeeded", async () => {
     const runId = await bench.start(
       { steps: forEach(REFUNDED) },
       [1, 2],
@@ -137,7 +137,7 @@ describe("a run with children", () => {
     const runId = await bench.start({ steps }, null, ["mail", "refund"]);
     assert.equal((await bench.over(runId)).error?.code, "child_compensation_failed");
     await assert.rejects(bench.operations.runRetry(runId), /Retry that run, then rerun the step/);
-    await assert.rejects(bench.operations.runSkip(runId, "call"), /has left compensations over/);
+    await assert.rejects(bench.operations.runSkip(runId, "call"), /has unfinished compensations/);
     const [{ id: childId } = assert.fail()] = await bench.children(runId);
     await bench.operations.runRetry(childId);
     await bench.over(childId);

@@ -58,7 +58,7 @@ function randomMove(
           "failed",
           "cancelled",
         ] as const);
-    // Long results stand in rows of their own.
+    // Long results are stored in separate rows.
     return {
       kind: "end",
       job,

@@ -361,7 +361,7 @@ export const RUN_VARIABLES_CHARACTERS_MAX = 256 * 1024;
 export const RUN_SIGNALS_CHARACTERS_MAX = 256 * 1024;
 /** Runs below one root run: twice the items of the largest `each`. Without a bound, a workflow that calls itself never ends. */
 export const RUN_DESCENDANTS_MAX = 200_000;
-/** The outputs of one step's branches that are read together. Parsing so much takes about 0.1 s. */
+/** The outputs of one step's branches that are read together. They are parsed on the main thread. */
 export const RUN_GATHERED_BYTES_MAX = 16 * 1024 * 1024;
 
 // The server renews several times before a worker of its could count as lost.

@@ -79,7 +79,7 @@ async function repairIn(
   return mergeEffects([effects, await reopenParent(tx, parts, row)]);
 }
 
-/** What such an item did alone, its parent would neither undo nor count. @throws AppError change_refused */
+/** Refuses to repair a finished item of a saga: its parent would not compensate what it does. @throws AppError change_refused */
 function requireIndependent(
   { id, parent_id: parentId, is_parent_told: isTold }: store.RunRow,
   program: Program,
@@ -89,13 +89,13 @@ function requireIndependent(
   throw new AppError("change_refused", message, { runId: id });
 }
 
-/** A reset would forget the compensations that a child workflow has left over. @throws AppError change_refused */
+/** A reset would forget the unfinished compensations of a child workflow. @throws AppError change_refused */
 async function requireChildrenUndone(tx: Db, { id, state }: store.RunRow): Promise<void> {
   if (!Object.values(state.errors ?? {}).some(({ code }) => code === CHILD_COMPENSATION_FAILED))
     return;
   const [child] = await runsEndedWith(tx, id, COMPENSATION_FAILED, CHILD_COMPENSATION_FAILED);
   if (child === undefined) return;
-  const message = `The child run ${child.id} has left compensations over. Retry it, or skip them in it, first.`;
+  const message = `The child run ${child.id} has unfinished compensations. Retry that run or skip them first.`;
   throw new AppError("change_refused", message, { runId: id });
 }
 

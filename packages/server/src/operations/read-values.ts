@@ -8,7 +8,7 @@ import { runValueRead, runValueSizes } from "../store/run-value.ts";
 
 /** Of all values that one decision reads. Its budget ends long before; only one step that reads very many gets here. */
 const DECISION_BYTES_MAX = 4 * RUN_GATHERED_BYTES_MAX;
-/** So many single values are read without asking for their sizes: each is bounded as a payload. */
+/** Maximum number of values that are read without a size query: each is bounded as a payload. */
 const UNSIZED_MAX = 8;
 const CACHED_CHARACTERS_MAX = 16 * 1024 * 1024;
 

@@ -4,7 +4,7 @@ import { integerArray, textArray, uuidArray } from "./array-parameter.ts";
 import type { Db } from "./db.ts";
 import { sql } from "./sql.ts";
 
-/** Timers of the decider, and those by which a run hears of another one or of the end of a pause. */
+/** Timers of the decider, and those that notify a run of another run or of the end of a pause. */
 export type TimerWhat = Exclude<TimerKind, "wake"> | "start" | "resume" | "cancel" | "child_ended";
 
 /** The step of a `cancel` that stops compensations and `finally`, too. */

@@ -27,8 +27,8 @@ import type { DialectFacts } from "./dialect.ts";
 import type { Program } from "./program.ts";
 import { copyState, startsAtMs, type RunState } from "./run-state.ts";
 
-/** What is no command. */
-const NEWS: ReadonlySet<Happening["kind"]> = new Set([
+/** Happenings that are not commands. */
+const EVENTS: ReadonlySet<Happening["kind"]> = new Set([
   "started",
   "woken",
   "resumed",
@@ -57,7 +57,7 @@ export function decide(
   try {
     if (draft.timeoutAtMs === NOT_YET) run.limitTime();
     for (const happening of happenings) take(run, happening);
-    const isIdle = run.spent().changes === 0 && happenings.every(({ kind }) => NEWS.has(kind));
+    const isIdle = run.spent().changes === 0 && happenings.every(({ kind }) => EVENTS.has(kind));
     if (draft.isClosed !== true || !isIdle) goOn(run);
     draft.running = countRunning(run);
     return run.result();
@@ -100,7 +100,7 @@ function take(run: RunDraft, happening: Happening): void {
   }
 }
 
-/** Starts a run, which can hear of something else first. @returns false when that is all that happens */
+/** Starts a run if it is due. @returns whether the happening applies */
 function begin(run: RunDraft, { kind }: Happening): boolean {
   const { state, facts } = run;
   const dueMs = startsAtMs(state, facts.startedMs) ?? 0;

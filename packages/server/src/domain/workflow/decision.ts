@@ -93,7 +93,7 @@ export interface RunFacts {
 }
 
 /**
- * What stands in rows: the list that a step goes through, its output, the variables that it replaced, or an entry of the undo log.
+ * What is stored in separate rows: the list that a step goes through, its output, the variables that it replaced, or an entry of the undo log.
  */
 export type ValueKind = "list" | "output" | "replaced" | "undo";
 

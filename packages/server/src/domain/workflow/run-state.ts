@@ -121,7 +121,7 @@ export type Repair =
   | { readonly kind: "rerun"; readonly step: number; readonly input?: unknown }
   | { readonly kind: "skipped"; readonly step: number };
 
-/** A stack of what must be undone if the run fails. Its entries stand in rows, by number. */
+/** A stack of what must be undone if the run fails. Its entries are numbered rows. */
 export interface UndoLog {
   /** Entries below this number have not been tried. */
   count: number;

@@ -33,7 +33,7 @@ export interface Item {
   output: unknown;
   work: Work | undefined;
   child: ReferenceRun | undefined;
-  /** Its child workflow has compensations left over. */
+  /** Its child workflow has unfinished compensations. */
   isLeftOver?: boolean;
 }
 

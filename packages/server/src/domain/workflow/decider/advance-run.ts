@@ -61,7 +61,7 @@ function close(run: RunDraft): void {
   const step = stepWithLeftovers(run);
   const ofChild = step === undefined ? undefined : run.failureOf(step);
   const error = hasLeftovers(run.state) ? compensationFailure(run, end) : ofChild;
-  // As a failure it reaches `onFailure` and notifications. Who cancels twice knows.
+  // As a failure it reaches `onFailure` and notifications. A forced cancel stays `cancelled`.
   const state = run.state.isForced === true && end.state === "cancelled" ? "cancelled" : "failed";
   run.end = error === undefined ? end : { state, output: undefined, error };
 }

@@ -51,7 +51,7 @@ function consider(run: RunDraft, step: number): void {
   limitAttempt(run, step);
 }
 
-/** Stops a run that has used up its executions. `finally` may use as many again. */
+/** Stops a run that has used up its executions. `finally` has a higher limit, which leaves room for compensations. */
 function isTooLong(run: RunDraft, step: number): boolean {
   const { executions, executionsBefore = 0 } = run.state;
   const isFinally = run.isFinally(step);

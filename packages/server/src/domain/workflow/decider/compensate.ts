@@ -174,9 +174,9 @@ export function undoAll(run: RunDraft): void {
 }
 
 /**
- * Fails the run if a child has left compensations over: neither `optional` nor `failuresMax` may hide that.
+ * Fails the run if a child has unfinished compensations: neither `optional` nor `failuresMax` may hide that.
  *
- * @param isLogged this run's log has the child, and so tries them again. @returns whether it has left any
+ * @param isLogged this run's log has the child, and so tries them again. @returns whether it has any
  */
 export function stopForLeftovers(
   run: RunDraft,
@@ -199,7 +199,7 @@ export function stopForLeftovers(
   return true;
 }
 
-/** A step whose child workflow has left compensations over. */
+/** A step whose child workflow has unfinished compensations. */
 export function stepWithLeftovers({ state, steps }: RunDraft): number | undefined {
   return Object.keys(state.errors)
     .map(Number)

@@ -15,7 +15,7 @@ export function refusalOf(run: RunDraft, command: Repair): string | undefined {
     // Resetting the undone steps could replace that child, and repeat what it has not undone.
     const risky = hasUndone(run) && !hasLeftovers(state) ? stepWithLeftovers(run) : undefined;
     if (risky === undefined) return undefined;
-    return `A child run of step ${run.stepAt(risky).name} has left compensations over. Retry that run, then rerun the step.`;
+    return `A child run of step ${run.stepAt(risky).name} has unfinished compensations. Retry that run, then rerun the step.`;
   }
   const { name, action } = run.stepAt(step);
   const hasInput = command.kind === "rerun" && command.input !== undefined;

@@ -31,7 +31,7 @@ const ERROR_CHARACTERS_MAX = 1_000;
 /** The end of a timeout that has not begun. */
 export const NOT_YET = Number.MAX_SAFE_INTEGER;
 
-/** What the state has of the latest execution of each step. */
+/** The state fields that belong to the latest execution of a step. */
 const OF_EXECUTIONS = [
   "open",
   "forks",

@@ -14,7 +14,7 @@ import { isOutputKept, type Program } from "../program.ts";
 import { TOP, type RunState, type StepStates } from "../run-state.ts";
 import { StepProblem } from "../step-problem.ts";
 
-/** Larger values stand in rows of their own. */
+/** Larger values are stored in separate rows. */
 export const INLINE_CHARACTERS_MAX = 1_024;
 /**
  * In programs with more steps, outputs that were read move to rows of their own, and so do those beyond as many: the state must
@@ -24,7 +24,7 @@ const INLINE_STEPS_MAX = 64;
 /** What reading a row counts for in the budget beside its size: the decision begins anew for it. */
 const ROW_CHARACTERS = 50_000;
 
-/** Values stand in rows that were not read yet. */
+/** The decision needs rows that were not read yet. */
 export class UnknownValue extends Error {
   readonly refs: readonly ValueRef[];
 
