@@ -138,6 +138,23 @@ function check(
   fc.assert(fc.property(choices(400), choices(200), withStory), { numRuns });
 }
 
+describe("a step that was skipped ahead of its turn", () => {
+  it("lets the steps after it start in the order of the definition", () => {
+    const group = {
+      steps: { inner: { steps: { first: { task: "t" } } }, second: { task: "t", needs: "inner" } },
+    };
+    const steps = {
+      read: { task: "t", needs: "group", input: "${variables.v}" },
+      write: { set: { v: 1 }, needs: "second" },
+      group,
+    };
+    const world = new DeciderWorld({ name: "x", variables: { v: 0 }, steps }, null);
+    world.play({ kind: "skip", step: "second" });
+    world.play({ kind: "skip", step: "first" });
+    assert.deepEqual(world.look().jobs[0], { input: "1", isCancelled: false });
+  });
+});
+
 describe("a generated workflow", () => {
   it("starts the jobs that the reference starts, and ends as it does, whatever is done to it", () => {
     check((shape, choose, note) => {

@@ -8,7 +8,7 @@ import { limitAttempt } from "./attempts.ts";
 import { endBlock, startBlock } from "./block.ts";
 import { succeed } from "./compensate.ts";
 import { advanceFork, startFork } from "./fork.ts";
-import { isPassedOver, isSkippedByHand, readiness } from "./readiness.ts";
+import { readiness } from "./readiness.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { asRecord, asText } from "./run-values.ts";
 import { startWork } from "./start-work.ts";
@@ -21,7 +21,6 @@ export function advanceStep(run: RunDraft, step: number): void {
   if (compensates !== undefined) return;
   try {
     if (state === "pending") consider(run, step);
-    else if (isPassedOver(run, step)) run.touchAfter(step);
     else if (state === "running" && action.kind === "each") advanceFork(run, step, action);
     else if (state === "running" && isBlock(action)) endBlock(run, step, action);
   } catch (error) {
@@ -39,7 +38,7 @@ function consider(run: RunDraft, step: number): void {
       ? !run.isFinally(step) || run.state.isClosing === true
       : run.steps.get(block) === "running";
   if (!isTurn || run.isStopped(step)) return;
-  const verdict = isSkippedByHand(run, step) ? "skipped" : readiness(run, step);
+  const verdict = run.isSkippedByHand(step) ? "skipped" : readiness(run, step);
   if (verdict === "pending") return;
   if (verdict !== "ready") return run.change(step, verdict);
   if (isTooLong(run, step)) return;

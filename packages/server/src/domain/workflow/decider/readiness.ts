@@ -26,22 +26,13 @@ export function readiness(run: RunDraft, step: number): Readiness {
 /** The state of a step for those that depend on it. One that was skipped ahead of its turn passes on what it waits for. */
 export function passedState(run: RunDraft, step: number): StepState {
   for (let at: number | undefined = step; at !== undefined; at = run.stepAt(at).block) {
-    if (isPassedOver(run, at)) {
+    if (run.isPassedOver(at)) {
       const passed = readiness(run, at);
       return passed === "ready" ? "skipped" : passed;
     }
     if (run.steps.get(at) !== "pending") break;
   }
   return shownState(run.program, run.steps, step);
-}
-
-export function isPassedOver(run: RunDraft, step: number): boolean {
-  if (run.steps.get(step) !== "skipped") return false;
-  return isSkippedByHand(run, step) || run.facts.dialect.isPassedOver(run.stepAt(step));
-}
-
-export function isSkippedByHand({ state }: RunDraft, step: number): boolean {
-  return state.skips?.includes(step) === true;
 }
 
 /** Whether none of the steps directly in a block will do anything more. */

@@ -106,17 +106,29 @@ export class RunDraft {
   }
 
   /** Touches the block around a step that has ended, and what depends on it or on a step in it. */
-  touchAfter(step: number): void {
-    const { block } = this.stepAt(step);
-    if (block !== undefined) this.touch(block);
-    for (let inner = step; inner < this.endOf(step); inner += 1) {
-      for (const next of this.graph.next[inner] ?? []) {
-        const isNew = this.#touched[next] === 0;
-        this.touch(next);
-        // One that was skipped ahead of its turn ends now.
-        if (isNew && this.state.skips?.includes(next) === true) this.touchAfter(next);
+  #touchAfter(first: number): void {
+    // It grows while it is walked: a step that was skipped ahead of its turn may end with this one.
+    const ended = new Set([first]);
+    for (const step of ended) {
+      const { block } = this.stepAt(step);
+      if (block !== undefined) this.touch(block);
+      for (let inner = step; inner < this.endOf(step); inner += 1) {
+        for (const next of this.graph.next[inner] ?? []) {
+          if (this.isPassedOver(next)) ended.add(next);
+          else this.touch(next);
+        }
       }
     }
+  }
+
+  /** Whether a step was skipped ahead of its turn, so that later steps still wait for its dependencies. */
+  isPassedOver(step: number): boolean {
+    if (this.steps.get(step) !== "skipped") return false;
+    return this.isSkippedByHand(step) || this.facts.dialect.isPassedOver(this.stepAt(step));
+  }
+
+  isSkippedByHand(step: number): boolean {
+    return this.state.skips?.includes(step) === true;
   }
 
   nextTouched(): number | undefined {
@@ -195,7 +207,7 @@ export class RunDraft {
     const iteration = this.state.loops[step]?.iteration;
     const execution = this.state.open[step] ?? 0;
     this.#changes.push({ step, state, execution, ...(iteration !== undefined && { iteration }) });
-    if (hasEnded(state) || state === "cancelled") this.touchAfter(step);
+    if (hasEnded(state) || state === "cancelled") this.#touchAfter(step);
   }
 
   /** Begins an execution of a step. */
