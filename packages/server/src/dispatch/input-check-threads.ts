@@ -6,8 +6,11 @@ import { AppError } from "../errors.ts";
 import type { SchemaInput, Verdict } from "./input-schema.ts";
 
 const THREADS_MAX = 4;
-/** A call that has waited longer is refused: the line, and with it the memory that it holds, stays short. */
-const WAIT_MS_MAX = 5_000;
+/**
+ * A call that has waited longer is refused: the line, and with it the memory that it holds, stays short. The short limit applies
+ * only behind checks that timed out, because on a busy machine the start of a thread alone takes seconds.
+ */
+const WAIT_MS_MAX = { behindTimeouts: 5_000, otherwise: 60_000 };
 const PROGRAM = new URL(
   `./input-check-thread${import.meta.url.slice(-".ts".length)}`,
   import.meta.url,
@@ -17,6 +20,8 @@ const PROGRAM = new URL(
 const idle: Worker[] = [];
 /** Namespaces that have a call in a thread. */
 const busy = new Set<number>();
+/** By namespace: when a check last timed out. */
+const timedOutAtMs = new Map<number, number>();
 const waiting: { readonly namespaceId: number; readonly start: () => void }[] = [];
 
 /** @throws AppError resource_exhausted */
@@ -30,9 +35,17 @@ export async function checkInThread(
     startNext();
   });
   try {
-    if (performance.now() - arrivedMs <= WAIT_MS_MAX) return await ask(inputs);
-    const message = "Too many slow input checks are waiting. Try again later.";
-    throw new AppError("resource_exhausted", message);
+    const isBehindTimeouts = (timedOutAtMs.get(namespaceId) ?? -Infinity) >= arrivedMs;
+    const waitMsMax = isBehindTimeouts ? WAIT_MS_MAX.behindTimeouts : WAIT_MS_MAX.otherwise;
+    if (performance.now() - arrivedMs > waitMsMax) {
+      const message = "Too many slow input checks are waiting. Try again later.";
+      throw new AppError("resource_exhausted", message);
+    }
+    const verdicts = await ask(inputs);
+    if (verdicts.some(({ kind }) => kind === "slow" || kind === "call_slow")) {
+      timedOutAtMs.set(namespaceId, performance.now());
+    }
+    return verdicts;
   } finally {
     busy.delete(namespaceId);
     startNext();
