@@ -5,7 +5,7 @@ import { Type } from "@fastify/type-provider-typebox";
 import { AppError } from "../errors.ts";
 import { LOCAL_ADMINISTRATOR, type Caller } from "../domain/scope.ts";
 import type { Entrance } from "./entrance.ts";
-import type { ApprovalView } from "./workflow-operations.ts";
+import type { ApprovalView } from "./approval-operations.ts";
 import type { HttpApp } from "./rest/app.ts";
 
 /** May do nothing but what the link allows. */

@@ -77,6 +77,7 @@ import { workerList } from "../store/worker.ts";
 import { bulkChangeOperations } from "./bulk-change-operations.ts";
 import { clusterOperations } from "./cluster-operations.ts";
 import { channelOperations } from "./create-channel-operations.ts";
+import { approvalOperations } from "./approval-operations.ts";
 import { auditOperations } from "./create-audit-operations.ts";
 import { accessOperations } from "./create-access-operations.ts";
 import { explainOperations } from "./explain-operations.ts";
@@ -224,6 +225,7 @@ function operationsIn(
     ...bulkChangeOperations(scope, { ...parts, count: countQuickly }),
     ...channelOperations(scope, parts),
     ...workflows,
+    ...approvalOperations(scope, { ...parts, workflows }),
     ...accessOperations(scope, parts),
     ...auditOperations(scope, parts),
     jobGet: async (jobId) => {

@@ -3,25 +3,16 @@
 import { checkReason, checkWorkName } from "../domain/check-spec.ts";
 import { cutText } from "../domain/cut-text.ts";
 import { readJson } from "../domain/exact-json.ts";
-import { hashText } from "../domain/hash-text.ts";
 import { isUuid } from "../domain/job-id.ts";
 import {
   LIST_LIMIT_DEFAULT,
   LIST_LIMIT_MAX,
   LOG_LIST_LIMIT_DEFAULT,
   LOG_LIST_LIMIT_MAX,
-  REASON_CHARACTERS_MAX,
 } from "../domain/limits.ts";
 import type { Scope } from "../domain/scope.ts";
-import { approvalSignal, openApproval, type Approval } from "../domain/workflow/approval-link.ts";
 import type { WorkflowDefinition } from "../domain/workflow/definition.ts";
-import {
-  initialState,
-  isLinkVoid,
-  readState,
-  startsAtMs,
-  StepStates,
-} from "../domain/workflow/run-state.ts";
+import { initialState, readState, startsAtMs } from "../domain/workflow/run-state.ts";
 import type { RunView, WorkflowView } from "../domain/workflow/run-view.ts";
 import {
   NO_HISTORY,
@@ -34,13 +25,10 @@ import type { Watchers } from "../dispatch/watchers.ts";
 import { AppError } from "../errors.ts";
 import * as change from "../operations/change-runs.ts";
 import type { Effects } from "../operations/effects.ts";
-import { lockWaitingItem } from "../operations/hand-signals.ts";
 import { putWorkflow, storedBefore } from "../operations/put-workflow.ts";
 import type { Database } from "../store/db.ts";
 import { runRemove } from "../store/run-remove.ts";
 import { withConflictRetry, withRetry } from "../store/retry.ts";
-import { linkKey } from "../store/link-key.ts";
-import { runRead, type RunRow } from "../store/run.ts";
 import * as runs from "../store/run-read.ts";
 import {
   workflowDelete,
@@ -89,41 +77,6 @@ export function workflowOperations(
     announce(await withConflictRetry(db, work));
   };
 
-  const approvalOf = async (
-    token: string,
-  ): Promise<Approval & { readonly row: RunRow; readonly isWaiting: boolean }> => {
-    const approval = openApproval(await withRetry(db, () => linkKey(db)), token);
-    const row =
-      approval === undefined || approval.expiresMs < Date.now()
-        ? undefined
-        : await withRetry(db, () => runRead(db, approval.runId));
-    if (approval === undefined || row === undefined) {
-      throw new AppError(
-        "approval_link_invalid",
-        "This approval link is invalid or has expired, or its run has finished. Request a new one.",
-      );
-    }
-    if (row.state.signalIds?.includes(hashText(token)) === true) {
-      throw new AppError(
-        "approval_link_invalid",
-        "This approval link has already been used. Request a new one to decide again.",
-      );
-    }
-    const { step } = approval;
-    const programs = await parts.runs.programs.read(db, [row.program_id]);
-    const program = programs.get(row.program_id);
-    const number = program && stepNumber(program, step);
-    if (isLinkVoid(row.state, number ?? 0, approval.executions)) {
-      const message = "This approval link is for an earlier request. Request a new one.";
-      throw new AppError("approval_link_invalid", message);
-    }
-    const states = new StepStates(row.state.steps ?? "");
-    return {
-      ...approval,
-      row,
-      isWaiting: number !== undefined && states.get(number) === "running",
-    };
-  };
   const runGet = async (runId: string): Promise<RunView> => {
     const row = isUuid(runId)
       ? await withRetry(db, () => runs.runFull(db, namespaceId, runId))
@@ -229,38 +182,6 @@ export function workflowOperations(
     },
     stepPlaces: (jobs) => places.find(jobs),
     ...starting,
-    approvalGet: async (token) => {
-      const { row, step, isWaiting } = await approvalOf(token);
-      return { workflow: row.workflow, step, isWaiting };
-    },
-    approvalDecide: async (token, { isApproved, comment }) => {
-      const { row, step, isWaiting, executions } = await approvalOf(token);
-      if (!isWaiting) {
-        throw new AppError("approval_not_waiting", `Step ${step} is not awaiting approval.`);
-      }
-      // One use: of two decisions by one link the first counts.
-      const happening = {
-        kind: "signalled",
-        signal: approvalSignal(step),
-        payload: { isApproved, comment: cutText(comment, REASON_CHARACTERS_MAX) },
-        id: hashText(token),
-        executions,
-      } as const;
-      await tell(row.id, () =>
-        change.changeRun(db, parts.runs, row.namespace_id, row.id, happening),
-      );
-    },
-    runApprovalLink: async (runId, step) => {
-      const { steps } = await runGet(runId);
-      const item = await withConflictRetry(db, () =>
-        db.transaction((tx) => lockWaitingItem(tx, runId, approvalSignal(step))),
-      );
-      const number = steps.findIndex(({ name, kind }) => name === step && kind === "approval");
-      if (item === undefined) requireStep(number, step);
-      const row = item ?? (await withRetry(db, () => runs.runFull(db, namespaceId, runId)));
-      const approval = { runId: row?.id ?? runId, step, executions: row?.state.executions ?? 0 };
-      return { url: parts.runs.approvalUrl(approval, Date.now()) };
-    },
     watchRun: (runId, signal) => {
       if (!isUuid(runId)) throw change.runNotFound(runId);
       return parts.watchers.watch(
@@ -349,7 +270,7 @@ export function workflowOperations(
       return tell(runId, () =>
         change.repairRun(db, parts.runs, namespaceId, runId, (program) => ({
           kind: "rerun",
-          step: requireStep(stepNumber(program, step), step),
+          step: change.requireStep(stepNumber(program, step), step),
           input: given,
         })),
       );
@@ -358,7 +279,7 @@ export function workflowOperations(
       tell(runId, () =>
         change.repairRun(db, parts.runs, namespaceId, runId, (program) => ({
           kind: "skipped",
-          step: requireStep(stepNumber(program, step), step),
+          step: change.requireStep(stepNumber(program, step), step),
         })),
       ),
   };
@@ -372,11 +293,6 @@ function branchesOf(row: runs.StepBranchesRow): StepBranches {
     childId: areRuns ? id : undefined,
   }));
   return { step, started, running, failed, failures };
-}
-
-function requireStep(number: number | undefined, name: string): number {
-  if (number !== undefined && number >= 0) return number;
-  throw new AppError("step_not_found", `The run has no step ${JSON.stringify(name)}.`, { name });
 }
 
 function workflowView(row: WorkflowRow): WorkflowView {

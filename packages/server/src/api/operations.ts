@@ -24,6 +24,7 @@ import type {
 } from "../domain/views.ts";
 import type { WorkerHello } from "../domain/worker-hello.ts";
 import type { BadJob } from "../errors.ts";
+import type { ApprovalOperations } from "./approval-operations.ts";
 import type { AuditOperations } from "./audit-operations.ts";
 import type { AccessOperations } from "./access-operations.ts";
 import type { BulkChangeOperations } from "./bulk-change-operations.ts";
@@ -45,6 +46,7 @@ export interface Operations
   extends
     ScheduleOperations,
     WorkflowOperations,
+    ApprovalOperations,
     BulkChangeOperations,
     ChannelOperations,
     ClusterOperations,

@@ -52,14 +52,6 @@ export interface RunFilter {
   readonly runIds?: readonly string[] | undefined;
 }
 
-/** What an approval link asks. */
-export interface ApprovalView {
-  readonly workflow: string;
-  readonly step: string;
-  /** False when it was decided, or does not wait yet. */
-  readonly isWaiting: boolean;
-}
-
 export interface WorkflowOperations {
   /**
    * Keeps a definition as a new version; one that did not change keeps its version.
@@ -173,15 +165,6 @@ export interface WorkflowOperations {
       readonly id?: string | undefined;
     },
   ): Promise<void>;
-  /** @param token of an approval link, which is all that it takes. @throws AppError approval_link_invalid */
-  approvalGet(token: string): Promise<ApprovalView>;
-  /** Lets the step succeed, or fail with the comment. @throws AppError approval_link_invalid, approval_not_waiting */
-  approvalDecide(
-    token: string,
-    decision: { readonly isApproved: boolean; readonly comment: string },
-  ): Promise<void>;
-  /** The link by which people decide about an approval step. @throws AppError run_not_found, step_not_found */
-  runApprovalLink(runId: string, step: string): Promise<{ readonly url: string }>;
   /** Continues failed and cancelled steps, and resets what depends on them. @throws AppError run_not_found, change_refused */
   runRetry(runId: string): Promise<void>;
   /** Runs a step and all that follow it again. @param input a template in place of the step's own; JSON text */

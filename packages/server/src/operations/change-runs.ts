@@ -321,3 +321,9 @@ async function lockRun(
 function wordOf(outcome: "succeeded" | "failed" | "cancelled"): string {
   return outcome === "cancelled" ? "been cancelled" : outcome;
 }
+
+/** @throws AppError step_not_found */
+export function requireStep(number: number | undefined, name: string): number {
+  if (number !== undefined && number >= 0) return number;
+  throw new AppError("step_not_found", `The run has no step ${JSON.stringify(name)}.`, { name });
+}
