@@ -4,6 +4,8 @@ plugins:
     out: ../packages/sdk/src/gen
     opt:
       - outputServices=grpc-js
+      - outputServices=generic-definitions
+      - exportCommonSymbols=false
       - importSuffix=.ts
       - enumsAsLiterals=true
       - oneof=unions-value

@@ -1,6 +1,6 @@
 /** The part of the client that is about identities, API keys and roles. */
 import type * as wire from "./gen/baton/v1/access.ts";
-import type { ScheduleCalls } from "./schedules.ts";
+import type { Calls } from "./services.ts";
 
 /** What an identity may do. */
 interface Grant {
@@ -68,8 +68,6 @@ export interface Roles {
   /** @throws BatonError role_not_found */
   delete(name: string): Promise<void>;
 }
-
-type Calls = Pick<ScheduleCalls, "services" | "ask" | "once">;
 
 export function makeKeys({ services: { access }, ask, once }: Calls): ApiKeys {
   return {

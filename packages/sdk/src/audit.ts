@@ -1,6 +1,6 @@
 /** The part of the client that is about the audit log. */
 import type { AuditRecord as WireRecord } from "./gen/baton/v1/access.ts";
-import type { ScheduleCalls } from "./schedules.ts";
+import type { Calls } from "./services.ts";
 
 /** A call that changed something, or was refused. */
 export interface AuditEntry {
@@ -57,8 +57,6 @@ export interface Audit {
   /** Checks the whole log, part by part. */
   verify(): Promise<AuditVerification>;
 }
-
-type Calls = Pick<ScheduleCalls, "services" | "ask">;
 
 export function makeAudit({ services: { access }, ask }: Calls): Audit {
   return {

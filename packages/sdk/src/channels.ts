@@ -1,6 +1,6 @@
 /** The part of the client that is about notifications. docs/notifications.md lists the fields of channels and rules. */
 import type * as wire from "./gen/baton/v1/channel.ts";
-import type { ScheduleCalls } from "./schedules.ts";
+import type { Calls } from "./services.ts";
 
 /** A way to tell people or systems about events. Further fields depend on its kind. */
 export interface Channel {
@@ -53,11 +53,7 @@ export interface Channels {
   deliveries(filter?: { readonly channel?: string | undefined }): AsyncIterable<Delivery>;
 }
 
-export function makeChannels({
-  services: { channels },
-  ask,
-  once,
-}: Pick<ScheduleCalls, "services" | "ask" | "once">): Channels {
+export function makeChannels({ services: { channels }, ask, once }: Calls): Channels {
   return {
     list: async () => toChannelsAndRules(await ask(channels.list, {})),
     apply: async (wanted) =>

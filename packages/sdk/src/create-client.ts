@@ -44,12 +44,12 @@ import {
 import { stderrLogger } from "./logger.ts";
 import { checkBulkBytes } from "./message-size.ts";
 import { checkOptionNames, optionNames } from "./option-names.ts";
-import { makeCalendars, makeSchedules, type ScheduleCalls } from "./schedules.ts";
+import { makeCalendars, makeSchedules } from "./schedules.ts";
 import { makeJobLimits } from "./job-limits.ts";
 import { makeHolds, toExplanation, type ExplainedKind, type Explanation } from "./holds.ts";
 import { makeSecrets } from "./secrets.ts";
 import { openServices } from "./services.ts";
-import type { Services } from "./services.ts";
+import type { Calls, Services } from "./services.ts";
 import { submitJob, submitJobs } from "./submit-jobs.ts";
 import { submitStream } from "./submit-stream.ts";
 import type { SubmitStreamOptions, SubmitStreamResult } from "./submit-stream.ts";
@@ -174,23 +174,23 @@ export class BatonClient implements Client {
       get: async (name) => toTask(await this.#ask(tasks.get, { name })),
       put: async (task) => toTask(await this.#ask(tasks.put, toWireTaskDefinition(task))),
     };
-    const scheduleCalls: ScheduleCalls = {
+    const calls: Calls = {
       services: this.#services,
       ask: (method, request) => this.#ask(method, request),
       once: (method, request) => this.#call(method, request, this.#once),
       job: (id) => this.job(id),
     };
-    this.schedules = makeSchedules(scheduleCalls);
-    this.calendars = makeCalendars(scheduleCalls);
-    this.channels = makeChannels(scheduleCalls);
-    this.holds = makeHolds(this.#services.holds, scheduleCalls.ask);
-    this.secrets = makeSecrets(this.#services.secrets, scheduleCalls.ask);
-    this.limits = makeJobLimits(this.#services.limits, scheduleCalls.ask);
-    this.workflows = makeWorkflows(scheduleCalls);
-    this.runs = makeRuns(scheduleCalls, this.#once);
-    this.keys = makeKeys(scheduleCalls);
-    this.roles = makeRoles(scheduleCalls);
-    this.audit = makeAudit(scheduleCalls);
+    this.schedules = makeSchedules(calls);
+    this.calendars = makeCalendars(calls);
+    this.channels = makeChannels(calls);
+    this.holds = makeHolds(calls);
+    this.secrets = makeSecrets(calls);
+    this.limits = makeJobLimits(calls);
+    this.workflows = makeWorkflows(calls);
+    this.runs = makeRuns(calls, this.#once);
+    this.keys = makeKeys(calls);
+    this.roles = makeRoles(calls);
+    this.audit = makeAudit(calls);
   }
 
   async explain(kind: ExplainedKind, name: string): Promise<Explanation> {

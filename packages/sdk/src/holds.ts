@@ -1,8 +1,7 @@
 /** The part of the client that is about holds: what is paused, and why something does not go on. */
-import { HoldServiceClient } from "./gen/baton/v1/hold.ts";
 import type * as wire from "./gen/baton/v1/hold.ts";
 import { toHold } from "./from-wire.ts";
-import type { UnaryMethod } from "./unary.ts";
+import type { Calls } from "./services.ts";
 import type { Hold } from "./views.ts";
 
 /** What can be paused. */
@@ -80,37 +79,12 @@ export interface Forecast {
   readonly reason: string;
 }
 
-export interface HoldService {
-  readonly explain: UnaryMethod<wire.ExplainRequest, wire.Explanation>;
-  readonly list: UnaryMethod<wire.ListHoldsRequest, wire.ListHoldsResponse>;
-  readonly pause: UnaryMethod<wire.PauseRequest, wire.Pause>;
-  readonly resume: UnaryMethod<wire.ResumeRequest, wire.ResumeResponse>;
-}
-
-/** @param connection the parameters of a generated client */
-export function openHoldService(
-  ...connection: ConstructorParameters<typeof HoldServiceClient>
-): HoldService {
-  const holds = new HoldServiceClient(...connection);
+export function makeHolds({ services: { holds }, ask }: Calls): Holds {
   return {
-    explain: (...parameters) => holds.explain(...parameters),
-    list: (...parameters) => holds.list(...parameters),
-    pause: (...parameters) => holds.pause(...parameters),
-    resume: (...parameters) => holds.resume(...parameters),
-  };
-}
-
-type Ask = <Request extends object, Response>(
-  method: UnaryMethod<Request, Response>,
-  request: Request,
-) => Promise<Response>;
-
-export function makeHolds(service: HoldService, ask: Ask): Holds {
-  return {
-    list: async () => (await ask(service.list, {})).pauses.map(toPause),
+    list: async () => (await ask(holds.list, {})).pauses.map(toPause),
     pause: async (kind, name, { reason = "", until, thenStops = false } = {}) =>
-      toPause(await ask(service.pause, { kind, name, reason, until, thenStops })),
-    resume: async (kind, name) => void (await ask(service.resume, { kind, name })),
+      toPause(await ask(holds.pause, { kind, name, reason, until, thenStops })),
+    resume: async (kind, name) => void (await ask(holds.resume, { kind, name })),
   };
 }
 

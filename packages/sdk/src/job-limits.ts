@@ -1,8 +1,7 @@
 /** The part of the client that is about limits of jobs. */
-import { LimitServiceClient } from "./gen/baton/v1/limit.ts";
 import type * as wire from "./gen/baton/v1/limit.ts";
 import { toWhenFull, toWireLimit, type TaskLimit } from "./task-limit.ts";
-import type { UnaryMethod } from "./unary.ts";
+import type { Calls } from "./services.ts";
 
 /** A limit of jobs. */
 export interface JobLimit extends TaskLimit {
@@ -29,34 +28,11 @@ export interface JobLimits {
   delete(name: string): Promise<void>;
 }
 
-export interface LimitService {
-  readonly list: UnaryMethod<wire.ListLimitsRequest, wire.ListLimitsResponse>;
-  readonly put: UnaryMethod<wire.JobLimit, wire.JobLimit>;
-  readonly delete: UnaryMethod<wire.DeleteLimitRequest, wire.DeleteLimitResponse>;
-}
-
-/** @param connection the parameters of a generated client */
-export function openLimitService(
-  ...connection: ConstructorParameters<typeof LimitServiceClient>
-): LimitService {
-  const limits = new LimitServiceClient(...connection);
+export function makeJobLimits({ services: { limits }, ask }: Calls): JobLimits {
   return {
-    list: (...parameters) => limits.list(...parameters),
-    put: (...parameters) => limits.put(...parameters),
-    delete: (...parameters) => limits.delete(...parameters),
-  };
-}
-
-type Ask = <Request extends object, Response>(
-  method: UnaryMethod<Request, Response>,
-  request: Request,
-) => Promise<Response>;
-
-export function makeJobLimits(service: LimitService, ask: Ask): JobLimits {
-  return {
-    list: async () => (await ask(service.list, {})).limits.map(toView),
-    set: async (limit) => toView(await ask(service.put, toWireLimit(limit))),
-    delete: async (name) => void (await ask(service.delete, { name })),
+    list: async () => (await ask(limits.list, {})).limits.map(toView),
+    set: async (limit) => toView(await ask(limits.put, toWireLimit(limit))),
+    delete: async (name) => void (await ask(limits.delete, { name })),
   };
 }
 

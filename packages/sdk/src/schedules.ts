@@ -24,8 +24,7 @@ import type {
   SchedulePreview,
   Tick,
 } from "./schedule-views.ts";
-import type { Services } from "./services.ts";
-import type { UnaryMethod } from "./unary.ts";
+import type { Calls } from "./services.ts";
 
 export interface ScheduleFilter {
   readonly namePrefix?: string | undefined;
@@ -98,25 +97,12 @@ export interface Calendars {
   delete(name: string): Promise<void>;
 }
 
-type Call = <Request extends object, Response>(
-  method: UnaryMethod<Request, Response>,
-  request: Request,
-) => Promise<Response>;
-
-/** How a client calls: `ask` for what may be repeated, `once` for what may not. */
-export interface ScheduleCalls {
-  readonly services: Services;
-  readonly ask: Call;
-  readonly once: Call;
-  readonly job: (id: string) => JobHandle;
-}
-
 export function makeSchedules({
   services: { schedules, parseJson },
   ask,
   once,
   job,
-}: ScheduleCalls): Schedules {
+}: Calls): Schedules {
   const toView = (schedule: WireSchedule) => toSchedule(schedule, parseJson);
   return {
     put: async (schedule) => toView(await ask(schedules.put, await toWireSchedule(schedule))),
@@ -176,7 +162,7 @@ export function makeSchedules({
   };
 }
 
-export function makeCalendars({ services: { calendars }, ask, once }: ScheduleCalls): Calendars {
+export function makeCalendars({ services: { calendars }, ask, once }: Calls): Calendars {
   return {
     list: async () => (await ask(calendars.list, {})).calendars.map(toCalendar),
     put: async (calendar) => toCalendar(await ask(calendars.put, toWireCalendar(calendar))),

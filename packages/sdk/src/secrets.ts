@@ -1,7 +1,5 @@
 /** The part of the client that is about secrets. */
-import { SecretServiceClient } from "./gen/baton/v1/secret.ts";
-import type * as wire from "./gen/baton/v1/secret.ts";
-import type { UnaryMethod } from "./unary.ts";
+import type { Calls } from "./services.ts";
 
 /** A secret without its value, which the server gives only to workers. */
 export interface SecretView {
@@ -22,36 +20,11 @@ export interface Secrets {
   rotateKey(): Promise<void>;
 }
 
-export interface SecretService {
-  readonly list: UnaryMethod<wire.ListSecretsRequest, wire.ListSecretsResponse>;
-  readonly put: UnaryMethod<wire.PutSecretRequest, wire.Secret>;
-  readonly delete: UnaryMethod<wire.DeleteSecretRequest, wire.DeleteSecretResponse>;
-  readonly rotateKey: UnaryMethod<wire.RotateKeyRequest, wire.RotateKeyResponse>;
-}
-
-/** @param connection the parameters of a generated client */
-export function openSecretService(
-  ...connection: ConstructorParameters<typeof SecretServiceClient>
-): SecretService {
-  const secrets = new SecretServiceClient(...connection);
+export function makeSecrets({ services: { secrets }, ask }: Calls): Secrets {
   return {
-    list: (...parameters) => secrets.list(...parameters),
-    put: (...parameters) => secrets.put(...parameters),
-    delete: (...parameters) => secrets.delete(...parameters),
-    rotateKey: (...parameters) => secrets.rotateKey(...parameters),
-  };
-}
-
-type Ask = <Request extends object, Response>(
-  method: UnaryMethod<Request, Response>,
-  request: Request,
-) => Promise<Response>;
-
-export function makeSecrets(service: SecretService, ask: Ask): Secrets {
-  return {
-    list: async () => (await ask(service.list, {})).secrets,
-    set: (name, value) => ask(service.put, { name, value }),
-    delete: async (name) => void (await ask(service.delete, { name })),
-    rotateKey: async () => void (await ask(service.rotateKey, {})),
+    list: async () => (await ask(secrets.list, {})).secrets,
+    set: (name, value) => ask(secrets.put, { name, value }),
+    delete: async (name) => void (await ask(secrets.delete, { name })),
+    rotateKey: async () => void (await ask(secrets.rotateKey, {})),
   };
 }

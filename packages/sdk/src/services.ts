@@ -1,178 +1,100 @@
-/** The generated clients, on one channel, with their unary methods as plain functions. */
+/** The services of the gRPC API on one channel, with their methods as plain functions. */
+import type { Client, ClientReadableStream, Metadata, MethodDefinition } from "@grpc/grpc-js";
+
 import type { Connection } from "./connection.ts";
+import * as wire from "./contract.ts";
 import type { ParseJson } from "./from-wire.ts";
-import {
-  NamespaceServiceClient,
-  QueueServiceClient,
-  ServerServiceClient,
-  TaskServiceClient,
-} from "./gen/baton/v1/admin.ts";
-import type {
-  GetTaskRequest,
-  ListNamespacesRequest,
-  ListNamespacesResponse,
-  ListQueuesRequest,
-  ListQueuesResponse,
-  ListRefusalsRequest,
-  ListRefusalsResponse,
-  ListServersRequest,
-  ListServersResponse,
-  ListTasksRequest,
-  ListTasksResponse,
-  PauseQueueRequest,
-  Queue,
-  ResumeQueueRequest,
-  DrainServerRequest,
-  Server,
-  StepDownRequest,
-  UndrainServerRequest,
-} from "./gen/baton/v1/admin.ts";
-import { JobServiceClient } from "./gen/baton/v1/job.ts";
-import type {
-  CancelRequest,
-  CancelResponse,
-  GetJobRequest,
-  Job,
-  JobSpec,
-  ListJobsRequest,
-  ListJobsResponse,
-  ListLogsRequest,
-  ListLogsResponse,
-  CountJobsRequest,
-  CountJobsResponse,
-  ListErrorsRequest,
-  ListErrorsResponse,
-  RecoverRequest,
-  RedriveRequest,
-  RedriveResponse,
-  SubmitManyRequest,
-  SubmitManyResponse,
-  SubmitResponse,
-} from "./gen/baton/v1/job.ts";
-import { WorkerServiceClient } from "./gen/baton/v1/worker.ts";
-import type {
-  ListWorkersRequest,
-  ListWorkersResponse,
-  TaskDefinition,
-} from "./gen/baton/v1/worker.ts";
-import { openAccessService, type AccessService } from "./access-service.ts";
-import { openChannelService, type ChannelService } from "./channel-service.ts";
-import { openHoldService, type HoldService } from "./holds.ts";
+import type { JobHandle } from "./job-handle.ts";
 import { OpenCalls } from "./open-calls.ts";
-import { openLimitService, type LimitService } from "./job-limits.ts";
-import { openSecretService, type SecretService } from "./secrets.ts";
-import { openScheduleServices, type ScheduleServices } from "./schedule-services.ts";
 import { SERVER_SWITCH, ServerSwitch } from "./several-servers.ts";
 import type { CallTarget, UnaryMethod } from "./unary.ts";
-import { openWorkflowServices, type WorkflowServices } from "./workflow-services.ts";
 
-export interface Services extends CallTarget, ScheduleServices, WorkflowServices {
+const SERVICES = {
+  access: wire.AccessServiceService,
+  calendars: wire.CalendarServiceService,
+  channels: wire.ChannelServiceService,
+  holds: wire.HoldServiceService,
+  jobs: wire.JobServiceService,
+  limits: wire.LimitServiceService,
+  namespaces: wire.NamespaceServiceService,
+  queues: wire.QueueServiceService,
+  runs: wire.RunServiceService,
+  schedules: wire.ScheduleServiceService,
+  secrets: wire.SecretServiceService,
+  servers: wire.ServerServiceService,
+  tasks: wire.TaskServiceService,
+  workers: wire.WorkerServiceService,
+  workflows: wire.WorkflowServiceService,
+};
+
+type Stubs = {
+  readonly [Service in keyof typeof SERVICES]: {
+    readonly [Name in keyof (typeof SERVICES)[Service]]: Stub<(typeof SERVICES)[Service][Name]>;
+  };
+};
+
+/** Methods that take a stream have no stub. */
+type Stub<Method> = Method extends MethodDefinition<infer Request, infer Response> & {
+  readonly requestStream: false;
+}
+  ? Method["responseStream"] extends true
+    ? (request: Request, metadata: Metadata) => ClientReadableStream<Response>
+    : UnaryMethod<Request, Response>
+  : never;
+
+export interface Services extends CallTarget, Stubs {
   readonly parseJson: ParseJson | undefined;
   /** For its streams. */
-  readonly raw: JobServiceClient;
-  readonly jobs: {
-    readonly submit: UnaryMethod<JobSpec, SubmitResponse>;
-    readonly submitMany: UnaryMethod<SubmitManyRequest, SubmitManyResponse>;
-    readonly recover: UnaryMethod<RecoverRequest, SubmitManyResponse>;
-    readonly get: UnaryMethod<GetJobRequest, Job>;
-    readonly list: UnaryMethod<ListJobsRequest, ListJobsResponse>;
-    readonly count: UnaryMethod<CountJobsRequest, CountJobsResponse>;
-    readonly listErrors: UnaryMethod<ListErrorsRequest, ListErrorsResponse>;
-    readonly cancel: UnaryMethod<CancelRequest, CancelResponse>;
-    readonly redrive: UnaryMethod<RedriveRequest, RedriveResponse>;
-    readonly listLogs: UnaryMethod<ListLogsRequest, ListLogsResponse>;
-  };
-  readonly queues: {
-    readonly list: UnaryMethod<ListQueuesRequest, ListQueuesResponse>;
-    readonly pause: UnaryMethod<PauseQueueRequest, Queue>;
-    readonly resume: UnaryMethod<ResumeQueueRequest, Queue>;
-  };
-  readonly tasks: {
-    readonly list: UnaryMethod<ListTasksRequest, ListTasksResponse>;
-    readonly get: UnaryMethod<GetTaskRequest, TaskDefinition>;
-    readonly put: UnaryMethod<TaskDefinition, TaskDefinition>;
-  };
-  readonly workers: { readonly list: UnaryMethod<ListWorkersRequest, ListWorkersResponse> };
-  readonly servers: {
-    readonly list: UnaryMethod<ListServersRequest, ListServersResponse>;
-    readonly listRefusals: UnaryMethod<ListRefusalsRequest, ListRefusalsResponse>;
-    readonly stepDown: UnaryMethod<StepDownRequest, Server>;
-    readonly drain: UnaryMethod<DrainServerRequest, Server>;
-    readonly undrain: UnaryMethod<UndrainServerRequest, Server>;
-  };
-  readonly namespaces: {
-    readonly list: UnaryMethod<ListNamespacesRequest, ListNamespacesResponse>;
-  };
-  readonly access: AccessService;
-  readonly channels: ChannelService;
-  readonly limits: LimitService;
-  readonly holds: HoldService;
-  readonly secrets: SecretService;
+  readonly raw: wire.JobServiceClient;
   readonly close: () => void;
 }
 
-/** Makes the clients; the channel connects with the first call. */
+type Call = <Request extends object, Response>(
+  method: UnaryMethod<Request, Response>,
+  request: Request,
+) => Promise<Response>;
+
+/** What the parts of a client share: `ask` for calls that may be retried, `once` for those that may not. */
+export interface Calls {
+  readonly services: Services;
+  readonly ask: Call;
+  readonly once: Call;
+  readonly job: (id: string) => JobHandle;
+}
+
+/** Makes the stubs; the channel connects with the first call. */
 export function openServices(connection: Connection, parseJson?: ParseJson): Services {
   const { target, credentials, channelOptions } = connection;
   const serverSwitch = new ServerSwitch();
-  const raw = new JobServiceClient(target, credentials, {
+  const raw = new wire.JobServiceClient(target, credentials, {
     ...channelOptions,
     [SERVER_SWITCH]: serverSwitch,
   });
-  const shared = { ...channelOptions, channelOverride: raw.getChannel() };
-  const queues = new QueueServiceClient(target, credentials, shared);
-  const tasks = new TaskServiceClient(target, credentials, shared);
-  const workers = new WorkerServiceClient(target, credentials, shared);
-  const servers = new ServerServiceClient(target, credentials, shared);
-  const namespaces = new NamespaceServiceClient(target, credentials, shared);
   const calls = new OpenCalls();
-  return {
-    ...openScheduleServices(target, credentials, shared),
-    ...openWorkflowServices(target, credentials, shared),
-    connection,
-    parseJson,
-    calls,
-    serverSwitch,
-    raw,
-    jobs: {
-      submit: (...parameters) => raw.submit(...parameters),
-      submitMany: (...parameters) => raw.submitMany(...parameters),
-      recover: (...parameters) => raw.recover(...parameters),
-      get: (...parameters) => raw.get(...parameters),
-      list: (...parameters) => raw.list(...parameters),
-      count: (...parameters) => raw.count(...parameters),
-      listErrors: (...parameters) => raw.listErrors(...parameters),
-      cancel: (...parameters) => raw.cancel(...parameters),
-      redrive: (...parameters) => raw.redrive(...parameters),
-      listLogs: (...parameters) => raw.listLogs(...parameters),
-    },
-    queues: {
-      list: (...parameters) => queues.list(...parameters),
-      pause: (...parameters) => queues.pause(...parameters),
-      resume: (...parameters) => queues.resume(...parameters),
-    },
-    tasks: {
-      list: (...parameters) => tasks.list(...parameters),
-      get: (...parameters) => tasks.get(...parameters),
-      put: (...parameters) => tasks.put(...parameters),
-    },
-    workers: { list: (...parameters) => workers.list(...parameters) },
-    servers: {
-      list: (...parameters) => servers.list(...parameters),
-      listRefusals: (...parameters) => servers.listRefusals(...parameters),
-      stepDown: (...parameters) => servers.stepDown(...parameters),
-      drain: (...parameters) => servers.drain(...parameters),
-      undrain: (...parameters) => servers.undrain(...parameters),
-    },
-    namespaces: { list: (...parameters) => namespaces.list(...parameters) },
-    limits: openLimitService(target, credentials, shared),
-    access: openAccessService(target, credentials, shared),
-    channels: openChannelService(target, credentials, shared),
-    holds: openHoldService(target, credentials, shared),
-    secrets: openSecretService(target, credentials, shared),
-    close: () => {
-      calls.close();
-      raw.close();
-    },
+  const close = (): void => {
+    calls.close();
+    raw.close();
   };
+  return { ...stubsOf(raw), connection, parseJson, calls, serverSwitch, raw, close };
 }
+
+/** A client is only a channel: it can call the methods of any service. */
+function stubsOf(client: Client): Stubs {
+  const stub = (method: MethodDefinition<never, unknown>): unknown => {
+    const { path, requestSerialize, responseDeserialize } = method;
+    const call: (...parameters: never[]) => unknown = method.responseStream
+      ? client.makeServerStreamRequest.bind(client)
+      : client.makeUnaryRequest.bind(client);
+    return (...parameters: readonly unknown[]): unknown =>
+      Reflect.apply(call, undefined, [path, requestSerialize, responseDeserialize, ...parameters]);
+  };
+  const stubs = Object.entries(SERVICES).map(([service, methods]: [string, Methods]) => [
+    service,
+    Object.fromEntries(Object.entries(methods).map(([name, method]) => [name, stub(method)])),
+  ]);
+  // Object.fromEntries forgets which key has which type.
+  // oxlint-disable-next-line typescript/no-unsafe-type-assertion
+  return Object.fromEntries(stubs) as Stubs;
+}
+
+type Methods = Readonly<Record<string, MethodDefinition<never, unknown>>>;

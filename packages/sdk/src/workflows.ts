@@ -12,7 +12,7 @@ import type {
 import type { ResultOptions } from "./job-handle.ts";
 import { PAGE_RUNS } from "./limits.ts";
 import { checkOptionNames, optionNames } from "./option-names.ts";
-import type { ScheduleCalls } from "./schedules.ts";
+import type { Calls } from "./services.ts";
 import { submitOnce } from "./submit-once.ts";
 import type { WhenFull } from "./task-limit.ts";
 import { withTimeout } from "./timeout.ts";
@@ -260,8 +260,6 @@ async function startRequest(
   if (schema === undefined) return request;
   return { ...request, input: await validatedInput(request.workflow, schema, request.input) };
 }
-
-type Calls = Pick<ScheduleCalls, "services" | "ask" | "once">;
 
 export function makeWorkflows({ services: { workflows, parseJson }, ask }: Calls): Workflows {
   return {

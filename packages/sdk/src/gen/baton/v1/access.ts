@@ -20,10 +20,6 @@ import {
 } from "@grpc/grpc-js";
 import { Timestamp } from "../../google/protobuf/timestamp.ts";
 
-export const protobufPackage = "baton.v1";
-
-export const protobufFileName = "baton/v1/access.proto";
-
 export interface WhoAmIRequest {
 }
 
@@ -1846,6 +1842,93 @@ export const AuditFault: MessageFns<AuditFault> = {
   },
 };
 
+export type AccessServiceDefinition = typeof AccessServiceDefinition;
+export const AccessServiceDefinition = {
+  name: "AccessService",
+  fullName: "baton.v1.AccessService",
+  methods: {
+    /** The caller itself. */
+    whoAmI: {
+      name: "WhoAmI",
+      requestType: WhoAmIRequest as typeof WhoAmIRequest,
+      requestStream: false,
+      responseType: Identity as typeof Identity,
+      responseStream: false,
+      options: {},
+    },
+    /** Without their secret parts, newest first. */
+    listKeys: {
+      name: "ListKeys",
+      requestType: ListKeysRequest as typeof ListKeysRequest,
+      requestStream: false,
+      responseType: ListKeysResponse as typeof ListKeysResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** The only answer that shows the key. */
+    createKey: {
+      name: "CreateKey",
+      requestType: CreateKeyRequest as typeof CreateKeyRequest,
+      requestStream: false,
+      responseType: CreateKeyResponse as typeof CreateKeyResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Ends what is open with the key within seconds. */
+    revokeKey: {
+      name: "RevokeKey",
+      requestType: RevokeKeyRequest as typeof RevokeKeyRequest,
+      requestStream: false,
+      responseType: RevokeKeyResponse as typeof RevokeKeyResponse,
+      responseStream: false,
+      options: {},
+    },
+    listRoles: {
+      name: "ListRoles",
+      requestType: ListRolesRequest as typeof ListRolesRequest,
+      requestStream: false,
+      responseType: ListRolesResponse as typeof ListRolesResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Creates or replaces a role. */
+    putRole: {
+      name: "PutRole",
+      requestType: PutRoleRequest as typeof PutRoleRequest,
+      requestStream: false,
+      responseType: Role as typeof Role,
+      responseStream: false,
+      options: {},
+    },
+    deleteRole: {
+      name: "DeleteRole",
+      requestType: DeleteRoleRequest as typeof DeleteRoleRequest,
+      requestStream: false,
+      responseType: DeleteRoleResponse as typeof DeleteRoleResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Who did what, newest first. */
+    listAudit: {
+      name: "ListAudit",
+      requestType: ListAuditRequest as typeof ListAuditRequest,
+      requestStream: false,
+      responseType: ListAuditResponse as typeof ListAuditResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Checks one part of the audit log. */
+    verifyAudit: {
+      name: "VerifyAudit",
+      requestType: VerifyAuditRequest as typeof VerifyAuditRequest,
+      requestStream: false,
+      responseType: VerifyAuditResponse as typeof VerifyAuditResponse,
+      responseStream: false,
+      options: {},
+    },
+  },
+} as const;
+
 export type AccessServiceService = typeof AccessServiceService;
 export const AccessServiceService = {
   /** The caller itself. */
@@ -2107,7 +2190,7 @@ export const AccessServiceClient = makeGenericClientConstructor(
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | undefined;
 
-export type DeepPartial<T> = T extends Builtin ? T
+type DeepPartial<T> = T extends Builtin ? T
   : T extends globalThis.Array<infer U> ? globalThis.Array<DeepPartial<U>>
   : T extends ReadonlyArray<infer U> ? ReadonlyArray<DeepPartial<U>>
   : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
@@ -2115,7 +2198,7 @@ export type DeepPartial<T> = T extends Builtin ? T
   : Partial<T>;
 
 type KeysOfUnion<T> = T extends T ? keyof T : never;
-export type Exact<P, I> = P extends Builtin ? P
+type Exact<P, I> = P extends Builtin ? P
   :
     & P
     & { [K in keyof P as Extract<K, keyof I>]: Exact<P[K], I[K & keyof I]> }
@@ -2144,7 +2227,7 @@ function longToNumber(int64: { toString(): string }): number {
   return num;
 }
 
-export interface MessageFns<T> {
+interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
   decode(input: BinaryReader | Uint8Array, length?: number): T;
   create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;

@@ -21,10 +21,6 @@ import {
 import { Timestamp } from "../../google/protobuf/timestamp.ts";
 import { TaskDefinition } from "./worker.ts";
 
-export const protobufPackage = "baton.v1";
-
-export const protobufFileName = "baton/v1/admin.proto";
-
 export interface ListQueuesRequest {
 }
 
@@ -1503,6 +1499,39 @@ export const Namespace: MessageFns<Namespace> = {
   },
 };
 
+export type QueueServiceDefinition = typeof QueueServiceDefinition;
+export const QueueServiceDefinition = {
+  name: "QueueService",
+  fullName: "baton.v1.QueueService",
+  methods: {
+    list: {
+      name: "List",
+      requestType: ListQueuesRequest as typeof ListQueuesRequest,
+      requestStream: false,
+      responseType: ListQueuesResponse as typeof ListQueuesResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Nothing of the queue starts any more; running jobs go on. Pausing a paused queue changes its reason. */
+    pause: {
+      name: "Pause",
+      requestType: PauseQueueRequest as typeof PauseQueueRequest,
+      requestStream: false,
+      responseType: Queue as typeof Queue,
+      responseStream: false,
+      options: {},
+    },
+    resume: {
+      name: "Resume",
+      requestType: ResumeQueueRequest as typeof ResumeQueueRequest,
+      requestStream: false,
+      responseType: Queue as typeof Queue,
+      responseStream: false,
+      options: {},
+    },
+  },
+} as const;
+
 export type QueueServiceService = typeof QueueServiceService;
 export const QueueServiceService = {
   list: {
@@ -1593,6 +1622,39 @@ export const QueueServiceClient = makeGenericClientConstructor(
   service: typeof QueueServiceService;
   serviceName: string;
 };
+
+export type TaskServiceDefinition = typeof TaskServiceDefinition;
+export const TaskServiceDefinition = {
+  name: "TaskService",
+  fullName: "baton.v1.TaskService",
+  methods: {
+    /** Creates or replaces a definition. */
+    put: {
+      name: "Put",
+      requestType: TaskDefinition as typeof TaskDefinition,
+      requestStream: false,
+      responseType: TaskDefinition as typeof TaskDefinition,
+      responseStream: false,
+      options: {},
+    },
+    get: {
+      name: "Get",
+      requestType: GetTaskRequest as typeof GetTaskRequest,
+      requestStream: false,
+      responseType: TaskDefinition as typeof TaskDefinition,
+      responseStream: false,
+      options: {},
+    },
+    list: {
+      name: "List",
+      requestType: ListTasksRequest as typeof ListTasksRequest,
+      requestStream: false,
+      responseType: ListTasksResponse as typeof ListTasksResponse,
+      responseStream: false,
+      options: {},
+    },
+  },
+} as const;
 
 export type TaskServiceService = typeof TaskServiceService;
 export const TaskServiceService = {
@@ -1690,6 +1752,58 @@ export const TaskServiceClient = makeGenericClientConstructor(
   service: typeof TaskServiceService;
   serviceName: string;
 };
+
+export type ServerServiceDefinition = typeof ServerServiceDefinition;
+export const ServerServiceDefinition = {
+  name: "ServerService",
+  fullName: "baton.v1.ServerService",
+  methods: {
+    list: {
+      name: "List",
+      requestType: ListServersRequest as typeof ListServersRequest,
+      requestStream: false,
+      responseType: ListServersResponse as typeof ListServersResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Servers and workers that were not let in during the last day, the latest first. */
+    listRefusals: {
+      name: "ListRefusals",
+      requestType: ListRefusalsRequest as typeof ListRefusalsRequest,
+      requestStream: false,
+      responseType: ListRefusalsResponse as typeof ListRefusalsResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Lets another server lead, and returns it. */
+    stepDown: {
+      name: "StepDown",
+      requestType: StepDownRequest as typeof StepDownRequest,
+      requestStream: false,
+      responseType: Server as typeof Server,
+      responseStream: false,
+      options: {},
+    },
+    /** Takes a server out: its workers connect to others, it does not lead, and it is not ready. */
+    drain: {
+      name: "Drain",
+      requestType: DrainServerRequest as typeof DrainServerRequest,
+      requestStream: false,
+      responseType: Server as typeof Server,
+      responseStream: false,
+      options: {},
+    },
+    /** Lets it in again. */
+    undrain: {
+      name: "Undrain",
+      requestType: UndrainServerRequest as typeof UndrainServerRequest,
+      requestStream: false,
+      responseType: Server as typeof Server,
+      responseStream: false,
+      options: {},
+    },
+  },
+} as const;
 
 export type ServerServiceService = typeof ServerServiceService;
 export const ServerServiceService = {
@@ -1842,6 +1956,23 @@ export const ServerServiceClient = makeGenericClientConstructor(
   serviceName: string;
 };
 
+export type NamespaceServiceDefinition = typeof NamespaceServiceDefinition;
+export const NamespaceServiceDefinition = {
+  name: "NamespaceService",
+  fullName: "baton.v1.NamespaceService",
+  methods: {
+    /** All namespaces, by name. */
+    list: {
+      name: "List",
+      requestType: ListNamespacesRequest as typeof ListNamespacesRequest,
+      requestStream: false,
+      responseType: ListNamespacesResponse as typeof ListNamespacesResponse,
+      responseStream: false,
+      options: {},
+    },
+  },
+} as const;
+
 export type NamespaceServiceService = typeof NamespaceServiceService;
 export const NamespaceServiceService = {
   /** All namespaces, by name. */
@@ -1893,7 +2024,7 @@ export const NamespaceServiceClient = makeGenericClientConstructor(
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | undefined;
 
-export type DeepPartial<T> = T extends Builtin ? T
+type DeepPartial<T> = T extends Builtin ? T
   : T extends globalThis.Array<infer U> ? globalThis.Array<DeepPartial<U>>
   : T extends ReadonlyArray<infer U> ? ReadonlyArray<DeepPartial<U>>
   : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
@@ -1901,7 +2032,7 @@ export type DeepPartial<T> = T extends Builtin ? T
   : Partial<T>;
 
 type KeysOfUnion<T> = T extends T ? keyof T : never;
-export type Exact<P, I> = P extends Builtin ? P
+type Exact<P, I> = P extends Builtin ? P
   :
     & P
     & { [K in keyof P as Extract<K, keyof I>]: Exact<P[K], I[K & keyof I]> }
@@ -1930,7 +2061,7 @@ function longToNumber(int64: { toString(): string }): number {
   return num;
 }
 
-export interface MessageFns<T> {
+interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
   decode(input: BinaryReader | Uint8Array, length?: number): T;
   create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;

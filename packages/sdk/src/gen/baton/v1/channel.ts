@@ -20,10 +20,6 @@ import {
 } from "@grpc/grpc-js";
 import { Timestamp } from "../../google/protobuf/timestamp.ts";
 
-export const protobufPackage = "baton.v1";
-
-export const protobufFileName = "baton/v1/channel.proto";
-
 export interface ListChannelsRequest {
 }
 
@@ -540,6 +536,50 @@ export const ListDeliveriesResponse: MessageFns<ListDeliveriesResponse> = {
   },
 };
 
+export type ChannelServiceDefinition = typeof ChannelServiceDefinition;
+export const ChannelServiceDefinition = {
+  name: "ChannelService",
+  fullName: "baton.v1.ChannelService",
+  methods: {
+    /** All channels and rules, without secrets. */
+    list: {
+      name: "List",
+      requestType: ListChannelsRequest as typeof ListChannelsRequest,
+      requestStream: false,
+      responseType: Channels as typeof Channels,
+      responseStream: false,
+      options: {},
+    },
+    /** Replaces all channels and rules: what is not in the request is deleted. */
+    apply: {
+      name: "Apply",
+      requestType: Channels as typeof Channels,
+      requestStream: false,
+      responseType: Channels as typeof Channels,
+      responseStream: false,
+      options: {},
+    },
+    /** Sends a test message, once and now. */
+    test: {
+      name: "Test",
+      requestType: TestChannelRequest as typeof TestChannelRequest,
+      requestStream: false,
+      responseType: Delivery as typeof Delivery,
+      responseStream: false,
+      options: {},
+    },
+    /** Attempts to send messages, newest first. */
+    listDeliveries: {
+      name: "ListDeliveries",
+      requestType: ListDeliveriesRequest as typeof ListDeliveriesRequest,
+      requestStream: false,
+      responseType: ListDeliveriesResponse as typeof ListDeliveriesResponse,
+      responseStream: false,
+      options: {},
+    },
+  },
+} as const;
+
 export type ChannelServiceService = typeof ChannelServiceService;
 export const ChannelServiceService = {
   /** All channels and rules, without secrets. */
@@ -672,7 +712,7 @@ export const ChannelServiceClient = makeGenericClientConstructor(
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | undefined;
 
-export type DeepPartial<T> = T extends Builtin ? T
+type DeepPartial<T> = T extends Builtin ? T
   : T extends globalThis.Array<infer U> ? globalThis.Array<DeepPartial<U>>
   : T extends ReadonlyArray<infer U> ? ReadonlyArray<DeepPartial<U>>
   : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
@@ -680,7 +720,7 @@ export type DeepPartial<T> = T extends Builtin ? T
   : Partial<T>;
 
 type KeysOfUnion<T> = T extends T ? keyof T : never;
-export type Exact<P, I> = P extends Builtin ? P
+type Exact<P, I> = P extends Builtin ? P
   :
     & P
     & { [K in keyof P as Extract<K, keyof I>]: Exact<P[K], I[K & keyof I]> }
@@ -709,7 +749,7 @@ function longToNumber(int64: { toString(): string }): number {
   return num;
 }
 
-export interface MessageFns<T> {
+interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
   decode(input: BinaryReader | Uint8Array, length?: number): T;
   create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;

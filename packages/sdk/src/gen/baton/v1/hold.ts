@@ -21,10 +21,6 @@ import {
 import { Timestamp } from "../../google/protobuf/timestamp.ts";
 import { Hold } from "./job.ts";
 
-export const protobufPackage = "baton.v1";
-
-export const protobufFileName = "baton/v1/hold.proto";
-
 export interface ListHoldsRequest {
 }
 
@@ -857,6 +853,49 @@ export const Forecast: MessageFns<Forecast> = {
   },
 };
 
+export type HoldServiceDefinition = typeof HoldServiceDefinition;
+export const HoldServiceDefinition = {
+  name: "HoldService",
+  fullName: "baton.v1.HoldService",
+  methods: {
+    /** Everything that is paused, the latest first. */
+    list: {
+      name: "List",
+      requestType: ListHoldsRequest as typeof ListHoldsRequest,
+      requestStream: false,
+      responseType: ListHoldsResponse as typeof ListHoldsResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Nothing new starts there. Running jobs continue. */
+    pause: {
+      name: "Pause",
+      requestType: PauseRequest as typeof PauseRequest,
+      requestStream: false,
+      responseType: Pause as typeof Pause,
+      responseStream: false,
+      options: {},
+    },
+    resume: {
+      name: "Resume",
+      requestType: ResumeRequest as typeof ResumeRequest,
+      requestStream: false,
+      responseType: ResumeResponse as typeof ResumeResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Why a job, run or queue is blocked, how to unblock it, and its estimated start. */
+    explain: {
+      name: "Explain",
+      requestType: ExplainRequest as typeof ExplainRequest,
+      requestStream: false,
+      responseType: Explanation as typeof Explanation,
+      responseStream: false,
+      options: {},
+    },
+  },
+} as const;
+
 export type HoldServiceService = typeof HoldServiceService;
 export const HoldServiceService = {
   /** Everything that is paused, the latest first. */
@@ -984,7 +1023,7 @@ export const HoldServiceClient = makeGenericClientConstructor(
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | undefined;
 
-export type DeepPartial<T> = T extends Builtin ? T
+type DeepPartial<T> = T extends Builtin ? T
   : T extends globalThis.Array<infer U> ? globalThis.Array<DeepPartial<U>>
   : T extends ReadonlyArray<infer U> ? ReadonlyArray<DeepPartial<U>>
   : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
@@ -992,7 +1031,7 @@ export type DeepPartial<T> = T extends Builtin ? T
   : Partial<T>;
 
 type KeysOfUnion<T> = T extends T ? keyof T : never;
-export type Exact<P, I> = P extends Builtin ? P
+type Exact<P, I> = P extends Builtin ? P
   :
     & P
     & { [K in keyof P as Extract<K, keyof I>]: Exact<P[K], I[K & keyof I]> }
@@ -1021,7 +1060,7 @@ function longToNumber(int64: { toString(): string }): number {
   return num;
 }
 
-export interface MessageFns<T> {
+interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
   decode(input: BinaryReader | Uint8Array, length?: number): T;
   create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;

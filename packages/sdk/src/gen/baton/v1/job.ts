@@ -24,10 +24,6 @@ import {
 } from "@grpc/grpc-js";
 import { Timestamp } from "../../google/protobuf/timestamp.ts";
 
-export const protobufPackage = "baton.v1";
-
-export const protobufFileName = "baton/v1/job.proto";
-
 /** What to run and how. Absent options come from the task's definition, then from the server's defaults. */
 export interface JobSpec {
   /** Name of a task that a worker has registered or that TaskService.Put has defined. */
@@ -3968,6 +3964,139 @@ export const LogLine: MessageFns<LogLine> = {
  * Every method answers errors with a gRPC status, a message for people, and the trailer `baton-error`: JSON
  * {"code", "message", "details"} with a code of docs/errors.md.
  */
+export type JobServiceDefinition = typeof JobServiceDefinition;
+export const JobServiceDefinition = {
+  name: "JobService",
+  fullName: "baton.v1.JobService",
+  methods: {
+    /** Accepts one job. Answered after its commit. */
+    submit: {
+      name: "Submit",
+      requestType: JobSpec as typeof JobSpec,
+      requestStream: false,
+      responseType: SubmitResponse as typeof SubmitResponse,
+      responseStream: false,
+      options: {},
+    },
+    /**
+     * Accepts 1 to 10,000 jobs, all or none. Bad ones are an error, whose trailer tells as many as fit, or, if the request
+     * says so, an answer that tells all.
+     */
+    submitMany: {
+      name: "SubmitMany",
+      requestType: SubmitManyRequest as typeof SubmitManyRequest,
+      requestStream: false,
+      responseType: SubmitManyResponse as typeof SubmitManyResponse,
+      responseStream: false,
+      options: {},
+    },
+    /**
+     * Accepts a stream of batches. Each batch is accepted or refused whole, as by SubmitMany; a refused batch does not
+     * end the stream. A stream that is cut keeps the batches that were complete: give jobs an idempotency key to repeat
+     * it safely.
+     */
+    submitStream: {
+      name: "SubmitStream",
+      requestType: SubmitManyRequest as typeof SubmitManyRequest,
+      requestStream: true,
+      responseType: SubmitStreamResponse as typeof SubmitStreamResponse,
+      responseStream: false,
+      options: {},
+    },
+    /**
+     * The lost answer of a Submit or SubmitMany that had the header `baton-request-id`, for 15 minutes. No jobs: that call
+     * was not committed and never will be, so it is safe to send it again with a new id.
+     */
+    recover: {
+      name: "Recover",
+      requestType: RecoverRequest as typeof RecoverRequest,
+      requestStream: false,
+      responseType: SubmitManyResponse as typeof SubmitManyResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** One job with its attempts. */
+    get: {
+      name: "Get",
+      requestType: GetJobRequest as typeof GetJobRequest,
+      requestStream: false,
+      responseType: Job as typeof Job,
+      responseStream: false,
+      options: {},
+    },
+    /** Jobs, newest first, without input, result and attempts unless asked for. */
+    list: {
+      name: "List",
+      requestType: ListJobsRequest as typeof ListJobsRequest,
+      requestStream: false,
+      responseType: ListJobsResponse as typeof ListJobsResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** How many jobs match a filter, by state. */
+    count: {
+      name: "Count",
+      requestType: CountJobsRequest as typeof CountJobsRequest,
+      requestStream: false,
+      responseType: CountJobsResponse as typeof CountJobsResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Why jobs died: dead jobs that match a filter, grouped by task and error code, the largest group first. */
+    listErrors: {
+      name: "ListErrors",
+      requestType: ListErrorsRequest as typeof ListErrorsRequest,
+      requestStream: false,
+      responseType: ListErrorsResponse as typeof ListErrorsResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Cancels one job or, by filter, up to `limit` unfinished jobs. */
+    cancel: {
+      name: "Cancel",
+      requestType: CancelRequest as typeof CancelRequest,
+      requestStream: false,
+      responseType: CancelResponse as typeof CancelResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Puts one dead job or, by filter, up to `limit` dead jobs back to their queues. */
+    redrive: {
+      name: "Redrive",
+      requestType: RedriveRequest as typeof RedriveRequest,
+      requestStream: false,
+      responseType: RedriveResponse as typeof RedriveResponse,
+      responseStream: false,
+      options: {},
+    },
+    /**
+     * One job: its present shape at once, again after each change, and the end of the stream after its final state.
+     * A filter: each change of state of a matching job from now on, or from `after_sequence` on.
+     */
+    watch: {
+      name: "Watch",
+      requestType: WatchRequest as typeof WatchRequest,
+      requestStream: false,
+      responseType: WatchResponse as typeof WatchResponse,
+      responseStream: true,
+      options: {},
+    },
+    /** Log lines of one job in the order they were written. */
+    listLogs: {
+      name: "ListLogs",
+      requestType: ListLogsRequest as typeof ListLogsRequest,
+      requestStream: false,
+      responseType: ListLogsResponse as typeof ListLogsResponse,
+      responseStream: false,
+      options: {},
+    },
+  },
+} as const;
+
+/**
+ * Every method answers errors with a gRPC status, a message for people, and the trailer `baton-error`: JSON
+ * {"code", "message", "details"} with a code of docs/errors.md.
+ */
 export type JobServiceService = typeof JobServiceService;
 export const JobServiceService = {
   /** Accepts one job. Answered after its commit. */
@@ -4348,7 +4477,7 @@ export const JobServiceClient = makeGenericClientConstructor(JobServiceService, 
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | undefined;
 
-export type DeepPartial<T> = T extends Builtin ? T
+type DeepPartial<T> = T extends Builtin ? T
   : T extends globalThis.Array<infer U> ? globalThis.Array<DeepPartial<U>>
   : T extends ReadonlyArray<infer U> ? ReadonlyArray<DeepPartial<U>>
   : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
@@ -4356,7 +4485,7 @@ export type DeepPartial<T> = T extends Builtin ? T
   : Partial<T>;
 
 type KeysOfUnion<T> = T extends T ? keyof T : never;
-export type Exact<P, I> = P extends Builtin ? P
+type Exact<P, I> = P extends Builtin ? P
   :
     & P
     & { [K in keyof P as Extract<K, keyof I>]: Exact<P[K], I[K & keyof I]> }
@@ -4385,7 +4514,7 @@ function longToNumber(int64: { toString(): string }): number {
   return num;
 }
 
-export interface MessageFns<T> {
+interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
   decode(input: BinaryReader | Uint8Array, length?: number): T;
   create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;

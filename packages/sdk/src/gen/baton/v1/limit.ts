@@ -20,10 +20,6 @@ import {
 } from "@grpc/grpc-js";
 import { Timestamp } from "../../google/protobuf/timestamp.ts";
 
-export const protobufPackage = "baton.v1";
-
-export const protobufFileName = "baton/v1/limit.proto";
-
 export interface ListLimitsRequest {
 }
 
@@ -630,6 +626,41 @@ export const DeleteLimitResponse: MessageFns<DeleteLimitResponse> = {
   },
 };
 
+export type LimitServiceDefinition = typeof LimitServiceDefinition;
+export const LimitServiceDefinition = {
+  name: "LimitService",
+  fullName: "baton.v1.LimitService",
+  methods: {
+    /** By name, each with the keys that are used most. */
+    list: {
+      name: "List",
+      requestType: ListLimitsRequest as typeof ListLimitsRequest,
+      requestStream: false,
+      responseType: ListLimitsResponse as typeof ListLimitsResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Creates or replaces a limit. It holds for new jobs, and within seconds for those that wait. */
+    put: {
+      name: "Put",
+      requestType: JobLimit as typeof JobLimit,
+      requestStream: false,
+      responseType: JobLimit as typeof JobLimit,
+      responseStream: false,
+      options: {},
+    },
+    /** Deletes a limit. Jobs that wait for it go on. */
+    delete: {
+      name: "Delete",
+      requestType: DeleteLimitRequest as typeof DeleteLimitRequest,
+      requestStream: false,
+      responseType: DeleteLimitResponse as typeof DeleteLimitResponse,
+      responseStream: false,
+      options: {},
+    },
+  },
+} as const;
+
 export type LimitServiceService = typeof LimitServiceService;
 export const LimitServiceService = {
   /** By name, each with the keys that are used most. */
@@ -732,7 +763,7 @@ export const LimitServiceClient = makeGenericClientConstructor(
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | undefined;
 
-export type DeepPartial<T> = T extends Builtin ? T
+type DeepPartial<T> = T extends Builtin ? T
   : T extends globalThis.Array<infer U> ? globalThis.Array<DeepPartial<U>>
   : T extends ReadonlyArray<infer U> ? ReadonlyArray<DeepPartial<U>>
   : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
@@ -740,7 +771,7 @@ export type DeepPartial<T> = T extends Builtin ? T
   : Partial<T>;
 
 type KeysOfUnion<T> = T extends T ? keyof T : never;
-export type Exact<P, I> = P extends Builtin ? P
+type Exact<P, I> = P extends Builtin ? P
   :
     & P
     & { [K in keyof P as Extract<K, keyof I>]: Exact<P[K], I[K & keyof I]> }
@@ -769,7 +800,7 @@ function longToNumber(int64: { toString(): string }): number {
   return num;
 }
 
-export interface MessageFns<T> {
+interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
   decode(input: BinaryReader | Uint8Array, length?: number): T;
   create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;

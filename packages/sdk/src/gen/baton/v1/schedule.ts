@@ -21,10 +21,6 @@ import {
 import { Timestamp } from "../../google/protobuf/timestamp.ts";
 import { JobSpec } from "./job.ts";
 
-export const protobufPackage = "baton.v1";
-
-export const protobufFileName = "baton/v1/schedule.proto";
-
 /** When a schedule ticks. One of cron, every and at is given. Instants are RFC 3339 texts with an offset. */
 export interface ScheduleRule {
   /** Lines of one dialect; the rule ticks when any of them does. */
@@ -3346,6 +3342,120 @@ export const DeleteCalendarResponse: MessageFns<DeleteCalendarResponse> = {
   },
 };
 
+export type ScheduleServiceDefinition = typeof ScheduleServiceDefinition;
+export const ScheduleServiceDefinition = {
+  name: "ScheduleService",
+  fullName: "baton.v1.ScheduleService",
+  methods: {
+    /** Creates a schedule, or replaces what it says. A pause stays. */
+    put: {
+      name: "Put",
+      requestType: ScheduleSpec as typeof ScheduleSpec,
+      requestStream: false,
+      responseType: Schedule as typeof Schedule,
+      responseStream: false,
+      options: {},
+    },
+    /** Brings the schedules of a program up to date. Workers send this when they connect. */
+    apply: {
+      name: "Apply",
+      requestType: ApplySchedulesRequest as typeof ApplySchedulesRequest,
+      requestStream: false,
+      responseType: ApplySchedulesResponse as typeof ApplySchedulesResponse,
+      responseStream: false,
+      options: {},
+    },
+    get: {
+      name: "Get",
+      requestType: GetScheduleRequest as typeof GetScheduleRequest,
+      requestStream: false,
+      responseType: Schedule as typeof Schedule,
+      responseStream: false,
+      options: {},
+    },
+    /** In the order of their names. */
+    list: {
+      name: "List",
+      requestType: ListSchedulesRequest as typeof ListSchedulesRequest,
+      requestStream: false,
+      responseType: ListSchedulesResponse as typeof ListSchedulesResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Jobs of its ticks go on. */
+    delete: {
+      name: "Delete",
+      requestType: DeleteScheduleRequest as typeof DeleteScheduleRequest,
+      requestStream: false,
+      responseType: DeleteScheduleResponse as typeof DeleteScheduleResponse,
+      responseStream: false,
+      options: {},
+    },
+    pause: {
+      name: "Pause",
+      requestType: PauseScheduleRequest as typeof PauseScheduleRequest,
+      requestStream: false,
+      responseType: Schedule as typeof Schedule,
+      responseStream: false,
+      options: {},
+    },
+    /** Ticks that were due during the pause are skipped. */
+    resume: {
+      name: "Resume",
+      requestType: ResumeScheduleRequest as typeof ResumeScheduleRequest,
+      requestStream: false,
+      responseType: Schedule as typeof Schedule,
+      responseStream: false,
+      options: {},
+    },
+    /** Starts its job now, whatever its rule and policy say. */
+    run: {
+      name: "Run",
+      requestType: RunScheduleRequest as typeof RunScheduleRequest,
+      requestStream: false,
+      responseType: RunScheduleResponse as typeof RunScheduleResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Runs the ticks of a past range, each by the rule that was in force then. */
+    backfill: {
+      name: "Backfill",
+      requestType: BackfillScheduleRequest as typeof BackfillScheduleRequest,
+      requestStream: false,
+      responseType: BackfillScheduleResponse as typeof BackfillScheduleResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** The next ticks of a schedule, or of a rule that no schedule has yet. */
+    preview: {
+      name: "Preview",
+      requestType: PreviewScheduleRequest as typeof PreviewScheduleRequest,
+      requestStream: false,
+      responseType: PreviewScheduleResponse as typeof PreviewScheduleResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** What a new rule would change. */
+    plan: {
+      name: "Plan",
+      requestType: PlanScheduleRequest as typeof PlanScheduleRequest,
+      requestStream: false,
+      responseType: PlanScheduleResponse as typeof PlanScheduleResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** The ledger of a schedule, newest first. */
+    listTicks: {
+      name: "ListTicks",
+      requestType: ListTicksRequest as typeof ListTicksRequest,
+      requestStream: false,
+      responseType: ListTicksResponse as typeof ListTicksResponse,
+      responseStream: false,
+      options: {},
+    },
+  },
+} as const;
+
 export type ScheduleServiceService = typeof ScheduleServiceService;
 export const ScheduleServiceService = {
   /** Creates a schedule, or replaces what it says. A pause stays. */
@@ -3700,6 +3810,40 @@ export const ScheduleServiceClient = makeGenericClientConstructor(
   serviceName: string;
 };
 
+export type CalendarServiceDefinition = typeof CalendarServiceDefinition;
+export const CalendarServiceDefinition = {
+  name: "CalendarService",
+  fullName: "baton.v1.CalendarService",
+  methods: {
+    list: {
+      name: "List",
+      requestType: ListCalendarsRequest as typeof ListCalendarsRequest,
+      requestStream: false,
+      responseType: ListCalendarsResponse as typeof ListCalendarsResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Creates or replaces; schedules follow it at once. */
+    put: {
+      name: "Put",
+      requestType: Calendar as typeof Calendar,
+      requestStream: false,
+      responseType: Calendar as typeof Calendar,
+      responseStream: false,
+      options: {},
+    },
+    /** Refused while a schedule uses it. */
+    delete: {
+      name: "Delete",
+      requestType: DeleteCalendarRequest as typeof DeleteCalendarRequest,
+      requestStream: false,
+      responseType: DeleteCalendarResponse as typeof DeleteCalendarResponse,
+      responseStream: false,
+      options: {},
+    },
+  },
+} as const;
+
 export type CalendarServiceService = typeof CalendarServiceService;
 export const CalendarServiceService = {
   list: {
@@ -3802,7 +3946,7 @@ export const CalendarServiceClient = makeGenericClientConstructor(
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | undefined;
 
-export type DeepPartial<T> = T extends Builtin ? T
+type DeepPartial<T> = T extends Builtin ? T
   : T extends globalThis.Array<infer U> ? globalThis.Array<DeepPartial<U>>
   : T extends ReadonlyArray<infer U> ? ReadonlyArray<DeepPartial<U>>
   : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
@@ -3810,7 +3954,7 @@ export type DeepPartial<T> = T extends Builtin ? T
   : Partial<T>;
 
 type KeysOfUnion<T> = T extends T ? keyof T : never;
-export type Exact<P, I> = P extends Builtin ? P
+type Exact<P, I> = P extends Builtin ? P
   :
     & P
     & { [K in keyof P as Extract<K, keyof I>]: Exact<P[K], I[K & keyof I]> }
@@ -3839,7 +3983,7 @@ function longToNumber(int64: { toString(): string }): number {
   return num;
 }
 
-export interface MessageFns<T> {
+interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
   decode(input: BinaryReader | Uint8Array, length?: number): T;
   create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;

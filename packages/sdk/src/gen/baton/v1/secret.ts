@@ -20,10 +20,6 @@ import {
 } from "@grpc/grpc-js";
 import { Timestamp } from "../../google/protobuf/timestamp.ts";
 
-export const protobufPackage = "baton.v1";
-
-export const protobufFileName = "baton/v1/secret.proto";
-
 export interface ListSecretsRequest {
 }
 
@@ -483,6 +479,48 @@ export const RotateKeyResponse: MessageFns<RotateKeyResponse> = {
   },
 };
 
+export type SecretServiceDefinition = typeof SecretServiceDefinition;
+export const SecretServiceDefinition = {
+  name: "SecretService",
+  fullName: "baton.v1.SecretService",
+  methods: {
+    list: {
+      name: "List",
+      requestType: ListSecretsRequest as typeof ListSecretsRequest,
+      requestStream: false,
+      responseType: ListSecretsResponse as typeof ListSecretsResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Creates or replaces a secret. */
+    put: {
+      name: "Put",
+      requestType: PutSecretRequest as typeof PutSecretRequest,
+      requestStream: false,
+      responseType: Secret as typeof Secret,
+      responseStream: false,
+      options: {},
+    },
+    delete: {
+      name: "Delete",
+      requestType: DeleteSecretRequest as typeof DeleteSecretRequest,
+      requestStream: false,
+      responseType: DeleteSecretResponse as typeof DeleteSecretResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Encrypts all secrets with the newest key of the server, so that older keys can be removed. */
+    rotateKey: {
+      name: "RotateKey",
+      requestType: RotateKeyRequest as typeof RotateKeyRequest,
+      requestStream: false,
+      responseType: RotateKeyResponse as typeof RotateKeyResponse,
+      responseStream: false,
+      options: {},
+    },
+  },
+} as const;
+
 export type SecretServiceService = typeof SecretServiceService;
 export const SecretServiceService = {
   list: {
@@ -608,7 +646,7 @@ export const SecretServiceClient = makeGenericClientConstructor(
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | undefined;
 
-export type DeepPartial<T> = T extends Builtin ? T
+type DeepPartial<T> = T extends Builtin ? T
   : T extends globalThis.Array<infer U> ? globalThis.Array<DeepPartial<U>>
   : T extends ReadonlyArray<infer U> ? ReadonlyArray<DeepPartial<U>>
   : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
@@ -616,7 +654,7 @@ export type DeepPartial<T> = T extends Builtin ? T
   : Partial<T>;
 
 type KeysOfUnion<T> = T extends T ? keyof T : never;
-export type Exact<P, I> = P extends Builtin ? P
+type Exact<P, I> = P extends Builtin ? P
   :
     & P
     & { [K in keyof P as Extract<K, keyof I>]: Exact<P[K], I[K & keyof I]> }
@@ -634,7 +672,7 @@ function fromTimestamp(t: Timestamp): Date {
   return new globalThis.Date(millis);
 }
 
-export interface MessageFns<T> {
+interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
   decode(input: BinaryReader | Uint8Array, length?: number): T;
   create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;

@@ -24,10 +24,6 @@ import { Timestamp } from "../../google/protobuf/timestamp.ts";
 import { JobError, RetryPolicy, Wants } from "./job.ts";
 import { JobLimit } from "./limit.ts";
 
-export const protobufPackage = "baton.v1";
-
-export const protobufFileName = "baton/v1/worker.proto";
-
 export interface WorkerMessage {
   message:
     | { $case: "hello"; value: Hello }
@@ -3239,6 +3235,31 @@ export const Worker_LabelsEntry: MessageFns<Worker_LabelsEntry> = {
   },
 };
 
+export type WorkerServiceDefinition = typeof WorkerServiceDefinition;
+export const WorkerServiceDefinition = {
+  name: "WorkerService",
+  fullName: "baton.v1.WorkerService",
+  methods: {
+    /** One stream per worker process. The first message up is Hello, the first one down Welcome. See docs/protocol.md. */
+    connect: {
+      name: "Connect",
+      requestType: WorkerMessage as typeof WorkerMessage,
+      requestStream: true,
+      responseType: ServerMessage as typeof ServerMessage,
+      responseStream: true,
+      options: {},
+    },
+    list: {
+      name: "List",
+      requestType: ListWorkersRequest as typeof ListWorkersRequest,
+      requestStream: false,
+      responseType: ListWorkersResponse as typeof ListWorkersResponse,
+      responseStream: false,
+      options: {},
+    },
+  },
+} as const;
+
 export type WorkerServiceService = typeof WorkerServiceService;
 export const WorkerServiceService = {
   /** One stream per worker process. The first message up is Hello, the first one down Welcome. See docs/protocol.md. */
@@ -3301,7 +3322,7 @@ export const WorkerServiceClient = makeGenericClientConstructor(
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | undefined;
 
-export type DeepPartial<T> = T extends Builtin ? T
+type DeepPartial<T> = T extends Builtin ? T
   : T extends globalThis.Array<infer U> ? globalThis.Array<DeepPartial<U>>
   : T extends ReadonlyArray<infer U> ? ReadonlyArray<DeepPartial<U>>
   : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
@@ -3309,7 +3330,7 @@ export type DeepPartial<T> = T extends Builtin ? T
   : Partial<T>;
 
 type KeysOfUnion<T> = T extends T ? keyof T : never;
-export type Exact<P, I> = P extends Builtin ? P
+type Exact<P, I> = P extends Builtin ? P
   :
     & P
     & { [K in keyof P as Extract<K, keyof I>]: Exact<P[K], I[K & keyof I]> }
@@ -3338,7 +3359,7 @@ function longToNumber(int64: { toString(): string }): number {
   return num;
 }
 
-export interface MessageFns<T> {
+interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
   decode(input: BinaryReader | Uint8Array, length?: number): T;
   create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;

@@ -23,10 +23,6 @@ import {
 import { Timestamp } from "../../google/protobuf/timestamp.ts";
 import { JobError, LogLine, RecoverRequest } from "./job.ts";
 
-export const protobufPackage = "baton.v1";
-
-export const protobufFileName = "baton/v1/workflow.proto";
-
 export interface Workflow {
   name: string;
   version: number;
@@ -3349,6 +3345,40 @@ export const SkipStepResponse: MessageFns<SkipStepResponse> = {
   },
 };
 
+export type WorkflowServiceDefinition = typeof WorkflowServiceDefinition;
+export const WorkflowServiceDefinition = {
+  name: "WorkflowService",
+  fullName: "baton.v1.WorkflowService",
+  methods: {
+    /** Keeps a definition as the next version of its workflow. One that did not change keeps its version. */
+    put: {
+      name: "Put",
+      requestType: PutWorkflowRequest as typeof PutWorkflowRequest,
+      requestStream: false,
+      responseType: PutWorkflowResponse as typeof PutWorkflowResponse,
+      responseStream: false,
+      options: {},
+    },
+    get: {
+      name: "Get",
+      requestType: GetWorkflowRequest as typeof GetWorkflowRequest,
+      requestStream: false,
+      responseType: Workflow as typeof Workflow,
+      responseStream: false,
+      options: {},
+    },
+    /** The latest versions, by name. */
+    list: {
+      name: "List",
+      requestType: ListWorkflowsRequest as typeof ListWorkflowsRequest,
+      requestStream: false,
+      responseType: ListWorkflowsResponse as typeof ListWorkflowsResponse,
+      responseStream: false,
+      options: {},
+    },
+  },
+} as const;
+
 export type WorkflowServiceService = typeof WorkflowServiceService;
 export const WorkflowServiceService = {
   /** Keeps a definition as the next version of its workflow. One that did not change keeps its version. */
@@ -3446,6 +3476,148 @@ export const WorkflowServiceClient = makeGenericClientConstructor(
   service: typeof WorkflowServiceService;
   serviceName: string;
 };
+
+export type RunServiceDefinition = typeof RunServiceDefinition;
+export const RunServiceDefinition = {
+  name: "RunService",
+  fullName: "baton.v1.RunService",
+  methods: {
+    /** Answers after the commit. */
+    start: {
+      name: "Start",
+      requestType: StartRunRequest as typeof StartRunRequest,
+      requestStream: false,
+      responseType: StartRunResponse as typeof StartRunResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Starts 1 to 1,000 runs, all or none. */
+    startMany: {
+      name: "StartMany",
+      requestType: StartRunsRequest as typeof StartRunsRequest,
+      requestStream: false,
+      responseType: StartRunsResponse as typeof StartRunsResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** The lost answer of a Start or StartMany; see JobService.Recover. */
+    recover: {
+      name: "Recover",
+      requestType: RecoverRequest as typeof RecoverRequest,
+      requestStream: false,
+      responseType: StartRunsResponse as typeof StartRunsResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** With its steps. */
+    get: {
+      name: "Get",
+      requestType: GetRunRequest as typeof GetRunRequest,
+      requestStream: false,
+      responseType: Run as typeof Run,
+      responseStream: false,
+      options: {},
+    },
+    /** The run as it is, then after changes, up to its end. */
+    watch: {
+      name: "Watch",
+      requestType: WatchRunRequest as typeof WatchRunRequest,
+      requestStream: false,
+      responseType: Run as typeof Run,
+      responseStream: true,
+      options: {},
+    },
+    /** Log lines of all steps, in the order in which they arrived. */
+    listLogs: {
+      name: "ListLogs",
+      requestType: ListRunLogsRequest as typeof ListRunLogsRequest,
+      requestStream: false,
+      responseType: ListRunLogsResponse as typeof ListRunLogsResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Newest first, without inputs, outputs and steps. */
+    list: {
+      name: "List",
+      requestType: ListRunsRequest as typeof ListRunsRequest,
+      requestStream: false,
+      responseType: ListRunsResponse as typeof ListRunsResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Starts no further steps. Running steps continue. */
+    pause: {
+      name: "Pause",
+      requestType: PauseRunRequest as typeof PauseRunRequest,
+      requestStream: false,
+      responseType: PauseRunResponse as typeof PauseRunResponse,
+      responseStream: false,
+      options: {},
+    },
+    resume: {
+      name: "Resume",
+      requestType: ResumeRunRequest as typeof ResumeRunRequest,
+      requestStream: false,
+      responseType: ResumeRunResponse as typeof ResumeRunResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Stops the steps, and then runs the `finally` steps. A second call stops these too. */
+    cancel: {
+      name: "Cancel",
+      requestType: CancelRunRequest as typeof CancelRunRequest,
+      requestStream: false,
+      responseType: CancelRunResponse as typeof CancelRunResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Tells a run something that one of its steps waits for, now or later. */
+    signal: {
+      name: "Signal",
+      requestType: SignalRunRequest as typeof SignalRunRequest,
+      requestStream: false,
+      responseType: SignalRunResponse as typeof SignalRunResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Runs failed and cancelled steps again, and those behind them. */
+    retry: {
+      name: "Retry",
+      requestType: RetryRunRequest as typeof RetryRunRequest,
+      requestStream: false,
+      responseType: RetryRunResponse as typeof RetryRunResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Begins a run anew, whatever its state is. */
+    restart: {
+      name: "Restart",
+      requestType: RestartRunRequest as typeof RestartRunRequest,
+      requestStream: false,
+      responseType: RestartRunResponse as typeof RestartRunResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Runs a step and all that follow it again. */
+    rerun: {
+      name: "Rerun",
+      requestType: RerunStepRequest as typeof RerunStepRequest,
+      requestStream: false,
+      responseType: RerunStepResponse as typeof RerunStepResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Goes on as if a step had succeeded without an output. */
+    skip: {
+      name: "Skip",
+      requestType: SkipStepRequest as typeof SkipStepRequest,
+      requestStream: false,
+      responseType: SkipStepResponse as typeof SkipStepResponse,
+      responseStream: false,
+      options: {},
+    },
+  },
+} as const;
 
 export type RunServiceService = typeof RunServiceService;
 export const RunServiceService = {
@@ -3866,7 +4038,7 @@ export const RunServiceClient = makeGenericClientConstructor(RunServiceService, 
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | undefined;
 
-export type DeepPartial<T> = T extends Builtin ? T
+type DeepPartial<T> = T extends Builtin ? T
   : T extends globalThis.Array<infer U> ? globalThis.Array<DeepPartial<U>>
   : T extends ReadonlyArray<infer U> ? ReadonlyArray<DeepPartial<U>>
   : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
@@ -3874,7 +4046,7 @@ export type DeepPartial<T> = T extends Builtin ? T
   : Partial<T>;
 
 type KeysOfUnion<T> = T extends T ? keyof T : never;
-export type Exact<P, I> = P extends Builtin ? P
+type Exact<P, I> = P extends Builtin ? P
   :
     & P
     & { [K in keyof P as Extract<K, keyof I>]: Exact<P[K], I[K & keyof I]> }
@@ -3903,7 +4075,7 @@ function longToNumber(int64: { toString(): string }): number {
   return num;
 }
 
-export interface MessageFns<T> {
+interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
   decode(input: BinaryReader | Uint8Array, length?: number): T;
   create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
