@@ -80,7 +80,7 @@ export function openServices(connection: Connection, parseJson?: ParseJson): Ser
 
 /** A client is only a channel: it can call the methods of any service. */
 function stubsOf(client: Client): Stubs {
-  const stub = (method: MethodDefinition<never, unknown>): unknown => {
+  const stub = (method: AnyMethod): unknown => {
     const { path, requestSerialize, responseDeserialize } = method;
     const call: (...parameters: never[]) => unknown = method.responseStream
       ? client.makeServerStreamRequest.bind(client)
@@ -97,4 +97,5 @@ function stubsOf(client: Client): Stubs {
   return Object.fromEntries(stubs) as Stubs;
 }
 
-type Methods = Readonly<Record<string, MethodDefinition<never, unknown>>>;
+type AnyMethod = Omit<MethodDefinition<never, unknown>, "requestDeserialize" | "responseSerialize">;
+type Methods = Readonly<Record<string, AnyMethod>>;
