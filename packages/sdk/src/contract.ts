@@ -6,6 +6,8 @@
 export { TextReader } from "./text-reader.ts";
 // The wording of refused values, for what a server's commands check themselves.
 export { issueText } from "./issue-text.ts";
+// Servers redact secrets by the same rules as workers.
+export { redactJson, Redactor, SHORT_SECRET_CHARACTERS_MAX } from "./redactor.ts";
 export * from "./gen/baton/v1/access.ts";
 export * from "./gen/baton/v1/admin.ts";
 export * from "./gen/baton/v1/channel.ts";

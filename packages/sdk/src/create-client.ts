@@ -18,6 +18,7 @@ import type { EnqueueOptions } from "./enqueue-options.ts";
 import { BatonError, hasItemCode } from "./errors.ts";
 import { toWireFilter } from "./filter.ts";
 import {
+  isJson,
   toErrorGroups,
   toJob,
   toJobCounts,
@@ -47,6 +48,7 @@ import { checkOptionNames, optionNames } from "./option-names.ts";
 import { makeCalendars, makeSchedules } from "./schedules.ts";
 import { makeJobLimits } from "./job-limits.ts";
 import { makeHolds, toExplanation, type ExplainedKind, type Explanation } from "./holds.ts";
+import { redactJson, Redactor, type RedactedValue } from "./redactor.ts";
 import { makeSecrets } from "./secrets.ts";
 import { openServices } from "./services.ts";
 import type { Calls, Services } from "./services.ts";
@@ -197,12 +199,24 @@ export class BatonClient implements Client {
     return toExplanation(await this.#ask(this.#services.holds.explain, { kind, name }));
   }
 
-  async enqueue<Output>(
+  enqueue<Output>(
     task: Task | string,
     input?: unknown,
     options?: EnqueueOptions,
   ): Promise<JobHandle<Output>> {
-    const spec = await toJobSpec({ task, input, options });
+    return this.enqueueChild({ task, input, options });
+  }
+
+  /** Submits a job whose input gets references in place of these values, after its schema has checked it. */
+  async enqueueChild<Output>(
+    request: JobRequest,
+    secrets: readonly RedactedValue[] = [],
+  ): Promise<JobHandle<Output>> {
+    const { task, options } = request;
+    const spec = await toJobSpec(request);
+    if (secrets.length > 0 && isJson(options?.inputContentType)) {
+      spec.input = Buffer.from(redactJson(String(spec.input), new Redactor(secrets).input));
+    }
     const submit = () => submitJob(this.#services, spec, this.#once);
     const submitted = await this.#withDefinitions([task], submit);
     if (submitted.warning !== undefined) this.#warnings.tell(submitted.warning);

@@ -124,7 +124,7 @@ class RecordingContext extends AttemptContext implements TestContext {
       log: (_attempt, level, message, fields) => {
         this.logs.push({ level, message, ...(fields !== undefined && { fields }) });
       },
-      enqueue: async (task, input, options) => {
+      enqueue: async (_attempt, task, input, options) => {
         const name = typeof task === "string" ? task : task.name;
         this.enqueued.push({ task: name, input, options });
         return new SubmittedJob<never>(NO_SERVER, {

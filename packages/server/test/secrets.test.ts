@@ -5,9 +5,11 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { before, describe, it } from "node:test";
 
-import { createClient, createWorker, Fatal, task, type Client } from "@baton/sdk";
+import { createClient, createWorker, Fatal, task, type Client, type Task } from "@baton/sdk";
+import { builtInTasks } from "@baton/tasks";
 import pg from "pg";
 import { pino } from "pino";
+import { z } from "zod";
 
 import { readConfig } from "../src/config.ts";
 import { startServer, type RunningServer } from "../src/main.ts";
@@ -64,10 +66,7 @@ describe("a secret", () => {
         return { token: input.token };
       },
     });
-    const address = `127.0.0.1:${server.grpcPort}`;
-    const worker = createWorker({ address, tasks: [talk], logger });
-    await worker.start();
-    cleanup.after(() => worker.stop());
+    await aWorker(talk);
   };
 
   it("reaches the handler, and is found in nothing that is stored, logged or answered", async () => {
@@ -99,6 +98,62 @@ describe("a secret", () => {
         assert.equal(text.includes(form), false, `${form} is in ${text.slice(0, 2_000)}`);
       }
     }
+  });
+
+  const aWorker = async (...tasks: readonly Task[]): Promise<void> => {
+    const worker = createWorker({ address: `127.0.0.1:${server.grpcPort}`, tasks, logger });
+    await worker.start();
+    cleanup.after(() => worker.stop());
+  };
+
+  it("that is short leaves numbers and longer words of a result alone", async () => {
+    const result = { total: 148_215, invoice: "INV-2026-48210", amount: "4821.50" };
+    await client.secrets.set("pin", "4821");
+    await aWorker(task({ name: "pay", run: (pin: string) => ({ ...result, pin }) }));
+
+    const job = await client.enqueue("pay", "${secret.pin}");
+
+    assert.deepEqual(await job.result(), { ...result, pin: "${secret.pin}" });
+  });
+
+  it("reaches a child job as a reference, although only its value fits the schema", async () => {
+    const key = "sk_live_mandarin_0123456789";
+    await client.secrets.set("key", key);
+    const input = z.object({ key: z.string().regex(/^sk_/), cents: z.number() });
+    const child = task({ name: "child", input, run: (given) => given.key === key });
+    const parent = task({
+      name: "parent",
+      maxAttempts: 1,
+      run: async (given: string, ctx) =>
+        (await ctx.enqueue(child, { key: given, cents: 5 })).result(),
+    });
+    await aWorker(parent, child);
+
+    const job = await client.enqueue(parent, "${secret.key}");
+
+    assert.equal(await job.result(), true);
+    assert.doesNotMatch(await everythingStored(connection), /mandarin/);
+    await assert.rejects(client.enqueue("child", { key: "${secret.key}", cents: "5" }), {
+      code: "invalid_input",
+      message: /input\.cents must be a number/,
+    });
+  });
+
+  it("is not stored or logged in part when an input check or a built-in task cuts it", async () => {
+    await client.secrets.set("long", `clementine "${"0123456789 ".repeat(20)}" bergamot`);
+    const input = z.string().transform(Number).pipe(z.number());
+    await aWorker(task({ name: "strict", input, run: () => null }), ...builtInTasks());
+    const reference = "${secret.long}";
+
+    const jobs = await client.enqueueMany([
+      { task: "strict", input: reference },
+      { task: "jq", input: { filter: ".k + 1", input: { k: reference } } },
+      { task: "http", input: { url: `ftp://localhost/?key=${reference}` } },
+    ]);
+
+    for (const job of jobs) await assert.rejects(job.result(), /\$\{secret\.long\}/);
+    assert.doesNotMatch(await everythingStored(connection), /clementine|bergamot/);
+    assert.doesNotMatch(lines.join(""), /clementine|bergamot/);
   });
 
   it("fails an attempt with a clear error when it does not exist", async () => {

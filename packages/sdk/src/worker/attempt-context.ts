@@ -18,6 +18,7 @@ import type { Attempt } from "./attempt.ts";
 /** Where a handler's reports and submissions go. */
 export interface ReportSink {
   readonly enqueue: (
+    attempt: Attempt,
     task: NextTask<never, unknown> | string,
     input: unknown,
     options: EnqueueOptions,
@@ -81,7 +82,11 @@ export class AttemptContext implements HandlerContext {
       { keepTags = false, ...options }: NextOptions = {},
     ) => {
       const allTags = keepTags ? [...new Set([...tags, ...(options.tags ?? [])])] : options.tags;
-      return this.#sink.enqueue(task, input, { priority, ...options, tags: allTags });
+      return this.#sink.enqueue(this.#attempt, task, input, {
+        priority,
+        ...options,
+        tags: allTags,
+      });
     };
   }
 

@@ -12,6 +12,7 @@ import {
   OUTCOMES_WAITING_MAX,
   RESULT_BYTES_MAX_DEFAULT,
 } from "../limits.ts";
+import { Redactor } from "../redactor.ts";
 import { startHandlerSpan } from "../tracing.ts";
 import { Attempt } from "./attempt.ts";
 import type { StopReason } from "./attempt.ts";
@@ -23,7 +24,6 @@ import type { Clock } from "./clock.ts";
 import { execute } from "./execute.ts";
 import type { Settlement } from "./execute.ts";
 import type { FailureLog } from "./failure-log.ts";
-import { hideSecrets } from "./hide-secrets.ts";
 import { messageOf } from "./job-error.ts";
 import type { WorkerSettings } from "./options.ts";
 import type { Outbox } from "./outbox.ts";
@@ -246,7 +246,8 @@ export class Attempts {
       stopReason: attempt.stopReason,
       resultBytesMax: this.#resultBytesMax,
     });
-    const ending = secrets === undefined ? told : hideSecrets(told, secrets.secrets);
+    const ending =
+      secrets === undefined ? told : withoutSecrets(told, new Redactor(secrets.secrets));
     this.#freeSlots(attempt);
     this.#report(attempt, ending);
     if (ending.kind !== "succeeded") this.#options.failures.add(attempt.job, ending);
@@ -326,6 +327,11 @@ export class Attempts {
     attempt.end("reported");
     onChange();
   }
+}
+
+/** Redacts the error, which the worker logs itself. The server redacts results. */
+function withoutSecrets(ending: Ending, redactor: Redactor): Ending {
+  return "error" in ending ? { ...ending, error: redactor.error(ending.error) } : ending;
 }
 
 /** Servers of older versions say nothing of slots. */

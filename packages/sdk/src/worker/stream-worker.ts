@@ -33,6 +33,7 @@ import { isServiceError, toBatonError } from "../rpc-error.ts";
 import { shown } from "../shown.ts";
 import { isTask } from "../task.ts";
 import { SDK } from "../version.ts";
+import type { Attempt } from "./attempt.ts";
 import { Attempts } from "./attempts.ts";
 import type { Clock } from "./clock.ts";
 import { FailureLog } from "./failure-log.ts";
@@ -116,7 +117,7 @@ class StreamWorker implements Worker {
           this.#logs.add(attempt, level, message, fields);
           this.#planFlush();
         },
-        enqueue: (next, input, options) => this.#enqueue(next, input, options),
+        enqueue: (...given) => this.#enqueue(...given),
       },
       hasLease: () => !this.#lease.isOver(environment.clock.now()),
       onChange: () => this.#planFlush(),
@@ -426,6 +427,7 @@ class StreamWorker implements Worker {
 
   /** Its own connection: the worker's carries one stream. Made for the first handler that submits. */
   async #enqueue(
+    { job }: Attempt,
     next: NextTask<never, unknown> | string,
     input: unknown,
     options: EnqueueOptions,
@@ -433,7 +435,7 @@ class StreamWorker implements Worker {
     const { connectionOptions, logger } = this.#settings;
     this.#client ??= new BatonClient({ ...connectionOptions, logger });
     if (typeof next === "string" || isTask(next)) {
-      return this.#client.enqueue<never>(next, input, options);
+      return this.#client.enqueueChild<never>({ task: next, input, options }, job.secrets?.secrets);
     }
     throw new BatonError(
       "invalid_argument",

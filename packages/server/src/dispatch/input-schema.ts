@@ -1,9 +1,10 @@
 /** One JSON Schema, compiled: what it says of an input. Nothing here limits time; see input-check.ts. */
-import { Ajv2020 } from "ajv/dist/2020.js";
+import { Ajv2020, type ErrorObject, type Options, type ValidateFunction } from "ajv/dist/2020.js";
 
 import { readJson } from "../domain/exact-json.ts";
 import { partAt, withDefaults } from "../domain/schema-defaults.ts";
 import { faultPath, faultText, mainFault } from "../domain/schema-fault.ts";
+import { secretNames } from "../domain/secret-text.ts";
 
 /** Characters of a schema that is used; compiling so many takes about 0.4 s. */
 const SCHEMA_CHARACTERS_MAX = 64 * 1024;
@@ -14,7 +15,7 @@ export interface SchemaInput {
   /** JSON text, as is `input`. */
   readonly schema: string;
   readonly input: string;
-  /** Size limit of the input with the schema's defaults. Absent: defaults are not filled in. */
+  /** Size limit of the input with the schema's defaults. Absent for jobs, which get no defaults. */
   readonly filledBytesMax?: number | undefined;
 }
 
@@ -62,8 +63,7 @@ function compile(text: string): InputSchema {
       return new RegExp(source);
     }
   };
-  // One for each schema: what one says of itself, such as its $id, is nothing to the others.
-  const ajv = new Ajv2020({
+  const options: Options = {
     strict: false,
     // Formats have many readings, and the worker's own counts.
     validateFormats: false,
@@ -77,12 +77,22 @@ function compile(text: string): InputSchema {
     // As validators of workers do it: 0.3 is a multiple of 0.1.
     multipleOfPrecision: 9,
     code: { regExp: Object.assign(toRegExp, { code: "toRegExp" }) },
-  });
+  };
+  // One for each schema: what one says of itself, such as its $id, is nothing to the others.
+  const ajv = new Ajv2020(options);
   const validate = ajv.addSchema(schema, ROOT).compile(schema);
   // A schema that only refers to itself fills the stack.
   validate(null);
-  const judge = (input: string): Verdict => {
-    const fault = validate(JSON.parse(input)) ? undefined : mainFault(validate.errors ?? []);
+  let validateAll: ValidateFunction | undefined;
+  const faultsOf = (value: unknown, isJob: boolean): readonly ErrorObject[] => {
+    const faults = validate(value) ? [] : (validate.errors ?? []);
+    if (!isJob || !faults.some(needsSecret)) return faults;
+    validateAll ??= new Ajv2020({ ...options, allErrors: true }).compile(schema);
+    validateAll(value);
+    return (validateAll.errors ?? []).filter((fault) => !needsSecret(fault));
+  };
+  const judge = (input: string, isJob = false): Verdict => {
+    const fault = mainFault(faultsOf(JSON.parse(input), isJob));
     if (fault === undefined) return FITS;
     const field = faultPath(fault, "input");
     return { kind: "unfit", field, message: faultText(fault, field) };
@@ -107,7 +117,7 @@ function compile(text: string): InputSchema {
   };
   const check = ({ input, filledBytesMax }: SchemaInput): Verdict => {
     try {
-      const verdict = judge(input);
+      const verdict = judge(input, filledBytesMax === undefined);
       if (exact === undefined || filledBytesMax === undefined) return verdict;
       const filled = fill(input, filledBytesMax);
       if (filled === input) return verdict;
@@ -122,6 +132,11 @@ function compile(text: string): InputSchema {
   // Defaults in alternatives compile parts of the schema.
   needsTimeLimit ||= exact !== undefined && /"(?:anyOf|oneOf|if)"/.test(text);
   return { cost: needsTimeLimit ? Infinity : partCountOf(schema), check };
+}
+
+/** Whether a fault depends on the value of a secret, which only the job's worker can check. */
+function needsSecret({ keyword, data }: ErrorObject): boolean {
+  return keyword !== "type" && typeof data === "string" && secretNames(data).length > 0;
 }
 
 const ROOT = "baton:input";

@@ -2,14 +2,10 @@
  * Stands between a worker's session and its stream: fills secrets into inputs on their way down, and takes their values out
  * of what the worker says. So they are never stored, in whatever a handler returns, throws or logs.
  */
+import { redactJson, Redactor } from "@baton/sdk/contract";
+
 import type { AttemptRef, JobError } from "../domain/job.ts";
-import {
-  fillSecrets,
-  mayNameSecrets,
-  redactSecrets,
-  secretNames,
-  type GivenSecret,
-} from "../domain/secret-text.ts";
+import { fillSecrets, mayNameSecrets, secretNames } from "../domain/secret-text.ts";
 import { AppError } from "../errors.ts";
 import type { NewLogLine } from "../store/job-notes.ts";
 import type { AttemptOutcome } from "./outcomes.ts";
@@ -25,7 +21,7 @@ export interface WorkerSecretsOptions {
 
 interface Given {
   readonly attempt: number;
-  readonly secrets: readonly GivenSecret[];
+  readonly redactor: Redactor;
 }
 
 export class WorkerSecrets implements WorkerSink {
@@ -90,7 +86,7 @@ export class WorkerSecrets implements WorkerSink {
         const value = values.get(name);
         return value === undefined ? [] : [{ name, value }];
       });
-      this.#given.set(jobId, { attempt, secrets });
+      this.#given.set(jobId, { attempt, redactor: new Redactor(secrets) });
     }
   }
 
@@ -104,18 +100,14 @@ export class WorkerSecrets implements WorkerSink {
   outcomes(outcomes: readonly AttemptOutcome[]): readonly AttemptOutcome[] {
     if (this.#given.size === 0) return outcomes;
     return outcomes.map((outcome) => {
-      const redact = this.#redactorOf(outcome);
-      if (redact === undefined) return outcome;
+      const redactor = this.#redactorOf(outcome);
+      if (redactor === undefined) return outcome;
       this.#given.delete(outcome.jobId);
       const { result, error } = outcome;
       return {
         ...outcome,
-        result: result && redact(result),
-        error: error && {
-          code: redact(error.code),
-          message: redact(error.message),
-          ...(error.stack !== undefined && { stack: redact(error.stack) }),
-        },
+        result: result && redactJson(result, redactor.data),
+        error: error && redactor.error(error),
       };
     });
   }
@@ -125,24 +117,29 @@ export class WorkerSecrets implements WorkerSink {
   ): readonly Report[] {
     if (this.#given.size === 0) return reports;
     return reports.map((report) => {
-      const redact = this.#redactorOf(report);
-      return redact && report.value ? { ...report, value: redact(report.value) } : report;
+      const redact = this.#redactorOf(report)?.data;
+      return redact && report.value
+        ? { ...report, value: redactJson(report.value, redact) }
+        : report;
     });
   }
 
   logs(lines: readonly NewLogLine[]): readonly NewLogLine[] {
     if (this.#given.size === 0) return lines;
     return lines.map((line) => {
-      const redact = this.#redactorOf(line);
+      const redact = this.#redactorOf(line)?.message;
       if (redact === undefined) return line;
-      return { ...line, message: redact(line.message), fields: line.fields && redact(line.fields) };
+      return {
+        ...line,
+        message: redact(line.message),
+        fields: line.fields && redactJson(line.fields, redact),
+      };
     });
   }
 
-  #redactorOf({ jobId, attempt }: AttemptRef): ((text: string) => string) | undefined {
+  #redactorOf({ jobId, attempt }: AttemptRef): Redactor | undefined {
     const given = this.#given.get(jobId);
-    if (given?.attempt !== attempt) return undefined;
-    return (text) => redactSecrets(text, given.secrets);
+    return given?.attempt === attempt ? given.redactor : undefined;
   }
 
   async #fill(jobs: readonly JobDelivery[]): Promise<void> {
@@ -164,7 +161,7 @@ export class WorkerSecrets implements WorkerSink {
       const filled = fillSecrets(job.input, values);
       switch (filled.kind) {
         case "filled":
-          this.#given.set(jobId, { attempt, secrets: filled.given });
+          this.#given.set(jobId, { attempt, redactor: new Redactor(filled.given) });
           ready.push({ ...job, input: filled.input, secrets: filled.given });
           break;
         case "missing":

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
 import { SECRET_INPUT_CHARACTERS_MAX } from "./limits.ts";
-import { fillSecrets, mayNameSecrets, redactSecrets, secretNames } from "./secret-text.ts";
+import { fillSecrets, mayNameSecrets, secretNames } from "./secret-text.ts";
 
 describe("fillSecrets", () => {
   it("puts values into JSON strings, whatever they contain", () => {
@@ -56,20 +56,6 @@ describe("fillSecrets", () => {
     );
 
     assert.deepEqual(filled, { kind: "too_large" });
-  });
-});
-
-describe("redactSecrets", () => {
-  it("puts names in place of values, in plain text and in JSON", () => {
-    const given = [
-      { name: "short", value: "pass" },
-      { name: "long", value: 'pass"word' },
-    ];
-
-    assert.equal(
-      redactSecrets(`pass pass"word ${JSON.stringify('pass"word')}`, given),
-      '${secret.short} ${secret.long} "${secret.long}"',
-    );
   });
 });
 

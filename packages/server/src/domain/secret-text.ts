@@ -1,4 +1,4 @@
-/** References to secrets in a job's input, `${secret.name}`, and their values in what its worker says. */
+/** References to secrets in a job's input, `${secret.name}`. */
 import { readJson } from "./exact-json.ts";
 import { SECRET_INPUT_CHARACTERS_MAX } from "./limits.ts";
 
@@ -71,18 +71,6 @@ export function fillSecrets(input: string, values: ReadonlyMap<string, string>):
     ),
     given: Array.from(given, ([name, value]) => ({ name, value })),
   };
-}
-
-/** The text with names in place of values, as plain text and as inside of JSON. The longest value goes first. */
-export function redactSecrets(text: string, given: readonly GivenSecret[]): string {
-  let redacted = text;
-  for (const { name, value } of given.toSorted((a, b) => b.value.length - a.value.length)) {
-    const reference = `${SECRET_BEGIN}${name}}`;
-    redacted = redacted.replaceAll(value, () => reference);
-    const escaped = inJson(value);
-    if (escaped !== value) redacted = redacted.replaceAll(escaped, () => reference);
-  }
-  return redacted;
 }
 
 /** As it stands between the quotes of a JSON string. */

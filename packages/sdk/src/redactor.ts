@@ -1,0 +1,218 @@
+/**
+ * Replaces the values of secrets by their references. Workers and servers use the same rules, which differ by the harm that a
+ * wrong match does: in a message it costs a word, in data it changes what programs compute.
+ */
+
+/** A value that must not be stored. */
+export interface RedactedValue {
+  readonly name: string;
+  readonly value: string;
+  /** What replaces it. @default `${secret.name}` */
+  readonly reference?: string | undefined;
+}
+
+/** Shorter values occur in other text by chance, so they match only as whole words. */
+export const SHORT_SECRET_CHARACTERS_MAX = 7;
+/** A part of this length counts as the secret in a message. Longer than `https://`, which many secrets begin with. */
+const FRAGMENT_CHARACTERS = 10;
+/** Bounds the memory of an attempt with many large secrets. Whole values are found beyond it, too. */
+const FRAGMENTS_MAX = 200_000;
+
+interface Pattern {
+  readonly text: string;
+  readonly reference: string;
+  readonly isWord: boolean;
+}
+
+interface Match {
+  readonly start: number;
+  end: number;
+  reference: string;
+}
+
+export class Redactor {
+  readonly #plain: readonly Pattern[];
+  #encoded: readonly Pattern[] | undefined;
+  #fragments: ReadonlyMap<string, string> | undefined;
+
+  constructor(secrets: readonly RedactedValue[]) {
+    this.#plain = secrets
+      .filter(({ value }) => value !== "")
+      .map(({ name, value, reference = `\${secret.${name}}` }) => ({
+        text: value,
+        reference,
+        isWord: value.length <= SHORT_SECRET_CHARACTERS_MAX,
+      }));
+  }
+
+  /** Redacts an error or a log line: values, their encodings, and what is left of either after a cut. */
+  readonly message = (text: string): string => {
+    this.#encoded ??= this.#plain.flatMap(encodings);
+    this.#fragments ??= fragmentsOf([...this.#encoded, ...this.#plain.flatMap(insideBase64)]);
+    const matches = find(text, this.#encoded, WORD);
+    for (let start = 0; start + FRAGMENT_CHARACTERS <= text.length; start += 1) {
+      const end = start + FRAGMENT_CHARACTERS;
+      const reference = this.#fragments.get(text.slice(start, end));
+      if (reference !== undefined) matches.push({ start, end, reference });
+    }
+    return replace(text, matches, "merge");
+  };
+
+  /** Redacts a string that programs read: only whole values and their encodings. */
+  readonly data = (text: string): string => {
+    this.#encoded ??= this.#plain.flatMap(encodings);
+    return replace(text, find(text, this.#encoded, COMPOUND_WORD), "merge");
+  };
+
+  /** Redacts a string of a job's input, so that its worker gets the same string back. */
+  readonly input = (text: string): string => {
+    // A dollar sign would escape the reference behind it.
+    const matches = find(text, this.#plain, COMPOUND_WORD).filter(
+      ({ start }) => text[start - 1] !== "$",
+    );
+    return replace(text, matches, "skip");
+  };
+
+  error<Fields extends { code: string; message: string; stack?: string | undefined }>(
+    error: Fields,
+  ): Fields {
+    const { code, message, stack } = error;
+    return {
+      ...error,
+      code: this.data(code),
+      message: this.message(message),
+      ...(stack !== undefined && { stack: this.message(stack) }),
+    };
+  }
+}
+
+/** Redacts the strings and keys of a JSON text. All else stays as it is written, so numbers keep their digits. */
+export function redactJson(json: string, redact: (text: string) => string): string {
+  let redacted = "";
+  let done = 0;
+  let start: number | undefined;
+  for (const { 0: token, index } of json.matchAll(/\\.|"/g)) {
+    if (token !== '"') continue;
+    if (start === undefined) {
+      start = index;
+      continue;
+    }
+    const text = decodeString(json.slice(start, index + 1));
+    const changed = redact(text);
+    if (changed !== text) {
+      redacted += json.slice(done, start) + JSON.stringify(changed);
+      done = index + 1;
+    }
+    start = undefined;
+  }
+  return redacted + json.slice(done);
+}
+
+function decodeString(literal: string): string {
+  try {
+    return literal.includes("\\") ? String(JSON.parse(literal)) : literal.slice(1, -1);
+  } catch {
+    // Workers written by hand can send anything.
+    return literal;
+  }
+}
+
+/** Matches at an index that is next to a letter or digit of the same word. */
+const WORD = { before: /(?<=[\p{L}\p{N}])/uy, after: /(?=[\p{L}\p{N}])/uy };
+/** The same for words such as `INV-4821` and `4821.50`. */
+const COMPOUND_WORD = {
+  before: /(?<=[\p{L}\p{N}][-._]?|\d,)/uy,
+  after: /(?=[-._]?[\p{L}\p{N}]|,\d)/uy,
+};
+
+function find(text: string, patterns: readonly Pattern[], word: typeof WORD): Match[] {
+  const matches: Match[] = [];
+  for (const { text: sought, reference, isWord } of patterns) {
+    for (let start = text.indexOf(sought); start >= 0;) {
+      const end = start + sought.length;
+      word.before.lastIndex = start;
+      word.after.lastIndex = end;
+      const isMatch = !isWord || !(word.before.test(text) || word.after.test(text));
+      if (isMatch) matches.push({ start, end, reference });
+      start = text.indexOf(sought, isMatch ? end : start + 1);
+    }
+  }
+  return matches;
+}
+
+const REFERENCE = /\$\{secret\.[^{}"\\\s]+\}/g;
+
+/** @param overlap what becomes of a match that begins inside the one before */
+function replace(text: string, matches: Match[], overlap: "merge" | "skip"): string {
+  if (matches.length === 0) return text;
+  // References stay as they are: a text is redacted by its worker, and again by the server.
+  const references = Array.from(text.matchAll(REFERENCE), ({ 0: reference, index: start }) => ({
+    start,
+    end: start + reference.length,
+    reference,
+  }));
+  const kept: Match[] = [];
+  for (const match of [...references, ...matches].sort(
+    (a, b) => a.start - b.start || b.end - a.end,
+  )) {
+    const last = kept.at(-1);
+    if (last === undefined || match.start >= last.end) kept.push(match);
+    else if (overlap === "merge" && match.end > last.end) {
+      last.end = match.end;
+      last.reference = match.reference;
+    }
+  }
+  const parts = kept.map(
+    ({ start, reference }, index) => text.slice(kept[index - 1]?.end ?? 0, start) + reference,
+  );
+  return parts.join("") + text.slice(kept.at(-1)?.end);
+}
+
+/** A value as it is, and as it is written in JSON, in the parts of a URL, and in Base64. */
+function encodings(pattern: Pattern): readonly Pattern[] {
+  const { text } = pattern;
+  const inJson = JSON.stringify(text).slice(1, -1);
+  const inForm = new URLSearchParams({ "": text }).toString().slice(1);
+  const inUrl = (start: string): string => new URL(`${start}${text}-`).href.slice(start.length, -1);
+  const bytes = Buffer.from(text);
+  const texts = new Set([
+    text,
+    text.trim(),
+    inJson,
+    JSON.stringify(inJson).slice(1, -1),
+    inForm,
+    ...[encodeURIComponent, encodeURI].map((encode) => encode(String(bytes))),
+    ...["http://host/-", "http://host/?", "http://host/#"].map(inUrl),
+    URL.canParse(text) ? new URL(text).href : text,
+  ]);
+  return [
+    // URLs drop line breaks and `..`, which can leave next to nothing.
+    ...[...texts]
+      .filter(({ length }) => length >= Math.min(text.length, FRAGMENT_CHARACTERS))
+      .map((encoded) => ({ ...pattern, text: encoded })),
+    // As words only: a file in Base64 must stay readable.
+    ...[bytes.toString("base64"), bytes.toString("base64url")].map((encoded) => ({
+      ...pattern,
+      text: encoded,
+      isWord: true,
+    })),
+  ];
+}
+
+/** A value in Base64 behind one or two other bytes, as in HTTP Basic authentication. */
+function insideBase64(pattern: Pattern): readonly Pattern[] {
+  const bytes = Buffer.from(pattern.text);
+  return [1, 2].map((offset) => ({ ...pattern, text: bytes.toString("base64", offset) }));
+}
+
+/** References by fragment. */
+function fragmentsOf(patterns: readonly Pattern[]): ReadonlyMap<string, string> {
+  const fragments = new Map<string, string>();
+  for (const { text, reference } of patterns) {
+    const end = Math.min(text.length, FRAGMENTS_MAX - fragments.size);
+    for (let start = 0; start + FRAGMENT_CHARACTERS <= end; start += 1) {
+      fragments.set(text.slice(start, start + FRAGMENT_CHARACTERS), reference);
+    }
+  }
+  return fragments;
+}
