@@ -14,6 +14,7 @@ import {
   CALLS_PER_SECOND_MAX,
   CLOCK_DIFFERENCE_MS_MAX,
   IDEMPOTENCY_MS_DEFAULT,
+  IDENTITIES_PER_ADDRESS,
   PAYLOAD_BYTES_MAX_DEFAULT,
   RETENTION_DAYS_MAX,
   RETENTION_DEAD_DAYS_DEFAULT,
@@ -21,7 +22,7 @@ import {
   TIMEOUT_MS_MAX,
 } from "./domain/limits.ts";
 import type { ClaimRules, SingleSignOnConfig, TokenRules } from "./domain/access.ts";
-import type { CallLimit } from "./domain/token-bucket.ts";
+import type { CallLimits } from "./domain/token-bucket.ts";
 import { SCHEDULING_POLICIES, type SchedulingPolicy } from "./domain/scheduling-policy.ts";
 import { readSecretKeys } from "./domain/sealed-secret.ts";
 import { nearestName } from "./domain/schedule/nearest-name.ts";
@@ -200,6 +201,16 @@ const SETTINGS = {
     description: "OIDC client secret. Public clients have none.",
     isSecret: true,
   }),
+  BATON_OIDC_CLIENT_AUTH: z
+    .enum(["client_secret_basic", "client_secret_post"])
+    .optional()
+    .describe(
+      "How the client secret is sent: client_secret_basic or client_secret_post. Default: client_secret_post if the provider's discovery document lists it.",
+    ),
+  BATON_OIDC_SCOPES: z
+    .string()
+    .default("openid profile email")
+    .describe("OIDC scopes to request, separated by spaces or commas. openid is always requested."),
   BATON_PUBLIC_URL: z
     .url({ protocol: /^https?$/ })
     .transform((url) => (url.endsWith("/") ? url : `${url}/`))
@@ -256,7 +267,7 @@ const SETTINGS = {
   BATON_CALLS_PER_SECOND: whole(0, CALLS_PER_SECOND_MAX)
     .optional()
     .meta({
-      description: `API rate limit per identity and per address on this server, in calls per second. 0: no limit. Default: ${CALLS_PER_SECOND_DEFAULT}, and no limit for local clients.`,
+      description: `API rate limit per identity on this server, in calls per second. 0: no limit. Default: ${CALLS_PER_SECOND_DEFAULT}, and no limit for local clients.`,
       otherKeys: ["security.rate_limit.requests_per_sec"],
       isReloadable: true,
     }),
@@ -265,6 +276,12 @@ const SETTINGS = {
     .meta({
       description: "Burst size of the API rate limit. Default: twice BATON_CALLS_PER_SECOND.",
       otherKeys: ["security.rate_limit.burst"],
+      isReloadable: true,
+    }),
+  BATON_ADDRESS_CALLS_PER_SECOND: whole(0, CALLS_PER_SECOND_MAX)
+    .optional()
+    .meta({
+      description: `API rate limit for all identities at one address, such as a proxy, with a burst of twice that. 0: no limit. Default: ${IDENTITIES_PER_ADDRESS} times the limit per identity.`,
       isReloadable: true,
     }),
   BATON_SECRETS_KEY: z
@@ -463,8 +480,7 @@ export interface Config {
   readonly tls: TlsFiles | undefined;
   /** Keys that encrypt secrets, as text, or the file with them. */
   readonly secrets: { readonly keys: string | undefined; readonly keyFile: string | undefined };
-  /** Absent: callers may call as often as they want. */
-  readonly callLimit: CallLimit | undefined;
+  readonly callLimit: CallLimits;
   readonly httpPort: number;
   readonly grpcPort: number;
   /** Absent: the usual one, or a free one. */
@@ -650,6 +666,8 @@ function accessOf(settings: Values): AccessConfig | undefined {
             issuer: settings.BATON_OIDC_ISSUER,
             clientId: settings.BATON_OIDC_CLIENT_ID,
             clientSecret: settings.BATON_OIDC_CLIENT_SECRET,
+            clientAuth: settings.BATON_OIDC_CLIENT_AUTH,
+            scopes: settings.BATON_OIDC_SCOPES.match(/[^\s,]+/g) ?? [],
           },
   };
 }
@@ -699,11 +717,20 @@ function refuseOpenHost(settings: Values): void {
   );
 }
 
-function callLimitOf(settings: Values): CallLimit | undefined {
-  const { BATON_CALLS_PER_SECOND: given, BATON_CALLS_BURST: burst } = settings;
+function callLimitOf(settings: Values): CallLimits {
+  const { BATON_CALLS_PER_SECOND: given, BATON_ADDRESS_CALLS_PER_SECOND: ofAddress } = settings;
   const perSecond = given ?? CALLS_PER_SECOND_DEFAULT;
-  if (perSecond === 0) return undefined;
-  return { perSecond, burst: burst ?? 2 * perSecond, includesLoopback: given !== undefined };
+  const burst = settings.BATON_CALLS_BURST ?? 2 * perSecond;
+  const includesLoopback = given !== undefined;
+  const times = IDENTITIES_PER_ADDRESS;
+  const address =
+    ofAddress === undefined
+      ? { perSecond: times * perSecond, burst: times * burst, includesLoopback }
+      : { perSecond: ofAddress, burst: 2 * ofAddress, includesLoopback: true };
+  return {
+    identity: perSecond === 0 ? undefined : { perSecond, burst, includesLoopback },
+    address: address.perSecond === 0 ? undefined : address,
+  };
 }
 
 /** @throws AppError invalid_config: a part of the files is missing */

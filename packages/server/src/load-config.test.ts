@@ -119,7 +119,10 @@ describe("loadConfig", () => {
       ["staging-1", 8082, "info"],
     );
     assert.equal(config.attemptTimeoutMs, 300_000);
-    assert.deepEqual(config.callLimit, { perSecond: 50, burst: 25, includesLoopback: true });
+    assert.deepEqual(config.callLimit, {
+      identity: { perSecond: 50, burst: 25, includesLoopback: true },
+      address: { perSecond: 500, burst: 250, includesLoopback: true },
+    });
     assert.equal(warnings.length, 1);
     assert.match(
       warnings[0] ?? "",

@@ -11,6 +11,8 @@ import { createHttpApp } from "../src/api/http.ts";
 import type { Operations } from "../src/api/operations.ts";
 import type { RoleView } from "../src/domain/access.ts";
 import { LOCAL_ADMINISTRATOR } from "../src/domain/scope.ts";
+import type { Database } from "../src/store/db.ts";
+import { sql } from "../src/store/sql.ts";
 import { anEngine, type StartedEngine } from "./an-engine.ts";
 import { aDatabase } from "./database.ts";
 import { openEventStream } from "./event-stream.ts";
@@ -29,15 +31,16 @@ const POLICY_FILE_ROLES: readonly RoleView[] = (["submitter", "planner"] as cons
 
 describe("with access control", () => {
   const cleanup = suiteCleanup();
+  let database: Database;
   let engine: StartedEngine;
   let administrator: Operations;
   let app: FastifyInstance;
   let origin: string;
   let bench: GrpcBench;
   before(async () => {
-    const db = await aDatabase(cleanup);
+    database = await aDatabase(cleanup);
     const fileRoles = () => POLICY_FILE_ROLES;
-    engine = await anEngine(db, cleanup, {
+    engine = await anEngine(database, cleanup, {
       access: { administratorKeys: [ADMINISTRATOR_KEY], fileRoles },
     });
     const { entrance } = engine;
@@ -317,6 +320,64 @@ describe("with access control", () => {
     assert.equal((await post("client_secret=wrong", form)).statusCode, 401);
     await administrator.keyRevoke(id);
     assert.equal((await rest("/api/v1/jobs", answers[0]?.access_token)).statusCode, 401);
+  });
+
+  const as = async (authorization: string): Promise<Operations> =>
+    engine.entrance.enter({ namespace: undefined, from: { authorization } });
+  const tokenOf = async (key: string): Promise<string> =>
+    (await (await as(key)).sessionOpen(undefined)).token;
+  const statusOf = async (key: string): Promise<number> =>
+    (await rest("/api/v1/whoami", key)).statusCode;
+
+  it("ends the tokens of tokens with their key", async () => {
+    const { id, key } = await aKey("submitter");
+    const other = await tokenOf(await tokenOf((await aKey("submitter")).key));
+    const second = await tokenOf(await tokenOf(key));
+    const third = await tokenOf(second);
+
+    await administrator.keyRevoke(id);
+
+    assert.deepEqual(await Promise.all([second, third, other].map(statusOf)), [401, 401, 200]);
+  });
+
+  it("ends the tokens of tokens that an earlier release left valid", async () => {
+    const { id, key } = await aKey("submitter");
+    const used = await tokenOf(await tokenOf(key));
+    const unused = await tokenOf(used);
+
+    await database.query(
+      sql`update baton.credential set revoked_at = now() where id = ${id} or opened_by = ${id}`,
+    );
+
+    assert.equal(await statusOf(unused), 401);
+    await until(async () => (await statusOf(used)) === 401);
+  });
+
+  it("refuses a key that outlives the key of its creator", async () => {
+    const { key } = await aKey("admin", { expiresInMs: 3_600_000 });
+    const request = { name: "heir", roles: ["viewer"] };
+
+    for (const shown of [key, await tokenOf(await tokenOf(key))]) {
+      const creator = await as(shown);
+      for (const expiresInMs of [undefined, 3_600_001]) {
+        await assert.rejects(creator.keyCreate({ ...request, expiresInMs }), {
+          code: "permission_denied",
+        });
+      }
+      await creator.keyCreate({ ...request, expiresInMs: 60_000 });
+    }
+    await (await as(await tokenOf((await aKey("admin")).key))).keyCreate(request);
+  });
+
+  it("lets operators and viewers list the names of secrets", async () => {
+    const keys = await Promise.all(["operator", "viewer", "worker"].map((role) => aKey(role)));
+
+    const answers = await Promise.all(keys.map(({ key }) => rest("/api/v1/secrets", key)));
+
+    assert.deepEqual(
+      answers.map(({ statusCode }) => statusCode),
+      [200, 200, 403],
+    );
   });
 
   it("signs a browser in and out by a cookie that other sites cannot use", async () => {

@@ -100,7 +100,10 @@ describe("the audit log", () => {
     await call("GET", "/api/v1/jobs", key);
     await call("POST", "/api/v1/queues/mail/pause", key, {});
     await call("POST", "/api/v1/queues/mail/resume", key, { nonsense: 1 });
-    for (let calls = 0; calls < 3; calls += 1) await call("GET", "/api/v1/jobs", "wrong");
+    // What a browser asks for before it shows the sign-in page is not recorded.
+    await app.inject("/api/v1/whoami");
+    await app.inject({ method: "POST", url: "/api/v1/queues/mail/pause", payload: {} });
+    for (let calls = 0; calls < 2; calls += 1) await call("GET", "/api/v1/jobs", "wrong");
 
     const [refused] = await recorded("queuePause", "viewer");
     const [malformed] = await recorded("queueResume", "viewer");

@@ -2,13 +2,16 @@
 import assert from "node:assert/strict";
 import { createHash, generateKeyPairSync } from "node:crypto";
 import { createServer } from "node:http";
-import { before, describe, it } from "node:test";
+import { before, describe, it, type TestContext } from "node:test";
 
 import type { FastifyInstance } from "fastify";
 import { exportJWK, SignJWT } from "jose";
+import { pino } from "pino";
 
+import type { Entrance } from "../src/api/entrance.ts";
 import { createHttpApp } from "../src/api/http.ts";
 import { SingleSignOn } from "../src/api/single-sign-on.ts";
+import type { SingleSignOnConfig } from "../src/domain/access.ts";
 import { anEngine } from "./an-engine.ts";
 import { aDatabase } from "./database.ts";
 import { suiteCleanup } from "./suite.ts";
@@ -17,13 +20,14 @@ const CLAIMS = { rolesClaims: ["realm_access.roles"], namespacesClaim: "ns", nam
 
 describe("single sign-on", () => {
   const cleanup = suiteCleanup();
+  let entrance: Entrance;
   let app: FastifyInstance;
   let provider: Awaited<ReturnType<typeof aProvider>>;
   before(async () => {
     provider = await aProvider();
     cleanup.after(provider.close);
-    const { entrance } = await anEngine(await aDatabase(cleanup), cleanup, { access: {} });
-    const config = { issuer: provider.issuer, clientId: "baton", clientSecret: "s" };
+    ({ entrance } = await anEngine(await aDatabase(cleanup), cleanup, { access: {} }));
+    const config = { issuer: provider.issuer, clientId: "baton", clientSecret: "s", scopes: [] };
     const singleSignOn = new SingleSignOn(config, CLAIMS);
     app = createHttpApp({ entrance, version: "0.0.0", singleSignOn });
     cleanup.after(() => app.close());
@@ -67,10 +71,88 @@ describe("single sign-on", () => {
       assert.equal(answer.headers["set-cookie"], undefined);
     }
   });
+
+  /** A whole sign-in at a provider of its own. */
+  const signIn = async (t: TestContext, traits: Traits, own: Partial<SingleSignOnConfig> = {}) => {
+    const other = await aProvider(traits);
+    t.after(other.close);
+    const config = { issuer: other.issuer, clientId: "baton", clientSecret: "s", scopes: [] };
+    const rules = { ...CLAIMS, rolesClaims: ["realm_access.roles", "groups"] };
+    const singleSignOn = new SingleSignOn({ ...config, ...own }, rules);
+    const lines: string[] = [];
+    const logger = pino({ level: "warn" }, { write: (line) => void lines.push(line) });
+    const server = createHttpApp({ entrance, version: "0.0.0", singleSignOn, logger });
+    t.after(() => server.close());
+    const visit = async (url: string, last?: { headers: Record<string, unknown> }) =>
+      server.inject({
+        url,
+        headers: { cookie: String(last?.headers["set-cookie"]).split(";", 1).join() },
+      });
+    const begun = await visit("/api/v1/session/begin");
+    const url = new URL(String(begun.headers.location));
+    const query = `code=${other.signIn(url)}&state=${url.searchParams.get("state")}`;
+    const who = await visit(
+      "/api/v1/whoami",
+      await visit(`/api/v1/session/callback?${query}`, begun),
+    );
+    const { roles } = who.json<{ roles?: string[] }>();
+    return { roles, scope: url.searchParams.get("scope"), log: lines.join("") };
+  };
+
+  const [BASIC, POST] = ["client_secret_basic", "client_secret_post"] as const;
+  for (const [listed, takes, clientAuth] of [
+    [undefined, BASIC, undefined],
+    [[BASIC], BASIC, undefined],
+    [[BASIC, POST], POST, undefined],
+    [[BASIC, POST], BASIC, BASIC],
+  ] as const) {
+    it(`uses ${takes} with the methods ${listed?.join()} and the setting ${clientAuth}`, async (t) => {
+      const { roles } = await signIn(t, { listed, takes }, { clientAuth });
+
+      assert.deepEqual(roles, ["viewer"]);
+    });
+  }
+
+  it("logs why the provider refused the client", async (t) => {
+    const { roles, log } = await signIn(t, { listed: [POST], takes: BASIC });
+
+    assert.equal(roles, undefined);
+    assert.match(log, /invalid_client/);
+  });
+
+  it("asks for the configured scopes, and takes groups from UserInfo", async (t) => {
+    const userInfo = { sub: "1", groups: ["operator"] };
+
+    const { roles, scope } = await signIn(t, { userInfo }, { scopes: ["groups"] });
+
+    assert.deepEqual([roles, scope], [["viewer", "operator"], "openid groups"]);
+  });
+
+  it("does without a UserInfo that refuses the token, but not with one that fails", async (t) => {
+    const answers = [
+      { error: "invalid_token" },
+      { error: "down" },
+      { sub: "2", groups: ["admin"] },
+    ];
+
+    const all = await Promise.all(answers.map((userInfo) => signIn(t, { userInfo })));
+
+    assert.deepEqual(
+      all.map(({ roles }) => roles),
+      [["viewer"], undefined, undefined],
+    );
+  });
 });
 
+interface Traits {
+  /** Methods of client authentication: those in its discovery document, and the one that works. */
+  readonly listed?: readonly string[] | undefined;
+  readonly takes?: string;
+  readonly userInfo?: object;
+}
+
 /** A provider whose user is always signed in. */
-async function aProvider() {
+async function aProvider({ listed, takes = "client_secret_basic", userInfo }: Traits = {}) {
   const { publicKey, privateKey } = generateKeyPairSync("rsa", { modulusLength: 2_048 });
   const keys = [{ ...(await exportJWK(publicKey)), alg: "RS256", use: "sig" }];
   const asked = new Map<string, URLSearchParams>();
@@ -80,7 +162,9 @@ async function aProvider() {
       .setIssuedAt()
       .setExpirationTime("1m")
       .sign(privateKey);
-  const answers: Readonly<Record<string, (body: string) => Promise<object>>> = {
+  const answers: Readonly<
+    Record<string, (body: string, authorization?: string) => Promise<object>>
+  > = {
     "/.well-known/openid-configuration": async () => ({
       issuer,
       authorization_endpoint: `${issuer}/authorize`,
@@ -90,10 +174,18 @@ async function aProvider() {
       subject_types_supported: ["public"],
       id_token_signing_alg_values_supported: ["RS256"],
       code_challenge_methods_supported: ["S256"],
+      token_endpoint_auth_methods_supported: listed,
+      userinfo_endpoint: userInfo && `${issuer}/userinfo`,
     }),
+    "/userinfo": async () => userInfo ?? {},
     "/keys": async () => ({ keys }),
-    "/token": async (body) => {
+    "/token": async (body, authorization) => {
       const given = new URLSearchParams(body);
+      const isKnown =
+        takes === "client_secret_post"
+          ? given.get("client_secret") === "s"
+          : authorization === `Basic ${btoa("baton:s")}`;
+      if (!isKnown) return { error: "invalid_client" };
       const begun = asked.get(given.get("code") ?? "");
       const verifier = given.get("code_verifier") ?? "";
       const challenge = createHash("sha256").update(verifier).digest("base64url");
@@ -109,8 +201,14 @@ async function aProvider() {
     const parts: Buffer[] = [];
     request.on("data", (part: Buffer) => parts.push(part));
     request.on("end", () => {
-      void answers[request.url ?? ""]?.(Buffer.concat(parts).toString()).then((answer) => {
-        response.writeHead("error" in answer ? 400 : 200, { "content-type": "application/json" });
+      const body = Buffer.concat(parts).toString();
+      void answers[request.url ?? ""]?.(body, request.headers.authorization).then((answer) => {
+        const isRefused = /invalid_(client|token)/.test(JSON.stringify(answer));
+        if (isRefused) response.setHeader("www-authenticate", 'Basic realm="id"');
+        const status = isRefused ? 401 : 400;
+        response.writeHead("error" in answer ? status : 200, {
+          "content-type": "application/json",
+        });
         response.end(JSON.stringify(answer));
       });
     });

@@ -11,7 +11,7 @@ export interface AccessOperations {
   /**
    * Creates an API key. Its text is shown here and never again.
    *
-   * @throws AppError invalid_argument, role_not_found, permission_denied (more than the caller has), resource_exhausted
+   * @throws AppError invalid_argument, role_not_found, permission_denied (more than the caller has, or for longer), resource_exhausted
    */
   keyCreate(request: KeyRequest): Promise<CreatedKey>;
   /** Ends a key, and what is open with it within seconds. @throws AppError key_not_found */

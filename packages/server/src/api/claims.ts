@@ -7,10 +7,10 @@ import type { TokenIdentity } from "./identities.ts";
 
 /** Who a verified token names, and what its claims give. */
 export function identityOf(claims: JWTPayload, rules: ClaimRules): TokenIdentity {
-  const namespaces = namesIn(claimAt(claims, rules.namespacesClaim)) ?? rules.namespaces;
+  const namespaces = namesAt(claims, rules.namespacesClaim) ?? rules.namespaces;
   return {
     name: nameOf(claims),
-    roles: [...new Set(rules.rolesClaims.flatMap((path) => namesIn(claimAt(claims, path)) ?? []))],
+    roles: [...new Set(rules.rolesClaims.flatMap((path) => namesAt(claims, path) ?? []))],
     namespaces: namespaces.includes("*") ? undefined : namespaces,
     expiresAtMs: claims.exp === undefined ? undefined : claims.exp * 1_000,
   };
@@ -35,9 +35,13 @@ function claimAt(claims: JWTPayload, path: string): unknown {
   return value;
 }
 
-/** A list, or names separated by blanks or commas. Keycloak writes groups as paths: `/operators`. */
-function namesIn(value: unknown): readonly string[] | undefined {
-  const names = typeof value === "string" ? value.split(/[\s,]+/) : value;
+/** Lists by their definition (RFC 8693 §4.2). Any other text is one name: the group "wiki admin" is not the role `admin`. */
+const SCOPE_CLAIMS: ReadonlySet<string> = new Set(["scope", "scp"]);
+
+/** Keycloak writes groups as paths: `/operators`. */
+function namesAt(claims: JWTPayload, path: string): readonly string[] | undefined {
+  let names = claimAt(claims, path);
+  if (typeof names === "string") names = SCOPE_CLAIMS.has(path) ? names.split(" ") : [names];
   if (!Array.isArray(names)) return undefined;
   return names
     .filter((name) => typeof name === "string")

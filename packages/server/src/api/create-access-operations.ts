@@ -26,6 +26,7 @@ import {
   credentialRevoke,
   keyCount,
   keyList,
+  keyRemainingMs,
   sessionCount,
 } from "../store/credential.ts";
 import { makeCredential } from "../operations/make-credential.ts";
@@ -70,6 +71,7 @@ export function accessOperations(
       checkGrant(request);
       checkDuration("expiresInMs", request.expiresInMs, KEY_MS_MAX);
       refuseExcess(caller, request, requireRoles(request.roles));
+      await refuseLongerLife(db, caller, request.expiresInMs);
       if ((await withRetry(db, () => keyCount(db))) >= KEYS_MAX) {
         throw new AppError(
           "resource_exhausted",
@@ -162,6 +164,21 @@ function refuseExcess(caller: Caller, grant: Grant, permissions: Iterable<Permis
   throw new AppError(
     "permission_denied",
     `${JSON.stringify(caller.name)} cannot grant ${excess}, because it does not have it.`,
+  );
+}
+
+/** Refused, not shortened: a key that ends earlier than its creator asked for would stop a service without warning. */
+async function refuseLongerLife(
+  db: Database,
+  { name, credentialId }: Caller,
+  expiresInMs = Infinity,
+): Promise<void> {
+  if (credentialId === undefined) return;
+  const remainingMs = await withRetry(db, () => keyRemainingMs(db, credentialId));
+  if (remainingMs === undefined || expiresInMs <= remainingMs) return;
+  throw new AppError(
+    "permission_denied",
+    `${JSON.stringify(name)} cannot create a key that outlives its own, which expires in ${remainingMs} ms. Give the new key an earlier expiry.`,
   );
 }
 

@@ -24,6 +24,8 @@ export interface ConnectionFacts {
   readonly address?: string | undefined;
   /** The same with its port, which names the connection. */
   readonly peer?: string | undefined;
+  /** A read with at most a session cookie, by which a browser finds out that it has to sign in. */
+  readonly isBrowsing?: boolean | undefined;
 }
 
 /** An identity, and what it is given. */
@@ -55,6 +57,9 @@ const KNOWN_MAX = 10_000;
 const ADDRESSES_MAX = 1_000;
 /** Interval between writes of when a key was last used. */
 const USE_WRITE_MS = 60_000;
+
+/** Reasons for a refusal that no guessed credential can have. */
+const SIGNED_OUT: ReadonlySet<string> = new Set(["missing", "expired", "revoked"]);
 
 interface Known {
   readonly identity: NamedGrant;
@@ -102,7 +107,9 @@ export class Identities {
       return this.#callerOf(await this.#ask(shown, facts), facts.address);
     } catch (error) {
       if (error instanceof AppError && error.code === "unauthenticated") {
-        this.#options.onStranger?.(facts, String(error.details["reason"]));
+        const reason = String(error.details["reason"]);
+        const isSignedOut = facts.isBrowsing === true && SIGNED_OUT.has(reason);
+        if (!isSignedOut) this.#options.onStranger?.(facts, reason);
       }
       throw error;
     }

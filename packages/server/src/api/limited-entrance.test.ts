@@ -13,7 +13,7 @@ const LIMIT: CallLimit = { perSecond: 2, burst: 3, includesLoopback: false };
 function letIn(limit: CallLimit | undefined, from: object): number {
   const entrance = limitedEntrance(
     entranceTo(fakeOperations()),
-    () => limit,
+    () => ({ identity: limit, address: limit }),
     () => 0,
   );
   return Array.from({ length: 10 }, () => {
@@ -40,6 +40,25 @@ describe("limitedEntrance", () => {
     }
   });
 
+  it("leaves the other keys at an address their rate, up to the rate of the address", async () => {
+    const limits = { identity: LIMIT, address: { ...LIMIT, burst: 7 } };
+    const entrance = limitedEntrance(
+      entranceTo(fakeOperations()),
+      () => limits,
+      () => 0,
+    );
+    const enter = async (authorization: string) =>
+      entrance.enter({ namespace: undefined, from: { address: "10.0.0.1", authorization } });
+
+    const counts = [];
+    for (const key of ["noisy", "quiet", "third"]) {
+      const calls = await Promise.allSettled(Array.from({ length: 50 }, () => enter(key)));
+      counts.push(calls.filter(({ status }) => status === "fulfilled").length);
+    }
+
+    assert.deepEqual(counts, [3, 3, 1]);
+  });
+
   it("lets every caller in without a limit", () => {
     assert.equal(letIn(undefined, { address: "10.0.0.1" }), 10);
   });
@@ -51,7 +70,7 @@ describe("limitedEntrance", () => {
     };
     const entrance = limitedEntrance(
       refusing,
-      () => undefined,
+      () => ({ identity: undefined, address: undefined }),
       () => 0,
     );
     const codeOf = async (address: string) => {

@@ -1,6 +1,6 @@
 /** Bounds how often callers enter: each identity, each address, and above all those who cannot say who they are. */
 import { isLoopback } from "../config.ts";
-import { TokenBuckets, type CallLimit, type CallRate } from "../domain/token-bucket.ts";
+import { TokenBuckets, type CallLimits, type CallRate } from "../domain/token-bucket.ts";
 import {
   CALLERS_COUNTED_MAX,
   REFUSED_CALLS_BURST,
@@ -11,17 +11,19 @@ import type { Entrance } from "./entrance.ts";
 
 const REFUSED: CallRate = { perSecond: REFUSED_CALLS_PER_SECOND, burst: REFUSED_CALLS_BURST };
 
-/** @param limitOf asked for each call. Undefined: callers may enter as often as they want */
+/** @param limitsOf asked for each call */
 export function limitedEntrance(
   entrance: Entrance,
-  limitOf: () => CallLimit | undefined,
+  limitsOf: () => CallLimits,
   now: () => number = () => performance.now(),
 ): Entrance {
   const callers = new TokenBuckets(CALLERS_COUNTED_MAX);
   const refused = new TokenBuckets(CALLERS_COUNTED_MAX);
 
-  const count = (whose: string, key: string | undefined, limit: CallLimit): void => {
-    if (key === undefined || callers.take(`${whose} ${key}`, limit, now())) return;
+  const count = (whose: keyof CallLimits, key: string, address: string): void => {
+    const limit = limitsOf()[whose];
+    if (limit === undefined || (!limit.includesLoopback && isOnThisMachine(address))) return;
+    if (callers.take(`${whose} ${key}`, limit, now())) return;
     throw new AppError(
       "resource_exhausted",
       `This ${whose} has reached the limit of ${limit.perSecond} calls per second on this server. Try again in a second, ` +
@@ -42,11 +44,9 @@ export function limitedEntrance(
     ...entrance,
     enter: (request) => {
       const { address = "", authorization, certificate } = request.from ?? {};
-      const limit = limitOf();
-      if (limit !== undefined && (limit.includesLoopback || !isOnThisMachine(address))) {
-        count("identity", authorization ?? certificate?.name, limit);
-        count("address", address, limit);
-      }
+      // In this order, so that the refused calls of one identity take nothing from the others at its address.
+      count("identity", authorization ?? certificate?.name ?? `\n${address}`, address);
+      count("address", address, address);
       try {
         const entered = entrance.enter(request);
         if (!(entered instanceof Promise)) return entered;

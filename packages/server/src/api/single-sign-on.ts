@@ -5,18 +5,27 @@
 import {
   allowInsecureRequests,
   authorizationCodeGrant,
+  AuthorizationResponseError,
   buildAuthorizationUrl,
   calculatePKCECodeChallenge,
+  type ClientAuth,
+  ClientSecretBasic,
+  ClientSecretPost,
   type Configuration,
   discovery,
+  fetchUserInfo,
+  None,
   randomNonce,
   randomPKCECodeVerifier,
   randomState,
+  ResponseBodyError,
+  WWWAuthenticateChallengeError,
 } from "openid-client";
 import { decodeJwt } from "jose";
 import { z } from "zod";
 
 import type { ClaimRules, SingleSignOnConfig } from "../domain/access.ts";
+import { cutText } from "../domain/cut-text.ts";
 import { AppError } from "../errors.ts";
 import { identityOf } from "./claims.ts";
 import type { TokenIdentity } from "./identities.ts";
@@ -47,7 +56,7 @@ export class SingleSignOn {
     const kept = { state: randomState(), nonce: randomNonce(), verifier: randomPKCECodeVerifier() };
     const url = buildAuthorizationUrl(provider, {
       redirect_uri: callback.href,
-      scope: "openid profile email",
+      scope: [...new Set(["openid", ...this.#config.scopes])].join(" "),
       state: kept.state,
       nonce: kept.nonce,
       code_challenge: await calculatePKCECodeChallenge(kept.verifier),
@@ -71,26 +80,38 @@ export class SingleSignOn {
         idTokenExpected: true,
       });
       // Keycloak tells roles in the access token alone. Both came from the provider itself, over its own connection.
-      return identityOf({ ...claimsIn(tokens.access_token), ...tokens.claims() }, this.#rules);
+      const claims = { ...claimsIn(tokens.access_token), ...tokens.claims() };
+      const identity = identityOf(claims, this.#rules);
+      if (provider.serverMetadata().userinfo_endpoint === undefined) return identity;
+      return await fetchUserInfo(provider, tokens.access_token, claims.sub ?? "").then(
+        (info) => identityOf({ ...info, ...claims }, this.#rules),
+        (error: unknown) => {
+          // Some providers issue access tokens that UserInfo never takes. An outage, though, could hide a claim that restricts.
+          const isRefused = [401, 403].includes(responseOf(error)?.status ?? 0);
+          if (isRefused && identity.roles.length > 0) return identity;
+          throw error;
+        },
+      );
     } catch (error) {
-      throw failed("Authentication with the identity provider failed.", error);
+      throw failed("Authentication with the identity provider failed.", await reasonOf(error));
     }
   }
 
   #discover(): Promise<Configuration> {
-    const { issuer, clientId, clientSecret } = this.#config;
+    const { issuer, clientId } = this.#config;
     const url = new URL(issuer);
     // Only for a provider that was configured without TLS, as on a developer's machine.
     // oxlint-disable-next-line typescript/no-deprecated -- It is only marked so to stand out.
     const execute = url.protocol === "http:" ? [allowInsecureRequests] : [];
-    this.#provider ??= discovery(url, clientId, clientSecret, undefined, { execute }).catch(
-      (error: unknown) => {
+    const auth = clientAuthOf(this.#config);
+    this.#provider ??= discovery(url, clientId, undefined, auth, { execute }).catch(
+      async (error: unknown) => {
         this.#provider = undefined;
         throw new AppError(
           "unavailable",
           `The identity provider ${issuer} does not answer. Try again, or check BATON_OIDC_ISSUER.`,
           {},
-          { cause: error },
+          { cause: await reasonOf(error) },
         );
       },
     );
@@ -98,15 +119,51 @@ export class SingleSignOn {
   }
 }
 
+/** Without a list of methods, a provider takes `client_secret_basic` (OpenID Connect Discovery 1.0 §3). */
+function clientAuthOf({ clientSecret, clientAuth }: SingleSignOnConfig): ClientAuth {
+  if (clientSecret === undefined) return None();
+  return (server, ...request) => {
+    const methods = clientAuth ? [clientAuth] : server.token_endpoint_auth_methods_supported;
+    const method = methods?.includes("client_secret_post") ? ClientSecretPost : ClientSecretBasic;
+    method(clientSecret)(server, ...request);
+  };
+}
+
+function responseOf(error: unknown): Response | undefined {
+  if (error instanceof WWWAuthenticateChallengeError) return error.response;
+  return error instanceof Error && error.cause instanceof Response ? error.cause : undefined;
+}
+
+const REASON_CHARACTERS_MAX = 500;
+
+/** What went wrong, for the log. The library's errors must stay out of it: they can hold tokens. */
+async function reasonOf(fault: unknown): Promise<string> {
+  if (fault instanceof ResponseBodyError || fault instanceof AuthorizationResponseError) {
+    return cutText(`${fault.error} ${fault.error_description ?? ""}`, REASON_CHARACTERS_MAX);
+  }
+  const response = responseOf(fault);
+  if (response !== undefined && !response.ok) {
+    const { url, status, headers } = response;
+    const body = await response.text().catch(() => "");
+    const text = `${url} answered ${status} ${headers.get("www-authenticate") ?? ""} ${body}`;
+    return cutText(text, REASON_CHARACTERS_MAX);
+  }
+  const cause = fault instanceof Error && fault.cause instanceof Error ? fault.cause.message : "";
+  return `${String(fault)} ${cause}`;
+}
+
 function read(begun: string | undefined): z.infer<typeof Begun> {
   try {
     return Begun.parse(JSON.parse(Buffer.from(begun ?? "", "base64url").toString()));
-  } catch (error) {
-    throw failed("This sign-in has expired or was started in another browser.", error);
+  } catch {
+    throw failed(
+      "This sign-in has expired or was started in another browser.",
+      "no sign-in cookie",
+    );
   }
 }
 
-function failed(message: string, cause: unknown): AppError {
+function failed(message: string, cause: string): AppError {
   return new AppError(
     "unauthenticated",
     `${message} Sign in again.`,

@@ -79,7 +79,7 @@ describe("tokenVerifier", () => {
   it("takes roles and namespaces from the claims of Keycloak and others", async () => {
     const token = await sign(SECRET, "HS256", {
       preferred_username: "ada",
-      roles: "viewer /operators",
+      roles: ["viewer", "/operators"],
       realm_access: { roles: ["admin", "viewer", 7] },
       namespaces: ["billing"],
     });
@@ -90,6 +90,15 @@ describe("tokenVerifier", () => {
       [name, roles, namespaces],
       ["ada", ["viewer", "operators", "admin"], ["billing"]],
     );
+  });
+
+  it("splits only scopes at blanks, so a group cannot spell a role", async () => {
+    const verify = tokenVerifier({ ...RULES, rolesClaims: ["groups", "scope", "scp"] });
+    const claims = { groups: "wiki admin", scope: "a b", scp: "c d", namespaces: "wiki,*" };
+
+    const { roles, namespaces } = await verify(await sign(SECRET, "HS256", claims));
+
+    assert.deepEqual([roles, namespaces], [["wiki admin", "a", "b", "c", "d"], ["wiki,*"]]);
   });
 
   it("lets a token into all namespaces by *", async () => {

@@ -57,6 +57,9 @@ export interface SingleSignOnConfig {
   readonly issuer: string;
   readonly clientId: string;
   readonly clientSecret: string | undefined;
+  /** Absent: by the provider's discovery document. */
+  readonly clientAuth?: "client_secret_basic" | "client_secret_post" | undefined;
+  readonly scopes: readonly string[];
 }
 
 /** Which JSON Web Tokens are accepted, and what they give. */
@@ -77,7 +80,6 @@ export interface TokenRules extends ClaimRules {
 const ADMINISTRATIVE = new Set<Permission>([
   "tasks:change",
   "workers:connect",
-  "secrets:read",
   "secrets:change",
   "servers:change",
   "namespaces:change",
@@ -105,7 +107,7 @@ const BUILT_IN: readonly Omit<RoleView, "isBuiltIn">[] = [
     permissions: PERMISSIONS.filter(
       (permission) => permission.endsWith(":read") && !ADMINISTRATIVE.has(permission),
     ),
-    description: "Reads everything except API keys, roles, secrets and the audit log.",
+    description: "Reads everything except API keys, roles and the audit log.",
   },
   {
     name: "worker",

@@ -183,6 +183,8 @@ export const WATCHERS_PER_SERVER_MAX = 10_000;
  */
 export const CALLS_PER_SECOND_DEFAULT = 10_000;
 export const CALLS_PER_SECOND_MAX = 1_000_000;
+/** Identities that can use their whole rate at one address by default: behind a proxy, all callers share one. */
+export const IDENTITIES_PER_ADDRESS = 10;
 /** Identities and addresses whose calls a server counts. */
 export const CALLERS_COUNTED_MAX = 10_000;
 /** Calls with a wrong key from one address; a worker with a revoked key tries less than once a second. */

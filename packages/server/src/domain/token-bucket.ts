@@ -11,6 +11,14 @@ export interface CallLimit extends CallRate {
   readonly includesLoopback: boolean;
 }
 
+/** Undefined: no limit. */
+export interface CallLimits {
+  /** Callers without a credential are one identity for each address. */
+  readonly identity: CallLimit | undefined;
+  /** Of all identities at one address together. */
+  readonly address: CallLimit | undefined;
+}
+
 interface Bucket {
   tokens: number;
   atMs: number;

@@ -1,7 +1,7 @@
 /** Statements about API keys and sessions. Their secret parts are kept as hashes only. */
 import type { Grant, KeyView } from "../domain/access.ts";
 import type { Db } from "./db.ts";
-import { sql } from "./sql.ts";
+import { sql, type Statement } from "./sql.ts";
 
 export interface NewCredential extends Grant {
   readonly id: string;
@@ -60,13 +60,31 @@ export async function credentialInsert(db: Db, given: NewCredential): Promise<bo
   return rows.length > 0;
 }
 
+/**
+ * Defines `line`, these credentials and all that opened them, and `revoked`, those of it that are revoked and all below them.
+ * The row of a session does not tell: it may have been opened during a revocation, and servers of 0.1.0 revoke only one level.
+ */
+function withLineOf(ids: readonly string[]): Statement {
+  return sql`
+    with recursive line as (
+           select id, kind, opened_by, expires_at, revoked_at from baton.credential where id = any(${ids}::text[])
+           union
+           select above.id, above.kind, above.opened_by, above.expires_at, above.revoked_at
+             from line join baton.credential as above on above.id = line.opened_by),
+         revoked as (
+           select id from line where revoked_at is not null
+           union
+           select below.id from revoked join baton.credential as below on below.opened_by = revoked.id)`;
+}
+
 export async function credentialGet(db: Db, id: string): Promise<StoredCredential | undefined> {
   const [row] = await db.query<
     GrantRow & Pick<StoredCredential, "id" | "kind" | "name" | "secretHash" | "state">
   >(
     sql`
+    ${withLineOf([id])}
     select id, kind, name, secret_hash as "secretHash", roles, namespaces, tasks,
-           case when revoked_at is not null then 'revoked'
+           case when id in (select id from revoked) then 'revoked'
                 when expires_at <= baton.clock() then 'expired'
                 else 'valid' end as state
       from baton.credential
@@ -74,6 +92,14 @@ export async function credentialGet(db: Db, id: string): Promise<StoredCredentia
     "credential_get",
   );
   return row === undefined ? undefined : { ...row, ...grantOf(row) };
+}
+
+/** How long the API key lasts that a credential is or stems from; undefined if it does not expire, or there is none. */
+export async function keyRemainingMs(db: Db, id: string): Promise<number | undefined> {
+  const [row] = await db.query<{ ms: number | null }>(sql`
+    ${withLineOf([id])}
+    select floor(extract(epoch from expires_at - baton.clock()) * 1000)::float8 as ms from line where kind = 'key'`);
+  return row?.ms ?? undefined;
 }
 
 /** API keys, newest first, ended ones included until they are pruned. */
@@ -115,12 +141,16 @@ export async function sessionCount(db: Db, openedBy: string): Promise<number> {
   return row?.count ?? 0;
 }
 
-/** Ends a credential and the sessions that it opened. @returns the ids of those that this call ended */
+/** Ends a credential and the sessions below it, at any depth. @returns the ids of those that this call ended */
 export async function credentialRevoke(db: Db, id: string): Promise<readonly string[]> {
   const rows = await db.query<{ id: string }>(sql`
+    with recursive ended as (
+           select ${id}::text as id
+           union
+           select below.id from ended join baton.credential as below on below.opened_by = ended.id)
     update baton.credential
        set revoked_at = baton.clock()
-     where (id = ${id} or opened_by = ${id}) and revoked_at is null
+     where id in (select id from ended) and revoked_at is null
     returning id`);
   return rows.map((row) => row.id);
 }
@@ -132,10 +162,12 @@ export async function credentialEnded(
 ): Promise<readonly { readonly id: string; readonly isExpired: boolean }[]> {
   return db.query(
     sql`
-    select given.id, credential.revoked_at is null and credential.id is not null as "isExpired"
+    ${withLineOf(ids)}
+    select id, revoked.id is null and line.id is not null as "isExpired"
       from unnest(${ids}::text[]) as given (id)
-      left join baton.credential on credential.id = given.id
-     where credential.id is null or credential.revoked_at is not null or credential.expires_at <= baton.clock()`,
+      left join line using (id)
+      left join revoked using (id)
+     where line.id is null or revoked.id is not null or line.expires_at <= baton.clock()`,
     "credential_ended",
   );
 }

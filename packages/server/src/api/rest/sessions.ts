@@ -3,6 +3,7 @@ import { Type } from "@fastify/type-provider-typebox";
 import type { FastifyRequest } from "fastify";
 
 import { SESSION_MS_MAX } from "../../domain/limits.ts";
+import { AppError } from "../../errors.ts";
 import type { Entrance } from "../entrance.ts";
 import type { SingleSignOn } from "../single-sign-on.ts";
 import type { Operations } from "../operations.ts";
@@ -91,7 +92,7 @@ function singleSignOnRoutes(app: HttpApp, entrance: Entrance, options: SessionOp
 
   app.get("/session/begin", hide, async (request, reply) => {
     const callback = addressOf(request, "api/v1/session/callback");
-    const { url, begun } = await singleSignOn.begin(callback);
+    const { url, begun } = await singleSignOn.begin(callback).catch(logged(request));
     setBegun(callback, reply, begun);
     return reply.redirect(url.href);
   });
@@ -99,7 +100,9 @@ function singleSignOnRoutes(app: HttpApp, entrance: Entrance, options: SessionOp
   app.get("/session/callback", hide, async (request, reply) => {
     const answer = addressOf(request, "api/v1/session/callback");
     answer.search = new URL(request.url, answer).search;
-    const { name, roles, namespaces } = await singleSignOn.end(answer, begunOf(request));
+    const { name, roles, namespaces } = await singleSignOn
+      .end(answer, begunOf(request))
+      .catch(logged(request));
     const operations = await entrance.enterAs({
       name,
       roles,
@@ -111,6 +114,14 @@ function singleSignOnRoutes(app: HttpApp, entrance: Entrance, options: SessionOp
     setSession(request, reply, session, answer.protocol === "https:");
     return reply.redirect(addressOf(request, "ui/").href);
   });
+}
+
+/** The browser is told that a sign-in failed; the operator needs to know why. */
+function logged({ log }: FastifyRequest): (error: unknown) => never {
+  return (error) => {
+    if (error instanceof AppError) log.warn({ cause: error.cause }, "single sign-on failed");
+    throw error;
+  };
 }
 
 function tokenRoute(app: HttpApp, enterWith: EnterWith): void {
