@@ -834,6 +834,7 @@ create table baton.secret (
   sealed bytea not null,
   updated_at timestamp with time zone default baton.clock() not null,
   updated_by text not null,
+  tasks text[] default '{}'::text[] not null,
   constraint secret_pkey PRIMARY KEY (namespace_id, name)
 );
 

@@ -41,7 +41,7 @@ const NAMES: Readonly<Record<Kind, readonly string[]>> = {
     ...["jobId", "task", "queue", "tag", "name", "description", "reason", "cursor", "errorCode"],
     ...["idempotencyKey", "uniqueKey", "onConflict", "inputContentType", "strategy", "jitter"],
   ],
-  texts: ["tags", "states", "queues", "jobIds"],
+  texts: ["tags", "states", "queues", "jobIds", "tasks"],
   instant: ["runAt", "createdAfter", "createdBefore", "finishedAfter", "finishedBefore"],
 };
 

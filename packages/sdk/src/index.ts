@@ -90,7 +90,7 @@ export type {
   PauseOptions,
 } from "./holds.ts";
 export type { WorkerWants, WantedLabels } from "./wants.ts";
-export type { Secrets, SecretView } from "./secrets.ts";
+export type { SecretOptions, Secrets, SecretView } from "./secrets.ts";
 export type { InputIssue } from "./schema.ts";
 export type {
   RefusedBatch,

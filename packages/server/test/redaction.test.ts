@@ -54,7 +54,7 @@ describe("redaction", () => {
     const law = fc.property(documents, ({ value, json }) => {
       const stored = redactJson(json, redactorOf(value).input);
 
-      const filled = fillSecrets(stored, new Map([["x", value]]));
+      const filled = fillSecrets(stored, new Map([["x", { value, tasks: [] }]]), "child");
 
       assert.partialDeepStrictEqual(filled, { input: json });
     });

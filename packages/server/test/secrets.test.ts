@@ -108,12 +108,13 @@ describe("a secret", () => {
 
   it("that is short leaves numbers and longer words of a result alone", async () => {
     const result = { total: 148_215, invoice: "INV-2026-48210", amount: "4821.50" };
-    await client.secrets.set("pin", "4821");
+    const { warning } = await client.secrets.set("pin", "4821");
     await aWorker(task({ name: "pay", run: (pin: string) => ({ ...result, pin }) }));
 
     const job = await client.enqueue("pay", "${secret.pin}");
 
     assert.deepEqual(await job.result(), { ...result, pin: "${secret.pin}" });
+    assert.match(warning ?? "", /redacted only as a whole word/);
   });
 
   it("reaches a child job as a reference, although only its value fits the schema", async () => {
@@ -154,6 +155,24 @@ describe("a secret", () => {
     for (const job of jobs) await assert.rejects(job.result(), /\$\{secret\.long\}/);
     assert.doesNotMatch(await everythingStored(connection), /clementine|bergamot/);
     assert.doesNotMatch(lines.join(""), /clementine|bergamot/);
+  });
+
+  it("reaches only the tasks that it is restricted to, also after it gets a new value", async () => {
+    const received: unknown[] = [];
+    await client.secrets.set("bank", "first value", { tasks: ["refund"] });
+    const { tasks } = await client.secrets.set("bank", "second value");
+    await aTalkativeWorker("refund", received);
+    await aTalkativeWorker("thumb", received);
+    const run = async (name: string): Promise<unknown> =>
+      (await client.enqueue(name, { token: `${name} \${secret.bank}`, fails: false })).result();
+
+    await run("refund");
+    await assert.rejects(run("thumb"), /"bank", which is restricted to other tasks/);
+    await client.secrets.set("bank", "third value", { tasks: [] });
+    await run("thumb");
+
+    assert.deepEqual(tasks, ["refund"]);
+    assert.deepEqual(received, ["refund second value", "thumb third value"]);
   });
 
   it("fails an attempt with a clear error when it does not exist", async () => {

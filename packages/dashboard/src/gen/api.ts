@@ -992,8 +992,12 @@ export type SchedulePage = {
 /** Secret metadata. The value is never returned. */
 export type Secret = {
   readonly name: string;
+  /** Only jobs of these tasks get the value. Empty: all tasks, and channels. */
+  readonly tasks: readonly (string)[];
   readonly updatedAt: string;
   readonly updatedBy: string;
+  /** When a value is set: why it is risky. */
+  readonly warning?: string;
 };
 
 export type Server = {

@@ -1,6 +1,6 @@
 /** What doors may do about secrets. Their values go in, and never out. */
-import { checkName } from "../domain/check-spec.ts";
-import { SECRET_CHARACTERS_MAX, SECRET_CHARACTERS_MIN } from "../domain/limits.ts";
+import { SHORT_SECRET_CHARACTERS_MAX } from "@baton/sdk/contract";
+
 import type { Scope } from "../domain/scope.ts";
 import type { SecretView } from "../domain/views.ts";
 import { AppError } from "../errors.ts";
@@ -8,6 +8,7 @@ import {
   NO_SECRET_KEYS,
   resealSecrets,
   writeSecret,
+  type NewSecret,
   type SecretKeys,
 } from "../operations/secrets.ts";
 import type { Database } from "../store/db.ts";
@@ -18,7 +19,7 @@ export interface SecretOperations {
   /** By name, without their values. */
   secretList(): Promise<readonly SecretView[]>;
   /** Creates or replaces. @throws AppError invalid_argument, resource_exhausted, secret_key_missing */
-  secretPut(secret: { readonly name: string; readonly value: string }): Promise<SecretView>;
+  secretPut(secret: NewSecret): Promise<SecretView>;
   /** @throws AppError secret_not_found */
   secretDelete(name: string): Promise<void>;
   /** Encrypts the secrets of all namespaces with the newest key of this server. @throws AppError secret_key_missing */
@@ -38,8 +39,8 @@ export function secretOperations(
   return {
     secretList: () => withRetry(db, () => secretList(db, namespaceId)),
     secretPut: async (secret) => {
-      checkSecret(secret);
-      return withRetry(db, () => writeSecret(db, secretKeys, scope, secret));
+      const view = await withRetry(db, () => writeSecret(db, secretKeys, scope, secret));
+      return secret.value.length > SHORT_SECRET_CHARACTERS_MAX ? view : { ...view, warning: SHORT };
     },
     secretDelete: async (name) => {
       // A repeat whose first answer was lost finds nothing, and that is what was wanted.
@@ -57,16 +58,6 @@ export function secretOperations(
   };
 }
 
-/** The messages must not show the value. */
-function checkSecret({ name, value }: { readonly name: string; readonly value: string }): void {
-  const problem = checkName("name", name);
-  if (problem !== undefined) {
-    throw new AppError("invalid_argument", problem.message, { field: problem.field });
-  }
-  if (value.length >= SECRET_CHARACTERS_MIN && value.length <= SECRET_CHARACTERS_MAX) return;
-  throw new AppError(
-    "invalid_argument",
-    `value must have ${SECRET_CHARACTERS_MIN} to ${SECRET_CHARACTERS_MAX} characters, got ${value.length}`,
-    { field: "value" },
-  );
-}
+const SHORT =
+  `A value of at most ${SHORT_SECRET_CHARACTERS_MAX} characters is redacted only as a whole word, and also where that word ` +
+  "occurs in a result by coincidence. Use a longer value if you can.";

@@ -5,7 +5,12 @@
 import { redactJson, Redactor } from "@baton/sdk/contract";
 
 import type { AttemptRef, JobError } from "../domain/job.ts";
-import { fillSecrets, mayNameSecrets, secretNames } from "../domain/secret-text.ts";
+import {
+  fillSecrets,
+  mayNameSecrets,
+  secretNames,
+  type SecretValue,
+} from "../domain/secret-text.ts";
 import { AppError } from "../errors.ts";
 import type { NewLogLine } from "../store/job-notes.ts";
 import type { AttemptOutcome } from "./outcomes.ts";
@@ -14,7 +19,7 @@ import type { JobDelivery, StopReason, WorkerSink } from "./worker-session.ts";
 export interface WorkerSecretsOptions {
   readonly sink: WorkerSink;
   /** Values by name. @throws AppError */
-  readonly read: (names: readonly string[]) => Promise<ReadonlyMap<string, string>>;
+  readonly read: (names: readonly string[]) => Promise<ReadonlyMap<string, SecretValue>>;
   /** An attempt cannot start. */
   readonly onFailed: (ref: AttemptRef, error: JobError) => void;
 }
@@ -83,7 +88,7 @@ export class WorkerSecrets implements WorkerSink {
     });
     for (const { jobId, attempt, input } of held) {
       const secrets = secretNames(input).flatMap((name) => {
-        const value = values.get(name);
+        const value = values.get(name)?.value;
         return value === undefined ? [] : [{ name, value }];
       });
       this.#given.set(jobId, { attempt, redactor: new Redactor(secrets) });
@@ -145,7 +150,7 @@ export class WorkerSecrets implements WorkerSink {
   async #fill(jobs: readonly JobDelivery[]): Promise<void> {
     const { sink, read, onFailed } = this.#options;
     const names = new Set(jobs.flatMap(({ input }) => secretNames(input)));
-    let values: ReadonlyMap<string, string>;
+    let values: ReadonlyMap<string, SecretValue>;
     try {
       values = await read([...names]);
     } catch (error) {
@@ -158,17 +163,14 @@ export class WorkerSecrets implements WorkerSink {
     const ready: JobDelivery[] = [];
     for (const job of jobs) {
       const { id: jobId, attempt } = job;
-      const filled = fillSecrets(job.input, values);
+      const filled = fillSecrets(job.input, values, job.lane.task);
       switch (filled.kind) {
         case "filled":
           this.#given.set(jobId, { attempt, redactor: new Redactor(filled.given) });
           ready.push({ ...job, input: filled.input, secrets: filled.given });
           break;
-        case "missing":
-          onFailed({ jobId, attempt }, missing(filled.name));
-          break;
-        case "too_large":
-          onFailed({ jobId, attempt }, TOO_LARGE);
+        case "refused":
+          onFailed({ jobId, attempt }, filled.error);
           break;
       }
     }
@@ -176,17 +178,4 @@ export class WorkerSecrets implements WorkerSink {
   }
 }
 
-const NO_VALUES: ReadonlyMap<string, string> = new Map();
-
-function missing(name: string): JobError {
-  const code = "secret_not_found";
-  return {
-    code,
-    message: `The input names the secret ${JSON.stringify(name)}, which does not exist.`,
-  };
-}
-
-const TOO_LARGE: JobError = {
-  code: "payload_too_large",
-  message: "The input is too large with the values of its secrets.",
-};
+const NO_VALUES: ReadonlyMap<string, SecretValue> = new Map();

@@ -2,14 +2,19 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
 import { SECRET_INPUT_CHARACTERS_MAX } from "./limits.ts";
-import { fillSecrets, mayNameSecrets, secretNames } from "./secret-text.ts";
+import { fillSecrets, mayNameSecrets, secretNames, type FilledInput } from "./secret-text.ts";
+
+function fill(input: string, values: ReadonlyMap<string, string>): FilledInput {
+  const secrets = new Map([...values].map(([name, value]) => [name, { value, tasks: [] }]));
+  return fillSecrets(input, secrets, "task");
+}
 
 describe("fillSecrets", () => {
   it("puts values into JSON strings, whatever they contain", () => {
     const value = 'quote " backslash \\ line\nfeed $& $1';
     const input = JSON.stringify({ url: "https://x/?key=${secret.key}", twice: "${secret.key}" });
 
-    const filled = fillSecrets(input, new Map([["key", value]]));
+    const filled = fill(input, new Map([["key", value]]));
 
     assert.equal(filled.kind, "filled");
     assert.deepEqual(filled.kind === "filled" && JSON.parse(filled.input), {
@@ -21,7 +26,7 @@ describe("fillSecrets", () => {
   it("leaves a reference with two dollars as text with one", () => {
     const input = JSON.stringify("$${secret.key} ${other} $5");
 
-    assert.deepEqual(fillSecrets(input, new Map()), {
+    assert.deepEqual(fill(input, new Map()), {
       kind: "filled",
       input: JSON.stringify("${secret.key} ${other} $5"),
       given: [],
@@ -29,9 +34,12 @@ describe("fillSecrets", () => {
   });
 
   it("names a secret that does not exist", () => {
-    assert.deepEqual(fillSecrets('"${secret.a} ${secret.b}"', new Map([["a", "value"]])), {
-      kind: "missing",
-      name: "b",
+    assert.deepEqual(fill('"${secret.a} ${secret.b}"', new Map([["a", "value"]])), {
+      kind: "refused",
+      error: {
+        code: "secret_not_found",
+        message: 'The input names the secret "b", which does not exist.',
+      },
     });
   });
 
@@ -41,7 +49,7 @@ describe("fillSecrets", () => {
       ["b", "value"],
     ]);
 
-    const filled = fillSecrets('"${secret.a}"', values);
+    const filled = fill('"${secret.a}"', values);
 
     assert.equal(filled.kind === "filled" && filled.input, '"${secret.b}"');
   });
@@ -50,12 +58,9 @@ describe("fillSecrets", () => {
     const value = "x".repeat(64 * 1024);
     const count = Math.ceil(SECRET_INPUT_CHARACTERS_MAX / value.length) + 1;
 
-    const filled = fillSecrets(
-      JSON.stringify("${secret.a}".repeat(count)),
-      new Map([["a", value]]),
-    );
+    const filled = fill(JSON.stringify("${secret.a}".repeat(count)), new Map([["a", value]]));
 
-    assert.deepEqual(filled, { kind: "too_large" });
+    assert.partialDeepStrictEqual(filled, { error: { code: "payload_too_large" } });
   });
 });
 

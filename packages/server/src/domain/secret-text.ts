@@ -1,11 +1,19 @@
 /** References to secrets in a job's input, `${secret.name}`. */
 import { readJson } from "./exact-json.ts";
+import type { JobError } from "./job.ts";
 import { SECRET_INPUT_CHARACTERS_MAX } from "./limits.ts";
 
 /** A value that an attempt was given. */
 export interface GivenSecret {
   readonly name: string;
   readonly value: string;
+}
+
+/** A decrypted secret. */
+export interface SecretValue {
+  readonly value: string;
+  /** Only jobs of these tasks get it. Empty: all tasks, and channels. */
+  readonly tasks: readonly string[];
 }
 
 export const SECRET_BEGIN = "${secret.";
@@ -42,27 +50,36 @@ export function secretReferenceAt(text: string, index: number): string | undefin
 
 export type FilledInput =
   | { readonly kind: "filled"; readonly input: string; readonly given: readonly GivenSecret[] }
-  | { readonly kind: "missing"; readonly name: string }
-  | { readonly kind: "too_large" };
+  | { readonly kind: "refused"; readonly error: JobError };
 
 /**
  * Puts values into a JSON text.
  *
- * @param values by name
+ * @param secrets by name
+ * @param task    of the job whose input it is; undefined for a channel
  */
-export function fillSecrets(input: string, values: ReadonlyMap<string, string>): FilledInput {
+export function fillSecrets(
+  input: string,
+  secrets: ReadonlyMap<string, SecretValue>,
+  task: string | undefined,
+): FilledInput {
   const given = new Map<string, string>();
-  const names = secretNames(input);
-  for (const name of names) {
-    const value = values.get(name);
-    if (value === undefined) return { kind: "missing", name };
-    given.set(name, value);
+  for (const name of secretNames(input)) {
+    const secret = secrets.get(name);
+    const start = `The ${task === undefined ? "channel" : "input"} names the secret ${JSON.stringify(name)}`;
+    if (secret === undefined) return refused("secret_not_found", `${start}, which does not exist.`);
+    if (secret.tasks.length > 0 && !secret.tasks.some((one) => one === task)) {
+      return refused("permission_denied", `${start}, which is restricted to other tasks.`);
+    }
+    given.set(name, secret.value);
   }
   let characters = input.length;
   for (const [whole, name = ""] of input.matchAll(REFERENCE)) {
     characters += whole.startsWith("$$") ? 0 : inJson(given.get(name) ?? "").length;
     // Before it is made: a small input can name a large value very often.
-    if (characters > SECRET_INPUT_CHARACTERS_MAX) return { kind: "too_large" };
+    if (characters > SECRET_INPUT_CHARACTERS_MAX) {
+      return refused("payload_too_large", "The input is too large with the values of its secrets.");
+    }
   }
   return {
     kind: "filled",
@@ -71,6 +88,10 @@ export function fillSecrets(input: string, values: ReadonlyMap<string, string>):
     ),
     given: Array.from(given, ([name, value]) => ({ name, value })),
   };
+}
+
+function refused(code: string, message: string): FilledInput {
+  return { kind: "refused", error: { code, message } };
 }
 
 /** As it stands between the quotes of a JSON string. */

@@ -1,9 +1,16 @@
 /** Reads and writes secrets with the keys that this server has now. */
 import { randomBytes } from "node:crypto";
 
-import { SECRETS_MAX } from "../domain/limits.ts";
+import { checkName, checkWorkName } from "../domain/check-spec.ts";
+import {
+  SECRET_CHARACTERS_MAX,
+  SECRET_CHARACTERS_MIN,
+  SECRETS_MAX,
+  TASKS_MAX,
+} from "../domain/limits.ts";
 import type { Scope } from "../domain/scope.ts";
 import { NONCE_BYTES, openSecret, sealSecret, type SecretKey } from "../domain/sealed-secret.ts";
+import type { SecretValue } from "../domain/secret-text.ts";
 import type { SecretView } from "../domain/views.ts";
 import { AppError } from "../errors.ts";
 import type { Db } from "../store/db.ts";
@@ -23,29 +30,38 @@ export async function readSecrets(
   readKeys: SecretKeys,
   namespaceId: number,
   names: readonly string[],
-): Promise<ReadonlyMap<string, string>> {
+): Promise<ReadonlyMap<string, SecretValue>> {
   if (names.length === 0) return new Map();
   const [keys, stored] = await Promise.all([readKeys(), secretGet(db, namespaceId, names)]);
   return new Map(
     stored.map((secret) => {
       const value = openSecret(keys, secret, secret);
       if (value === undefined) throw keyMissing(secret.name, secret.keyId);
-      return [secret.name, value];
+      return [secret.name, { value, tasks: secret.tasks }];
     }),
   );
 }
 
-/** Creates or replaces a secret. @throws AppError secret_key_missing, resource_exhausted */
+export interface NewSecret {
+  readonly name: string;
+  readonly value: string;
+  /** Empty: all. Absent: an existing secret keeps its tasks, so that a new value does not lift the restriction. */
+  readonly tasks?: readonly string[] | undefined;
+}
+
+/** Creates or replaces a secret. @throws AppError invalid_argument, secret_key_missing, resource_exhausted */
 export async function writeSecret(
   db: Db,
   readKeys: SecretKeys,
   { namespaceId, caller }: Scope,
-  { name, value }: { readonly name: string; readonly value: string },
+  secret: NewSecret,
 ): Promise<SecretView> {
+  checkSecret(secret);
+  const { name, value, tasks } = secret;
   const key = await newestKey(readKeys);
   const place = { namespaceId, name };
   const sealed = sealSecret(key, place, value, randomBytes(NONCE_BYTES));
-  const written = await secretPut(db, { ...place, ...sealed }, caller.name, SECRETS_MAX);
+  const written = await secretPut(db, { ...place, ...sealed, tasks }, caller.name, SECRETS_MAX);
   if (written !== undefined) return written;
   throw new AppError(
     "resource_exhausted",
@@ -71,6 +87,27 @@ export async function resealSecrets(db: Db, readKeys: SecretKeys): Promise<void>
       await secretReseal(db, secret, sealSecret(newest, secret, value, nonce));
     }
   }
+}
+
+/** The messages must not show the value. */
+function checkSecret({ name, value, tasks = [] }: NewSecret): void {
+  const [problem] = [
+    checkName("name", name),
+    ...tasks.map((task, index) => checkWorkName(`tasks[${index}]`, task)),
+  ].filter((one) => one !== undefined);
+  if (problem !== undefined) {
+    throw new AppError("invalid_argument", problem.message, { field: problem.field });
+  }
+  if (tasks.length > TASKS_MAX) {
+    const message = `tasks must have at most ${TASKS_MAX} entries, got ${tasks.length}`;
+    throw new AppError("invalid_argument", message, { field: "tasks" });
+  }
+  if (value.length >= SECRET_CHARACTERS_MIN && value.length <= SECRET_CHARACTERS_MAX) return;
+  throw new AppError(
+    "invalid_argument",
+    `value must have ${SECRET_CHARACTERS_MIN} to ${SECRET_CHARACTERS_MAX} characters, got ${value.length}`,
+    { field: "value" },
+  );
 }
 
 async function newestKey(readKeys: SecretKeys): Promise<SecretKey> {

@@ -9,7 +9,7 @@ export type StoredSecret = SecretPlace & SealedSecret;
 
 export function secretList(db: Db, namespaceId: number): Promise<readonly SecretView[]> {
   return db.query(sql`
-    select name, updated_at as "updatedAt", updated_by as "updatedBy"
+    select name, tasks, updated_at as "updatedAt", updated_by as "updatedBy"
       from baton.secret
      where namespace_id = ${namespaceId}
      order by name`);
@@ -19,10 +19,10 @@ export function secretGet(
   db: Db,
   namespaceId: number,
   names: readonly string[],
-): Promise<readonly StoredSecret[]> {
+): Promise<readonly (StoredSecret & Pick<SecretView, "tasks">)[]> {
   return db.query(
     sql`
-    select namespace_id as "namespaceId", name, key_id as "keyId", sealed
+    select namespace_id as "namespaceId", name, key_id as "keyId", sealed, tasks
       from baton.secret
      where namespace_id = ${namespaceId} and name = any(${names}::text[])`,
     "secret_get",
@@ -30,25 +30,31 @@ export function secretGet(
 }
 
 /**
- * Creates or replaces a secret.
+ * Creates or replaces a secret. Without `tasks`, an existing one keeps its tasks.
  *
  * @param countMax secrets of a namespace
  * @returns undefined when there is no room for another one
  */
 export async function secretPut(
   db: Db,
-  { namespaceId, name, keyId, sealed }: StoredSecret,
+  {
+    namespaceId,
+    name,
+    keyId,
+    sealed,
+    tasks,
+  }: StoredSecret & { readonly tasks: readonly string[] | undefined },
   updatedBy: string,
   countMax: number,
 ): Promise<SecretView | undefined> {
   const rows = await db.query<SecretView>(sql`
-    insert into baton.secret (namespace_id, name, key_id, sealed, updated_by)
-    select ${namespaceId}, ${name}, ${keyId}, ${sealed}, ${updatedBy}
+    insert into baton.secret (namespace_id, name, key_id, sealed, updated_by, tasks)
+    select ${namespaceId}, ${name}, ${keyId}, ${sealed}, ${updatedBy}, ${tasks ?? []}::text[]
      where (select count(*) from baton.secret where namespace_id = ${namespaceId} and name <> ${name}) < ${countMax}
     on conflict (namespace_id, name) do update
        set key_id = excluded.key_id, sealed = excluded.sealed, updated_by = excluded.updated_by,
-           updated_at = baton.clock()
-    returning name, updated_at as "updatedAt", updated_by as "updatedBy"`);
+           tasks = coalesce(${tasks ?? null}::text[], secret.tasks), updated_at = baton.clock()
+    returning name, tasks, updated_at as "updatedAt", updated_by as "updatedBy"`);
   return rows[0];
 }
 

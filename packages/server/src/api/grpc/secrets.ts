@@ -4,8 +4,11 @@ import {
   ListSecretsRequest,
   PutSecretRequest,
   RotateKeyRequest,
+  type Secret,
   SecretServiceService,
 } from "@baton/sdk/contract";
+
+import type { SecretView } from "../../domain/views.ts";
 import { decodeMessage } from "./decode.ts";
 import { type MethodContext, type Methods, unary } from "./methods.ts";
 
@@ -16,10 +19,12 @@ export function secretMethods(context: MethodContext): Methods<typeof SecretServ
       context,
       service.list,
       decodeMessage(ListSecretsRequest),
-      async (_request, operations) => ({ secrets: [...(await operations.secretList())] }),
+      async (_request, operations) => ({
+        secrets: (await operations.secretList()).map(secretMessage),
+      }),
     ),
-    put: unary(context, service.put, decodeMessage(PutSecretRequest), (secret, operations) =>
-      operations.secretPut(secret),
+    put: unary(context, service.put, decodeMessage(PutSecretRequest), async (secret, operations) =>
+      secretMessage(await operations.secretPut({ ...secret, tasks: secret.onlyTasks?.names })),
     ),
     delete: unary(
       context,
@@ -40,4 +45,8 @@ export function secretMethods(context: MethodContext): Methods<typeof SecretServ
       },
     ),
   };
+}
+
+function secretMessage(secret: SecretView): Secret {
+  return { ...secret, tasks: [...secret.tasks] };
 }

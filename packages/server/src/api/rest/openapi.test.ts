@@ -246,7 +246,7 @@ function fullOperations(): Operations {
     runList: async () => ({ items: [aRunView()] }),
     runGet: async () => aRunView(),
     limitList: async () => [{ name: "l", count: 1, updatedAt: AT, keys: [{ key: "k", inUse: 1 }] }],
-    secretList: async () => [{ name: "s", updatedAt: AT, updatedBy: "b" }],
+    secretList: async () => [{ name: "s", tasks: [], updatedAt: AT, updatedBy: "b" }],
     runLogList: async () => ({
       items: [
         {

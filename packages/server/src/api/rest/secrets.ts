@@ -7,8 +7,16 @@ import { Instant } from "./job-json.ts";
 import { refTo } from "./optional.ts";
 import { refusals } from "./refusals.ts";
 
+const TASKS = "Only jobs of these tasks get the value. Empty: all tasks, and channels.";
+
 export const Secret = Type.Object(
-  { name: Type.String(), updatedAt: Instant, updatedBy: Type.String() },
+  {
+    name: Type.String(),
+    tasks: Type.Array(Type.String(), { description: TASKS }),
+    updatedAt: Instant,
+    updatedBy: Type.String(),
+    warning: Type.Optional(Type.String({ description: "When a value is set: why it is risky." })),
+  },
   { $id: "Secret", description: "Secret metadata. The value is never returned." },
 );
 const NameParams = Type.Object({ name: Type.String() });
@@ -36,13 +44,23 @@ export function secretRoutes(app: HttpApp): void {
         description: "Jobs whose input names `${secret.name}` get the value when they start.",
         tags: ["secrets"],
         params: NameParams,
-        body: Type.Object({ value: Type.String() }, { additionalProperties: false }),
+        body: Type.Object(
+          {
+            value: Type.String(),
+            tasks: Type.Optional(
+              Type.Array(Type.String(), {
+                description: `${TASKS} Default: an existing secret keeps its tasks.`,
+              }),
+            ),
+          },
+          { additionalProperties: false },
+        ),
         response: { 200: refTo(Secret), ...refusals(400, 409, 429) },
       },
     },
     async (request) => {
       const { name } = request.params;
-      return secretJson(await request.operations.secretPut({ name, value: request.body.value }));
+      return secretJson(await request.operations.secretPut({ ...request.body, name }));
     },
   );
 
@@ -81,6 +99,11 @@ export function secretRoutes(app: HttpApp): void {
   );
 }
 
-function secretJson({ name, updatedAt, updatedBy }: SecretView): Static<typeof Secret> {
-  return { name, updatedAt: updatedAt.toISOString(), updatedBy };
+function secretJson({ tasks, updatedAt, warning, ...secret }: SecretView): Static<typeof Secret> {
+  return {
+    ...secret,
+    tasks: [...tasks],
+    updatedAt: updatedAt.toISOString(),
+    ...(warning !== undefined && { warning }),
+  };
 }

@@ -1,8 +1,9 @@
 import type { SecretView } from "@baton/sdk";
-import { Command } from "commander";
+import { Command, Option } from "commander";
 
 import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
 import { readHidden } from "../hidden-input.ts";
+import { parseList } from "../option-values.ts";
 import { note, writeJson, writeLine } from "../output.ts";
 import { tableText, type Column } from "../table.ts";
 import { printable } from "../terminal.ts";
@@ -29,17 +30,30 @@ function listCommand(): Command {
   });
 }
 
+interface SetFlags extends ClientFlags {
+  readonly onlyTasks?: readonly string[];
+  readonly allTasks?: boolean;
+}
+
 function setCommand(): Command {
   return withClientOptions(
     new Command("set")
       .description(
         "Creates or replaces a secret. Reads its value from the terminal or from a pipe.",
       )
-      .argument("<name>", "name of the secret"),
-  ).action(async (name: string, flags: ClientFlags) => {
+      .argument("<name>", "name of the secret")
+      .option(
+        "--only-tasks <names>",
+        "tasks whose jobs get the value (default: as before, or all)",
+        parseList,
+      )
+      .addOption(new Option("--all-tasks", "lift the restriction to tasks").conflicts("onlyTasks")),
+  ).action(async (name: string, flags: SetFlags) => {
     // `echo` and most files end with a line feed that is not meant.
     const value = (await readHidden("Value")).replace(/\r?\n$/, "");
-    const secret = await useClient(flags, (client) => client.secrets.set(name, value));
+    const tasks = flags.allTasks === true ? [] : flags.onlyTasks;
+    const secret = await useClient(flags, (client) => client.secrets.set(name, value, { tasks }));
+    if (secret.warning !== undefined) note(secret.warning);
     if (flags.json) return writeJson(secretJson(secret));
     note(
       `Secret ${printable(name)} is set. In a job's input, write \${secret.${printable(name)}}.`,
@@ -73,10 +87,11 @@ function rotateKeyCommand(): Command {
 
 const COLUMNS: readonly Column<SecretView>[] = [
   { head: "SECRET", cell: ({ name }) => name },
+  { head: "TASKS", cell: ({ tasks }) => tasks.join(", ") || "all", isElastic: true },
   { head: "SET", cell: ({ updatedAt }) => (updatedAt === undefined ? "" : agoText(updatedAt)) },
   { head: "BY", cell: ({ updatedBy }) => updatedBy, isElastic: true },
 ];
 
-function secretJson({ name, updatedAt, updatedBy }: SecretView): object {
-  return { name, updatedAt: updatedAt ?? null, updatedBy };
+function secretJson({ name, tasks, updatedAt, updatedBy }: SecretView): object {
+  return { name, tasks, updatedAt: updatedAt ?? null, updatedBy };
 }

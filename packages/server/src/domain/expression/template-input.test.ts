@@ -83,11 +83,14 @@ describe("templateInput", () => {
         const job = templateInput(template, context);
         const data = templateInput(template, context, { isPlainData: true });
 
-        assert.deepEqual(fillSecrets(JSON.stringify(job), new Map([["key", "K"]])), {
-          kind: "filled",
-          input: JSON.stringify({ kind: "input", input: [a, `${a}${b}} K`, { [a]: b }] }),
-          given: [{ name: "key", value: "K" }],
-        });
+        assert.deepEqual(
+          fillSecrets(JSON.stringify(job), new Map([["key", { value: "K", tasks: [] }]]), "t"),
+          {
+            kind: "filled",
+            input: JSON.stringify({ kind: "input", input: [a, `${a}${b}} K`, { [a]: b }] }),
+            given: [{ name: "key", value: "K" }],
+          },
+        );
         assert.deepEqual(data, {
           kind: "input",
           input: [a, `${a}${b}} \${secret.key}`, { [a]: b }],

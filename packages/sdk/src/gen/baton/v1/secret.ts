@@ -31,11 +31,22 @@ export interface Secret {
   name: string;
   updatedAt: Date | undefined;
   updatedBy: string;
+  /** Only jobs of these tasks get the value. Empty: all tasks, and channels. */
+  tasks: string[];
+  /** In the response to Put: why the value is risky, if it is. */
+  warning?: string | undefined;
 }
 
 export interface PutSecretRequest {
   name: string;
   value: string;
+  /** Absent: an existing secret keeps its tasks. */
+  onlyTasks?: SecretTasks | undefined;
+}
+
+export interface SecretTasks {
+  /** Empty: all tasks, and channels. */
+  names: string[];
 }
 
 export interface DeleteSecretRequest {
@@ -150,7 +161,7 @@ export const ListSecretsResponse: MessageFns<ListSecretsResponse> = {
 };
 
 function createBaseSecret(): Secret {
-  return { name: "", updatedAt: undefined, updatedBy: "" };
+  return { name: "", updatedAt: undefined, updatedBy: "", tasks: [], warning: undefined };
 }
 
 export const Secret: MessageFns<Secret> = {
@@ -163,6 +174,12 @@ export const Secret: MessageFns<Secret> = {
     }
     if (message.updatedBy !== "") {
       writer.uint32(26).string(message.updatedBy);
+    }
+    for (const v of message.tasks) {
+      writer.uint32(34).string(v!);
+    }
+    if (message.warning !== undefined) {
+      writer.uint32(42).string(message.warning);
     }
     return writer;
   },
@@ -204,6 +221,22 @@ export const Secret: MessageFns<Secret> = {
             message.updatedBy = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.tasks.push(reader.string());
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.warning = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -224,12 +257,14 @@ export const Secret: MessageFns<Secret> = {
     message.name = object.name ?? "";
     message.updatedAt = object.updatedAt ?? undefined;
     message.updatedBy = object.updatedBy ?? "";
+    message.tasks = object.tasks?.map((e) => e) || [];
+    message.warning = object.warning ?? undefined;
     return message;
   },
 };
 
 function createBasePutSecretRequest(): PutSecretRequest {
-  return { name: "", value: "" };
+  return { name: "", value: "", onlyTasks: undefined };
 }
 
 export const PutSecretRequest: MessageFns<PutSecretRequest> = {
@@ -239,6 +274,9 @@ export const PutSecretRequest: MessageFns<PutSecretRequest> = {
     }
     if (message.value !== "") {
       writer.uint32(18).string(message.value);
+    }
+    if (message.onlyTasks !== undefined) {
+      SecretTasks.encode(message.onlyTasks, writer.uint32(26).fork()).join();
     }
     return writer;
   },
@@ -272,6 +310,14 @@ export const PutSecretRequest: MessageFns<PutSecretRequest> = {
             message.value = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.onlyTasks = SecretTasks.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -291,6 +337,64 @@ export const PutSecretRequest: MessageFns<PutSecretRequest> = {
     const message = createBasePutSecretRequest();
     message.name = object.name ?? "";
     message.value = object.value ?? "";
+    message.onlyTasks = (object.onlyTasks !== undefined && object.onlyTasks !== null)
+      ? SecretTasks.fromPartial(object.onlyTasks)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseSecretTasks(): SecretTasks {
+  return { names: [] };
+}
+
+export const SecretTasks: MessageFns<SecretTasks> = {
+  encode(message: SecretTasks, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.names) {
+      writer.uint32(10).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SecretTasks {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSecretTasks();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.names.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<SecretTasks>, I>>(base?: I): SecretTasks {
+    return SecretTasks.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SecretTasks>, I>>(object: I): SecretTasks {
+    const message = createBaseSecretTasks();
+    message.names = object.names?.map((e) => e) || [];
     return message;
   },
 };
