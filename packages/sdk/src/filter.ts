@@ -50,6 +50,8 @@ export function toWireFilter(filter: JobFilter): WireJobFilter {
     createdAfter: filter.createdAfter,
     createdBefore: filter.createdBefore,
     jobIds: [...(filter.jobIds ?? [])],
+    // Not offered: an older server would ignore it, and cancel or redrive more jobs than were meant.
+    idPrefix: "",
     errorCode: filter.errorCode ?? "",
     finishedAfter: filter.finishedAfter,
     finishedBefore: filter.finishedBefore,

@@ -350,7 +350,7 @@ export const drainServer = (name: string, isDraining: boolean) =>
 export const limits = list<Limit>("limits");
 
 /** What a limit is made of. */
-export type LimitWish = Omit<Limit, "updatedAt" | "keys">;
+export type LimitWish = NonNullable<Task["limits"]>[number];
 
 export const putLimit = ({ name, ...limit }: LimitWish) =>
   call("PUT", `limits/${encodeURIComponent(name)}`, { body: JSON.stringify(limit) });

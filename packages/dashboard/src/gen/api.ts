@@ -43,9 +43,7 @@ export type BulkChange = {
     readonly queue?: string | null;
     readonly task?: string | null;
     readonly tag?: string | null;
-    /** RFC 3339 with an offset, or an age such as 15m, 24h or 7d. */
     readonly createdAfter?: string | null;
-    /** RFC 3339 with an offset, or an age such as 15m, 24h or 7d. */
     readonly createdBefore?: string | null;
     /** Any of these, at most 10000. */
     readonly jobIds?: readonly (string)[] | null;
@@ -53,9 +51,7 @@ export type BulkChange = {
     readonly idPrefix?: string | null;
     /** Code of the latest error. */
     readonly errorCode?: string | null;
-    /** Only finished jobs. RFC 3339 with an offset, or an age such as 15m, 24h or 7d. */
     readonly finishedAfter?: string | null;
-    /** Only finished jobs. RFC 3339 with an offset, or an age such as 15m, 24h or 7d. */
     readonly finishedBefore?: string | null;
   };
   readonly reason: string | null;
@@ -86,9 +82,7 @@ export type BulkChangeWithJobs = {
     readonly queue?: string | null;
     readonly task?: string | null;
     readonly tag?: string | null;
-    /** RFC 3339 with an offset, or an age such as 15m, 24h or 7d. */
     readonly createdAfter?: string | null;
-    /** RFC 3339 with an offset, or an age such as 15m, 24h or 7d. */
     readonly createdBefore?: string | null;
     /** Any of these, at most 10000. */
     readonly jobIds?: readonly (string)[] | null;
@@ -96,9 +90,7 @@ export type BulkChangeWithJobs = {
     readonly idPrefix?: string | null;
     /** Code of the latest error. */
     readonly errorCode?: string | null;
-    /** Only finished jobs. RFC 3339 with an offset, or an age such as 15m, 24h or 7d. */
     readonly finishedAfter?: string | null;
-    /** Only finished jobs. RFC 3339 with an offset, or an age such as 15m, 24h or 7d. */
     readonly finishedBefore?: string | null;
   };
   readonly reason: string | null;
@@ -409,14 +401,14 @@ export type JobPage = {
 export type JobResult = {
   readonly id: string;
   readonly state: "waiting" | "scheduled" | "queued" | "running" | "succeeded" | "dead" | "cancelled";
-  /** Present when succeeded. */
-  readonly result?: unknown;
   readonly error: {
     /** A code of docs/errors.md or the name of the handler's error class. */
     readonly code: string;
     readonly message: string;
     readonly stack: string | null;
   } | null;
+  /** Present when succeeded. */
+  readonly result?: unknown;
 };
 
 export type JobWithAttempts = {
@@ -487,28 +479,27 @@ export type Key = {
 export type Limit = {
   readonly name: string;
   /** Only for jobs of this queue. */
-  readonly queue?: string | null;
+  readonly queue: string | null;
   /** Only for jobs of this task. */
-  readonly task?: string | null;
+  readonly task: string | null;
   /** A template such as `${input.customerId}`. Jobs with one value share the permits; those without a value are not limited. Absent: all jobs share them. */
-  readonly key?: string | null;
+  readonly key: string | null;
   /** Permits per key. Absent: no concurrency limit. */
-  readonly count?: number | null;
-  /** Rate limit per key. Starts are evenly spaced, except for a burst. */
-  readonly rate?: {
+  readonly count: number | null;
+  readonly rate: {
     readonly count: number;
     readonly perMs: number;
     /** Burst size. Default 1. */
-    readonly burst?: number | null;
+    readonly burst: number | null;
     /** Uses fixed windows of `perMs`, aligned to UTC, instead of evenly spaced starts. */
-    readonly isWindowed?: boolean | null;
+    readonly isWindowed: boolean | null;
   } | null;
   /** How many permits a job takes: a number, or a template that gives one. Default 1. */
-  readonly permits?: string | null;
+  readonly permits: string | null;
   /** Keys share their queue by weight: a number, or a template that gives one. Absent: first come, first served. */
-  readonly weight?: string | null;
+  readonly weight: string | null;
   /** What happens to a new job when the unfinished ones with its key take all permits. `refuse`: the submit fails with `job_limit_reached`. `drop`: the job ends at once as cancelled. `replace`: the oldest one is cancelled. Default `wait`. */
-  readonly whenFull?: "wait" | "refuse" | "drop" | "replace" | null;
+  readonly whenFull: "wait" | "refuse" | "drop" | "replace" | null;
   readonly updatedAt: string;
   /** The keys with the most permits in use. */
   readonly keys: readonly ({
@@ -550,8 +541,10 @@ export type Pause = {
   /** Resource name, run id, worker id or name, or `<limit>=<value>` for a limit key. */
   readonly name: string;
   readonly at: string;
+  /** Who paused it; empty if unknown. */
   readonly by: string;
   readonly reason: string | null;
+  /** When it resumes automatically. */
   readonly until: string | null;
   /** Workers only: the worker exits after its running jobs finish. */
   readonly thenStops: boolean;
@@ -604,13 +597,13 @@ export type Queue = {
   readonly isPaused: boolean;
   readonly pausedAt: string | null;
   readonly pauseReason: string | null;
-  /** Capped at 10000. */
+  /** Jobs that are ready to run. Capped at 10000. */
   readonly queuedCount: number;
-  /** Capped at 10000. */
+  /** Jobs that wait for a limit. Capped at 10000. */
   readonly waitingCount: number;
-  /** Capped at 10000. */
+  /** Jobs that are not due yet. Capped at 10000. */
   readonly scheduledCount: number;
-  /** Capped at 10000. */
+  /** Jobs that run. Capped at 10000. */
   readonly runningCount: number;
   readonly oldestQueuedAt: string | null;
 };
@@ -770,8 +763,11 @@ export type Schedule = {
   readonly description: string | null;
   /** Human-readable description of the rule. */
   readonly summary: string;
+  /** When the next tick runs. null: never, or it is paused. */
   readonly nextAt: string | null;
+  /** Nominal time of the latest tick that ran. */
   readonly lastAt: string | null;
+  /** Nominal time of the latest tick whose job succeeded. */
   readonly lastSuccessAt: string | null;
   /** Consecutive failed ticks. */
   readonly failureCount: number;
@@ -842,11 +838,10 @@ export type Schedule = {
     /** Channels to notify of dead jobs and failed runs, or notification rules to apply. */
     readonly notify?: readonly (string)[] | null;
   };
-  /** The job that each tick starts. Texts in its input may refer to the tick: ${tick.nominalTime}, ${tick.localDate}, ${tick.intervalStart}, ${tick.previousTime}, ${tick.lastSuccessTime}. */
   readonly job: {
     /** Name of a registered task. */
     readonly task: string;
-    /** Any JSON, nested at most 200 deep. Absent: null. With inputContentType: base64. */
+    /** Any JSON. */
     readonly input?: unknown;
     /** Default: default. */
     readonly queue?: string | null;
@@ -1012,6 +1007,7 @@ export type Server = {
   readonly term: number | null;
   /** A drained server accepts no workers and cannot be the leader. */
   readonly isDraining: boolean;
+  /** host:port. null: it has just started. */
   readonly grpcAddress: string | null;
   readonly httpAddress: string | null;
   /** Clock skew relative to the database; negative if the server is behind. */
@@ -1053,33 +1049,65 @@ export type Summary = {
 export type Task = {
   readonly name: string;
   readonly description: string | null;
+  /** Queue for jobs that do not set one. Default: default. */
   readonly queue: string | null;
+  /** Failed attempts until the job is dead, 1 to 1000. Default: 3. */
   readonly maxAttempts: number | null;
-  /** How long to wait before the next attempt. */
   readonly retry: {
     /** Default: exponential. */
-    readonly strategy?: "fixed" | "linear" | "exponential" | null;
+    readonly strategy: "fixed" | "linear" | "exponential" | null;
     /** First delay, 0 to 86400000. Default: 1000. Milliseconds. */
-    readonly baseMs?: number | null;
+    readonly baseMs: number | null;
     /** Longest delay, baseMs to 2592000000. Default: 3600000. Milliseconds. */
-    readonly maxMs?: number | null;
+    readonly maxMs: number | null;
     /** full (default): uniform between 0 and the delay. */
-    readonly jitter?: "full" | "none" | null;
+    readonly jitter: "full" | "none" | null;
   } | null;
-  /** Milliseconds. null: the default. */
+  /** Timeout of one attempt. 0 means no limit; at most 365 days. Default: 1 hour. Milliseconds. */
   readonly attemptTimeoutMs: number | null;
-  /** Milliseconds. null: the default. */
+  /** Timeout from when the job is due until its first attempt starts. 0 means no limit; at most 365 days. Default: no limit. Milliseconds. */
   readonly queueTimeoutMs: number | null;
-  /** Milliseconds. null: the default. */
+  /** Deadline of the whole job, retries included. 0 means no limit; at most 365 days. Default: no limit. Milliseconds. */
   readonly deadlineMs: number | null;
-  /** Milliseconds. null: the default. */
+  /** Longest time between two progress reports or heartbeats of the handler. 0 means no limit; at most 365 days. Default: no limit. Milliseconds. */
   readonly heartbeatTimeoutMs: number | null;
-  /** Milliseconds. null: the default. */
+  /** Grace period for a handler to stop after it is aborted. Default: 10000. Milliseconds. */
   readonly cancelGraceMs: number | null;
-  readonly requires: Readonly<Record<string, string>> | null;
-  readonly prefers: Readonly<Record<string, string>> | null;
-  readonly slots: number | null;
+  /** Channels to notify of dead jobs, or notification rules to apply. */
   readonly notify: readonly (string)[];
+  /** Only workers with these labels run the job, at most 8. `>=2.1` is a minimum version. */
+  readonly requires: Readonly<Record<string, string>> | null;
+  /** A new job goes to a worker with these labels that has a free slot, or else to another one. */
+  readonly prefers: Readonly<Record<string, string>> | null;
+  /** Slots of its worker that a job takes while it runs, 1 to 10000. Default: 1. */
+  readonly slots: number | null;
+  /** Limits of its jobs. Their names must differ within the task. */
+  readonly limits: readonly ({
+    readonly name: string;
+    /** Only for jobs of this queue. */
+    readonly queue?: string | null;
+    /** Only for jobs of this task. */
+    readonly task?: string | null;
+    /** A template such as `${input.customerId}`. Jobs with one value share the permits; those without a value are not limited. Absent: all jobs share them. */
+    readonly key?: string | null;
+    /** Permits per key. Absent: no concurrency limit. */
+    readonly count?: number | null;
+    /** Rate limit per key. Starts are evenly spaced, except for a burst. */
+    readonly rate?: {
+      readonly count: number;
+      readonly perMs: number;
+      /** Burst size. Default 1. */
+      readonly burst?: number | null;
+      /** Uses fixed windows of `perMs`, aligned to UTC, instead of evenly spaced starts. */
+      readonly isWindowed?: boolean | null;
+    } | null;
+    /** How many permits a job takes: a number, or a template that gives one. Default 1. */
+    readonly permits?: string | null;
+    /** Keys share their queue by weight: a number, or a template that gives one. Absent: first come, first served. */
+    readonly weight?: string | null;
+    /** What happens to a new job when the unfinished ones with its key take all permits. `refuse`: the submit fails with `job_limit_reached`. `drop`: the job ends at once as cancelled. `replace`: the oldest one is cancelled. Default `wait`. */
+    readonly whenFull?: "wait" | "refuse" | "drop" | "replace" | null;
+  })[];
   readonly updatedAt: string | null;
   /** JSON Schema, or null. */
   readonly inputSchema: unknown;

@@ -24,6 +24,7 @@ import { healthDoor } from "./doors/http-health.ts";
 import { orchestratorDoor } from "./doors/http-orchestrator.ts";
 import { platformDoor } from "./doors/http-platform.ts";
 import type { Entrance } from "./entrance.ts";
+import { serializerCompiler } from "./rest/view-json.ts";
 import type { ServerTls } from "./server-tls.ts";
 import { frontPage } from "./front-page.ts";
 import { LongRequests } from "./long-requests.ts";
@@ -128,9 +129,7 @@ export function createHttpApp(options: HttpAppOptions): FastifyInstance {
   }).withTypeProvider<TypeBoxTypeProvider>();
 
   app.setValidatorCompiler(validatorCompiler);
-  // Response schemas serve types and documentation. Compiled serializers (fast-json-stringify) were
-  // not faster for a submit's answer (about 0.7 us both) and cost 0.2 s at each start.
-  app.setSerializerCompiler(() => JSON.stringify);
+  app.setSerializerCompiler(serializerCompiler);
   app.setErrorHandler(answerError);
   app.setNotFoundHandler(answerRouteNotFound);
   app.decorateRequest("bodyText", "");

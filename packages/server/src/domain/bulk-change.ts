@@ -1,5 +1,9 @@
 /** Changes of many jobs at once, which the engine carries out in steps. */
-import type { JobFilter } from "./views.ts";
+import { Type } from "typebox";
+
+import { Filter, type JobFilter } from "./job-filter.ts";
+import { BULK_CHANGE_IDS_MAX } from "./limits.ts";
+import { instant, optional, resource, type View, withDefault } from "./schema.ts";
 
 export const BULK_CHANGE_KINDS = ["cancel", "redrive"] as const;
 export type BulkChangeKind = (typeof BULK_CHANGE_KINDS)[number];
@@ -11,34 +15,51 @@ export type BulkChangeState = (typeof BULK_CHANGE_STATES)[number];
 export const SKIP_REASONS = ["changed_meanwhile", "step_of_run", "unique_key_in_use"] as const;
 export type SkipReason = (typeof SKIP_REASONS)[number];
 
-export interface SkippedJob {
-  readonly jobId: string;
-  readonly reason: SkipReason;
-}
-
-export interface BulkChangeView {
-  readonly id: string;
-  readonly kind: BulkChangeKind;
-  /** Frozen, see {@link frozenFilter}. */
-  readonly filter: JobFilter;
-  readonly reason?: string | undefined;
-  /** Who asked for it. */
-  readonly by: string;
-  readonly state: BulkChangeState;
-  readonly createdAt: Date;
-  readonly finishedAt?: Date | undefined;
-  /** Why it failed. */
-  readonly error?: string | undefined;
-  /** Jobs that matched when it began; with `isPartial` there may be more. */
-  readonly matchedCount: number;
-  readonly isPartial: boolean;
-  /** Running jobs that were told to stop are counted, too. */
-  readonly changedCount: number;
-  readonly skippedCount: number;
-  /** The first of them. Absent in lists. */
-  readonly changedIds?: readonly string[] | undefined;
-  readonly skipped?: readonly SkippedJob[] | undefined;
-}
+export const BulkChange = resource(
+  {
+    id: Type.String(),
+    kind: Type.Enum(BULK_CHANGE_KINDS, { type: "string" }),
+    filter: Filter,
+    reason: optional(Type.String()),
+    by: Type.String({ description: "The caller that started it." }),
+    state: Type.Enum(BULK_CHANGE_STATES, { type: "string" }),
+    createdAt: instant(),
+    finishedAt: optional(instant()),
+    error: optional(Type.String({ description: "Why it failed." })),
+    matchedCount: Type.Integer({ description: "Jobs that matched when it began." }),
+    isPartial: Type.Boolean({ description: "More than matchedCount may match." }),
+    changedCount: Type.Integer({
+      description: "Jobs changed so far, including running jobs whose cancellation was requested.",
+    }),
+    skippedCount: Type.Integer({ description: "Jobs that matched and could not be changed." }),
+  },
+  { $id: "BulkChange", description: "A change of all jobs that match a filter." },
+);
+export const BulkChangeWithJobs = resource(
+  {
+    ...BulkChange.properties,
+    changedIds: withDefault(
+      Type.Array(Type.String(), {
+        description: `The first ${BULK_CHANGE_IDS_MAX} changed jobs.`,
+      }),
+      [],
+    ),
+    skipped: withDefault(
+      Type.Array(
+        resource({
+          jobId: Type.String(),
+          reason: Type.Enum(SKIP_REASONS, { type: "string" }),
+        }),
+        { description: `The first ${BULK_CHANGE_IDS_MAX} skipped jobs.` },
+      ),
+      [],
+    ),
+  },
+  { $id: "BulkChangeWithJobs" },
+);
+/** Lists have no jobs. */
+export type BulkChangeView = View<typeof BulkChangeWithJobs>;
+export type SkippedJob = NonNullable<BulkChangeView["skipped"]>[number];
 
 /**
  * A filter that leaves out jobs that came, or died again, after the change was asked for.

@@ -1,6 +1,9 @@
 /** Says why a job, a run or a queue does not go on, and when it will. */
+import { Type } from "typebox";
+
 import { forecastDrain, forecastStart, paceOf, type Forecast, type Moment } from "./forecast.ts";
 import {
+  HoldSchema,
   holdsOf,
   limitHold,
   pauseHold,
@@ -9,6 +12,7 @@ import {
   type LimitFacts,
 } from "./holds.ts";
 import type { Pause } from "./pause.ts";
+import { instant, optional, refTo, resource, type View } from "./schema.ts";
 import type { JobView } from "./views.ts";
 import type { RunView, StepView } from "./workflow/run-view.ts";
 
@@ -27,21 +31,40 @@ export type ForecastView =
     }
   | { readonly kind: "unknown"; readonly reason: string };
 
-export interface Explanation {
-  readonly kind: ExplainedKind;
-  /** Of a job or a run its id. */
-  readonly name: string;
-  /** One sentence. */
-  readonly summary: string;
-  /** Every reason why it does not go on. */
-  readonly holds: readonly Hold[];
-  /** Of a queue, the jobs that wait in it; of a job, those that start before it. */
-  readonly waitingCount?: number | undefined;
-  /** When the job starts, or when nothing waits in the queue any more. Absent: it does not wait. */
+const rate = (description: string) => optional(Type.Number({ description }));
+export const ExplanationSchema = resource(
+  {
+    kind: Type.Enum(EXPLAINED_KINDS, { type: "string" }),
+    name: Type.String({ description: "Job id, run id or queue name." }),
+    summary: Type.String(),
+    holds: Type.Array(refTo(HoldSchema), { description: "All wait reasons." }),
+    waitingCount: optional(
+      Type.Integer({
+        description: "Jobs that wait in the queue, or that start before the job.",
+      }),
+    ),
+    forecast: optional(
+      resource(
+        {
+          at: optional(instant()),
+          earliestAt: optional(instant()),
+          latestAt: optional(instant()),
+          reason: optional(Type.String({ description: "Why there is no forecast." })),
+        },
+        {
+          description: "Estimated job start or queue drain time, with a 95 % confidence interval.",
+        },
+      ),
+    ),
+    startedPerSecond: rate("Recent start rate of the queue."),
+    arrivedPerSecond: rate("Recent arrival rate of the queue."),
+  },
+  { $id: "Explanation" },
+);
+
+export interface Explanation extends Omit<View<typeof ExplanationSchema>, "forecast"> {
+  /** Absent: it does not wait. */
   readonly forecast?: ForecastView | undefined;
-  /** Of a queue, lately. */
-  readonly startedPerSecond?: number | undefined;
-  readonly arrivedPerSecond?: number | undefined;
 }
 
 /** What a queue does, as far as a job in it depends on that. */

@@ -2,10 +2,13 @@
  * Why a job does not run. `dispatch/hold-reader.ts` collects the facts, this file decides what follows from them. A new kind
  * of hold is a member of HOLD_KINDS, a fact, and a line here.
  */
+import { Type } from "typebox";
+
 import { cutText } from "./cut-text.ts";
 import type { JobError, JobState } from "./job.ts";
 import type { Pausable, Pause } from "./pause.ts";
 import { RUNNING_QUOTA } from "./running-quota.ts";
+import { instant, optional, resource, type View } from "./schema.ts";
 import { labelsText, type Labels } from "./wants.ts";
 
 export const HOLD_KINDS = [
@@ -35,20 +38,20 @@ export const HOLD_KINDS = [
 ] as const;
 export type HoldKind = (typeof HOLD_KINDS)[number];
 
-/** One reason why a job does not run, or why a run or a queue does not go on. */
-export interface Hold {
-  readonly kind: HoldKind;
-  /** What is wrong, and what helps. */
-  readonly message: string;
-  /** Absent when unknown. */
-  readonly since?: Date | undefined;
-  /** Who caused it. Absent when unknown. */
-  readonly by?: string | undefined;
-  /** When it ends by itself. Absent when that is not known. */
-  readonly until?: Date | undefined;
-  /** The command that ends it, at the end of the message too. Absent: there is none. */
-  readonly command?: string | undefined;
-}
+export const HoldSchema = resource(
+  {
+    kind: Type.Enum(HOLD_KINDS, { type: "string" }),
+    message: Type.String({ description: "The cause and how to resolve it." }),
+    since: optional(instant()),
+    by: optional(Type.String({ description: "Who caused it." })),
+    until: optional(instant()),
+    command: optional(
+      Type.String({ description: "The command that resolves it; also included in the message." }),
+    ),
+  },
+  { $id: "Hold", description: "A wait reason." },
+);
+export type Hold = View<typeof HoldSchema>;
 
 /** What decides whether jobs of one task in one queue can start. Workers count while they are connected and take jobs. */
 export interface LaneFacts {

@@ -1,4 +1,7 @@
 /** What people can pause: while it is paused, it starts nothing new. What runs goes on. */
+import { Type } from "typebox";
+
+import { instant, optional, resource, type View, withDefault } from "./schema.ts";
 
 export const PAUSABLE_KINDS = [
   "namespace",
@@ -12,29 +15,29 @@ export const PAUSABLE_KINDS = [
 ] as const;
 export type PausableKind = (typeof PAUSABLE_KINDS)[number];
 
-export interface Pausable {
-  readonly kind: PausableKind;
-  /** Of a run its id, of a worker its id or its name, of a key of a limit `<limit>=<value>`. */
-  readonly name: string;
-}
-
-export interface Pause extends Pausable {
-  readonly at: Date;
-  /** "" when that was not noted. */
-  readonly by: string;
-  readonly reason?: string | undefined;
-  /** When it ends by itself. Absent: it lasts until it is resumed. */
-  readonly until?: Date | undefined;
-  /** Of a worker: it ends when it has finished what it runs. */
-  readonly thenStops?: boolean | undefined;
-}
-
-export interface PauseRequest {
-  readonly reason?: string | undefined;
-  readonly until?: Date | undefined;
-  /** Only for a worker. */
-  readonly thenStops?: boolean | undefined;
-}
+export const PauseSchema = resource(
+  {
+    kind: Type.Enum(PAUSABLE_KINDS, { type: "string" }),
+    name: Type.String({
+      description:
+        "Resource name, run id, worker id or name, or `<limit>=<value>` for a limit key.",
+    }),
+    at: instant(),
+    by: Type.String({ description: "Who paused it; empty if unknown." }),
+    reason: optional(Type.String()),
+    until: optional(instant("When it resumes automatically.")),
+    thenStops: withDefault(
+      Type.Boolean({
+        description: "Workers only: the worker exits after its running jobs finish.",
+      }),
+      false,
+    ),
+  },
+  { $id: "Pause", description: "A paused resource. It starts no new work until it is resumed." },
+);
+export type Pause = View<typeof PauseSchema>;
+export type Pausable = Pick<Pause, "kind" | "name">;
+export type PauseRequest = Pick<Pause, "reason" | "until" | "thenStops">;
 
 /** The limit and the value in the name of a paused key. Names of limits have no equals sign. */
 export function splitKeyName(name: string): { readonly limit: string; readonly value: string } {

@@ -17,6 +17,7 @@ describe("jobFilterFromMessage", () => {
       createdAfter: AT,
       createdBefore: AT,
       jobIds: ["1", "2"],
+      idPrefix: "0190a6b2",
       errorCode: "SmtpError",
       finishedAfter: AT,
       finishedBefore: AT,

@@ -367,6 +367,7 @@ describe("JobService.List", () => {
           createdAfter: AT,
           createdBefore: undefined,
           jobIds: undefined,
+          idPrefix: undefined,
           errorCode: undefined,
           finishedAfter: undefined,
           finishedBefore: undefined,

@@ -1,16 +1,11 @@
 /** baton.v1.JobService. */
 import {
-  CancelRequest,
+  type CancelRequest,
   type CancelResponse,
-  CountJobsRequest,
-  GetJobRequest,
+  JobServiceDefinition,
   JobServiceService,
   JobSpec,
-  ListErrorsRequest,
-  ListJobsRequest,
-  ListLogsRequest,
-  RecoverRequest,
-  RedriveRequest,
+  type RedriveRequest,
   type RedriveResponse,
   SubmitManyRequest,
   type SubmitManyResponse,
@@ -27,17 +22,15 @@ import { refusedBulk } from "./error-bounds.ts";
 import { jobFilterFromMessage, targetFromMessage } from "./filter-message.ts";
 import { jobEventMessage, jobMessage, logLineMessage } from "./job-message.ts";
 import { jobSpecFromMessage, jobSpecsFromMessages } from "./job-spec-message.ts";
-import { clientStream, type MethodContext, type Methods, serverStream, unary } from "./methods.ts";
+import { clientStream, type MethodContext, type Method, serverStream, unary } from "./methods.ts";
 import { presentText } from "./present.ts";
+import { serve } from "./serve.ts";
 import { submitStream } from "./submit-stream.ts";
 
 /** @param payloadBytesMax largest input of a job, in bytes */
-export function jobMethods(
-  context: MethodContext,
-  payloadBytesMax: number,
-): Methods<typeof JobServiceService> {
+export function jobMethods(context: MethodContext, payloadBytesMax: number): readonly Method[] {
   const service = JobServiceService;
-  return {
+  const custom = {
     // Messages are translated before anything waits, so that they are garbage while it does.
     submit: unary(context, service.submit, decodeMessage(JobSpec), (message, operations, call) =>
       submitOne(operations, jobSpecFromMessage(message, payloadBytesMax), requestIdOf(call)),
@@ -52,14 +45,6 @@ export function jobMethods(
           requestId: requestIdOf(call),
         }),
     ),
-    recover: unary(
-      context,
-      service.recover,
-      decodeMessage(RecoverRequest),
-      async ({ requestId }, operations) => ({
-        jobs: [...(await operations.submitRecover(requestId))],
-      }),
-    ),
     submitStream: clientStream(
       context,
       service.submitStream,
@@ -72,85 +57,47 @@ export function jobMethods(
           logger: context.logger,
         }),
     ),
-    get: unary(
-      context,
-      service.get,
-      decodeMessage(GetJobRequest),
-      async ({ jobId }, operations) => {
-        const [job, attempts] = await Promise.all([
-          operations.jobGet(jobId),
-          operations.attemptList(jobId),
-        ]);
-        return jobMessage(job, attempts);
-      },
-    ),
-    list: unary(
-      context,
-      service.list,
-      decodeMessage(ListJobsRequest),
-      async (request, operations) => {
-        const page = await operations.jobList({
-          filter: request.filter && jobFilterFromMessage(request.filter),
-          limit: request.limit,
-          cursor: presentText(request.cursor),
-          includePayloads: request.includePayloads,
-        });
-        return {
-          jobs: page.items.map((job) => jobMessage(job)),
-          nextCursor: page.nextCursor ?? "",
-        };
-      },
-    ),
-    count: unary(
-      context,
-      service.count,
-      decodeMessage(CountJobsRequest),
-      async ({ filter }, operations) => {
-        const { counts, isPartial } = await operations.jobCount(
-          filter === undefined ? {} : jobFilterFromMessage(filter),
-        );
-        return {
-          counts: Object.entries(counts)
-            .filter(([, count]) => count > 0)
-            .map(([state, count]) => ({ state, count })),
-          isPartial,
-        };
-      },
-    ),
-    listErrors: unary(
-      context,
-      service.listErrors,
-      decodeMessage(ListErrorsRequest),
-      async ({ filter, limit }, operations) => {
-        const { groups, isPartial } = await operations.errorList(
-          filter === undefined ? {} : jobFilterFromMessage(filter),
-          limit,
-        );
-        return { groups: [...groups], isPartial };
-      },
-    ),
-    cancel: unary(context, service.cancel, decodeMessage(CancelRequest), (request, operations) =>
-      cancel(operations, request),
-    ),
-    redrive: unary(context, service.redrive, decodeMessage(RedriveRequest), (request, operations) =>
-      redrive(operations, request),
-    ),
     watch: serverStream(context, service.watch, decodeMessage(WatchRequest), watch),
-    listLogs: unary(
-      context,
-      service.listLogs,
-      decodeMessage(ListLogsRequest),
-      async (request, operations) => {
-        const page = await operations.logList({
-          jobId: request.jobId,
-          attempt: request.attempt === 0 ? undefined : request.attempt,
-          limit: request.limit,
-          cursor: presentText(request.cursor),
-        });
-        return { lines: page.items.map(logLineMessage), nextCursor: page.nextCursor ?? "" };
-      },
-    ),
   };
+  return serve(
+    context,
+    JobServiceDefinition,
+    {
+      recover: async ({ requestId }, operations) => ({
+        jobs: await operations.submitRecover(requestId),
+      }),
+      get: async ({ jobId }, operations) =>
+        jobMessage(
+          ...(await Promise.all([operations.jobGet(jobId), operations.attemptList(jobId)])),
+        ),
+      list: async ({ filter, cursor, ...options }, operations) => {
+        const page = await operations.jobList({
+          ...options,
+          filter: filter && jobFilterFromMessage(filter),
+          cursor: presentText(cursor),
+        });
+        return { ...page, jobs: page.items.map((job) => jobMessage(job)) };
+      },
+      count: async ({ filter }, operations) => {
+        const { counts, isPartial } = await operations.jobCount(jobFilterFromMessage(filter));
+        const states = Object.entries(counts).map(([state, count]) => ({ state, count }));
+        return { counts: states.filter(({ count }) => count > 0), isPartial };
+      },
+      listErrors: ({ filter, limit }, operations) =>
+        operations.errorList(jobFilterFromMessage(filter), limit),
+      cancel,
+      redrive,
+      listLogs: async ({ attempt, cursor, ...options }, operations) => {
+        const page = await operations.logList({
+          ...options,
+          attempt: attempt || undefined,
+          cursor: presentText(cursor),
+        });
+        return { ...page, lines: page.items.map(logLineMessage) };
+      },
+    },
+    custom,
+  );
 }
 
 async function submitOne(
@@ -177,7 +124,7 @@ async function submitMany(
   }
 }
 
-async function cancel(operations: Operations, request: CancelRequest): Promise<CancelResponse> {
+async function cancel(request: CancelRequest, operations: Operations): Promise<CancelResponse> {
   const target = targetFromMessage(request);
   const reason = presentText(request.reason);
   switch (target.kind) {
@@ -194,7 +141,7 @@ async function cancel(operations: Operations, request: CancelRequest): Promise<C
   }
 }
 
-async function redrive(operations: Operations, request: RedriveRequest): Promise<RedriveResponse> {
+async function redrive(request: RedriveRequest, operations: Operations): Promise<RedriveResponse> {
   const target = targetFromMessage(request);
   switch (target.kind) {
     case "job":
@@ -227,7 +174,11 @@ async function* watch(
     case "filter": {
       const { filter } = target;
       for await (const event of operations.watchEvents(filter, request.afterSequence, signal)) {
-        yield { sequence: event.sequence, at: event.at, job: jobEventMessage(event) };
+        yield {
+          sequence: event.sequence,
+          at: event.at,
+          job: jobEventMessage(event),
+        };
       }
     }
   }

@@ -1,18 +1,10 @@
 /** baton.v1.NamespaceService. */
-import { ListNamespacesRequest, NamespaceServiceService } from "@baton/sdk/contract";
-import { decodeMessage } from "./decode.ts";
-import { type MethodContext, type Methods, unary } from "./methods.ts";
+import { NamespaceServiceDefinition } from "@baton/sdk/contract";
+import type { Method, MethodContext } from "./methods.ts";
+import { serve } from "./serve.ts";
 
-export function namespaceMethods(context: MethodContext): Methods<typeof NamespaceServiceService> {
-  const { list } = NamespaceServiceService;
-  return {
-    list: unary(
-      context,
-      list,
-      decodeMessage(ListNamespacesRequest),
-      async (_request, operations) => ({
-        namespaces: [...(await operations.namespaceList())],
-      }),
-    ),
-  };
+export function namespaceMethods(context: MethodContext): readonly Method[] {
+  return serve(context, NamespaceServiceDefinition, {
+    list: async (_request, operations) => ({ namespaces: await operations.namespaceList() }),
+  });
 }

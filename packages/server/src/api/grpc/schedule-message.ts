@@ -1,24 +1,20 @@
 /** Schedules, ticks and calendars from and to messages. */
-import {
-  JobSpec as JobSpecMessage,
-  type Calendar as CalendarMessage,
-  type PlannedTick,
-  type Schedule as ScheduleMessage,
-  type SchedulePolicy as PolicyMessage,
-  type ScheduleRule as RuleMessage,
-  type ScheduleSpec as SpecMessage,
-  type Tick as TickMessage,
+import type {
+  Calendar as CalendarMessage,
+  PlannedTick,
+  Schedule as ScheduleMessage,
+  ScheduleRule as RuleMessage,
+  ScheduleSpec as SpecMessage,
 } from "@baton/sdk/contract";
-import type { SchedulePolicy } from "../../domain/schedule/decide-ticks.ts";
-import type { Calendar, ScheduleRule } from "../../domain/schedule/rule.ts";
-import type { JobTarget, ScheduleRequest } from "../../domain/schedule-spec.ts";
-import type { ScheduleView, TickView } from "../../domain/schedule/schedule-view.ts";
+import type { ScheduleRequest } from "../../domain/schedule-spec.ts";
+import type { ScheduleView } from "../../domain/schedule/schedule-view.ts";
 import type { Tick } from "../../domain/schedule/tick.ts";
 import { AppError } from "../../errors.ts";
 import { jobTargetOf } from "../job-target.ts";
 import { jobSpecFromMessage } from "./job-spec-message.ts";
 import { presentText } from "./present.ts";
-import { retryPolicyMessage } from "./task-message.ts";
+import type { Fields } from "./serve.ts";
+import { wantsMessage } from "./task-message.ts";
 
 /** @throws AppError invalid_argument, malformed_json, payload_too_large */
 export function scheduleFromMessage(
@@ -34,13 +30,7 @@ export function scheduleFromMessage(
     name,
     description: presentText(description),
     rule: ruleFromMessage(rule),
-    policy: present({
-      overlap: policy?.overlap,
-      catchUp: policy?.catchUp,
-      catchUpWindowMs: policy?.catchUpWindowMs,
-      pauseAfterFailures: policy?.pauseAfterFailures,
-      notify: policy?.notify,
-    }),
+    policy: present({ ...policy }),
     job: jobTargetOf(jobSpecFromMessage(job, payloadBytesMax)),
   };
 }
@@ -71,118 +61,33 @@ export function ruleFromMessage(rule: RuleMessage | undefined): unknown {
   });
 }
 
-function ruleMessage(rule: ScheduleRule): RuleMessage {
-  const { every, calendars } = rule;
-  return {
-    cron: [...(rule.cron ?? [])],
-    dialect: rule.dialect ?? "",
-    every: every && { intervalMs: every.intervalMs, anchorAt: every.anchorAt ?? "" },
-    at: [...(rule.at ?? [])],
-    timeZone: rule.timeZone ?? "",
-    skippedTimes: rule.clockChange?.skipped ?? "",
-    doubledTimes: rule.clockChange?.doubled ?? "",
-    calendars: calendars && {
-      leaveOut: [...(calendars.leaveOut ?? [])],
-      keep: [...(calendars.keep ?? [])],
-      isMovedToNextDay: calendars.isMovedToNextDay ?? false,
+export function scheduleMessage(view: ScheduleView): Fields<ScheduleMessage> {
+  const {
+    rule,
+    target: { job },
+    source,
+  } = view;
+  const { skipped: skippedTimes, doubled: doubledTimes } = rule.clockChange ?? {};
+  const spec = {
+    ...view,
+    rule: { ...rule, skippedTimes, doubledTimes },
+    job: {
+      ...job,
+      input: Buffer.from(job.input),
+      wants: wantsMessage(job),
+      traceParent: undefined,
     },
-    startAt: rule.startAt ?? "",
-    endAt: rule.endAt ?? "",
-    tickCount: rule.tickCount,
-    spreadMs: rule.spreadMs,
   };
+  return { ...view, spec, source: source?.name, sourceVersion: source?.version };
 }
 
-export function scheduleMessage(view: ScheduleView): ScheduleMessage {
-  return {
-    spec: {
-      name: view.name,
-      description: view.description ?? "",
-      rule: ruleMessage(view.rule),
-      policy: policyMessage(view.policy),
-      job: jobMessage(view.target.job),
-    },
-    id: view.id,
-    summary: view.summary,
-    nextAt: view.nextAt,
-    lastAt: view.lastAt,
-    lastSuccessAt: view.lastSuccessAt,
-    failureCount: view.failureCount,
-    runningCount: view.runningCount,
-    bufferedCount: view.bufferedCount,
-    pause: view.pause && { ...view.pause, reason: view.pause.reason ?? "" },
-    source: view.source?.name ?? "",
-    sourceVersion: view.source?.version ?? "",
-    createdAt: view.createdAt,
-    updatedAt: view.updatedAt,
-    warnings: [...view.warnings],
-  };
-}
-
-function policyMessage(policy: SchedulePolicy): PolicyMessage {
-  return {
-    overlap: policy.overlap ?? "",
-    catchUp: policy.catchUp ?? "",
-    catchUpWindowMs: policy.catchUpWindowMs,
-    pauseAfterFailures: policy.pauseAfterFailures,
-    notify: [...(policy.notify ?? [])],
-  };
-}
-
-function jobMessage(job: JobTarget): JobSpecMessage {
-  return {
-    ...JobSpecMessage.fromPartial({}),
-    task: job.task,
-    input: Buffer.from(job.input),
-    queue: job.queue ?? "",
-    priority: job.priority,
-    maxAttempts: job.maxAttempts,
-    retry: retryPolicyMessage(job.retry),
-    attemptTimeoutMs: job.attemptTimeoutMs,
-    queueTimeoutMs: job.queueTimeoutMs,
-    deadlineMs: job.deadlineMs,
-    heartbeatTimeoutMs: job.heartbeatTimeoutMs,
-    cancelGraceMs: job.cancelGraceMs,
-    tags: [...(job.tags ?? [])],
-  };
-}
-
-export function plannedTickMessage({ nominalMs, dueMs, clockChange }: Tick): PlannedTick {
-  return {
-    nominalAt: new Date(nominalMs),
-    dueAt: new Date(dueMs),
-    clockChange: clockChange?.kind ?? "",
-    localTime: clockChange?.localTime ?? "",
-  };
-}
-
-export function tickMessage(tick: TickView): TickMessage {
-  return {
-    outcome: tick.outcome,
-    cause: tick.cause,
-    nominalAt: tick.nominalAt,
-    lastNominalAt: tick.lastNominalAt,
-    count: tick.count,
-    isCountExact: tick.isCountExact,
-    at: tick.at,
-    jobId: tick.jobId ?? "",
-    jobState: tick.jobState ?? "",
-    reason: tick.reason ?? "",
-  };
+export function plannedTickMessage({ nominalMs, dueMs, clockChange }: Tick): Fields<PlannedTick> {
+  const { kind, localTime } = clockChange ?? {};
+  return { nominalAt: new Date(nominalMs), dueAt: new Date(dueMs), clockChange: kind, localTime };
 }
 
 export function calendarFromMessage(calendar: CalendarMessage): unknown {
   return present({ ...calendar });
-}
-
-export function calendarMessage(calendar: Calendar): CalendarMessage {
-  return {
-    name: calendar.name,
-    dates: [...(calendar.dates ?? [])],
-    yearlyDates: [...(calendar.yearlyDates ?? [])],
-    weekdays: [...(calendar.weekdays ?? [])],
-    hours: [...(calendar.hours ?? [])],
-  };
 }
 
 /** Without empty texts and lists. */

@@ -4,23 +4,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { Server, ServerCredentials, setLogger } from "@grpc/grpc-js";
-import {
-  AccessServiceService,
-  ChannelServiceService,
-  CalendarServiceService,
-  JobServiceService,
-  NamespaceServiceService,
-  QueueServiceService,
-  RunServiceService,
-  ScheduleServiceService,
-  LimitServiceService,
-  HoldServiceService,
-  SecretServiceService,
-  ServerServiceService,
-  TaskServiceService,
-  WorkerServiceService,
-  WorkflowServiceService,
-} from "@baton/sdk/contract";
+import * as contract from "@baton/sdk/contract";
 import {
   MESSAGE_BYTES_MAX,
   PAYLOAD_BYTES_MAX_DEFAULT,
@@ -175,24 +159,13 @@ const SHUTTING_DOWN = new AppError(
 );
 
 const SERVICE_NAMES = [
-  JobServiceService.get,
-  QueueServiceService.list,
-  TaskServiceService.list,
-  ScheduleServiceService.list,
-  CalendarServiceService.list,
-  WorkflowServiceService.list,
-  RunServiceService.list,
-  WorkerServiceService.list,
-  ServerServiceService.list,
-  NamespaceServiceService.list,
-  LimitServiceService.list,
-  HoldServiceService.list,
-  SecretServiceService.list,
-  AccessServiceService.listKeys,
-  ChannelServiceService.list,
-  MasterServiceService.listJobs,
-  OrchestratorService.listJobs,
-].map(({ path }) => path.slice(1, path.lastIndexOf("/")));
+  ...Object.values(contract).flatMap((member) =>
+    typeof member === "object" && "fullName" in member ? member.fullName : [],
+  ),
+  ...[MasterServiceService, OrchestratorService].map(({ listJobs: { path } }) =>
+    path.slice(1, path.lastIndexOf("/")),
+  ),
+];
 
 function allMethods(options: GrpcServerOptions, context: MethodContext): readonly Method[] {
   const { workerConnect, serverId } = options;

@@ -4,14 +4,14 @@ import type {
   RetryPolicy as RetryPolicyMessage,
   TaskDefinition as TaskDefinitionMessage,
 } from "@baton/sdk/contract";
-import { cutText } from "../../domain/cut-text.ts";
 import { parseJsonText } from "../../domain/json-text.ts";
+import { TaskOptions, type TaskDefinition } from "../../domain/task-view.ts";
 import type { Labels, Wants } from "../../domain/wants.ts";
 import { RETRY_JITTERS, RETRY_STRATEGIES, type RetryPolicy } from "../../domain/retry.ts";
-import type { TaskDefinition } from "../../domain/views.ts";
 import { AppError } from "../../errors.ts";
-import { limitFromMessage, limitMessage } from "./limits.ts";
-import { presentText } from "./present.ts";
+import { memberOf } from "../pages.ts";
+import { fromMessage } from "./present.ts";
+import type { Fields } from "./serve.ts";
 
 /**
  * Translates a definition; ranges are checked by the operation.
@@ -21,19 +21,8 @@ import { presentText } from "./present.ts";
 export function taskDefinitionFromMessage(message: TaskDefinitionMessage): TaskDefinition {
   return {
     name: message.name,
-    description: presentText(message.description),
-    queue: presentText(message.queue),
-    maxAttempts: message.maxAttempts,
-    retry: retryPolicyFromMessage(message.retry),
-    attemptTimeoutMs: message.attemptTimeoutMs,
-    queueTimeoutMs: message.queueTimeoutMs,
-    deadlineMs: message.deadlineMs,
-    heartbeatTimeoutMs: message.heartbeatTimeoutMs,
-    cancelGraceMs: message.cancelGraceMs,
-    notify: message.notify.length === 0 ? undefined : message.notify,
+    ...fromMessage(TaskOptions, { ...message, ...wantsFromMessage(message.wants) }),
     inputSchema: schemaText(message.inputSchema),
-    ...wantsFromMessage(message.wants),
-    limits: message.limits.length === 0 ? undefined : message.limits.map(limitFromMessage),
   };
 }
 
@@ -42,18 +31,14 @@ export function retryPolicyFromMessage(
   message: RetryPolicyMessage | undefined,
 ): RetryPolicy | undefined {
   if (message === undefined) return undefined;
+  // By hand, because every submit passes here.
+  const { strategy, baseMs, maxMs, jitter } = message;
   return {
-    strategy: oneOf("retry.strategy", message.strategy, RETRY_STRATEGIES),
-    baseMs: message.baseMs,
-    maxMs: message.maxMs,
-    jitter: oneOf("retry.jitter", message.jitter, RETRY_JITTERS),
+    strategy: strategy === "" ? undefined : memberOf(RETRY_STRATEGIES, strategy, "retry.strategy"),
+    baseMs,
+    maxMs,
+    jitter: jitter === "" ? undefined : memberOf(RETRY_JITTERS, jitter, "retry.jitter"),
   };
-}
-
-export function retryPolicyMessage(retry: RetryPolicy | undefined): RetryPolicyMessage | undefined {
-  if (retry === undefined) return undefined;
-  const { strategy = "", baseMs, maxMs, jitter = "" } = retry;
-  return { strategy, baseMs, maxMs, jitter };
 }
 
 /** Empty lists of labels and 0 slots become absent. */
@@ -68,30 +53,17 @@ export function wantsFromMessage(message: WantsMessage | undefined): Wants | und
   };
 }
 
-function wantsMessage({ requires, prefers, slots }: Wants): WantsMessage | undefined {
+export function wantsMessage({
+  requires,
+  prefers,
+  slots,
+}: Wants): Fields<WantsMessage> | undefined {
   if (requires === undefined && prefers === undefined && slots === undefined) return undefined;
-  return { requires: { ...requires }, prefers: { ...prefers }, slots: slots ?? 0 };
+  return { requires, prefers, slots };
 }
 
-/** The message of a definition. */
-export function taskDefinitionMessage(definition: TaskDefinition): TaskDefinitionMessage {
-  return {
-    name: definition.name,
-    description: definition.description ?? "",
-    queue: definition.queue ?? "",
-    maxAttempts: definition.maxAttempts,
-    retry: retryPolicyMessage(definition.retry),
-    attemptTimeoutMs: definition.attemptTimeoutMs,
-    queueTimeoutMs: definition.queueTimeoutMs,
-    deadlineMs: definition.deadlineMs,
-    heartbeatTimeoutMs: definition.heartbeatTimeoutMs,
-    cancelGraceMs: definition.cancelGraceMs,
-    notify: [...(definition.notify ?? [])],
-    inputSchema: Buffer.from(definition.inputSchema ?? ""),
-    updatedAt: definition.updatedAt,
-    wants: wantsMessage(definition),
-    limits: definition.limits?.map(limitMessage) ?? [],
-  };
+export function taskDefinitionMessage(task: TaskDefinition): Fields<TaskDefinitionMessage> {
+  return { ...task, inputSchema: Buffer.from(task.inputSchema ?? ""), wants: wantsMessage(task) };
 }
 
 function schemaText(bytes: Buffer): string | undefined {
@@ -101,19 +73,4 @@ function schemaText(bytes: Buffer): string | undefined {
   throw new AppError(parsed.code, `inputSchema must be JSON: ${parsed.message}`, {
     field: "inputSchema",
   });
-}
-
-function oneOf<Member extends string>(
-  field: string,
-  text: string,
-  members: readonly Member[],
-): Member | undefined {
-  if (text === "") return undefined;
-  const member = members.find((candidate) => candidate === text);
-  if (member !== undefined) return member;
-  throw new AppError(
-    "invalid_argument",
-    `${field} must be one of ${members.join(", ")}, got ${JSON.stringify(cutText(text, 80))}`,
-    { field },
-  );
 }

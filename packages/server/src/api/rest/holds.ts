@@ -1,33 +1,15 @@
 /** Holds: what is paused, and pausing and resuming anything. */
 import { type Static, Type } from "@fastify/type-provider-typebox";
 
-import { PAUSABLE_KINDS, type Pausable, type Pause } from "../../domain/pause.ts";
+import { PAUSABLE_KINDS, type Pausable, PauseSchema } from "../../domain/pause.ts";
 import { memberOf } from "../pages.ts";
 import type { HttpApp } from "./app.ts";
 import { parseOptionalInstant } from "./instant.ts";
 import { acceptNoBody, reason } from "./job-change.ts";
-import { Instant, instantJson } from "./job-json.ts";
-import { optional, orNull, refTo } from "./optional.ts";
+import { optional } from "./optional.ts";
 import { refusals } from "./refusals.ts";
+import { listOf, viewOf, withoutNulls } from "./view-json.ts";
 
-const Kind = Type.Enum(PAUSABLE_KINDS, { type: "string" });
-export const PauseJson = Type.Object(
-  {
-    kind: Kind,
-    name: Type.String({
-      description:
-        "Resource name, run id, worker id or name, or `<limit>=<value>` for a limit key.",
-    }),
-    at: Instant,
-    by: Type.String(),
-    reason: orNull(Type.String()),
-    until: orNull(Instant),
-    thenStops: Type.Boolean({
-      description: "Workers only: the worker exits after its running jobs finish.",
-    }),
-  },
-  { $id: "Pause", description: "A paused resource. It starts no new work until it is resumed." },
-);
 const TargetParams = Type.Object({
   kind: Type.String({ description: `One of ${PAUSABLE_KINDS.join(", ")}.` }),
   name: Type.String(),
@@ -41,10 +23,10 @@ export function holdRoutes(app: HttpApp): void {
         operationId: "listHolds",
         summary: "Lists all pauses",
         tags: ["holds"],
-        response: { 200: Type.Object({ items: Type.Array(refTo(PauseJson)) }) },
+        response: { 200: listOf(PauseSchema) },
       },
     },
-    async (request) => ({ items: (await request.operations.holdList()).map(pauseJson) }),
+    async (request) => ({ items: await request.operations.holdList() }),
   );
 
   app.put(
@@ -72,19 +54,14 @@ export function holdRoutes(app: HttpApp): void {
           },
           { additionalProperties: false },
         ),
-        response: { 200: refTo(PauseJson), ...refusals(400, 404, 409, 429) },
+        response: { 200: viewOf(PauseSchema), ...refusals(400, 404, 409, 429) },
       },
     },
-    async (request) => {
-      const { reason: why, until, thenStops } = request.body;
-      return pauseJson(
-        await request.operations.holdSet(targetOf(request.params), {
-          reason: why ?? undefined,
-          until: parseOptionalInstant("until", until),
-          thenStops: thenStops ?? undefined,
-        }),
-      );
-    },
+    ({ params, body, operations }) =>
+      operations.holdSet(targetOf(params), {
+        ...withoutNulls(body),
+        until: parseOptionalInstant("until", body.until),
+      }),
   );
 
   app.delete(
@@ -107,16 +84,4 @@ export function holdRoutes(app: HttpApp): void {
 
 function targetOf({ kind, name }: Static<typeof TargetParams>): Pausable {
   return { kind: memberOf(PAUSABLE_KINDS, kind), name };
-}
-
-function pauseJson({ kind, name, at, by, ...pause }: Pause): Static<typeof PauseJson> {
-  return {
-    kind,
-    name,
-    at: at.toISOString(),
-    by,
-    reason: pause.reason ?? null,
-    until: instantJson(pause.until),
-    thenStops: pause.thenStops ?? false,
-  };
 }

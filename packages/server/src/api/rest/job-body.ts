@@ -1,103 +1,27 @@
 /** A job as REST callers describe it, and its translation into a {@link JobSpec}. */
 import { type Static, Type } from "@fastify/type-provider-typebox";
 import { ON_CONFLICT } from "../../domain/check-spec.ts";
+import {
+  milliseconds,
+  type RetryBody,
+  sharedOptions,
+  wantsOptions,
+} from "../../domain/job-options.ts";
 import type { JobSpec } from "../../domain/job-spec.ts";
 import {
   DELAY_MS_MAX,
   JSON_DEPTH_MAX,
   KEY_CHARACTERS_MAX,
-  MAX_ATTEMPTS_DEFAULT,
-  MAX_ATTEMPTS_MAX,
   PRIORITY_MAX,
   PRIORITY_MIN,
-  RETRY_BASE_MS_DEFAULT,
-  RETRY_BASE_MS_MAX,
-  RETRY_MAX_MS_DEFAULT,
-  RETRY_MAX_MS_MAX,
   TAG_CHARACTERS_MAX,
-  WANTED_LABELS_MAX,
   TAGS_MAX,
-  TIMEOUT_MS_MAX,
-  WORKER_SLOTS_MAX,
 } from "../../domain/limits.ts";
-import { RETRY_JITTERS, RETRY_STRATEGIES, type RetryPolicy } from "../../domain/retry.ts";
+import type { RetryPolicy } from "../../domain/retry.ts";
 import { AppError } from "../../errors.ts";
 import { parseOptionalInstant } from "./instant.ts";
 import { withJsonMembers } from "./job-json.ts";
 import { optional } from "./optional.ts";
-
-const DAY_MS = 24 * 60 * 60 * 1_000;
-
-// Ranges stand in the descriptions only: the operation behind every door checks them.
-function milliseconds(what: string): ReturnType<typeof Type.Integer> {
-  return Type.Integer({ description: `${what} Milliseconds.` });
-}
-
-function timeout(what: string, byDefault: string): ReturnType<typeof Type.Integer> {
-  const days = TIMEOUT_MS_MAX / DAY_MS;
-  return milliseconds(`${what} 0 means no limit; at most ${days} days. Default: ${byDefault}.`);
-}
-
-export const RetryBody = Type.Object(
-  {
-    strategy: optional(
-      Type.Enum(RETRY_STRATEGIES, { type: "string", description: "Default: exponential." }),
-    ),
-    baseMs: optional(
-      milliseconds(`First delay, 0 to ${RETRY_BASE_MS_MAX}. Default: ${RETRY_BASE_MS_DEFAULT}.`),
-    ),
-    maxMs: optional(
-      milliseconds(
-        `Longest delay, baseMs to ${RETRY_MAX_MS_MAX}. Default: ${RETRY_MAX_MS_DEFAULT}.`,
-      ),
-    ),
-    jitter: optional(
-      Type.Enum(RETRY_JITTERS, {
-        type: "string",
-        description: "full (default): uniform between 0 and the delay.",
-      }),
-    ),
-  },
-  { additionalProperties: false, description: "How long to wait before the next attempt." },
-);
-
-/** Options that a job and a task's definition share. */
-export const sharedOptions = {
-  maxAttempts: optional(
-    Type.Integer({
-      description: `Failed attempts until the job is dead, 1 to ${MAX_ATTEMPTS_MAX}. Default: ${MAX_ATTEMPTS_DEFAULT}.`,
-    }),
-  ),
-  retry: optional(RetryBody),
-  attemptTimeoutMs: optional(timeout("Timeout of one attempt.", "1 hour")),
-  queueTimeoutMs: optional(
-    timeout("Timeout from when the job is due until its first attempt starts.", "no limit"),
-  ),
-  deadlineMs: optional(timeout("Deadline of the whole job, retries included.", "no limit")),
-  heartbeatTimeoutMs: optional(
-    timeout("Longest time between two progress reports or heartbeats of the handler.", "no limit"),
-  ),
-  cancelGraceMs: optional(
-    milliseconds("Grace period for a handler to stop after it is aborted. Default: 10000."),
-  ),
-};
-
-const labels = (description: string) =>
-  optional(Type.Record(Type.String(), Type.String(), { description }));
-/** Which workers run a job. */
-export const wantsOptions = {
-  requires: labels(
-    `Only workers with these labels run the job, at most ${WANTED_LABELS_MAX}. \`>=2.1\` is a minimum version.`,
-  ),
-  prefers: labels(
-    "A new job goes to a worker with these labels that has a free slot, or else to another one.",
-  ),
-  slots: optional(
-    Type.Integer({
-      description: `Slots of its worker that a job takes while it runs, 1 to ${WORKER_SLOTS_MAX}. Default: 1.`,
-    }),
-  ),
-};
 
 export const JobBody = Type.Object(
   {

@@ -11,6 +11,7 @@ import { FilterBody, filterOfBody } from "./job-filter.ts";
 import { JobParams } from "./jobs.ts";
 import { optional } from "./optional.ts";
 import { refusals } from "./refusals.ts";
+import { viewOf } from "./view-json.ts";
 
 export const reason = optional(
   Type.String({ description: `Free text, at most ${REASON_CHARACTERS_MAX} characters.` }),
@@ -67,27 +68,25 @@ export function jobChangeRoutes(app: HttpApp): void {
         tags: ["jobs"],
         body: Type.Object({ filter: FilterBody, limit, reason }, { additionalProperties: false }),
         response: {
-          200: Type.Object({
-            cancelledCount: Type.Integer({ description: "Cancelled immediately." }),
-            requestedCount: Type.Integer({
-              description: "Running jobs whose cancellation was requested.",
+          200: viewOf(
+            Type.Object({
+              cancelledCount: Type.Integer({ description: "Cancelled immediately." }),
+              requestedCount: Type.Integer({
+                description: "Running jobs whose cancellation was requested.",
+              }),
+              hasMore,
             }),
-            hasMore,
-          }),
+          ),
           ...refusals(400, 415),
         },
       },
     },
-    async (request) => {
-      const { filter, limit: countMax, reason: why } = request.body;
-      const result = await request.operations.cancelMany(
-        filterOfBody(filter),
-        countMax ?? undefined,
-        why ?? undefined,
-      );
-      const { cancelledCount, requestedCount, hasMore: isPart } = result;
-      return { cancelledCount, requestedCount, hasMore: isPart };
-    },
+    ({ body, operations }) =>
+      operations.cancelMany(
+        filterOfBody(body.filter),
+        body.limit ?? undefined,
+        body.reason ?? undefined,
+      ),
   );
 
   app.post(
@@ -121,18 +120,12 @@ export function jobChangeRoutes(app: HttpApp): void {
         tags: ["jobs"],
         body: Type.Object({ filter: FilterBody, limit }, { additionalProperties: false }),
         response: {
-          200: Type.Object({ redrivenCount: Type.Integer(), hasMore }),
+          200: viewOf(Type.Object({ redrivenCount: Type.Integer(), hasMore })),
           ...refusals(400, 415),
         },
       },
     },
-    async (request) => {
-      const { filter, limit: countMax } = request.body;
-      const result = await request.operations.redriveMany(
-        filterOfBody(filter),
-        countMax ?? undefined,
-      );
-      return { redrivenCount: result.redrivenCount, hasMore: result.hasMore };
-    },
+    ({ body, operations }) =>
+      operations.redriveMany(filterOfBody(body.filter), body.limit ?? undefined),
   );
 }

@@ -1,68 +1,21 @@
 /** Many jobs in few lines: how many are in which state, and what the dead ones died of. */
 import { Type } from "@fastify/type-provider-typebox";
-import { JOB_STATES } from "../../domain/job.ts";
+import {
+  ErrorGroupsSchema,
+  JobCountsSchema,
+  JobHistorySchema,
+} from "../../domain/job-statistics.ts";
 import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../domain/limits.ts";
 import type { HttpApp } from "./app.ts";
 import { filterOfQuery, filterQuery } from "./job-filter.ts";
 import { AppError } from "../../errors.ts";
 import { parseOptionalInstantOrAge } from "./instant.ts";
-import { Instant } from "./job-json.ts";
-import { refTo } from "./optional.ts";
 import { refusals } from "./refusals.ts";
 import { sharedRead } from "./shared-read.ts";
+import { viewOf } from "./view-json.ts";
 
 const HISTORY_AGE = "24h";
 const { state: _state, ...filterOfDead } = filterQuery;
-
-export const JobCounts = Type.Object(
-  {
-    counts: Type.Record(Type.Enum(JOB_STATES, { type: "string" }), Type.Integer()),
-    isPartial: Type.Boolean({
-      description: "More jobs may match: counting stopped at 1,000,000, or earlier when quick.",
-    }),
-  },
-  { $id: "JobCounts" },
-);
-
-export const ErrorGroups = Type.Object(
-  {
-    items: Type.Array(
-      Type.Object({
-        task: Type.String(),
-        code: Type.String(),
-        count: Type.Integer(),
-        firstAt: Instant,
-        lastAt: Instant,
-        message: Type.String({ description: "From the most recent job in the group." }),
-        jobId: Type.String({
-          format: "uuid",
-          description: "From the most recent job in the group.",
-        }),
-      }),
-    ),
-    isPartial: Type.Boolean({
-      description: "More than 100,000 dead jobs match: only the latest were grouped.",
-    }),
-  },
-  { $id: "ErrorGroups", description: "Dead jobs by task and error code." },
-);
-
-export const JobHistory = Type.Object(
-  {
-    stepMs: Type.Integer({ description: "Bucket width." }),
-    items: Type.Array(
-      Type.Object({
-        at: Instant,
-        submitted: Type.Integer(),
-        succeeded: Type.Integer(),
-        dead: Type.Integer(),
-        cancelled: Type.Integer(),
-      }),
-      { description: "Oldest first. Empty buckets are omitted." },
-    ),
-  },
-  { $id: "JobHistory", description: "Time series of submitted and finished jobs." },
-);
 
 export function jobCountRoutes(app: HttpApp): void {
   app.get(
@@ -85,7 +38,7 @@ export function jobCountRoutes(app: HttpApp): void {
           },
           { additionalProperties: false },
         ),
-        response: { 200: refTo(JobHistory), ...refusals(400) },
+        response: { 200: viewOf(JobHistorySchema), ...refusals(400) },
       },
     },
     async (request) => {
@@ -94,11 +47,10 @@ export function jobCountRoutes(app: HttpApp): void {
         throw new AppError("invalid_argument", "Give queue or task, not both.", { field: "task" });
       }
       const since = parseOptionalInstantOrAge("after", after) ?? new Date(0);
-      const { stepMs, items } = await request.operations.jobHistory(
+      return request.operations.jobHistory(
         since,
         task === undefined ? (queue === undefined ? undefined : { queue }) : { task },
       );
-      return { stepMs, items: items.map((item) => ({ ...item, at: item.at.toISOString() })) };
     },
   );
 
@@ -122,7 +74,7 @@ export function jobCountRoutes(app: HttpApp): void {
           { additionalProperties: false },
         ),
         response: {
-          200: refTo(JobCounts),
+          200: viewOf(JobCountsSchema),
           ...refusals(400),
         },
       },
@@ -154,7 +106,7 @@ export function jobCountRoutes(app: HttpApp): void {
           { additionalProperties: false },
         ),
         response: {
-          200: refTo(ErrorGroups),
+          200: viewOf(ErrorGroupsSchema),
           ...refusals(400),
         },
       },
@@ -165,12 +117,7 @@ export function jobCountRoutes(app: HttpApp): void {
         request.query.limit,
         sharedRead(request),
       );
-      const items = groups.map((group) => ({
-        ...group,
-        firstAt: group.firstAt.toISOString(),
-        lastAt: group.lastAt.toISOString(),
-      }));
-      return { items, isPartial };
+      return { items: groups, isPartial };
     },
   );
 }

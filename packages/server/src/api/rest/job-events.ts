@@ -1,17 +1,19 @@
 /** Watching one job or the jobs of a filter, as server-sent events. */
 import { Type } from "@fastify/type-provider-typebox";
 import type { FastifyRequest } from "fastify";
+import { Job, JobEvent } from "../../domain/job-view.ts";
 import { isFinal } from "../../domain/job.ts";
 import type { JobEventView, JobView } from "../../domain/views.ts";
 import { AppError } from "../../errors.ts";
 import { sendEvents, type ServerSentEvent } from "../sse.ts";
 import type { HttpApp } from "./app.ts";
 import { filterOfQuery, filterQuery } from "./job-filter.ts";
-import { eventJson, jobJson } from "./job-json.ts";
+import { withJsonInput } from "./job-json.ts";
 import { JobParams } from "./jobs.ts";
 import { asAppError, problemJson } from "./problem.ts";
 import { refusals } from "./refusals.ts";
 import type { RouteOptions } from "./routes.ts";
+import { viewJson } from "./view-json.ts";
 
 /** The answer of a route that sends events. @param data name of a schema of the document */
 export function eventStream(name: string, data: string): object {
@@ -113,7 +115,11 @@ async function* jobEvents(
   let result: IteratorResult<JobView> = { done: false, value: first };
   try {
     while (result.done !== true) {
-      yield { event: "job", id: idOf(result.value), data: jobJson(result.value) };
+      yield {
+        event: "job",
+        id: idOf(result.value),
+        data: viewJson(Job, withJsonInput(result.value)),
+      };
       result = await rest.next();
     }
   } finally {
@@ -123,7 +129,7 @@ async function* jobEvents(
 
 async function* changeEvents(events: AsyncIterable<JobEventView>): AsyncGenerator<ServerSentEvent> {
   for await (const event of events) {
-    yield { event: "job", id: String(event.sequence), data: eventJson(event) };
+    yield { event: "job", id: String(event.sequence), data: viewJson(JobEvent, event) };
   }
 }
 

@@ -1,10 +1,10 @@
 /** Filters of jobs, in query strings and in bodies. */
 import { type Static, Type } from "@fastify/type-provider-typebox";
-import { BULK_JOBS_MAX } from "../../domain/limits.ts";
-import type { JobFilter } from "../../domain/views.ts";
+import { Filter, type JobFilter } from "../../domain/job-filter.ts";
+import { State } from "../../domain/job-view.ts";
 import { parseOptionalInstantOrAge } from "./instant.ts";
-import { State } from "./job-json.ts";
 import { optional } from "./optional.ts";
+import { withoutNulls } from "./view-json.ts";
 
 const INSTANT = "RFC 3339 with an offset, or an age such as 15m, 24h or 7d.";
 const FINISHED = `Only finished jobs. ${INSTANT}`;
@@ -32,19 +32,12 @@ export const filterQuery = {
 };
 const FilterQuery = Type.Object(filterQuery);
 
+/** A filter whose times may be ages. */
 export const FilterBody = Type.Object(
   {
-    states: optional(Type.Array(State, { description: "Any of these." })),
-    queue: optional(Type.String()),
-    task: optional(Type.String()),
-    tag: optional(Type.String()),
+    ...Filter.properties,
     createdAfter: optional(Type.String({ description: INSTANT })),
     createdBefore: optional(Type.String({ description: INSTANT })),
-    jobIds: optional(
-      Type.Array(Type.String(), { description: `Any of these, at most ${BULK_JOBS_MAX}.` }),
-    ),
-    idPrefix: optional(Type.String({ description: "The first characters of the id, at least 8." })),
-    errorCode: optional(Type.String({ description: ERROR_CODE })),
     finishedAfter: optional(Type.String({ description: FINISHED })),
     finishedBefore: optional(Type.String({ description: FINISHED })),
   },
@@ -74,15 +67,9 @@ export function filterOfQuery(query: Static<typeof FilterQuery>): JobFilter {
 /** @throws AppError invalid_argument: a time is not an instant */
 export function filterOfBody(body: Static<typeof FilterBody>): JobFilter {
   return {
-    states: body.states ?? undefined,
-    queue: body.queue ?? undefined,
-    task: body.task ?? undefined,
-    tag: body.tag ?? undefined,
+    ...withoutNulls(body),
     createdAfter: parseOptionalInstantOrAge("filter.createdAfter", body.createdAfter),
     createdBefore: parseOptionalInstantOrAge("filter.createdBefore", body.createdBefore),
-    jobIds: body.jobIds ?? undefined,
-    idPrefix: body.idPrefix ?? undefined,
-    errorCode: body.errorCode ?? undefined,
     finishedAfter: parseOptionalInstantOrAge("filter.finishedAfter", body.finishedAfter),
     finishedBefore: parseOptionalInstantOrAge("filter.finishedBefore", body.finishedBefore),
   };

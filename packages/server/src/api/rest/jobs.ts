@@ -1,5 +1,6 @@
 /** Looking at jobs: one, many, its result, its attempts, its log. */
 import { Type } from "@fastify/type-provider-typebox";
+import { Attempt, JobPage, JobResult, JobWithAttempts, LogPage } from "../../domain/job-view.ts";
 import { isFinal } from "../../domain/job.ts";
 import {
   LIST_LIMIT_DEFAULT,
@@ -14,24 +15,12 @@ import type { Operations } from "../operations.ts";
 import type { HttpApp } from "./app.ts";
 import { JobBody, jobBodyText } from "./job-body.ts";
 import { filterOfQuery, filterQuery } from "./job-filter.ts";
-import {
-  Attempt,
-  attemptJson,
-  jobJson,
-  JobPage,
-  JobResult,
-  instantJson,
-  jobResultJson,
-  JobWithAttempts,
-  logLineJson,
-  LogPage,
-  pageJson,
-  withJsonMembers,
-} from "./job-json.ts";
-import { refTo, textOf } from "./optional.ts";
+import { withJsonInput } from "./job-json.ts";
+import { textOf } from "./optional.ts";
 import { refusals } from "./refusals.ts";
 import type { RouteOptions } from "./routes.ts";
 import { sharedRead } from "./shared-read.ts";
+import { listOf, viewJson, viewOf } from "./view-json.ts";
 
 export const JobParams = Type.Object({ id: Type.String({ description: "A job's UUID." }) });
 export const Cursor = Type.Optional(
@@ -95,16 +84,16 @@ export function jobRoutes(app: HttpApp, { longRequests }: RouteOptions): void {
         summary: "One job with its payloads and attempts",
         tags: ["jobs"],
         params: JobParams,
-        response: { 200: textOf(JobWithAttempts), ...refusals(400, 404) },
+        response: { 200: viewOf(JobWithAttempts), ...refusals(400, 404) },
       },
     },
-    async (request, reply) => {
+    async (request) => {
       const { id } = request.params;
       const [job, attempts] = await Promise.all([
         request.operations.jobGet(id),
         request.operations.attemptList(id),
       ]);
-      return reply.type("application/json").send(jobJson(job, attempts));
+      return { ...withJsonInput(job), attempts };
     },
   );
 
@@ -150,7 +139,7 @@ export function jobRoutes(app: HttpApp, { longRequests }: RouteOptions): void {
           },
           { additionalProperties: false },
         ),
-        response: { 200: textOf(JobResult), 202: textOf(JobResult), ...refusals(400, 404, 429) },
+        response: { 200: viewOf(JobResult), 202: viewOf(JobResult), ...refusals(400, 404, 429) },
       },
     },
     async (request, reply) => {
@@ -162,11 +151,7 @@ export function jobRoutes(app: HttpApp, { longRequests }: RouteOptions): void {
         const signal = AbortSignal.any([wait.signal, AbortSignal.timeout(waitMs)]);
         job = await waitForEnd(request.operations, job, signal);
       }
-      const text = jobResultJson(job);
-      return reply
-        .code(isFinal(job.state) ? 200 : 202)
-        .type("application/json")
-        .send(text);
+      return reply.code(isFinal(job.state) ? 200 : 202).send(job);
     },
   );
 
@@ -179,15 +164,12 @@ export function jobRoutes(app: HttpApp, { longRequests }: RouteOptions): void {
         tags: ["jobs"],
         params: JobParams,
         response: {
-          200: Type.Object({ items: Type.Array(refTo(Attempt)) }),
+          200: listOf(Attempt),
           ...refusals(400, 404),
         },
       },
     },
-    async (request) => {
-      const attempts = await request.operations.attemptList(request.params.id);
-      return { items: attempts.map(attemptJson) };
-    },
+    async ({ params, operations }) => ({ items: await operations.attemptList(params.id) }),
   );
 
   app.get(
@@ -208,7 +190,7 @@ export function jobRoutes(app: HttpApp, { longRequests }: RouteOptions): void {
           },
           { additionalProperties: false },
         ),
-        response: { 200: textOf(LogPage), ...refusals(400, 404) },
+        response: { 200: viewOf(LogPage), ...refusals(400, 404) },
       },
     },
     async (request, reply) => {
@@ -220,8 +202,7 @@ export function jobRoutes(app: HttpApp, { longRequests }: RouteOptions): void {
         cursor,
       });
       linkNext(reply, request.url, page.nextCursor);
-      const text = pageJson(page.items.map(logLineJson), page.nextCursor);
-      return reply.type("application/json").send(text);
+      return page;
     },
   );
 }
@@ -232,15 +213,7 @@ const pageTexts = new WeakMap<object, string>();
 function jobPageText(page: Page<JobView>): string {
   const known = pageTexts.get(page);
   if (known !== undefined) return known;
-  const items = page.items.map((job) => jobJson(job));
-  const text = withJsonMembers(
-    {},
-    {
-      items: `[${items.join(",")}]`,
-      nextCursor: JSON.stringify(page.nextCursor ?? null),
-      searchedBackTo: JSON.stringify(instantJson(page.searchedBackTo)),
-    },
-  );
+  const text = viewJson(JobPage, { ...page, items: page.items.map(withJsonInput) });
   pageTexts.set(page, text);
   return text;
 }

@@ -1,26 +1,10 @@
-import { type Static, Type } from "@fastify/type-provider-typebox";
-import type { QueueView } from "../../domain/views.ts";
+import { Type } from "@fastify/type-provider-typebox";
+import { Queue } from "../../domain/queue-view.ts";
 import type { HttpApp } from "./app.ts";
 import { acceptNoBody, reason } from "./job-change.ts";
-import { Instant, instantJson } from "./job-json.ts";
-import { orNull, refTo } from "./optional.ts";
 import { refusals } from "./refusals.ts";
+import { listOf, viewOf } from "./view-json.ts";
 
-const count = Type.Integer({ description: "Capped at 10000." });
-export const Queue = Type.Object(
-  {
-    name: Type.String(),
-    isPaused: Type.Boolean(),
-    pausedAt: orNull(Instant),
-    pauseReason: orNull(Type.String()),
-    queuedCount: count,
-    waitingCount: count,
-    scheduledCount: count,
-    runningCount: count,
-    oldestQueuedAt: orNull(Instant),
-  },
-  { $id: "Queue" },
-);
 const QueueParams = Type.Object({ name: Type.String() });
 
 /** Looking at queues, pausing and resuming them. */
@@ -32,10 +16,10 @@ export function queueRoutes(app: HttpApp): void {
         operationId: "listQueues",
         summary: "All queues",
         tags: ["queues"],
-        response: { 200: Type.Object({ items: Type.Array(refTo(Queue)) }) },
+        response: { 200: listOf(Queue) },
       },
     },
-    async (request) => ({ items: (await request.operations.queueList()).map(queueJson) }),
+    async (request) => ({ items: await request.operations.queueList() }),
   );
 
   app.post(
@@ -49,13 +33,10 @@ export function queueRoutes(app: HttpApp): void {
         tags: ["queues"],
         params: QueueParams,
         body: Type.Object({ reason }, { additionalProperties: false }),
-        response: { 200: refTo(Queue), ...refusals(400) },
+        response: { 200: viewOf(Queue), ...refusals(400) },
       },
     },
-    async (request) => {
-      const why = request.body.reason ?? undefined;
-      return queueJson(await request.operations.queuePause(request.params.name, why));
-    },
+    ({ params, body, operations }) => operations.queuePause(params.name, body.reason ?? undefined),
   );
 
   app.post(
@@ -68,23 +49,9 @@ export function queueRoutes(app: HttpApp): void {
         tags: ["queues"],
         params: QueueParams,
         body: Type.Object({}, { additionalProperties: false }),
-        response: { 200: refTo(Queue), ...refusals(404) },
+        response: { 200: viewOf(Queue), ...refusals(404) },
       },
     },
-    async (request) => queueJson(await request.operations.queueResume(request.params.name)),
+    ({ params, operations }) => operations.queueResume(params.name),
   );
-}
-
-export function queueJson(queue: QueueView): Static<typeof Queue> {
-  return {
-    name: queue.name,
-    isPaused: queue.isPaused,
-    pausedAt: instantJson(queue.pausedAt),
-    pauseReason: queue.pauseReason ?? null,
-    queuedCount: queue.queuedCount,
-    waitingCount: queue.waitingCount,
-    scheduledCount: queue.scheduledCount,
-    runningCount: queue.runningCount,
-    oldestQueuedAt: instantJson(queue.oldestQueuedAt),
-  };
 }

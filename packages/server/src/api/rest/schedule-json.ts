@@ -1,8 +1,6 @@
 /** Schedules, ticks and calendars as REST shows and takes them. */
 import { type Static, Type } from "@fastify/type-provider-typebox";
-import { JOB_STATES } from "../../domain/job.ts";
 import { SCHEDULE_SPREAD_MS_MAX, TICK_FAILURES_MAX } from "../../domain/limits.ts";
-import { TICK_CAUSES } from "../../domain/schedule/advance-schedule.ts";
 import { CATCH_UPS, OVERLAPS } from "../../domain/schedule/decide-ticks.ts";
 import {
   CRON_DIALECTS,
@@ -10,16 +8,12 @@ import {
   SKIPPED_TIMES,
   WEEKDAYS,
 } from "../../domain/schedule/rule.ts";
-import type { JobTarget } from "../../domain/schedule-spec.ts";
-import {
-  TICK_OUTCOMES,
-  type ScheduleView,
-  type TickView,
-} from "../../domain/schedule/schedule-view.ts";
+import { ScheduleStatus, type ScheduleView } from "../../domain/schedule/schedule-view.ts";
 import type { Tick } from "../../domain/schedule/tick.ts";
+import { jsonText, refTo, resource, type View } from "../../domain/schema.ts";
 import { NotifyNames } from "./channels.ts";
 import { JobBody } from "./job-body.ts";
-import { Instant, instantJson, withJsonMembers } from "./job-json.ts";
+import { Instant } from "./job-json.ts";
 import { optional, orNull } from "./optional.ts";
 
 const text = (description: string) => Type.String({ description });
@@ -154,83 +148,22 @@ export const ScheduleBody = Type.Object(
   { $id: "ScheduleBody", additionalProperties: false },
 );
 
-const scheduleFields = {
-  id: Type.String({ format: "uuid" }),
-  name: Type.String(),
-  description: orNull(Type.String()),
-  summary: text("Human-readable description of the rule."),
-  nextAt: orNull(Instant),
-  lastAt: orNull(Instant),
-  lastSuccessAt: orNull(Instant),
-  failureCount: Type.Integer({ description: "Consecutive failed ticks." }),
-  runningCount: Type.Integer(),
-  bufferedCount: Type.Integer(),
-  pause: orNull(
-    Type.Object({
-      at: Instant,
-      by: Type.String(),
-      reason: orNull(Type.String()),
-      until: orNull(Instant),
-    }),
-  ),
-  source: orNull(Type.Object({ name: Type.String(), version: Type.String() })),
-  createdAt: Instant,
-  updatedAt: Instant,
-  warnings: textList("Warnings about valid but probably unintended settings."),
-};
-const ScheduleFields = Type.Object(scheduleFields);
-export const Schedule = Type.Object(
+export const Schedule = resource(
   {
-    ...scheduleFields,
+    ...ScheduleStatus.properties,
     rule: RuleBody,
     policy: PolicyBody,
-    job: ScheduledJobBody,
+    job: Type.Object({ ...targetProperties, input: jsonText("Any JSON.") }),
   },
   { $id: "Schedule" },
 );
-export const SchedulePage = Type.Object(
-  {
-    items: Type.Array(Type.Unsafe<unknown>({ $ref: "Schedule#" })),
-    nextCursor: orNull(Type.String()),
-  },
+export const SchedulePage = resource(
+  { items: Type.Array(refTo(Schedule)), nextCursor: optional(Type.String()) },
   { $id: "SchedulePage", description: "nextCursor is null on the last page." },
 );
 
-/** A schedule as JSON text: the input of its job is shown as it came. */
-export function scheduleJson(view: ScheduleView): string {
-  const fields: Static<typeof ScheduleFields> = {
-    id: view.id,
-    name: view.name,
-    description: view.description ?? null,
-    summary: view.summary,
-    nextAt: instantJson(view.nextAt),
-    lastAt: instantJson(view.lastAt),
-    lastSuccessAt: instantJson(view.lastSuccessAt),
-    failureCount: view.failureCount,
-    runningCount: view.runningCount,
-    bufferedCount: view.bufferedCount,
-    pause: view.pause
-      ? {
-          at: view.pause.at.toISOString(),
-          by: view.pause.by,
-          reason: view.pause.reason ?? null,
-          until: instantJson(view.pause.until),
-        }
-      : null,
-    source: view.source ?? null,
-    createdAt: view.createdAt.toISOString(),
-    updatedAt: view.updatedAt.toISOString(),
-    warnings: [...view.warnings],
-  };
-  return withJsonMembers(fields, {
-    rule: JSON.stringify(view.rule),
-    policy: JSON.stringify(view.policy),
-    job: jobJson(view.target.job),
-  });
-}
-
-function jobJson({ input, ...job }: JobTarget): string {
-  return withJsonMembers(job, { input });
+export function shownSchedule(view: ScheduleView): View<typeof Schedule> {
+  return { ...view, job: view.target.job };
 }
 
 export const PlannedTick = Type.Object(
@@ -255,40 +188,6 @@ export function plannedTickJson(tick: Tick): Static<typeof PlannedTick> {
     nominalAt: new Date(tick.nominalMs).toISOString(),
     dueAt: new Date(tick.dueMs).toISOString(),
     clockChange: tick.clockChange ?? null,
-  };
-}
-
-export const TickEntry = Type.Object(
-  {
-    outcome: Type.Enum(TICK_OUTCOMES, { type: "string" }),
-    cause: Type.Enum(TICK_CAUSES, { type: "string" }),
-    nominalAt: Instant,
-    lastNominalAt: Type.String({
-      format: "date-time",
-      description: "The last tick of a skipped range; otherwise equal to nominalAt.",
-    }),
-    count: Type.Integer(),
-    isCountExact: Type.Boolean({ description: "If false, count is a lower bound." }),
-    at: Type.String({ format: "date-time", description: "When it was decided." }),
-    jobId: orNull(Type.String({ format: "uuid" })),
-    jobState: orNull(Type.Enum(JOB_STATES, { type: "string" })),
-    reason: orNull(text("Why it was skipped.")),
-  },
-  { $id: "Tick", description: "A tick, or a range of ticks that were skipped together." },
-);
-
-export function tickJson(tick: TickView): Static<typeof TickEntry> {
-  return {
-    outcome: tick.outcome,
-    cause: tick.cause,
-    nominalAt: tick.nominalAt.toISOString(),
-    lastNominalAt: tick.lastNominalAt.toISOString(),
-    count: tick.count,
-    isCountExact: tick.isCountExact,
-    at: tick.at.toISOString(),
-    jobId: tick.jobId ?? null,
-    jobState: tick.jobState ?? null,
-    reason: tick.reason ?? null,
   };
 }
 

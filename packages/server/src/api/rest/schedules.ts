@@ -1,17 +1,18 @@
 /** Schedules, their ticks, and calendars. */
-import { type Static, Type } from "@fastify/type-provider-typebox";
+import { Type } from "@fastify/type-provider-typebox";
 import { exactJson } from "../../domain/exact-json.ts";
 import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX, PREVIEW_TICKS_DEFAULT } from "../../domain/limits.ts";
-import type { Calendar } from "../../domain/schedule/rule.ts";
+import { TickEntry } from "../../domain/schedule/schedule-view.ts";
+import { resource } from "../../domain/schema.ts";
 import { jobTargetOf } from "../job-target.ts";
 import type { HttpApp } from "./app.ts";
 import { parseInstant, parseOptionalInstant } from "./instant.ts";
 import { jobSpecOf } from "./job-body.ts";
 import { acceptNoBody, reason } from "./job-change.ts";
-import { Instant, pageJson } from "./job-json.ts";
+import { Instant } from "./job-json.ts";
 import { Cursor, limitQuery, linkNext } from "./jobs.ts";
 import { memberOf } from "./json-body.ts";
-import { optional, orNull, refTo, textOf } from "./optional.ts";
+import { optional, refTo } from "./optional.ts";
 import { refusals } from "./refusals.ts";
 import {
   CalendarBody,
@@ -21,11 +22,10 @@ import {
   RuleBody,
   Schedule,
   ScheduleBody,
-  scheduleJson,
+  shownSchedule,
   SchedulePage,
-  TickEntry,
-  tickJson,
 } from "./schedule-json.ts";
+import { listOf, viewOf } from "./view-json.ts";
 
 const Params = Type.Object({ name: Type.String() });
 const tags = ["schedules"];
@@ -54,14 +54,13 @@ export function scheduleRoutes(app: HttpApp): void {
           },
           { additionalProperties: false },
         ),
-        response: { 200: textOf(SchedulePage), ...refusals(400) },
+        response: { 200: viewOf(SchedulePage), ...refusals(400) },
       },
     },
     async (request, reply) => {
       const page = await request.operations.scheduleList(request.query);
       linkNext(reply, request.url, page.nextCursor);
-      const text = pageJson(page.items.map(scheduleJson), page.nextCursor);
-      return reply.type("application/json").send(text);
+      return { ...page, items: page.items.map(shownSchedule) };
     },
   );
 
@@ -73,13 +72,10 @@ export function scheduleRoutes(app: HttpApp): void {
         summary: "One schedule",
         tags,
         params: Params,
-        response: { 200: textOf(Schedule), ...refusals(404) },
+        response: { 200: viewOf(Schedule), ...refusals(404) },
       },
     },
-    async (request, reply) => {
-      const schedule = await request.operations.scheduleGet(request.params.name);
-      return reply.type("application/json").send(scheduleJson(schedule));
-    },
+    async (request) => shownSchedule(await request.operations.scheduleGet(request.params.name)),
   );
 
   app.put(
@@ -94,8 +90,8 @@ export function scheduleRoutes(app: HttpApp): void {
         params: Params,
         body: ScheduleBody,
         response: {
-          200: textOf(Schedule),
-          201: textOf(Schedule),
+          200: viewOf(Schedule),
+          201: viewOf(Schedule),
           ...refusals(400, 413, 415, 429),
         },
       },
@@ -110,10 +106,7 @@ export function scheduleRoutes(app: HttpApp): void {
         policy,
         job: jobTargetOf(jobSpecOf(job, input)),
       });
-      return reply
-        .code(schedule.isNew ? 201 : 200)
-        .type("application/json")
-        .send(scheduleJson(schedule));
+      return reply.code(schedule.isNew ? 201 : 200).send(shownSchedule(schedule));
     },
   );
 
@@ -155,16 +148,16 @@ export function scheduleRoutes(app: HttpApp): void {
           },
           { additionalProperties: false },
         ),
-        response: { 200: textOf(Schedule), ...refusals(400, 404) },
+        response: { 200: viewOf(Schedule), ...refusals(400, 404) },
       },
     },
-    async (request, reply) => {
-      const schedule = await request.operations.schedulePause(request.params.name, {
-        reason: request.body.reason ?? undefined,
-        until: parseOptionalInstant("until", request.body.until),
-      });
-      return reply.type("application/json").send(scheduleJson(schedule));
-    },
+    async (request) =>
+      shownSchedule(
+        await request.operations.schedulePause(request.params.name, {
+          reason: request.body.reason ?? undefined,
+          until: parseOptionalInstant("until", request.body.until),
+        }),
+      ),
   );
 
   app.post(
@@ -178,13 +171,10 @@ export function scheduleRoutes(app: HttpApp): void {
         tags,
         params: Params,
         body: Type.Object({}, { additionalProperties: false }),
-        response: { 200: textOf(Schedule), ...refusals(404) },
+        response: { 200: viewOf(Schedule), ...refusals(404) },
       },
     },
-    async (request, reply) => {
-      const schedule = await request.operations.scheduleResume(request.params.name);
-      return reply.type("application/json").send(scheduleJson(schedule));
-    },
+    async (request) => shownSchedule(await request.operations.scheduleResume(request.params.name)),
   );
 
   app.post(
@@ -256,10 +246,9 @@ export function scheduleRoutes(app: HttpApp): void {
           { additionalProperties: false },
         ),
         response: {
-          200: Type.Object({
-            items: Type.Array(refTo(TickEntry)),
-            nextCursor: orNull(Type.String()),
-          }),
+          200: viewOf(
+            resource({ items: Type.Array(refTo(TickEntry)), nextCursor: optional(Type.String()) }),
+          ),
           ...refusals(400, 404),
         },
       },
@@ -270,7 +259,7 @@ export function scheduleRoutes(app: HttpApp): void {
         ...request.query,
       });
       linkNext(reply, request.url, page.nextCursor);
-      return { items: page.items.map(tickJson), nextCursor: page.nextCursor ?? null };
+      return page;
     },
   );
 
@@ -375,10 +364,10 @@ export function calendarRoutes(app: HttpApp): void {
         operationId: "listCalendars",
         summary: "All calendars",
         tags,
-        response: { 200: Type.Object({ items: Type.Array(refTo(CalendarEntry)) }) },
+        response: { 200: listOf(CalendarEntry) },
       },
     },
-    async (request) => ({ items: (await request.operations.calendarList()).map(calendarJson) }),
+    async (request) => ({ items: await request.operations.calendarList() }),
   );
 
   app.put(
@@ -391,13 +380,10 @@ export function calendarRoutes(app: HttpApp): void {
         tags,
         params: Params,
         body: CalendarBody,
-        response: { 200: refTo(CalendarEntry), ...refusals(400) },
+        response: { 200: viewOf(CalendarEntry), ...refusals(400) },
       },
     },
-    async (request) => {
-      const calendar = { ...request.body, name: request.params.name };
-      return calendarJson(await request.operations.calendarPut(calendar));
-    },
+    ({ params, body, operations }) => operations.calendarPut({ ...body, name: params.name }),
   );
 
   app.delete(
@@ -416,15 +402,4 @@ export function calendarRoutes(app: HttpApp): void {
       return reply.code(204).send(null);
     },
   );
-}
-
-function calendarJson(calendar: Calendar): Static<typeof CalendarEntry> {
-  const { name, dates, yearlyDates, weekdays, hours } = calendar;
-  return {
-    name,
-    ...(dates && { dates: [...dates] }),
-    ...(yearlyDates && { yearlyDates: [...yearlyDates] }),
-    ...(weekdays && { weekdays: [...weekdays] }),
-    ...(hours && { hours: [...hours] }),
-  };
 }

@@ -1,14 +1,14 @@
 import type { TSchema } from "@fastify/type-provider-typebox";
-import { OrchestratorJobStatus } from "../doors/http-orchestrator.ts";
-import { PlatformJobStatus } from "../doors/http-platform.ts";
-import { Channels, Delivery } from "./channels.ts";
-import { Identity, Key, Role } from "./access.ts";
-import { AuditEntry } from "./audit.ts";
-import { JobBody } from "./job-body.ts";
-import { ErrorGroups, JobCounts, JobHistory } from "./job-counts.ts";
+import { BulkChange, BulkChangeWithJobs } from "../../domain/bulk-change.ts";
+import { ExplanationSchema } from "../../domain/explanation.ts";
+import { HoldSchema } from "../../domain/holds.ts";
+import {
+  ErrorGroupsSchema,
+  JobCountsSchema,
+  JobHistorySchema,
+} from "../../domain/job-statistics.ts";
 import {
   Attempt,
-  HoldJson,
   Job,
   JobEvent,
   JobPage,
@@ -16,19 +16,26 @@ import {
   JobWithAttempts,
   LogLine,
   LogPage,
-} from "./job-json.ts";
+} from "../../domain/job-view.ts";
+import { Limit } from "../../domain/limit-view.ts";
+import { Namespace } from "../../domain/namespace-view.ts";
+import { PauseSchema } from "../../domain/pause.ts";
+import { Queue, Summary } from "../../domain/queue-view.ts";
+import { TickEntry } from "../../domain/schedule/schedule-view.ts";
+import { Refusal, Server } from "../../domain/server-view.ts";
+import { Task } from "../../domain/task-view.ts";
+import { Worker } from "../../domain/worker-view.ts";
+import { OrchestratorJobStatus } from "../doors/http-orchestrator.ts";
+import { PlatformJobStatus } from "../doors/http-platform.ts";
+import { Channels, Delivery } from "./channels.ts";
+import { Identity, Key, Role } from "./access.ts";
+import { AuditEntry } from "./audit.ts";
+import { JobBody } from "./job-body.ts";
 import { Submitted } from "./job-submit.ts";
-import { Namespace } from "./namespaces.ts";
 import { Problem } from "./problem.ts";
-import { Queue } from "./queues.ts";
-import { BulkChange, BulkChangeWithJobs } from "./bulk-changes.ts";
-import { Limit } from "./limits.ts";
-import { ExplanationJson } from "./explain.ts";
-import { PauseJson } from "./holds.ts";
 import { Secret } from "./secrets.ts";
 import { Settings } from "./settings.ts";
-import { Summary } from "./summary.ts";
-import { Task, TaskList } from "./tasks.ts";
+import { TaskList } from "./tasks.ts";
 import {
   CalendarBody,
   CalendarEntry,
@@ -36,9 +43,7 @@ import {
   Schedule,
   ScheduleBody,
   SchedulePage,
-  TickEntry,
 } from "./schedule-json.ts";
-import { Refusal, Server, Worker } from "./workers.ts";
 import {
   Run,
   RunEntry,
@@ -61,12 +66,12 @@ export const SHARED_SCHEMAS: readonly TSchema[] = [
   Channels,
   Delivery,
   AuditEntry,
-  ErrorGroups,
+  ErrorGroupsSchema,
   Identity,
   Job,
   JobBody,
-  JobCounts,
-  JobHistory,
+  JobCountsSchema,
+  JobHistorySchema,
   JobEvent,
   JobPage,
   JobResult,
@@ -90,9 +95,9 @@ export const SHARED_SCHEMAS: readonly TSchema[] = [
   BulkChange,
   BulkChangeWithJobs,
   Limit,
-  HoldJson,
-  ExplanationJson,
-  PauseJson,
+  HoldSchema,
+  ExplanationSchema,
+  PauseSchema,
   Secret,
   Workflow,
   WorkflowDetails,

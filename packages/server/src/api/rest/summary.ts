@@ -1,21 +1,12 @@
 /** Watching a namespace as a whole, for dashboards. */
 import { Type } from "@fastify/type-provider-typebox";
-import type { SummaryView } from "../../domain/views.ts";
+import { Summary, type SummaryView } from "../../domain/queue-view.ts";
 import { sendEvents, type ServerSentEvent } from "../sse.ts";
 import type { HttpApp } from "./app.ts";
 import { eventStream, problemEvent } from "./job-events.ts";
-import { refTo } from "./optional.ts";
-import { Queue, queueJson } from "./queues.ts";
 import { refusals } from "./refusals.ts";
 import type { RouteOptions } from "./routes.ts";
-
-export const Summary = Type.Object(
-  {
-    sequence: Type.Integer({ description: "Changes whenever any job changes." }),
-    queues: Type.Array(refTo(Queue)),
-  },
-  { $id: "Summary", description: "Summary of a namespace." },
-);
+import { viewJson } from "./view-json.ts";
 
 export function summaryRoutes(app: HttpApp, options: RouteOptions): void {
   app.get(
@@ -50,7 +41,6 @@ export function summaryRoutes(app: HttpApp, options: RouteOptions): void {
 async function* summaryEvents(
   summaries: AsyncIterable<SummaryView>,
 ): AsyncGenerator<ServerSentEvent> {
-  for await (const { sequence, queues } of summaries) {
-    yield { event: "summary", data: JSON.stringify({ sequence, queues: queues.map(queueJson) }) };
-  }
+  for await (const summary of summaries)
+    yield { event: "summary", data: viewJson(Summary, summary) };
 }

@@ -16,6 +16,7 @@ const TASK_JSON = {
   heartbeatTimeoutMs: null,
   cancelGraceMs: null,
   notify: [],
+  limits: [],
   requires: null,
   slots: null,
   prefers: null,
@@ -98,6 +99,29 @@ describe("task routes", () => {
     assert.deepEqual(JSON.parse(JSON.stringify(put)), [
       { name: "resize", maxAttempts: 2, retry: { baseMs: 1 } },
     ]);
+  });
+
+  it("keeps the limits of a task that is read and put back", async () => {
+    const limits = [
+      { name: "account", key: "${input.id}", count: 1, rate: { count: 2, perMs: 3 } },
+    ];
+    const put: TaskDefinition[] = [];
+    const app = anHttpApp({
+      taskGet: async (name) => ({ name, limits }),
+      taskPut: async (definition) => {
+        put.push(definition);
+        return definition;
+      },
+    });
+    const {
+      name: _name,
+      updatedAt: _at,
+      ...shown
+    } = (await app.inject("/api/v1/tasks/pay")).json<Record<string, unknown>>();
+
+    await send(app, "PUT", "/api/v1/tasks/pay", shown);
+
+    assert.deepEqual(put[0]?.limits, limits);
   });
 
   it("names an unknown property", async () => {

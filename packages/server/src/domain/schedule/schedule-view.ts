@@ -1,59 +1,61 @@
 /** Schedules and ticks as callers see them. */
-import type { JobState } from "../job.ts";
-import type { TickCause } from "./advance-schedule.ts";
+import { Type } from "typebox";
+
+import { JOB_STATES } from "../job.ts";
+import { instant, optional, resource, type View } from "../schema.ts";
+import { TICK_CAUSES } from "./advance-schedule.ts";
 import type { ScheduleSpec } from "../schedule-spec.ts";
 import type { SkippedTime, Tick } from "./tick.ts";
 
-export interface SchedulePauseView {
-  readonly at: Date;
-  readonly by: string;
-  readonly reason: string | undefined;
-  /** It resumes by itself then. */
-  readonly until: Date | undefined;
-}
-
-export interface ScheduleView extends ScheduleSpec {
-  readonly id: string;
-  /** The rule in words. */
-  readonly summary: string;
-  /** When the next tick runs; absent when none will, or none while it is paused. */
-  readonly nextAt: Date | undefined;
-  /** Nominal time of the latest tick that ran, and of the latest one whose job succeeded. */
-  readonly lastAt: Date | undefined;
-  readonly lastSuccessAt: Date | undefined;
-  /** Ticks in a row whose jobs died. */
-  readonly failureCount: number;
-  readonly runningCount: number;
-  readonly bufferedCount: number;
-  readonly pause: SchedulePauseView | undefined;
-  readonly source: { readonly name: string; readonly version: string } | undefined;
-  readonly createdAt: Date;
-  readonly updatedAt: Date;
-  /** What is allowed and probably not meant. */
-  readonly warnings: readonly string[];
-}
+/** What a schedule has besides its rule, policy and job. */
+export const ScheduleStatus = resource({
+  id: Type.String({ format: "uuid" }),
+  name: Type.String(),
+  description: optional(Type.String()),
+  summary: Type.String({ description: "Human-readable description of the rule." }),
+  nextAt: optional(instant("When the next tick runs. null: never, or it is paused.")),
+  lastAt: optional(instant("Nominal time of the latest tick that ran.")),
+  lastSuccessAt: optional(instant("Nominal time of the latest tick whose job succeeded.")),
+  failureCount: Type.Integer({ description: "Consecutive failed ticks." }),
+  runningCount: Type.Integer(),
+  bufferedCount: Type.Integer(),
+  pause: optional(
+    resource({
+      at: instant(),
+      by: Type.String(),
+      reason: optional(Type.String()),
+      until: optional(instant()),
+    }),
+  ),
+  source: optional(resource({ name: Type.String(), version: Type.String() })),
+  createdAt: instant(),
+  updatedAt: instant(),
+  warnings: Type.Array(Type.String(), {
+    description: "Warnings about valid but probably unintended settings.",
+  }),
+});
+export type ScheduleView = ScheduleSpec & View<typeof ScheduleStatus>;
+export type SchedulePauseView = NonNullable<ScheduleView["pause"]>;
 
 export const TICK_OUTCOMES = ["fired", "skipped", "buffered"] as const;
 export type TickOutcome = (typeof TICK_OUTCOMES)[number];
 
-/** An entry of the ledger: a tick, or a range of skipped ones. */
-export interface TickView {
-  readonly outcome: TickOutcome;
-  readonly cause: TickCause;
-  readonly nominalAt: Date;
-  /** Of the last tick of a range. */
-  readonly lastNominalAt: Date;
-  readonly count: number;
-  /** Otherwise there are more than `count`. */
-  readonly isCountExact: boolean;
-  /** When it was decided. */
-  readonly at: Date;
-  readonly jobId: string | undefined;
-  /** Absent when the job is not kept any more. */
-  readonly jobState: JobState | undefined;
-  /** Why it was skipped. */
-  readonly reason: string | undefined;
-}
+export const TickEntry = resource(
+  {
+    outcome: Type.Enum(TICK_OUTCOMES, { type: "string" }),
+    cause: Type.Enum(TICK_CAUSES, { type: "string" }),
+    nominalAt: instant(),
+    lastNominalAt: instant("The last tick of a skipped range; otherwise equal to nominalAt."),
+    count: Type.Integer(),
+    isCountExact: Type.Boolean({ description: "If false, count is a lower bound." }),
+    at: instant("When it was decided."),
+    jobId: optional(Type.String({ format: "uuid" })),
+    jobState: optional(Type.Enum(JOB_STATES, { type: "string" })),
+    reason: optional(Type.String({ description: "Why it was skipped." })),
+  },
+  { $id: "Tick", description: "A tick, or a range of ticks that were skipped together." },
+);
+export type TickView = View<typeof TickEntry>;
 
 /** A tick that started something, or that could not. */
 export interface StartView {

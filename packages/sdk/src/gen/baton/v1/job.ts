@@ -295,7 +295,11 @@ export interface JobFilter {
   errorCode: string;
   /** Of finished jobs. */
   finishedAfter: Date | undefined;
-  finishedBefore: Date | undefined;
+  finishedBefore:
+    | Date
+    | undefined;
+  /** The first characters of the id, at least 8. Servers of release 7599a007 and before ignore it. */
+  idPrefix: string;
 }
 
 export interface CountJobsRequest {
@@ -2443,6 +2447,7 @@ function createBaseJobFilter(): JobFilter {
     errorCode: "",
     finishedAfter: undefined,
     finishedBefore: undefined,
+    idPrefix: "",
   };
 }
 
@@ -2477,6 +2482,9 @@ export const JobFilter: MessageFns<JobFilter> = {
     }
     if (message.finishedBefore !== undefined) {
       Timestamp.encode(toTimestamp(message.finishedBefore), writer.uint32(82).fork()).join();
+    }
+    if (message.idPrefix !== "") {
+      writer.uint32(90).string(message.idPrefix);
     }
     return writer;
   },
@@ -2574,6 +2582,14 @@ export const JobFilter: MessageFns<JobFilter> = {
             message.finishedBefore = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
             continue;
           }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.idPrefix = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2601,6 +2617,7 @@ export const JobFilter: MessageFns<JobFilter> = {
     message.errorCode = object.errorCode ?? "";
     message.finishedAfter = object.finishedAfter ?? undefined;
     message.finishedBefore = object.finishedBefore ?? undefined;
+    message.idPrefix = object.idPrefix ?? "";
     return message;
   },
 };
