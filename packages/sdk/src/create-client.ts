@@ -23,7 +23,6 @@ import {
   toJob,
   toJobCounts,
   toLogLine,
-  toNamespace,
   toQueue,
   toServer,
   toTaskDefinition,
@@ -292,6 +291,7 @@ export class BatonClient implements Client {
     return {
       jobs: page.jobs.map((job) => toJob<Output>(job, includePayloads, this.#services.parseJson)),
       nextCursor: page.nextCursor === "" ? undefined : page.nextCursor,
+      searchedBackTo: page.searchedBackTo,
     };
   }
 
@@ -320,17 +320,9 @@ export class BatonClient implements Client {
   }
 
   async cancelMany(filter: JobFilter, options: CancelManyOptions = {}): Promise<CancelManyResult> {
-    const { cancelledCount, requestedCount, hasMore } = await this.#call(
-      this.#services.jobs.cancel,
-      {
-        jobId: "",
-        filter: toWireFilter(filter),
-        limit: options.limit,
-        reason: options.reason ?? "",
-      },
-      this.#once,
-    );
-    return { cancelledCount, requestedCount, hasMore };
+    const { limit, reason = "" } = options;
+    const request = { jobId: "", filter: toWireFilter(filter), limit, reason };
+    return this.#call(this.#services.jobs.cancel, request, this.#once);
   }
 
   async redrive(id: string): Promise<void> {
@@ -340,8 +332,7 @@ export class BatonClient implements Client {
 
   async redriveMany(filter: JobFilter, options: LimitOption = {}): Promise<RedriveManyResult> {
     const request = { jobId: "", filter: toWireFilter(filter), limit: options.limit };
-    const response = await this.#call(this.#services.jobs.redrive, request, this.#once);
-    return { redrivenCount: response.redrivenCount, hasMore: response.hasMore };
+    return this.#call(this.#services.jobs.redrive, request, this.#once);
   }
 
   async workers(): Promise<readonly WorkerView[]> {
@@ -369,7 +360,7 @@ export class BatonClient implements Client {
   }
 
   async namespaces(): Promise<readonly NamespaceView[]> {
-    return (await this.#ask(this.#services.namespaces.list, {})).namespaces.map(toNamespace);
+    return (await this.#ask(this.#services.namespaces.list, {})).namespaces;
   }
 
   async whoAmI(): Promise<IdentityView> {

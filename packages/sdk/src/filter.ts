@@ -4,6 +4,7 @@ import type { JobFilter as WireJobFilter } from "./gen/baton/v1/job.ts";
 import { shown } from "./shown.ts";
 import type { JobFilter } from "./views.ts";
 
+/** Without `idPrefix`: an older server would ignore it, and cancel or redrive more jobs than were meant. */
 const FIELDS = [
   "states",
   "queue",
@@ -50,8 +51,6 @@ export function toWireFilter(filter: JobFilter): WireJobFilter {
     createdAfter: filter.createdAfter,
     createdBefore: filter.createdBefore,
     jobIds: [...(filter.jobIds ?? [])],
-    // Not offered: an older server would ignore it, and cancel or redrive more jobs than were meant.
-    idPrefix: "",
     errorCode: filter.errorCode ?? "",
     finishedAfter: filter.finishedAfter,
     finishedBefore: filter.finishedBefore,

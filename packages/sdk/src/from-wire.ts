@@ -1,27 +1,9 @@
 /** Turns messages into the shapes of views.ts: "" becomes undefined, bytes become JSON. */
+import type * as wire from "./contract.ts";
 import { BatonError } from "./errors.ts";
-import type {
-  Attempt as WireAttempt,
-  CountJobsResponse,
-  Hold as WireHold,
-  Job as WireJob,
-  JobError as WireJobError,
-  ListErrorsResponse,
-  LogLine as WireLogLine,
-  RetryPolicy as WireRetryPolicy,
-  WatchResponse as WireWatchResponse,
-} from "./gen/baton/v1/job.ts";
-import type {
-  Namespace as WireNamespace,
-  Queue as WireQueue,
-  Server as WireServer,
-} from "./gen/baton/v1/admin.ts";
-import type {
-  TaskDefinition as WireTaskDefinition,
-  Worker as WireWorker,
-} from "./gen/baton/v1/worker.ts";
 import { toTaskLimit } from "./task-limit.ts";
 import type { RetryPolicy } from "./retry-policy.ts";
+import { toView } from "./view.ts";
 import type {
   Attempt,
   AttemptOutcome,
@@ -34,12 +16,12 @@ import type {
   JobState,
   LogLevel,
   LogLine,
-  NamespaceView,
   QueueView,
   ServerView,
   TaskDefinition,
   WorkerView,
 } from "./views.ts";
+import { toWants } from "./wants.ts";
 
 const JOB_STATES: readonly JobState[] = [
   "waiting",
@@ -99,7 +81,7 @@ const JITTERS: readonly NonNullable<RetryPolicy["jitter"]>[] = ["full", "none"];
  * @param hasPayloads false for list entries without payloads, where an absent result does not mean null
  */
 export function toJob<Output = unknown>(
-  job: WireJob,
+  job: wire.Job,
   hasPayloads: boolean,
   parse?: ParseJson,
 ): Job<Output> {
@@ -107,60 +89,35 @@ export function toJob<Output = unknown>(
   const state = toJobState(job.state);
   const result = job.result ?? (hasPayloads && state === "succeeded" ? JSON_NULL : undefined);
   return {
-    id: job.id,
-    task: job.task,
-    queue: job.queue,
+    ...toView(job, "inputContentType", "cancelReason", "uniqueKey", "worker"),
     state,
-    priority: job.priority,
-    attempt: job.attempt,
-    maxAttempts: job.maxAttempts,
-    failureCount: job.failureCount,
     input: hasPayloads ? toInput(job.input, inputContentType, parse) : undefined,
-    inputContentType,
     result: result === undefined ? undefined : parseTrusted<Output>(result, "result", parse),
     error: toJobError(job.error),
-    tags: job.tags,
     createdAt: job.createdAt ?? new Date(0),
-    runAt: job.runAt,
-    startedAt: job.startedAt,
-    finishedAt: job.finishedAt,
     progress: job.progress === undefined ? undefined : parseJson(job.progress, "progress", parse),
-    cancelRequestedAt: job.cancelRequestedAt,
-    cancelReason: present(job.cancelReason),
-    uniqueKey: present(job.uniqueKey),
     attempts: job.attempts.map(toAttempt),
-    worker: present(job.worker),
     holds: job.holds.map(toHold),
   };
 }
 
-export function toHold(hold: WireHold): Hold {
-  return {
-    ...hold,
-    since: hold.since,
-    until: hold.until,
-    by: present(hold.by),
-    command: present(hold.command),
-  };
+export function toHold(hold: wire.Hold): Hold {
+  return toView(hold, "by", "command");
 }
 
 /** Counts by state. */
-export function toJobCounts({ counts, isPartial }: CountJobsResponse): JobCounts {
+export function toJobCounts({ counts, isPartial }: wire.CountJobsResponse): JobCounts {
   const byState = { ...NO_JOBS };
   for (const { state, count } of counts) byState[toJobState(state)] = count;
   return { counts: byState, isPartial };
 }
 
-export function toErrorGroups({ groups, isPartial }: ListErrorsResponse): ErrorGroups {
+export function toErrorGroups({ groups, isPartial }: wire.ListErrorsResponse): ErrorGroups {
   return {
-    groups: groups.map(({ task, code, count, firstAt, lastAt, message, jobId }) => ({
-      task,
-      code,
-      count,
-      firstAt: firstAt ?? new Date(0),
-      lastAt: lastAt ?? new Date(0),
-      message,
-      jobId,
+    groups: groups.map(({ firstAt = new Date(0), lastAt = firstAt, ...group }) => ({
+      ...group,
+      firstAt,
+      lastAt,
     })),
     isPartial,
   };
@@ -171,7 +128,7 @@ export function toJobState(state: string): JobState {
   return oneOf(JOB_STATES, state, "job state");
 }
 
-export function toJobEvent(event: WireWatchResponse): JobEvent {
+export function toJobEvent(event: wire.WatchResponse): JobEvent {
   const { job } = event;
   if (job === undefined) throw new BatonError("internal", "the server sent an event without a job");
   return {
@@ -187,7 +144,7 @@ export function toJobEvent(event: WireWatchResponse): JobEvent {
   };
 }
 
-export function toLogLine(line: WireLogLine, parse?: ParseJson): LogLine {
+export function toLogLine(line: wire.LogLine, parse?: ParseJson): LogLine {
   return {
     attempt: line.attempt,
     at: line.at ?? new Date(0),
@@ -198,44 +155,28 @@ export function toLogLine(line: WireLogLine, parse?: ParseJson): LogLine {
   };
 }
 
-export function toQueue(queue: WireQueue): QueueView {
-  return {
-    name: queue.name,
-    isPaused: queue.isPaused,
-    pausedAt: queue.pausedAt,
-    pauseReason: present(queue.pauseReason),
-    queuedCount: queue.queuedCount,
-    waitingCount: queue.waitingCount,
-    scheduledCount: queue.scheduledCount,
-    runningCount: queue.runningCount,
-    oldestQueuedAt: queue.oldestQueuedAt,
-  };
+export function toQueue(queue: wire.Queue): QueueView {
+  return toView(queue, "pauseReason");
 }
 
-export function toTaskDefinition(task: WireTaskDefinition, parse?: ParseJson): TaskDefinition {
+export function toTaskDefinition(
+  { wants, ...task }: wire.TaskDefinition,
+  parse?: ParseJson,
+): TaskDefinition {
   return {
-    name: task.name,
-    description: present(task.description),
-    queue: present(task.queue),
-    maxAttempts: task.maxAttempts,
+    ...toView(task, "description", "queue"),
+    ...toWants(wants),
     retry: task.retry === undefined ? undefined : toRetryPolicy(task.retry),
-    attemptTimeoutMs: task.attemptTimeoutMs,
-    queueTimeoutMs: task.queueTimeoutMs,
-    deadlineMs: task.deadlineMs,
-    heartbeatTimeoutMs: task.heartbeatTimeoutMs,
-    cancelGraceMs: task.cancelGraceMs,
     inputSchema:
       task.inputSchema.length === 0
         ? undefined
         : toObject(parseJson(task.inputSchema, "input schema", parse)),
     limits: task.limits.length === 0 ? undefined : task.limits.map(toTaskLimit),
     notify: task.notify.length === 0 ? undefined : task.notify,
-    updatedAt: task.updatedAt,
-    ...task.wants,
   };
 }
 
-export function toWorker(worker: WireWorker): WorkerView {
+export function toWorker(worker: wire.Worker): WorkerView {
   return {
     ...worker,
     state: oneOf(WORKER_STATES, worker.state, "worker state"),
@@ -244,17 +185,8 @@ export function toWorker(worker: WireWorker): WorkerView {
   };
 }
 
-export function toNamespace(namespace: WireNamespace): NamespaceView {
-  return { ...namespace };
-}
-
-export function toServer(server: WireServer): ServerView {
-  return {
-    ...server,
-    term: server.term || undefined,
-    grpcAddress: present(server.grpcAddress),
-    httpAddress: present(server.httpAddress),
-  };
+export function toServer(server: wire.Server): ServerView {
+  return toView(server, "term", "grpcAddress", "httpAddress");
 }
 
 /** Bytes of a payload as the handler or the caller sees them: parsed JSON, or a Buffer of another content type. */
@@ -277,26 +209,20 @@ export function present(text: string): string | undefined {
   return text === "" ? undefined : text;
 }
 
-function toAttempt(attempt: WireAttempt): Attempt {
+function toAttempt(attempt: wire.Attempt): Attempt {
   const outcome = present(attempt.outcome);
   return {
-    attempt: attempt.attempt,
+    ...toView(attempt, "worker"),
     outcome: outcome === undefined ? undefined : oneOf(OUTCOMES, outcome, "outcome"),
-    worker: present(attempt.worker),
-    leasedAt: attempt.leasedAt,
-    startedAt: attempt.startedAt,
-    finishedAt: attempt.finishedAt,
     error: toJobError(attempt.error),
   };
 }
 
-export function toJobError(error: WireJobError | undefined): JobError | undefined {
-  return error === undefined
-    ? undefined
-    : { code: error.code, message: error.message, stack: present(error.stack) };
+export function toJobError(error: wire.JobError | undefined): JobError | undefined {
+  return error && toView(error, "stack");
 }
 
-export function toRetryPolicy(retry: WireRetryPolicy): RetryPolicy {
+export function toRetryPolicy(retry: wire.RetryPolicy): RetryPolicy {
   return {
     strategy: retry.strategy === "" ? undefined : oneOf(STRATEGIES, retry.strategy, "strategy"),
     baseMs: retry.baseMs,

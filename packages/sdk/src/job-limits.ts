@@ -2,6 +2,7 @@
 import type * as wire from "./gen/baton/v1/limit.ts";
 import { toWhenFull, toWireLimit, type TaskLimit } from "./task-limit.ts";
 import type { Calls } from "./services.ts";
+import { toView, type View } from "./view.ts";
 
 /** A limit of jobs. */
 export interface JobLimit extends TaskLimit {
@@ -12,11 +13,9 @@ export interface JobLimit extends TaskLimit {
   readonly task?: string | undefined;
 }
 
-export interface JobLimitView extends JobLimit {
+/** A limit, and how much of it is used. */
+export interface JobLimitView extends JobLimit, Omit<View<wire.JobLimit>, keyof JobLimit> {
   readonly permits: string;
-  readonly updatedAt: Date | undefined;
-  /** The keys with the most permits in use. */
-  readonly keys: readonly { readonly key: string; readonly inUse: number }[];
 }
 
 /** Limits of how many jobs run at the same time. */
@@ -30,28 +29,13 @@ export interface JobLimits {
 
 export function makeJobLimits({ services: { limits }, ask }: Calls): JobLimits {
   return {
-    list: async () => (await ask(limits.list, {})).limits.map(toView),
-    set: async (limit) => toView(await ask(limits.put, toWireLimit(limit))),
+    list: async () => (await ask(limits.list, {})).limits.map(toLimit),
+    set: async (limit) => toLimit(await ask(limits.put, toWireLimit(limit))),
     delete: async (name) => void (await ask(limits.delete, { name })),
   };
 }
 
-function toView({
-  queue,
-  task,
-  key,
-  permits,
-  weight,
-  whenFull,
-  ...limit
-}: wire.JobLimit): JobLimitView {
-  return {
-    ...limit,
-    queue: queue || undefined,
-    task: task || undefined,
-    key: key || undefined,
-    permits: permits || "1",
-    weight: weight || undefined,
-    whenFull: toWhenFull(whenFull),
-  };
+function toLimit(limit: wire.JobLimit): JobLimitView {
+  const view = toView(limit, "queue", "task", "key", "weight");
+  return { ...view, permits: limit.permits || "1", whenFull: toWhenFull(limit.whenFull) };
 }

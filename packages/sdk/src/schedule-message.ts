@@ -15,6 +15,8 @@ import type { Instant, ScheduleRule, TaskSchedule } from "./schedule-options.ts"
 import type { Calendar, PlannedTick, Schedule, Tick } from "./schedule-views.ts";
 import { shown } from "./shown.ts";
 import { isTask, stepsOf, type Task } from "./task.ts";
+import { toView } from "./view.ts";
+import { toWants } from "./wants.ts";
 import { extrasOf, type Workflow } from "./workflow-builder.ts";
 
 /** A schedule with its task, for `client.schedules.put`. */
@@ -123,6 +125,7 @@ export function toSchedule(schedule: WireSchedule, parse: ParseJson = JSON.parse
       heartbeatTimeoutMs: job?.heartbeatTimeoutMs,
       cancelGraceMs: job?.cancelGraceMs,
       tags: job === undefined || job.tags.length === 0 ? undefined : job.tags,
+      ...toWants(job?.wants),
     }),
     nextAt: schedule.nextAt,
     lastAt: schedule.lastAt,
@@ -185,15 +188,7 @@ export function toPlannedTick(tick: WirePlannedTick): PlannedTick {
 
 export function toTick(tick: WireTick): Tick {
   const { nominalAt = new Date(0), lastNominalAt = nominalAt, at = nominalAt } = tick;
-  return {
-    ...tick,
-    nominalAt,
-    lastNominalAt,
-    at,
-    jobId: present(tick.jobId),
-    jobState: present(tick.jobState),
-    reason: present(tick.reason),
-  };
+  return { ...toView(tick, "jobId", "jobState", "reason"), nominalAt, lastNominalAt, at };
 }
 
 export function toCalendar(calendar: WireCalendar): Calendar {

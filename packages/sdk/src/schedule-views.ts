@@ -1,5 +1,8 @@
 /** Schedules, ticks and calendars as the client gives them. */
+import type * as wire from "./contract.ts";
 import type { RetryPolicy } from "./retry-policy.ts";
+import type { View } from "./view.ts";
+import type { WantedLabels } from "./wants.ts";
 
 export interface Schedule {
   readonly id: string;
@@ -51,6 +54,9 @@ export interface Schedule {
     readonly heartbeatTimeoutMs?: number | undefined;
     readonly cancelGraceMs?: number | undefined;
     readonly tags?: readonly string[] | undefined;
+    readonly requires?: WantedLabels | undefined;
+    readonly prefers?: WantedLabels | undefined;
+    readonly slots?: number | undefined;
   };
   /** When the next tick runs. Absent: none will, or none while it is paused. */
   readonly nextAt: Date | undefined;
@@ -79,24 +85,12 @@ export interface Schedule {
 }
 
 /** A tick, or a range of ticks that were skipped together. */
-export interface Tick {
-  /** fired, skipped or buffered. */
-  readonly outcome: string;
-  /** rule, run_now or backfill. */
-  readonly cause: string;
+export interface Tick extends View<wire.Tick, "jobId" | "jobState" | "reason"> {
   readonly nominalAt: Date;
   /** Of the last tick of a range. */
   readonly lastNominalAt: Date;
-  readonly count: number;
-  /** Otherwise there are more than `count`. */
-  readonly isCountExact: boolean;
   /** When it was decided. */
   readonly at: Date;
-  readonly jobId: string | undefined;
-  /** Absent when the job is not kept any more. */
-  readonly jobState: string | undefined;
-  /** Why it was skipped. */
-  readonly reason: string | undefined;
 }
 
 /** A tick that is still to come. */

@@ -1,5 +1,6 @@
 /** Limits that the definition of a task brings. */
 import type { JobLimit as WireLimit } from "./gen/baton/v1/limit.ts";
+import { toView } from "./view.ts";
 
 export interface JobRate {
   readonly count: number;
@@ -67,16 +68,15 @@ export function toWireLimit(
   };
 }
 
-export function toTaskLimit({ name, key, count, rate, whenFull, ...limit }: WireLimit): TaskLimit {
-  const { permits, weight } = limit;
+export function toTaskLimit({
+  task: _task,
+  updatedAt: _updatedAt,
+  keys: _keys,
+  ...limit
+}: WireLimit): TaskLimit {
   return {
-    name,
-    key: key || undefined,
-    count,
-    rate,
-    whenFull: toWhenFull(whenFull),
-    permits: permits || undefined,
-    weight: weight || undefined,
+    ...toView(limit, "queue", "key", "permits", "weight"),
+    whenFull: toWhenFull(limit.whenFull),
   };
 }
 

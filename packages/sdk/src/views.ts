@@ -1,5 +1,7 @@
 /** What the client shows: plain objects. Instants are `Date`, payloads are parsed JSON, absent is `undefined`. */
+import type * as wire from "./contract.ts";
 import type { TaskLimit } from "./task-limit.ts";
+import type { View } from "./view.ts";
 import type { WorkerWants } from "./wants.ts";
 import type { RetryPolicy } from "./retry-policy.ts";
 
@@ -24,74 +26,35 @@ export type AttemptOutcome =
   | "lost";
 
 /** An error as kept with a job or an attempt. */
-export interface JobError {
-  /** A code of docs/errors.md or docs/sdk.md, or the name of the handler's error class. */
-  readonly code: string;
-  readonly message: string;
-  readonly stack: string | undefined;
-}
+export interface JobError extends View<wire.JobError, "stack"> {}
 
 /** A reason why a job does not run. */
-export interface Hold {
-  /** Listed in docs/why.md; later servers may know more. */
-  readonly kind: string;
-  /** What is wrong, and what helps. */
-  readonly message: string;
-  readonly since: Date | undefined;
-  /** Who caused it. Absent when unknown. */
-  readonly by: string | undefined;
-  /** When it ends by itself. Absent when that is not known. */
-  readonly until: Date | undefined;
-  /** The command that ends it, at the end of the message too. Absent: there is none. */
-  readonly command: string | undefined;
-}
+export interface Hold extends View<wire.Hold, "by" | "command"> {}
 
 /** One request to run one task with one input. */
-export interface Job<Output = unknown> {
-  readonly id: string;
-  readonly task: string;
-  readonly queue: string;
+export interface Job<Output = unknown> extends Omit<
+  View<wire.Job, "inputContentType" | "cancelReason" | "uniqueKey" | "worker">,
+  "input" | "result" | "progress" | "error" | "attempts" | "holds"
+> {
   readonly state: JobState;
-  readonly priority: number;
-  /** Number of the latest attempt, 0 before the first. */
-  readonly attempt: number;
-  readonly maxAttempts: number;
-  /** Attempts that count against `maxAttempts` since acceptance or the last redrive. */
-  readonly failureCount: number;
   /** Parsed JSON, or a Buffer when `inputContentType` is set. Absent in lists unless asked for. */
   readonly input: unknown;
-  /** Absent: application/json. */
-  readonly inputContentType: string | undefined;
   /** Present when succeeded; null when the handler returned nothing. Absent in lists unless asked for. */
   readonly result: Output | undefined;
-  readonly error: JobError | undefined;
-  readonly tags: readonly string[];
-  readonly createdAt: Date;
-  readonly runAt: Date | undefined;
-  readonly startedAt: Date | undefined;
-  readonly finishedAt: Date | undefined;
   /** The latest that the handler reported. */
   readonly progress: unknown;
-  readonly cancelRequestedAt: Date | undefined;
-  readonly cancelReason: string | undefined;
-  readonly uniqueKey: string | undefined;
+  readonly error: JobError | undefined;
+  readonly createdAt: Date;
   /** Oldest first; only from `getJob` and `handle.get`, otherwise empty. */
   readonly attempts: readonly Attempt[];
-  /** Name of the worker that holds or last held the job. */
-  readonly worker: string | undefined;
   /** Why a waiting job does not run. Not in lists of more than 100 jobs. */
   readonly holds: readonly Hold[];
 }
 
 /** One try of a job. */
-export interface Attempt {
-  readonly attempt: number;
+export interface Attempt extends Omit<View<wire.Attempt, "outcome" | "worker">, "error"> {
   /** Absent while it runs. */
   readonly outcome: AttemptOutcome | undefined;
-  readonly worker: string | undefined;
-  readonly leasedAt: Date | undefined;
-  readonly startedAt: Date | undefined;
-  readonly finishedAt: Date | undefined;
   readonly error: JobError | undefined;
 }
 
@@ -121,16 +84,10 @@ export interface JobCounts {
 }
 
 /** Dead jobs of one task with one error code. */
-export interface ErrorGroup {
-  readonly task: string;
-  readonly code: string;
-  readonly count: number;
+export interface ErrorGroup extends View<wire.ErrorGroup> {
   /** When the first and the latest of them died. */
   readonly firstAt: Date;
   readonly lastAt: Date;
-  /** Message and id of the latest. */
-  readonly message: string;
-  readonly jobId: string;
 }
 
 export interface ErrorGroups {
@@ -159,6 +116,8 @@ export interface JobPage {
   readonly jobs: readonly Job[];
   /** Absent on the last page. */
   readonly nextCursor: string | undefined;
+  /** Present if the search timed out: older jobs were not scanned. The next page continues from here. */
+  readonly searchedBackTo?: Date | undefined;
 }
 
 export type LogLevel = "debug" | "info" | "warn" | "error";
@@ -171,19 +130,7 @@ export interface LogLine {
   readonly fields: Readonly<Record<string, unknown>> | undefined;
 }
 
-export interface QueueView {
-  readonly name: string;
-  readonly isPaused: boolean;
-  readonly pausedAt: Date | undefined;
-  readonly pauseReason: string | undefined;
-  /** Exact up to 10,000, then 10,000. */
-  readonly queuedCount: number;
-  /** Jobs that wait for a limit. */
-  readonly waitingCount: number;
-  readonly scheduledCount: number;
-  readonly runningCount: number;
-  readonly oldestQueuedAt: Date | undefined;
-}
+export interface QueueView extends View<wire.Queue, "pauseReason"> {}
 
 /** What the server knows of a task. Absent values are the server's defaults. Durations are milliseconds. */
 export interface TaskDefinition extends WorkerWants {
@@ -207,9 +154,7 @@ export interface TaskDefinition extends WorkerWants {
   readonly updatedAt?: Date | undefined;
 }
 
-export interface WorkerView {
-  readonly id: string;
-  readonly name: string;
+export interface WorkerView extends View<wire.Worker> {
   /** detached: no connection, but its lease is not over. */
   readonly state: "active" | "paused" | "draining" | "detached" | "gone";
   /**
@@ -217,70 +162,17 @@ export interface WorkerView {
    * left: it said goodbye.
    */
   readonly health: "active" | "suspected" | "failed" | "recovered" | "left";
-  readonly server: string;
-  readonly host: string;
-  readonly pid: number;
-  readonly sdk: string;
-  readonly slots: number;
-  readonly runningCount: number;
-  /** Slots that its jobs take. */
-  readonly busySlots: number;
-  readonly tasks: readonly string[];
-  readonly queues: readonly string[];
-  readonly labels: Readonly<Record<string, string>>;
-  readonly connectedAt: Date | undefined;
-  readonly seenAt: Date | undefined;
 }
 
-export interface ServerView {
-  readonly id: string;
-  readonly name: string;
-  readonly version: string;
-  readonly startedAt: Date | undefined;
-  readonly renewedAt: Date | undefined;
-  readonly workerCount: number;
-  readonly isAlive: boolean;
-  /** Of its leadership: grows whenever another server leads. Absent: it does not lead. */
-  readonly term: number | undefined;
-  /** It takes no workers, and does not lead. */
-  readonly isDraining: boolean;
-  /** `host:port` */
-  readonly grpcAddress: string | undefined;
-  readonly httpAddress: string | undefined;
-  /** By how much its clock is ahead of the database's; negative when it is behind. */
-  readonly clockAheadMs: number;
-}
+export interface ServerView extends View<wire.Server, "term" | "grpcAddress" | "httpAddress"> {}
 
 /** A server or worker that was not let into the cluster. */
-export interface RefusalView {
-  /** server or worker. */
-  readonly kind: string;
-  readonly name: string;
-  /** A code of docs/errors.md. */
-  readonly code: string;
-  readonly message: string;
-  /** How often it has tried. */
-  readonly count: number;
-  readonly lastAt: Date | undefined;
-}
+export interface RefusalView extends View<wire.Refusal> {}
 
-export interface NamespaceView {
-  readonly name: string;
-  readonly createdAt: Date | undefined;
-}
+export interface NamespaceView extends View<wire.Namespace> {}
 
 /** What a cancel by filter did. */
-export interface CancelManyResult {
-  /** Ended at once. */
-  readonly cancelledCount: number;
-  /** Running: their workers were told to stop. */
-  readonly requestedCount: number;
-  /** True when the filter matched more than the limit. */
-  readonly hasMore: boolean;
-}
+export interface CancelManyResult extends View<wire.CancelResponse> {}
 
 /** What a redrive by filter did. */
-export interface RedriveManyResult {
-  readonly redrivenCount: number;
-  readonly hasMore: boolean;
-}
+export interface RedriveManyResult extends View<wire.RedriveResponse> {}

@@ -24,3 +24,16 @@ export function toWireWants({ requires, prefers, slots }: WorkerWants): Wants | 
   if (requires === undefined && prefers === undefined && slots === undefined) return undefined;
   return { requires: { ...requires }, prefers: { ...prefers }, slots: slots ?? 0 };
 }
+
+export function toWants(wants: Wants | undefined): WorkerWants {
+  const { requires, prefers, slots } = wants ?? {};
+  return {
+    requires: someLabels(requires),
+    prefers: someLabels(prefers),
+    slots: slots || undefined,
+  };
+}
+
+function someLabels(labels: WantedLabels = {}): WantedLabels | undefined {
+  return Object.keys(labels).length === 0 ? undefined : labels;
+}

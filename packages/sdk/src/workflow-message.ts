@@ -10,6 +10,7 @@ import {
 } from "./from-wire.ts";
 import type * as wire from "./gen/baton/v1/workflow.ts";
 import { jsonFault } from "./json-fault.ts";
+import { toView } from "./view.ts";
 import type {
   Run,
   RunLogLine,
@@ -100,21 +101,8 @@ export function toRunLogLine(
 
 function toRunStep(step: wire.RunStep): RunStep {
   return {
-    name: step.name,
-    kind: step.kind,
-    needs: step.needs,
-    block: present(step.block),
-    case: present(step.case),
-    isFinally: step.isFinally,
-    compensates: present(step.compensates),
+    ...toView(step, "block", "case", "compensates", "task", "jobId", "childId"),
     state: oneOf(STEP_STATES, step.state, "step state"),
-    startedAt: step.startedAt,
-    finishedAt: step.finishedAt,
-    task: present(step.task),
-    jobId: present(step.jobId),
-    childId: present(step.childId),
     error: toJobError(step.error),
-    iteration: step.iteration,
-    branches: step.branches,
   };
 }

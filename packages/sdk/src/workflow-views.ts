@@ -1,4 +1,6 @@
 /** Workflows and runs as the client gives them. */
+import type * as wire from "./contract.ts";
+import type { View } from "./view.ts";
 import type { JobError, LogLine } from "./views.ts";
 import type { WorkflowDefinition } from "./workflow-definition.ts";
 
@@ -71,38 +73,10 @@ export type StepState =
   | "blocked"
   | "cancelled";
 
-export interface RunStep {
-  readonly name: string;
-  /** job, run, each, group, switch, loop, wait, approval, set, end or pass. */
-  readonly kind: string;
-  /** Steps that it needs, by name. */
-  readonly needs: readonly string[];
-  /** The step that it is in. */
-  readonly block: string | undefined;
-  /** The case of the switch that it is in. */
-  readonly case: string | undefined;
-  /** It runs at the end, whatever happened. */
-  readonly isFinally: boolean;
-  /** Of a compensation, which has the name `<step>.compensate`: the step that it undoes. */
-  readonly compensates: string | undefined;
+export interface RunStep extends Omit<
+  View<wire.RunStep, "block" | "case" | "compensates" | "task" | "jobId" | "childId">,
+  "error"
+> {
   readonly state: StepState;
-  readonly startedAt: Date | undefined;
-  readonly finishedAt: Date | undefined;
-  readonly task: string | undefined;
-  /** Its latest job. */
-  readonly jobId: string | undefined;
-  /** Its latest child run. */
-  readonly childId: string | undefined;
   readonly error: JobError | undefined;
-  /** Of a loop. */
-  readonly iteration: number | undefined;
-  /** Of a step that runs for each item of a list. */
-  readonly branches:
-    | {
-        readonly count: number;
-        readonly started: number;
-        readonly running: number;
-        readonly failed: number;
-      }
-    | undefined;
 }

@@ -47,6 +47,8 @@ export function jobText(job: Job): string {
     ["job", job.id],
     ["task", printable(job.task)],
     ["queue", printable(job.queue)],
+    ["run", job.runId],
+    ["step", job.step && printable(job.step.name)],
     ["state", stateText(job.state)],
     ["waits", holdsText(job.holds)],
     ["priority", job.priority === 0 ? undefined : String(job.priority)],
@@ -207,4 +209,9 @@ function percentOf(progress: unknown): number | undefined {
     return undefined;
   const percent = rounded(progress.percent);
   return typeof percent === "number" && percent >= 0 && percent <= 100 ? percent : undefined;
+}
+
+/** A job for `--json`, without its attempts, which only `baton status` reads. Binary input is base64. */
+export function jobJson({ attempts: _attempts, input, ...job }: Job): object {
+  return { ...job, input: Buffer.isBuffer(input) ? input.toString("base64") : input };
 }

@@ -20,6 +20,23 @@ export async function writeJsonLine(value: unknown): Promise<void> {
   await writeLine(JSON.stringify(value));
 }
 
+/** Like {@link writeJson}, for views of the SDK: absent values are null, as in the REST API. */
+export async function writeView(view: object): Promise<void> {
+  await writeLine(JSON.stringify(view, absentAsNull, process.stdout.isTTY ? 2 : undefined));
+}
+
+/** Like {@link writeJsonLine}, for views of the SDK. */
+export async function writeViewLine(view: object): Promise<void> {
+  await writeLine(JSON.stringify(view, absentAsNull));
+}
+
+/** An absent payload is omitted, because null is a valid payload. */
+const PAYLOADS: ReadonlySet<string> = new Set(["input", "result", "progress", "fields"]);
+
+function absentAsNull(name: string, value: unknown): unknown {
+  return value === undefined && !PAYLOADS.has(name) ? null : value;
+}
+
 /** A remark for people, on standard error. */
 export function note(text: string): void {
   process.stderr.write(`${withCommandName(text)}\n`);

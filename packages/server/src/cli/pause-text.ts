@@ -30,10 +30,6 @@ export function pausesText(pauses: readonly Pause[]): string {
   return tableText(COLUMNS, pauses);
 }
 
-export function pauseJson({ kind, name, at, by, reason, until, thenStops }: Pause): object {
-  return { kind, name, at, by, reason: reason ?? null, until: until ?? null, thenStops };
-}
-
 const COLUMNS: readonly Column<Pause>[] = [
   { head: "PAUSED", cell: ({ kind }) => kind, style: () => "yellow" },
   { head: "NAME", cell: ({ name }) => name },

@@ -17,11 +17,10 @@ import { countText } from "../count-text.ts";
 import { openSteps } from "../dev-screen.ts";
 import { usageError } from "../failure.ts";
 import { parseInteger, parseOneMore } from "../option-values.ts";
-import { note, writeJson, writeLine } from "../output.ts";
+import { note, writeLine, writeView } from "../output.ts";
 import { tableText, type Column } from "../table.ts";
 import { printable } from "../terminal.ts";
 import { agoText } from "../time-text.ts";
-import { refusalJson, serverJson } from "../view-json.ts";
 
 interface DirectoryFlags {
   readonly directory?: string;
@@ -59,8 +58,7 @@ function statusCommand(): Command {
       Promise.all([client.servers(), client.workers(), client.refusals()]),
     );
     const alive = servers.filter(({ isAlive }) => isAlive);
-    if (flags.json)
-      return writeJson({ servers: alive.map(serverJson), refusals: refusals.map(refusalJson) });
+    if (flags.json) return writeView({ servers: alive, refusals });
     await writeLine(tableText(SERVER_COLUMNS, alive));
     const counts = Map.groupBy(workers, ({ health }) => health);
     const text = [...counts].map(([health, { length }]) => `${length} ${health}`).join(", ");
@@ -78,7 +76,7 @@ function stepDownCommand(): Command {
     new Command("step-down").description("Makes the leader step down."),
   ).action(async (flags: ClientFlags) => {
     const leader = await useClient(flags, (client) => client.stepDown());
-    if (flags.json) return writeJson(serverJson(leader));
+    if (flags.json) return writeView(leader);
     await writeLine(`${printable(leader.name)} is now the leader, in term ${leader.term ?? 0}.`);
   });
 }
@@ -92,7 +90,7 @@ function drainCommand(): Command {
       .argument("<server>", "name or id"),
   ).action(async (name: string, flags: ClientFlags) => {
     const server = await useClient(flags, (client) => client.drainServer(name));
-    if (flags.json) return writeJson(serverJson(server));
+    if (flags.json) return writeView(server);
     await writeLine(
       `${printable(server.name)} is draining. You can stop it when it has no workers left.`,
     );
@@ -106,7 +104,7 @@ function undrainCommand(): Command {
       .argument("<server>", "name or id"),
   ).action(async (name: string, flags: ClientFlags) => {
     const server = await useClient(flags, (client) => client.undrainServer(name));
-    if (flags.json) return writeJson(serverJson(server));
+    if (flags.json) return writeView(server);
     await writeLine(`${printable(server.name)} takes workers again.`);
   });
 }

@@ -1,8 +1,8 @@
 import { Command } from "commander";
 
 import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
-import { pauseJson, pausesText } from "../pause-text.ts";
-import { note, writeJson, writeLine } from "../output.ts";
+import { pausesText } from "../pause-text.ts";
+import { note, writeLine, writeView } from "../output.ts";
 
 /** `baton holds` */
 export function createCommand(): Command {
@@ -10,7 +10,7 @@ export function createCommand(): Command {
     new Command("holds").description("Lists all pauses with their author, reason and end time."),
   ).action(async (flags: ClientFlags) => {
     const pauses = await useClient(flags, (client) => client.holds.list());
-    if (flags.json) return writeJson({ items: pauses.map(pauseJson) });
+    if (flags.json) return writeView({ items: pauses });
     if (pauses.length === 0) return note("Nothing is paused.");
     await writeLine(pausesText(pauses));
   });

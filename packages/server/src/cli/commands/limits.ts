@@ -3,7 +3,7 @@ import { Command, Option } from "commander";
 
 import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
 import { parseInteger, parseRate } from "../option-values.ts";
-import { note, writeJson, writeLine } from "../output.ts";
+import { note, writeJson, writeLine, writeView } from "../output.ts";
 import { tableText, type Column } from "../table.ts";
 import { printable } from "../terminal.ts";
 import { durationText } from "../time-text.ts";
@@ -24,7 +24,7 @@ function listCommand(): Command {
     new Command("list").description("Lists limits, each with the keys that are used most."),
   ).action(async (flags: ClientFlags) => {
     const limits = await useClient(flags, (client) => client.limits.list());
-    if (flags.json) return writeJson({ items: limits.map(limitJson) });
+    if (flags.json) return writeView({ items: limits.map(limitJson) });
     if (limits.length === 0) return note("No limits. Create one: baton limits set <name> <count>");
     await writeLine(tableText(COLUMNS, limits));
   });
@@ -76,7 +76,7 @@ function setCommand(): Command {
     const limit = await useClient(flags, (client) =>
       client.limits.set({ name, count, rate, queue, task, key, permits, weight, whenFull }),
     );
-    if (flags.json) return writeJson(limitJson(limit));
+    if (flags.json) return writeView(limitJson(limit));
     const ofKey = key === undefined ? "" : " for each key";
     note(`Limit ${printable(name)} is set: ${countText(limit)}${ofKey}.`);
   });
@@ -118,20 +118,5 @@ const COLUMNS: readonly Column<JobLimitView>[] = [
 ];
 
 function limitJson(limit: JobLimitView): object {
-  const { name, permits, updatedAt, keys } = limit;
-  const { queue = null, task = null, key = null, count = null, rate = null, weight = null } = limit;
-  const { whenFull = "wait" } = limit;
-  return {
-    name,
-    queue,
-    task,
-    key,
-    count,
-    rate,
-    weight,
-    whenFull,
-    permits,
-    updatedAt: updatedAt ?? null,
-    keys,
-  };
+  return { ...limit, whenFull: limit.whenFull ?? "wait" };
 }

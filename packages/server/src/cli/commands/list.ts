@@ -3,11 +3,10 @@ import { Command } from "commander";
 
 import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
 import { filterOf, JOB_STATES, withFilterOptions, type FilterFlags } from "../filter-options.ts";
-import { jobsText } from "../job-text.ts";
+import { jobJson, jobsText } from "../job-text.ts";
 import { parseInteger } from "../option-values.ts";
-import { note, writeJson, writeJsonLine, writeLine } from "../output.ts";
+import { note, writeLine, writeView, writeViewLine } from "../output.ts";
 import { commandName } from "../terminal.ts";
-import { jobJson } from "../view-json.ts";
 
 /** Options of {@link withPageOptions}. */
 export interface PageFlags {
@@ -61,7 +60,11 @@ export async function printJobs(
   const { limit, cursor } = flags;
   const page = await client.listJobs(filter, { limit, cursor, includePayloads });
   if (flags.json) {
-    return writeJson({ items: page.jobs.map(jobJson), nextCursor: page.nextCursor ?? null });
+    return writeView({
+      items: page.jobs.map(jobJson),
+      nextCursor: page.nextCursor,
+      searchedBackTo: page.searchedBackTo,
+    });
   }
   if (page.jobs.length === 0 && page.nextCursor === undefined) return note("No jobs.");
   if (page.jobs.length === 0) {
@@ -76,7 +79,7 @@ export async function printJobs(
 }
 
 async function printLines(jobs: AsyncIterable<Job>): Promise<void> {
-  for await (const job of jobs) await writeJsonLine(jobJson(job));
+  for await (const job of jobs) await writeViewLine(jobJson(job));
 }
 
 async function printBlocks(

@@ -6,8 +6,7 @@ import { Command } from "commander";
 import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
 import { logLineText } from "../log-line-text.ts";
 import { parseInteger } from "../option-values.ts";
-import { note, writeJsonLine, writeLine } from "../output.ts";
-import { logLineJson } from "../view-json.ts";
+import { note, writeLine, writeViewLine } from "../output.ts";
 
 type Flags = ClientFlags & { readonly follow?: true; readonly attempt?: number };
 
@@ -58,7 +57,7 @@ async function printNew(
   for await (const line of client.logs(id, { attempt: flags.attempt })) {
     seenCount += 1;
     if (seenCount <= skipCount) continue;
-    await (flags.json ? writeJsonLine(logLineJson(line)) : writeLine(logLineText(line)));
+    await (flags.json ? writeViewLine(line) : writeLine(logLineText(line)));
   }
   return Math.max(0, seenCount - skipCount);
 }

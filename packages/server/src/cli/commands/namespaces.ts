@@ -2,10 +2,9 @@ import type { NamespaceView } from "@baton/sdk";
 import { Command } from "commander";
 
 import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
-import { writeJson, writeLine } from "../output.ts";
+import { writeLine, writeView } from "../output.ts";
 import { tableText, type Column } from "../table.ts";
 import { agoText } from "../time-text.ts";
-import { namespaceJson } from "../view-json.ts";
 
 /** `baton namespaces` */
 export function createCommand(): Command {
@@ -13,7 +12,7 @@ export function createCommand(): Command {
     async (flags: ClientFlags) => {
       const namespaces = await useClient(flags, (client) => client.namespaces());
       await (flags.json
-        ? writeJson({ items: namespaces.map(namespaceJson) })
+        ? writeView({ items: namespaces })
         : writeLine(tableText(COLUMNS, namespaces)));
     },
   );

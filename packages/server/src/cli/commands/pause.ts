@@ -2,9 +2,9 @@ import type { PausableKind } from "@baton/sdk";
 import { Command } from "commander";
 
 import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
-import { kindArgument, pausedText, pauseJson } from "../pause-text.ts";
+import { kindArgument, pausedText } from "../pause-text.ts";
 import { parseInstantOrDuration } from "../option-values.ts";
-import { writeJson, writeLine } from "../output.ts";
+import { writeLine, writeView } from "../output.ts";
 
 interface Flags extends ClientFlags {
   readonly reason?: string;
@@ -32,6 +32,6 @@ export function createCommand(): Command {
     const pause = await useClient(flags, (client) =>
       client.holds.pause(kind, name ?? "", { reason, until }),
     );
-    await (flags.json ? writeJson(pauseJson(pause)) : writeLine(pausedText(pause)));
+    await (flags.json ? writeView(pause) : writeLine(pausedText(pause)));
   });
 }

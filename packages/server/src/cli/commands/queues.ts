@@ -2,11 +2,10 @@ import type { QueueView } from "@baton/sdk";
 import { Command } from "commander";
 
 import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
-import { note, writeJson, writeLine } from "../output.ts";
+import { note, writeLine, writeView } from "../output.ts";
 import { tableText, type Column } from "../table.ts";
 import { printable } from "../terminal.ts";
 import { agoText } from "../time-text.ts";
-import { queueJson } from "../view-json.ts";
 
 /** `baton queues` */
 export function createCommand(): Command {
@@ -21,7 +20,7 @@ function listCommand(): Command {
   return withClientOptions(new Command("list").description("Lists queues.")).action(
     async (flags: ClientFlags) => {
       const queues = await useClient(flags, (client) => client.queues.list());
-      if (flags.json) return writeJson({ items: queues.map(queueJson) });
+      if (flags.json) return writeView({ items: queues });
       if (queues.length === 0) return note("No queues. A queue is created with its first job.");
       await writeLine(tableText(COLUMNS, queues));
     },
@@ -36,7 +35,7 @@ function pauseCommand(): Command {
       .option("--reason <text>", "shown with the queue"),
   ).action(async (name: string, flags: ClientFlags & { readonly reason?: string }) => {
     const queue = await useClient(flags, (client) => client.queues.pause(name, flags.reason));
-    if (flags.json) return writeJson(queueJson(queue));
+    if (flags.json) return writeView(queue);
     await writeLine(
       `Queue ${printable(name)} is paused. Running jobs continue: ${upTo(queue.runningCount)}; ` +
         `waiting: ${upTo(queue.queuedCount)}.`,
@@ -51,7 +50,7 @@ function resumeCommand(): Command {
       .argument("<queue>", "name of the queue"),
   ).action(async (name: string, flags: ClientFlags) => {
     const queue = await useClient(flags, (client) => client.queues.resume(name));
-    if (flags.json) return writeJson(queueJson(queue));
+    if (flags.json) return writeView(queue);
     await writeLine(
       `Queue ${printable(name)} starts jobs again; waiting: ${upTo(queue.queuedCount)}.`,
     );

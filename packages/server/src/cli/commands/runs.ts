@@ -8,10 +8,9 @@ import { onlyApproval } from "../find-approval.ts";
 import { decodeUtf8, readInput, STDIN } from "../input.ts";
 import { parseJsonText } from "../json-text.ts";
 import { parseChoices, parseDuration, parseInstant, parseInteger } from "../option-values.ts";
-import { note, writeJson, writeJsonLine, writeLine } from "../output.ts";
+import { note, writeJson, writeLine, writeViewLine } from "../output.ts";
 import { runLogLineText, runsText, runText } from "../run-text.ts";
 import { commandName, printable } from "../terminal.ts";
-import { runLogLineJson } from "../view-json.ts";
 import { watchRun } from "../watch-run.ts";
 
 const LIST_MAX = 10_000;
@@ -233,9 +232,7 @@ function logsCommand(): Command {
       await useClient(flags, async (client) => {
         for await (const line of client.runs.logs(id)) {
           count += 1;
-          await (flags.json
-            ? writeJsonLine(runLogLineJson(line))
-            : writeLine(runLogLineText(line)));
+          await (flags.json ? writeViewLine(line) : writeLine(runLogLineText(line)));
         }
       });
       if (count === 0 && !flags.json) note("No log lines.");

@@ -2,10 +2,9 @@ import type { ServerView } from "@baton/sdk";
 import { Command } from "commander";
 
 import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
-import { writeJson, writeLine } from "../output.ts";
+import { writeLine, writeView } from "../output.ts";
 import { tableText, type Column } from "../table.ts";
 import { agoText } from "../time-text.ts";
-import { serverJson } from "../view-json.ts";
 
 /** `baton servers` */
 export function createCommand(): Command {
@@ -13,9 +12,7 @@ export function createCommand(): Command {
     new Command("servers").description("Lists the servers that share this database."),
   ).action(async (flags: ClientFlags) => {
     const servers = await useClient(flags, (client) => client.servers());
-    await (flags.json
-      ? writeJson({ items: servers.map(serverJson) })
-      : writeLine(tableText(COLUMNS, servers)));
+    await (flags.json ? writeView({ items: servers }) : writeLine(tableText(COLUMNS, servers)));
   });
 }
 

@@ -2,9 +2,8 @@ import { BatonError, type Client } from "@baton/sdk";
 import { Command } from "commander";
 
 import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
-import { jobText } from "../job-text.ts";
-import { writeJson, writeLine } from "../output.ts";
-import { jobWithAttemptsJson } from "../view-json.ts";
+import { jobJson, jobText } from "../job-text.ts";
+import { writeLine, writeView } from "../output.ts";
 
 /** `baton status` */
 export function createCommand(): Command {
@@ -16,7 +15,9 @@ export function createCommand(): Command {
     const job = await useClient(flags, async (client) =>
       client.getJob(id ?? (await latestJobId(client))),
     );
-    await (flags.json ? writeJson(jobWithAttemptsJson(job)) : writeLine(jobText(job)));
+    await (flags.json
+      ? writeView({ ...jobJson(job), attempts: job.attempts })
+      : writeLine(jobText(job)));
   });
 }
 

@@ -9,9 +9,8 @@ import { progressText, stateText } from "../job-text.ts";
 import { parseJsonText } from "../json-text.ts";
 import { endsWithin } from "../lifetime.ts";
 import { parseDuration } from "../option-values.ts";
-import { note, writeJson, writeLine } from "../output.ts";
+import { note, writeJson, writeLine, writeView } from "../output.ts";
 import { commandName } from "../terminal.ts";
-import { jobResultJson } from "../view-json.ts";
 import { warn } from "../warnings.ts";
 
 interface Flags extends ClientFlags, JobFlags {
@@ -124,7 +123,8 @@ async function waitFor(client: Client, id: string, flags: Flags): Promise<void> 
     const message = `Job ${id} has not ended within ${timeout} ms; it continues.`;
     throw new CliError("deadline_exceeded", message, { jobId: id, timeoutMs: timeout });
   }
-  if (flags.json) await writeJson(jobResultJson(last));
+  if (flags.json)
+    await writeView({ id: last.id, state: last.state, error: last.error, result: last.result });
   if (last.state !== "succeeded") throw new JobFailedError(last);
   if (!flags.json) await writeJson(last.result ?? null);
 }

@@ -2,11 +2,10 @@ import type { TaskDefinition } from "@baton/sdk";
 import { Command } from "commander";
 
 import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
-import { note, writeJson, writeLine } from "../output.ts";
+import { note, writeLine, writeView } from "../output.ts";
 import { sheetText, tableText, type Column } from "../table.ts";
 import { commandName, printable, printableLines } from "../terminal.ts";
 import { durationText } from "../time-text.ts";
-import { taskJson } from "../view-json.ts";
 
 /** `baton tasks` */
 export function createCommand(): Command {
@@ -17,7 +16,7 @@ export function createCommand(): Command {
   ).action(async (name: string | undefined, flags: ClientFlags) => {
     if (name !== undefined) return printTask(name, flags);
     const tasks = await useClient(flags, (client) => client.tasks.list());
-    if (flags.json) return writeJson({ items: tasks.map(taskJson) });
+    if (flags.json) return writeView({ items: tasks.map(taskJson) });
     if (tasks.length === 0)
       return note(`No tasks. "${commandName()} worker" starts a worker with some.`);
     await writeLine(tableText(COLUMNS, tasks));
@@ -26,7 +25,7 @@ export function createCommand(): Command {
 
 async function printTask(name: string, flags: ClientFlags): Promise<void> {
   const task = await useClient(flags, (client) => client.tasks.get(name));
-  if (flags.json) return writeJson(taskJson(task));
+  if (flags.json) return writeView(taskJson(task));
   const { retry, inputSchema } = task;
   await writeLine(
     sheetText([
@@ -39,6 +38,10 @@ async function printTask(name: string, flags: ClientFlags): Promise<void> {
       ["deadline", limitText(task.deadlineMs)],
       ["heartbeat timeout", limitText(task.heartbeatTimeoutMs)],
       ["cancel grace", limitText(task.cancelGraceMs)],
+      ["requires", task.requires && printable(JSON.stringify(task.requires))],
+      ["prefers", task.prefers && printable(JSON.stringify(task.prefers))],
+      ["slots", task.slots?.toString()],
+      ["limits", task.limits && printable(JSON.stringify(task.limits))],
       ["notify", task.notify?.join(", ")],
       [
         "input",
@@ -63,4 +66,8 @@ const COLUMNS: readonly Column<TaskDefinition>[] = [
 function limitText(limitMs: number | undefined): string | undefined {
   if (limitMs === undefined) return undefined;
   return limitMs === 0 ? "none" : durationText(limitMs);
+}
+
+function taskJson({ notify = [], limits = [], ...task }: TaskDefinition): object {
+  return { ...task, notify, limits };
 }

@@ -12,12 +12,11 @@ import {
   withFilterOptions,
   type FilterFlags,
 } from "../filter-options.ts";
-import { progressText, stateText } from "../job-text.ts";
+import { jobJson, progressText, stateText } from "../job-text.ts";
 import { parseInteger } from "../option-values.ts";
-import { note, writeJsonLine, writeLine } from "../output.ts";
+import { note, writeJsonLine, writeLine, writeViewLine } from "../output.ts";
 import { printable } from "../terminal.ts";
 import { clockText } from "../time-text.ts";
-import { eventJson, jobJson } from "../view-json.ts";
 import { warn } from "../warnings.ts";
 
 type Flags = ClientFlags & FilterFlags & { readonly after?: number };
@@ -54,7 +53,7 @@ async function watchOne(client: Client, id: string, flags: Flags): Promise<void>
   for await (const job of client.job(id).watch()) {
     last = job;
     const line = jobLine(job);
-    if (flags.json) await writeJsonLine(jobJson(job));
+    if (flags.json) await writeViewLine(jobJson(job));
     else if (line !== shown) await writeLine(`${clockText(new Date())}  ${line}`);
     if (!flags.json) for (const { message } of job.holds) warn(message);
     shown = line;
@@ -86,4 +85,8 @@ function eventLine({ at, job }: JobEvent): string {
   const state = stateText(job.state) + " ".repeat(Math.max(0, STATE_CHARACTERS - job.state.length));
   const place = `${printable(job.task)} in ${printable(job.queue)}`;
   return `${clockText(at)}  ${job.id}  ${state}  ${place}, attempt ${job.attempt}`;
+}
+
+function eventJson({ job: { id: jobId, ...job }, ...event }: JobEvent): object {
+  return { ...event, jobId, ...job };
 }

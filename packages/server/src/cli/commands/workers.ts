@@ -6,12 +6,10 @@ import { Command } from "commander";
 import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
 import { countText } from "../count-text.ts";
 import { CliError } from "../failure.ts";
-import { pauseJson } from "../pause-text.ts";
-import { note, writeJson, writeLine } from "../output.ts";
+import { note, writeLine, writeView } from "../output.ts";
 import { tableText, type Column } from "../table.ts";
 import { commandName, printable, type Style } from "../terminal.ts";
 import { agoText } from "../time-text.ts";
-import { workerJson } from "../view-json.ts";
 
 /** `baton workers` */
 export function createCommand(): Command {
@@ -26,7 +24,7 @@ function listCommand(): Command {
     new Command("list").description("Lists workers with their tasks and running jobs."),
   ).action(async (flags: ClientFlags) => {
     const workers = await useClient(flags, (client) => client.workers());
-    if (flags.json) return writeJson({ items: workers.map(workerJson) });
+    if (flags.json) return writeView({ items: workers });
     if (workers.length === 0) return note(`No workers. "${commandName()} worker" starts one.`);
     await writeLine(tableText(COLUMNS, workers));
   });
@@ -64,7 +62,7 @@ function drainCommand(): Command {
         pauses.push(await client.holds.pause("worker", one, { reason, thenStops }));
       }
       if (wait) await drained(client, new Set(workers.map(({ id }) => id)), thenStops === true);
-      if (flags.json) return writeJson({ items: pauses.map(pauseJson) });
+      if (flags.json) return writeView({ items: pauses });
       await writeLine(drainedText(name, { wait, thenStops: thenStops === true }));
     });
   });

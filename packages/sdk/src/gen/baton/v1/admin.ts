@@ -94,8 +94,9 @@ export interface Server {
   renewedAt: Date | undefined;
   workerCount: number;
   isAlive: boolean;
-  /** Of its leadership: grows whenever another server leads. 0: it does not lead. */
+  /** Of its leadership: grows whenever another server leads. Only the leader has one. */
   term: number;
+  /** It takes no workers, and does not lead. */
   isDraining: boolean;
   /** host:port */
   grpcAddress: string;
@@ -116,7 +117,7 @@ export interface Refusal {
   /** server or worker. */
   kind: string;
   name: string;
-  /** Of the error. */
+  /** A code of docs/errors.md. */
   code: string;
   message: string;
   /** How often it has tried. */

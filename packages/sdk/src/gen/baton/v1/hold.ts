@@ -29,13 +29,12 @@ export interface ListHoldsResponse {
 }
 
 export interface Pause {
-  /** namespace, queue, task, workflow, run, schedule, worker. */
+  /** namespace, queue, task, workflow, run, schedule, worker, key. Later servers may know more. */
   kind: string;
-  /** Of a run its id, of a worker its id or its name. */
+  /** Of a run its id, of a worker its id or its name, of a key of a limit `<limit>=<value>`. */
   name: string;
   at: Date | undefined;
   by: string;
-  /** "" when none was given. */
   reason: string;
   /** When it ends by itself. Absent: somebody has to end it. */
   until:
@@ -83,12 +82,15 @@ export interface Explanation {
   waitingCount?:
     | number
     | undefined;
-  /** Absent: it does not wait. */
+  /** When the job starts, or when the queue is drained. Absent: it does not wait. */
   forecast:
     | Forecast
     | undefined;
-  /** Of the queue, lately. */
-  startedPerSecond?: number | undefined;
+  /** Recent start rate of the queue. */
+  startedPerSecond?:
+    | number
+    | undefined;
+  /** Recent arrival rate of the queue. */
   arrivedPerSecond?: number | undefined;
 }
 

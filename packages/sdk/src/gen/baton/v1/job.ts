@@ -197,9 +197,10 @@ export interface Job {
   /** Number of the latest attempt, 0 before the first. With the id it is the fence. */
   attempt: number;
   maxAttempts: number;
-  /** Attempts that count against max_attempts since acceptance or the last redrive. */
+  /** Attempts that count against the maximum since acceptance or the last redrive. */
   failureCount: number;
   input: Buffer;
+  /** Empty: application/json. */
   inputContentType: string;
   /** JSON, present when succeeded. */
   result?:
@@ -231,14 +232,27 @@ export interface Job {
   worker: string;
   /** Why the job does not run, for an unfinished job that waits. From Get, Watch of one job, and List of up to 100 jobs. */
   holds: Hold[];
+  /** The attempt timeout that was set on the job itself. */
+  attemptTimeoutMs?:
+    | number
+    | undefined;
+  /** The run that owns the job. */
+  runId?:
+    | string
+    | undefined;
+  /** The step of that run. Absent in lists. */
+  step?: JobStep | undefined;
+}
+
+export interface JobStep {
+  name: string;
+  /** Item index, for a step with `each`. */
+  branch?: number | undefined;
 }
 
 /** A reason why a job does not run. */
 export interface Hold {
-  /**
-   * scheduled, retry_delayed, namespace_paused, queue_paused, task_paused, workers_paused, no_worker, queue_not_served,
-   * slots_busy. More kinds may follow.
-   */
+  /** Listed in docs/why.md; later servers may know more. */
   kind: string;
   /** One sentence that says why, and one that says what helps. */
   message: string;
@@ -246,18 +260,18 @@ export interface Hold {
   since:
     | Date
     | undefined;
-  /** Who caused it. "": nobody in particular. */
+  /** Who caused it. Empty when unknown. */
   by: string;
   /** When it ends by itself. Absent when that is not known. */
   until:
     | Date
     | undefined;
-  /** The command that ends it, at the end of the message too. "": there is none. */
+  /** The command that ends it, at the end of the message too. Empty: there is none. */
   command: string;
 }
 
 export interface JobError {
-  /** A code of docs/errors.md, or the name of the handler's error class. */
+  /** A code of docs/errors.md or docs/sdk.md, or the name of the handler's error class. */
   code: string;
   message: string;
   stack: string;
@@ -299,7 +313,7 @@ export interface JobFilter {
     | Date
     | undefined;
   /** The first characters of the id, at least 8. Servers of release 7599a007 and before ignore it. */
-  idPrefix: string;
+  idPrefix?: string | undefined;
 }
 
 export interface CountJobsRequest {
@@ -365,6 +379,8 @@ export interface ListJobsResponse {
   jobs: Job[];
   /** "" on the last page. */
   nextCursor: string;
+  /** Present if the search timed out: older jobs were not scanned. The next page continues from here. */
+  searchedBackTo?: Date | undefined;
 }
 
 export interface CancelRequest {
@@ -1717,6 +1733,9 @@ function createBaseJob(): Job {
     attempts: [],
     worker: "",
     holds: [],
+    attemptTimeoutMs: undefined,
+    runId: undefined,
+    step: undefined,
   };
 }
 
@@ -1793,6 +1812,15 @@ export const Job: MessageFns<Job> = {
     }
     for (const v of message.holds) {
       Hold.encode(v!, writer.uint32(194).fork()).join();
+    }
+    if (message.attemptTimeoutMs !== undefined) {
+      writer.uint32(200).int64(message.attemptTimeoutMs);
+    }
+    if (message.runId !== undefined) {
+      writer.uint32(210).string(message.runId);
+    }
+    if (message.step !== undefined) {
+      JobStep.encode(message.step, writer.uint32(218).fork()).join();
     }
     return writer;
   },
@@ -2002,6 +2030,30 @@ export const Job: MessageFns<Job> = {
             message.holds.push(Hold.decode(reader, reader.uint32()));
             continue;
           }
+          case 25: {
+            if (tag !== 200) {
+              break;
+            }
+
+            message.attemptTimeoutMs = longToNumber(reader.int64());
+            continue;
+          }
+          case 26: {
+            if (tag !== 210) {
+              break;
+            }
+
+            message.runId = reader.string();
+            continue;
+          }
+          case 27: {
+            if (tag !== 218) {
+              break;
+            }
+
+            message.step = JobStep.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2045,6 +2097,76 @@ export const Job: MessageFns<Job> = {
     message.attempts = object.attempts?.map((e) => Attempt.fromPartial(e)) || [];
     message.worker = object.worker ?? "";
     message.holds = object.holds?.map((e) => Hold.fromPartial(e)) || [];
+    message.attemptTimeoutMs = object.attemptTimeoutMs ?? undefined;
+    message.runId = object.runId ?? undefined;
+    message.step = (object.step !== undefined && object.step !== null) ? JobStep.fromPartial(object.step) : undefined;
+    return message;
+  },
+};
+
+function createBaseJobStep(): JobStep {
+  return { name: "", branch: undefined };
+}
+
+export const JobStep: MessageFns<JobStep> = {
+  encode(message: JobStep, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.branch !== undefined) {
+      writer.uint32(16).int32(message.branch);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JobStep {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJobStep();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.branch = reader.int32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<JobStep>, I>>(base?: I): JobStep {
+    return JobStep.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<JobStep>, I>>(object: I): JobStep {
+    const message = createBaseJobStep();
+    message.name = object.name ?? "";
+    message.branch = object.branch ?? undefined;
     return message;
   },
 };
@@ -2447,7 +2569,7 @@ function createBaseJobFilter(): JobFilter {
     errorCode: "",
     finishedAfter: undefined,
     finishedBefore: undefined,
-    idPrefix: "",
+    idPrefix: undefined,
   };
 }
 
@@ -2483,7 +2605,7 @@ export const JobFilter: MessageFns<JobFilter> = {
     if (message.finishedBefore !== undefined) {
       Timestamp.encode(toTimestamp(message.finishedBefore), writer.uint32(82).fork()).join();
     }
-    if (message.idPrefix !== "") {
+    if (message.idPrefix !== undefined) {
       writer.uint32(90).string(message.idPrefix);
     }
     return writer;
@@ -2617,7 +2739,7 @@ export const JobFilter: MessageFns<JobFilter> = {
     message.errorCode = object.errorCode ?? "";
     message.finishedAfter = object.finishedAfter ?? undefined;
     message.finishedBefore = object.finishedBefore ?? undefined;
-    message.idPrefix = object.idPrefix ?? "";
+    message.idPrefix = object.idPrefix ?? undefined;
     return message;
   },
 };
@@ -3170,7 +3292,7 @@ export const ListJobsRequest: MessageFns<ListJobsRequest> = {
 };
 
 function createBaseListJobsResponse(): ListJobsResponse {
-  return { jobs: [], nextCursor: "" };
+  return { jobs: [], nextCursor: "", searchedBackTo: undefined };
 }
 
 export const ListJobsResponse: MessageFns<ListJobsResponse> = {
@@ -3180,6 +3302,9 @@ export const ListJobsResponse: MessageFns<ListJobsResponse> = {
     }
     if (message.nextCursor !== "") {
       writer.uint32(18).string(message.nextCursor);
+    }
+    if (message.searchedBackTo !== undefined) {
+      Timestamp.encode(toTimestamp(message.searchedBackTo), writer.uint32(26).fork()).join();
     }
     return writer;
   },
@@ -3213,6 +3338,14 @@ export const ListJobsResponse: MessageFns<ListJobsResponse> = {
             message.nextCursor = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.searchedBackTo = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3232,6 +3365,7 @@ export const ListJobsResponse: MessageFns<ListJobsResponse> = {
     const message = createBaseListJobsResponse();
     message.jobs = object.jobs?.map((e) => Job.fromPartial(e)) || [];
     message.nextCursor = object.nextCursor ?? "";
+    message.searchedBackTo = object.searchedBackTo ?? undefined;
     return message;
   },
 };

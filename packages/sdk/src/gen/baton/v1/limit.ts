@@ -45,7 +45,10 @@ export interface JobLimit {
   /** How many permits a job takes: a number, or a template that gives one. "" means 1. */
   permits: string;
   /** Set by the server. */
-  updatedAt: Date | undefined;
+  updatedAt:
+    | Date
+    | undefined;
+  /** The keys with the most permits in use. Set by the server. */
   keys: LimitKey[];
   /** How many jobs with one key start in a time. */
   rate:

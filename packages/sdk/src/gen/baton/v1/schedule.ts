@@ -295,7 +295,10 @@ export interface Tick {
   outcome: string;
   /** rule, run_now, backfill. */
   cause: string;
-  nominalAt: Date | undefined;
+  nominalAt:
+    | Date
+    | undefined;
+  /** Of the last tick of a range. */
   lastNominalAt: Date | undefined;
   count: number;
   /** Otherwise there are more. */

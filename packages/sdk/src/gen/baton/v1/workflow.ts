@@ -237,8 +237,22 @@ export interface RunStep {
   branches:
     | StepBranches
     | undefined;
-  /** Of a compensation: the step that it undoes. */
+  /** Of a compensation, which has the name `<step>.compensate`: the step that it undoes. */
   compensates: string;
+  /** The latest attempt of its job; 0 before the first. */
+  attempt?:
+    | number
+    | undefined;
+  /** When that attempt began. Before it, the job waited. */
+  jobStartedAt?:
+    | Date
+    | undefined;
+  /** The awaited signal. */
+  signal?:
+    | string
+    | undefined;
+  /** When the wait expires. */
+  dueAt?: Date | undefined;
 }
 
 export interface StepBranches {
@@ -246,6 +260,18 @@ export interface StepBranches {
   started: number;
   running: number;
   failed: number;
+  /** The first 20 that failed. */
+  failures: BranchFailure[];
+}
+
+export interface BranchFailure {
+  /** Zero-based item index. */
+  branch: number;
+  jobId?:
+    | string
+    | undefined;
+  /** Its run. */
+  childId?: string | undefined;
 }
 
 export interface PauseRunRequest {
@@ -2124,6 +2150,10 @@ function createBaseRunStep(): RunStep {
     iteration: undefined,
     branches: undefined,
     compensates: "",
+    attempt: undefined,
+    jobStartedAt: undefined,
+    signal: undefined,
+    dueAt: undefined,
   };
 }
 
@@ -2176,6 +2206,18 @@ export const RunStep: MessageFns<RunStep> = {
     }
     if (message.compensates !== "") {
       writer.uint32(130).string(message.compensates);
+    }
+    if (message.attempt !== undefined) {
+      writer.uint32(136).int32(message.attempt);
+    }
+    if (message.jobStartedAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.jobStartedAt), writer.uint32(146).fork()).join();
+    }
+    if (message.signal !== undefined) {
+      writer.uint32(154).string(message.signal);
+    }
+    if (message.dueAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.dueAt), writer.uint32(162).fork()).join();
     }
     return writer;
   },
@@ -2321,6 +2363,38 @@ export const RunStep: MessageFns<RunStep> = {
             message.compensates = reader.string();
             continue;
           }
+          case 17: {
+            if (tag !== 136) {
+              break;
+            }
+
+            message.attempt = reader.int32();
+            continue;
+          }
+          case 18: {
+            if (tag !== 146) {
+              break;
+            }
+
+            message.jobStartedAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 19: {
+            if (tag !== 154) {
+              break;
+            }
+
+            message.signal = reader.string();
+            continue;
+          }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.dueAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2358,12 +2432,16 @@ export const RunStep: MessageFns<RunStep> = {
       ? StepBranches.fromPartial(object.branches)
       : undefined;
     message.compensates = object.compensates ?? "";
+    message.attempt = object.attempt ?? undefined;
+    message.jobStartedAt = object.jobStartedAt ?? undefined;
+    message.signal = object.signal ?? undefined;
+    message.dueAt = object.dueAt ?? undefined;
     return message;
   },
 };
 
 function createBaseStepBranches(): StepBranches {
-  return { count: 0, started: 0, running: 0, failed: 0 };
+  return { count: 0, started: 0, running: 0, failed: 0, failures: [] };
 }
 
 export const StepBranches: MessageFns<StepBranches> = {
@@ -2379,6 +2457,9 @@ export const StepBranches: MessageFns<StepBranches> = {
     }
     if (message.failed !== 0) {
       writer.uint32(32).int32(message.failed);
+    }
+    for (const v of message.failures) {
+      BranchFailure.encode(v!, writer.uint32(42).fork()).join();
     }
     return writer;
   },
@@ -2428,6 +2509,14 @@ export const StepBranches: MessageFns<StepBranches> = {
             message.failed = reader.int32();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.failures.push(BranchFailure.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2449,6 +2538,86 @@ export const StepBranches: MessageFns<StepBranches> = {
     message.started = object.started ?? 0;
     message.running = object.running ?? 0;
     message.failed = object.failed ?? 0;
+    message.failures = object.failures?.map((e) => BranchFailure.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseBranchFailure(): BranchFailure {
+  return { branch: 0, jobId: undefined, childId: undefined };
+}
+
+export const BranchFailure: MessageFns<BranchFailure> = {
+  encode(message: BranchFailure, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.branch !== 0) {
+      writer.uint32(8).int32(message.branch);
+    }
+    if (message.jobId !== undefined) {
+      writer.uint32(18).string(message.jobId);
+    }
+    if (message.childId !== undefined) {
+      writer.uint32(26).string(message.childId);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): BranchFailure {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseBranchFailure();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.branch = reader.int32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.jobId = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.childId = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<BranchFailure>, I>>(base?: I): BranchFailure {
+    return BranchFailure.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<BranchFailure>, I>>(object: I): BranchFailure {
+    const message = createBaseBranchFailure();
+    message.branch = object.branch ?? 0;
+    message.jobId = object.jobId ?? undefined;
+    message.childId = object.childId ?? undefined;
     return message;
   },
 };
