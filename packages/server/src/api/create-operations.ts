@@ -373,7 +373,7 @@ function operationsIn(
         );
       }
       const laneIds = await withConflictRetry(db, () =>
-        redriveJob(db, limitRedrivenBy(lanes), namespaceId, jobId),
+        redriveJob(db, limitRedrivenBy(lanes), namespaceId, jobId, scope.caller.tasks),
       );
       announce({ queuedLaneIds: laneIds, changedJobIds: [jobId] });
     },

@@ -45,6 +45,8 @@ export interface Caller {
 export interface SubmitCall {
   readonly jobs: readonly CheckedJob[];
   readonly caller?: Caller;
+  /** The tasks that the caller is restricted to. Absent: all. */
+  readonly callerTasks?: ReadonlySet<string> | undefined;
   readonly requestId?: string | undefined;
   readonly resolve: (results: readonly SubmitResult[]) => void;
   readonly reject: (error: unknown) => void;

@@ -132,11 +132,10 @@ export class KeyedSubmissions {
 
   /** @param calls of one namespace */
   async #enqueue(calls: readonly SubmitCall[], isAllOrNone: boolean): Promise<KeyedResults> {
-    const jobs = calls.flatMap((call) => call.jobs);
-    const [first] = jobs;
+    const first = calls[0]?.jobs[0];
     if (first === undefined) return { results: [], effects: NO_EFFECTS };
     const { namespaceId } = first.lane;
-    const items = jobs.map(toItem);
+    const items = calls.flatMap((call) => call.jobs.map((job) => toItem(job, call)));
     const { db, idempotencyMs: keepMs } = this.#options;
     return withRetry(db, (isRepeat) =>
       enqueueKeyed(db, namespaceId, items, {
@@ -187,26 +186,36 @@ function refusal(job: CheckedJob, result: EnqueueResult): AppError {
       `${result.message} Try again later, or raise the limit: baton limits set <name> <count>`,
     );
   }
-  const jobId = "jobId" in result ? result.jobId : "";
+  const jobId = "jobId" in result ? result.jobId : undefined;
+  const holder = jobId === undefined ? "another job" : `job ${jobId}`;
+  const details = jobId === undefined ? {} : { jobId };
   return result.kind === "idempotency_conflict"
     ? new AppError(
         "idempotency_conflict",
-        `The idempotency key ${JSON.stringify(job.keyed?.idempotencyKey)} belongs to job ${jobId}, which was submitted with ` +
+        `The idempotency key ${JSON.stringify(job.keyed?.idempotencyKey)} belongs to ${holder}, which was submitted with ` +
           "another task, input or options. Use another key, or repeat exactly the same job.",
-        { jobId },
+        details,
       )
     : new AppError(
         "unique_conflict",
-        `The unique key ${JSON.stringify(job.keyed?.uniqueKey)} is held by unfinished job ${jobId}.`,
-        { jobId },
+        `The unique key ${JSON.stringify(job.keyed?.uniqueKey)} is held by ${jobId === undefined ? holder : `unfinished ${holder}`}.`,
+        details,
       );
 }
 
-function toItem(job: CheckedJob): EnqueueItem {
-  const { keyed } = job;
+function toItem(job: CheckedJob, { callerTasks }: SubmitCall): EnqueueItem {
+  const { keyed, extra, lane } = job;
   const key = keyed?.idempotencyKey;
+  const isMarked = callerTasks !== undefined && extra?.uniqueKey !== undefined;
   return {
-    job,
+    job: isMarked
+      ? {
+          ...job,
+          extra: { ...extra, options: { ...extra.options, callerTasks: [...callerTasks] } },
+        }
+      : job,
+    task: lane.task,
+    callerTasks,
     idempotency:
       keyed === undefined || key === undefined
         ? undefined

@@ -81,7 +81,7 @@ export class Submissions {
 
   /** Accepts 1 to BULK_JOBS_MAX jobs, all or none. @see Operations.submit */
   async submit(
-    { namespaceId }: Scope,
+    { namespaceId, caller: { tasks: callerTasks } }: Scope,
     specs: readonly JobSpec[],
     unread: readonly BadJob[] = [],
     requestId?: string,
@@ -90,7 +90,7 @@ export class Submissions {
     // The time to make new lanes and to wait for other batches counts too: each may take as long by itself.
     try {
       return await withinMs(
-        this.#submit(namespaceId, specs, unread, { caller, requestId }),
+        this.#submit(namespaceId, specs, unread, { caller, callerTasks, requestId }),
         DATABASE_WAIT_MS_MAX,
       );
     } finally {
@@ -108,7 +108,7 @@ export class Submissions {
     namespaceId: number,
     specs: readonly JobSpec[],
     unread: readonly BadJob[],
-    from: Pick<SubmitCall, "caller" | "requestId">,
+    from: Pick<SubmitCall, "caller" | "callerTasks" | "requestId">,
   ): Promise<readonly SubmitResult[]> {
     const jobs = await this.#options.check.admit(namespaceId, specs, unread);
     const way = this.#wayOf(specs, jobs);

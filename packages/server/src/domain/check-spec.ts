@@ -45,6 +45,8 @@ export interface JobOptions {
   readonly deadlineMs?: number | undefined;
   /** Of the span that submitted the job. */
   readonly traceParent?: string | undefined;
+  /** Of a job with a unique key whose submitter is restricted to these tasks. */
+  readonly callerTasks?: readonly string[] | undefined;
 }
 
 export const ON_CONFLICT = ["return_existing", "reject"] as const;

@@ -16,9 +16,17 @@ export interface Cap {
   readonly whenFull: Exclude<WhenFull, "wait">;
 }
 
+/** What a new job is submitted as, where that limits its effect on other jobs. */
+export interface Submitter {
+  readonly task?: string | undefined;
+  /** The tasks that the caller is restricted to. Absent: all. */
+  readonly callerTasks?: ReadonlySet<string> | undefined;
+}
+
 /** An unfinished job with a key. */
 export interface CapMember {
   readonly jobId: string;
+  readonly task?: string | undefined;
   readonly permits: number;
   /** Whether a new job may take its place: steps of workflows and jobs of schedules belong to others, and some end already. */
   readonly isReplaceable: boolean;
@@ -53,14 +61,14 @@ export interface CapDecision {
  * @param keys those whose limits exist
  */
 export function decideCaps(
-  jobs: readonly { readonly id: string; readonly caps: readonly Cap[] }[],
+  jobs: readonly (Submitter & { readonly id: string; readonly caps: readonly Cap[] })[],
   keys: ReadonlyMap<string, CapKey>,
 ): CapDecision {
   const tallies = new KeyTallies(keys);
   const refused = new Map<string, ReachedCap>();
   const dropped = new Map<string, ReachedCap>();
   const replaced = new Map<string, ReachedCap & { readonly byJobId: string }>();
-  for (const { id, caps } of jobs) {
+  for (const { id, caps, task, callerTasks } of jobs) {
     const reached = caps.flatMap((cap) => tallies.reachedBy(cap) ?? []);
     const refusal = reached.find(({ whenFull }) => whenFull === "refuse");
     const drop = reached.find(({ whenFull }) => whenFull === "drop");
@@ -73,13 +81,13 @@ export function decideCaps(
         still !== undefined;
         still = tallies.reachedBy(cap)
       ) {
-        const jobId = tallies.replaceOldest(cap.key);
+        const jobId = tallies.replaceOldest(cap.key, callerTasks);
         if (jobId === undefined) break;
         replaced.set(jobId, { ...still, byJobId: id });
       }
     }
     for (const { key, permits } of caps) {
-      tallies.add(key, { jobId: id, permits, isReplaceable: true, isStopping: false });
+      tallies.add(key, { jobId: id, task, permits, isReplaceable: true, isStopping: false });
     }
   }
   return { refused, dropped, replaced };
@@ -92,8 +100,8 @@ interface KeyTally {
   taken: number;
   /** The same without those that stop or are replaced. */
   staying: number;
-  /** Members before this one make no room any more. */
-  next: number;
+  /** By the caller's tasks: members before this one make no room any more. */
+  readonly next: Map<Submitter["callerTasks"], number>;
 }
 
 /** The unfinished jobs of keys, with the sums of their permits. */
@@ -104,7 +112,7 @@ class KeyTallies {
 
   constructor(keys: ReadonlyMap<string, CapKey>) {
     for (const [key, { count, members }] of keys) {
-      this.#tallies.set(key, { count, members: [], taken: 0, staying: 0, next: 0 });
+      this.#tallies.set(key, { count, members: [], taken: 0, staying: 0, next: new Map() });
       for (const member of members) this.add(key, member);
     }
   }
@@ -132,14 +140,14 @@ class KeyTallies {
   }
 
   /** Makes the oldest job with a key give way that can. @returns its id; undefined when there is none */
-  replaceOldest(key: string): string | undefined {
+  replaceOldest(key: string, callerTasks: Submitter["callerTasks"]): string | undefined {
     const tally = this.#tallies.get(key);
     if (tally === undefined) return undefined;
-    for (let member = tally.members[tally.next]; member; member = tally.members[tally.next]) {
-      tally.next += 1;
-      const { jobId, isReplaceable } = member;
+    for (let index = tally.next.get(callerTasks) ?? 0, member; (member = tally.members[index]);) {
+      tally.next.set(callerTasks, (index += 1));
+      const { jobId, task = "", isReplaceable } = member;
       const taken = this.#staying.get(jobId);
-      if (!isReplaceable || taken === undefined) continue;
+      if (!isReplaceable || callerTasks?.has(task) === false || taken === undefined) continue;
       this.#staying.delete(jobId);
       for (const { tally: of, permits } of taken) of.staying -= permits;
       return jobId;

@@ -7,6 +7,7 @@ import {
   type CapDecision,
   type CapKey,
   type ReachedCap,
+  type Submitter,
 } from "../domain/when-full.ts";
 import { jobLockMany } from "../store/job-change.ts";
 import type { NewJob } from "../store/job-enqueue.ts";
@@ -24,8 +25,13 @@ const REASONS_MAX = 20;
 const NOTHING: CapDecision = { refused: new Map(), dropped: new Map(), replaced: new Map() };
 
 /** Decides about jobs that this transaction is about to insert. Others with the same keys wait until it ends. */
-export async function decideCapped(tx: Transaction, jobs: readonly NewJob[]): Promise<CapDecision> {
-  const capped = jobs.flatMap(({ id, extra }) => (extra?.caps ? [{ id, caps: extra.caps }] : []));
+export async function decideCapped(
+  tx: Transaction,
+  items: readonly (Submitter & { readonly job: NewJob })[],
+): Promise<CapDecision> {
+  const capped = items.flatMap(({ job: { id, extra }, task, callerTasks }) =>
+    extra?.caps ? [{ id, caps: extra.caps, task, callerTasks }] : [],
+  );
   if (capped.length === 0) return NOTHING;
   const keys = [...new Set(capped.flatMap(({ caps }) => caps.map(({ key }) => key)))];
   // Sent behind the locks: it sees what was written under them.

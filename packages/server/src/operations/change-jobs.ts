@@ -100,12 +100,18 @@ export async function cancelJobsIn(
 /** Gives jobs that this transaction has redriven the present limits. @returns them with the lanes that they have then */
 export type LimitRedriven = (tx: Db, namespaceId: number, jobs: MovedJobs) => Promise<MovedJobs>;
 
-/** Puts a dead job back to its queue. @throws AppError job_not_found, job_not_dead, unique_conflict */
+/**
+ * Puts a dead job back to its queue.
+ *
+ * @param callerTasks of a restricted caller, who is not told the ids of other tasks' jobs
+ * @throws AppError job_not_found, job_not_dead, unique_conflict
+ */
 export function redriveJob(
   database: Database,
   limitRedriven: LimitRedriven,
   namespaceId: number,
   jobId: string,
+  callerTasks?: ReadonlySet<string>,
 ): Promise<readonly number[]> {
   return database.transaction(async (tx) => {
     const job = await lockMoving(tx, namespaceId, jobId, [store.finishedLock, store.jobLock]);
@@ -117,7 +123,7 @@ export function redriveJob(
       );
     }
     for (;;) {
-      await refuseHeldKey(tx, jobId, job.unique_key);
+      await refuseHeldKey(tx, jobId, job.unique_key, callerTasks);
       const moved = await limitRedriven(tx, namespaceId, await redriveLocked(tx, [jobId]));
       if (moved.length > 0) return moved.map((row) => row.lane_id);
       // Another job has just taken the key: the next look finds it, unless it has ended.
@@ -238,14 +244,20 @@ async function cancelLocked(
   };
 }
 
-async function refuseHeldKey(tx: Db, jobId: string, uniqueKey: string | null): Promise<void> {
+async function refuseHeldKey(
+  tx: Db,
+  jobId: string,
+  uniqueKey: string | null,
+  callerTasks: ReadonlySet<string> | undefined,
+): Promise<void> {
   if (uniqueKey === null) return;
   const [holder] = await store.jobHoldingKey(tx, uniqueKey);
   if (holder === undefined) return;
+  const isShown = callerTasks?.has(holder.task) ?? true;
   throw new AppError(
     "unique_conflict",
-    `Cannot redrive job ${jobId}: unfinished job ${holder.id} has the same unique key.`,
-    { jobId, holderId: holder.id },
+    `Cannot redrive job ${jobId}: ${isShown ? `unfinished job ${holder.id}` : "another job"} has the same unique key.`,
+    { jobId, ...(isShown && { holderId: holder.id }) },
   );
 }
 

@@ -6,13 +6,13 @@ import type { Database, Db } from "../store/db.ts";
 import { receiptInsert, type Receipt } from "../store/receipt.ts";
 import { requireReplicated } from "../store/replication.ts";
 import type { Transaction } from "../store/transaction.ts";
-import { reachedText } from "../domain/when-full.ts";
+import { reachedText, type Submitter } from "../domain/when-full.ts";
 import { decideCapped, settleCapped } from "./admit-capped.ts";
 import { NO_EFFECTS, type Effects } from "./effects.ts";
 import { findPlaces, takePlaces } from "./place-shared.ts";
 
 /** A job with its keys, on its way in. */
-export interface EnqueueItem {
+export interface EnqueueItem extends Submitter {
   readonly job: NewJob;
   readonly idempotency: { readonly key: string; readonly fingerprint: string } | undefined;
   readonly onConflict: "return_existing" | "reject";
@@ -21,8 +21,8 @@ export interface EnqueueItem {
 export type EnqueueResult =
   | { readonly kind: "accepted"; readonly state: string }
   | { readonly kind: "duplicate"; readonly jobId: string; readonly state: string | undefined }
-  | { readonly kind: "idempotency_conflict"; readonly jobId: string }
-  | { readonly kind: "unique_conflict"; readonly jobId: string }
+  /** Without an id when the holder is unknown, or not for the caller to see. */
+  | { readonly kind: "idempotency_conflict" | "unique_conflict"; readonly jobId?: string }
   | { readonly kind: "limit_reached"; readonly message: string };
 
 export interface KeyedResults {
@@ -176,10 +176,7 @@ async function insertKeyed(
   }
 
   const unheld = items.filter(({ job }) => !results.has(job.id));
-  const decision = await decideCapped(
-    tx,
-    unheld.map(({ job }) => job),
-  );
+  const decision = await decideCapped(tx, unheld);
   for (const [id, cap] of decision.refused) {
     results.set(id, { kind: "limit_reached", message: reachedText(cap) });
   }
@@ -212,7 +209,7 @@ async function insertKeyed(
     );
   }
   for (const { job } of fresh) {
-    if (!results.has(job.id)) results.set(job.id, { kind: "unique_conflict", jobId: "" });
+    if (!results.has(job.id)) results.set(job.id, { kind: "unique_conflict" });
   }
 
   // A claim must not outlive the job that it was made for: a repeat would be answered with a job that never was.
@@ -237,7 +234,7 @@ async function insertKeyed(
       : await settleCapped(tx, decision, new Set(capped.map(({ job }) => job.id)));
   for (const id of endedIds) results.set(id, { kind: "accepted", state: "cancelled" });
   const all = items.map(({ job }) => results.get(job.id) ?? missing(job.id));
-  return { results: await withStates(tx, all), effects };
+  return { results: await withHolders(tx, items, all), effects };
 }
 
 async function insertFresh(
@@ -259,17 +256,31 @@ async function insertFresh(
   );
 }
 
-/** Duplicates say in what state the earlier job is. */
-async function withStates(
+/**
+ * Completes the results that name an earlier job. A duplicate gets its state. It becomes a conflict if either submitter may not use
+ * the other's task: one would learn of a foreign job, or keep it from being created.
+ */
+async function withHolders(
   tx: Db,
+  items: readonly EnqueueItem[],
   results: readonly EnqueueResult[],
 ): Promise<readonly EnqueueResult[]> {
-  const ids = results.flatMap((result) => (result.kind === "duplicate" ? [result.jobId] : []));
+  const ids = results.flatMap((result) => ("jobId" in result ? (result.jobId ?? []) : []));
   if (ids.length === 0) return results;
-  const states = new Map((await store.jobPresent(tx, ids)).map((row) => [row.id, row.state]));
-  return results.map((result) =>
-    result.kind === "duplicate" ? { ...result, state: states.get(result.jobId) } : result,
-  );
+  const holders = new Map((await store.jobHolders(tx, ids)).map((row) => [row.id, row]));
+  return results.map((result, index) => {
+    if (!("jobId" in result)) return result;
+    const { task = "", callerTasks } = items[index] ?? {};
+    const holder = holders.get(result.jobId ?? "");
+    const isShown = callerTasks === undefined || callerTasks.has(holder?.task ?? "");
+    if (result.kind !== "duplicate") return isShown ? result : { kind: result.kind };
+    // Only an idempotency key outlives its job, and its duplicates have the same task.
+    if (holder === undefined) return result;
+    if (!isShown) return { kind: "unique_conflict" };
+    return (holder.callerTasks?.includes(task) ?? true)
+      ? { ...result, state: holder.state }
+      : { kind: "unique_conflict", jobId: holder.id };
+  });
 }
 
 async function claimKeys(

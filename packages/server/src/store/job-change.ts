@@ -123,8 +123,9 @@ export function finishedLock(
 export function jobHoldingKey(
   tx: Db,
   uniqueKey: string,
-): Promise<readonly { readonly id: string }[]> {
-  return tx.query(sql`select id from baton.job where unique_key = ${uniqueKey}`);
+): Promise<readonly { readonly id: string; readonly task: string }[]> {
+  return tx.query(sql`
+    select job.id, lane.task from baton.job join baton.lane on lane.id = job.lane_id where unique_key = ${uniqueKey}`);
 }
 
 /** Locks dead jobs whose unique key no live job holds, oldest first. */

@@ -251,6 +251,22 @@ export function jobPresent(db: Db, ids: readonly string[]): Promise<readonly Pre
     select id, state from baton.job_finished where id = any(${ids}::uuid[])`);
 }
 
+export interface KeyHolder extends PresentJob {
+  readonly task: string;
+  /** See `JobOptions`. */
+  readonly callerTasks: readonly string[] | null;
+}
+
+/** Of these ids, the jobs that exist, with what decides who may be told of them. */
+export function jobHolders(db: Db, ids: readonly string[]): Promise<readonly KeyHolder[]> {
+  return db.query<KeyHolder>(sql`
+    select job.id, job.state, lane.task, job.options->'callerTasks' as "callerTasks"
+      from (select id, state, lane_id, options from baton.job where id = any(${ids}::uuid[])
+            union all
+            select id, state, lane_id, options from baton.job_finished where id = any(${ids}::uuid[])) as job
+      join baton.lane on lane.id = job.lane_id`);
+}
+
 /** The live jobs that hold these unique keys. */
 export function jobByUniqueKey(
   db: Db,

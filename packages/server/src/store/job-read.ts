@@ -401,7 +401,7 @@ function toJob(row: JobRow): JobView {
 }
 
 function toSpec(row: JobRow): JobSpec {
-  const { traceParent: _trace, ...options } = row.options ?? {};
+  const { traceParent: _trace, callerTasks: _tasks, ...options } = row.options ?? {};
   const job = toJob(row);
   return {
     task: row.task,

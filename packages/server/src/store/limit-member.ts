@@ -24,14 +24,16 @@ export async function memberGet(
     readonly key: string;
     readonly job_id: string;
     readonly permits: number;
+    readonly task: string;
     readonly is_replaceable: boolean | null;
     readonly is_stopping: boolean | null;
   }>(
     sql`
-    select member.key, member.job_id, member.permits, job.is_replaceable, job.is_stopping
+    select member.key, member.job_id, member.permits, job.task, job.is_replaceable, job.is_stopping
       from baton.limit_member as member
       left join lateral (
-             select ${hasNoOwner} as is_replaceable, cancel_requested_at is not null as is_stopping
+             select ${hasNoOwner} as is_replaceable, cancel_requested_at is not null as is_stopping,
+                    (select task from baton.lane where lane.id = job.lane_id) as task
                from baton.job
               where job.id = member.job_id
            ) as job on true
@@ -42,9 +44,9 @@ export async function memberGet(
   const ended = rows.filter((row) => row.is_stopping === null);
   if (ended.length > 0) await memberDelete(tx, ended);
   return rows.flatMap((row) => {
-    const { key, job_id: jobId, permits, is_stopping: isStopping } = row;
+    const { key, job_id: jobId, task, permits, is_stopping: isStopping } = row;
     if (isStopping === null) return [];
-    return [{ key, jobId, permits, isStopping, isReplaceable: row.is_replaceable === true }];
+    return [{ key, jobId, task, permits, isStopping, isReplaceable: row.is_replaceable === true }];
   });
 }
 
