@@ -48,6 +48,12 @@ dlq errors
 dlq redrive $DONE
 dlq redrive $DEAD
 dlq redrive --task copy --yes
+~ bulk-changes cancel --queue empty --reason test --yes
+bulk-changes cancel
+bulk-changes redrive
+bulk-changes show unknown
+bulk-changes stop unknown
+quota set --queued-max 1000000
 tasks
 tasks copy
 namespaces
@@ -98,6 +104,7 @@ runs pause $REFUND --reason test
 runs list
 runs resume $REFUND
 runs signal $REFUND other 1
+runs approval-link $REFUND first
 runs approve $REFUND first
 runs skip $REFUND third
 runs approve $REFUND second --reject
@@ -114,6 +121,7 @@ runs logs $ORDER
 runs rerun $ORDER pay
 audit list --operation secretPut
 audit verify
+bulk-changes list
 workers list
 workers drain worker --reason test --no-wait
 servers

@@ -36,6 +36,7 @@ const NAMES: Readonly<Record<Kind, readonly string[]>> = {
   int64: [
     ...["delayMs", "baseMs", "maxMs", "attemptTimeoutMs", "queueTimeoutMs", "deadlineMs"],
     ...["heartbeatTimeoutMs", "cancelGraceMs", "afterSequence"],
+    ...["queuedMax", "runningMax", "submitsPerSecond"],
   ],
   text: [
     ...["jobId", "task", "queue", "tag", "name", "description", "reason", "cursor", "errorCode"],

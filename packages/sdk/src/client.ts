@@ -1,4 +1,5 @@
 import type { ApiKeys, IdentityView, Roles } from "./access.ts";
+import type { BulkChanges } from "./bulk-changes.ts";
 import type { Channels } from "./channels.ts";
 import type { Audit } from "./audit.ts";
 import type { ConnectionOptions } from "./connection.ts";
@@ -25,6 +26,7 @@ import type {
   LogLine,
   NamespaceView,
   QueueView,
+  Quota,
   RedriveManyResult,
   RefusalView,
   ServerView,
@@ -123,6 +125,7 @@ export interface Client {
   redrive(id: string): Promise<void>;
   /** Puts up to `limit` dead jobs that match back to their queues. */
   redriveMany(filter: JobFilter, options?: LimitOption): Promise<RedriveManyResult>;
+  readonly bulkChanges: BulkChanges;
   readonly queues: {
     list(): Promise<readonly QueueView[]>;
     /** Nothing of the queue starts any more; running jobs go on. Creates the queue when it is new. */
@@ -170,6 +173,8 @@ export interface Client {
   undrainServer(server: string): Promise<ServerView>;
   /** All namespaces, not only the client's own. */
   namespaces(): Promise<readonly NamespaceView[]>;
+  /** Sets the quotas of the client's namespace, and removes those that are omitted. */
+  setQuota(quota: Partial<Quota>): Promise<Quota>;
   /** Log lines of a job, oldest first, all attempts or one. @throws BatonError job_not_found */
   logs(jobId: string, options?: { readonly attempt?: number | undefined }): AsyncIterable<LogLine>;
   /** Closes the connection. Calls and watches under way fail. */

@@ -10,6 +10,7 @@ export { issueText } from "./issue-text.ts";
 export { redactJson, Redactor, SHORT_SECRET_CHARACTERS_MAX } from "./redactor.ts";
 export * from "./gen/baton/v1/access.ts";
 export * from "./gen/baton/v1/admin.ts";
+export * from "./gen/baton/v1/bulk_change.ts";
 export * from "./gen/baton/v1/channel.ts";
 export * from "./gen/baton/v1/hold.ts";
 export * from "./gen/baton/v1/job.ts";

@@ -1,5 +1,6 @@
 import { makeKeys, makeRoles, toIdentity } from "./access.ts";
 import type { IdentityView } from "./access.ts";
+import { makeBulkChanges } from "./bulk-changes.ts";
 import { makeChannels } from "./channels.ts";
 import { makeAudit } from "./audit.ts";
 import { checkMessage } from "./check-message.ts";
@@ -16,7 +17,7 @@ import type {
 } from "./client.ts";
 import type { EnqueueOptions } from "./enqueue-options.ts";
 import { BatonError, hasItemCode } from "./errors.ts";
-import { toWireFilter } from "./filter.ts";
+import { toChangeFilter, toWireFilter } from "./filter.ts";
 import {
   isJson,
   toErrorGroups,
@@ -61,6 +62,7 @@ import { isTask } from "./task.ts";
 import type { Task } from "./task.ts";
 import { callUnary } from "./unary.ts";
 import type { UnaryMethod, UnaryOptions } from "./unary.ts";
+import { toView } from "./view.ts";
 import type {
   CancelManyResult,
   ErrorGroups,
@@ -71,6 +73,7 @@ import type {
   JobPage,
   LogLine,
   NamespaceView,
+  Quota,
   RedriveManyResult,
   RefusalView,
   ServerView,
@@ -92,6 +95,13 @@ const OPTION_NAMES = optionNames<ClientOptions>({
   connectTimeoutMs: true,
   logger: true,
   parseJson: true,
+});
+
+/** A misspelt quota would remove the real one. */
+const QUOTA_NAMES = optionNames<Quota>({
+  queuedMax: true,
+  runningMax: true,
+  submitsPerSecond: true,
 });
 
 const THROUGH_OUTAGES: UnaryOptions = {
@@ -128,6 +138,7 @@ export class BatonClient implements Client {
   readonly #jobCalls: JobCalls;
   readonly #batchCalls: BatchCalls;
   readonly #warnings: Warnings;
+  readonly bulkChanges: Client["bulkChanges"];
   readonly queues: Client["queues"];
   readonly tasks: Client["tasks"];
   readonly schedules: Client["schedules"];
@@ -181,6 +192,7 @@ export class BatonClient implements Client {
       once: (method, request) => this.#call(method, request, this.#once),
       job: (id) => this.job(id),
     };
+    this.bulkChanges = makeBulkChanges(calls);
     this.schedules = makeSchedules(calls);
     this.calendars = makeCalendars(calls);
     this.channels = makeChannels(calls);
@@ -321,7 +333,7 @@ export class BatonClient implements Client {
 
   async cancelMany(filter: JobFilter, options: CancelManyOptions = {}): Promise<CancelManyResult> {
     const { limit, reason = "" } = options;
-    const request = { jobId: "", filter: toWireFilter(filter), limit, reason };
+    const request = { jobId: "", filter: toChangeFilter(filter), limit, reason };
     return this.#call(this.#services.jobs.cancel, request, this.#once);
   }
 
@@ -331,7 +343,7 @@ export class BatonClient implements Client {
   }
 
   async redriveMany(filter: JobFilter, options: LimitOption = {}): Promise<RedriveManyResult> {
-    const request = { jobId: "", filter: toWireFilter(filter), limit: options.limit };
+    const request = { jobId: "", filter: toChangeFilter(filter), limit: options.limit };
     return this.#call(this.#services.jobs.redrive, request, this.#once);
   }
 
@@ -361,6 +373,11 @@ export class BatonClient implements Client {
 
   async namespaces(): Promise<readonly NamespaceView[]> {
     return (await this.#ask(this.#services.namespaces.list, {})).namespaces;
+  }
+
+  async setQuota(quota: Partial<Quota>): Promise<Quota> {
+    checkOptionNames(quota, QUOTA_NAMES);
+    return toView(await this.#ask(this.#services.namespaces.putQuota, quota));
   }
 
   async whoAmI(): Promise<IdentityView> {

@@ -25,6 +25,7 @@ export type ServerErrorCode =
   | "job_not_found"
   | "task_not_found"
   | "queue_not_found"
+  | "bulk_change_not_found"
   | "key_not_found"
   | "role_not_found"
   | "secret_not_found"

@@ -56,3 +56,23 @@ export function toWireFilter(filter: JobFilter): WireJobFilter {
     finishedBefore: filter.finishedBefore,
   };
 }
+
+/**
+ * The filter of a cancel or a redrive. On the wire an empty condition is no condition, so an unset variable would match every job.
+ *
+ * @throws BatonError invalid_argument
+ */
+export function toChangeFilter(filter: JobFilter): WireJobFilter {
+  const message = toWireFilter(filter);
+  const [field] = Object.entries(filter).find(([, value]) => isEmpty(value)) ?? [];
+  if (field === undefined) return message;
+  throw new BatonError(
+    "invalid_argument",
+    `filter.${field} must not be empty. Omit it to match every job.`,
+    { field },
+  );
+}
+
+export function isEmpty(condition: unknown): boolean {
+  return condition === "" || (Array.isArray(condition) && condition.length === 0);
+}

@@ -9,6 +9,7 @@ export type {
   RoleView,
 } from "./access.ts";
 export type { Audit, AuditEntry, AuditFilter, AuditPage, AuditVerification } from "./audit.ts";
+export type { BulkChange, BulkChanges } from "./bulk-changes.ts";
 export type {
   Channel,
   Channels,
@@ -119,6 +120,7 @@ export type {
   LogLine,
   NamespaceView,
   QueueView,
+  Quota,
   RedriveManyResult,
   RefusalView,
   ServerView,

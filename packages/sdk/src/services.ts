@@ -11,6 +11,7 @@ import type { CallTarget, UnaryMethod } from "./unary.ts";
 
 const SERVICES = {
   access: wire.AccessServiceService,
+  bulkChanges: wire.BulkChangeServiceService,
   calendars: wire.CalendarServiceService,
   channels: wire.ChannelServiceService,
   holds: wire.HoldServiceService,

@@ -171,6 +171,9 @@ export interface RefusalView extends View<wire.Refusal> {}
 
 export interface NamespaceView extends View<wire.Namespace> {}
 
+/** The quotas of a namespace. Absent: no quota. */
+export interface Quota extends View<wire.Quota> {}
+
 /** What a cancel by filter did. */
 export interface CancelManyResult extends View<wire.CancelResponse> {}
 

@@ -197,6 +197,8 @@ export interface Runs {
   rerun(id: string, step: string, input?: unknown): Promise<void>;
   /** Goes on as if a step had succeeded without an output. @throws BatonError run_not_found, step_not_found */
   skip(id: string, step: string): Promise<void>;
+  /** A link with which anyone can approve or reject the step, once, within 30 days. @throws BatonError run_not_found, step_not_found */
+  approvalLink(id: string, step: string): Promise<string>;
 }
 
 /** `result()` of a run that failed or was cancelled. Its code is `run_failed`. */
@@ -426,6 +428,7 @@ export function makeRuns({ services, ask, once }: Calls, limits: CallLimits): Ru
       await once(runs.rerun, { runId, step, input: text });
     },
     skip: async (runId, step) => void (await once(runs.skip, { runId, step })),
+    approvalLink: async (runId, step) => (await ask(runs.getApprovalLink, { runId, step })).url,
   };
 }
 

@@ -26,15 +26,19 @@ const COUNT_MAX = 1_000_000;
 
 /** Adds `--all`, `--yes` and `--limit`. */
 export function withManyOptions(command: Command): Command {
+  return withScopeOptions(command).option(
+    "--limit <n>",
+    `maximum number of jobs to change, 1 to ${LIMIT_MAX}`,
+    parseInteger(1, LIMIT_MAX),
+    LIMIT_DEFAULT,
+  );
+}
+
+/** Adds `--all` and `--yes`. */
+export function withScopeOptions(command: Command): Command {
   return command
     .option("--all", "all eligible jobs, instead of a filter")
-    .option("--yes", "do not ask for confirmation")
-    .option(
-      "--limit <n>",
-      `maximum number of jobs to change, 1 to ${LIMIT_MAX}`,
-      parseInteger(1, LIMIT_MAX),
-      LIMIT_DEFAULT,
-    );
+    .option("--yes", "do not ask for confirmation");
 }
 
 /** What {@link changeMany} needs to know of a command. */
@@ -69,10 +73,9 @@ export async function changeMany(
   flags: FilterFlags & ManyFlags,
   change: ManyChange,
 ): Promise<ManyResult | undefined> {
-  requireScope(flags, change.verb);
-  const counted = await countJobs(client, change.filter);
+  const counted = await confirmedCount(client, flags, change);
+  if (counted === undefined) return undefined;
   if (counted === 0) return { changedCount: 0, hasMore: false };
-  if (!(await isConfirmed(flags, change, counted))) return undefined;
   const most = counted < COUNT_MAX ? Math.min(flags.limit, counted) : flags.limit;
   const progress = openProgress({
     label: change.done,
@@ -94,6 +97,19 @@ export async function changeMany(
   return { changedCount, hasMore: hasMore && changedCount >= flags.limit };
 }
 
+/** Counts the jobs that match, and asks unless there are none. @returns undefined when the answer was no */
+export async function confirmedCount(
+  client: Client,
+  flags: FilterFlags & ManyFlags,
+  change: Question,
+): Promise<number | undefined> {
+  requireScope(flags, change.verb);
+  const counted = await countJobs(client, change.filter);
+  return counted === 0 || (await isConfirmed(flags, change, counted)) ? counted : undefined;
+}
+
+type Question = Pick<ManyChange, "verb" | "kind" | "filter">;
+
 function requireScope(flags: FilterFlags & ManyFlags, verb: string): void {
   if (flags.all && isFiltered(flags)) {
     throw usageError(`Expected either --all or a filter to ${verb} by, got both.`);
@@ -112,7 +128,7 @@ async function countJobs(client: Client, filter: JobFilter): Promise<number> {
 
 async function isConfirmed(
   flags: FilterFlags & ManyFlags,
-  change: ManyChange,
+  change: Question,
   counted: number,
 ): Promise<boolean> {
   const what = `${change.verb} ${filterText(flags, change.kind)} (${atMost(Math.min(counted, flags.limit))})`;

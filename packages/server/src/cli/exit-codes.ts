@@ -42,6 +42,7 @@ const BY_ERROR_CODE: ReadonlyMap<string, ExitCode> = new Map<string, ExitCode>([
   ["workflow_not_found", EXIT.notFound],
   ["run_not_found", EXIT.notFound],
   ["step_not_found", EXIT.notFound],
+  ["bulk_change_not_found", EXIT.notFound],
   ["run_finished", EXIT.conflict],
   ["run_not_failed", EXIT.conflict],
   ["invalid_workflow", EXIT.usage],

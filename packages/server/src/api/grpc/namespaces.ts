@@ -6,5 +6,6 @@ import { serve } from "./serve.ts";
 export function namespaceMethods(context: MethodContext): readonly Method[] {
   return serve(context, NamespaceServiceDefinition, {
     list: async (_request, operations) => ({ namespaces: await operations.namespaceList() }),
+    putQuota: (quota, operations) => operations.quotaPut(quota),
   });
 }

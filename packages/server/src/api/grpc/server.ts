@@ -20,6 +20,7 @@ import { orchestratorMethods } from "../doors/orchestrator-service.ts";
 import { CallTally } from "../call-tally.ts";
 import type { Entrance } from "../entrance.ts";
 import type { ServerTls } from "../server-tls.ts";
+import { bulkChangeMethods } from "./bulk-changes.ts";
 import type { Logger } from "./error-status.ts";
 import { accessMethods } from "./access.ts";
 import { channelMethods } from "./channels.ts";
@@ -172,6 +173,7 @@ function allMethods(options: GrpcServerOptions, context: MethodContext): readonl
   const payloadBytesMax = options.payloadBytesMax ?? PAYLOAD_BYTES_MAX_DEFAULT;
   return [
     jobMethods(context, payloadBytesMax),
+    bulkChangeMethods(context),
     queueMethods(context),
     taskMethods(context),
     scheduleMethods(context, payloadBytesMax),

@@ -1,6 +1,7 @@
 /** baton.v1.WorkflowService and baton.v1.RunService. */
 import {
   CancelRunRequest,
+  GetApprovalLinkRequest,
   GetRunRequest,
   GetWorkflowRequest,
   ListRunLogsRequest,
@@ -203,6 +204,12 @@ export function runMethods(
         await operations.runRerun(runId, step, given);
         return {};
       },
+    ),
+    getApprovalLink: unary(
+      context,
+      service.getApprovalLink,
+      decodeMessage(GetApprovalLinkRequest),
+      ({ runId, step }, operations) => operations.runApprovalLink(runId, step),
     ),
     skip: unary(
       context,

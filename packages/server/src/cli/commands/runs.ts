@@ -53,6 +53,7 @@ export function createCommand(): Command {
     .addCommand(restartCommand())
     .addCommand(signalCommand())
     .addCommand(approveCommand())
+    .addCommand(approvalLinkCommand())
     .addCommand(rerunCommand())
     .addCommand(skipCommand());
 }
@@ -288,6 +289,17 @@ function approveCommand(): Command {
         if (flags.json) return writeJson({ runId: run, step: name, isApproved });
         await writeLine(`Step ${printable(name)} is ${isApproved ? "approved" : "rejected"}.`);
       });
+    });
+}
+
+function approvalLinkCommand(): Command {
+  return withRun("approval-link", "Prints a link with which anyone can approve or reject a step.")
+    .argument("[step]", "name of the step (default: the only one that waits)")
+    .action(async (run: string, step: string | undefined, flags: ClientFlags) => {
+      const url = await useClient(flags, async (client) =>
+        client.runs.approvalLink(run, step ?? (await onlyApproval(client, run))),
+      );
+      await (flags.json ? writeJson({ url }) : writeLine(printable(url)));
     });
 }
 

@@ -137,6 +137,19 @@ export interface Namespace {
   createdAt: Date | undefined;
 }
 
+export interface Quota {
+  /** Jobs that wait, scheduled ones included. */
+  queuedMax?:
+    | number
+    | undefined;
+  /** Jobs that run at the same time, on all servers together. */
+  runningMax?:
+    | number
+    | undefined;
+  /** Submitted jobs per second and server. */
+  submitsPerSecond?: number | undefined;
+}
+
 function createBaseListQueuesRequest(): ListQueuesRequest {
   return {};
 }
@@ -1500,6 +1513,85 @@ export const Namespace: MessageFns<Namespace> = {
   },
 };
 
+function createBaseQuota(): Quota {
+  return { queuedMax: undefined, runningMax: undefined, submitsPerSecond: undefined };
+}
+
+export const Quota: MessageFns<Quota> = {
+  encode(message: Quota, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.queuedMax !== undefined) {
+      writer.uint32(8).int64(message.queuedMax);
+    }
+    if (message.runningMax !== undefined) {
+      writer.uint32(16).int64(message.runningMax);
+    }
+    if (message.submitsPerSecond !== undefined) {
+      writer.uint32(24).int64(message.submitsPerSecond);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Quota {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseQuota();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.queuedMax = longToNumber(reader.int64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.runningMax = longToNumber(reader.int64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.submitsPerSecond = longToNumber(reader.int64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Quota>, I>>(base?: I): Quota {
+    return Quota.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Quota>, I>>(object: I): Quota {
+    const message = createBaseQuota();
+    message.queuedMax = object.queuedMax ?? undefined;
+    message.runningMax = object.runningMax ?? undefined;
+    message.submitsPerSecond = object.submitsPerSecond ?? undefined;
+    return message;
+  },
+};
+
 export type QueueServiceDefinition = typeof QueueServiceDefinition;
 export const QueueServiceDefinition = {
   name: "QueueService",
@@ -1971,6 +2063,15 @@ export const NamespaceServiceDefinition = {
       responseStream: false,
       options: {},
     },
+    /** Sets the quotas of the namespace of the call. Absent quotas are removed. */
+    putQuota: {
+      name: "PutQuota",
+      requestType: Quota as typeof Quota,
+      requestStream: false,
+      responseType: Quota as typeof Quota,
+      responseStream: false,
+      options: {},
+    },
   },
 } as const;
 
@@ -1988,11 +2089,23 @@ export const NamespaceServiceService = {
       Buffer.from(ListNamespacesResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListNamespacesResponse => ListNamespacesResponse.decode(value),
   },
+  /** Sets the quotas of the namespace of the call. Absent quotas are removed. */
+  putQuota: {
+    path: "/baton.v1.NamespaceService/PutQuota" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: Quota): Buffer => Buffer.from(Quota.encode(value).finish()),
+    requestDeserialize: (value: Buffer): Quota => Quota.decode(value),
+    responseSerialize: (value: Quota): Buffer => Buffer.from(Quota.encode(value).finish()),
+    responseDeserialize: (value: Buffer): Quota => Quota.decode(value),
+  },
 } as const;
 
 export interface NamespaceServiceServer extends UntypedServiceImplementation {
   /** All namespaces, by name. */
   list: handleUnaryCall<ListNamespacesRequest, ListNamespacesResponse>;
+  /** Sets the quotas of the namespace of the call. Absent quotas are removed. */
+  putQuota: handleUnaryCall<Quota, Quota>;
 }
 
 export interface NamespaceServiceClient extends Client {
@@ -2011,6 +2124,19 @@ export interface NamespaceServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListNamespacesResponse) => void,
+  ): ClientUnaryCall;
+  /** Sets the quotas of the namespace of the call. Absent quotas are removed. */
+  putQuota(request: Quota, callback: (error: ServiceError | null, response: Quota) => void): ClientUnaryCall;
+  putQuota(
+    request: Quota,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: Quota) => void,
+  ): ClientUnaryCall;
+  putQuota(
+    request: Quota,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: Quota) => void,
   ): ClientUnaryCall;
 }
 

@@ -343,6 +343,15 @@ export interface SkipStepRequest {
 export interface SkipStepResponse {
 }
 
+export interface GetApprovalLinkRequest {
+  runId: string;
+  step: string;
+}
+
+export interface GetApprovalLinkResponse {
+  url: string;
+}
+
 function createBaseWorkflow(): Workflow {
   return { name: "", version: 0, createdAt: undefined, definition: "" };
 }
@@ -3514,6 +3523,128 @@ export const SkipStepResponse: MessageFns<SkipStepResponse> = {
   },
 };
 
+function createBaseGetApprovalLinkRequest(): GetApprovalLinkRequest {
+  return { runId: "", step: "" };
+}
+
+export const GetApprovalLinkRequest: MessageFns<GetApprovalLinkRequest> = {
+  encode(message: GetApprovalLinkRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.runId !== "") {
+      writer.uint32(10).string(message.runId);
+    }
+    if (message.step !== "") {
+      writer.uint32(18).string(message.step);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetApprovalLinkRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetApprovalLinkRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.runId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.step = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<GetApprovalLinkRequest>, I>>(base?: I): GetApprovalLinkRequest {
+    return GetApprovalLinkRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<GetApprovalLinkRequest>, I>>(object: I): GetApprovalLinkRequest {
+    const message = createBaseGetApprovalLinkRequest();
+    message.runId = object.runId ?? "";
+    message.step = object.step ?? "";
+    return message;
+  },
+};
+
+function createBaseGetApprovalLinkResponse(): GetApprovalLinkResponse {
+  return { url: "" };
+}
+
+export const GetApprovalLinkResponse: MessageFns<GetApprovalLinkResponse> = {
+  encode(message: GetApprovalLinkResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.url !== "") {
+      writer.uint32(10).string(message.url);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetApprovalLinkResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetApprovalLinkResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.url = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<GetApprovalLinkResponse>, I>>(base?: I): GetApprovalLinkResponse {
+    return GetApprovalLinkResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<GetApprovalLinkResponse>, I>>(object: I): GetApprovalLinkResponse {
+    const message = createBaseGetApprovalLinkResponse();
+    message.url = object.url ?? "";
+    return message;
+  },
+};
+
 export type WorkflowServiceDefinition = typeof WorkflowServiceDefinition;
 export const WorkflowServiceDefinition = {
   name: "WorkflowService",
@@ -3785,6 +3916,15 @@ export const RunServiceDefinition = {
       responseStream: false,
       options: {},
     },
+    /** Anyone with the link can approve or reject the step, once, within 30 days. */
+    getApprovalLink: {
+      name: "GetApprovalLink",
+      requestType: GetApprovalLinkRequest as typeof GetApprovalLinkRequest,
+      requestStream: false,
+      responseType: GetApprovalLinkResponse as typeof GetApprovalLinkResponse,
+      responseStream: false,
+      options: {},
+    },
   },
 } as const;
 
@@ -3939,6 +4079,18 @@ export const RunServiceService = {
     responseSerialize: (value: SkipStepResponse): Buffer => Buffer.from(SkipStepResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): SkipStepResponse => SkipStepResponse.decode(value),
   },
+  /** Anyone with the link can approve or reject the step, once, within 30 days. */
+  getApprovalLink: {
+    path: "/baton.v1.RunService/GetApprovalLink" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: GetApprovalLinkRequest): Buffer =>
+      Buffer.from(GetApprovalLinkRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): GetApprovalLinkRequest => GetApprovalLinkRequest.decode(value),
+    responseSerialize: (value: GetApprovalLinkResponse): Buffer =>
+      Buffer.from(GetApprovalLinkResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): GetApprovalLinkResponse => GetApprovalLinkResponse.decode(value),
+  },
 } as const;
 
 export interface RunServiceServer extends UntypedServiceImplementation {
@@ -3971,6 +4123,8 @@ export interface RunServiceServer extends UntypedServiceImplementation {
   rerun: handleUnaryCall<RerunStepRequest, RerunStepResponse>;
   /** Goes on as if a step had succeeded without an output. */
   skip: handleUnaryCall<SkipStepRequest, SkipStepResponse>;
+  /** Anyone with the link can approve or reject the step, once, within 30 days. */
+  getApprovalLink: handleUnaryCall<GetApprovalLinkRequest, GetApprovalLinkResponse>;
 }
 
 export interface RunServiceClient extends Client {
@@ -4196,6 +4350,22 @@ export interface RunServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: SkipStepResponse) => void,
+  ): ClientUnaryCall;
+  /** Anyone with the link can approve or reject the step, once, within 30 days. */
+  getApprovalLink(
+    request: GetApprovalLinkRequest,
+    callback: (error: ServiceError | null, response: GetApprovalLinkResponse) => void,
+  ): ClientUnaryCall;
+  getApprovalLink(
+    request: GetApprovalLinkRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: GetApprovalLinkResponse) => void,
+  ): ClientUnaryCall;
+  getApprovalLink(
+    request: GetApprovalLinkRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: GetApprovalLinkResponse) => void,
   ): ClientUnaryCall;
 }
 

@@ -1,0 +1,231 @@
+/** REST, gRPC, the SDK and the CLI offer the same operations and fields, apart from the exceptions listed here. */
+import assert from "node:assert/strict";
+import { globSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { describe, it } from "node:test";
+import { fileURLToPath } from "node:url";
+
+import { createClient } from "@baton/sdk";
+import {
+  create,
+  createFileRegistry,
+  type DescField,
+  type DescMessage,
+  fromBinary,
+  ScalarType,
+} from "@bufbuild/protobuf";
+import { FileDescriptorProtoSchema, FileDescriptorSetSchema } from "@bufbuild/protobuf/wkt";
+
+import { BulkChangeWithJobs } from "../../domain/bulk-change.ts";
+import { ExplanationSchema } from "../../domain/explanation.ts";
+import { ErrorGroup } from "../../domain/job-statistics.ts";
+import { JobWithAttempts, LogLine } from "../../domain/job-view.ts";
+import { Limit } from "../../domain/limit-view.ts";
+import { Namespace, Quota } from "../../domain/namespace-view.ts";
+import { PauseSchema } from "../../domain/pause.ts";
+import { Queue } from "../../domain/queue-view.ts";
+import { ScheduleStatus, TickEntry } from "../../domain/schedule/schedule-view.ts";
+import { REFERS_TO, type SchemaNode } from "../../domain/schema.ts";
+import { Refusal, Server } from "../../domain/server-view.ts";
+import { Task } from "../../domain/task-view.ts";
+import { Worker } from "../../domain/worker-view.ts";
+import { DESCRIPTORS } from "../../gen/descriptors.ts";
+import { CalendarEntry } from "../rest/schedule-json.ts";
+
+const SCHEMAS_BY_MESSAGE: Readonly<Record<string, object>> = {
+  BulkChange: BulkChangeWithJobs,
+  Calendar: CalendarEntry,
+  ErrorGroup,
+  Explanation: ExplanationSchema,
+  Job: JobWithAttempts,
+  JobLimit: Limit,
+  LogLine,
+  Namespace,
+  Pause: PauseSchema,
+  Queue,
+  Quota,
+  Refusal,
+  Schedule: ScheduleStatus,
+  Server,
+  TaskDefinition: Task,
+  Tick: TickEntry,
+  Worker,
+};
+
+/** Exceptions, by their reason. */
+type Exceptions = Readonly<Record<string, readonly string[]>>;
+
+const FIELD_EXCEPTIONS: Exceptions = {
+  "released messages nest them differently": [
+    ...[
+      "TaskDefinition.wants",
+      "TaskDefinition.requires",
+      "TaskDefinition.prefers",
+      "TaskDefinition.slots",
+    ],
+    ...[
+      "Schedule.spec",
+      "Schedule.name",
+      "Schedule.description",
+      "Schedule.source",
+      "Schedule.sourceVersion",
+    ],
+  ],
+  "only a limit that is read by itself has them": [
+    "TaskDefinition.limits.keys",
+    "TaskDefinition.limits.updatedAt",
+  ],
+};
+
+const ONLY_REST: Exceptions = {
+  "browser sessions": ["sessionOpen"],
+  "the dashboard's charts, live counts and copy of a job": [
+    "jobHistory",
+    "watchSummary",
+    "jobSpecGet",
+  ],
+};
+
+const ONLY_GRPC: Exceptions = {
+  "workers, which also apply the schedules of their program": ["workerConnect", "scheduleApply"],
+  "the SDK's recovery of lost answers; REST has idempotency keys": [
+    "submitRecover",
+    "runStartRecover",
+  ],
+  "the health service; HTTP has /ready": ["isReady"],
+};
+
+const NOT_IN_SDK: Exceptions = {
+  "a worker opens its own channel": ["workers.connect"],
+  "submitStream() sends batches by SubmitMany, whose answers can be recovered": [
+    "jobs.submitStream",
+  ],
+};
+
+const NOT_IN_CLI: Exceptions = {
+  "for handlers and programs; the CLI has submit --file, runs start and --wait": [
+    "enqueueChild",
+    "enqueueMany",
+    "runs.startMany",
+    "runs.wait",
+  ],
+  "workers define the tasks that they run": ["tasks.put"],
+};
+
+describe("the APIs", () => {
+  it("have the same fields in schemas and messages, with the same types", () => {
+    const different = Object.entries(SCHEMAS_BY_MESSAGE).flatMap(([name, schema]) =>
+      differences(name, schema, protos.getMessage(`baton.v1.${name}`) ?? assert.fail(name)),
+    );
+
+    assertOnly(different, FIELD_EXCEPTIONS);
+  });
+
+  it("call the same operations in REST and gRPC", () => {
+    const rest = operationsIn(sourcesBeside("../rest/app.ts"));
+    const grpc = operationsIn(sourcesBeside("./serve.ts"));
+
+    assertOnly([...rest.difference(grpc)], ONLY_REST);
+    assertOnly([...grpc.difference(rest)], ONLY_GRPC);
+  });
+
+  it("have every gRPC method in the SDK", () => {
+    const sdk = sourcesBeside("@baton/sdk").replaceAll(/\/\*\*.*?\*\//gs, "");
+    const stubs = [...sdk.matchAll(/(\w+): wire\.(\w+Service)Service,/g)];
+    const methods = [...protos].flatMap((type) => {
+      if (type.kind !== "service" || !type.typeName.startsWith("baton.")) return [];
+      const [, stub = type.name] = stubs.find(([, , name]) => name === type.name) ?? [];
+      return type.methods.map(({ localName }) => `${stub}.${localName}`);
+    });
+
+    assertOnly(
+      methods.filter((method) => !new RegExp(`\\b${method}\\b`).test(sdk)),
+      NOT_IN_SDK,
+    );
+  });
+
+  it("have every method of the SDK's client in the CLI", () => {
+    const cli = sourcesBeside("../../cli/program.ts").replaceAll(/\s+\./g, ".");
+    const client = createClient({ address: "127.0.0.1:1" });
+    client.close();
+    const methods = [
+      ...Object.getOwnPropertyNames(Object.getPrototypeOf(client)).filter(
+        (name) => name !== "constructor",
+      ),
+      ...Object.entries(client).flatMap(([part, calls]: [string, object]) =>
+        Object.keys(calls).map((name) => `${part}.${name}`),
+      ),
+    ];
+
+    assertOnly(
+      methods.filter((method) => !cli.includes(`client.${method}(`)),
+      NOT_IN_CLI,
+    );
+  });
+});
+
+const protos = createFileRegistry(
+  create(FileDescriptorSetSchema, {
+    file: Object.values(DESCRIPTORS).map((text) =>
+      fromBinary(FileDescriptorProtoSchema, Buffer.from(text, "base64")),
+    ),
+  }),
+);
+
+function assertOnly(found: readonly string[], exceptions: Exceptions): void {
+  assert.deepEqual(found.toSorted(), Object.values(exceptions).flat().toSorted());
+}
+
+/** The paths of the fields that only one side has, or whose types differ. */
+function differences(
+  path: string,
+  { properties = {} }: SchemaNode,
+  message: DescMessage,
+): readonly string[] {
+  const fields = new Map(message.fields.map((field) => [field.localName, field]));
+  return [...new Set([...Object.keys(properties), ...fields.keys()])].flatMap((name) => {
+    const [property, field] = [properties[name], fields.get(name)];
+    if (property === undefined || field === undefined) return `${path}.${name}`;
+    const item = property.items ?? property;
+    const schema = item[REFERS_TO] ?? item;
+    const isSameType =
+      (property.items !== undefined) === (field.fieldKind === "list") &&
+      jsonTypeOf(schema) === protoTypeOf(field);
+    if (!isSameType) return `${path}.${name}`;
+    return schema.properties && field.message
+      ? differences(`${path}.${name}`, schema, field.message)
+      : [];
+  });
+}
+
+function jsonTypeOf(schema: object): unknown {
+  if ("format" in schema && schema.format === "date-time") return "instant";
+  return "type" in schema ? [schema.type].flat()[0] : "payload";
+}
+
+function protoTypeOf(field: DescField): string {
+  if (field.message?.name === "Timestamp") return "instant";
+  if (field.scalar === undefined || field.fieldKind === "map") return "object";
+  return SCALARS.get(field.scalar) ?? "integer";
+}
+
+const SCALARS: ReadonlyMap<ScalarType, string> = new Map([
+  [ScalarType.STRING, "string"],
+  [ScalarType.BOOL, "boolean"],
+  [ScalarType.DOUBLE, "number"],
+  [ScalarType.BYTES, "payload"],
+]);
+
+function operationsIn(sources: string): ReadonlySet<string> {
+  return new Set([...sources.matchAll(/\boperations\s*\.(\w+)\(/g)].map(([, name = ""]) => name));
+}
+
+/** The hand-written product code in the folder of a module, and below it. */
+function sourcesBeside(module: string): string {
+  const folder = dirname(fileURLToPath(import.meta.resolve(module)));
+  const files = globSync("**/*.ts", {
+    cwd: folder,
+    exclude: ["**/*.test.ts", "gen/**", "**/torture/**"],
+  });
+  return files.map((file) => readFileSync(join(folder, file), "utf8")).join("\n");
+}
