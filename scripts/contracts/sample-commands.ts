@@ -119,6 +119,7 @@ import conductor --dir conductor --to $ORIGIN
 logs $DONE
 runs logs $ORDER
 runs rerun $ORDER pay
+workflows delete refund 1
 audit list --operation secretPut
 audit verify
 bulk-changes list

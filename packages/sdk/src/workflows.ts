@@ -41,6 +41,8 @@ export interface Workflows {
   get(name: string, version?: number): Promise<WorkflowView>;
   /** The latest versions, by name. */
   list(): AsyncIterable<WorkflowView>;
+  /** Deletes one version. Its active runs continue. @throws BatonError workflow_not_found */
+  delete(name: string, version: number): Promise<void>;
 }
 
 export interface StartRunOptions {
@@ -263,7 +265,7 @@ async function startRequest(
   return { ...request, input: await validatedInput(request.workflow, schema, request.input) };
 }
 
-export function makeWorkflows({ services: { workflows, parseJson }, ask }: Calls): Workflows {
+export function makeWorkflows({ services: { workflows, parseJson }, ask, once }: Calls): Workflows {
   return {
     put: async (definition, { isNewOnly = false } = {}) => {
       const request = { definition: jsonText("definition", definition), isNewOnly };
@@ -272,6 +274,7 @@ export function makeWorkflows({ services: { workflows, parseJson }, ask }: Calls
     },
     get: async (name, version) =>
       toWorkflowView(await ask(workflows.get, { name, version }), parseJson),
+    delete: async (name, version) => void (await once(workflows.delete, { name, version })),
     list: async function* () {
       let cursor = "";
       do {

@@ -1,6 +1,7 @@
 /** baton.v1.WorkflowService and baton.v1.RunService. */
 import {
   CancelRunRequest,
+  DeleteWorkflowRequest,
   GetApprovalLinkRequest,
   GetRunRequest,
   GetWorkflowRequest,
@@ -63,6 +64,15 @@ export function workflowMethods(context: MethodContext): Methods<typeof Workflow
       decodeMessage(GetWorkflowRequest),
       async ({ name, version }, operations) =>
         workflowMessage(await operations.workflowGet(name, version)),
+    ),
+    delete: unary(
+      context,
+      service.delete,
+      decodeMessage(DeleteWorkflowRequest),
+      async ({ name, version }, operations) => {
+        await operations.workflowDelete(name, version);
+        return {};
+      },
     ),
     list: unary(
       context,

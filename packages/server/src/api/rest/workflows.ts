@@ -96,6 +96,25 @@ export function workflowRoutes(app: HttpApp): void {
         .send(JSON.stringify(workflowJson(workflow)));
     },
   );
+
+  app.delete(
+    "/workflows/:name",
+    {
+      schema: {
+        operationId: "deleteWorkflow",
+        summary: "Deletes one version of a workflow",
+        description: "Its active runs continue.",
+        tags,
+        params: Params,
+        querystring: Type.Object({ version: Type.Integer() }, { additionalProperties: false }),
+        response: { 204: Type.Null(), ...refusals(400, 404) },
+      },
+    },
+    async ({ params, query, operations }, reply) => {
+      await operations.workflowDelete(params.name, query.version);
+      return reply.code(204).send(null);
+    },
+  );
 }
 
 function asObject(value: unknown): object {

@@ -22,7 +22,8 @@ export function createCommand(): Command {
     .addCommand(applyCommand())
     .addCommand(validateCommand())
     .addCommand(showCommand())
-    .addCommand(graphCommand());
+    .addCommand(graphCommand())
+    .addCommand(deleteCommand());
 }
 
 function listCommand(): Command {
@@ -167,6 +168,19 @@ function graphCommand(): Command {
         if (definitions.length > 1) await writeLine("");
       }
     });
+}
+
+function deleteCommand(): Command {
+  return withClientOptions(
+    new Command("delete")
+      .description("Deletes one version of a workflow. Its active runs continue.")
+      .argument("<workflow>", "name of the workflow")
+      .argument("<version>", "the version to delete", parseInteger(1, VERSION_MAX)),
+  ).action(async (name: string, version: number, flags: ClientFlags) => {
+    await useClient(flags, (client) => client.workflows.delete(name, version));
+    if (flags.json) return writeJson({ name, version });
+    note(`Version ${version} of workflow ${printable(name)} is deleted.`);
+  });
 }
 
 async function definitionsIn(file: string): Promise<readonly WorkflowDefinition[]> {

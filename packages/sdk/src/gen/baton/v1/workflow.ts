@@ -352,6 +352,14 @@ export interface GetApprovalLinkResponse {
   url: string;
 }
 
+export interface DeleteWorkflowRequest {
+  name: string;
+  version: number;
+}
+
+export interface DeleteWorkflowResponse {
+}
+
 function createBaseWorkflow(): Workflow {
   return { name: "", version: 0, createdAt: undefined, definition: "" };
 }
@@ -3645,6 +3653,116 @@ export const GetApprovalLinkResponse: MessageFns<GetApprovalLinkResponse> = {
   },
 };
 
+function createBaseDeleteWorkflowRequest(): DeleteWorkflowRequest {
+  return { name: "", version: 0 };
+}
+
+export const DeleteWorkflowRequest: MessageFns<DeleteWorkflowRequest> = {
+  encode(message: DeleteWorkflowRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.version !== 0) {
+      writer.uint32(16).int32(message.version);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DeleteWorkflowRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDeleteWorkflowRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.version = reader.int32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<DeleteWorkflowRequest>, I>>(base?: I): DeleteWorkflowRequest {
+    return DeleteWorkflowRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<DeleteWorkflowRequest>, I>>(object: I): DeleteWorkflowRequest {
+    const message = createBaseDeleteWorkflowRequest();
+    message.name = object.name ?? "";
+    message.version = object.version ?? 0;
+    return message;
+  },
+};
+
+function createBaseDeleteWorkflowResponse(): DeleteWorkflowResponse {
+  return {};
+}
+
+export const DeleteWorkflowResponse: MessageFns<DeleteWorkflowResponse> = {
+  encode(_: DeleteWorkflowResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DeleteWorkflowResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDeleteWorkflowResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<DeleteWorkflowResponse>, I>>(base?: I): DeleteWorkflowResponse {
+    return DeleteWorkflowResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<DeleteWorkflowResponse>, I>>(_: I): DeleteWorkflowResponse {
+    const message = createBaseDeleteWorkflowResponse();
+    return message;
+  },
+};
+
 export type WorkflowServiceDefinition = typeof WorkflowServiceDefinition;
 export const WorkflowServiceDefinition = {
   name: "WorkflowService",
@@ -3673,6 +3791,15 @@ export const WorkflowServiceDefinition = {
       requestType: ListWorkflowsRequest as typeof ListWorkflowsRequest,
       requestStream: false,
       responseType: ListWorkflowsResponse as typeof ListWorkflowsResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Deletes one version. Its active runs continue. */
+    delete: {
+      name: "Delete",
+      requestType: DeleteWorkflowRequest as typeof DeleteWorkflowRequest,
+      requestStream: false,
+      responseType: DeleteWorkflowResponse as typeof DeleteWorkflowResponse,
       responseStream: false,
       options: {},
     },
@@ -3711,6 +3838,18 @@ export const WorkflowServiceService = {
       Buffer.from(ListWorkflowsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListWorkflowsResponse => ListWorkflowsResponse.decode(value),
   },
+  /** Deletes one version. Its active runs continue. */
+  delete: {
+    path: "/baton.v1.WorkflowService/Delete" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: DeleteWorkflowRequest): Buffer =>
+      Buffer.from(DeleteWorkflowRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): DeleteWorkflowRequest => DeleteWorkflowRequest.decode(value),
+    responseSerialize: (value: DeleteWorkflowResponse): Buffer =>
+      Buffer.from(DeleteWorkflowResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): DeleteWorkflowResponse => DeleteWorkflowResponse.decode(value),
+  },
 } as const;
 
 export interface WorkflowServiceServer extends UntypedServiceImplementation {
@@ -3719,6 +3858,8 @@ export interface WorkflowServiceServer extends UntypedServiceImplementation {
   get: handleUnaryCall<GetWorkflowRequest, Workflow>;
   /** The latest versions, by name. */
   list: handleUnaryCall<ListWorkflowsRequest, ListWorkflowsResponse>;
+  /** Deletes one version. Its active runs continue. */
+  delete: handleUnaryCall<DeleteWorkflowRequest, DeleteWorkflowResponse>;
 }
 
 export interface WorkflowServiceClient extends Client {
@@ -3765,6 +3906,22 @@ export interface WorkflowServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListWorkflowsResponse) => void,
+  ): ClientUnaryCall;
+  /** Deletes one version. Its active runs continue. */
+  delete(
+    request: DeleteWorkflowRequest,
+    callback: (error: ServiceError | null, response: DeleteWorkflowResponse) => void,
+  ): ClientUnaryCall;
+  delete(
+    request: DeleteWorkflowRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: DeleteWorkflowResponse) => void,
+  ): ClientUnaryCall;
+  delete(
+    request: DeleteWorkflowRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: DeleteWorkflowResponse) => void,
   ): ClientUnaryCall;
 }
 
