@@ -1,13 +1,13 @@
-import { RULES, type Rule } from "../../packages/server/src/api/entrance.ts";
+import { DECLARATIONS } from "../../packages/server/src/api/operations.ts";
 import { BUILT_IN_ROLES } from "../../packages/server/src/domain/access.ts";
 import { PERMISSIONS } from "../../packages/server/src/domain/scope.ts";
 
 /** Lists each permission with the operations that need it and the built-in roles that have it. */
 export function permissionTable(): string {
   const rows = PERMISSIONS.map((permission) => {
-    const operations = Object.entries<Rule>(RULES)
+    const operations = Object.entries(DECLARATIONS)
       .filter(([, rule]) => rule.permission === permission)
-      .map(([name, rule]) => `\`${name}\`${rule.whenAbsent === "create" ? "†" : ""}`);
+      .map(([name, rule]) => `\`${name}\`${rule.namespace === "created" ? "†" : ""}`);
     const roles = BUILT_IN_ROLES.filter((role) => role.permissions.includes(permission)).map(
       ({ name }) => name,
     );

@@ -5,6 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type pg from "pg";
 import type { Logger } from "pino";
 
+import { accessModule, type AccessOptions } from "./access/module.ts";
 import { CallTally } from "./api/call-tally.ts";
 import { certifiedEntrance } from "./api/certified-entrance.ts";
 import { EventWorker } from "./api/doors/conductor/event-worker.ts";
@@ -16,28 +17,36 @@ import { limitedEntrance } from "./api/limited-entrance.ts";
 import { DatabaseMeasure } from "./api/metrics/database-measure.ts";
 import { startMetrics } from "./api/metrics/start-metrics.ts";
 import { ServerTls } from "./api/server-tls.ts";
-import { createHeartbeat } from "./channels/heartbeat.ts";
-import { createSend } from "./channels/send.ts";
 import { SingleSignOn } from "./api/single-sign-on.ts";
 import { tokenVerifier } from "./api/verify-token.ts";
+import { appModule } from "./app/module.ts";
+import { startApp, type App } from "./app/start-app.ts";
+import { createHeartbeat } from "./channels/heartbeat.ts";
+import { createSend } from "./channels/send.ts";
 import type { Config, Profile, TlsFiles } from "./config.ts";
+import { CONDUCTOR_TRANSLATIONS } from "./domain/conductor/dialect.ts";
 import { DATABASE_ANSWER_MS_MAX, READ_CONNECTIONS_MAX, READ_MS_MAX } from "./domain/limits.ts";
 import { SYSTEM_QUEUE, SYSTEM_TASKS } from "./domain/new-job.ts";
-import { startEngine } from "./engine.ts";
+import type { EngineOptions } from "./engine/core.ts";
+import { engineModule } from "./engine/module.ts";
 import { AppError } from "./errors.ts";
 import { startKafka } from "./kafka.ts";
+import { notificationModule, type NotificationOptions } from "./notifications/module.ts";
 import { makeFirstKey } from "./operations/make-credential.ts";
 import { noteRefusedServer, requireRightClock } from "./operations/refuse-server.ts";
 import { OutageLog } from "./outage-log.ts";
+import { readPolicyFile } from "./policy-file.ts";
 import { asAddressInUse, requireFreePorts } from "./ports.ts";
 import { defaultDataDirectory } from "./postgres/data-directory.ts";
 import { superviseEmbeddedPostgres, type SupervisedPostgres } from "./postgres/supervise.ts";
-import { readPolicyFile } from "./policy-file.ts";
+import { scheduleModule } from "./schedules/module.ts";
 import { openSecretKeys } from "./secret-keys.ts";
+import type { Retention } from "./services/pruner.ts";
 import { openDatabase, type Database } from "./store/db.ts";
 import { migrate } from "./store/migrate.ts";
 import { startTracing } from "./tracing.ts";
 import { VERSION } from "./version.ts";
+import { workflowModule, type WorkflowOptions } from "./workflows/module.ts";
 
 /** What is under way when a stop begins may take so long. */
 const SHUTDOWN_MS = 10_000;
@@ -55,11 +64,11 @@ export interface RunningServer {
   readonly failed: Promise<AppError>;
   /** Applies those settings that can change while the server runs. */
   apply(settings: Pick<Config, "callLimit" | "attemptTimeoutMs">): void;
-  /** See {@link Engine.onSystemQueue}. */
+  /** See {@link App.onSystemQueue}. */
   onSystemQueue(listener: (namespace: string) => void): void;
   /** Opens a door for this server's own worker, and says what that does. */
   openPrivateDoor(): Promise<SystemWork>;
-  /** Of a throw-away database. See {@link Engine.skipTime}. */
+  /** Of a throw-away database. See {@link App.skipTime}. */
   skipTime(ms: number): Promise<void>;
   /** Reads the roles of a policy file, instead of those that were read before. @throws AppError invalid_config: they stay */
   reloadRoles(file: string | undefined): Promise<void>;
@@ -84,7 +93,26 @@ export interface StartOptions {
   readonly onStep?: ((step: string) => void) | undefined;
 }
 
-/** Starts PostgreSQL if it is the embedded one, then the engine, then the doors. @throws AppError */
+export interface ModuleOptions
+  extends EngineOptions, AccessOptions, NotificationOptions, Pick<WorkflowOptions, "publicUrl"> {
+  readonly retention: Retention;
+}
+
+/** Starts the modules on a migrated database, without APIs. */
+export async function startModules(options: ModuleOptions): Promise<App> {
+  const engine = await engineModule(options);
+  const access = await accessModule(engine, options);
+  const workflows = await workflowModule(engine, {
+    ...options,
+    translations: CONDUCTOR_TRANSLATIONS,
+  });
+  const schedules = scheduleModule(engine, workflows.work);
+  const notifications = notificationModule(engine, options);
+  const others = [workflows, schedules, notifications, appModule(engine, workflows, schedules)];
+  return startApp(engine, access, others, options.retention);
+}
+
+/** Starts PostgreSQL if it is the embedded one, then the modules, then the APIs. @throws AppError */
 export async function startServer({
   config,
   logger,
@@ -153,7 +181,7 @@ export async function startServer({
       file === undefined ? [] : readPolicyFile(file);
     let fileRoles = await readRoles(config.access?.policyFile);
     let { callLimit, attemptTimeoutMs } = config;
-    const engine = await startEngine({
+    const engine = await startModules({
       ...config,
       usualAttemptTimeoutMs: () => attemptTimeoutMs,
       name: config.serverName,

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 
 import { EventWorker } from "../src/api/doors/conductor/event-worker.ts";
+import type { Entrance } from "../src/api/entrance.ts";
 import { createHttpApp } from "../src/api/http.ts";
 import type { Operations } from "../src/api/operations.ts";
 import type { Database } from "../src/store/db.ts";
@@ -37,6 +38,7 @@ interface Execution {
 
 export interface ConductorDoor {
   readonly db: Database;
+  readonly entrance: Entrance;
   readonly operations: Operations;
   /** Stops its server. */
   readonly stop: () => Promise<void>;
@@ -96,6 +98,7 @@ export async function aConductorDoor(
   };
   return {
     db,
+    entrance,
     operations,
     stop: () => engine.stop(),
     call,

@@ -1,14 +1,15 @@
 /** Schedules on a test database whose clock a test moves, with workers that it plays. */
 import assert from "node:assert/strict";
 
-import { scheduleOperations } from "../src/api/create-schedule-operations.ts";
-import type { ScheduleOperations } from "../src/api/schedule-operations.ts";
+import { createEntrance } from "../src/api/entrance.ts";
+import type { Bound } from "../src/base/operation.ts";
 import { OwnedJobs } from "../src/dispatch/owned-jobs.ts";
+import type { ScheduleRequest } from "../src/domain/schedule-spec.ts";
+import { LOCAL_ADMINISTRATOR } from "../src/domain/scope.ts";
+import type { ScheduleParts } from "../src/operations/advance-schedules.ts";
 import type { JobOwners } from "../src/operations/job-owner.ts";
 import { scheduleOwner } from "../src/operations/schedule-owner.ts";
-import type { ScheduleParts } from "../src/operations/advance-schedules.ts";
-import type { ScheduleRequest } from "../src/domain/schedule-spec.ts";
-import { DEFAULT_SCOPE } from "../src/domain/scope.ts";
+import { SCHEDULE_OPERATIONS } from "../src/schedules/module.ts";
 import { backfillAllOnce, tickOnce } from "../src/services/ticker.ts";
 import type { Database } from "../src/store/db.ts";
 import { sql } from "../src/store/sql.ts";
@@ -17,7 +18,7 @@ import { aDispatch, type Dispatch, type JoinOptions } from "./a-dispatch.ts";
 import type { PlayedSession } from "./a-session.ts";
 
 export interface Scheduler {
-  readonly operations: ScheduleOperations;
+  readonly operations: Bound<typeof SCHEDULE_OPERATIONS>;
   readonly dispatch: Dispatch;
   readonly parts: ScheduleParts;
   /** Moves the clock to an instant, and lets the ticker make one pass there. */
@@ -54,13 +55,13 @@ export async function aScheduler(
   const { insert: insertJobs } = new OwnedJobs(lanes, placement);
   const parts: ScheduleParts = { owners, payloadBytesMax: 1_000, insertJobs };
   owners.schedule = scheduleOwner(parts);
-  const operations = scheduleOperations(DEFAULT_SCOPE, {
+  const needed = { db, reads: db, lanes, schedules: parts, announce };
+  const operations = await createEntrance({
     db,
-    reads: db,
-    lanes,
-    schedules: parts,
-    announce,
-  });
+    provided: [{ declarations: SCHEDULE_OPERATIONS, parts: needed }],
+    identify: () => LOCAL_ADMINISTRATOR,
+    audit: undefined,
+  }).enter({ namespace: undefined });
   const moveTo = (instant: string): Promise<void> =>
     clock.advance(Date.parse(instant) - clock.nowMs);
   const ended = new Set<string>();

@@ -3,26 +3,27 @@ import { randomUUID } from "node:crypto";
 import { pino } from "pino";
 
 import type { Operations } from "../src/api/operations.ts";
+import type { App } from "../src/app/start-app.ts";
 import type { WorkerConnection } from "../src/dispatch/worker-connection.ts";
 import type { WorkerWelcome } from "../src/dispatch/worker-door.ts";
 import type { JobDelivery, StopReason } from "../src/dispatch/worker-session.ts";
 import type { AttemptRef } from "../src/domain/job.ts";
-import type { TaskDefinition } from "../src/domain/views.ts";
 import { WORKER_LEASE_MS_MAX } from "../src/domain/limits.ts";
 import { LOCAL_ADMINISTRATOR } from "../src/domain/scope.ts";
-import { startEngine, type Engine, type EngineOptions } from "../src/engine.ts";
+import type { TaskDefinition } from "../src/domain/views.ts";
+import { startModules, type ModuleOptions } from "../src/main.ts";
 import type { Database } from "../src/store/db.ts";
 
 /** An engine, and its operations in the default namespace. */
-export type StartedEngine = Engine & { readonly operations: Operations };
+export type StartedEngine = App & { readonly operations: Operations };
 
 /** Starts an engine that is stopped after the suite. */
 export async function anEngine(
   db: Database,
   cleanup: { readonly after: (stop: () => Promise<void>) => void },
-  different: Partial<EngineOptions> = {},
+  different: Partial<ModuleOptions> = {},
 ): Promise<StartedEngine> {
-  const engine = await startEngine({
+  const engine = await startModules({
     db,
     reads: db,
     leases: db,
@@ -77,7 +78,7 @@ export interface PlayedWorkerOptions {
 
 /** Connects a worker. */
 export async function aPlayedWorker(
-  engine: Engine,
+  engine: App,
   options: PlayedWorkerOptions = {},
 ): Promise<PlayedWorker> {
   const jobs = new Inbox<JobDelivery>();

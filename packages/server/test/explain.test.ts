@@ -3,16 +3,16 @@ import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
 import type { Operations } from "../src/api/operations.ts";
+import type { App } from "../src/app/start-app.ts";
 import type { Explanation } from "../src/domain/explanation.ts";
 import { LOCAL_ADMINISTRATOR } from "../src/domain/scope.ts";
-import type { Engine } from "../src/engine.ts";
 import { anEngine, aPlayedWorker } from "./an-engine.ts";
 import { aDatabase } from "./database.ts";
 import { suiteCleanup } from "./suite.ts";
 
 describe("an explanation", () => {
   const cleanup = suiteCleanup();
-  let engine: Engine;
+  let engine: App;
   let operations: Operations;
   before(async () => {
     engine = await anEngine(await aDatabase(cleanup), cleanup);

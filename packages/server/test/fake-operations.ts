@@ -1,6 +1,5 @@
-import { RULES, type Entrance } from "../src/api/entrance.ts";
-import type { Operations } from "../src/api/operations.ts";
-import { PERMISSIONS } from "../src/domain/scope.ts";
+import type { Entrance } from "../src/api/entrance.ts";
+import { DECLARATIONS, type Operations } from "../src/api/operations.ts";
 import type { JobEventView, JobView } from "../src/domain/views.ts";
 
 export const JOB_ID = "0190a6b2-7c3e-7000-8000-000000000001";
@@ -46,17 +45,12 @@ export function fakeOperations(given: Partial<Operations> = {}): Operations {
   const refuse = (name: string) => (): never => {
     throw new Error(`the test did not expect a call of ${name}`);
   };
-  const refusing = Object.fromEntries(Object.keys(RULES).map((name) => [name, refuse(name)]));
+  const refusing = Object.fromEntries(
+    Object.keys(DECLARATIONS).map((name) => [name, refuse(name)]),
+  );
   return {
     ...(refusing as Record<keyof Operations, () => never>),
-    // Asked whenever a request is wrong: a caller without permission is told that first.
-    whoAmI: async () => ({
-      name: "test",
-      roles: ["admin"],
-      namespaces: undefined,
-      tasks: undefined,
-      permissions: PERMISSIONS,
-    }),
+    refusalOf: () => undefined,
     ...given,
   };
 }

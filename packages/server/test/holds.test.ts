@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
 import type { Operations } from "../src/api/operations.ts";
+import type { App } from "../src/app/start-app.ts";
 import { LOCAL_ADMINISTRATOR } from "../src/domain/scope.ts";
-import type { Engine } from "../src/engine.ts";
 import { anEngine, aPlayedWorker } from "./an-engine.ts";
 import { aDatabase } from "./database.ts";
 import { suiteCleanup } from "./suite.ts";
@@ -11,8 +11,8 @@ import { until } from "./until.ts";
 
 describe("a job that does not run", () => {
   const cleanup = suiteCleanup();
-  let engine: Engine;
-  let other: Engine;
+  let engine: App;
+  let other: App;
   let operations: Operations;
   before(async () => {
     const db = await aDatabase(cleanup);

@@ -47,18 +47,18 @@ import {
 } from "@baton/sdk/contract";
 import type { FastifyInstance } from "fastify";
 
-import { RULES, type Rule } from "../src/api/entrance.ts";
-import { readSecretKeys } from "../src/domain/sealed-secret.ts";
-import type { SecretKeys } from "../src/operations/secrets.ts";
 import { workerStream } from "../src/api/grpc/worker-stream.ts";
 import { createHttpApp } from "../src/api/http.ts";
+import { DECLARATIONS, type OperationName } from "../src/api/operations.ts";
+import type { App } from "../src/app/start-app.ts";
 import { BUILT_IN_ROLES } from "../src/domain/access.ts";
 import { PERMISSIONS, type Permission } from "../src/domain/scope.ts";
-import type { Engine } from "../src/engine.ts";
+import { readSecretKeys } from "../src/domain/sealed-secret.ts";
 import { MasterServiceService } from "../src/gen/conductor/master.ts";
+import type { SecretKeys } from "../src/operations/secrets.ts";
+import { writeFlowsOnce } from "../src/services/flow-writer.ts";
 import { anEngine, type StartedEngine } from "./an-engine.ts";
 import { aDatabase } from "./database.ts";
-import { writeFlowsOnce } from "../src/services/flow-writer.ts";
 import { openEventStream } from "./event-stream.ts";
 import { startGrpc, type GrpcBench, type UnaryDefinition } from "./grpc.ts";
 import { suiteCleanup } from "./suite.ts";
@@ -301,7 +301,9 @@ const approvals = (method: "GET" | "POST"): Call => ({
 });
 
 /** An operation without a case does not compile, and fails below. */
-const CASES: { readonly [Name in keyof typeof RULES]: Case } = {
+type Rule = (typeof DECLARATIONS)[OperationName];
+
+const CASES: { readonly [Name in OperationName]: Case } = {
   submit: {
     shows: [
       // With keys that their job has: theirs is a duplicate, another one is not.
@@ -1008,7 +1010,7 @@ const SECRET_KEYS: SecretKeys = async () => readSecretKeys("ab".repeat(32)) ?? [
 
 describe("another namespace with the same names", () => {
   const cleanup = suiteCleanup();
-  let engine: Engine;
+  let engine: App;
   /** For the calls that only read. */
   let unchanged: Awaited<ReturnType<typeof twoNamespaces>>;
   before(async () => {
@@ -1089,7 +1091,7 @@ describe("another namespace with the same names", () => {
 
     const untried = [...routes, ...methods].filter((way) => !tried.has(way));
     assert.deepEqual(untried, ["GET /health"]);
-    assert.deepEqual(Object.keys(CASES).toSorted(), Object.keys(RULES).toSorted());
+    assert.deepEqual(Object.keys(CASES).toSorted(), Object.keys(DECLARATIONS).toSorted());
     assert.deepEqual(
       Object.entries(CASES).filter(([, one]) => Object.keys(one).length === 0),
       [],
@@ -1097,7 +1099,7 @@ describe("another namespace with the same names", () => {
   });
 });
 
-/** Every way to every operation, tried with every role: what the table of rules says is what callers meet. */
+/** Every way to every operation, tried with every role: what the declarations say is what callers meet. */
 describe("a server that asks who calls", () => {
   const cleanup = suiteCleanup();
   let engine: StartedEngine;
@@ -1123,7 +1125,7 @@ describe("a server that asks who calls", () => {
   ) => {
     const answers: [way: string, answer: string, rule: Rule, call: Call][] = [];
     for (const [name, { shows = [], changes = [], same = [] }] of Object.entries(CASES)) {
-      const rule: Rule = RULES[name as keyof typeof RULES];
+      const rule: Rule = DECLARATIONS[name as OperationName];
       // Workers wait for a job, and the case of a pause has stopped the queue.
       if (name === "workerConnect") await theirs.operations.queueResume("q");
       for (const call of isTried(rule) ? [...shows, ...changes, ...same] : []) {
@@ -1143,7 +1145,7 @@ describe("a server that asks who calls", () => {
       const answers = await answersTo(key, t);
 
       const wrong = answers.filter(([, answer, { permission }, { alsoNeeds = [] }]) => {
-        const needed = permission === undefined ? alsoNeeds : [permission, ...alsoNeeds];
+        const needed = permission === "none" ? alsoNeeds : [permission, ...alsoNeeds];
         const isAllowed = needed.every((one) => permissions.includes(one));
         return answer !== (isAllowed ? "let in" : "permission_denied");
       });
@@ -1182,7 +1184,11 @@ describe("a server that asks who calls", () => {
   it("answers for the namespaces of others as if they did not exist", async (t) => {
     const key = await aKey(PERMISSIONS, ["elsewhere"]);
 
-    const answers = await answersTo(key, t, (rule) => rule.whenAbsent !== "allow");
+    const answers = await answersTo(
+      key,
+      t,
+      (rule) => rule.namespace !== "none" && !rule.needsAllNamespaces,
+    );
 
     const wrong = answers.filter(([, answer]) => answer !== "namespace_not_found");
     assert.deepEqual(
@@ -1201,7 +1207,7 @@ function refusalIn(text: string): string {
 
 /** Serves an engine over HTTP and gRPC until the end of the suite. */
 async function openDoors(
-  { entrance }: Engine,
+  { entrance }: App,
   cleanup: ReturnType<typeof suiteCleanup>,
 ): Promise<void> {
   const logger = { error: console.error, warn: console.warn };

@@ -2,16 +2,16 @@ import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
 import type { Operations } from "../src/api/operations.ts";
-import type { JobFilter } from "../src/domain/views.ts";
+import type { App } from "../src/app/start-app.ts";
 import { LOCAL_ADMINISTRATOR } from "../src/domain/scope.ts";
-import type { Engine } from "../src/engine.ts";
+import type { JobFilter } from "../src/domain/views.ts";
 import { anEngine, aPlayedWorker } from "./an-engine.ts";
 import { aDatabase } from "./database.ts";
 import { suiteCleanup } from "./suite.ts";
 
 describe("jobs of many kinds", () => {
   const cleanup = suiteCleanup();
-  let engine: Engine;
+  let engine: App;
   let operations: Operations;
   let deadIds: readonly string[];
   before(async () => {

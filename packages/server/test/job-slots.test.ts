@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
 import type { Operations } from "../src/api/operations.ts";
+import type { App } from "../src/app/start-app.ts";
 import type { JobSpec } from "../src/domain/job-spec.ts";
 import { LOCAL_ADMINISTRATOR } from "../src/domain/scope.ts";
-import type { Engine } from "../src/engine.ts";
 import { anEngine, aPlayedWorker, refOf, type PlayedWorker } from "./an-engine.ts";
 import { aDatabase } from "./database.ts";
 import { suiteCleanup } from "./suite.ts";
@@ -13,7 +13,7 @@ import { until } from "./until.ts";
 
 describe("a job that takes several slots", () => {
   const cleanup = suiteCleanup();
-  let engine: Engine;
+  let engine: App;
   let operations: Operations;
   let namespace = "";
   let number = 0;

@@ -3,11 +3,11 @@ import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
 import type { Operations } from "../src/api/operations.ts";
+import type { App } from "../src/app/start-app.ts";
 import { PAUSABLE_KINDS, type Pausable } from "../src/domain/pause.ts";
 import { LOCAL_ADMINISTRATOR } from "../src/domain/scope.ts";
-import type { Engine } from "../src/engine.ts";
-import { sql } from "../src/store/sql.ts";
 import type { Database } from "../src/store/db.ts";
+import { sql } from "../src/store/sql.ts";
 import { anEngine, aPlayedWorker, refOf } from "./an-engine.ts";
 import { aDatabase } from "./database.ts";
 import { suiteCleanup } from "./suite.ts";
@@ -16,8 +16,8 @@ import { until } from "./until.ts";
 describe("a pause", () => {
   const cleanup = suiteCleanup();
   let db: Database;
-  let engine: Engine;
-  let other: Engine;
+  let engine: App;
+  let other: App;
   let operations: Operations;
   let number = 0;
   before(async () => {

@@ -2,18 +2,18 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
+import { CONDUCTOR_TRANSLATIONS } from "../src/domain/conductor/dialect.ts";
 import { newJobId } from "../src/domain/job-id.ts";
 import { DEFAULT_NAMESPACE } from "../src/domain/scope.ts";
-import type { RunParts } from "../src/operations/run-parts.ts";
 import { NO_EFFECTS } from "../src/operations/effects.ts";
 import { endDeadlocks } from "../src/operations/end-deadlocks.ts";
 import { keepProgram } from "../src/operations/keep-program.ts";
-import { dialectOf } from "../src/domain/conductor/dialect.ts";
-import { ValueCache } from "../src/operations/read-values.ts";
 import { Programs } from "../src/operations/programs.ts";
+import { ValueCache } from "../src/operations/read-values.ts";
+import type { RunParts } from "../src/operations/run-parts.ts";
 import type { Database, Db } from "../src/store/db.ts";
-import { runInsert, runLock, type NewRun } from "../src/store/run.ts";
 import { runHolders, runLimited, runLimitUse, runsHoldingUp } from "../src/store/run-limit.ts";
+import { runInsert, runLock, type NewRun } from "../src/store/run.ts";
 import { aroundQueries } from "./around-queries.ts";
 import { aDatabase } from "./database.ts";
 import { pagesOf, plansOf } from "./plans.ts";
@@ -27,7 +27,7 @@ const NO_PARTS: RunParts = {
   owners: {},
   programs: new Programs(),
   values: new ValueCache(),
-  dialectOf,
+  ...CONDUCTOR_TRANSLATIONS,
   checkInputs: () => Promise.resolve([]),
   payloadBytesMax: 0,
   approvalUrl: () => "",

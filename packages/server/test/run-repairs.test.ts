@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
 import { clockSkip } from "../src/store/clock.ts";
-import { pruneOnce } from "../src/services/pruner.ts";
 import { sql } from "../src/store/sql.ts";
+import { pruneRuns } from "../src/workflows/module.ts";
 import { job, RunBench } from "./a-run-bench.ts";
 import { until } from "./until.ts";
 
@@ -158,7 +158,7 @@ describe("a run that is repaired", () => {
     const runId = await bench.start({ steps });
     await until(async () => (await bench.operations.runGet(runId)).steps[1]?.state === "running");
     await clockSkip(bench.database, 33 * 86_400_000);
-    assert.notDeepEqual(await pruneOnce(bench.database, { finishedDays: 7, deadDays: 30 }), []);
+    assert.notDeepEqual(await pruneRuns(bench.database, { finishedDays: 7, deadDays: 30 }), []);
     await bench.operations.runCancel(runId, undefined);
     assert.deepEqual(
       [(await bench.over(runId)).state, bench.ran],

@@ -5,8 +5,8 @@ import type { FastifyInstance } from "fastify";
 import { type Client, Metadata } from "@grpc/grpc-js";
 
 import type { Operations } from "../src/api/operations.ts";
+import type { App } from "../src/app/start-app.ts";
 import { LOCAL_ADMINISTRATOR } from "../src/domain/scope.ts";
-import type { Engine } from "../src/engine.ts";
 import { present } from "./a-job.ts";
 import { aPlayedWorker, refOf } from "./an-engine.ts";
 import type { UnaryDefinition } from "./grpc.ts";
@@ -34,7 +34,7 @@ export const SECRET = "nobody else may read this";
 export const KEYS = { idempotencyKey: "same-key", uniqueKey: "same-key" };
 
 export async function twoNamespaces(
-  engine: Engine,
+  engine: App,
 ): Promise<{ readonly mine: Tenant; readonly theirs: BusyTenant }> {
   const suffix = randomBytes(4).toString("hex");
   const enter = async (namespace: string): Promise<Tenant> => ({
@@ -48,7 +48,7 @@ export async function twoNamespaces(
   };
 }
 
-async function aBusyTenant(engine: Engine, namespace: string): Promise<BusyTenant> {
+async function aBusyTenant(engine: App, namespace: string): Promise<BusyTenant> {
   const worker = await aPlayedWorker(engine, {
     namespace,
     tasks: [{ name: "t", description: SECRET }],

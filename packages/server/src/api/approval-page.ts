@@ -2,10 +2,10 @@
 import type { FastifyReply } from "fastify";
 import { Type } from "@fastify/type-provider-typebox";
 
-import { AppError } from "../errors.ts";
 import { LOCAL_ADMINISTRATOR, type Caller } from "../domain/scope.ts";
+import { AppError } from "../errors.ts";
+import type { ApprovalView } from "../workflows/operations/approvals.ts";
 import type { Entrance } from "./entrance.ts";
-import type { ApprovalView } from "./approval-operations.ts";
 import type { HttpApp } from "./rest/app.ts";
 
 /** May do nothing but what the link allows. */

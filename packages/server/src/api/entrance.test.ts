@@ -3,14 +3,10 @@ import { before, describe, it } from "node:test";
 
 import { anEngine, aPlayedWorker, type StartedEngine } from "../../test/an-engine.ts";
 import { aDatabase } from "../../test/database.ts";
-import { fakeOperations } from "../../test/fake-operations.ts";
 import { suiteCleanup } from "../../test/suite.ts";
 import { NAMESPACES_MAX } from "../domain/limits.ts";
-import type { Scope } from "../domain/scope.ts";
 import type { Database } from "../store/db.ts";
 import { sql } from "../store/sql.ts";
-import { createEntrance } from "./entrance.ts";
-import type { Operations } from "./operations.ts";
 
 describe("the entrance", () => {
   const cleanup = suiteCleanup();
@@ -98,9 +94,9 @@ describe("the entrance", () => {
   });
 
   it("takes jobs that servers run themselves only from callers who may steer runs", async () => {
-    const operationsIn = (_scope: Scope): Operations =>
-      fakeOperations({ submit: async () => [], scheduleApply: async () => [] });
-    const entrance = createEntrance({ db, operationsIn });
+    const { entrance, operations } = engine;
+    for (const name of ["conductor-event", "script", "mail"]) await operations.taskPut({ name });
+    const rule = { cron: "0 0 1 1 *" };
     const submitter = ["jobs:submit", "schedules:change", "runs:start"] as const;
     const operator = [...submitter, "runs:change"] as const;
     const event = { task: "conductor-event", input: "{}" };
@@ -114,34 +110,31 @@ describe("the entrance", () => {
 
     const apply = { source: "s", version: "1", isPruning: false };
     for (const job of [event, script]) {
-      const schedules = [{ name: "s", rule: {}, job }];
+      const schedules = [{ name: "s", rule, job }];
       for (const call of [
         () => refused.submit([{ task: "mail", input: "{}" }, job]),
         () => refused.scheduleApply({ ...apply, schedules }),
-        () => refused.schedulePut({ name: "s", rule: {}, job }),
+        () => refused.schedulePut({ name: "s", rule, job }),
       ]) {
         await assert.rejects(call, {
           code: "permission_denied",
           details: { permission: "runs:change" },
         });
       }
-      assert.deepEqual(await allowed.submit([job]), []);
-      assert.deepEqual(await allowed.scheduleApply({ ...apply, schedules }), []);
+      assert.equal((await allowed.submit([job])).length, 1);
+      assert.equal((await allowed.scheduleApply({ ...apply, schedules })).length, 1);
     }
     await assert.rejects(ofTask.submit([event]), { code: "permission_denied" });
-    assert.deepEqual(await refused.submit([{ task: "mail", input: "{}" }]), []);
+    assert.equal((await refused.submit([{ task: "mail", input: "{}" }])).length, 1);
   });
 
   it("refuses what the caller has no permission for, in every namespace", async () => {
-    const operationsIn = (_scope: Scope): Operations =>
-      fakeOperations({ queueList: async () => [], isReady: async () => true });
     const caller = { name: "reader", permissions: new Set(["queues:read"] as const) };
-    const entrance = createEntrance({ db, operationsIn, identify: () => caller });
 
-    const operations = await entrance.enter({ namespace: "default" });
-    const elsewhere = await entrance.enter({ namespace: "not-there" });
+    const operations = await engine.entrance.enterAs(caller);
+    const elsewhere = await engine.entrance.enterAs(caller, "not-there");
 
-    assert.deepEqual(await operations.queueList(), []);
+    assert.ok(Array.isArray(await operations.queueList()));
     assert.equal(await operations.isReady(), true);
     for (const refused of [operations, elsewhere]) {
       await assert.rejects(async () => refused.taskPut({ name: "t" }), {

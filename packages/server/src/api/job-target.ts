@@ -1,5 +1,5 @@
 import type { JobSpec } from "../domain/job-spec.ts";
-import type { JobTarget } from "../domain/schedule-spec.ts";
+import type { JobTarget } from "../domain/job-target.ts";
 import { AppError } from "../errors.ts";
 
 /**

@@ -1,8 +1,14 @@
-/** What operations and doors share. */
+/** Paging, and the checks of arguments that operations and APIs share. */
 import type { SpecProblem } from "../domain/check-spec.ts";
 import { decodeCursor, encodeCursor } from "../domain/cursor.ts";
 import type { Page } from "../domain/views.ts";
 import { AppError } from "../errors.ts";
+
+/** Which page of a list a caller wants. */
+export interface PageOptions {
+  readonly limit?: number | undefined;
+  readonly cursor?: string | undefined;
+}
 
 /** A page of items, of which one more than `limit` was read. */
 export function page<Item>(
@@ -36,6 +42,12 @@ export function checkLimit(limit: number, most: number): void {
     `limit must be a whole number from 1 to ${most}, got ${limit}.`,
     { field: "limit" },
   );
+}
+
+/** @throws AppError invalid_argument */
+export function checkCount(field: string, value: number | undefined, most: number): void {
+  if (value === undefined || (Number.isInteger(value) && value >= 1 && value <= most)) return;
+  refuse({ field, message: `${field} must be a whole number from 1 to ${most}, got ${value}` });
 }
 
 /** @throws AppError invalid_argument, if there is a problem */

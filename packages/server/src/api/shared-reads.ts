@@ -22,14 +22,17 @@ interface Kept<Answer> {
 export class SharedReads<Answer> {
   readonly #kept = new Map<string, Kept<Answer>>();
 
-  /** @param shared absent: the answer is read for this caller alone */
+  /**
+   * @param effective all that decides the answer but is not in the caller's words: its namespace, and the filter after its restrictions
+   * @param shared absent: the answer is read for this caller alone
+   */
   read(
-    namespaceId: number,
+    effective: unknown,
     shared: SharedRead | undefined,
     read: () => Promise<Answer>,
   ): Promise<Answer> {
     if (shared === undefined) return read();
-    const key = `${namespaceId} ${shared.asked}`;
+    const key = JSON.stringify([effective, shared.asked]);
     const kept = this.#kept.get(key);
     if (kept !== undefined && performance.now() - kept.askedAtMs <= shared.ageMsMax) {
       return kept.answer;

@@ -1,15 +1,14 @@
 /** Inserts the jobs that the engine starts by itself: ticks of schedules. Their specs were checked when their owner was made. */
-import { isWithoutDefinition } from "../domain/conductor/task-definition.ts";
 import type { PermitsOfJob } from "../domain/job-limit.ts";
-import { queueOf } from "../domain/new-job.ts";
+import { isWithoutDefinition, queueOf } from "../domain/new-job.ts";
 import { wantsText } from "../domain/wants.ts";
 import type { Effects } from "../operations/effects.ts";
-import type { OwnedJob } from "../operations/advance-schedules.ts";
+import type { OwnedJob } from "../operations/job-owner.ts";
 import type { Transaction } from "../store/transaction.ts";
-import { admitted, type CheckedJob } from "./submit-check.ts";
 import type { Lane } from "./lane.ts";
 import type { Lanes } from "./lanes.ts";
 import type { Placement } from "./place.ts";
+import { admitted, type CheckedJob } from "./submit-check.ts";
 
 /** Its lane is decided once: the task's definition may change while its lane is made. */
 interface PlacedJob extends OwnedJob {

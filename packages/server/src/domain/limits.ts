@@ -382,3 +382,6 @@ export const TOMBSTONE_KEPT_MS = 7 * 24 * 3_600_000;
 export const INPUT_CHECK_MS_MAX = 200;
 /** Compiling the schemas and checking the inputs of one call. */
 export const INPUT_CHECKS_MS_MAX = 2 * SECOND_MS;
+
+/** Counts for display end here: exact below, "at least" from here on. */
+export const COUNT_MAX = 10_000;

@@ -137,3 +137,8 @@ export function fingerprintOf(spec: JobSpec): string {
     .sort(([a], [b]) => (a < b ? -1 : 1));
   return createHash("sha256").update(JSON.stringify(sorted)).digest("base64url");
 }
+
+/** Whether a task has only the options that a compatibility API gives to one that nobody has defined. */
+export function isWithoutDefinition({ origin, retry }: TaskDefinition): boolean {
+  return origin === undefined && retry?.isTimeoutFatal === true;
+}

@@ -1,32 +1,12 @@
 /** What a schedule consists of, and the check of one that comes from outside. */
 import { checkName, checkRunOptions, checkSpec, type SpecProblem } from "./check-spec.ts";
 import { checkTemplate } from "./expression/template-input.ts";
-import type { JobSpec } from "./job-spec.ts";
+import type { JobTarget, RunOptions } from "./job-target.ts";
 import { DESCRIPTION_CHARACTERS_MAX } from "./limits.ts";
 import { checkPolicy, checkRule } from "./schedule/check-rule.ts";
 import type { SchedulePolicy } from "./schedule/decide-ticks.ts";
 import type { Calendar, ScheduleRule } from "./schedule/rule.ts";
 import { TICK_PROPERTIES } from "./schedule/tick-context.ts";
-
-/** The job that each tick starts. Its input may refer to the tick: see tick-context.ts. */
-export type JobTarget = Omit<
-  JobSpec,
-  "inputContentType" | "delayMs" | "runAt" | "idempotencyKey" | "uniqueKey" | "onConflict"
->;
-
-const WORKFLOW_PREFIX = "workflow:";
-
-/** The workflow of which each tick starts a run: a schedule names it as the task `workflow:<name>`. */
-export function workflowOf({ task }: Pick<JobTarget, "task">): string | undefined {
-  return task.startsWith(WORKFLOW_PREFIX) ? task.slice(WORKFLOW_PREFIX.length) : undefined;
-}
-
-/** What the runs of a workflow get besides their input. */
-export interface RunOptions {
-  /** Default: the latest when the tick fires. */
-  readonly version?: number | undefined;
-  readonly correlationId?: string | undefined;
-}
 
 export interface ScheduleTarget {
   readonly job: JobTarget;

@@ -68,3 +68,7 @@ export interface Scope {
 }
 
 export const DEFAULT_SCOPE: Scope = { ...DEFAULT_NAMESPACE, caller: LOCAL_ADMINISTRATOR };
+
+export function isPermitted({ permissions }: Caller, permission: Permission): boolean {
+  return permissions === "all" || permissions.has(permission);
+}

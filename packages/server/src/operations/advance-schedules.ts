@@ -6,11 +6,9 @@
  * Three round trips for up to 1,000 schedules: `begin` and the lock, all writes, `commit`.
  */
 import { readJson } from "../domain/exact-json.ts";
-import type { Owner } from "../domain/job.ts";
-import { newJobId } from "../domain/job-id.ts";
-import type { JobSpec } from "../domain/job-spec.ts";
 import { templateInput } from "../domain/expression/template-input.ts";
-import { workflowOf, type RunOptions } from "../domain/schedule-spec.ts";
+import { newJobId } from "../domain/job-id.ts";
+import { workflowOf } from "../domain/job-target.ts";
 import {
   advanceSchedule,
   settleTicks,
@@ -32,31 +30,12 @@ import { timerInsert } from "../store/timer.ts";
 import type { Transaction } from "../store/transaction.ts";
 import { cancelJobsIn } from "./change-jobs.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
-import type { JobOwners } from "./job-owner.ts";
-
-/** A job that the engine starts by itself, on behalf of its owner. */
-export interface OwnedJob {
-  readonly id: string;
-  readonly namespaceId: number;
-  /** Absent: nothing reacts to its end. */
-  readonly owner: Owner | undefined;
-  readonly spec: JobSpec;
-  /** Stands in for the definition of a task that has none. */
-  readonly taskDefaults?: Pick<JobSpec, "maxAttempts"> | undefined;
-  /** Where the task is a workflow. */
-  readonly run?: RunOptions | undefined;
-}
+import type { JobOwners, OwnedJob, OwnedWork } from "./job-owner.ts";
 
 /** What firing needs from the rest of the engine. */
-export interface ScheduleParts {
+export interface ScheduleParts extends OwnedWork {
   readonly owners: JobOwners;
   readonly payloadBytesMax: number;
-  /** Inserts jobs in a transaction. They reach their workers with its commit. */
-  readonly insertJobs: (tx: Transaction, jobs: readonly OwnedJob[]) => Promise<Effects>;
-  /** By id, why `insertJobs` would refuse some of these jobs. Absent: it refuses none. */
-  readonly refusals?:
-    | ((tx: Transaction, jobs: readonly OwnedJob[]) => Promise<ReadonlyMap<string, string>>)
-    | undefined;
 }
 
 /** A locked schedule with what follows from its rule. */

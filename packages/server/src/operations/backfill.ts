@@ -5,8 +5,9 @@ import { RulesInForce } from "../domain/schedule/rules-in-force.ts";
 import type { Db, Database } from "../store/db.ts";
 import * as store from "../store/schedule.ts";
 import { tickInsert, type NewTick } from "../store/tick.ts";
-import { firedRow, makeJob, type OwnedJob, type ScheduleParts } from "./advance-schedules.ts";
+import { firedRow, makeJob, type ScheduleParts } from "./advance-schedules.ts";
 import { NO_EFFECTS, type Effects } from "./effects.ts";
+import type { OwnedJob } from "./job-owner.ts";
 
 /** One part of the oldest backfill that no other server works on. @returns how many ticks that were; 0 also at its end */
 export function backfillOnce(

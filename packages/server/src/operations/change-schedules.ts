@@ -2,15 +2,15 @@
 import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 
+import type { SpecProblem } from "../domain/check-spec.ts";
 import { compareVersions } from "../domain/compare-versions.ts";
 import { newJobId } from "../domain/job-id.ts";
 import { BACKFILL_TICKS_MAX, BACKFILL_UNCONFIRMED_TICKS_MAX } from "../domain/limits.ts";
+import { checkSchedule, type ScheduleRequest, type ScheduleSpec } from "../domain/schedule-spec.ts";
 import { advanceSchedule, runTickNow } from "../domain/schedule/advance-schedule.ts";
 import { compileRule } from "../domain/schedule/compile-rule.ts";
 import type { Calendar } from "../domain/schedule/rule.ts";
-import { checkSchedule, type ScheduleRequest, type ScheduleSpec } from "../domain/schedule-spec.ts";
 import type { AppliedSchedule, ApplyResult } from "../domain/schedule/schedule-view.ts";
-import type { SpecProblem } from "../domain/check-spec.ts";
 import { AppError } from "../errors.ts";
 import type { Database, Db } from "../store/db.ts";
 import { namespaceLock } from "../store/namespace.ts";
@@ -37,19 +37,30 @@ export interface ChangedSchedule {
   readonly effects: Effects;
 }
 
-/** Creates a schedule, or gives it a new rule, policy and target. @throws AppError invalid_argument */
+/**
+ * Creates a schedule, or gives it a new rule, policy and target.
+ *
+ * @param options keepsInput: the stored input stays, unless the task changes
+ * @throws AppError invalid_argument
+ */
 export function putSchedule(
   database: Database,
   parts: ScheduleParts,
   namespaceId: number,
   request: ScheduleRequest,
+  { keepsInput = false }: { readonly keepsInput?: boolean } = {},
 ): Promise<ChangedSchedule & { readonly isNew: boolean }> {
   return database.transaction(async (tx) => {
     const checked = await checkIn(tx, namespaceId, request);
     const made = await insert(tx, parts, namespaceId, checked);
-    const changed =
-      made ??
-      (await replace(tx, parts, await requireLocked(tx, namespaceId, request.name), checked));
+    const replaceStored = async (): Promise<ChangedSchedule> => {
+      const stored = await requireLocked(tx, namespaceId, request.name);
+      const { task, input } = stored.row.target.job;
+      if (!keepsInput || task !== request.job.task) return replace(tx, parts, stored, checked);
+      const kept = await checkIn(tx, namespaceId, { ...request, job: { ...request.job, input } });
+      return replace(tx, parts, stored, kept);
+    };
+    const changed = made ?? (await replaceStored());
     await keepCalendars(tx, namespaceId, request, checked);
     return { ...changed, isNew: made !== undefined };
   });

@@ -1,8 +1,8 @@
 /** The child runs that a decision starts or continues, and the run that follows a failed one. */
 import { isJsonObject, readJson } from "../domain/exact-json.ts";
 import { templateInput } from "../domain/expression/template-input.ts";
-import type { JobError } from "../domain/job.ts";
 import { newJobId } from "../domain/job-id.ts";
+import type { JobError } from "../domain/job.ts";
 import { RUN_DEPTH_MAX, RUN_DESCENDANTS_MAX } from "../domain/limits.ts";
 import type { Happening, RunEnd, StartedRun } from "../domain/workflow/decision.ts";
 import type { Ended } from "../domain/workflow/dialect.ts";
@@ -10,12 +10,12 @@ import type { Program } from "../domain/workflow/program.ts";
 import { limitOfRun } from "../domain/workflow/run-limit.ts";
 import { initialState, writeState } from "../domain/workflow/run-state.ts";
 import { AppError } from "../errors.ts";
-import * as store from "../store/run.ts";
 import { runAdopt, runChildrenOfSteps, runDescendantCount, runRequeue } from "../store/run-tree.ts";
+import * as store from "../store/run.ts";
 import { resumeTimer, type NewTimer } from "../store/timer.ts";
 import type { Transaction } from "../store/transaction.ts";
 import { programFind, workflowProgram, type WorkflowProgram } from "../store/workflow.ts";
-import { keepGiven } from "./keep-program.ts";
+import { invalidWorkflow, keepProgram } from "./keep-program.ts";
 import type { RunParts } from "./run-parts.ts";
 
 /** What one run's decisions do to the runs below it. */
@@ -289,7 +289,7 @@ async function programFor(
   const key = JSON.stringify([row.namespace_id, workflow]);
   const known = programs.get(key);
   if (known !== undefined) return known;
-  const stored = await findProgram(tx, row.namespace_id, workflow);
+  const stored = await findProgram(tx, parts, row.namespace_id, workflow);
   if ("error" in stored) {
     programs.set(key, stored);
     return stored;
@@ -302,12 +302,16 @@ async function programFor(
 
 async function findProgram(
   tx: Transaction,
+  { translateChild }: RunParts,
   namespaceId: number,
   workflow: StartedRun["workflow"],
 ): Promise<Omit<FoundProgram, "program"> | Problem> {
   if ("conductor" in workflow) {
     try {
-      return await keepGiven(tx, workflow.conductor);
+      const child = translateChild(workflow.conductor);
+      if (child.kind === "problems") throw invalidWorkflow(child.problems);
+      const name = child.isBranch ? "" : child.definition.name;
+      return { program_id: await keepProgram(tx, child.definition), name, version: undefined };
     } catch (error) {
       if (!(error instanceof AppError) || error.code !== "invalid_workflow") throw error;
       return { error: { code: error.code, message: error.message } };

@@ -5,10 +5,35 @@
  * Locks are taken in one order everywhere: worker, owner (ascending by id), job, everything else. So what ends jobs in a
  * transaction calls {@link lockOwners} before it locks any of them.
  */
+import type { JobSpec } from "../domain/job-spec.ts";
+import type { RunOptions } from "../domain/job-target.ts";
 import type { AttemptRef, FinalState, JobError, Owner } from "../domain/job.ts";
-import { isDatabaseTrouble } from "../store/db.ts";
+import { isDatabaseTrouble, type Database } from "../store/db.ts";
 import type { Transaction } from "../store/transaction.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
+
+/** A job that the engine starts by itself, on behalf of its owner. */
+export interface OwnedJob {
+  readonly id: string;
+  readonly namespaceId: number;
+  /** Absent: nothing reacts to its end. */
+  readonly owner: Owner | undefined;
+  readonly spec: JobSpec;
+  /** Stands in for the definition of a task that has none. */
+  readonly taskDefaults?: Pick<JobSpec, "maxAttempts"> | undefined;
+  /** Where the task is a workflow. */
+  readonly run?: RunOptions | undefined;
+}
+
+/** How an owner starts its jobs. */
+export interface OwnedWork {
+  /** Inserts jobs in a transaction. They reach their workers with its commit. */
+  readonly insertJobs: (tx: Transaction, jobs: readonly OwnedJob[]) => Promise<Effects>;
+  /** By id, why `insertJobs` would refuse some of these jobs. Absent: it refuses none. */
+  readonly refusals?:
+    | ((tx: Transaction, jobs: readonly OwnedJob[]) => Promise<ReadonlyMap<string, string>>)
+    | undefined;
+}
 
 /** The end of a job that has an owner. */
 export interface EndedJob extends AttemptRef {
@@ -45,6 +70,8 @@ export interface JobOwner {
    * for a reason of its own: then nothing is written, and the end of the jobs is tried again and again.
    */
   fail(tx: Transaction, ended: readonly EndedJob[], failure: JobError): Promise<Effects>;
+  /** Repeats the work of a dead job, in a transaction of its own. Absent: the job goes back to its queue. */
+  readonly redrive?: (db: Database, namespaceId: number, owner: Owner) => Promise<Effects>;
 }
 
 /** By the kind of owner. */

@@ -1,7 +1,5 @@
 /** Programs of definitions: compiled once, and never changed. */
 import type { SpecProblem } from "../domain/check-spec.ts";
-import { isBranch } from "../domain/conductor/forked-tasks.ts";
-import { translateGiven } from "../domain/conductor/given-workflow.ts";
 import { compileWorkflow, hashOf } from "../domain/workflow/compile-workflow.ts";
 import type { WorkflowDefinition } from "../domain/workflow/definition.ts";
 import type { Program } from "../domain/workflow/program.ts";
@@ -19,20 +17,6 @@ export async function keepProgram(db: Db, definition: WorkflowDefinition): Promi
   const id = ids.get(hash);
   if (id === undefined) throw new Error(`program ${hash} is not there`);
   return id;
-}
-
-/** The same for a workflow of Conductor that came as data. @throws AppError invalid_workflow */
-export async function keepGiven(
-  db: Db,
-  given: unknown,
-): Promise<{ readonly program_id: number; readonly name: string; readonly version: undefined }> {
-  const translated = translateGiven(given);
-  if (translated.kind === "problems") throw invalidWorkflow(translated.problems);
-  const { definition } = translated;
-  const programId = await keepProgram(db, definition);
-  // A branch is part of the run that forks, as the steps of an `each` are.
-  const name = isBranch(given) ? "" : definition.name;
-  return { program_id: programId, name, version: undefined };
 }
 
 export function invalidWorkflow(problems: readonly SpecProblem[]): AppError {

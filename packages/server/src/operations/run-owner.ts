@@ -1,7 +1,10 @@
 /** What a run does when jobs of its steps end: the next steps start in the same transaction. */
+import assert from "node:assert/strict";
+
 import { runHold, runLock, type RunRow } from "../store/run.ts";
 import type { Transaction } from "../store/transaction.ts";
 import { advanceRuns, failRuns } from "./advance-runs.ts";
+import { repairRun } from "./change-runs.ts";
 import type { Effects } from "./effects.ts";
 import type { EndedJob, JobOwner } from "./job-owner.ts";
 import type { RunParts } from "./run-parts.ts";
@@ -31,6 +34,12 @@ export function runOwner(parts: RunParts): JobOwner {
     fail: async (tx, ended, failure) => {
       const rows = await runLock(tx, [...new Set(ended.map(({ owner }) => owner.id))]);
       return failRuns(tx, parts, rows, failure, () => ended.flatMap(toHappening));
+    },
+    // Its step starts a new job.
+    redrive: (db, namespaceId, owner) => {
+      assert(owner.kind === "run");
+      const { id, step, branch } = owner;
+      return repairRun(db, parts, namespaceId, id, () => ({ kind: "redriven", step, branch }));
     },
   };
 }

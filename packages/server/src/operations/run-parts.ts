@@ -1,23 +1,20 @@
 /** What the transactions about runs share. */
 import type { Approval } from "../domain/workflow/approval-link.ts";
-import type { Dialect } from "../domain/workflow/dialect.ts";
-import type { Program } from "../domain/workflow/program.ts";
+import type { Translations } from "../domain/workflow/dialect.ts";
 import type { Inherited, RunDelay } from "../domain/workflow/run-state.ts";
 import type { AppError } from "../errors.ts";
 import type { RunLimit } from "../store/run.ts";
 import type { Transaction } from "../store/transaction.ts";
-import type { OwnedJob } from "./advance-schedules.ts";
 import type { Effects } from "./effects.ts";
-import type { JobOwners } from "./job-owner.ts";
+import type { JobOwners, OwnedJob } from "./job-owner.ts";
 import type { Programs } from "./programs.ts";
 import type { ValueCache } from "./read-values.ts";
 
 /** What runs need from the rest of the engine. */
-export interface RunParts {
+export interface RunParts extends Translations {
   readonly owners: JobOwners;
   readonly programs: Programs;
   readonly values: ValueCache;
-  readonly dialectOf: (program: Program) => Dialect;
   readonly payloadBytesMax: number;
   /** The link by which people decide about an approval step. */
   readonly approvalUrl: (approval: Omit<Approval, "expiresMs">, nowMs: number) => string;

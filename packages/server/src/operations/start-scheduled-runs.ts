@@ -1,12 +1,12 @@
 /** Runs that schedules start: what a tick's job is to other schedules, a run is to these. */
-import { workflowOf } from "../domain/schedule-spec.ts";
+import { workflowOf } from "../domain/job-target.ts";
 import { limitOfRun } from "../domain/workflow/run-limit.ts";
 import { AppError } from "../errors.ts";
 import type { Transaction } from "../store/transaction.ts";
 import { workflowFind } from "../store/workflow.ts";
-import type { RunParts, RunStart } from "./run-parts.ts";
-import type { OwnedJob, ScheduleParts } from "./advance-schedules.ts";
 import { mergeEffects } from "./effects.ts";
+import type { OwnedJob, OwnedWork } from "./job-owner.ts";
+import type { RunParts, RunStart } from "./run-parts.ts";
 import { startLimitedRuns, type LimitedStart } from "./start-limited-runs.ts";
 
 /**
@@ -15,8 +15,8 @@ import { startLimitedRuns, type LimitedStart } from "./start-limited-runs.ts";
  */
 export function withScheduledRuns(
   parts: RunParts,
-  insertJobs: ScheduleParts["insertJobs"],
-): ScheduleParts["insertJobs"] {
+  insertJobs: OwnedWork["insertJobs"],
+): OwnedWork["insertJobs"] {
   return async (tx, jobs) => {
     if (jobs.every(({ spec }) => workflowOf(spec) === undefined)) return insertJobs(tx, jobs);
     const plain = jobs.filter(({ spec }) => workflowOf(spec) === undefined);
@@ -31,7 +31,7 @@ export function withScheduledRuns(
 }
 
 /** Tells which ticks {@link withScheduledRuns} would refuse. */
-export function refusedRuns(parts: RunParts): ScheduleParts["refusals"] {
+export function refusedRuns(parts: RunParts): OwnedWork["refusals"] {
   return async (tx, jobs) => {
     const runs = [...(await runsOf(tx, parts, jobs))];
     return new Map(

@@ -1,8 +1,7 @@
 /** Writes what was decided about locked runs, and starts and stops their work. */
 import { newJobId } from "../domain/job-id.ts";
-import type { JobTarget } from "../domain/schedule-spec.ts";
+import type { JobTarget } from "../domain/job-target.ts";
 import type { JobDefaults } from "../domain/workflow/run-state.ts";
-import * as store from "../store/run.ts";
 import {
   runChildren,
   runDescendantsAdd,
@@ -10,14 +9,14 @@ import {
   type SignalWait,
 } from "../store/run-tree.ts";
 import { runValueSave } from "../store/run-value.ts";
+import * as store from "../store/run.ts";
 import { FORCED, resumeTimer, timerDelete, timerInsert, type NewTimer } from "../store/timer.ts";
 import type { Transaction } from "../store/transaction.ts";
-import type { OwnedJob } from "./advance-schedules.ts";
 import { cancelJobsIn } from "./change-jobs.ts";
 import { rootOf } from "./child-runs.ts";
 import type { DecidedRun } from "./decide-run.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
-import { reactToEnds, type EndedJob } from "./job-owner.ts";
+import { reactToEnds, type EndedJob, type OwnedJob } from "./job-owner.ts";
 import { lockForEnds, wakeWaiting } from "./run-limits.ts";
 import type { RunParts } from "./run-parts.ts";
 

@@ -12,12 +12,22 @@ export const ELSEWHERE_MS = 20;
 /** Handles what is due. @returns milliseconds until more is due */
 export type DuePass = () => Promise<number>;
 
-export class DueService<Kind extends string> {
-  readonly #loops = new Map<string, DueLoop>();
+type Passes = Readonly<Record<string, DuePass>>;
 
-  constructor(passes: Readonly<Record<Kind, DuePass>>, onError: (error: unknown) => void) {
-    for (const [kind, pass] of Object.entries<DuePass>(passes))
-      this.#loops.set(kind, new DueLoop(pass, onError));
+export class DueService {
+  readonly #loops = new Map<string, DueLoop>();
+  readonly #onError: (error: unknown, name: string) => void;
+
+  constructor(passes: Passes, onError: (error: unknown, name: string) => void) {
+    this.#onError = onError;
+    this.add(passes);
+  }
+
+  /** Before the start. */
+  add(passes: Passes): void {
+    for (const [name, pass] of Object.entries(passes)) {
+      this.#loops.set(name, new DueLoop(pass, (error) => this.#onError(error, name)));
+    }
   }
 
   start(): void {
@@ -25,7 +35,7 @@ export class DueService<Kind extends string> {
   }
 
   /** Looks again when something is due that was just written; 0: now. @param only its kind, where that is known */
-  wake(dueInMs: number, only?: Kind): void {
+  wake(dueInMs: number, only?: string): void {
     for (const [kind, loop] of this.#loops)
       if (only === undefined || only === kind) loop.wake(dueInMs);
   }

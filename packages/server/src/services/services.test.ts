@@ -7,6 +7,8 @@ import { aLane, aQueuedJob, aRunningJob, aWorker } from "../../test/a-job.ts";
 import { aDatabase } from "../../test/database.ts";
 import { suiteCleanup } from "../../test/suite.ts";
 import { until } from "../../test/until.ts";
+import { pruneJobs } from "../engine/prune-jobs.ts";
+import { changeLeader, drainServer } from "../operations/change-cluster.ts";
 import { NO_OWNERS } from "../operations/job-owner.ts";
 import type { Database } from "../store/db.ts";
 import { eventFloor } from "../store/event.ts";
@@ -15,9 +17,7 @@ import { jobGet } from "../store/job-read.ts";
 import { sql } from "../store/sql.ts";
 import { workerDetach } from "../store/worker.ts";
 import { promoteOnce } from "./promoter.ts";
-import { pruneOnce } from "./pruner.ts";
 import { expireOnce, reapGoneOnce, Reaper, type ReapOptions } from "./reaper.ts";
-import { changeLeader, drainServer } from "../operations/change-cluster.ts";
 import { ServerLease } from "./server-lease.ts";
 
 const DAY_MS = 24 * 60 * 60 * 1_000;
@@ -400,7 +400,7 @@ describe("background duties", () => {
     });
   });
 
-  describe("pruneOnce", () => {
+  describe("pruneJobs", () => {
     it("makes the days ahead and drops those whose retention is over, with what is in them", async () => {
       const job = await aRunningJob(db, laneId, await aWorker(db));
       await jobSucceed(db, [
@@ -410,7 +410,7 @@ describe("background duties", () => {
         create table baton.job_ended_20200101 partition of baton.job_ended
           for values from ('2020-01-01 00:00:00+00') to ('2020-01-02 00:00:00+00')`);
 
-      const dropped = await pruneOnce(db, { finishedDays: 7, deadDays: 30 });
+      const dropped = await pruneJobs(db, { finishedDays: 7, deadDays: 30 });
 
       assert.deepEqual(dropped, ["job_ended_20200101"]);
       assert.equal((await jobGet(db, 1, job.id))?.state, "succeeded");
@@ -428,7 +428,7 @@ describe("background duties", () => {
         insert into baton.event (sequence, at, kind, job_ids, lane_ids, attempts)
         values (17, '2020-01-01 12:00:00+00', 'queued', '{}', '{}', '{}')`);
 
-      await pruneOnce(db, { finishedDays: 7, deadDays: 30 });
+      await pruneJobs(db, { finishedDays: 7, deadDays: 30 });
 
       assert.equal(await eventFloor(db), 17);
     });
@@ -439,7 +439,7 @@ describe("background duties", () => {
         values (1, 'old', 'f', gen_random_uuid(), baton.clock() - interval '1 s'),
                (1, 'new', 'f', gen_random_uuid(), baton.clock() + interval '1 h')`);
 
-      await pruneOnce(db, { finishedDays: 7, deadDays: 30 });
+      await pruneJobs(db, { finishedDays: 7, deadDays: 30 });
 
       const keys = await db.query<{ key: string }>(
         sql`select key from baton.idempotency order by key`,

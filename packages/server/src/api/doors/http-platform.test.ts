@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { aJob, JOB_ID } from "../../../test/fake-operations.ts";
-import { anHttpApp, problemLine, send } from "../../../test/http-app.ts";
 import { aRunView } from "../../../test/a-run-view.ts";
 import { aScheduleView, aTickView } from "../../../test/a-schedule-view.ts";
-import type { ScheduleRequest } from "../../domain/schedule-spec.ts";
+import { aJob, JOB_ID } from "../../../test/fake-operations.ts";
+import { anHttpApp, problemLine, send } from "../../../test/http-app.ts";
 import type { JobSpec } from "../../domain/job-spec.ts";
-import type { RunRequest } from "../workflow-operations.ts";
+import type { ScheduleRequest } from "../../domain/schedule-spec.ts";
+import type { RunRequest } from "../../domain/workflow/run-request.ts";
 import { AppError } from "../../errors.ts";
 
 describe("POST /api/jobs", () => {

@@ -9,7 +9,7 @@ import {
 } from "@baton/sdk/contract";
 import { checkJsonText } from "../../domain/json-text.ts";
 import { AppError } from "../../errors.ts";
-import type { ChannelsView, DeliveryView } from "../channel-operations.ts";
+import type { ChannelsView, DeliveryView } from "../../notifications/operations/channels.ts";
 import { decodeMessage } from "./decode.ts";
 import { type MethodContext, type Methods, unary } from "./methods.ts";
 import { presentText } from "./present.ts";

@@ -27,13 +27,13 @@ import {
 import { exactJson } from "../../domain/exact-json.ts";
 import { checkJsonText } from "../../domain/json-text.ts";
 import { MESSAGE_BYTES_MAX } from "../../domain/limits.ts";
+import { WHEN_FULL } from "../../domain/when-full.ts";
+import type { RunRequest } from "../../domain/workflow/run-request.ts";
 import { RUN_STATES } from "../../domain/workflow/run-view.ts";
 import { AppError } from "../../errors.ts";
-import { WHEN_FULL } from "../../domain/when-full.ts";
 import type { Operations } from "../operations.ts";
 import { readEach } from "../read-each.ts";
 import { runTargetOf } from "../run-target.ts";
-import type { RunRequest } from "../workflow-operations.ts";
 import { decodeMessage } from "./decode.ts";
 import { requestIdOf } from "./entrance-request.ts";
 import { type MethodContext, type Methods, serverStream, unary } from "./methods.ts";

@@ -3,7 +3,7 @@ import { type Static, Type } from "@fastify/type-provider-typebox";
 import { CHANNEL_KINDS } from "../../domain/channel.ts";
 import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../domain/limits.ts";
 import { NOTIFICATION_EVENTS } from "../../domain/notification-rule.ts";
-import type { DeliveryView } from "../channel-operations.ts";
+import type { DeliveryView } from "../../notifications/operations/channels.ts";
 import type { HttpApp } from "./app.ts";
 import { acceptNoBody } from "./job-change.ts";
 import { Instant } from "./job-json.ts";

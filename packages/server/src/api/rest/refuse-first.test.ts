@@ -5,7 +5,9 @@ import { fakeOperations } from "../../../test/fake-operations.ts";
 import { anHttpApp, problemLine, send } from "../../../test/http-app.ts";
 import type { Permission } from "../../domain/scope.ts";
 import { AppError } from "../../errors.ts";
-import { permitted } from "../entrance.ts";
+import type { Database } from "../../store/db.ts";
+import { createEntrance } from "../entrance.ts";
+import { DECLARATIONS } from "../operations.ts";
 import { OPERATIONS } from "./refuse-first.ts";
 
 interface OpenApi {
@@ -18,12 +20,14 @@ interface OpenApi {
 const UNGUARDED: ReadonlySet<string> = new Set(["createToken", "signIn"]);
 
 const anAppFor = (permissions: readonly Permission[]) => {
-  const identity = { name: "ann", roles: [], namespaces: undefined, tasks: undefined, permissions };
-  const operations = permitted(fakeOperations({ whoAmI: async () => identity }), {
-    name: "ann",
-    permissions: new Set(permissions),
+  const entrance = createEntrance({
+    // No handler runs.
+    db: {} as Database,
+    provided: [{ declarations: DECLARATIONS, parts: {} }],
+    identify: () => ({ name: "ann", permissions: new Set(permissions) }),
+    audit: undefined,
   });
-  return anHttpApp(operations);
+  return anHttpApp({}, { entrance });
 };
 
 it("tells callers without permission so, and not what is wrong in the body", async () => {

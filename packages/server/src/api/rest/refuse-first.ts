@@ -1,11 +1,10 @@
 /**
  * Answers a caller without permission with that, not with what is wrong in its body. The body is checked before an operation is
- * called, and only the operation refuses.
+ * called.
  */
 import type { FastifyRequest } from "fastify";
 import { ERRORS, type AppError } from "../../errors.ts";
-import { RULES } from "../entrance.ts";
-import type { Operations } from "../operations.ts";
+import type { OperationName, Operations } from "../operations.ts";
 import type { HttpApp } from "./app.ts";
 import { memberOf } from "./json-body.ts";
 import { answerError, asAppError } from "./problem.ts";
@@ -49,45 +48,27 @@ export const OPERATIONS = {
   submitJob: ["submit"],
   submitJobs: ["submit"],
   testChannel: ["channelTest"],
-} as const satisfies Readonly<Record<string, readonly [Guarded, ...Guarded[]]>>;
-
-/** The operations that need a permission. */
-type Guarded = {
-  [Name in keyof typeof RULES]: (typeof RULES)[Name] extends { readonly permission: string }
-    ? Name
-    : never;
-}[keyof typeof RULES];
+} as const satisfies Readonly<Record<string, readonly OperationName[]>>;
 
 /** For all routes of `app`. */
 export function refuseFirst(app: HttpApp): void {
-  app.setErrorHandler(async (error, request, reply) => {
+  app.setErrorHandler((error, request, reply) => {
     const known = asAppError(error, request);
     const isOfRequest = ERRORS[known.code].http === 400;
-    answerError((isOfRequest && (await refusalOf(request))) || known, request, reply);
-    return reply;
+    answerError((isOfRequest && refusalOf(request)) || known, request, reply);
   });
 }
 
-async function refusalOf(request: FastifyRequest): Promise<AppError | undefined> {
+function refusalOf(request: FastifyRequest): AppError | undefined {
   const { operationId } = request.routeOptions.schema ?? {};
   // Absent for a request that was refused before its namespace was known.
   const operations: Operations | undefined = request.operations;
   if (operations === undefined || !isWithBody(operationId)) return undefined;
-  const names: readonly Guarded[] = OPERATIONS[operationId];
-  const { permissions } = await operations.whoAmI();
-  const [refused] = names;
-  if (refused === undefined || names.some((name) => permissions.includes(RULES[name].permission))) {
-    return undefined;
-  }
-  // It refuses this caller whatever it is given. So the refusal is in the audit log, with the name or id in the path.
-  const { params } = request;
-  const object = memberOf(params, "name") ?? memberOf(params, "id") ?? {};
-  try {
-    await Reflect.apply(operations[refused], undefined, [object]);
-    return undefined;
-  } catch (error) {
-    return asAppError(error, request);
-  }
+  const object = memberOf(request.params, "name") ?? memberOf(request.params, "id");
+  return operations.refusalOf(
+    OPERATIONS[operationId],
+    typeof object === "string" ? object : undefined,
+  );
 }
 
 function isWithBody(operationId: string | undefined): operationId is keyof typeof OPERATIONS {

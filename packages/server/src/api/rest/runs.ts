@@ -10,15 +10,16 @@ import {
   LOG_LIST_LIMIT_MAX,
   MESSAGE_BYTES_MAX,
 } from "../../domain/limits.ts";
-import type { RunView } from "../../domain/workflow/run-view.ts";
 import { WHEN_FULL } from "../../domain/when-full.ts";
+import type { RunRequest } from "../../domain/workflow/run-request.ts";
+import type { RunView } from "../../domain/workflow/run-view.ts";
 import { runTargetOf } from "../run-target.ts";
-import type { RunRequest } from "../workflow-operations.ts";
+import { sendEvents, type ServerSentEvent } from "../sse.ts";
 import type { HttpApp } from "./app.ts";
-import { acceptNoBody, reason } from "./job-change.ts";
-import { eventStream, problemEvent } from "./job-events.ts";
 import { listCompiler, readList } from "./bulk-items.ts";
 import { parseOptionalInstant } from "./instant.ts";
+import { acceptNoBody, reason } from "./job-change.ts";
+import { eventStream, problemEvent } from "./job-events.ts";
 import { pageJson } from "./job-json.ts";
 import { traceOf } from "./job-submit.ts";
 import { Cursor, limitQuery, linkNext } from "./jobs.ts";
@@ -27,7 +28,6 @@ import { optional, textOf } from "./optional.ts";
 import { refusals } from "./refusals.ts";
 import type { RouteOptions } from "./routes.ts";
 import { compileShape } from "./shape.ts";
-import { sendEvents, type ServerSentEvent } from "../sse.ts";
 import {
   Run,
   runEntryJson,

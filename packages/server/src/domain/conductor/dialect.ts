@@ -1,10 +1,17 @@
 /** Conductor's rules for the decider. */
 import { EVENT_TASK, SYSTEM_QUEUE } from "../new-job.ts";
 import { FATAL_TIMEOUT } from "../retry.ts";
-import { NATIVE_RULES, type Dialect, type Extensions } from "../workflow/dialect.ts";
+import {
+  NATIVE_RULES,
+  type Dialect,
+  type Extensions,
+  type Translations,
+} from "../workflow/dialect.ts";
 import type { Program } from "../workflow/program.ts";
 import { branchOptions, COMPUTATIONS, isFinalError, taskOutput } from "./computations.ts";
 import { hasFailureWorkflow } from "./failure.ts";
+import { isBranch } from "./forked-tasks.ts";
+import { translateGiven } from "./given-workflow.ts";
 import { FORKED_WITHOUT_DEFINITION, WITHOUT_DEFINITION } from "./task-definition.ts";
 
 /** With the usual pauses between them, these take days. */
@@ -27,7 +34,7 @@ const NATIVE: Dialect = { ...EXTENSIONS, ...NATIVE_RULES };
 const CONDUCTOR: Dialect = {
   ...EXTENSIONS,
   outputOf: (ended, step) => taskOutput(ended, step.outputAs),
-  taskDefaults: (isBranch) => (isBranch ? FORKED_WITHOUT_DEFINITION : WITHOUT_DEFINITION),
+  taskDefaults: (isForked) => (isForked ? FORKED_WITHOUT_DEFINITION : WITHOUT_DEFINITION),
   isRunTimeout: (error) => error?.code === FATAL_TIMEOUT,
   // Steps of a case that was not chosen are skipped too, and pass nothing on.
   isPassedOver: (step) => step.case === undefined,
@@ -42,3 +49,12 @@ const CONDUCTOR: Dialect = {
 export function dialectOf({ dialect }: Program): Dialect {
   return dialect === "conductor" ? CONDUCTOR : NATIVE;
 }
+
+export const CONDUCTOR_TRANSLATIONS: Translations = {
+  dialectOf,
+  translateChild: (given) => {
+    const translated = translateGiven(given);
+    if (translated.kind === "problems") return translated;
+    return { kind: "workflow", definition: translated.definition, isBranch: isBranch(given) };
+  },
+};

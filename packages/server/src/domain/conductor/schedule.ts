@@ -2,9 +2,10 @@
 import { z } from "zod";
 
 import { readJson } from "../exact-json.ts";
+import { workflowOf } from "../job-target.ts";
+import type { ScheduleRequest } from "../schedule-spec.ts";
 import type { ScheduleRule } from "../schedule/rule.ts";
 import type { ScheduleView, StartView } from "../schedule/schedule-view.ts";
-import { workflowOf, type ScheduleRequest } from "../schedule-spec.ts";
 import { option, Payload } from "./json-schemas.ts";
 import { asObject } from "./system-output.ts";
 
@@ -113,15 +114,16 @@ export function withoutTemplates(value: Readonly<Record<string, unknown>>): obje
 export function scheduleJson(view: ScheduleView): object | undefined {
   const { name, rule, policy, target, pause } = view;
   const workflow = workflowOf(target.job);
-  const [line] = rule.cron ?? [];
+  const [line, ...others] = rule.cron ?? [];
   if (workflow === undefined || line === undefined) return undefined;
   const { data: sent } = ConductorSchedule.safeParse(target.origin);
   const zoneId = rule.timeZone ?? "UTC";
+  const lines = sent?.cronSchedules ?? (others.length > 0 ? cronSchedulesOf(rule, zoneId) : []);
   return {
     name,
     description: view.description,
-    ...(sent?.cronSchedules?.length
-      ? { cronSchedules: sent.cronSchedules }
+    ...(lines.length > 0
+      ? { cronSchedules: lines }
       : { cronExpression: springLine(rule, line), cronSchedules: [] }),
     zoneId,
     runCatchupScheduleInstances: policy.catchUp === "all",
@@ -136,6 +138,13 @@ export function scheduleJson(view: ScheduleView): object | undefined {
     updatedBy: sent?.updatedBy,
     nextRunTime: view.nextAt?.getTime(),
   };
+}
+
+function cronSchedulesOf(rule: ScheduleRule, usualZoneId: string): readonly object[] {
+  return (rule.cron ?? []).map((line) => {
+    const [, zoneId = usualZoneId, expression = line] = /^TZ=(\S+) (.*)$/.exec(line) ?? [];
+    return { cronExpression: springLine(rule, expression), zoneId };
+  });
 }
 
 const WithStart = z.object({ startWorkflowRequest: Payload });

@@ -23,11 +23,6 @@ export const WITHOUT_DEFINITION = jobOptionsOf({ name: "" });
 /** In a dynamic fork, Conductor tries it only once. */
 export const FORKED_WITHOUT_DEFINITION = { ...WITHOUT_DEFINITION, maxAttempts: 1 };
 
-/** Whether a task has only {@link WITHOUT_DEFINITION}: its options were translated, but from no definition. */
-export function isWithoutDefinition({ origin, retry }: TaskDefinition): boolean {
-  return origin === undefined && retry?.isTimeoutFatal === true;
-}
-
 /** How a task's jobs are tried again and when they are given up. */
 export function jobOptionsOf(
   definition: ConductorTaskDef,

@@ -1,6 +1,6 @@
 /** What the decider is told and what it answers. Steps are named by `packStep`. */
+import type { JobTarget } from "../job-target.ts";
 import type { FinalState, JobError } from "../job.ts";
-import type { JobTarget } from "../schedule-spec.ts";
 import type { TranslatedLater } from "./program.ts";
 import type { Repair, RunState, StepState } from "./run-state.ts";
 

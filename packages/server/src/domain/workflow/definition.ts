@@ -1,5 +1,5 @@
 /** What people write: a workflow as JSON or YAML. `compile-workflow.ts` makes a program of it. */
-import type { JobTarget } from "../schedule-spec.ts";
+import type { JobTarget } from "../job-target.ts";
 import type {
   Computation,
   StepAttempts,

@@ -1,9 +1,12 @@
 /** The rules in which a workflow that was translated from another system differs from Baton's own. */
-import type { JobError } from "../job.ts";
-import type { JobTarget } from "../schedule-spec.ts";
+import type { SpecProblem } from "../check-spec.ts";
 import type { JobSpec } from "../job-spec.ts";
+import type { JobTarget } from "../job-target.ts";
+import type { JobError } from "../job.ts";
 import type { Happening, RunEnd, RunFacts } from "./decision.ts";
+import type { WorkflowDefinition } from "./definition.ts";
 import type { Computation, Program, Step } from "./program.ts";
+import { StepProblem } from "./step-problem.ts";
 
 export type Ended = Extract<Happening, { readonly kind: "ended" }>;
 
@@ -69,4 +72,43 @@ export const NATIVE_RULES: Rules = {
   hasErrorOfItem: false,
   isRepairPlain: false,
   isReopenedByChild: false,
+};
+
+/** A definition of another system that came as data while a run goes on. */
+export type TranslatedChild =
+  | { readonly kind: "problems"; readonly problems: readonly SpecProblem[] }
+  /** With `isBranch` it is part of the run that forks, as the steps of an `each` are. */
+  | {
+      readonly kind: "workflow";
+      readonly definition: WorkflowDefinition;
+      readonly isBranch: boolean;
+    };
+
+/** What a compatibility API adds to workflows. */
+export interface Translations {
+  readonly dialectOf: (program: Program) => Dialect;
+  readonly translateChild: (given: unknown) => TranslatedChild;
+}
+
+const NO_TRANSLATION = "This server cannot run workflows that were translated from another system.";
+
+function refuseTranslation(): never {
+  throw new StepProblem("invalid_workflow", NO_TRANSLATION);
+}
+
+const NATIVE_ONLY: Dialect = {
+  ...NATIVE_RULES,
+  compute: refuseTranslation,
+  jobOptions: refuseTranslation,
+  isFinalError: () => true,
+  failureJob: () => undefined,
+};
+
+/** For servers without compatibility APIs. */
+export const NO_TRANSLATIONS: Translations = {
+  dialectOf: ({ dialect }) => (dialect === undefined ? NATIVE_ONLY : refuseTranslation()),
+  translateChild: () => ({
+    kind: "problems",
+    problems: [{ field: "workflow", message: NO_TRANSLATION }],
+  }),
 };

@@ -2,8 +2,8 @@
  * What a run executes: a workflow definition, compiled once and never changed. All steps stand in one list, those of a block
  * right behind it, so that a step is a number and a block is a range.
  */
+import type { JobTarget } from "../job-target.ts";
 import type { RetryPolicy } from "../retry.ts";
-import type { JobTarget } from "../schedule-spec.ts";
 import type { WhenFull } from "../when-full.ts";
 
 /** When a step runs after the steps that it needs have ended. */

@@ -1,6 +1,6 @@
 /** The job that a step's definition describes. */
+import type { JobTarget } from "../job-target.ts";
 import { SYSTEM_QUEUE } from "../new-job.ts";
-import type { JobTarget } from "../schedule-spec.ts";
 import type { StepDefinition } from "./definition.ts";
 
 /** The job of a step: of its task, or of the built-in task that does what the step says. */

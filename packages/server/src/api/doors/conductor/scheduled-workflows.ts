@@ -6,11 +6,12 @@
 import { z } from "zod";
 
 import { option, Payload } from "../../../domain/conductor/json-schemas.ts";
-import { asObject } from "../../../domain/conductor/system-output.ts";
 import { withoutTemplates } from "../../../domain/conductor/schedule.ts";
+import { asObject } from "../../../domain/conductor/system-output.ts";
 import { readJson } from "../../../domain/exact-json.ts";
+import { workflowOf } from "../../../domain/job-target.ts";
+import type { ScheduleTarget } from "../../../domain/schedule-spec.ts";
 import type { ScheduleView, StartView } from "../../../domain/schedule/schedule-view.ts";
-import { workflowOf, type ScheduleTarget } from "../../../domain/schedule-spec.ts";
 import type { ServerView } from "../../../domain/views.ts";
 import { AppError } from "../../../errors.ts";
 import type { Operations } from "../../operations.ts";

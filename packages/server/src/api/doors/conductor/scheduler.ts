@@ -7,16 +7,16 @@ import {
   scheduleJson,
   translateSchedule,
 } from "../../../domain/conductor/schedule.ts";
+import { workflowOf } from "../../../domain/job-target.ts";
 import { LIST_LIMIT_MAX } from "../../../domain/limits.ts";
 import type { ScheduleView, StartView } from "../../../domain/schedule/schedule-view.ts";
-import { workflowOf } from "../../../domain/schedule-spec.ts";
 import { LOCAL_ADMINISTRATOR } from "../../../domain/scope.ts";
 import { AppError } from "../../../errors.ts";
 import type { Operations } from "../../operations.ts";
 import type { HttpApp } from "../../rest/app.ts";
+import { inBulk } from "./bulk.ts";
 import { invalid, read } from "./conductor-error.ts";
 import { inputTemplateOf } from "./executions.ts";
-import { inBulk } from "./bulk.ts";
 import { comparing, conditionsOf, fulfils, PageQuery } from "./search-query.ts";
 
 const hide = { schema: { hide: true } } as const;

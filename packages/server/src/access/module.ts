@@ -1,0 +1,70 @@
+/** Access control: identities, roles, quotas and the audit log. */
+import { AuditLog } from "../api/audit-log.ts";
+import { auditWriter } from "../api/audit-writer.ts";
+import { Identities, type ConnectionFacts, type IdentitiesOptions } from "../api/identities.ts";
+import { AUDIT_DAYS_DEFAULT } from "../domain/limits.ts";
+import { LOCAL_ADMINISTRATOR, type Caller } from "../domain/scope.ts";
+import { atStart } from "../engine/core.ts";
+import type { Engine } from "../engine/module.ts";
+import { every, provide, type Module } from "../engine/server-module.ts";
+import { dropPartitions, historyDays, untilDone, type Prune } from "../services/pruner.ts";
+import { credentialPrune } from "../store/credential.ts";
+import { AUDIT } from "./operations/audit.ts";
+import { CREDENTIALS } from "./operations/credentials.ts";
+import { NAMESPACES } from "./operations/namespaces.ts";
+import { ROLES } from "./operations/roles.ts";
+
+/** What a server that is killed may not have written of its audit log. */
+const AUDIT_WRITE_MS = 500;
+
+/** A revoked key is refused, and its streams end, at most this much later on all servers. */
+const ACCESS_REFRESH_MS = 2_000;
+
+export const ACCESS_OPERATIONS = { ...CREDENTIALS, ...ROLES, ...NAMESPACES, ...AUDIT };
+
+export interface AccessOptions {
+  /** How callers identify themselves. Absent: they need not, and every caller may do everything. */
+  readonly access?: Omit<IdentitiesOptions, "db"> | undefined;
+  /** Where the audit log goes, see audit-writer.ts. Absent: there is none. */
+  readonly audit?: string | undefined;
+}
+
+export interface Access extends Module {
+  /** Finds out who calls. @throws AppError unauthenticated */
+  readonly identify: (facts: ConnectionFacts) => Caller | Promise<Caller>;
+  /** Absent: nothing is recorded. */
+  readonly audit: AuditLog | undefined;
+}
+
+export async function accessModule(
+  { core, parts }: Engine,
+  { access, audit: target }: AccessOptions,
+): Promise<Access> {
+  const { db, name, onError } = core;
+  const audit =
+    target === undefined
+      ? undefined
+      : new AuditLog({ server: name, write: auditWriter(target, db) });
+  const identities = new Identities({ ...access, db, onStranger: audit?.addStranger.bind(audit) });
+  await atStart(core, () => identities.refreshOnce());
+  return {
+    identify:
+      access === undefined ? () => LOCAL_ADMINISTRATOR : (facts) => identities.identify(facts),
+    audit,
+    operations: provide(ACCESS_OPERATIONS, { ...parts, identities }),
+    loops: {
+      refresh_identities: every(ACCESS_REFRESH_MS, () => identities.refreshOnce()),
+      ...(audit && { write_audit_log: every(AUDIT_WRITE_MS, () => audit.flushOnce()) }),
+    },
+    prune: pruneAccess,
+    close: async () => {
+      await audit?.flushOnce().catch(onError);
+      await identities.flushUses().catch(onError);
+    },
+  };
+}
+
+export const pruneAccess: Prune = async (db, retention) => {
+  await untilDone((limit) => credentialPrune(db, historyDays(retention), limit));
+  return dropPartitions(db, retention.auditDays ?? AUDIT_DAYS_DEFAULT, "audit");
+};

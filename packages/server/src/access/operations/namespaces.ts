@@ -1,0 +1,46 @@
+/** Operations on namespaces and their quotas. */
+import { checkCount } from "../../api/pages.ts";
+import { GLOBAL, IN_NAMESPACE, operation } from "../../base/operation.ts";
+import { read } from "../../db/read.ts";
+import { JOB_LIMIT_MAX, QUOTA_MAX } from "../../domain/limits.ts";
+import type { NamespaceView } from "../../domain/views.ts";
+import type { EngineContext } from "../../engine/operations/context.ts";
+import { putRunningQuota } from "../../engine/operations/limits.ts";
+import { namespaceList, quotaPut, type Quota } from "../../store/namespace.ts";
+import { withRetry } from "../../store/retry.ts";
+
+interface NamespaceQuota extends Quota {
+  /** Jobs that run at the same time, on all servers together. */
+  readonly runningMax?: number | undefined;
+}
+
+export const NAMESPACES = {
+  /** Those that the caller may use, by name. */
+  namespaceList: operation({
+    ...GLOBAL,
+    permission: "namespaces:read",
+    object: "none",
+    payloads: "none",
+    run: async ({ reads, caller }: EngineContext): Promise<readonly NamespaceView[]> =>
+      (await read(reads, () => namespaceList(reads))).filter(
+        ({ name }) => caller.namespaces?.has(name) ?? true,
+      ),
+  }),
+  /** Sets the quotas of this namespace; absent ones are lifted. All servers follow within seconds. @throws AppError invalid_argument */
+  quotaPut: operation({
+    ...IN_NAMESPACE,
+    permission: "namespaces:change",
+    needsAllNamespaces: true,
+    object: "none",
+    payloads: "none",
+    run: async (context: EngineContext, quota: NamespaceQuota) => {
+      checkCount("queuedMax", quota.queuedMax, QUOTA_MAX);
+      checkCount("submitsPerSecond", quota.submitsPerSecond, QUOTA_MAX);
+      checkCount("runningMax", quota.runningMax, JOB_LIMIT_MAX);
+      await withRetry(context.db, () => quotaPut(context.db, context.namespaceId, quota));
+      await putRunningQuota(context, quota.runningMax);
+      await context.quotas.refreshOnce();
+      return quota;
+    },
+  }),
+};

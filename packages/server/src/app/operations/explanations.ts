@@ -1,0 +1,122 @@
+/** Operations that say why jobs, runs and queues do not go on, and when they will. */
+import { IN_NAMESPACE, itself, operation } from "../../base/operation.ts";
+import { read } from "../../db/read.ts";
+import {
+  explainJob,
+  explainQueue,
+  explainRun,
+  type Explanation,
+  type QueueFacts,
+} from "../../domain/explanation.ts";
+import type { Hold } from "../../domain/holds.ts";
+import type { JobView } from "../../domain/views.ts";
+import type { EngineContext } from "../../engine/operations/context.ts";
+import { OF_JOB, requireJob } from "../../engine/operations/job-policy.ts";
+import { requireQueue } from "../../engine/operations/queues.ts";
+import { laneKey } from "../../operations/make-lanes.ts";
+import { queueLimited } from "../../store/hold.ts";
+import { jobsAhead, queueMoments, queueWaiting } from "../../store/pace.ts";
+import { pauseFind } from "../../store/pause.ts";
+import type { WorkflowContext } from "../../workflows/operations/context.ts";
+import { runGet } from "../../workflows/operations/run-reads.ts";
+
+/** Waiting jobs of one task are counted up to here: up to seconds of PostgreSQL's time. */
+const WAITING_MAX = 1_000_000;
+/** Tasks of a queue that are looked at, those with most waiting jobs first. */
+const TASKS_MAX = 50;
+/** Keys of limits that jobs of a queue wait for. */
+const KEYS_MAX = 50;
+/** Jobs of a run that are looked at. */
+const STEPS_MAX = 50;
+
+const READS = { ...IN_NAMESPACE, object: itself, payloads: "none" } as const;
+
+export const EXPLANATIONS = {
+  /** Every reason why a job does not run, and when it will. @throws AppError job_not_found */
+  jobExplain: operation({
+    ...READS,
+    ...OF_JOB,
+    permission: "jobs:read",
+    run: async (context: EngineContext, jobId: string): Promise<Explanation> => {
+      const { holds, namespaceId } = context;
+      const job = await requireJob(context, jobId);
+      const [facts, limits, queue] = await Promise.all([
+        holds.facts(namespaceId, [job]),
+        holds.limits([job]),
+        aheadOf(context, job),
+      ]);
+      const lane = facts.get(laneKey(job));
+      const known = lane && { ...lane, limits: limits.get(job.id) };
+      return explainJob(job, known, queue, Date.now());
+    },
+  }),
+  /** Every reason why a run does not go on. @throws AppError run_not_found */
+  runExplain: operation({
+    ...READS,
+    permission: "runs:read",
+    run: async (context: WorkflowContext, runId: string): Promise<Explanation> => {
+      const { reads, namespaceId } = context;
+      const run = await runGet(context, runId);
+      const jobIds = run.steps.flatMap(({ state, kind, jobId }) =>
+        state === "running" && kind === "job" && jobId !== undefined ? [jobId] : [],
+      );
+      const [jobHolds, pauses] = await Promise.all([
+        holdsOfSteps(context, jobIds),
+        read(reads, () => pauseFind(reads, namespaceId, "workflow", run.workflow)),
+      ]);
+      return explainRun(run, { pauses, jobHolds });
+    },
+  }),
+  /** What holds a queue, and when it will be empty. @throws AppError queue_not_found */
+  queueExplain: operation({
+    ...READS,
+    permission: "queues:read",
+    run: async (context: EngineContext, name: string): Promise<Explanation> => {
+      const { reads, holds, namespaceId } = context;
+      await requireQueue(context, name);
+      const [pauses, limitedIds, waiting, moments] = await Promise.all([
+        read(reads, () => pauseFind(reads, namespaceId, "queue", name)),
+        read(reads, () => queueLimited(reads, namespaceId, name, KEYS_MAX)),
+        read(reads, () => queueWaiting(reads, namespaceId, name, WAITING_MAX)),
+        read(reads, () => queueMoments(reads, namespaceId, name)),
+      ]);
+      const lanes = waiting.map(({ task, wants }) => ({ queue: name, task, wants }));
+      const [facts, limits] = await Promise.all([
+        holds.facts(namespaceId, lanes.slice(0, TASKS_MAX)),
+        holds.limits(limitedIds.map((id) => ({ id, state: "waiting" }))),
+      ]);
+      return explainQueue(
+        name,
+        { pauses, limits: [...limits.values()].flat() },
+        waiting.map(({ task, wants, count }) => ({
+          task,
+          count,
+          lane: facts.get(laneKey({ queue: name, task, wants })),
+        })),
+        moments,
+        Date.now(),
+      );
+    },
+  }),
+};
+
+async function aheadOf(
+  { reads, namespaceId }: EngineContext,
+  { id, state, queue }: JobView,
+): Promise<QueueFacts> {
+  if (state !== "queued") return { aheadCount: 0, moments: [] };
+  const [aheadCount, moments] = await Promise.all([
+    read(reads, () => jobsAhead(reads, id, WAITING_MAX)),
+    read(reads, () => queueMoments(reads, namespaceId, queue)),
+  ]);
+  return { aheadCount, moments };
+}
+
+async function holdsOfSteps(
+  context: EngineContext,
+  jobIds: readonly string[],
+): Promise<ReadonlyMap<string, readonly Hold[]>> {
+  const jobs = await Promise.all(jobIds.slice(0, STEPS_MAX).map((id) => requireJob(context, id)));
+  const explained = await context.holds.explain(context.namespaceId, jobs);
+  return new Map(explained.map((job) => [job.id, job.holds ?? []]));
+}

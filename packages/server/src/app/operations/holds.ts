@@ -1,0 +1,165 @@
+/** Operations that pause and resume anything, whichever module it belongs to. */
+import { refuse } from "../../api/pages.ts";
+import { IN_NAMESPACE, itsName, operation } from "../../base/operation.ts";
+import { read } from "../../db/read.ts";
+import { checkReason, isPlain, type SpecProblem } from "../../domain/check-spec.ts";
+import { cutText } from "../../domain/cut-text.ts";
+import { KEY_CHARACTERS_MAX, NAME_CHARACTERS_MAX, PAUSES_MAX } from "../../domain/limits.ts";
+import { splitKeyName, type Pausable, type Pause, type PauseRequest } from "../../domain/pause.ts";
+import type { JobLimit } from "../../domain/views.ts";
+import { limitNotFound } from "../../engine/operations/limits.ts";
+import { requireTask } from "../../engine/operations/tasks.ts";
+import { AppError } from "../../errors.ts";
+import { beginPause, endPause } from "../../operations/change-pauses.ts";
+import { SCHEDULE_CHANGES } from "../../schedules/operations/schedule-changes.ts";
+import type { ScheduleContext } from "../../schedules/operations/schedule-views.ts";
+import { limitList } from "../../store/job-limit.ts";
+import { pauseList } from "../../store/pause.ts";
+import { withRetry } from "../../store/retry.ts";
+import { workerIsKnown } from "../../store/worker.ts";
+import type { WorkflowContext } from "../../workflows/operations/context.ts";
+import { RUN_CHANGES } from "../../workflows/operations/run-changes.ts";
+import { runGet } from "../../workflows/operations/run-reads.ts";
+import { WORKFLOWS } from "../../workflows/operations/workflows.ts";
+
+type HoldContext = ScheduleContext & WorkflowContext;
+
+const CHANGES = {
+  ...IN_NAMESPACE,
+  permission: "holds:change",
+  object: itsName,
+  payloads: "none",
+} as const;
+
+export const HOLDS = {
+  /** Everything that is paused, the latest first; at most 10,000. */
+  holdList: operation({
+    ...IN_NAMESPACE,
+    permission: "holds:read",
+    object: "none",
+    payloads: "none",
+    run: ({ reads, namespaceId }: HoldContext) =>
+      read(reads, () => pauseList(reads, namespaceId, PAUSES_MAX)),
+  }),
+  /**
+   * Pauses something: it starts nothing new, and what runs goes on. What is paused gets the new reason and end.
+   *
+   * @throws AppError invalid_argument, resource_exhausted, and the error of what does not exist. A queue is created
+   */
+  holdSet: operation({
+    ...CHANGES,
+    run: async (context: HoldContext, given: Pausable, request: PauseRequest): Promise<Pause> => {
+      const { db, namespaceId, caller, announce } = context;
+      const target = named(context, given);
+      const { kind, name } = target;
+      const { reason, until, thenStops } = request;
+      refuse(checkReason(reason));
+      if (thenStops === true && kind !== "worker") {
+        refuse({ field: "thenStops", message: "thenStops can only be given for a worker" });
+      }
+      if (kind === "schedule") {
+        const { pause } = await SCHEDULE_CHANGES.schedulePause.run(context, name, {
+          reason,
+          until,
+        });
+        return { at: new Date(), by: caller.name, ...pause, kind, name };
+      }
+      if (kind === "run") {
+        refuse(until && { field: "until", message: "until cannot be given for a run." });
+        await RUN_CHANGES.runPause.run(context, name, reason);
+        const { pause } = await runGet(context, name);
+        return { at: new Date(), by: caller.name, ...pause, kind, name };
+      }
+      await requireTarget(context, target);
+      const { pause, effects } = await withRetry(db, () =>
+        beginPause(db, namespaceId, { ...target, reason, until, thenStops, by: caller.name }),
+      );
+      announce(effects);
+      return pause;
+    },
+  }),
+  /** @throws AppError not_paused, schedule_not_found, run_not_found, run_finished */
+  holdLift: operation({
+    ...CHANGES,
+    run: async (context: HoldContext, given: Pausable): Promise<void> => {
+      const { db, namespaceId, announce } = context;
+      const target = named(context, given);
+      if (target.kind === "schedule")
+        return void (await SCHEDULE_CHANGES.scheduleResume.run(context, target.name));
+      if (target.kind === "run") return RUN_CHANGES.runResume.run(context, target.name);
+      // PostgreSQL takes no NUL in a text, not even to find nothing.
+      if (!isPlain(target.name)) throw notPaused(target);
+      // A repeat whose first answer was lost finds nothing, and that is what was wanted.
+      const { wasPaused, effects } = await withRetry(db, async (isRepeat) => {
+        const ended = await endPause(db, namespaceId, target);
+        return { ...ended, wasPaused: ended.wasPaused || isRepeat };
+      });
+      if (!wasPaused) throw notPaused(target);
+      announce(effects);
+    },
+  }),
+};
+
+function named({ namespace }: HoldContext, { kind, name }: Pausable): Pausable {
+  return { kind, name: kind === "namespace" && name === "" ? namespace : name };
+}
+
+async function requireTarget(context: HoldContext, { kind, name }: Pausable): Promise<void> {
+  const { db, lanes, namespaceId, namespace } = context;
+  switch (kind) {
+    case "queue":
+      return lanes.ensureQueue(namespaceId, name);
+    case "task":
+      return void (await requireTask(context, name));
+    case "workflow":
+      return void (await WORKFLOWS.workflowGet.run(context, name));
+    case "worker":
+      if (isPlain(name) && (await withRetry(db, () => workerIsKnown(db, namespaceId, name)))) {
+        return;
+      }
+      throw new AppError(
+        "worker_not_found",
+        `Worker ${JSON.stringify(name)} not found. "baton workers" lists names and ids.`,
+      );
+    case "namespace":
+      if (name === namespace) return;
+      throw new AppError(
+        "invalid_argument",
+        `name must be ${JSON.stringify(namespace)}, the namespace of the call, got ${JSON.stringify(cutText(name, 200))}.`,
+        { field: "name" },
+      );
+    case "key": {
+      const { limit: wanted } = splitKeyName(name);
+      const limits = await withRetry(db, () => limitList(db, namespaceId));
+      const limit = limits.find((one) => one.name === wanted);
+      if (limit === undefined) throw limitNotFound(wanted);
+      refuse(checkKeyName(limit, name));
+      return;
+    }
+    case "run":
+    case "schedule":
+  }
+}
+
+/** Jobs carry the keys of limits that count something. */
+function checkKeyName(limit: JobLimit, name: string): SpecProblem | undefined {
+  const example = `${limit.name}=<value>`;
+  if (limit.count === undefined && limit.rate === undefined) {
+    const message = `keys of the limit "${limit.name}" can be paused when it has a count or a rate`;
+    return { field: "name", message };
+  }
+  if (!isPlain(name) || name.length > NAME_CHARACTERS_MAX + 1 + KEY_CHARACTERS_MAX) {
+    const message = `name must be ${example}, with at most ${KEY_CHARACTERS_MAX} characters in the value`;
+    return { field: "name", message };
+  }
+  if (limit.key === undefined || name.includes("=")) return undefined;
+  return { field: "name", message: `name must be ${example}, got ${JSON.stringify(name)}` };
+}
+
+function notPaused({ kind, name }: Pausable): AppError {
+  return new AppError(
+    "not_paused",
+    `The ${kind} ${JSON.stringify(cutText(name, 200))} is not paused. "baton holds" lists all pauses.`,
+    { kind, name },
+  );
+}

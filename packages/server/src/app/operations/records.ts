@@ -1,0 +1,53 @@
+/** What compatibility APIs keep for their clients. */
+import { DEFINES, IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.ts";
+import { DOOR_RECORDS_MAX, NAME_CHARACTERS_MAX } from "../../domain/limits.ts";
+import type { DoorRecord, DoorRecordKey } from "../../domain/views.ts";
+import type { EngineContext } from "../../engine/operations/context.ts";
+import { AppError } from "../../errors.ts";
+import { doorRecordDelete, doorRecordList, doorRecordPut } from "../../store/door-record.ts";
+import { withRetry } from "../../store/retry.ts";
+
+const CHANGES = { permission: "workflows:change", object: itsName, payloads: "none" } as const;
+
+export const RECORDS = {
+  /** By name and version. */
+  recordList: operation({
+    ...IN_NAMESPACE,
+    permission: "workflows:read",
+    object: itself,
+    payloads: "none",
+    run: ({ db, namespaceId }: EngineContext, kind: DoorRecord["kind"]) =>
+      withRetry(db, () => doorRecordList(db, namespaceId, kind)),
+  }),
+  /** Creates or replaces. @throws AppError invalid_argument, resource_exhausted */
+  recordPut: operation({
+    ...CHANGES,
+    ...DEFINES,
+    run: async (
+      { db, namespaceId, caller }: EngineContext,
+      record: DoorRecordKey & Pick<DoorRecord, "value">,
+    ): Promise<DoorRecord> => {
+      const { name, kind } = record;
+      if (name === "" || name.length > NAME_CHARACTERS_MAX) {
+        const message = `name must have 1 to ${NAME_CHARACTERS_MAX} characters, got ${name.length}`;
+        throw new AppError("invalid_argument", message, { field: "name" });
+      }
+      const written = await withRetry(db, () =>
+        doorRecordPut(db, namespaceId, record, caller.name, DOOR_RECORDS_MAX),
+      );
+      if (written !== undefined) return written;
+      const message = `Cannot create the ${kind} ${JSON.stringify(name)}: the limit is ${DOOR_RECORDS_MAX} in a namespace.`;
+      throw new AppError("resource_exhausted", message);
+    },
+  }),
+  /** @param key without a version: all of them @returns whether there was one */
+  recordDelete: operation({
+    ...CHANGES,
+    ...IN_NAMESPACE,
+    run: (
+      { db, namespaceId }: EngineContext,
+      key: Omit<DoorRecordKey, "version"> & { readonly version?: number | undefined },
+    ) =>
+      withRetry(db, async (isRepeat) => (await doorRecordDelete(db, namespaceId, key)) || isRepeat),
+  }),
+};

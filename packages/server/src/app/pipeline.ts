@@ -1,0 +1,222 @@
+/**
+ * Applies the policy of an operation's declaration to each call, in this order: credential, permission, namespaces, tasks,
+ * permissions that depend on the arguments, handler, audit record, payloads. No API reaches a handler in another way.
+ */
+import type { AuditLog } from "../api/audit-log.ts";
+import type { AllowedTasks, Audited, Declaration } from "../base/operation.ts";
+import { withoutPayloads } from "../base/payloads.ts";
+import { cutText } from "../domain/cut-text.ts";
+import { isPermitted, type Caller, type Permission, type Scope } from "../domain/scope.ts";
+import { AppError } from "../errors.ts";
+
+const OBJECT_CHARACTERS_MAX = 200;
+
+type Given = readonly unknown[];
+
+/** A declaration whose types have been checked where it was made. */
+export type AnyDeclaration = Declaration<Scope, Given, unknown, unknown>;
+
+/** Where a call is made. */
+export interface Place {
+  /** With the parts of the operation's module. */
+  readonly context: Scope;
+  /** A namespace that the caller may not use is `foreign`, whether it exists or not. */
+  readonly namespace: "existing" | "absent" | "foreign";
+  /** Creates the absent namespace. @returns the context in it */
+  readonly create: () => Promise<Scope>;
+  /** Absent: nothing is recorded. */
+  readonly audit: AuditLog | undefined;
+}
+
+/** One operation for one caller in one namespace. */
+export class Pipeline {
+  readonly #name: string;
+  readonly #declared: AnyDeclaration;
+  readonly #place: Place;
+  readonly #caller: Caller;
+
+  constructor(name: string, declared: AnyDeclaration, place: Place) {
+    this.#name = name;
+    this.#declared = declared;
+    this.#place = place;
+    this.#caller = place.context.caller;
+  }
+
+  /** @returns a promise or a stream, as the handler does */
+  call(given: Given): unknown {
+    return this.#declared.isStream ? this.#openStream(given) : this.#answer(given);
+  }
+
+  /** Why the caller may not call it, whatever the arguments are. */
+  get refusal(): AppError | undefined {
+    const { permission, needsAllNamespaces, tasks } = this.#declared;
+    const caller = this.#caller;
+    if (permission !== "none" && !isPermitted(caller, permission)) return lacks(caller, permission);
+    if (needsAllNamespaces && caller.namespaces) return restricted(caller, "namespaces");
+    return tasks === "refused" && caller.tasks ? restricted(caller, "tasks") : undefined;
+  }
+
+  record(result: string, { namespace = this.#place.context.namespace, object }: Audited): void {
+    this.#place.audit?.add(this.#caller, {
+      namespace,
+      operation: this.#name,
+      object: object && cutText(object, OBJECT_CHARACTERS_MAX),
+      result,
+    });
+  }
+
+  async #answer(asked: Given): Promise<unknown> {
+    const { run, alsoNeeds, namespace, audited } = this.#declared;
+    const { context, audit } = this.#place;
+    const isRecorded = audit !== undefined && isChange(this.#declared);
+    if (isRecorded) audit.requireRoom();
+    try {
+      const given = this.#admit(asked);
+      if (this.#caller.tasks) await this.#requireOwned(given);
+      if (alsoNeeds && !hasEverything(this.#caller)) {
+        requireAll(this.#caller, await alsoNeeds(context, given[0]));
+      }
+      const isFirst = namespace === "created" && this.#place.namespace === "absent";
+      const answer = await run(isFirst ? await this.#place.create() : context, ...given);
+      if (isRecorded) this.record("ok", { object: this.#objectOf(asked), ...audited?.(answer) });
+      return this.#shown(answer);
+    } catch (error) {
+      this.#recordFailure(error, asked, isRecorded);
+      throw error;
+    }
+  }
+
+  #openStream(asked: Given): unknown {
+    const { ended, tasks } = this.#caller;
+    try {
+      const given = this.#admit(asked).map((one) =>
+        ended && one instanceof AbortSignal ? AbortSignal.any([one, ended]) : one,
+      );
+      const answers = this.#declared.run(this.#place.context, ...given);
+      const isUnchanged = !ended && !tasks && isPermitted(this.#caller, "payloads:read");
+      return isUnchanged || !isStream(answers) ? answers : this.#shownEach(answers, given);
+    } catch (error) {
+      this.#recordFailure(error, asked, false);
+      throw error;
+    }
+  }
+
+  /** Ends with the reason of `caller.ended` when the credential is revoked or expires. */
+  async *#shownEach(answers: AsyncIterable<unknown>, given: Given): AsyncGenerator {
+    try {
+      await this.#requireOwned(given);
+      for await (const answer of answers) yield this.#shown(answer);
+    } catch (error) {
+      this.#caller.ended?.throwIfAborted();
+      throw error;
+    }
+    this.#caller.ended?.throwIfAborted();
+  }
+
+  /** The checks that need no query. @returns the arguments for the handler */
+  #admit(given: Given): Given {
+    const { namespace, tasks: rule } = this.#declared;
+    const caller = this.#caller;
+    caller.ended?.throwIfAborted();
+    const { refusal } = this;
+    if (refusal !== undefined) throw refusal;
+    const found = this.#place.namespace;
+    if (found !== "existing" && namespace !== "none") {
+      if (found === "foreign" || namespace === "existing") throw notFound(this.#place.context);
+    }
+    const tasks = allowedTasks(caller);
+    if (tasks === undefined || typeof rule === "string") return given;
+    const [first, ...others] = given;
+    if ("named" in rule) for (const task of rule.named(first)) tasks.require(task);
+    return "narrowed" in rule ? [rule.narrowed(first, tasks), ...others] : given;
+  }
+
+  async #requireOwned([first]: Given): Promise<void> {
+    const { tasks: rule } = this.#declared;
+    const tasks = allowedTasks(this.#caller);
+    if (tasks && typeof rule === "object" && "owned" in rule) {
+      await rule.owned(this.#place.context, first, tasks);
+    }
+  }
+
+  #shown(answer: unknown): unknown {
+    const { tasks: rule, payloads } = this.#declared;
+    const tasks = allowedTasks(this.#caller);
+    const own =
+      tasks && typeof rule === "object" && "listed" in rule ? rule.listed(answer, tasks) : answer;
+    const isWhole = payloads === "none" || isPermitted(this.#caller, "payloads:read");
+    return isWhole ? own : withoutPayloads(own, payloads, this.#caller);
+  }
+
+  #recordFailure(error: unknown, given: Given, isRecorded: boolean): void {
+    const code = error instanceof AppError ? error.code : "internal";
+    if (isRecorded || code === "permission_denied") {
+      this.record(code, { object: this.#objectOf(given) });
+    }
+  }
+
+  #objectOf([first]: Given): string | undefined {
+    const { object } = this.#declared;
+    return object === "none" ? undefined : object(first);
+  }
+}
+
+function isChange({ permission, isChange: declared }: AnyDeclaration): boolean {
+  return declared ?? (permission !== "none" && !permission.endsWith(":read"));
+}
+
+function isStream(answer: unknown): answer is AsyncIterable<unknown> {
+  return typeof answer === "object" && answer !== null && Symbol.asyncIterator in answer;
+}
+
+function hasEverything({ permissions, tasks }: Caller): boolean {
+  return permissions === "all" && tasks === undefined;
+}
+
+function requireAll(caller: Caller, permissions: readonly Permission[]): void {
+  const missing = permissions.find((permission) => !isPermitted(caller, permission));
+  if (missing !== undefined) throw lacks(caller, missing);
+  if (permissions.length > 0 && caller.tasks) throw restricted(caller, "tasks");
+}
+
+function allowedTasks({ name, tasks }: Caller): AllowedTasks | undefined {
+  if (tasks === undefined) return undefined;
+  const limit = (): string =>
+    `${JSON.stringify(name)} is restricted to the tasks ${[...tasks].map((task) => JSON.stringify(task)).join(", ")}`;
+  return {
+    has: (task) => tasks.has(task),
+    require: (task = tasks.size === 1 ? [...tasks][0] : undefined) => {
+      if (task === undefined) {
+        const message = `task is required, because ${limit()}`;
+        throw new AppError("invalid_argument", message, { field: "task" });
+      }
+      if (tasks.has(task)) return task;
+      const message = `${limit()}, got ${JSON.stringify(task.slice(0, 200))}.`;
+      throw new AppError("permission_denied", message, { tasks: [...tasks] });
+    },
+  };
+}
+
+function notFound({ namespace }: Scope): AppError {
+  return new AppError(
+    "namespace_not_found",
+    `Namespace ${JSON.stringify(namespace)} not found. Check its spelling. A namespace is created on first use, for example ` +
+      "when a worker connects, a task, schedule or workflow is defined, or a run is started.",
+    { namespace },
+  );
+}
+
+function restricted({ name }: Caller, what: "namespaces" | "tasks"): AppError {
+  return new AppError(
+    "permission_denied",
+    `${JSON.stringify(name)} is restricted to specific ${what}; this call needs access to all ${what}.`,
+  );
+}
+
+function lacks({ name }: Caller, permission: Permission): AppError {
+  return new AppError(
+    "permission_denied",
+    `${JSON.stringify(name)} needs the permission ${permission} for this call.`,
+    { permission },
+  );
+}

@@ -1,0 +1,140 @@
+/** Runs modules: their operations behind one entrance, their loops, their job owners and their retention. */
+import assert from "node:assert/strict";
+
+import type { Access } from "../access/module.ts";
+import { createEntrance, type Entrance } from "../api/entrance.ts";
+import { DECLARATIONS } from "../api/operations.ts";
+import type { Announcer } from "../dispatch/announcer.ts";
+import type { Lane } from "../dispatch/lane.ts";
+import type { WorkerDoor } from "../dispatch/worker-door.ts";
+import { EVENT_TASK, SYSTEM_QUEUE } from "../domain/new-job.ts";
+import { logFailure, type Core, type Dispatch } from "../engine/core.ts";
+import type { Engine } from "../engine/module.ts";
+import { every, type Module } from "../engine/server-module.ts";
+import type { AppError } from "../errors.ts";
+import { runEvery } from "../services/loop.ts";
+import type { Retention } from "../services/pruner.ts";
+import type { ServerAddresses } from "../services/server-lease.ts";
+import { clockSkip } from "../store/clock.ts";
+import { namespaceNames } from "../store/namespace.ts";
+import { withRetry } from "../store/retry.ts";
+
+/** The parts that count what they do. */
+type Counting = Pick<Dispatch, "submissions" | "outcomes" | "leaser" | "workers"> &
+  Pick<Core, "lease" | "counts"> &
+  Pick<Announcer, "tally">;
+
+export interface App extends Pick<Engine, "retire" | "drain"> {
+  /** The way to the operations, for all APIs. */
+  readonly entrance: Entrance;
+  readonly workerDoor: WorkerDoor;
+  /** The server's name as workers see it. */
+  readonly serverName: string;
+  /** Id of this server in `operations.serverList()`; another one after its lease was lost. */
+  readonly serverId: () => string;
+  readonly counting: Counting;
+  /** Calls `listener` once for each namespace that uses, or has used, the queue `system`. */
+  onSystemQueue(listener: (namespace: string) => void): void;
+  /** Calls `listener` once for each namespace whose workflows publish events, or have done so. */
+  onEvents(listener: (namespace: string) => void): void;
+  /** Moves the clock of a throw-away database forward, and looks for what is due then. */
+  skipTime(ms: number): Promise<void>;
+  /** Tells the other servers and people where this one listens. */
+  announce(addresses: ServerAddresses): void;
+  /** Resolves when this server must not go on. */
+  readonly failed: Promise<AppError>;
+  /** Drains, finishes what was accepted, and marks the server as stopped. */
+  stop(): Promise<void>;
+}
+
+/** Interval between looks at partitions and retention. */
+const PRUNE_INTERVAL_MS = 10 * 60_000;
+
+/** @param others they stop in reverse order, before these two */
+export function startApp(
+  engine: Engine,
+  access: Access,
+  others: readonly Module[],
+  retention: Retention,
+): App {
+  const { core, dispatch, retire, drain } = engine;
+  const { db, logger, lease, stopping } = core;
+  const modules = [engine, access, ...others];
+  const provided = modules.map(({ operations }) => operations);
+  assert.deepEqual(
+    provided.flatMap(({ declarations }) => Object.keys(declarations)).sort(),
+    Object.keys(DECLARATIONS).sort(),
+  );
+
+  for (const { owners, due = {} } of modules) {
+    Object.assign(core.owners, owners);
+    dispatch.dueService.add(due);
+  }
+  dispatch.dueService.start();
+  // In turn, because dropping a partition locks its table.
+  const pruneOnce = async (): Promise<void> => {
+    for (const { prune } of modules) {
+      await prune?.(db, retention).catch((error: unknown) => logFailure(logger, error, "prune"));
+    }
+  };
+  const running = [
+    ...modules.map(({ loops = {} }) => loops),
+    { prune: every(PRUNE_INTERVAL_MS, pruneOnce) },
+  ]
+    .flatMap((loops) => Object.entries(loops))
+    .map(([name, { pass, ...pace }]) => {
+      const onError = (error: unknown): void => logFailure(logger, error, name);
+      return runEvery({ ...pace, signal: stopping.signal, onError }, pass);
+    });
+
+  return {
+    entrance: createEntrance({ ...access, db, provided }),
+    workerDoor: dispatch.workerDoor,
+    serverName: core.name,
+    serverId: () => String(lease.id),
+    counting: { ...core, ...dispatch, tally: dispatch.announcer.tally },
+    onSystemQueue: (listener) =>
+      watchLanes(engine, ({ queue }) => queue === SYSTEM_QUEUE, listener),
+    onEvents: (listener) => watchLanes(engine, ({ task }) => task === EVENT_TASK, listener),
+    skipTime: async (ms) => {
+      await clockSkip(db, ms);
+      dispatch.dueService.wake(0);
+      for (const { wake } of modules) wake?.();
+    },
+    announce: (addresses) => lease.announce(addresses),
+    failed: core.failed.promise,
+    retire,
+    drain,
+    stop: async () => {
+      drain();
+      stopping.abort();
+      await dispatch.dueService.stop();
+      for (const { stop } of modules.toReversed()) await stop?.();
+      await Promise.all(running);
+      for (const { close } of modules.toReversed()) await close?.();
+    },
+  };
+}
+
+/** Tells once of each namespace that has such a lane. */
+function watchLanes(
+  { core: { reads, onError }, dispatch: { lanes } }: Engine,
+  isMeant: (lane: Lane) => boolean,
+  listener: (namespace: string) => void,
+): void {
+  const told = new Set<number>();
+  const look = (lane: Lane): void => {
+    const { namespaceId } = lane;
+    if (!isMeant(lane) || told.has(namespaceId)) return;
+    told.add(namespaceId);
+    withRetry(reads, () => namespaceNames(reads, [namespaceId])).then(
+      (names) => names.forEach((name) => listener(name)),
+      (error: unknown) => {
+        told.delete(namespaceId);
+        onError(error);
+      },
+    );
+  };
+  for (const lane of lanes.all()) look(lane);
+  lanes.onLane(look);
+}

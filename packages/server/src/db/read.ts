@@ -1,0 +1,17 @@
+import { READ_MS_MAX } from "../domain/limits.ts";
+import { AppError } from "../errors.ts";
+import { isStatementTimeout, type Database } from "../store/db.ts";
+import { withRetry } from "../store/retry.ts";
+
+/** Runs a caller's query on the pool whose statements have a time limit. @throws AppError query_timed_out, unavailable */
+export async function read<Result>(reads: Database, query: () => Promise<Result>): Promise<Result> {
+  try {
+    return await withRetry(reads, query);
+  } catch (error) {
+    if (!isStatementTimeout(error)) throw error;
+    throw new AppError(
+      "query_timed_out",
+      `The query took longer than ${READ_MS_MAX} ms. Use a narrower filter (state, queue, task or time), or try again later.`,
+    );
+  }
+}

@@ -1,0 +1,22 @@
+/** Jobs that schedules and workflows start by themselves. */
+import type { JobSpec } from "./job-spec.ts";
+
+/** The job that each tick or step starts. Its input may be a template. */
+export type JobTarget = Omit<
+  JobSpec,
+  "inputContentType" | "delayMs" | "runAt" | "idempotencyKey" | "uniqueKey" | "onConflict"
+>;
+
+const WORKFLOW_PREFIX = "workflow:";
+
+/** The workflow of which each tick starts a run: a schedule names it as the task `workflow:<name>`. */
+export function workflowOf({ task }: Pick<JobTarget, "task">): string | undefined {
+  return task.startsWith(WORKFLOW_PREFIX) ? task.slice(WORKFLOW_PREFIX.length) : undefined;
+}
+
+/** What the runs of a workflow get besides their input. */
+export interface RunOptions {
+  /** Default: the latest when the tick fires. */
+  readonly version?: number | undefined;
+  readonly correlationId?: string | undefined;
+}

@@ -1,0 +1,150 @@
+/** What all parts of the engine need, and the dispatch that is wired from it. */
+import type { Logger } from "pino";
+
+import { Announcer } from "../dispatch/announcer.ts";
+import { HoldReader } from "../dispatch/hold-reader.ts";
+import type { JobSpans } from "../dispatch/job-spans.ts";
+import { Lanes } from "../dispatch/lanes.ts";
+import { Leaser } from "../dispatch/leaser.ts";
+import { Outcomes } from "../dispatch/outcomes.ts";
+import { OwnedJobs } from "../dispatch/owned-jobs.ts";
+import { Placement } from "../dispatch/place.ts";
+import { Reports } from "../dispatch/reports.ts";
+import { Stops } from "../dispatch/stops.ts";
+import { SubmitCheck } from "../dispatch/submit-check.ts";
+import { Submissions } from "../dispatch/submit.ts";
+import { Watchers } from "../dispatch/watchers.ts";
+import { WorkerDoor } from "../dispatch/worker-door.ts";
+import { Workers } from "../dispatch/workers.ts";
+import { PARTITION_DAYS_AHEAD, SLOW_POLL_MS } from "../domain/limits.ts";
+import type { SchedulingPolicy } from "../domain/scheduling-policy.ts";
+import { AppError } from "../errors.ts";
+import type { JobOwners } from "../operations/job-owner.ts";
+import { NO_SECRET_KEYS, type SecretKeys } from "../operations/secrets.ts";
+import { DueService } from "../services/due-service.ts";
+import { Notifier } from "../services/notifier.ts";
+import { ServerLease } from "../services/server-lease.ts";
+import { isLockTimeout, isUnavailable, type Database } from "../store/db.ts";
+import { partitionEnsure } from "../store/event.ts";
+import { withRetry } from "../store/retry.ts";
+
+export interface EngineOptions {
+  readonly db: Database;
+  /** For lists and other reads of users, and for new lanes, apart from the engine's own statements. */
+  readonly reads: Database;
+  /** For the leases of this server and its workers alone: a busy server must not be taken for dead. */
+  readonly leases: Database;
+  readonly logger: Logger;
+  /** Shown in lists of servers. */
+  readonly name: string;
+  readonly version: string;
+  readonly payloadBytesMax: number;
+  /** How a job's worker is chosen. @default least-loaded */
+  readonly schedulingPolicy?: SchedulingPolicy | undefined;
+  readonly idempotencyMs: number;
+  /** See {@link StopsOptions.usualAttemptTimeoutMs}. */
+  readonly usualAttemptTimeoutMs?: (() => number) | undefined;
+  /** @default nothing is traced */
+  readonly spans?: JobSpans | undefined;
+  /** Encrypt secrets. @default none: there can be no secrets */
+  readonly secretKeys?: SecretKeys | undefined;
+}
+
+/** How long a start waits for a database that is unavailable for a moment, or for a machine that is busy. */
+const DATABASE_START_WAIT_MS = 60_000;
+
+export interface Core extends EngineOptions {
+  /** Filled in when the modules start. */
+  readonly owners: { -readonly [Kind in keyof JobOwners]: JobOwners[Kind] };
+  readonly secretKeys: SecretKeys;
+  readonly lease: ServerLease;
+  /** Since the start of this server. */
+  readonly counts: { lostWorkers: number; vacuums: number };
+  readonly stopping: AbortController;
+  /** Resolved when this server must not go on. */
+  readonly failed: PromiseWithResolvers<AppError>;
+  readonly now: () => number;
+  readonly onError: (error: unknown) => void;
+}
+
+export async function startCore(options: EngineOptions): Promise<Core> {
+  const now = (): number => performance.now();
+  const onError = (error: unknown): void => logFailure(options.logger, error);
+  await partitionEnsure(options.db, PARTITION_DAYS_AHEAD).catch((error: unknown) => {
+    // A long query is in its way, for example; the default partitions take what comes until the next pass.
+    if (!isLockTimeout(error) && !isUnavailable(error)) throw error;
+    onError(error);
+  });
+  // A row that was inserted twice is never renewed, and soon declared dead.
+  const lease = await atStart(options, () => ServerLease.take(options.leases, options, now));
+  return {
+    ...options,
+    owners: {},
+    secretKeys: options.secretKeys ?? NO_SECRET_KEYS,
+    lease,
+    counts: { lostWorkers: 0, vacuums: 0 },
+    stopping: new AbortController(),
+    failed: Promise.withResolvers(),
+    now,
+    onError,
+  };
+}
+
+/** Repeats reads of a start: a busy machine can take longer for a new connection than one may last. */
+export function atStart<Result>(
+  { db }: Pick<EngineOptions, "db">,
+  work: () => Promise<Result>,
+): Promise<Result> {
+  return withRetry(db, work, DATABASE_START_WAIT_MS);
+}
+
+export type Dispatch = ReturnType<typeof wireDispatch>;
+
+/** The way of a job: submitted, placed or leased, ended. Each part knows those before it. */
+export function wireDispatch(core: Core) {
+  const { db, lease, onError } = core;
+  const hasOthers = (): boolean => lease.hasOthers;
+  const lanes = new Lanes(db, core.reads);
+  const announcer = new Announcer(lanes, onError);
+  const { announce } = announcer;
+  const workers = new Workers({ ...core, lanes });
+  const check = new SubmitCheck({ ...core, lanes });
+  const placement = new Placement(workers);
+  const submissions = new Submissions({ ...core, check, workers, placement, announce });
+  const leaser = new Leaser({ ...core, lanes, workers, announce });
+  const outcomes = new Outcomes({ ...core, lanes, workers, announce, random: Math.random });
+  const stops = new Stops({ ...core, lanes, workers, outcomes });
+  const reports = new Reports({ ...core, announce });
+  const holds = new HoldReader({ ...core, db: core.reads, lanes, workers });
+  const watchers = new Watchers({ db, lanes, holds, pollMs: SLOW_POLL_MS, hasOthers, onError });
+  const dueService = new DueService({}, (error, loop) => logFailure(core.logger, error, loop));
+  const serverId = (): number => lease.id;
+  const notifier = new Notifier({ db, serverId, hasOthers, onError });
+  announcer.connect({ leaser, stops, dueService, watchers, otherServers: notifier });
+  const parts = {
+    lanes,
+    announcer,
+    announce,
+    workers,
+    check,
+    submissions,
+    leaser,
+    outcomes,
+    stops,
+    reports,
+  };
+  const renewedAgoMs = (): number => lease.renewedAgoMs;
+  const workerDoor = new WorkerDoor({ ...core, ...parts, serverId, renewedAgoMs });
+  const { insert: insertJobs } = new OwnedJobs(lanes, placement);
+  return { ...parts, watchers, holds, dueService, notifier, workerDoor, insertJobs };
+}
+
+/** @param loop absent: a batch or a callback failed */
+export function logFailure(logger: Logger, error: unknown, loop?: string): void {
+  // The outage itself is in the log already, once for all passes: see outage-log.ts.
+  const isOutage =
+    isUnavailable(error) || (error instanceof AppError && error.code === "unavailable");
+  if (isOutage)
+    logger.debug({ err: error, loop }, "a background pass found the database unavailable");
+  else logger.error({ err: error, loop }, "a background pass failed");
+}

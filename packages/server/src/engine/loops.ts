@@ -1,0 +1,234 @@
+/** The engine's background loops. */
+import { applyLimitsOnce, limitRedrivenBy, promoteFairly } from "../dispatch/apply-limits.ts";
+import { PolledAttempts } from "../dispatch/polled-attempts.ts";
+import {
+  DELIVERY_MS_MAX,
+  REAP_INTERVAL_MS,
+  REBALANCE_INTERVAL_MS,
+  SERVER_RENEW_MS,
+  SLOW_POLL_MS,
+} from "../domain/limits.ts";
+import { AppError } from "../errors.ts";
+import { wakeWaitingJobs } from "../operations/permits.ts";
+import { noteRefusedServer } from "../operations/refuse-server.ts";
+import { Ageing } from "../services/ageing.ts";
+import { changeBulkOnce, type FailedSteps } from "../services/bulk-changer.ts";
+import type { DuePass } from "../services/due-service.ts";
+import { writeFlowsOnce } from "../services/flow-writer.ts";
+import { openKeysOnce } from "../services/key-opener.ts";
+import { tidyLeasesOnce } from "../services/lease-tidier.ts";
+import { runListener } from "../services/notifier.ts";
+import { endPausesOnce } from "../services/pause-ends.ts";
+import { promoteOnce } from "../services/promoter.ts";
+import { expireOnce, reapGoneOnce, Reaper, type ReapOptions } from "../services/reaper.ts";
+import { Vacuumer } from "../services/vacuumer.ts";
+import { jobCancelRequested } from "../store/job-lease.ts";
+import type { Core, Dispatch } from "./core.ts";
+import { every, type Loop } from "./server-module.ts";
+
+/** Charts are behind by so much. */
+const FLOWS_INTERVAL_MS = 10_000;
+
+/** Interval between full reads of tasks, lanes and pauses, in case a notification was lost. */
+const RELOAD_INTERVAL_MS = 30_000;
+
+/**
+ * Recovery sweeps scan indexes from their start. While a long snapshot is open these are full of entries of ended jobs: a
+ * sweep then takes seconds, and rests this many times as long, at most a minute.
+ */
+const SWEEP_REST_TIMES = 20;
+
+/** Interval between looks for jobs that others of higher priority keep waiting. */
+const AGE_INTERVAL_MS = 5_000;
+
+/** Jobs that waited for too long end at most this much later. */
+const EXPIRE_INTERVAL_MS = 1_000;
+
+/** Interval between looks at the dead rows of live jobs: at 30,000 jobs a second there are 150,000 by then. */
+const VACUUM_INTERVAL_MS = 5_000;
+
+/** Interval between searches for workers that are marked as connected but are not. */
+const DETACH_ABSENT_INTERVAL_MS = 10_000;
+
+type Loops = Readonly<Record<string, Loop>>;
+
+export function engineLoops(core: Core, dispatch: Dispatch): Loops {
+  return {
+    ...leaseLoops(core, dispatch),
+    ...reaperLoops(core, dispatch),
+    ...pollLoops(core, dispatch),
+    ...maintenanceLoops(core, dispatch),
+  };
+}
+
+export function enginePasses(
+  { db, owners }: Core,
+  { lanes, announce }: Dispatch,
+): Readonly<Record<string, DuePass>> {
+  const bulkParts = { owners, limitRedriven: limitRedrivenBy(lanes) };
+  const failedSteps: FailedSteps = new Map();
+  return {
+    promote_jobs: () => promoteOnce(db, announce, (most) => promoteFairly(db, lanes, most)),
+    open_keys: () => openKeysOnce(db, announce),
+    end_pauses: () => endPausesOnce(db, announce),
+    bulk_changes: () => changeBulkOnce(db, bulkParts, announce, failedSteps),
+  };
+}
+
+/** Keeps this server alive in the eyes of the others. Apart from everything else: no sweep may cost workers their leases. */
+function leaseLoops(core: Core, { workerDoor }: Dispatch): Loops {
+  const { lease, logger, failed } = core;
+  let isDraining = false;
+  const renewOnce = async (): Promise<void> => {
+    if (!(await lease.renew())) {
+      logger.warn(
+        "this server was declared dead; it rejoins the cluster and its workers reconnect",
+      );
+      workerDoor.suspend("server_lease_lost");
+      await lease.retake();
+      if (!isDraining) workerDoor.resume();
+    }
+    if (lease.hasNamesake) {
+      const error = serverNameInUse(core.name);
+      await noteRefusedServer(core.db, core.name, error);
+      failed.resolve(error);
+    }
+    if (lease.isDraining !== isDraining) {
+      isDraining = lease.isDraining;
+      logger.info({ isDraining }, isDraining ? "drained on request" : "takes workers again");
+      if (isDraining) workerDoor.suspend("server_draining");
+      else workerDoor.resume();
+    }
+    await workerDoor.dropSilentOnce();
+    await workerDoor.dropReplacedOnce();
+    await workerDoor.dropUnauthorizedOnce();
+  };
+  const rebalanceOnce = async (): Promise<void> => {
+    const count = await workerDoor.rebalanceOnce();
+    if (count > 0) logger.info({ count }, "rebalanced workers to other servers");
+  };
+  // Other servers may still reach the database. A loop of its own, because a renewal can hang.
+  const handOverOnce = async (): Promise<void> => {
+    if (!lease.isValid && lease.hasOthers) workerDoor.sendAway("server_lease_lost");
+  };
+  return {
+    renew_lease: every(SERVER_RENEW_MS, renewOnce),
+    hand_over_workers: every(SERVER_RENEW_MS, handOverOnce),
+    rebalance_workers: every(REBALANCE_INTERVAL_MS, rebalanceOnce),
+  };
+}
+
+/** Takes jobs back from lost workers, and ends jobs that waited for too long. */
+function reaperLoops(core: Core, { workerDoor, announce }: Dispatch): Loops {
+  const { logger, now, counts } = core;
+  const options = (): ReapOptions => ({
+    ...core,
+    serverId: core.lease.id,
+    announce,
+    onLost: (worker, jobCount) => {
+      counts.lostWorkers += 1;
+      logger.warn({ worker: worker.name, jobCount }, "worker lost; its jobs were reclaimed");
+    },
+  });
+  const reaper = new Reaper(options, now);
+  workerDoor.onDetached(() => reaper.wake());
+  const polled = new PolledAttempts({ ...core, workerDoor });
+  return {
+    adopt_polled_attempts: every(SLOW_POLL_MS, () => polled.passOnce()),
+    reap_workers: every(REAP_INTERVAL_MS, () => reaper.passOnce()),
+    detach_absent_workers: every(DETACH_ABSENT_INTERVAL_MS, () => workerDoor.detachAbsentOnce()),
+    reap_gone_workers: every(SLOW_POLL_MS, () => reapGoneOnce(options()), SWEEP_REST_TIMES),
+    expire_jobs: every(EXPIRE_INTERVAL_MS, () => expireOnce(options()), SWEEP_REST_TIMES),
+  };
+}
+
+/** Finds what no announcement told of: a lost one costs latency, never a job. */
+function pollLoops(core: Core, dispatch: Dispatch): Loops {
+  const { lanes, leaser, announcer } = dispatch;
+  const ageing = new Ageing();
+  const ageOnce = () => ageing.passOnce(core.db, core.lease.id, announcer.announce);
+  return {
+    age_jobs: every(AGE_INTERVAL_MS, ageOnce, SWEEP_REST_TIMES),
+    reload_lanes: every(RELOAD_INTERVAL_MS, () => lanes.load()),
+    poll_holds: every(SLOW_POLL_MS, () => leaser.pollHolds()),
+    apply_limits: every(SLOW_POLL_MS, () => applyLimitsOnce(core.db, lanes, announcer.announce)),
+    poll_jobs: every(SLOW_POLL_MS, () => pollJobsOnce(core, dispatch), SWEEP_REST_TIMES),
+  };
+}
+
+async function pollJobsOnce({ db }: Core, dispatch: Dispatch): Promise<void> {
+  const { leaser, workers, announcer } = dispatch;
+  await leaser.pollOnce();
+  await workers.pollOnce();
+  announcer.announce(await wakeWaitingJobs(db));
+  const holders = [...workers.all()]
+    .filter((session) => session.held.size > 0)
+    .map((session) => session.id);
+  if (holders.length === 0) return;
+  const rows = await jobCancelRequested(db, holders, DELIVERY_MS_MAX);
+  announcer.announce({
+    stops: rows.map((row) => ({
+      jobId: row.id,
+      attempt: row.attempt,
+      workerId: row.worker_id,
+      message: "The job was cancelled.",
+    })),
+  });
+}
+
+/** Keeps the tables small. */
+function maintenanceLoops(core: Core, { announcer }: Dispatch): Loops {
+  const { db, logger, now, stopping } = core;
+  const vacuumer = new Vacuumer({
+    db,
+    signal: stopping.signal,
+    now,
+    onNotice: (message) => logger.warn({ notice: message }, "vacuum of the jobs' table"),
+  });
+  return {
+    // Without rests: what it leaves it finds again, with what has come meanwhile.
+    tidy_leases: every(SLOW_POLL_MS, () => tidyLeasesOnce(db)),
+    vacuum: every(VACUUM_INTERVAL_MS, async () => {
+      if (await vacuumer.passOnce()) core.counts.vacuums += 1;
+    }),
+    write_job_counts: every(FLOWS_INTERVAL_MS, () => writeFlowsOnce(db, announcer.tally)),
+  };
+}
+
+/** Listens to the other servers until this one stops. */
+export function listen(core: Core, dispatch: Dispatch): Promise<void> {
+  const { db, lease, stopping, onError } = core;
+  const { announcer, leaser } = dispatch;
+  return runListener({
+    db,
+    serverId: () => lease.id,
+    onWakeUp: ({ lanes, stops, isHoldChanged, isLimitChanged, tasks }) =>
+      announcer.hear({
+        queuedLaneIds: lanes,
+        stops: stops?.map(([jobId, attempt, workerId, message]) => ({
+          jobId,
+          attempt,
+          workerId,
+          message,
+        })),
+        isLimitChanged,
+        isHoldChanged,
+        changedTasks: tasks?.map(([namespaceId, name]) => ({ namespaceId, names: [name] })),
+      }),
+    onConnected: () =>
+      void leaser
+        .pollHolds()
+        .then(() => pollJobsOnce(core, dispatch))
+        .catch(onError),
+    signal: stopping.signal,
+    onError,
+  });
+}
+
+function serverNameInUse(name: string): AppError {
+  return new AppError(
+    "server_name_in_use",
+    `Another running server on this database has the name ${JSON.stringify(name)}. Set another BATON_SERVER_NAME.`,
+    { name },
+  );
+}

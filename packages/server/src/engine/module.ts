@@ -1,0 +1,128 @@
+/** The engine: jobs, queues, workers, limits, pauses and secrets. All other modules build on it. */
+import { Quotas } from "../api/quotas.ts";
+import { SharedReads } from "../api/shared-reads.ts";
+import { Summaries } from "../api/summaries.ts";
+import { COUNT_MAX } from "../domain/limits.ts";
+import { drainServer } from "../operations/change-cluster.ts";
+import { eventLatest } from "../store/event.ts";
+import { queueList } from "../store/lane.ts";
+import { withRetry } from "../store/retry.ts";
+import {
+  atStart,
+  startCore,
+  wireDispatch,
+  type Core,
+  type Dispatch,
+  type EngineOptions,
+} from "./core.ts";
+import { engineLoops, enginePasses, listen } from "./loops.ts";
+import { BULK_CHANGES } from "./operations/bulk-changes.ts";
+import { CLUSTER } from "./operations/cluster.ts";
+import type { EngineParts } from "./operations/context.ts";
+import { JOB_CHANGES } from "./operations/job-changes.ts";
+import { JOB_LISTS } from "./operations/job-lists.ts";
+import { JOB_READS } from "./operations/job-reads.ts";
+import { LIMITS } from "./operations/limits.ts";
+import { QUEUES } from "./operations/queues.ts";
+import { SECRETS } from "./operations/secrets.ts";
+import { TASKS } from "./operations/tasks.ts";
+import { pruneJobs } from "./prune-jobs.ts";
+import { every, provide, type Module } from "./server-module.ts";
+
+/** How long shutdown waits for an unreachable database. Workers report their outcomes to the next server. */
+const DATABASE_STOP_WAIT_MS = 15_000;
+
+const QUOTA_REFRESH_MS = 2_000;
+
+export const ENGINE_OPERATIONS = {
+  ...JOB_CHANGES,
+  ...JOB_READS,
+  ...JOB_LISTS,
+  ...BULK_CHANGES,
+  ...QUEUES,
+  ...LIMITS,
+  ...TASKS,
+  ...CLUSTER,
+  ...SECRETS,
+};
+
+export interface Engine extends Module {
+  readonly core: Core;
+  readonly dispatch: Dispatch;
+  readonly parts: EngineParts;
+  /** Turns not ready, hands over leadership, and tells workers to connect elsewhere. Calls go on. */
+  readonly retire: () => void;
+  /** Retires, and gives what still waits for the database a limited time. */
+  readonly drain: () => void;
+}
+
+/** Joins the cluster of a migrated database. */
+export async function engineModule(options: EngineOptions): Promise<Engine> {
+  const core = await startCore(options);
+  const dispatch = wireDispatch(core);
+  const { db, reads, owners, secretKeys, spans, lease } = core;
+  const { lanes, workers, submissions, watchers, holds, workerDoor, announce } = dispatch;
+  const quotas = new Quotas(reads);
+  await atStart(core, () =>
+    Promise.all([quotas.refreshOnce(), lanes.load(), workers.loadPaused()]),
+  );
+  let isRetired = false;
+  const retire = (): void => {
+    if (isRetired) return;
+    isRetired = true;
+    workerDoor.close("server_shutdown");
+    void drainServer(db, lease.id, true).catch(core.onError);
+  };
+  const parts: EngineParts = {
+    ...{ db, reads, owners, secretKeys, spans, quotas },
+    ...{ lanes, submissions, watchers, holds, workerDoor, announce },
+    summaries: summariesOf(core),
+    sharedJobs: new SharedReads(),
+    sharedErrors: new SharedReads(),
+    isStopping: () => isRetired || lease.isDraining,
+  };
+  return {
+    core,
+    dispatch,
+    parts,
+    operations: provide(ENGINE_OPERATIONS, parts),
+    loops: {
+      ...engineLoops(core, dispatch),
+      listen: every(0, () => listen(core, dispatch)),
+      refresh_quotas: every(QUOTA_REFRESH_MS, () => quotas.refreshOnce()),
+    },
+    due: enginePasses(core, dispatch),
+    prune: pruneJobs,
+    retire,
+    drain: () => {
+      retire();
+      // Longer than calls and their outcomes take to end: what is cut then waits for a database that does not answer.
+      setTimeout(() => {
+        for (const pool of [db, reads, core.leases]) pool.abandon();
+      }, DATABASE_STOP_WAIT_MS).unref();
+    },
+    stop: () => stopDispatch(dispatch),
+    close: () => lease.giveUp(),
+  };
+}
+
+function summariesOf({ reads }: Core): Summaries {
+  return new Summaries((namespaceId) =>
+    withRetry(reads, async () => {
+      const [sequence, queues] = await Promise.all([
+        eventLatest(reads),
+        queueList(reads, namespaceId, COUNT_MAX),
+      ]);
+      return { sequence, queues };
+    }),
+  );
+}
+
+async function stopDispatch(dispatch: Dispatch): Promise<void> {
+  const { leaser, watchers, submissions, outcomes, reports, stops, notifier } = dispatch;
+  await leaser.stop();
+  await watchers.stop();
+  await Promise.all([submissions.idle(), outcomes.idle(), reports.idle()]);
+  stops.stop();
+  notifier.close();
+}

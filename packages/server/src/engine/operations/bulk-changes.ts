@@ -1,0 +1,127 @@
+/** Operations on bulk changes, which the engine carries out in steps, also when the caller is gone. */
+import { refuse } from "../../api/pages.ts";
+import { itself, operation, type AllowedTasks } from "../../base/operation.ts";
+import { read } from "../../db/read.ts";
+import type { BulkChangeKind, BulkChangeView } from "../../domain/bulk-change.ts";
+import { checkFilter, checkReason } from "../../domain/check-spec.ts";
+import { cutText } from "../../domain/cut-text.ts";
+import { isUuid, newJobId } from "../../domain/job-id.ts";
+import { LIVE_STATES } from "../../domain/job.ts";
+import { BULK_CHANGES_RUNNING_MAX, LIST_LIMIT_DEFAULT } from "../../domain/limits.ts";
+import type { JobFilter } from "../../domain/views.ts";
+import { AppError } from "../../errors.ts";
+import { statesWithin } from "../../operations/change-jobs.ts";
+import {
+  bulkChangeEnd,
+  bulkChangeGet,
+  bulkChangeInsert,
+  bulkChangeList,
+} from "../../store/bulk-change.ts";
+import { withRetry } from "../../store/retry.ts";
+import type { EngineContext } from "./context.ts";
+import { countQuickly } from "./job-lists.ts";
+import { OF_FILTER } from "./job-policy.ts";
+
+const OF_CHANGE = {
+  namespace: "existing",
+  tasks: { owned: requireOwn },
+  object: itself,
+  payloads: "none",
+} as const;
+
+export const BULK_CHANGES = {
+  /** Begins to cancel all unfinished jobs that match now. @throws AppError invalid_argument, resource_exhausted */
+  bulkCancel: operation({
+    ...OF_FILTER,
+    permission: "jobs:change",
+    payloads: "none",
+    run: (context: EngineContext, filter: JobFilter, reason: string | undefined) =>
+      begin(context, "cancel", filter, reason),
+  }),
+  /** The same for dead jobs, which go back to their queues. */
+  bulkRedrive: operation({
+    ...OF_FILTER,
+    permission: "jobs:redrive",
+    payloads: "none",
+    run: (context: EngineContext, filter: JobFilter, reason: string | undefined) =>
+      begin(context, "redrive", filter, reason),
+  }),
+  /** The latest 50, newest first. */
+  bulkList: operation({
+    permission: "jobs:read",
+    namespace: "existing",
+    tasks: { listed: (all, tasks) => all.filter((change) => isOwn(change, tasks)) },
+    object: "none",
+    payloads: "none",
+    run: ({ reads, namespaceId }: EngineContext) =>
+      read(reads, () => bulkChangeList(reads, namespaceId, LIST_LIMIT_DEFAULT)),
+  }),
+  bulkGet: operation({ ...OF_CHANGE, permission: "jobs:read", run: requireChange }),
+  /** Leaves the other jobs as they are. One that is over stays as it is. */
+  bulkStop: operation({
+    ...OF_CHANGE,
+    permission: "jobs:change",
+    run: async (context: EngineContext, id: string) => {
+      await requireChange(context, id);
+      await withRetry(context.db, () => bulkChangeEnd(context.db, id, "stopped"));
+      return requireChange(context, id);
+    },
+  }),
+};
+
+async function begin(
+  context: EngineContext,
+  kind: BulkChangeKind,
+  given: JobFilter,
+  reason: string | undefined,
+): Promise<BulkChangeView> {
+  const { db, namespaceId, caller, announce } = context;
+  refuse(checkFilter(given));
+  refuse(checkReason(reason));
+  const states = statesWithin(given, kind === "cancel" ? LIVE_STATES : ["dead"], kind);
+  const filter = { ...given, states };
+  const { counts, isPartial } = await countQuickly(context, filter);
+  const matchedCount = Object.values(counts).reduce((sum, one) => sum + one, 0);
+  const id = newJobId(Date.now());
+  const change = { id, namespaceId, kind, filter, reason, by: caller.name };
+  const isRoom = await withRetry(db, () =>
+    bulkChangeInsert(db, { ...change, matchedCount, isPartial }, BULK_CHANGES_RUNNING_MAX),
+  );
+  if (!isRoom) throw tooMany();
+  announce({ dueInMs: 0 });
+  return requireChange(context, id);
+}
+
+/** @throws AppError bulk_change_not_found */
+async function requireChange(
+  { reads, namespaceId }: EngineContext,
+  id: string,
+): Promise<BulkChangeView> {
+  const change = isUuid(id)
+    ? await read(reads, () => bulkChangeGet(reads, namespaceId, id))
+    : undefined;
+  if (change === undefined) throw bulkChangeNotFound(id);
+  return change;
+}
+
+async function requireOwn(context: EngineContext, id: string, tasks: AllowedTasks): Promise<void> {
+  if (!isOwn(await requireChange(context, id), tasks)) throw bulkChangeNotFound(id);
+}
+
+function isOwn({ filter }: BulkChangeView, tasks: AllowedTasks): boolean {
+  return filter.task !== undefined && tasks.has(filter.task);
+}
+
+function bulkChangeNotFound(id: string): AppError {
+  return new AppError(
+    "bulk_change_not_found",
+    `Bulk change ${JSON.stringify(cutText(id, 80))} not found.`,
+  );
+}
+
+function tooMany(): AppError {
+  return new AppError(
+    "resource_exhausted",
+    `Cannot start another bulk change: the limit is ${BULK_CHANGES_RUNNING_MAX} concurrent changes.`,
+  );
+}

@@ -1,0 +1,141 @@
+/** Operations on workers and servers. */
+import { setTimeout as sleep } from "node:timers/promises";
+
+import { GLOBAL, IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.ts";
+import { read } from "../../db/read.ts";
+import type { WorkerWelcome } from "../../dispatch/worker-door.ts";
+import type { WorkerSink } from "../../dispatch/worker-session.ts";
+import type { NewRefusal, ServerView } from "../../domain/views.ts";
+import type { WorkerHello } from "../../domain/worker-hello.ts";
+import { AppError } from "../../errors.ts";
+import { changeLeader, drainServer } from "../../operations/change-cluster.ts";
+import { refusalList, refusalNote } from "../../store/refusal.ts";
+import { withRetry } from "../../store/retry.ts";
+import { serverList, writeCheck } from "../../store/server.ts";
+import { workerList } from "../../store/worker.ts";
+import type { EngineContext } from "./context.ts";
+
+/** A database that takes longer than this to say anything is not one to send jobs to. */
+const READY_MS_MAX = 2_000;
+
+const READS = { ...GLOBAL, permission: "servers:read", object: "none", payloads: "none" } as const;
+const CHANGES = { ...READS, permission: "servers:change", needsAllNamespaces: true } as const;
+
+export const CLUSTER = {
+  /** Connected workers first. */
+  workerList: operation({
+    ...READS,
+    ...IN_NAMESPACE,
+    permission: "workers:read",
+    run: ({ reads, namespaceId }: EngineContext) =>
+      read(reads, () => workerList(reads, namespaceId)),
+  }),
+  /**
+   * Connects a worker. Its jobs go down `sink`; what its stream says goes to the connection.
+   *
+   * @param onWelcome called once, before the first job
+   * @throws AppError invalid_argument, resource_exhausted, connection_replaced, unavailable
+   */
+  workerConnect: operation({
+    permission: "workers:connect",
+    namespace: "created",
+    tasks: { named: ({ tasks }) => tasks.map(({ name }) => name) },
+    object: itsName,
+    payloads: "none",
+    run: (
+      context: EngineContext,
+      hello: WorkerHello,
+      sink: WorkerSink,
+      onWelcome: (welcome: WorkerWelcome) => void,
+    ) => context.workerDoor.connect(context, hello, sink, onWelcome),
+  }),
+  /** Notes that a worker was refused. */
+  workerRefuse: operation({
+    ...IN_NAMESPACE,
+    permission: "workers:connect",
+    isChange: false,
+    object: itsName,
+    payloads: "none",
+    run: ({ db, namespaceId }: EngineContext, refusal: NewRefusal) =>
+      withRetry(db, () => refusalNote(db, namespaceId, refusal)),
+  }),
+  /** Servers and workers that were refused during the last day, the latest first. */
+  refusalList: operation({
+    ...READS,
+    run: ({ reads, namespaceId }: EngineContext) =>
+      read(reads, () => refusalList(reads, namespaceId)),
+  }),
+  /** Servers are shared by all namespaces; only the workers of this one are counted. */
+  serverList: operation({
+    ...READS,
+    run: ({ reads, namespaceId }: EngineContext) =>
+      read(reads, () => serverList(reads, namespaceId)),
+  }),
+  /** Hands leadership to another server. @returns the new leader @throws AppError no_other_server */
+  leaderStepDown: operation({
+    ...CHANGES,
+    run: async (context: EngineContext) => {
+      const leaderId = await withRetry(context.db, () => changeLeader(context.db));
+      if (leaderId === undefined) throw noOtherServer();
+      return requireServer(context, leaderId);
+    },
+  }),
+  /**
+   * Drains a server: its workers connect to others, it is not the leader, and it is not ready. Or ends that.
+   *
+   * @param wanted name or id
+   * @throws AppError server_not_found, no_other_server
+   */
+  serverDrain: operation({
+    ...CHANGES,
+    object: itself,
+    run: async (context: EngineContext, wanted: string, isDraining: boolean) => {
+      const { db, namespaceId } = context;
+      const alive = (await withRetry(db, () => serverList(db, namespaceId))).filter(
+        ({ isAlive }) => isAlive,
+      );
+      const server = alive.find(({ id, name }) => id === wanted || name === wanted);
+      if (server === undefined) throw serverNotFound(wanted);
+      if (isDraining && !alive.some((other) => other.id !== server.id && !other.isDraining)) {
+        throw noOtherServer();
+      }
+      await withRetry(db, () => drainServer(db, Number(server.id), isDraining));
+      return requireServer(context, server.id);
+    },
+  }),
+  /** Whether this server can accept and run jobs: migrated, database answering, not draining. */
+  isReady: operation({
+    ...READS,
+    permission: "none",
+    tasks: "unrestricted",
+    run: async ({ db, isStopping }: EngineContext): Promise<boolean> => {
+      if (isStopping()) return false;
+      const answer = writeCheck(db).then(
+        () => true,
+        () => false,
+      );
+      return Promise.race([answer, sleep(READY_MS_MAX, false, { ref: false })]);
+    },
+  }),
+};
+
+async function requireServer({ db, namespaceId }: EngineContext, id: string): Promise<ServerView> {
+  const servers = await withRetry(db, () => serverList(db, namespaceId));
+  const server = servers.find((candidate) => candidate.id === id);
+  if (server === undefined) throw serverNotFound(id);
+  return server;
+}
+
+function serverNotFound(server: string): AppError {
+  return new AppError(
+    "server_not_found",
+    `No running server has the name or id ${JSON.stringify(server.slice(0, 200))}. "baton cluster status" lists them.`,
+  );
+}
+
+function noOtherServer(): AppError {
+  return new AppError(
+    "no_other_server",
+    "There is no other server that could take over. Start one first.",
+  );
+}

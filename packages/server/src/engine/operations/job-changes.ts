@@ -1,0 +1,159 @@
+/** Operations that submit, cancel and redrive jobs. */
+import { refuse } from "../../api/pages.ts";
+import { itself, namesText, operation } from "../../base/operation.ts";
+import { limitRedrivenBy } from "../../dispatch/apply-limits.ts";
+import { checkFilter, checkReason } from "../../domain/check-spec.ts";
+import type { JobSpec, SubmitResult } from "../../domain/job-spec.ts";
+import type { JobFilter } from "../../domain/views.ts";
+import type { BadJob } from "../../errors.ts";
+import { cancelJob, cancelJobs, redriveJob, redriveJobs } from "../../operations/change-jobs.ts";
+import { settleRequest, withRequestId } from "../../operations/request-ids.ts";
+import { jobOwner } from "../../store/job-change.ts";
+import { jobPresent } from "../../store/job-enqueue.ts";
+import { ownerOf } from "../../store/owner.ts";
+import { withConflictRetry, withRetry } from "../../store/retry.ts";
+import type { EngineContext } from "./context.ts";
+import { checkJobId, OF_FILTER, OF_JOB, requireJob, systemJobNeeds } from "./job-policy.ts";
+
+export const JOB_CHANGES = {
+  /**
+   * Accepts 1 to 10,000 jobs, all or none; answers after the commit, in order.
+   *
+   * @param unread jobs of the same call that their API could not read; `specs` are the others, in order. With any,
+   *   nothing is accepted, and the error tells of every bad job at once
+   * @param requestId a UUID by which `submitRecover` finds the answer
+   * @throws AppError `bulk_rejected` with `details.items: {index, code, message}[]` when several specs were given,
+   *   otherwise the code of the one bad spec: invalid_argument, malformed_json, payload_too_large, task_not_found,
+   *   idempotency_conflict, unique_conflict; resource_exhausted, unavailable
+   */
+  submit: operation({
+    permission: "jobs:submit",
+    alsoNeeds: (_, specs) => systemJobNeeds(specs),
+    namespace: "existing",
+    tasks: { named: tasksOf },
+    object: (specs) => namesText(tasksOf(specs), "jobs"),
+    payloads: "none",
+    run: async (
+      context: EngineContext,
+      specs: readonly JobSpec[],
+      unread?: readonly BadJob[],
+      requestId?: string,
+    ): Promise<readonly SubmitResult[]> => {
+      const { db, namespaceId, submissions, quotas, spans, holds } = context;
+      const submit = (traced = specs): Promise<readonly SubmitResult[]> =>
+        submissions.submit(context, traced, unread, requestId);
+      const results = await withRequestId(db, { namespaceId, requestId }, () =>
+        quotas.submit(namespaceId, specs.length, () => spans?.submit(specs, submit) ?? submit()),
+      );
+      return holds.warn(namespaceId, specs, results);
+    },
+  }),
+  /** The jobs of a submit, in their current states. See {@link settleRequest}. */
+  submitRecover: operation({
+    permission: "jobs:submit",
+    isChange: false,
+    namespace: "existing",
+    // Only the caller that made a request knows its id.
+    tasks: "unrestricted",
+    object: itself,
+    payloads: "none",
+    run: async (
+      { db, namespaceId }: EngineContext,
+      requestId: string,
+    ): Promise<readonly SubmitResult[]> => {
+      const items = await settleRequest(db, namespaceId, requestId);
+      const ids = items.map(({ id }) => id);
+      const jobs = await withRetry(db, () => jobPresent(db, ids));
+      const states = new Map(jobs.map(({ id, state }) => [id, state]));
+      return items.map(({ id, isDuplicate }) => ({
+        jobId: id,
+        isDuplicate,
+        state: states.get(id) ?? "queued",
+      }));
+    },
+  }),
+  /** Ends a job (`cancelled`), or tells its worker to stop it (`running`). @throws AppError job_not_found, job_finished */
+  cancel: operation({
+    ...OF_JOB,
+    permission: "jobs:change",
+    payloads: "none",
+    run: async (
+      { db, owners, namespaceId, announce }: EngineContext,
+      jobId: string,
+      reason: string | undefined,
+    ): Promise<{ readonly state: "cancelled" | "running" }> => {
+      checkJobId(jobId);
+      refuse(checkReason(reason));
+      const result = await withRetry(db, (isRepeat) =>
+        cancelJob(db, owners, namespaceId, jobId, reason, isRepeat),
+      );
+      announce(result.effects);
+      return { state: result.requestedIds.length > 0 ? "running" : "cancelled" };
+    },
+  }),
+  /** The same for up to `limit` unfinished jobs (default 1,000, at most 10,000). */
+  cancelMany: operation({
+    ...OF_FILTER,
+    permission: "jobs:change",
+    payloads: "none",
+    run: async (
+      { db, owners, namespaceId, announce }: EngineContext,
+      filter: JobFilter,
+      limit: number | undefined,
+      reason: string | undefined,
+    ) => {
+      refuse(checkFilter(filter));
+      refuse(checkReason(reason));
+      const result = await withConflictRetry(db, () =>
+        cancelJobs(db, owners, namespaceId, filter, limit, reason),
+      );
+      announce(result.effects);
+      return {
+        cancelledCount: result.cancelledIds.length,
+        requestedCount: result.requestedIds.length,
+        hasMore: result.hasMore,
+      };
+    },
+  }),
+  /** Puts a dead job back to its queue, unless its owner repeats the work. @throws AppError job_not_found, job_not_dead */
+  redrive: operation({
+    ...OF_JOB,
+    permission: "jobs:redrive",
+    payloads: "none",
+    run: async (context: EngineContext, jobId: string): Promise<void> => {
+      const { db, owners, lanes, namespaceId, announce } = context;
+      const job = await requireJob(context, jobId);
+      const owner = await withRetry(db, async () => (await jobOwner(db, jobId)).map(ownerOf)[0]);
+      const repeat = owner && owners[owner.kind]?.redrive;
+      if (owner !== undefined && repeat !== undefined && job.state === "dead") {
+        return announce(await withConflictRetry(db, () => repeat(db, namespaceId, owner)));
+      }
+      const laneIds = await withConflictRetry(db, () =>
+        redriveJob(db, limitRedrivenBy(lanes), namespaceId, jobId, context.caller.tasks),
+      );
+      announce({ queuedLaneIds: laneIds, changedJobIds: [jobId] });
+    },
+  }),
+  redriveMany: operation({
+    ...OF_FILTER,
+    permission: "jobs:redrive",
+    payloads: "none",
+    run: async (
+      { db, lanes, watchers, namespaceId, announce }: EngineContext,
+      filter: JobFilter,
+      limit: number | undefined,
+    ) => {
+      refuse(checkFilter(filter));
+      const { laneIds, hasMore } = await withConflictRetry(db, () =>
+        redriveJobs(db, limitRedrivenBy(lanes), namespaceId, filter, limit),
+      );
+      watchers.hintEvents();
+      announce({ queuedLaneIds: [...new Set(laneIds)] });
+      return { redrivenCount: laneIds.length, hasMore };
+    },
+  }),
+};
+
+function tasksOf(specs: readonly JobSpec[]): readonly string[] {
+  return specs.map(({ task }) => task);
+}

@@ -1,0 +1,85 @@
+/** The policies that operations on jobs share. */
+import { itself, type AllowedTasks } from "../../base/operation.ts";
+import { omitted, type Payloads } from "../../base/payloads.ts";
+import { cutText } from "../../domain/cut-text.ts";
+import { isUuid } from "../../domain/job-id.ts";
+import type { JobSpec } from "../../domain/job-spec.ts";
+import type { JobError } from "../../domain/job.ts";
+import { EVENT_TASK, SYSTEM_QUEUE } from "../../domain/new-job.ts";
+import { isPermitted, type Caller, type Permission } from "../../domain/scope.ts";
+import type { JobFilter, JobView } from "../../domain/views.ts";
+import { AppError, jobNotFound } from "../../errors.ts";
+import { jobGet } from "../../store/job-read.ts";
+import { withRetry } from "../../store/retry.ts";
+import type { EngineContext } from "./context.ts";
+
+/** For operations whose first argument is the id of a job. */
+export const OF_JOB = {
+  namespace: "existing",
+  tasks: { owned: requireOwnJob },
+  object: itself,
+} as const;
+
+/** For operations whose first argument is a filter. */
+export const OF_FILTER = {
+  namespace: "existing",
+  tasks: { narrowed: withinTasks },
+  object: (filter: JobFilter): string => JSON.stringify(filter),
+} as const;
+
+export const JOB_PAYLOADS: Payloads<JobView> = {
+  input: omitted,
+  inputContentType: omitted,
+  result: omitted,
+  progress: omitted,
+  error: withoutOutput,
+};
+
+/**
+ * A polling worker's output of a failed or postponed attempt is stored as a JSON object in the error's stack. Workers need that
+ * of a postponed one to continue it.
+ */
+export function withoutOutput(error: JobError, caller: Caller): JobError {
+  const isNeeded = error.code === "IN_PROGRESS" && isPermitted(caller, "workers:connect");
+  return error.stack?.startsWith("{") === true && !isNeeded
+    ? { ...error, stack: undefined }
+    : error;
+}
+
+/** Jobs that servers run themselves start workflows, complete their tasks and run scripts, with the permissions of the server. */
+export function systemJobNeeds(
+  jobs: readonly Pick<JobSpec, "task" | "queue">[],
+): readonly Permission[] {
+  const isAny = jobs.some(({ task, queue }) => task === EVENT_TASK || queue === SYSTEM_QUEUE);
+  return isAny ? ["runs:start", "runs:change"] : [];
+}
+
+export function withinTasks(filter: JobFilter, tasks: AllowedTasks): JobFilter {
+  return { ...filter, task: tasks.require(filter.task) };
+}
+
+export async function requireOwnJob(
+  context: EngineContext,
+  jobId: string,
+  tasks: AllowedTasks,
+): Promise<void> {
+  if (!tasks.has((await requireJob(context, jobId)).task)) throw jobNotFound(jobId);
+}
+
+/** @throws AppError job_not_found, invalid_argument */
+export async function requireJob(
+  { db, namespaceId }: EngineContext,
+  jobId: string,
+): Promise<JobView> {
+  checkJobId(jobId);
+  const job = await withRetry(db, () => jobGet(db, namespaceId, jobId));
+  if (job === undefined) throw jobNotFound(jobId);
+  return job;
+}
+
+/** @throws AppError invalid_argument */
+export function checkJobId(jobId: string): void {
+  if (isUuid(jobId)) return;
+  const message = `job id must be a UUID, got ${JSON.stringify(cutText(jobId, 80))}`;
+  throw new AppError("invalid_argument", message);
+}

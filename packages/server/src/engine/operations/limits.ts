@@ -1,0 +1,107 @@
+/** Operations on limits of jobs. */
+import { refuse } from "../../api/pages.ts";
+import { DEFINES, IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.ts";
+import { read } from "../../db/read.ts";
+import { applyLimitsOf } from "../../dispatch/apply-limits.ts";
+import { cutText } from "../../domain/cut-text.ts";
+import { checkJobLimit, type StoredLimit } from "../../domain/job-limit.ts";
+import { JOB_LIMIT_MAX, JOB_LIMITS_MAX, NAME_CHARACTERS_MAX } from "../../domain/limits.ts";
+import { RUNNING_QUOTA } from "../../domain/running-quota.ts";
+import type { JobLimit, JobLimitView } from "../../domain/views.ts";
+import { AppError } from "../../errors.ts";
+import { limitDelete, limitList, limitPut, limitUse } from "../../store/job-limit.ts";
+import { withRetry } from "../../store/retry.ts";
+import type { EngineContext } from "./context.ts";
+
+export const LIMITS = {
+  /** By name, with the keys that are used most. */
+  limitList: operation({
+    ...IN_NAMESPACE,
+    permission: "queues:read",
+    object: "none",
+    payloads: "none",
+    run: ({ reads, namespaceId }: EngineContext): Promise<readonly JobLimitView[]> =>
+      read(reads, async () => {
+        const [limits, uses] = await Promise.all([
+          limitList(reads, namespaceId),
+          limitUse(reads, namespaceId),
+        ]);
+        const keys = Map.groupBy(uses, ({ limitId }) => limitId);
+        return limits.map((limit) => ({
+          ...limit,
+          keys: (keys.get(limit.id) ?? []).map(({ key, inUse }) => ({ key, inUse })),
+        }));
+      }),
+  }),
+  /**
+   * Creates or replaces. It holds at once for new jobs and the oldest 10,000, and within seconds for all others.
+   *
+   * @throws AppError invalid_argument, resource_exhausted
+   */
+  limitPut: operation({
+    ...DEFINES,
+    permission: "queues:change",
+    object: itsName,
+    payloads: "none",
+    run: async (context: EngineContext, limit: JobLimit): Promise<JobLimitView> => {
+      refuse(checkJobLimit(limit));
+      return { ...(await put(context, limit)), keys: [] };
+    },
+  }),
+  /** Lets all jobs go on that wait for it. @throws AppError limit_not_found */
+  limitDelete: operation({
+    ...IN_NAMESPACE,
+    permission: "queues:change",
+    object: itself,
+    payloads: "none",
+    run: async (context: EngineContext, name: string): Promise<void> => {
+      if (name === RUNNING_QUOTA || !(await remove(context, name))) throw limitNotFound(name);
+    },
+  }),
+};
+
+/** Sets a namespace's quota of running jobs. @param count undefined lifts it */
+export async function putRunningQuota(
+  context: EngineContext,
+  count: number | undefined,
+): Promise<void> {
+  if (count === undefined) await remove(context, RUNNING_QUOTA);
+  else await put(context, { name: RUNNING_QUOTA, count });
+}
+
+async function put(
+  { db, lanes, namespaceId, announce }: EngineContext,
+  limit: JobLimit,
+): Promise<StoredLimit> {
+  const written = await withRetry(db, () => limitPut(db, namespaceId, limit, JOB_LIMITS_MAX));
+  if (written === undefined) throw noRoom(limit.name);
+  const { id, count = JOB_LIMIT_MAX } = written;
+  announce(await withRetry(db, () => lanes.limits.changed(id, count)));
+  await withRetry(db, () => applyLimitsOf(namespaceId, db, lanes, announce));
+  return written;
+}
+
+/** @returns whether there was such a limit */
+async function remove(
+  { db, lanes, namespaceId, announce }: EngineContext,
+  name: string,
+): Promise<boolean> {
+  const id = await withRetry(db, () => limitDelete(db, namespaceId, name));
+  if (id === undefined) return false;
+  announce(await withRetry(db, () => lanes.limits.changed(id, Number.POSITIVE_INFINITY)));
+  return true;
+}
+
+export function limitNotFound(name: string): AppError {
+  const shown = cutText(name, NAME_CHARACTERS_MAX);
+  return new AppError("limit_not_found", `Limit ${JSON.stringify(shown)} not found.`, {
+    name: shown,
+  });
+}
+
+function noRoom(name: string): AppError {
+  return new AppError(
+    "resource_exhausted",
+    `Cannot create limit ${JSON.stringify(name)}: the limit is ${JOB_LIMITS_MAX} limits in a namespace.`,
+  );
+}

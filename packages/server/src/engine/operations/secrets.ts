@@ -1,0 +1,64 @@
+/** Operations on secrets. Their values go in, and never out. */
+import { SHORT_SECRET_CHARACTERS_MAX } from "@baton/sdk/contract";
+
+import { DEFINES, GLOBAL, IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.ts";
+import type { SecretView } from "../../domain/views.ts";
+import { AppError } from "../../errors.ts";
+import { resealSecrets, writeSecret, type NewSecret } from "../../operations/secrets.ts";
+import { withRetry } from "../../store/retry.ts";
+import { secretDelete, secretList } from "../../store/secret.ts";
+import type { EngineContext } from "./context.ts";
+
+const SHORT =
+  `A value of at most ${SHORT_SECRET_CHARACTERS_MAX} characters is redacted only as a whole word, and also where that word ` +
+  "occurs in a result by coincidence. Use a longer value if you can.";
+
+const CHANGES = { permission: "secrets:change", payloads: "none" } as const;
+
+export const SECRETS = {
+  /** By name, without their values. */
+  secretList: operation({
+    ...IN_NAMESPACE,
+    permission: "secrets:read",
+    object: "none",
+    payloads: "none",
+    run: ({ db, namespaceId }: EngineContext) => withRetry(db, () => secretList(db, namespaceId)),
+  }),
+  /** Creates or replaces. @throws AppError invalid_argument, resource_exhausted, secret_key_missing */
+  secretPut: operation({
+    ...CHANGES,
+    ...DEFINES,
+    object: itsName,
+    run: async (context: EngineContext, secret: NewSecret): Promise<SecretView> => {
+      const { db, secretKeys } = context;
+      const view = await withRetry(db, () => writeSecret(db, secretKeys, context, secret));
+      return secret.value.length > SHORT_SECRET_CHARACTERS_MAX ? view : { ...view, warning: SHORT };
+    },
+  }),
+  /** @throws AppError secret_not_found */
+  secretDelete: operation({
+    ...CHANGES,
+    ...IN_NAMESPACE,
+    object: itself,
+    run: async ({ db, namespaceId }: EngineContext, name: string) => {
+      // A repeat whose first answer was lost finds nothing, and that is what was wanted.
+      const isDeleted = await withRetry(
+        db,
+        async (isRepeat) => (await secretDelete(db, namespaceId, name)) || isRepeat,
+      );
+      if (!isDeleted) {
+        throw new AppError("secret_not_found", `Secret ${JSON.stringify(name)} not found.`, {
+          name,
+        });
+      }
+    },
+  }),
+  /** Encrypts the secrets of all namespaces with the newest key of this server. @throws AppError secret_key_missing */
+  secretKeyRotate: operation({
+    ...CHANGES,
+    ...GLOBAL,
+    needsAllNamespaces: true,
+    object: "none",
+    run: ({ db, secretKeys }: EngineContext) => withRetry(db, () => resealSecrets(db, secretKeys)),
+  }),
+};

@@ -1,0 +1,84 @@
+/** Operations on the definitions of tasks. */
+import { refuse } from "../../api/pages.ts";
+import { itself, itsName, operation } from "../../base/operation.ts";
+import { read } from "../../db/read.ts";
+import { checkDefinition, checkWorkName } from "../../domain/check-spec.ts";
+import { cutText } from "../../domain/cut-text.ts";
+import { TASKS_MAX } from "../../domain/limits.ts";
+import type { TaskDefinition } from "../../domain/views.ts";
+import { AppError } from "../../errors.ts";
+import type { Database } from "../../store/db.ts";
+import * as laneStore from "../../store/lane.ts";
+import { withRetry } from "../../store/retry.ts";
+import type { EngineContext } from "./context.ts";
+
+export const TASKS = {
+  taskList: operation({
+    permission: "tasks:read",
+    namespace: "existing",
+    tasks: { listed: (all, tasks) => all.filter(({ name }) => tasks.has(name)) },
+    object: "none",
+    payloads: "none",
+    run: ({ reads, namespaceId }: EngineContext) =>
+      read(reads, () => laneStore.taskList(reads, namespaceId, TASKS_MAX)),
+  }),
+  taskGet: operation({
+    permission: "tasks:read",
+    namespace: "existing",
+    tasks: { named: (name) => [name] },
+    object: itself,
+    payloads: "none",
+    run: requireTask,
+  }),
+  /** Creates or replaces. @throws AppError invalid_argument, resource_exhausted */
+  taskPut: operation({
+    permission: "tasks:change",
+    namespace: "created",
+    tasks: { named: ({ name }) => [name] },
+    object: itsName,
+    payloads: "none",
+    run: async (
+      { db, lanes, namespaceId, announce }: EngineContext,
+      definition: TaskDefinition,
+    ): Promise<TaskDefinition> => {
+      const { name } = definition;
+      await withRetry(db, () => checkTask(db, namespaceId, definition));
+      announce(await withRetry(db, () => lanes.limits.define(namespaceId, [definition])));
+      await withRetry(db, () => laneStore.taskPut(db, namespaceId, [definition]));
+      await withRetry(db, () => lanes.refreshTasks(namespaceId, [name]));
+      announce({ changedTasks: [{ namespaceId, names: [name] }] });
+      return lanes.task(namespaceId, name) ?? definition;
+    },
+  }),
+};
+
+/** @throws AppError task_not_found */
+export async function requireTask(
+  { reads, namespaceId }: EngineContext,
+  name: string,
+): Promise<TaskDefinition> {
+  if (checkWorkName("task", name) !== undefined) throw taskNotFound(name);
+  const [task] = await read(reads, () => laneStore.taskList(reads, namespaceId, 1, [name]));
+  if (task === undefined) throw taskNotFound(name);
+  return task;
+}
+
+async function checkTask(
+  db: Database,
+  namespaceId: number,
+  definition: TaskDefinition,
+): Promise<void> {
+  refuse(checkWorkName("task", definition.name) ?? checkDefinition(definition));
+  const [known] = await laneStore.taskList(db, namespaceId, 1, [definition.name]);
+  const { tasks } = await laneStore.nameCounts(db, namespaceId);
+  if (known === undefined && tasks >= TASKS_MAX) {
+    throw new AppError(
+      "resource_exhausted",
+      `Cannot create task ${JSON.stringify(definition.name)}: the limit is ${TASKS_MAX} tasks.`,
+    );
+  }
+}
+
+function taskNotFound(name: string): AppError {
+  return new AppError("task_not_found", `Task ${JSON.stringify(cutText(name, 200))} not found.`);
+}

@@ -1,0 +1,49 @@
+/** What a module hands over to the server. main.ts lists the modules, and app/start-app.ts runs them. */
+import type { Declarations } from "../base/operation.ts";
+import type { Scope } from "../domain/scope.ts";
+import type { JobOwners } from "../operations/job-owner.ts";
+import type { DuePass } from "../services/due-service.ts";
+import type { Prune } from "../services/pruner.ts";
+
+export interface Module {
+  readonly operations: Provided;
+  /** By name, which their log lines and metrics have. */
+  readonly loops?: Readonly<Record<string, Loop>>;
+  /** By name: passes that run when something is due, or a write says that it may be. */
+  readonly due?: Readonly<Record<string, DuePass>>;
+  /** What reacts to the ends of the module's jobs. */
+  readonly owners?: JobOwners;
+  /** Deletes the module's history when its retention is over. */
+  readonly prune?: Prune;
+  /** Called when the clock of a test database has jumped. */
+  readonly wake?: () => void;
+  /** Finishes what was accepted. Modules stop in reverse order, while passes of loops may still run. */
+  readonly stop?: () => Promise<void>;
+  /** Called in reverse order, after all loops have ended. */
+  readonly close?: () => Promise<void>;
+}
+
+export interface Loop {
+  readonly intervalMs: number;
+  /** See `LoopOptions.restTimes`. */
+  readonly restTimes?: number | undefined;
+  readonly pass: () => Promise<unknown>;
+}
+
+export function every(intervalMs: number, pass: Loop["pass"], restTimes?: number): Loop {
+  return { intervalMs, pass, restTimes };
+}
+
+/** Declarations, and the parts that their handlers need. */
+export interface Provided {
+  readonly declarations: Declarations<never>;
+  readonly parts: object;
+}
+
+/** Does not compile when a handler needs a part that is missing. */
+export function provide<Parts extends object>(
+  declarations: Declarations<NoInfer<Parts> & Scope>,
+  parts: Parts,
+): Provided {
+  return { declarations, parts };
+}

@@ -1,0 +1,146 @@
+/** Operations on channels, their rules and their deliveries. */
+import { randomUUID } from "node:crypto";
+
+import { checkLimit, page, positionOf, type PageOptions } from "../../api/pages.ts";
+import { DEFINES, IN_NAMESPACE, itself, operation } from "../../base/operation.ts";
+import { read } from "../../db/read.ts";
+import { channelView, type ChannelView } from "../../domain/channel.ts";
+import { cutText } from "../../domain/cut-text.ts";
+import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../domain/limits.ts";
+import type { NotificationRule } from "../../domain/notification-rule.ts";
+import { testMessage, type Send } from "../../domain/notification.ts";
+import type { Page } from "../../domain/views.ts";
+import type { EngineContext } from "../../engine/operations/context.ts";
+import { AppError } from "../../errors.ts";
+import { applyChannels } from "../../operations/apply-channels.ts";
+import { channelList, notificationRuleList } from "../../store/channel.ts";
+import { deliveryList, deliveryNote, type DeliveryRow } from "../../store/notification.ts";
+import { withRetry } from "../../store/retry.ts";
+
+/** All channels of a namespace, and the rules that use them. */
+export interface ChannelsView {
+  /** Without their secrets. */
+  readonly channels: readonly ChannelView[];
+  readonly rules: readonly NotificationRule[];
+}
+
+/** What became of an attempt to send a message. */
+export interface DeliveryView {
+  readonly at: Date;
+  /** Of the message; the same for all attempts to send it. */
+  readonly notificationId: string;
+  readonly channel: string;
+  readonly rule?: string | undefined;
+  readonly title: string;
+  readonly attempt: number;
+  readonly outcome: "delivered" | "retry" | "failed";
+  readonly durationMs: number;
+  readonly error?: string | undefined;
+}
+
+type ChannelContext = EngineContext & { readonly send: Send };
+
+const READS = {
+  ...IN_NAMESPACE,
+  permission: "channels:read",
+  object: "none",
+  payloads: "none",
+} as const;
+const CHANGES = { ...READS, permission: "channels:change" } as const;
+
+export const CHANNELS = {
+  channelList: operation({ ...READS, run: listChannels }),
+  /**
+   * Makes these the channels and rules of the namespace: what is not among them is deleted. A secret that a channel leaves out
+   * stays as it was, as long as the channel leads to the same place.
+   *
+   * @throws AppError invalid_argument: then nothing was changed
+   */
+  channelApply: operation({
+    ...CHANGES,
+    ...DEFINES,
+    run: async (
+      context: ChannelContext,
+      wanted: { readonly channels: readonly unknown[]; readonly rules: readonly unknown[] },
+    ) => {
+      const { db, namespaceId } = context;
+      await withRetry(db, () => applyChannels(db, namespaceId, wanted));
+      return listChannels(context);
+    },
+  }),
+  /** Sends a test message, once and now. @throws AppError channel_not_found */
+  channelTest: operation({
+    ...CHANGES,
+    object: itself,
+    run: async ({ db, namespaceId, namespace, send }: ChannelContext, name: string) => {
+      const channels = await withRetry(db, () => channelList(db, namespaceId));
+      const channel = channels.find((one) => one.name === name);
+      if (channel === undefined) throw channelNotFound(name);
+      const id = randomUUID();
+      const message = testMessage(namespace, new Date());
+      const startMs = performance.now();
+      const result = await send(channel, id, message, new AbortController().signal);
+      const delivery = {
+        id,
+        namespace_id: namespaceId,
+        channel: name,
+        rule: null,
+        title: message.title,
+        attempt: 1,
+        outcome: result.kind,
+        durationMs: Math.round(performance.now() - startMs),
+        error: result.kind === "failed" ? result.error : undefined,
+        retryMs: 0,
+      };
+      const row = await withRetry(db, () => deliveryNote(db, delivery));
+      return deliveryView(row);
+    },
+  }),
+  /** Newest first. @throws AppError invalid_cursor, invalid_argument */
+  deliveryList: operation({
+    ...READS,
+    run: async (
+      { reads, namespaceId }: ChannelContext,
+      options: PageOptions & { readonly channel?: string | undefined },
+    ): Promise<Page<DeliveryView>> => {
+      const { channel, limit = LIST_LIMIT_DEFAULT, cursor } = options;
+      checkLimit(limit, LIST_LIMIT_MAX);
+      const name = ["deliveries", channel];
+      const before = Number(positionOf(name, cursor) ?? Number.MAX_SAFE_INTEGER);
+      const rows = await read(reads, () =>
+        deliveryList(reads, namespaceId, { channel, beforeNumber: before, limit: limit + 1 }),
+      );
+      const { items, nextCursor } = page(name, rows, limit, (row) => String(row.number));
+      return { items: items.map(deliveryView), nextCursor };
+    },
+  }),
+};
+
+async function listChannels({ db, namespaceId }: ChannelContext): Promise<ChannelsView> {
+  // Not from `reads`: what a call has just changed must show in its answer.
+  const [channels, rules] = await withRetry(db, () =>
+    Promise.all([channelList(db, namespaceId), notificationRuleList(db, namespaceId)]),
+  );
+  return { channels: channels.map(channelView), rules };
+}
+
+function deliveryView(row: DeliveryRow): DeliveryView {
+  return {
+    at: row.at,
+    notificationId: row.notification_id,
+    channel: row.channel,
+    rule: row.rule ?? undefined,
+    title: row.title,
+    attempt: row.attempt,
+    outcome: row.outcome,
+    durationMs: row.duration_ms,
+    error: row.error ?? undefined,
+  };
+}
+
+function channelNotFound(name: string): AppError {
+  return new AppError(
+    "channel_not_found",
+    `Channel ${JSON.stringify(cutText(name, 200))} not found.`,
+  );
+}

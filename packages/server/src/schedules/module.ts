@@ -1,0 +1,35 @@
+/** Schedules and calendars. Schedules own the jobs of their ticks. */
+import { loadTimeZones } from "../domain/schedule/zone-offsets.ts";
+import type { Engine } from "../engine/module.ts";
+import { provide, type Module } from "../engine/server-module.ts";
+import type { ScheduleParts } from "../operations/advance-schedules.ts";
+import type { OwnedWork } from "../operations/job-owner.ts";
+import { scheduleOwner } from "../operations/schedule-owner.ts";
+import { dropPartitions, historyDays } from "../services/pruner.ts";
+import { backfillAllOnce, tickOnce } from "../services/ticker.ts";
+import { SCHEDULE_CHANGES } from "./operations/schedule-changes.ts";
+import { SCHEDULE_READS } from "./operations/schedule-reads.ts";
+
+export const SCHEDULE_OPERATIONS = { ...SCHEDULE_READS, ...SCHEDULE_CHANGES };
+
+export interface Schedules extends Module {
+  readonly parts: { readonly schedules: ScheduleParts };
+}
+
+/** @param work starts what ticks ask for */
+export function scheduleModule({ core, parts: engine }: Engine, work: OwnedWork): Schedules {
+  const { db, owners, announce } = engine;
+  const schedules: ScheduleParts = { owners, payloadBytesMax: core.payloadBytesMax, ...work };
+  loadTimeZones();
+  return {
+    parts: { schedules },
+    operations: provide(SCHEDULE_OPERATIONS, { ...engine, schedules }),
+    due: {
+      ticks: () => tickOnce(db, schedules, announce),
+      backfills: () => backfillAllOnce(db, schedules, announce),
+    },
+    owners: { schedule: scheduleOwner(schedules) },
+    // Longer than the jobs that they started, so that a backfill of a month can be compared with it.
+    prune: (from, retention) => dropPartitions(from, historyDays(retention), "tick"),
+  };
+}

@@ -1,0 +1,169 @@
+/** Operations that change schedules and calendars. */
+import { refuse } from "../../api/pages.ts";
+import { DEFINES, IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.ts";
+import { checkName, checkReason } from "../../domain/check-spec.ts";
+import { workflowOf, type JobTarget } from "../../domain/job-target.ts";
+import type { ScheduleRequest } from "../../domain/schedule-spec.ts";
+import { isPermitted, type Permission } from "../../domain/scope.ts";
+import { systemJobNeeds } from "../../engine/operations/job-policy.ts";
+import { deleteCalendar, putCalendar } from "../../operations/change-calendars.ts";
+import * as change from "../../operations/change-schedules.ts";
+import { withConflictRetry, withRetry } from "../../store/retry.ts";
+import { rowOf, SCHEDULE_PAYLOADS, scheduleOf, type ScheduleContext } from "./schedule-views.ts";
+
+interface ApplyOptions {
+  /** The program that keeps these schedules. */
+  readonly source: string;
+  /** Of the program: an older one never overwrites a newer one. */
+  readonly version: string;
+  readonly schedules: readonly ScheduleRequest[];
+  /** Deletes schedules of the source that are not among the given ones. */
+  readonly isPruning: boolean;
+}
+
+const CHANGES = {
+  ...IN_NAMESPACE,
+  permission: "schedules:change",
+  object: itself,
+  payloads: "none",
+} as const;
+
+/** For operations that start the job of a stored schedule. */
+const STARTS = {
+  ...CHANGES,
+  alsoNeeds: async (context: ScheduleContext, name: string): Promise<readonly Permission[]> =>
+    needsOf([(await rowOf(context, name)).target.job]),
+} as const;
+
+export const SCHEDULE_CHANGES = {
+  /**
+   * Creates a schedule, or replaces what it says; its pause stays. Callers without `payloads:read` are shown the input `null`:
+   * when they send that for the same task, the input stays too.
+   *
+   * @throws AppError invalid_argument
+   */
+  schedulePut: operation({
+    ...CHANGES,
+    ...DEFINES,
+    alsoNeeds: (_, { job }) => needsOf([job]),
+    object: itsName,
+    payloads: SCHEDULE_PAYLOADS,
+    run: async (context: ScheduleContext, request: ScheduleRequest) => {
+      const { db, schedules, namespaceId, caller, announce } = context;
+      const keepsInput = request.job.input === "null" && !isPermitted(caller, "payloads:read");
+      const { isNew, effects } = await withRetry(db, () =>
+        change.putSchedule(db, schedules, namespaceId, request, { keepsInput }),
+      );
+      announce(effects);
+      return { ...(await scheduleOf(context, request.name)), isNew };
+    },
+  }),
+  /** Brings the schedules of a program up to date. @throws AppError invalid_argument: then nothing was changed */
+  scheduleApply: operation({
+    ...CHANGES,
+    ...DEFINES,
+    alsoNeeds: (_, { schedules }) => needsOf(schedules.map(({ job }) => job)),
+    object: ({ source }) => source,
+    run: async (
+      { db, schedules, namespaceId, announce }: ScheduleContext,
+      { source, version, schedules: requests, isPruning }: ApplyOptions,
+    ) => {
+      refuse(checkName("source", source));
+      const { applied, effects } = await withRetry(db, () =>
+        change.applySchedules(
+          db,
+          schedules,
+          namespaceId,
+          { name: source, version },
+          requests,
+          isPruning,
+        ),
+      );
+      announce(effects);
+      return applied;
+    },
+  }),
+  scheduleDelete: operation({
+    ...CHANGES,
+    run: ({ db, namespaceId }: ScheduleContext, name: string) =>
+      withConflictRetry(db, () => change.deleteSchedule(db, namespaceId, name)),
+  }),
+  schedulePause: operation({
+    ...CHANGES,
+    payloads: SCHEDULE_PAYLOADS,
+    run: async (
+      context: ScheduleContext,
+      name: string,
+      { reason, until }: { readonly reason: string | undefined; readonly until: Date | undefined },
+    ) => {
+      const { db, schedules, namespaceId, caller, announce } = context;
+      refuse(checkReason(reason));
+      const { effects } = await withRetry(db, () =>
+        change.pauseSchedule(db, schedules, namespaceId, name, { by: caller.name, reason, until }),
+      );
+      announce(effects);
+      return scheduleOf(context, name);
+    },
+  }),
+  scheduleResume: operation({
+    ...CHANGES,
+    payloads: SCHEDULE_PAYLOADS,
+    run: async (context: ScheduleContext, name: string) => {
+      const { db, schedules, namespaceId, announce } = context;
+      const { effects } = await withRetry(db, () =>
+        change.resumeSchedule(db, schedules, namespaceId, name),
+      );
+      announce(effects);
+      return scheduleOf(context, name);
+    },
+  }),
+  /** Starts its job now. */
+  scheduleRun: operation({
+    ...STARTS,
+    run: async ({ db, schedules, namespaceId, announce }: ScheduleContext, name: string) => {
+      const { jobId, effects } = await withConflictRetry(db, () =>
+        change.runSchedule(db, schedules, namespaceId, name),
+      );
+      announce(effects);
+      return { jobId };
+    },
+  }),
+  /** Runs the ticks of a past range. @throws AppError schedule_not_found, invalid_argument */
+  scheduleBackfill: operation({
+    ...STARTS,
+    run: async (
+      { db, namespaceId, announce }: ScheduleContext,
+      name: string,
+      range: { readonly from: Date; readonly to: Date; readonly isConfirmed: boolean },
+    ) => {
+      const { tickCount, isCountExact, effects } = await withConflictRetry(db, () =>
+        change.backfillSchedule(db, namespaceId, name, range),
+      );
+      announce(effects);
+      return { tickCount, isCountExact };
+    },
+  }),
+  /** Creates or replaces; schedules follow it at once. @throws AppError invalid_argument */
+  calendarPut: operation({
+    ...CHANGES,
+    ...DEFINES,
+    object: itsName,
+    run: async ({ db, namespaceId, announce }: ScheduleContext, value: unknown) => {
+      const { calendar, effects } = await withRetry(db, () => putCalendar(db, namespaceId, value));
+      announce(effects);
+      return calendar;
+    },
+  }),
+  /** @throws AppError calendar_not_found, calendar_in_use */
+  calendarDelete: operation({
+    ...CHANGES,
+    run: ({ db, namespaceId }: ScheduleContext, name: string) =>
+      withConflictRetry(db, () => deleteCalendar(db, namespaceId, name)),
+  }),
+};
+
+/** A schedule starts only what its caller could start directly. */
+function needsOf(jobs: readonly JobTarget[]): readonly Permission[] {
+  const startsRuns = jobs.some((job) => workflowOf(job) !== undefined);
+  return [...(startsRuns ? (["runs:start"] as const) : []), ...systemJobNeeds(jobs)];
+}

@@ -1,0 +1,228 @@
+/** Operations that show schedules, their ticks and calendars. */
+import { checkLimit, page, positionOf, type PageOptions } from "../../api/pages.ts";
+import { IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.ts";
+import { read } from "../../db/read.ts";
+import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX, PREVIEW_TICKS_DEFAULT } from "../../domain/limits.ts";
+import { withLists } from "../../domain/schedule-spec.ts";
+import { checkRule } from "../../domain/schedule/check-rule.ts";
+import { compileRule } from "../../domain/schedule/compile-rule.ts";
+import { SKIP_REASONS } from "../../domain/schedule/decide-ticks.ts";
+import { describeRule } from "../../domain/schedule/describe-rule.ts";
+import { planChange } from "../../domain/schedule/plan-change.ts";
+import type { Calendar, ScheduleRule } from "../../domain/schedule/rule.ts";
+import type {
+  SchedulePreview,
+  ScheduleView,
+  StartView,
+  TickView,
+} from "../../domain/schedule/schedule-view.ts";
+import type { Page } from "../../domain/views.ts";
+import { AppError } from "../../errors.ts";
+import * as change from "../../operations/change-schedules.ts";
+import * as store from "../../store/schedule.ts";
+import { tickList, tickStarts, type TickRow } from "../../store/tick.ts";
+import {
+  calendarsOf,
+  rowOf,
+  SCHEDULE_PAYLOADS,
+  scheduleOf,
+  viewsOf,
+  type ScheduleContext,
+} from "./schedule-views.ts";
+
+const DAY_MS = 86_400_000;
+const PLAN_MS_DEFAULT = 28 * DAY_MS;
+const STARTS_MAX = 10_000;
+const STARTS_OF_ONE_MAX = 1_000;
+
+interface ScheduleListOptions extends PageOptions {
+  readonly namePrefix?: string | undefined;
+  readonly source?: string | undefined;
+  readonly isPaused?: boolean | undefined;
+}
+
+interface PreviewOptions {
+  /** A schedule by name, or a rule that no schedule has yet. */
+  readonly of: { readonly name: string } | { readonly rule: unknown };
+  /** Default: now. */
+  readonly from?: Date | undefined;
+  /** Ticks to show. */
+  readonly limit?: number | undefined;
+  /** In which local times are shown. Default: the rule's own. */
+  readonly timeZone?: string | undefined;
+}
+
+interface PlanOptions {
+  readonly name: string;
+  readonly rule: unknown;
+  /** Default: now. */
+  readonly from?: Date | undefined;
+  /** Default: four weeks later. */
+  readonly to?: Date | undefined;
+}
+
+const READS = {
+  ...IN_NAMESPACE,
+  permission: "schedules:read",
+  object: "none",
+  payloads: "none",
+} as const;
+
+export const SCHEDULE_READS = {
+  /** By name. */
+  scheduleList: operation({
+    ...READS,
+    payloads: { items: SCHEDULE_PAYLOADS },
+    run: async (
+      context: ScheduleContext,
+      options: ScheduleListOptions,
+    ): Promise<Page<ScheduleView>> => {
+      const { reads, namespaceId } = context;
+      const { limit = LIST_LIMIT_DEFAULT, cursor, ...filter } = options;
+      checkLimit(limit, LIST_LIMIT_MAX);
+      const list = ["schedules", filter];
+      const afterName = positionOf(list, cursor) ?? "";
+      const rows = await read(reads, async () => {
+        const found = await store.scheduleList(reads, namespaceId, filter, {
+          afterName,
+          limit: limit + 1,
+        });
+        return store.scheduleRead(
+          reads,
+          found.map(({ id }) => id),
+        );
+      });
+      const ordered = rows.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+      return page(list, await viewsOf(context, ordered), limit, ({ name }) => name);
+    },
+  }),
+  scheduleGet: operation({
+    ...READS,
+    object: itself,
+    payloads: SCHEDULE_PAYLOADS,
+    run: scheduleOf,
+  }),
+  /** The next ticks. @throws AppError schedule_not_found, invalid_argument */
+  schedulePreview: operation({
+    ...READS,
+    run: async (context: ScheduleContext, options: PreviewOptions): Promise<SchedulePreview> => {
+      const { of, from, limit = PREVIEW_TICKS_DEFAULT, timeZone } = options;
+      checkLimit(limit, LIST_LIMIT_MAX);
+      const row = "name" in of ? await rowOf(context, of.name) : undefined;
+      const { rule, calendars } = await checkedRule(
+        context,
+        row?.rule ?? ("rule" in of ? of.rule : {}),
+      );
+      const shownZone = timeZone === undefined ? {} : { timeZone };
+      if (timeZone !== undefined)
+        await checkedRule(context, { at: "2026-01-01T00:00:00Z", timeZone });
+      const compiled = compileRule(rule, calendars, row?.id ?? "");
+      const fromMs = from?.getTime() ?? Date.now();
+      const ticks = compiled.between(fromMs, Infinity, limit);
+      const lastMs = ticks.at(-1)?.nominalMs ?? fromMs;
+      return {
+        summary: describeRule(rule),
+        timeZone: rule.timeZone ?? "UTC",
+        ...shownZone,
+        ticks,
+        skippedTimes: compiled.skippedTimes(fromMs, lastMs, limit),
+      };
+    },
+  }),
+  /** What a new rule would change. @throws AppError schedule_not_found, invalid_argument */
+  schedulePlan: operation({
+    ...READS,
+    object: itsName,
+    run: async (context: ScheduleContext, { name, rule: value, from, to }: PlanOptions) => {
+      const row = await rowOf(context, name);
+      const { rule, calendars } = await checkedRule(context, value);
+      const fromMs = from?.getTime() ?? Date.now();
+      const toMs = to?.getTime() ?? fromMs + PLAN_MS_DEFAULT;
+      if (toMs <= fromMs) {
+        throw new AppError("invalid_argument", "to must be after from.", { field: "to" });
+      }
+      const all = calendars.length > 0 ? calendars : await calendarsOf(context, row.rule);
+      const plan = planChange({
+        oldRule: row.rule,
+        newRule: rule,
+        calendars: all,
+        seed: row.id,
+        fromMs,
+        toMs,
+        limit: LIST_LIMIT_MAX,
+      });
+      return { ...plan, summary: describeRule(rule) };
+    },
+  }),
+  /** Newest first. @throws AppError schedule_not_found, invalid_cursor, invalid_argument */
+  tickList: operation({
+    ...READS,
+    run: async (
+      context: ScheduleContext,
+      options: PageOptions & { readonly schedule: string },
+    ): Promise<Page<TickView>> => {
+      const { reads } = context;
+      const { schedule, limit = LIST_LIMIT_DEFAULT, cursor } = options;
+      checkLimit(limit, LIST_LIMIT_MAX);
+      const { id } = await rowOf(context, schedule);
+      const list = ["ticks", id];
+      const before = Number(positionOf(list, cursor) ?? Number.MAX_SAFE_INTEGER);
+      const rows = await read(reads, () => tickList(reads, id, before, limit + 1));
+      const { items, nextCursor } = page(list, rows, limit, (row) => String(row.number));
+      return { items: items.map(tickOf), nextCursor };
+    },
+  }),
+  /** What schedules started lately, newest first, and what they could not start. @param names absent: all that start runs */
+  tickStarts: operation({
+    ...READS,
+    run: async (
+      { reads, namespaceId }: ScheduleContext,
+      names?: readonly string[],
+    ): Promise<readonly StartView[]> => {
+      const wanted = {
+        schedules: names,
+        reasonsLeftOut: SKIP_REASONS,
+        limitEach: STARTS_OF_ONE_MAX,
+        limit: STARTS_MAX,
+      };
+      const rows = await read(reads, () => tickStarts(reads, namespaceId, wanted));
+      return rows.map((row) => ({
+        schedule: row.schedule,
+        nominalAt: row.nominal_at,
+        at: row.at,
+        jobId: row.job_id ?? undefined,
+        reason: row.reason ?? undefined,
+      }));
+    },
+  }),
+  calendarList: operation({
+    ...READS,
+    run: ({ reads, namespaceId }: ScheduleContext) =>
+      read(reads, () => store.calendarList(reads, namespaceId)),
+  }),
+};
+
+async function checkedRule(
+  context: ScheduleContext,
+  value: unknown,
+): Promise<{ readonly rule: ScheduleRule; readonly calendars: readonly Calendar[] }> {
+  const calendars = await calendarsOf(context, value);
+  const checked = checkRule(withLists(value), { calendars });
+  if (checked.kind === "problems") throw change.badSchedule(checked.problems);
+  return { rule: checked.rule, calendars };
+}
+
+function tickOf(row: TickRow): TickView {
+  return {
+    outcome: row.outcome,
+    cause: row.cause,
+    nominalAt: row.nominal_at,
+    lastNominalAt: row.last_nominal_at,
+    count: row.tick_count,
+    isCountExact: row.is_count_exact,
+    at: row.at,
+    jobId: row.job_id ?? undefined,
+    jobState: row.job_state ?? undefined,
+    reason: row.reason ?? undefined,
+  };
+}

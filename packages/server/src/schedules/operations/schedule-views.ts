@@ -1,0 +1,115 @@
+/** Reads schedules as callers see them. */
+import { nullText, omitted, type Payloads } from "../../base/payloads.ts";
+import { checkName } from "../../domain/check-spec.ts";
+import { workflowOf } from "../../domain/job-target.ts";
+import { compileRule } from "../../domain/schedule/compile-rule.ts";
+import { describeRule } from "../../domain/schedule/describe-rule.ts";
+import type { Calendar } from "../../domain/schedule/rule.ts";
+import type { ScheduleView } from "../../domain/schedule/schedule-view.ts";
+import type { EngineContext } from "../../engine/operations/context.ts";
+import type { ScheduleParts } from "../../operations/advance-schedules.ts";
+import * as change from "../../operations/change-schedules.ts";
+import { withRetry } from "../../store/retry.ts";
+import * as store from "../../store/schedule.ts";
+
+export type ScheduleContext = EngineContext & { readonly schedules: ScheduleParts };
+
+/** The origin contains the input once more. */
+export const SCHEDULE_PAYLOADS = {
+  target: { job: { input: nullText }, origin: omitted },
+} satisfies Payloads<ScheduleView>;
+
+/** @throws AppError schedule_not_found */
+export async function scheduleOf(context: ScheduleContext, name: string): Promise<ScheduleView> {
+  const [view] = await viewsOf(context, [await rowOf(context, name)]);
+  if (view === undefined) throw change.scheduleNotFound(name);
+  return view;
+}
+
+/** @throws AppError schedule_not_found */
+export async function rowOf(
+  { db, namespaceId }: ScheduleContext,
+  name: string,
+): Promise<store.ScheduleRow> {
+  if (checkName("schedule", name) !== undefined) throw change.scheduleNotFound(name);
+  // Not from `reads`: what a call has just changed must show in its answer.
+  const row = await withRetry(db, async () => {
+    const [found] = await store.scheduleFind(db, namespaceId, [name]);
+    return found && (await store.scheduleRead(db, [found.id]))[0];
+  });
+  if (row === undefined) throw change.scheduleNotFound(name);
+  return row;
+}
+
+export function calendarsOf(
+  { db, namespaceId }: ScheduleContext,
+  rule: unknown,
+): Promise<readonly Calendar[]> {
+  return withRetry(db, () => change.calendarsFor(db, namespaceId, rule));
+}
+
+export async function viewsOf(
+  context: ScheduleContext,
+  rows: readonly store.ScheduleRow[],
+): Promise<readonly ScheduleView[]> {
+  const jobs = rows.map((row) => row.target.job).filter((job) => workflowOf(job) === undefined);
+  const tasks = new Set(jobs.map((job) => job.task));
+  const [unknownTasks, calendars] = await Promise.all([
+    context.lanes.requireTasks(context.namespaceId, tasks),
+    calendarsOf(context, rows.find((row) => row.rule.calendars !== undefined)?.rule),
+  ]);
+  return rows.map((row) => scheduleView(row, calendars, unknownTasks));
+}
+
+function scheduleView(
+  row: store.ScheduleRow,
+  calendars: readonly Calendar[],
+  unknownTasks: ReadonlyMap<string, unknown>,
+): ScheduleView {
+  const { running, buffered, handledMs } = store.stateOf(row);
+  const next = compileRule(row.rule, calendars, row.id).next(
+    Math.max(handledMs, row.paused_until_ms ?? 0),
+  );
+  const isStopped = row.paused_ms !== null && row.paused_until_ms === null;
+  const { task } = row.target.job;
+  const warnings: string[] = [];
+  if (next === undefined) warnings.push("Its rule has no tick left.");
+  if (unknownTasks.has(task)) {
+    warnings.push(`No worker has registered the task ${JSON.stringify(task)} yet.`);
+  }
+  return {
+    id: row.id,
+    name: row.name,
+    description: row.description ?? undefined,
+    rule: row.rule,
+    policy: row.policy,
+    target: row.target,
+    summary: describeRule(row.rule),
+    nextAt: next === undefined || isStopped ? undefined : new Date(next.dueMs),
+    lastAt: dateOf(row.fired_ms),
+    lastSuccessAt: dateOf(row.succeeded_ms),
+    failureCount: row.failure_count,
+    runningCount: running.length,
+    bufferedCount: buffered.length,
+    pause: pauseOf(row),
+    source:
+      row.source === null ? undefined : { name: row.source, version: row.source_version ?? "" },
+    createdAt: row.created_at,
+    updatedAt: row.updated_at,
+    warnings,
+  };
+}
+
+function pauseOf(row: store.ScheduleRow): ScheduleView["pause"] {
+  if (row.paused_ms === null) return undefined;
+  return {
+    at: new Date(row.paused_ms),
+    by: row.paused_by ?? "",
+    reason: row.pause_reason ?? undefined,
+    until: dateOf(row.paused_until_ms),
+  };
+}
+
+function dateOf(ms: number | null): Date | undefined {
+  return ms === null ? undefined : new Date(ms);
+}

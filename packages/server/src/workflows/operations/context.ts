@@ -1,0 +1,28 @@
+import type { StepPlaces } from "../../api/step-places.ts";
+import { IN_NAMESPACE, itself } from "../../base/operation.ts";
+import type { InputCheck } from "../../dispatch/input-check.ts";
+import type { RunStarts } from "../../dispatch/run-starts.ts";
+import type { WorkflowLookup } from "../../dispatch/workflow-lookup.ts";
+import type { EngineContext } from "../../engine/operations/context.ts";
+import type { RunParts } from "../../operations/run-parts.ts";
+
+export interface WorkflowParts {
+  readonly runs: RunParts;
+  readonly runInputs: InputCheck;
+  readonly runStarts: RunStarts;
+  readonly workflowLookup: WorkflowLookup;
+  /** By the id of a namespace. */
+  readonly stepPlaces: Map<number, StepPlaces>;
+  /** How long idempotency keys are kept. */
+  readonly idempotencyMs: number;
+}
+
+export type WorkflowContext = EngineContext & WorkflowParts;
+
+/** For operations that change the run whose id is their first argument. */
+export const CHANGES_RUN = {
+  ...IN_NAMESPACE,
+  permission: "runs:change",
+  object: itself,
+  payloads: "none",
+} as const;

@@ -1,0 +1,147 @@
+/** Operations that steer and repair runs. All throw AppError run_not_found. */
+import { refuse } from "../../api/pages.ts";
+import { operation } from "../../base/operation.ts";
+import { checkReason } from "../../domain/check-spec.ts";
+import { readJson } from "../../domain/exact-json.ts";
+import { isUuid } from "../../domain/job-id.ts";
+import type { JobError } from "../../domain/job.ts";
+import { stepNumber } from "../../domain/workflow/view-steps.ts";
+import { AppError } from "../../errors.ts";
+import {
+  changeRun,
+  pauseRun,
+  repairRun,
+  requireStep,
+  restartRun,
+  resumeRun,
+  runNotFound,
+} from "../../operations/change-runs.ts";
+import type { Effects } from "../../operations/effects.ts";
+import type { RunParts } from "../../operations/run-parts.ts";
+import type { Database } from "../../store/db.ts";
+import { withConflictRetry, withRetry } from "../../store/retry.ts";
+import { runRemove } from "../../store/run-remove.ts";
+import { CHANGES_RUN, type WorkflowContext } from "./context.ts";
+import { runGet } from "./run-reads.ts";
+
+interface Signal {
+  readonly name: string;
+  /** JSON text. */
+  readonly payload: string;
+  /** The step that waits for the signal fails with this. */
+  readonly error?: JobError | undefined;
+  /** A second signal with the same id is ignored. */
+  readonly id?: string | undefined;
+}
+
+interface RestartOptions {
+  /** With the latest version of its workflow; the run must have ended. */
+  readonly isLatest?: boolean;
+  /** Absent: its own. */
+  readonly correlationId?: string | undefined;
+}
+
+export const RUN_CHANGES = {
+  /** No further step starts. @throws AppError run_finished */
+  runPause: operation({
+    ...CHANGES_RUN,
+    run: async (
+      { db, namespaceId, caller }: WorkflowContext,
+      runId: string,
+      reason: string | undefined,
+    ) => {
+      refuse(checkReason(reason));
+      if (!isUuid(runId)) throw runNotFound(runId);
+      await withRetry(db, () => pauseRun(db, namespaceId, runId, { by: caller.name, reason }));
+    },
+  }),
+  runResume: operation({
+    ...CHANGES_RUN,
+    run: (context: WorkflowContext, runId: string) => apply(context, runId, resumeRun),
+  }),
+  /** Stops what runs, and then runs the steps for the end. A second call stops these too. @throws AppError run_finished */
+  runCancel: operation({
+    ...CHANGES_RUN,
+    run: async (context: WorkflowContext, runId: string, reason: string | undefined) => {
+      refuse(checkReason(reason));
+      await apply(context, runId, changeRun, { kind: "cancelled", reason });
+    },
+  }),
+  /** Tells a run something that a step waits for, now or later. @throws AppError run_finished */
+  runSignal: operation({
+    ...CHANGES_RUN,
+    run: (context: WorkflowContext, runId: string, { name, payload, id, error }: Signal) =>
+      apply(context, runId, changeRun, {
+        kind: "signalled",
+        signal: name,
+        payload: readJson(payload),
+        id,
+        error,
+      }),
+  }),
+  /** Begins the run anew, whatever its state is. @param input JSON text; absent: its own */
+  runRestart: operation({
+    ...CHANGES_RUN,
+    run: (
+      context: WorkflowContext,
+      runId: string,
+      input: string | undefined,
+      options?: RestartOptions,
+    ) => apply(context, runId, restartRun, { input, ...options }),
+  }),
+  /** Continues failed and cancelled steps, and resets what depends on them. @throws AppError change_refused */
+  runRetry: operation({
+    ...CHANGES_RUN,
+    run: (context: WorkflowContext, runId: string) =>
+      apply(context, runId, repairRun, () => ({ kind: "retried" })),
+  }),
+  /** Runs a step and all that follow it again. @param input a template in place of the step's own; JSON text */
+  runRerun: operation({
+    ...CHANGES_RUN,
+    run: (context: WorkflowContext, runId: string, step: string, input: string | undefined) =>
+      apply(context, runId, repairRun, (program) => ({
+        kind: "rerun",
+        step: requireStep(stepNumber(program, step), step),
+        input: input === undefined ? undefined : readJson(input),
+      })),
+  }),
+  /** Goes on as if a step had succeeded without an output. @throws AppError step_not_found */
+  runSkip: operation({
+    ...CHANGES_RUN,
+    run: (context: WorkflowContext, runId: string, step: string) =>
+      apply(context, runId, repairRun, (program) => ({
+        kind: "skipped",
+        step: requireStep(stepNumber(program, step), step),
+      })),
+  }),
+  /** Deletes a finished run and its jobs before their retention is over. @throws AppError change_refused */
+  runRemove: operation({
+    ...CHANGES_RUN,
+    run: async (context: WorkflowContext, runId: string) => {
+      const { db, namespaceId } = context;
+      const { state } = await runGet(context, runId);
+      if (state === "running") {
+        const message = `Run ${runId} is still running. Cancel it first.`;
+        throw new AppError("change_refused", message, { runId });
+      }
+      await withRetry(db, () => runRemove(db, namespaceId, runId));
+    },
+  }),
+};
+
+/** Runs a transaction about one run, and announces its effects. */
+async function apply<Given extends readonly unknown[]>(
+  { db, runs, namespaceId, announce }: WorkflowContext,
+  runId: string,
+  change: (
+    db: Database,
+    runs: RunParts,
+    namespaceId: number,
+    runId: string,
+    ...given: Given
+  ) => Promise<Effects>,
+  ...given: NoInfer<Given>
+): Promise<void> {
+  if (!isUuid(runId)) throw runNotFound(runId);
+  announce(await withConflictRetry(db, () => change(db, runs, namespaceId, runId, ...given)));
+}

@@ -1,0 +1,233 @@
+/** Operations that show runs. */
+import { checkLimit, page, positionOf, type PageOptions } from "../../api/pages.ts";
+import { StepPlaces, type PlacedRun } from "../../api/step-places.ts";
+import { IN_NAMESPACE, itself, operation, stream } from "../../base/operation.ts";
+import { nullText, omitted, type Payloads } from "../../base/payloads.ts";
+import { read } from "../../db/read.ts";
+import { cutText } from "../../domain/cut-text.ts";
+import { isUuid } from "../../domain/job-id.ts";
+import {
+  LIST_LIMIT_DEFAULT,
+  LIST_LIMIT_MAX,
+  LOG_LIST_LIMIT_DEFAULT,
+  LOG_LIST_LIMIT_MAX,
+} from "../../domain/limits.ts";
+import type { Page } from "../../domain/views.ts";
+import { unpackStep } from "../../domain/workflow/program.ts";
+import type { RunFilter } from "../../domain/workflow/run-request.ts";
+import { readState, startsAtMs } from "../../domain/workflow/run-state.ts";
+import type {
+  RunLogLine,
+  RunSummary,
+  RunView,
+  StepWorkView,
+} from "../../domain/workflow/run-view.ts";
+import { viewSteps, type StepBranches } from "../../domain/workflow/view-steps.ts";
+import { withoutOutput } from "../../engine/operations/job-policy.ts";
+import { AppError } from "../../errors.ts";
+import { runNotFound } from "../../operations/change-runs.ts";
+import { withRetry } from "../../store/retry.ts";
+import * as runs from "../../store/run-read.ts";
+import type { WorkflowContext } from "./context.ts";
+
+/** Changes of steps, jobs and child runs that a look at one run reads. */
+const RUN_HISTORY_MAX = 20_000;
+/** Failed branches that a step names. */
+const FAILURES_MAX = 20;
+
+interface RunListOptions extends PageOptions {
+  readonly filter?: RunFilter | undefined;
+  readonly includePayloads?: boolean | undefined;
+}
+
+const SUMMARY_PAYLOADS = {
+  input: omitted,
+  output: omitted,
+  error: withoutOutput,
+} satisfies Payloads<RunSummary>;
+
+const READS_RUN = {
+  ...IN_NAMESPACE,
+  permission: "runs:read",
+  object: itself,
+  payloads: {
+    ...SUMMARY_PAYLOADS,
+    input: nullText,
+    variables: () => ({}),
+    steps: { output: omitted, error: withoutOutput },
+  } satisfies Payloads<RunView>,
+} as const;
+
+export const RUN_READS = {
+  runGet: operation({ ...READS_RUN, run: runGet }),
+  /** The run as it is, then after changes, up to its end. */
+  watchRun: stream({
+    ...READS_RUN,
+    run: (context: WorkflowContext, runId: string, signal: AbortSignal): AsyncIterable<RunView> => {
+      const { db, namespaceId } = context;
+      if (!isUuid(runId)) throw runNotFound(runId);
+      return context.watchers.watch(
+        runId,
+        () => runs.runGlance(db, namespaceId, runId),
+        async () => {
+          const view = await runGet(context, runId);
+          return { view, isLast: view.state !== "running" };
+        },
+        signal,
+      );
+    },
+  }),
+  /** Newest first. */
+  runList: operation({
+    ...READS_RUN,
+    object: "none",
+    payloads: { items: SUMMARY_PAYLOADS },
+    run: async (
+      { reads, namespaceId }: WorkflowContext,
+      options: RunListOptions,
+    ): Promise<Page<RunSummary>> => {
+      const { filter = {}, includePayloads, limit = LIST_LIMIT_DEFAULT, cursor } = options;
+      checkLimit(limit, LIST_LIMIT_MAX);
+      if (filter.parentId !== undefined && !isUuid(filter.parentId)) {
+        const message = `parentId must be the id of a run, a UUID, got ${JSON.stringify(cutText(filter.parentId, 80))}`;
+        throw new AppError("invalid_argument", message, { field: "parentId" });
+      }
+      const list = ["runs", filter];
+      const beforeId = positionOf(list, cursor);
+      const rows = await read(reads, () =>
+        runs.runList(reads, namespaceId, filter, {
+          ...{ beforeId, limit: limit + 1, hasPayloads: includePayloads },
+        }),
+      );
+      return page(list, rows.map(runs.toSummary), limit, ({ id }) => id);
+    },
+  }),
+  /** The jobs and child runs of all its steps, up to 20,000, in the order in which they were made. */
+  runWorkList: operation({
+    ...READS_RUN,
+    payloads: "none",
+    run: async (context: WorkflowContext, runId: string): Promise<readonly StepWorkView[]> => {
+      const { reads } = context;
+      const { steps } = await runGet(context, runId);
+      const rows = await read(reads, () => runs.runStepWork(reads, runId, RUN_HISTORY_MAX));
+      return rows.map(({ id, step, branch }) => ({
+        id,
+        step: steps[unpackStep(step).step]?.name ?? "",
+        branch: branch ?? undefined,
+      }));
+    },
+  }),
+  /** Log lines of all steps, in the order in which they arrived. */
+  runLogList: operation({
+    ...IN_NAMESPACE,
+    permission: "payloads:read",
+    object: ({ runId }) => runId,
+    payloads: "none",
+    run: async (
+      context: WorkflowContext,
+      options: PageOptions & { readonly runId: string },
+    ): Promise<Page<RunLogLine>> => {
+      const { reads } = context;
+      const { runId, limit = LOG_LIST_LIMIT_DEFAULT, cursor } = options;
+      checkLimit(limit, LOG_LIST_LIMIT_MAX);
+      const { steps } = await runGet(context, runId);
+      const list = ["run logs", runId];
+      const afterNumber = Number(positionOf(list, cursor) ?? 0);
+      const rows = await read(reads, () =>
+        runs.runLogList(reads, runId, { afterNumber, limit: limit + 1 }),
+      );
+      const found = page(list, rows, limit, (row) => String(row.number));
+      const items = found.items.map((row) => ({
+        step: steps[unpackStep(row.step).step]?.name ?? "",
+        branch: row.branch ?? undefined,
+        jobId: row.job_id,
+        attempt: row.attempt,
+        at: row.at,
+        level: row.level,
+        message: row.message,
+        fields: row.fields ?? undefined,
+      }));
+      return { ...found, items };
+    },
+  }),
+  /** Where jobs belong that run now, in order; undefined for a run that is over. @param jobs at most 10,000 */
+  stepPlaces: operation({
+    permission: "workers:connect",
+    namespace: "existing",
+    // Asked only for jobs that the caller's worker has.
+    tasks: "unrestricted",
+    object: "none",
+    payloads: "none",
+    run: (
+      context: WorkflowContext,
+      jobs: readonly { readonly runId: string; readonly step: number }[],
+    ) => {
+      const { stepPlaces, namespaceId } = context;
+      const places =
+        stepPlaces.get(namespaceId) ?? new StepPlaces((ids) => placedRuns(context, ids));
+      stepPlaces.set(namespaceId, places);
+      return places.find(jobs);
+    },
+  }),
+};
+
+/** @throws AppError run_not_found */
+export async function runGet(context: WorkflowContext, runId: string): Promise<RunView> {
+  const { db, namespaceId } = context;
+  const row = isUuid(runId)
+    ? await withRetry(db, () => runs.runFull(db, namespaceId, runId))
+    : undefined;
+  if (row === undefined) throw runNotFound(runId);
+  const [program, entries, jobs, children, waits, branches] = await withRetry(db, () =>
+    Promise.all([
+      context.runs.programs.get(db, row.program_id),
+      runs.runHistory(db, runId, RUN_HISTORY_MAX),
+      runs.runStepJobs(db, runId, RUN_HISTORY_MAX),
+      runs.runStepChildren(db, runId, RUN_HISTORY_MAX),
+      runs.runWaits(db, runId, RUN_HISTORY_MAX),
+      runs.runBranches(db, runId, FAILURES_MAX),
+    ]),
+  );
+  const state = readState(row.state, program);
+  const startMs = startsAtMs(state, row.created_at.getTime());
+  return {
+    ...runs.toSummary(row),
+    input: row.input,
+    output: row.output ?? undefined,
+    variables: state.variables,
+    startsAt: startMs === undefined ? undefined : new Date(startMs),
+    origin: program.origin,
+    jobDefaults: state.jobDefaults ?? {},
+    steps: viewSteps(program, state, {
+      entries,
+      jobs: jobs.map((job) => ({ ...job, startedAt: job.started_at ?? undefined })),
+      children,
+      branches: branches.map(branchesOf),
+      timers: waits.map(({ step, due_at: dueAt }) => ({ step, dueAt })),
+    }),
+  };
+}
+
+async function placedRuns(
+  context: WorkflowContext,
+  ids: readonly string[],
+): Promise<readonly PlacedRun[]> {
+  const { db, namespaceId } = context;
+  const rows = await withRetry(db, () => runs.runPlaces(db, namespaceId, ids));
+  const programIds = [...new Set(rows.map((row) => row.program_id))];
+  const programs = await withRetry(db, () => context.runs.programs.read(db, programIds));
+  return rows.flatMap((row) => {
+    const program = programs.get(row.program_id);
+    return program === undefined ? [] : [{ row, program }];
+  });
+}
+
+function branchesOf(row: runs.StepBranchesRow): StepBranches {
+  const { step, started, running, failed, are_runs: areRuns } = row;
+  const failures = (row.failed_ids ?? []).map((id, index) => ({
+    branch: row.failed_branches?.[index] ?? 0,
+    jobId: areRuns ? undefined : id,
+    childId: areRuns ? id : undefined,
+  }));
+  return { step, started, running, failed, failures };
+}

@@ -1,0 +1,331 @@
+/** The operations that start runs. */
+import { setImmediate } from "node:timers/promises";
+
+import { refuse } from "../../api/pages.ts";
+import { DEFINES, itself, itsName, namesText, operation } from "../../base/operation.ts";
+import { checkRunOptions, checkWorkName, type SpecProblem } from "../../domain/check-spec.ts";
+import { withCanonicalNumbers } from "../../domain/exact-json.ts";
+import { hashText } from "../../domain/hash-text.ts";
+import { newJobId } from "../../domain/job-id.ts";
+import {
+  BULK_RUNS_MAX,
+  KEY_CHARACTERS_MAX,
+  RUN_DEPTH_MAX,
+  RUN_LIMIT_MAX,
+} from "../../domain/limits.ts";
+import { numberedSpecs, repeatedKey } from "../../domain/new-job.ts";
+import { validTraceParent } from "../../domain/trace-parent.ts";
+import { checkWorkflow } from "../../domain/workflow/check-workflow.ts";
+import type { WorkflowDefinition } from "../../domain/workflow/definition.ts";
+import type { Program } from "../../domain/workflow/program.ts";
+import { limitOfRun } from "../../domain/workflow/run-limit.ts";
+import type { RunRequest } from "../../domain/workflow/run-request.ts";
+import type { StartedRun } from "../../domain/workflow/run-view.ts";
+import { AppError, refuseBadJobs, type BadJob } from "../../errors.ts";
+import { invalidWorkflow, keepProgram } from "../../operations/keep-program.ts";
+import { settleRequest, withRequestId } from "../../operations/request-ids.ts";
+import type { RunStart } from "../../operations/run-parts.ts";
+import { isLimitedBulk, startKeyedRuns, type KeyedRun } from "../../operations/start-keyed-runs.ts";
+import { withRetry } from "../../store/retry.ts";
+import type { WorkflowContext } from "./context.ts";
+
+type RunProgram = Pick<RunStart, "programId" | "workflow" | "workflowVersion">;
+
+interface FoundRun {
+  readonly request: RunRequest;
+  readonly program: RunProgram;
+  readonly compiled: Program | undefined;
+}
+
+const STARTS = { ...DEFINES, permission: "runs:start", payloads: "none" } as const;
+
+export const RUN_STARTS = {
+  /**
+   * Starts a run; answers after the commit.
+   *
+   * @param requestId a UUID by which `runStartRecover` finds the answer
+   * @throws AppError workflow_not_found, invalid_workflow, invalid_input, payload_too_large, idempotency_conflict, run_limit_reached
+   */
+  runStart: operation({
+    ...STARTS,
+    object: workflowName,
+    run: async (
+      context: WorkflowContext,
+      request: RunRequest,
+      requestId?: string,
+    ): Promise<StartedRun> => {
+      const { db, namespaceId, spans } = context;
+      const traceParent = validTraceParent(request.traceParent);
+      const start = (own = traceParent) =>
+        withRequestId(db, { namespaceId, requestId }, () =>
+          startRun(context, { ...request, traceParent: own }, requestId),
+        );
+      const workflow = "workflow" in request ? request.workflow : "";
+      return spans?.startRun(workflow, traceParent, start) ?? start();
+    },
+  }),
+  /**
+   * Starts 1 to BULK_RUNS_MAX runs, all or none; answers in their order, after the commit.
+   *
+   * @param unread runs of the same call that their API could not read; `requests` are the others, in order. With any, none starts
+   * @throws AppError what `runStart` throws, for a single bad run; `bulk_rejected` with `details.items: {index, code, message}[]`
+   *   for several
+   */
+  runStartMany: operation({
+    ...STARTS,
+    object: (requests) => namesText(requests.map(workflowName), "runs"),
+    run: (
+      context: WorkflowContext,
+      requests: readonly RunRequest[],
+      unread: readonly BadJob[] = [],
+      requestId?: string,
+    ) => {
+      const traced = requests.map((request) => ({
+        ...request,
+        traceParent: validTraceParent(request.traceParent),
+      }));
+      return startRuns(context, traced, unread, requestId);
+    },
+  }),
+  /** The runs that a call has started. See {@link settleRequest}. */
+  runStartRecover: operation({
+    ...STARTS,
+    isChange: false,
+    object: itself,
+    run: async (
+      { db, namespaceId }: WorkflowContext,
+      requestId: string,
+    ): Promise<readonly StartedRun[]> =>
+      (await settleRequest(db, namespaceId, requestId)).map(({ id, isDuplicate }) => ({
+        runId: id,
+        isDuplicate,
+      })),
+  }),
+};
+
+function workflowName(request: RunRequest): string | undefined {
+  return "workflow" in request ? request.workflow : itsName(request.definition);
+}
+
+async function programOf(context: WorkflowContext, request: RunRequest): Promise<RunProgram> {
+  const { db, namespaceId } = context;
+  if ("workflow" in request) {
+    const { workflow, version } = request;
+    const found =
+      checkWorkName("workflow", workflow) === undefined
+        ? await context.workflowLookup.find(namespaceId, workflow, version)
+        : undefined;
+    const known = found ?? refuseWorkflow(workflow, version);
+    return { programId: known.program_id, workflow, workflowVersion: known.version };
+  }
+  const definition = readDefinition(request.definition);
+  const programId = await withRetry(db, () => keepProgram(db, definition));
+  return { programId, workflow: definition.name, workflowVersion: undefined };
+}
+
+/** Checks the runs of one call and finds their programs. They start later. */
+async function prepareRuns(
+  context: WorkflowContext,
+  requests: readonly { readonly spec: RunRequest; readonly index: number }[],
+): Promise<{ readonly runs: readonly KeyedRun[]; readonly problems: readonly BadJob[] }> {
+  const { db, namespaceId } = context;
+  const problems: BadJob[] = [];
+  const note = (index: number, error: unknown): [] => {
+    if (!(error instanceof AppError) || error.code === "unavailable") throw error;
+    problems.push({ index, error });
+    return [];
+  };
+  const keys = new Map<string, number>();
+  const programOfCall = oneDefinitionAtATime((request) => programOf(context, request));
+  const finding = requests.map(async ({ spec: request, index }) => {
+    try {
+      refuse(repeatedKey(keys, request, index) ?? checkRequest(request));
+      const program = await programOfCall(request);
+      const known = await withRetry(db, () => context.runs.programs.read(db, [program.programId]));
+      return [{ request, index, program, compiled: known.get(program.programId) }];
+    } catch (error) {
+      return note(index, error);
+    }
+  });
+  const found = (await Promise.all(finding)).flat();
+  const inputs = await context.runInputs.checkRuns(
+    namespaceId,
+    found.map(({ request, program, compiled }) => ({
+      workflow: program.workflow,
+      schema: compiled?.inputSchema,
+      input: request.input,
+      isNew: "definition" in request,
+    })),
+  );
+  const runs = found.flatMap((run, place) => {
+    try {
+      const input = inputs[place] ?? run.request.input;
+      return typeof input === "string" ? [keyedRun(context, run, input)] : note(run.index, input);
+    } catch (error) {
+      return note(run.index, error);
+    }
+  });
+  return { runs, problems };
+}
+
+/** @param input with the defaults of its schema */
+function keyedRun(
+  context: WorkflowContext,
+  { request, program, compiled }: FoundRun,
+  input: string,
+): KeyedRun {
+  const { namespaceId } = context;
+  const { correlationId, tags, idempotencyKey } = request;
+  const own = request.limit ? undefined : compiled && limitOfRun(compiled, program.workflow, input);
+  const { limit = own?.limit, whenFull = own?.whenFull ?? "wait" } = request;
+  const { traceParent, jobDefaults, depth } = request;
+  const inherited = { traceParent, jobDefaults, depth };
+  const id = newJobId(Date.now());
+  const delay = delayOf(request);
+  const given = { input, correlationId, tags, limit, ...(delay && { delay }) };
+  const start = { id, namespaceId, ...program, ...given, ...inherited };
+  const idempotency =
+    idempotencyKey === undefined
+      ? undefined
+      : {
+          key: idempotencyKey,
+          fingerprint: hashText(
+            JSON.stringify([
+              program,
+              withCanonicalNumbers(request.input),
+              correlationId,
+              tags,
+              request.limit,
+              // Stored fingerprints of runs without a delay stay valid.
+              ...(delay === undefined ? [] : [delay]),
+            ]),
+          ),
+          keepMs: context.idempotencyMs,
+        };
+  return { start, keys: { idempotency, whenFull } };
+}
+
+async function startKeyed(
+  context: WorkflowContext,
+  keyed: readonly KeyedRun[],
+  requestId: string | undefined,
+): Promise<readonly StartedRun[]> {
+  const { db, announce } = context;
+  const { effects, started } = await withRetry(db, (isRepeat) =>
+    startKeyedRuns(db, context.runs, keyed, { isRepeat, requestId }),
+  );
+  announce(effects);
+  return started;
+}
+
+async function startRun(
+  context: WorkflowContext,
+  request: RunRequest,
+  requestId: string | undefined,
+): Promise<StartedRun> {
+  const {
+    runs: [run],
+    problems,
+  } = await prepareRuns(context, [{ spec: request, index: 0 }]);
+  if (run === undefined)
+    throw problems[0]?.error ?? new Error("a run was neither prepared nor refused");
+  const { start, keys } = run;
+  if (keys.idempotency === undefined && start.limit === undefined) {
+    await context.runStarts.add(start, requestId);
+    return { runId: start.id, isDuplicate: false };
+  }
+  const [started] = await startKeyed(context, [run], requestId);
+  if (started === undefined) throw new Error("a start answered nothing for one run");
+  return started;
+}
+
+async function startRuns(
+  context: WorkflowContext,
+  requests: readonly RunRequest[],
+  unread: readonly BadJob[],
+  requestId: string | undefined,
+): Promise<readonly StartedRun[]> {
+  const { db, namespaceId } = context;
+  const count = requests.length + unread.length;
+  if (count === 0 || count > BULK_RUNS_MAX) {
+    const message = `One call starts 1 to ${BULK_RUNS_MAX} runs, got ${count}.`;
+    throw new AppError("invalid_argument", message);
+  }
+  const prepared = await prepareRuns(context, numberedSpecs(requests, unread));
+  refuseBadJobs([...unread, ...prepared.problems], count, "run");
+  const runs = withIdsInOrder(prepared.runs);
+  const start = (): Promise<readonly StartedRun[]> =>
+    withRequestId(db, { namespaceId, requestId }, () => startKeyed(context, runs, requestId));
+  return isLimitedBulk(runs) ? context.runStarts.afterOthers(start) : start();
+}
+
+function delayOf({ delayMs, runAt }: RunRequest): RunStart["delay"] {
+  if (runAt !== undefined) return { untilMs: runAt.getTime() };
+  return delayMs === undefined ? undefined : { forMs: delayMs };
+}
+
+/** Compiles the definitions of one call in turn, equal ones once: all at once would stall the server and take all its connections. */
+function oneDefinitionAtATime(
+  find: (request: RunRequest) => Promise<RunProgram>,
+): (request: RunRequest) => Promise<RunProgram> {
+  const byText = new Map<string, Promise<RunProgram>>();
+  let last: Promise<unknown> = Promise.resolve();
+  return (request) => {
+    if ("workflow" in request) return find(request);
+    const text = JSON.stringify(request.definition);
+    const known = byText.get(text);
+    if (known !== undefined) return known;
+    const program = last.then(() => find(request));
+    byText.set(text, program);
+    last = program.catch((error: unknown) => {
+      // The call fails as a whole, so the others need not wait for the database too.
+      if (error instanceof AppError && error.code === "unavailable") throw error;
+      return setImmediate();
+    });
+    last.catch(() => undefined);
+    return program;
+  };
+}
+
+/** Runs wait for their limits in the order of their ids, and those of one millisecond are in none. */
+function withIdsInOrder(runs: readonly KeyedRun[]): readonly KeyedRun[] {
+  const ids = runs.map(({ start }) => start.id).sort();
+  return runs.map(({ start, keys }, index) => ({
+    start: { ...start, id: ids[index] ?? start.id },
+    keys,
+  }));
+}
+
+export function refuseWorkflow(name: string, version: number | undefined): never {
+  const wanted = version === undefined ? name : `${name}, version ${version},`;
+  throw new AppError("workflow_not_found", `Workflow ${wanted} not found.`, { name, version });
+}
+
+/** @throws AppError invalid_workflow */
+export function readDefinition(value: unknown): WorkflowDefinition {
+  const checked = checkWorkflow(value);
+  if (checked.kind === "problems") throw invalidWorkflow(checked.problems);
+  return checked.definition;
+}
+
+function checkRequest(request: RunRequest): SpecProblem | undefined {
+  const { limit, idempotencyKey, depth } = request;
+  if (depth !== undefined && depth > RUN_DEPTH_MAX) {
+    const message = `Child workflows can be nested at most ${RUN_DEPTH_MAX} deep.`;
+    return { field: "depth", message };
+  }
+  const keys = [
+    ["limit.key", limit?.key],
+    ["idempotencyKey", idempotencyKey],
+  ] as const;
+  for (const [field, key] of keys) {
+    if (key === undefined || (key.length >= 1 && key.length <= KEY_CHARACTERS_MAX)) continue;
+    const message = `${field} must be 1 to ${KEY_CHARACTERS_MAX} characters, got ${key.length}`;
+    return { field, message };
+  }
+  const count = limit?.count ?? 1;
+  if (Number.isInteger(count) && count >= 1 && count <= RUN_LIMIT_MAX)
+    return checkRunOptions(request);
+  const message = `limit.count must be a whole number from 1 to ${RUN_LIMIT_MAX}, got ${count}`;
+  return { field: "limit.count", message };
+}

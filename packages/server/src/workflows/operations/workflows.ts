@@ -1,0 +1,147 @@
+/** Operations on the definitions of workflows. */
+import { checkLimit, page, positionOf, type PageOptions } from "../../api/pages.ts";
+import { DEFINES, IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.ts";
+import { read } from "../../db/read.ts";
+import { checkWorkName } from "../../domain/check-spec.ts";
+import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../domain/limits.ts";
+import type { WorkflowDefinition } from "../../domain/workflow/definition.ts";
+import { initialState } from "../../domain/workflow/run-state.ts";
+import type { WorkflowDetails, WorkflowView } from "../../domain/workflow/run-view.ts";
+import { NO_HISTORY, viewSteps } from "../../domain/workflow/view-steps.ts";
+import { putWorkflow, storedBefore } from "../../operations/put-workflow.ts";
+import { withRetry } from "../../store/retry.ts";
+import {
+  workflowDelete,
+  workflowFind,
+  workflowList,
+  workflowVersionList,
+  type WorkflowRow,
+} from "../../store/workflow.ts";
+import type { WorkflowContext } from "./context.ts";
+import { readDefinition, refuseWorkflow } from "./run-starts.ts";
+
+interface PutOptions {
+  /** A definition that any version had changes nothing, for programs that send it each time they start. */
+  readonly isNewOnly?: boolean | undefined;
+  /** Instead of the next one; it replaces another definition. */
+  readonly version?: number | undefined;
+  /** Throws change_refused unless the replaced one was translated from the same definition. */
+  readonly isSameOriginOnly?: boolean | undefined;
+}
+
+const READS = {
+  ...IN_NAMESPACE,
+  permission: "workflows:read",
+  object: "none",
+  payloads: "none",
+} as const;
+
+export const WORKFLOWS = {
+  /**
+   * Keeps a definition as a new version; one that did not change keeps its version.
+   *
+   * @throws AppError invalid_workflow with `details.problems`, resource_exhausted
+   */
+  workflowPut: operation({
+    ...DEFINES,
+    permission: "workflows:change",
+    object: itsName,
+    payloads: "none",
+    run: async (
+      context: WorkflowContext,
+      given: unknown,
+      options: PutOptions = {},
+    ): Promise<WorkflowView & { readonly isNew: boolean }> => {
+      const { db, namespaceId } = context;
+      let definition: WorkflowDefinition;
+      try {
+        definition = readDefinition(given);
+        await context.runInputs.requireUsable(namespaceId, definition.inputSchema);
+      } catch (error) {
+        // Workers send their definitions whenever they connect, also those that an earlier version accepted.
+        const stored = await withRetry(db, () => storedBefore(db, namespaceId, given));
+        if (stored === undefined) throw error;
+        return { ...workflowView(stored), isNew: false };
+      }
+      const { workflow, isNew } = await withRetry(db, () =>
+        putWorkflow(db, namespaceId, definition, options),
+      );
+      return { ...workflowView(workflow), isNew };
+    },
+  }),
+  /** @throws AppError workflow_not_found */
+  workflowGet: operation({
+    ...READS,
+    object: itself,
+    run: async (
+      context: WorkflowContext,
+      name: string,
+      version?: number,
+    ): Promise<WorkflowDetails> => {
+      const { db, namespaceId } = context;
+      const found =
+        checkWorkName("workflow", name) === undefined
+          ? await withRetry(db, () => workflowFind(db, namespaceId, name, version))
+          : undefined;
+      const row = found ?? refuseWorkflow(name, version);
+      const program = await withRetry(db, () => context.runs.programs.get(db, row.program_id));
+      return {
+        ...workflowView(row),
+        steps: viewSteps(program, initialState(program), NO_HISTORY),
+      };
+    },
+  }),
+  /** By name, the latest versions. */
+  workflowList: operation({
+    ...READS,
+    run: async (
+      { reads, namespaceId }: WorkflowContext,
+      { limit = LIST_LIMIT_DEFAULT, cursor }: PageOptions,
+    ) => {
+      checkLimit(limit, LIST_LIMIT_MAX);
+      const afterName = positionOf("workflows", cursor) ?? "";
+      const rows = await read(reads, () =>
+        workflowList(reads, namespaceId, { afterName, limit: limit + 1 }),
+      );
+      return page("workflows", rows.map(workflowView), limit, ({ name }) => name);
+    },
+  }),
+  /** All versions, by name and version; with `name`, of one workflow. */
+  workflowVersionList: operation({
+    ...READS,
+    run: async (
+      { reads, namespaceId }: WorkflowContext,
+      options: PageOptions & { readonly name?: string | undefined },
+    ) => {
+      const { name, limit = LIST_LIMIT_DEFAULT, cursor } = options;
+      checkLimit(limit, LIST_LIMIT_MAX);
+      const list = ["workflow versions", name];
+      const [afterVersion = "0", ...afterName] = (positionOf(list, cursor) ?? "0 ").split(" ");
+      const after = [afterName.join(" "), Number(afterVersion)] as const;
+      const rows = await read(reads, () =>
+        workflowVersionList(reads, namespaceId, name, { after, limit: limit + 1 }),
+      );
+      return page(list, rows.map(workflowView), limit, (row) => `${row.version} ${row.name}`);
+    },
+  }),
+  /** Runs of this version go on. @throws AppError workflow_not_found */
+  workflowDelete: operation({
+    ...IN_NAMESPACE,
+    permission: "workflows:change",
+    object: itself,
+    payloads: "none",
+    run: async ({ db, namespaceId }: WorkflowContext, name: string, version: number) => {
+      const isGone = await withRetry(db, () => workflowDelete(db, namespaceId, name, version));
+      if (!isGone) refuseWorkflow(name, version);
+    },
+  }),
+};
+
+function workflowView(row: WorkflowRow): WorkflowView {
+  return {
+    name: row.name,
+    version: row.version,
+    createdAt: row.created_at,
+    definition: row.definition,
+  };
+}
