@@ -79,6 +79,7 @@ const FIELD_EXCEPTIONS: Exceptions = {
 
 const ONLY_REST: Exceptions = {
   "browser sessions": ["sessionOpen"],
+  "REST validates a body before the operation can refuse its caller": ["refusalOf"],
   "the dashboard's charts, live counts and copy of a job": [
     "jobHistory",
     "watchSummary",
