@@ -3,6 +3,7 @@
  * answers with them and ships no line of this.
  */
 import { createHttpApp } from "../../packages/server/src/api/http.ts";
+import { COMPATIBILITY_APIS } from "../../packages/server/src/compat/apis.ts";
 import { entranceTo, fakeOperations } from "../../packages/server/test/fake-operations.ts";
 
 /** The parts of JSON Schema that the document uses. */
@@ -18,7 +19,11 @@ interface Schema {
   readonly patternProperties?: Readonly<Record<string, Schema>>;
 }
 
-const app = createHttpApp({ entrance: entranceTo(fakeOperations()), version: "0.0.0" });
+const app = createHttpApp({
+  compat: COMPATIBILITY_APIS,
+  entrance: entranceTo(fakeOperations()),
+  version: "0.0.0",
+});
 await app.ready();
 const document: { readonly components: { readonly schemas: Readonly<Record<string, Schema>> } } =
   JSON.parse(JSON.stringify(app.swagger()));

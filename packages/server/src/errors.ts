@@ -4,6 +4,7 @@ import { status as Rpc } from "@grpc/grpc-js";
  * Every error that a caller can meet. docs/errors.md has one heading for each and a test keeps both equal.
  * `isRetryable`: the same call may succeed later without a change.
  */
+import type { SpecProblem } from "./base/names.ts";
 export const ERRORS = {
   invalid_argument: { http: 400, rpc: Rpc.INVALID_ARGUMENT, isRetryable: false },
   invalid_workflow: { http: 400, rpc: Rpc.INVALID_ARGUMENT, isRetryable: false },
@@ -142,4 +143,10 @@ export function refuseBadJobs(
       `First, at index ${first.index}: ${first.error.message}`,
     { items, itemCount: items.length },
   );
+}
+
+export function invalidWorkflow(problems: readonly SpecProblem[]): AppError {
+  const messages = problems.map((problem) => problem.message);
+  const more = problems.length > 1 ? ` (and ${problems.length - 1} more)` : "";
+  return new AppError("invalid_workflow", `${messages[0]}${more}`, { problems });
 }

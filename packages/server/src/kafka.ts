@@ -1,7 +1,6 @@
 /** Kafka out and in: events to one topic, jobs from another. */
 import type { Logger } from "pino";
 
-import { KafkaEvents } from "./api/doors/conductor/kafka-events.ts";
 import { KafkaJobs } from "./api/doors/kafka-jobs.ts";
 import type { Entrance } from "./api/entrance.ts";
 import { KafkaSender, openConsumer } from "./channels/kafka.ts";
@@ -18,11 +17,15 @@ export interface KafkaParts {
   readonly logger: Logger;
 }
 
+export interface Kafka {
+  readonly send: KafkaSender["send"];
+  /** Opens a consumer in a group of its own. */
+  readonly consumer: (name: string) => ReturnType<typeof openConsumer>;
+  readonly stop: () => Promise<void>;
+}
+
 /** Starts what the settings ask for. Kafka may be away: both sides go on when it is back. */
-export function startKafka(
-  config: KafkaSettings,
-  { db, entrance, logger }: KafkaParts,
-): { readonly send: KafkaSender["send"]; readonly stop: () => Promise<void> } {
+export function startKafka(config: KafkaSettings, { db, entrance, logger }: KafkaParts): Kafka {
   const { eventsTopic, jobsTopic } = config;
   const onError = (error: unknown): void => logger.warn({ err: error }, "Kafka");
   const sender = new KafkaSender(config);
@@ -46,16 +49,9 @@ export function startKafka(
     jobs.start();
     parts.push(jobs);
   }
-  const conductor = new KafkaEvents({
-    entrance,
-    open: () => openConsumer(config, `${GROUP}-conductor`),
-    refuse: (records) => sender.send(records),
-    onError,
-  });
-  conductor.start();
-  parts.push(conductor);
   return {
     send: (records) => sender.send(records),
+    consumer: (name) => openConsumer(config, `${GROUP}-${name}`),
     stop: async () => {
       await Promise.all(parts.map((part) => part.stop()));
       await sender.close();

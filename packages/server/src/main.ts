@@ -8,7 +8,6 @@ import type { Logger } from "pino";
 import { accessModule, type AccessOptions } from "./access/module.ts";
 import { CallTally } from "./api/call-tally.ts";
 import { certifiedEntrance } from "./api/certified-entrance.ts";
-import { EventWorker } from "./api/doors/conductor/event-worker.ts";
 import { openPrivateDoor } from "./api/grpc/private-door.ts";
 import { createGrpcServer } from "./api/grpc/server.ts";
 import { workerStream } from "./api/grpc/worker-stream.ts";
@@ -23,6 +22,8 @@ import { appModule } from "./app/module.ts";
 import { startApp, type App } from "./app/start-app.ts";
 import { createHeartbeat } from "./channels/heartbeat.ts";
 import { createSend } from "./channels/send.ts";
+import { COMPATIBILITY_APIS } from "./compat/apis.ts";
+import { startEventHandlers } from "./compat/start-events.ts";
 import type { Config, Profile, TlsFiles } from "./config.ts";
 import { CONDUCTOR_TRANSLATIONS } from "./domain/conductor/dialect.ts";
 import { DATABASE_ANSWER_MS_MAX, READ_CONNECTIONS_MAX, READ_MS_MAX } from "./domain/limits.ts";
@@ -207,14 +208,7 @@ export async function startServer({
     const kafka =
       config.kafka && startKafka(config.kafka, { db, entrance: engine.entrance, logger });
     if (kafka !== undefined) stops.push(["Kafka", () => kafka.stop()]);
-    const events = new EventWorker({
-      entrance: engine.entrance,
-      payloadBytesMax: config.payloadBytesMax,
-      sendToKafka: kafka && ((record) => kafka.send([record])),
-      onError: (error) => logger.warn({ err: error }, "events cannot be handled; trying again"),
-    });
-    engine.onEvents((namespace) => events.take(namespace));
-    stops.push(["event handlers", () => events.stop()]);
+    stops.push(["event handlers", startEventHandlers(engine, { ...config, kafka, logger })]);
 
     const firstKey = config.access?.makesFirstKey === true ? await makeFirstKey(db) : undefined;
 
@@ -236,6 +230,7 @@ export async function startServer({
     if (metrics !== undefined) stops.push(["the metrics", () => metrics.close()]);
     const metricsPort = metrics?.port;
     const grpc = createGrpcServer({
+      compat: COMPATIBILITY_APIS,
       entrance,
       workerConnect: workerStream({ ...config, ...engine, entrance, logger }),
       serverId: engine.serverId,
@@ -248,6 +243,7 @@ export async function startServer({
     stops.push(["gRPC", () => grpc.shutdown(SHUTDOWN_MS)]);
     stops.push(["worker connections", async () => engine.drain()]);
     const http = createHttpApp({
+      compat: COMPATIBILITY_APIS,
       entrance,
       serverId: engine.serverId,
       tls,

@@ -3,8 +3,8 @@ import { readFile } from "node:fs/promises";
 
 import { isNode, LineCounter, parseDocument, type Document } from "yaml";
 
+import { checkName, type SpecProblem } from "./base/names.ts";
 import { ADMINISTRATOR_ROLE, permissionsNamed, type RoleView } from "./domain/access.ts";
-import { checkName, type SpecProblem } from "./domain/check-spec.ts";
 import { DESCRIPTION_CHARACTERS_MAX, ROLES_MAX } from "./domain/limits.ts";
 import { FieldReader, readText } from "./domain/schedule/field-reader.ts";
 import { PERMISSIONS } from "./domain/scope.ts";

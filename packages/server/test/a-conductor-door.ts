@@ -5,6 +5,7 @@ import { EventWorker } from "../src/api/doors/conductor/event-worker.ts";
 import type { Entrance } from "../src/api/entrance.ts";
 import { createHttpApp } from "../src/api/http.ts";
 import type { Operations } from "../src/api/operations.ts";
+import { COMPATIBILITY_APIS } from "../src/compat/apis.ts";
 import type { Database } from "../src/store/db.ts";
 import { anEngine } from "./an-engine.ts";
 import { aDatabase } from "./database.ts";
@@ -75,7 +76,7 @@ export async function aConductorDoor(
   const events = new EventWorker({ entrance, onError: () => undefined });
   engine.onEvents((namespace) => events.take(namespace));
   cleanup.after(() => events.stop());
-  const app = createHttpApp({ entrance, version: "0.0.0" });
+  const app = createHttpApp({ compat: COMPATIBILITY_APIS, entrance, version: "0.0.0" });
   cleanup.after(() => app.close());
   const call: ConductorDoor["call"] = async (method, path, body) => {
     const response = await app.inject({

@@ -9,6 +9,7 @@ import { pino } from "pino";
 import { workerStream } from "../src/api/grpc/worker-stream.ts";
 import { createHttpApp } from "../src/api/http.ts";
 import type { Operations } from "../src/api/operations.ts";
+import { COMPATIBILITY_APIS } from "../src/compat/apis.ts";
 import type { RoleView } from "../src/domain/access.ts";
 import { LOCAL_ADMINISTRATOR } from "../src/domain/scope.ts";
 import type { Database } from "../src/store/db.ts";
@@ -45,7 +46,7 @@ describe("with access control", () => {
     });
     const { entrance } = engine;
     administrator = engine.operations;
-    app = createHttpApp({ entrance, version: "0.0.0" });
+    app = createHttpApp({ compat: COMPATIBILITY_APIS, entrance, version: "0.0.0" });
     cleanup.after(() => app.close());
     origin = await app.listen({ host: "127.0.0.1", port: 0 });
     const worker = {

@@ -9,6 +9,7 @@ import { before, describe, it } from "node:test";
 import type { FastifyInstance, InjectOptions } from "fastify";
 
 import { createHttpApp } from "../src/api/http.ts";
+import { COMPATIBILITY_APIS } from "../src/compat/apis.ts";
 import { readSecretKeys } from "../src/domain/sealed-secret.ts";
 import { anEngine } from "./an-engine.ts";
 import { INTERNALS, ODD_TEXTS, randomFrom } from "./any-value.ts";
@@ -74,7 +75,11 @@ describe(`REST with any input (BATON_TEST_SEED=${SEED})`, () => {
     await operations.workflowPut({ name: "w", steps });
     const { runId } = await operations.runStart({ workflow: "w", input: "null" });
     known.push(job?.jobId ?? "", runId);
-    app = createHttpApp({ entrance: engine.entrance, version: "0.0.0" });
+    app = createHttpApp({
+      compat: COMPATIBILITY_APIS,
+      entrance: engine.entrance,
+      version: "0.0.0",
+    });
     cleanup.after(() => app.close());
     document = (await app.inject("/api/v1/openapi.json")).json<Document>();
   });

@@ -8,6 +8,7 @@ import type { FastifyInstance } from "fastify";
 
 import { createHttpApp } from "../src/api/http.ts";
 import type { Operations } from "../src/api/operations.ts";
+import { COMPATIBILITY_APIS } from "../src/compat/apis.ts";
 import type { Database } from "../src/store/db.ts";
 import { partitionDrop } from "../src/store/event.ts";
 import { sql } from "../src/store/sql.ts";
@@ -28,7 +29,11 @@ describe("the audit log", () => {
     db = await aDatabase(cleanup);
     engine = await anEngine(db, cleanup, { access: {}, audit: "database" });
     administrator = engine.operations;
-    app = createHttpApp({ entrance: engine.entrance, version: "0.0.0" });
+    app = createHttpApp({
+      compat: COMPATIBILITY_APIS,
+      entrance: engine.entrance,
+      version: "0.0.0",
+    });
     cleanup.after(() => app.close());
     await administrator.taskPut({ name: "t" });
   });

@@ -9,6 +9,7 @@ import {
 } from "../src/api/grpc/server.ts";
 import type { WorkerConnect } from "../src/api/grpc/workers.ts";
 import type { Operations } from "../src/api/operations.ts";
+import { COMPATIBILITY_APIS } from "../src/compat/apis.ts";
 import type { JobView } from "../src/domain/views.ts";
 import { entranceTo, fakeOperations } from "./fake-operations.ts";
 
@@ -59,6 +60,7 @@ export async function startGrpc(
     warn: (fields: object, message: string) => void logs.push({ level: "warn", fields, message }),
   };
   const grpc = createGrpcServer({
+    compat: COMPATIBILITY_APIS,
     entrance: entranceTo(fakeOperations({ isReady: async () => true, ...scripted })),
     workerConnect: unexpectedConnect,
     serverId: () => "server-1",

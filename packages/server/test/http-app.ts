@@ -2,6 +2,7 @@ import type { TestContext } from "node:test";
 import type { FastifyInstance, LightMyRequestResponse } from "fastify";
 import { createHttpApp, type HttpAppOptions } from "../src/api/http.ts";
 import type { Operations } from "../src/api/operations.ts";
+import { COMPATIBILITY_APIS } from "../src/compat/apis.ts";
 import { entranceTo, fakeOperations } from "./fake-operations.ts";
 
 const sharedOperations = fakeOperations();
@@ -17,7 +18,11 @@ export function anHttpApp(
 ): FastifyInstance {
   if (options !== undefined) return aNewHttpApp(given, options);
   Object.assign(sharedOperations, fakeOperations(given));
-  sharedApp ??= createHttpApp({ entrance: entranceTo(sharedOperations), version: "0.0.0" });
+  sharedApp ??= createHttpApp({
+    compat: COMPATIBILITY_APIS,
+    entrance: entranceTo(sharedOperations),
+    version: "0.0.0",
+  });
   return sharedApp;
 }
 
@@ -38,6 +43,7 @@ function aNewHttpApp(
   options: Partial<HttpAppOptions>,
 ): FastifyInstance {
   return createHttpApp({
+    compat: COMPATIBILITY_APIS,
     entrance: entranceTo(fakeOperations(given)),
     version: "0.0.0",
     ...options,

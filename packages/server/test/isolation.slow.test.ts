@@ -51,6 +51,7 @@ import { workerStream } from "../src/api/grpc/worker-stream.ts";
 import { createHttpApp } from "../src/api/http.ts";
 import { DECLARATIONS, type OperationName } from "../src/api/operations.ts";
 import type { App } from "../src/app/start-app.ts";
+import { COMPATIBILITY_APIS } from "../src/compat/apis.ts";
 import { BUILT_IN_ROLES } from "../src/domain/access.ts";
 import { PERMISSIONS, type Permission } from "../src/domain/scope.ts";
 import { readSecretKeys } from "../src/domain/sealed-secret.ts";
@@ -1213,7 +1214,10 @@ async function openDoors(
   const logger = { error: console.error, warn: console.warn };
   const worker = { entrance, serverName: "server", payloadBytesMax: 1_000_000, logger };
   bench = await startGrpc({}, { entrance, workerConnect: workerStream(worker) });
-  const opened = { app: createHttpApp({ entrance, version: "0.0.0" }), bench };
+  const opened = {
+    app: createHttpApp({ compat: COMPATIBILITY_APIS, entrance, version: "0.0.0" }),
+    bench,
+  };
   cleanup.after(() => opened.bench[Symbol.asyncDispose]());
   cleanup.after(() => opened.app.close());
   app = opened.app;

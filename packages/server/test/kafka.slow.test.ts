@@ -8,6 +8,7 @@ import { pino } from "pino";
 import { EventWorker } from "../src/api/doors/conductor/event-worker.ts";
 import { createHttpApp } from "../src/api/http.ts";
 import { KafkaSender, openConsumer, type TextMessage } from "../src/channels/kafka.ts";
+import { COMPATIBILITY_APIS } from "../src/compat/apis.ts";
 import { startKafka } from "../src/kafka.ts";
 import type { Database } from "../src/store/db.ts";
 import { readerGet } from "../src/store/event-reader.ts";
@@ -146,7 +147,11 @@ describe("Kafka", { skip: missing }, () => {
 
   it("brings events to handlers of Conductor's API, and takes those of EVENT tasks", async () => {
     const topic = `paid-${randomBytes(4).toString("hex")}`;
-    const app = createHttpApp({ entrance: engine.entrance, version: "0.0.0" });
+    const app = createHttpApp({
+      compat: COMPATIBILITY_APIS,
+      entrance: engine.entrance,
+      version: "0.0.0",
+    });
     cleanup.after(() => app.close());
     const post = async (url: string, payload: object): Promise<string> => {
       const answer = await app.inject({ method: "POST", url: `/api${url}`, payload });

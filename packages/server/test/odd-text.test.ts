@@ -12,6 +12,7 @@ import {
 } from "@baton/sdk/contract";
 import { createHttpApp } from "../src/api/http.ts";
 import { memberOf } from "../src/api/rest/json-body.ts";
+import { COMPATIBILITY_APIS } from "../src/compat/apis.ts";
 import { anEngine, aPlayedWorker, type StartedEngine } from "./an-engine.ts";
 import { aDatabase } from "./database.ts";
 import { JOB_ID, startGrpc, type UnaryDefinition } from "./grpc.ts";
@@ -25,7 +26,11 @@ describe("text", () => {
   });
 
   const rest = async (method: "GET" | "POST" | "PUT", url: string, payload?: string) => {
-    const app = createHttpApp({ entrance: engine.entrance, version: "0.0.0" });
+    const app = createHttpApp({
+      compat: COMPATIBILITY_APIS,
+      entrance: engine.entrance,
+      version: "0.0.0",
+    });
     const headers = payload === undefined ? {} : { "content-type": "application/json" };
     return app.inject({ method, url, headers, ...(payload !== undefined && { payload }) });
   };

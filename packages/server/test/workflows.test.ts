@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
 import { createHttpApp } from "../src/api/http.ts";
+import { COMPATIBILITY_APIS } from "../src/compat/apis.ts";
 import type { RunView } from "../src/domain/workflow/run-view.ts";
 import { AppError } from "../src/errors.ts";
 import { anEngine, aPlayedWorker, type PlayedWorker, type StartedEngine } from "./an-engine.ts";
@@ -403,7 +404,11 @@ describe("workflows", () => {
     const steps = { approve: { approval: {} } };
     const { runId } = await operations.runStart({ definition: { name: "x", steps }, input: "1" });
     const { url } = await operations.runApprovalLink(runId, "approve");
-    const app = createHttpApp({ entrance: engine.entrance, version: "1" });
+    const app = createHttpApp({
+      compat: COMPATIBILITY_APIS,
+      entrance: engine.entrance,
+      version: "1",
+    });
     const page = await app.inject(url);
     assert.match(page.body, /Approve this step\?/);
     const headers = { "content-type": "application/x-www-form-urlencoded" };

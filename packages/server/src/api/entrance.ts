@@ -1,7 +1,7 @@
 /** The only way from the APIs to the operations. Binds them to a caller and a namespace. */
 import type { Access } from "../access/module.ts";
 import { Pipeline, type AnyDeclaration, type Place } from "../app/pipeline.ts";
-import { checkName } from "../domain/check-spec.ts";
+import { checkName } from "../base/names.ts";
 import { DEFAULT_NAMESPACE, type Caller, type Scope } from "../domain/scope.ts";
 import type { Provided } from "../engine/server-module.ts";
 import { makeNamespace } from "../operations/make-namespace.ts";

@@ -1,4 +1,4 @@
-/** The HTTP server: public pages, the native API and the compatibility doors in their scopes. */
+/** The HTTP server: public pages, the native API and the compatibility APIs in their scopes. */
 import { randomUUID } from "node:crypto";
 import http, { type IncomingMessage, type RequestListener, type Server } from "node:http";
 import https from "node:https";
@@ -14,33 +14,31 @@ import {
   REQUEST_RECEIVE_MS_MAX,
   WATCHERS_PER_SERVER_MAX,
 } from "../domain/limits.ts";
-import type { CallTally } from "./call-tally.ts";
 import { createHostCheck } from "./allowed-hosts.ts";
 import { approvalPage } from "./approval-page.ts";
+import type { CallTally } from "./call-tally.ts";
+import type { CompatibilityApis } from "./compatibility.ts";
 import { dashboard } from "./dashboard.ts";
-import { clusterDoor } from "./doors/http-cluster.ts";
-import { conductorDoor } from "./doors/conductor/http-conductor.ts";
 import { healthDoor } from "./doors/http-health.ts";
-import { orchestratorDoor } from "./doors/http-orchestrator.ts";
-import { platformDoor } from "./doors/http-platform.ts";
 import type { Entrance } from "./entrance.ts";
-import { serializerCompiler } from "./rest/view-json.ts";
-import type { ServerTls } from "./server-tls.ts";
 import { frontPage } from "./front-page.ts";
 import { LongRequests } from "./long-requests.ts";
 import { accessRoutes } from "./rest/access.ts";
-import { auditRoutes } from "./rest/audit.ts";
 import type { HttpApp } from "./rest/app.ts";
+import { auditRoutes } from "./rest/audit.ts";
 import { answerBrokenRequest, checkHost } from "./rest/broken-request.ts";
-import { enterNamespaces } from "./rest/enter.ts";
 import { bulkChangeRoutes } from "./rest/bulk-changes.ts";
 import { channelRoutes } from "./rest/channels.ts";
+import { enterNamespaces } from "./rest/enter.ts";
+import { explainRoutes } from "./rest/explain.ts";
+import { holdRoutes } from "./rest/holds.ts";
 import { jobChangeRoutes } from "./rest/job-change.ts";
 import { jobCountRoutes } from "./rest/job-counts.ts";
 import { jobEventRoutes } from "./rest/job-events.ts";
 import { submitRoutes } from "./rest/job-submit.ts";
 import { jobRoutes } from "./rest/jobs.ts";
-import { acceptJson, takeJsonOfAnyForm } from "./rest/json-body.ts";
+import { acceptJson } from "./rest/json-body.ts";
+import { limitRoutes } from "./rest/limits.ts";
 import { namespaceRoutes } from "./rest/namespaces.ts";
 import { serveOpenApi } from "./rest/openapi.ts";
 import { answerError, answerRouteNotFound } from "./rest/problem.ts";
@@ -48,23 +46,24 @@ import { checkQueryText } from "./rest/query-text.ts";
 import { queueRoutes } from "./rest/queues.ts";
 import { refuseFirst } from "./rest/refuse-first.ts";
 import type { RouteOptions } from "./rest/routes.ts";
-import { validatorCompiler } from "./rest/shape.ts";
 import { runRoutes } from "./rest/runs.ts";
 import { calendarRoutes, scheduleRoutes } from "./rest/schedules.ts";
-import { sessionRoutes, type SessionOptions } from "./rest/sessions.ts";
-import { limitRoutes } from "./rest/limits.ts";
-import { explainRoutes } from "./rest/explain.ts";
-import { holdRoutes } from "./rest/holds.ts";
 import { secretRoutes } from "./rest/secrets.ts";
-import { workflowRoutes } from "./rest/workflows.ts";
+import { sessionRoutes, type SessionOptions } from "./rest/sessions.ts";
 import { settingsRoutes, type SettingsOptions } from "./rest/settings.ts";
+import { validatorCompiler } from "./rest/shape.ts";
 import { SHARED_SCHEMAS } from "./rest/shared-schemas.ts";
 import { summaryRoutes } from "./rest/summary.ts";
 import { taskRoutes } from "./rest/tasks.ts";
+import { serializerCompiler } from "./rest/view-json.ts";
 import { workerRoutes } from "./rest/workers.ts";
+import { workflowRoutes } from "./rest/workflows.ts";
+import type { ServerTls } from "./server-tls.ts";
 
 export interface HttpAppOptions extends SessionOptions, SettingsOptions {
   readonly entrance: Entrance;
+  /** @default none */
+  readonly compat?: CompatibilityApis | undefined;
   /** Of this server, as in `operations.serverList()`. @default none of them */
   readonly serverId?: (() => string) | undefined;
   /** Where calls are counted. @default nowhere */
@@ -106,7 +105,7 @@ const SECURITY_HEADERS = {
  * requests finish for a while, and refuses new connections.
  */
 export function createHttpApp(options: HttpAppOptions): FastifyInstance {
-  const { logger, receiveMsMax = REQUEST_RECEIVE_MS_MAX } = options;
+  const { logger, compat, receiveMsMax = REQUEST_RECEIVE_MS_MAX } = options;
   const app = fastify({
     ...(logger === undefined ? { logger: false } : { loggerInstance: logger }),
     logController: new LogController({
@@ -135,7 +134,7 @@ export function createHttpApp(options: HttpAppOptions): FastifyInstance {
   app.decorateRequest("bodyText", "");
   // An input stands one level below its request's body.
   acceptJson(app, 1);
-  for (const schema of SHARED_SCHEMAS) app.addSchema(schema);
+  for (const schema of [...SHARED_SCHEMAS, ...(compat?.schemas ?? [])]) app.addSchema(schema);
   const checkAllowed = createHostCheck(options.allowedHosts ?? []);
   app.addHook("onRequest", async (request, reply) => {
     void reply.headers(SECURITY_HEADERS).header("x-request-id", request.id);
@@ -171,7 +170,7 @@ export function createHttpApp(options: HttpAppOptions): FastifyInstance {
   addPart(app, (scope) => healthDoor(scope, options.entrance));
   addPart(app, dashboard);
   addPart(app, (scope) => approvalPage(scope, options.entrance));
-  addPart(app, (scope) => conductorDoor(scope, { ...options, longRequests }), "/api");
+  addPart(app, (scope) => compat?.ownRoutes(scope, { ...options, longRequests }), "/api");
   addPart(app, (scope) => sessionRoutes(scope, options.entrance, options), "/api/v1");
   addPart(app, (scope) => {
     enterNamespaces(scope, options.entrance);
@@ -186,12 +185,7 @@ export function createHttpApp(options: HttpAppOptions): FastifyInstance {
       settingsRoutes(api, options);
     };
     addPart(scope, native, "/api/v1");
-    addPart(scope, (doors) => {
-      takeJsonOfAnyForm(doors);
-      platformDoor(doors);
-      clusterDoor(doors, options.serverId ?? (() => ""));
-      orchestratorDoor(doors);
-    });
+    addPart(scope, (part) => compat?.routes(part, options.serverId ?? (() => "")));
   });
   return app;
 }

@@ -1,5 +1,5 @@
 /** Paging, and the checks of arguments that operations and APIs share. */
-import type { SpecProblem } from "../domain/check-spec.ts";
+import type { SpecProblem } from "../base/names.ts";
 import { decodeCursor, encodeCursor } from "../domain/cursor.ts";
 import type { Page } from "../domain/views.ts";
 import { AppError } from "../errors.ts";

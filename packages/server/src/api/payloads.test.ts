@@ -3,6 +3,7 @@ import { before, describe, it } from "node:test";
 
 import { aConductorDoor, aTask, type ConductorDoor } from "../../test/a-conductor-door.ts";
 import { suiteCleanup } from "../../test/suite.ts";
+import { COMPATIBILITY_APIS } from "../compat/apis.ts";
 import { LOCAL_ADMINISTRATOR, type Permission } from "../domain/scope.ts";
 import { createHttpApp } from "./http.ts";
 
@@ -22,7 +23,7 @@ describe("a caller without payloads:read", () => {
       permissions: new Set(permissions),
     });
     const entrance = { enter: () => operations, enterAs: () => operations };
-    const app = createHttpApp({ entrance, version: "0.0.0" });
+    const app = createHttpApp({ compat: COMPATIBILITY_APIS, entrance, version: "0.0.0" });
     cleanup.after(() => app.close());
     const { statusCode, body } = await app.inject(url);
     assert.equal(statusCode, 200, body);

@@ -7,11 +7,10 @@
  * - What is left goes to a thread, with a time limit for each input and one for the call. An input beyond it is refused.
  */
 import type { JobSpec } from "../domain/job-spec.ts";
+import type { RunInput } from "../domain/job-target.ts";
 import { INPUT_CHECK_MS_MAX, INPUT_CHECKS_MS_MAX } from "../domain/limits.ts";
 import type { TaskDefinition } from "../domain/views.ts";
-import { AppError } from "../errors.ts";
-import { invalidWorkflow } from "../operations/keep-program.ts";
-import type { RunInput } from "../operations/run-parts.ts";
+import { AppError, invalidWorkflow } from "../errors.ts";
 import { checkInThread } from "./input-check-threads.ts";
 import type { SchemaInput, Verdict } from "./input-schema.ts";
 import { InputSchemas } from "./input-schemas.ts";

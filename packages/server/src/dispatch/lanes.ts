@@ -1,5 +1,5 @@
 /** What this server knows of lanes, queues, tasks and limits. The database decides; this is a cache that the hot path reads. */
-import { checkName } from "../domain/check-spec.ts";
+import { checkName } from "../base/names.ts";
 import { BULK_JOBS_MAX, INTAKE_PENDING_MAX, LANES_MAX, TASKS_MAX } from "../domain/limits.ts";
 import type { TaskDefinition } from "../domain/views.ts";
 import { ANYWHERE } from "../domain/wants.ts";

@@ -1,14 +1,9 @@
 /** What handlers say while they run: progress and log lines, written in batches. Losing some to a crash is accepted. */
-import { fenceOf } from "../domain/job.ts";
+import { fenceOf, type NewLogLine } from "../domain/job.ts";
 import { BATCH_BYTES_MAX, LOG_PENDING_BYTES_MAX, LOG_PENDING_MAX } from "../domain/limits.ts";
 import type { Effects } from "../operations/effects.ts";
 import { isConnectionError, isDataError, type Database } from "../store/db.ts";
-import {
-  jobProgress,
-  logAppend,
-  type NewLogLine,
-  type ProgressReport,
-} from "../store/job-notes.ts";
+import { jobProgress, logAppend, type ProgressReport } from "../store/job-notes.ts";
 import { withRetry } from "../store/retry.ts";
 import { Batcher } from "./batcher.ts";
 

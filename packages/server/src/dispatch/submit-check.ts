@@ -1,5 +1,6 @@
 /** Checks the jobs of a call, and finds their tasks and lanes. */
-import { checkSpec, maxAttemptsOf, type SpecProblem } from "../domain/check-spec.ts";
+import type { SpecProblem } from "../base/names.ts";
+import { checkSpec, maxAttemptsOf } from "../domain/check-spec.ts";
 import { newJobId } from "../domain/job-id.ts";
 import type { PermitsOfJob } from "../domain/job-limit.ts";
 import type { JobSpec, SubmitResult } from "../domain/job-spec.ts";

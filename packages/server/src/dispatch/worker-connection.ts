@@ -1,9 +1,9 @@
 /** What a connected worker reports: outcomes, progress, logs and heartbeats. */
-import { fenceOf, type AttemptRef } from "../domain/job.ts";
+import { fenceOf, type AttemptRef, type NewLogLine } from "../domain/job.ts";
 import { LOG_LINES_PER_ATTEMPT_MAX } from "../domain/limits.ts";
 import { remainingLeaseMs } from "../domain/worker-hello.ts";
 import type { Database } from "../store/db.ts";
-import { jobHear, logCount, type NewLogLine, type ProgressReport } from "../store/job-notes.ts";
+import { jobHear, logCount, type ProgressReport } from "../store/job-notes.ts";
 import { withRetry } from "../store/retry.ts";
 import { secretInputs } from "../store/secret.ts";
 import type { AttemptOutcome, Outcomes } from "./outcomes.ts";

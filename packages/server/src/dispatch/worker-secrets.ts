@@ -4,7 +4,7 @@
  */
 import { redactJson, Redactor } from "@baton/sdk/contract";
 
-import type { AttemptRef, JobError } from "../domain/job.ts";
+import type { AttemptRef, JobError, NewLogLine } from "../domain/job.ts";
 import {
   fillSecrets,
   mayNameSecrets,
@@ -12,7 +12,6 @@ import {
   type SecretValue,
 } from "../domain/secret-text.ts";
 import { AppError } from "../errors.ts";
-import type { NewLogLine } from "../store/job-notes.ts";
 import type { AttemptOutcome } from "./outcomes.ts";
 import type { JobDelivery, StopReason, WorkerSink } from "./worker-session.ts";
 

@@ -1,5 +1,5 @@
 /** Channels: ways to tell people or systems about events. */
-import { checkName, isPlain, type SpecProblem } from "./check-spec.ts";
+import { checkName, isPlain, type SpecProblem } from "../base/names.ts";
 import { checkQuietHours, type QuietHours } from "./quiet-hours.ts";
 import {
   FieldReader,

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { checkName, checkSpec, checkWorkName, jobOptions } from "./check-spec.ts";
+import { checkName, checkWorkName } from "../base/names.ts";
+import { checkSpec, jobOptions } from "./check-spec.ts";
 import type { JobSpec } from "./job-spec.ts";
 
 const GOOD: JobSpec = { task: "echo", input: "null" };

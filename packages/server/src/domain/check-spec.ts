@@ -1,4 +1,5 @@
 /** Checks a job spec and fills in what its task's definition says. */
+import { checkName, checkWorkName, isPlain, show, type SpecProblem } from "../base/names.ts";
 import { cutText } from "./cut-text.ts";
 import { isUuid, jobIdsFrom } from "./job-id.ts";
 import type { JobSpec } from "./job-spec.ts";
@@ -23,16 +24,10 @@ import {
   WANTED_LABELS_MAX,
   WORKER_SLOTS_MAX,
 } from "./limits.ts";
-import type { Labels, Wants } from "./wants.ts";
 import { RETRY_JITTERS, RETRY_STRATEGIES, type RetryPolicy } from "./retry.ts";
 import { validTraceParent } from "./trace-parent.ts";
 import type { JobFilter, TaskDefinition } from "./views.ts";
-
-/** Something wrong with a spec: which field, what was expected, what came. */
-export interface SpecProblem {
-  readonly field: string;
-  readonly message: string;
-}
+import type { Labels, Wants } from "./wants.ts";
 
 /** What a job asks for beyond its task's definition; kept with its row, absent when it asks for nothing. */
 export interface JobOptions {
@@ -50,38 +45,6 @@ export interface JobOptions {
 }
 
 export const ON_CONFLICT = ["return_existing", "reject"] as const;
-
-/** Text that names something: letters, digits and `_ - . : /`, beginning with a letter or digit. */
-const NAME = /^[A-Za-z0-9][A-Za-z0-9_.:/-]*$/;
-
-/** Problem with a name, or undefined. */
-export function checkName(field: string, name: string): SpecProblem | undefined {
-  if (name.length <= NAME_CHARACTERS_MAX && NAME.test(name)) return undefined;
-  return {
-    field,
-    message:
-      `${field} must be 1 to ${NAME_CHARACTERS_MAX} letters, digits or _ - . : / and begin with a letter or digit, ` +
-      `got ${show(name)}`,
-  };
-}
-
-/**
- * Tasks and workflows are also named by people and by other systems, as `Charge card (EU)`. A star ends patterns of names, `${`
- * begins a reference, and a dash an option.
- */
-const WORK_NAME =
-  /^(?!-|.*\$\{)(?=.*[\p{L}\p{N}])[^\p{C}\p{Z}*](?:[^\p{C}\p{Zl}\p{Zp}*]*[^\p{C}\p{Z}*])?$/u;
-
-/** Problem with the name of a task or a workflow, or undefined. */
-export function checkWorkName(field: string, name: string): SpecProblem | undefined {
-  if (name.length <= NAME_CHARACTERS_MAX && WORK_NAME.test(name)) return undefined;
-  return {
-    field,
-    message:
-      `${field} must be 1 to ${NAME_CHARACTERS_MAX} characters with a letter or digit, ` +
-      `without * and \${, a dash at its beginning and spaces at its ends, got ${show(name)}`,
-  };
-}
 
 /** The first problem of a spec, or undefined. Whether its task exists and its input is JSON is checked elsewhere. */
 export function checkSpec(spec: JobSpec): SpecProblem | undefined {
@@ -331,15 +294,4 @@ function checkMember(
     field,
     message: `${field} must be one of ${members.join(", ")}, got ${show(value)}`,
   };
-}
-
-/** No control characters and no half surrogates: PostgreSQL and people can both read it. */
-export function isPlain(text: string): boolean {
-  return !/[\u0000-\u001f\u007f]/.test(text) && text.isWellFormed();
-}
-
-function show(value: string | number): string {
-  if (typeof value === "number") return String(value);
-  const text = JSON.stringify(value);
-  return text.length <= 80 ? text : `${cutText(text, 78)} (${value.length} characters)`;
 }

@@ -2,16 +2,13 @@
  * Limits of jobs: at most so many with one key run at the same time. A limit says for which jobs it is and how their keys are made;
  * a job takes permits of the keys of all limits that are for it.
  */
-import { checkName, checkWorkName, type SpecProblem } from "./check-spec.ts";
+import { checkName, checkWorkName, type SpecProblem } from "../base/names.ts";
 import { canonicalJson, readJson } from "./exact-json.ts";
+import { evaluateExpression, type ExpressionContext } from "./expression/evaluate-expression.ts";
 import { ExpressionError, type Expression } from "./expression/parse-expression.ts";
 import { checkTemplate, fillText, namesIn } from "./expression/template-input.ts";
-import { evaluateExpression, type ExpressionContext } from "./expression/evaluate-expression.ts";
 import type { Share } from "./fair-share.ts";
 import type { JobSpec } from "./job-spec.ts";
-import { RUNNING_QUOTA } from "./running-quota.ts";
-import type { JobLimit, JobRate } from "./views.ts";
-import type { Cap } from "./when-full.ts";
 import {
   EXPRESSION_CHARACTERS_MAX,
   JOB_LIMIT_MAX,
@@ -21,6 +18,9 @@ import {
   UNFINISHED_MAX,
   WEIGHT_MAX,
 } from "./limits.ts";
+import { RUNNING_QUOTA } from "./running-quota.ts";
+import type { JobLimit, JobRate } from "./views.ts";
+import type { Cap } from "./when-full.ts";
 
 /** A limit as the tables know it. */
 export interface StoredLimit extends JobLimit {

@@ -20,3 +20,14 @@ export interface RunOptions {
   readonly version?: number | undefined;
   readonly correlationId?: string | undefined;
 }
+
+/** The input of a run, to be checked. */
+export interface RunInput {
+  readonly workflow: string;
+  /** The `inputSchema` of its program. Undefined: any input fits. */
+  readonly schema: unknown;
+  /** JSON text. */
+  readonly input: string;
+  /** The definition came with the run: a schema that cannot be used refuses it. That of a stored one checks nothing. */
+  readonly isNew?: boolean | undefined;
+}

@@ -97,3 +97,10 @@ export interface AttemptRef {
 export function fenceOf(jobId: string, attempt: number): string {
   return `${jobId} ${attempt}`;
 }
+
+export interface NewLogLine extends Readonly<Record<"jobId" | "level" | "message", string>> {
+  readonly attempt: number;
+  readonly at: Date;
+  /** JSON object as text. */
+  readonly fields: string | undefined;
+}

@@ -385,3 +385,6 @@ export const INPUT_CHECKS_MS_MAX = 2 * SECOND_MS;
 
 /** Counts for display end here: exact below, "at least" from here on. */
 export const COUNT_MAX = 10_000;
+
+/** The column `step` packs an execution and a step: the step's number is the remainder of a division by this. */
+export const STEP_NUMBERS = 2 ** 14;

@@ -1,6 +1,6 @@
 /** Texts that a rule gives to its messages: `${…}` in them stands for what happened. */
+import type { SpecProblem } from "../base/names.ts";
 import type { ChannelKind } from "./channel.ts";
-import type { SpecProblem } from "./check-spec.ts";
 import { cutText } from "./cut-text.ts";
 import { isJsonObject } from "./exact-json.ts";
 import { checkTemplate, templateInput } from "./expression/template-input.ts";

@@ -1,7 +1,8 @@
 /** What follows from a job's spec alone, before anything is looked up or written. */
 import { createHash } from "node:crypto";
 
-import { jobOptions, type JobOptions, type SpecProblem } from "./check-spec.ts";
+import type { SpecProblem } from "../base/names.ts";
+import { jobOptions, type JobOptions } from "./check-spec.ts";
 import { withCanonicalNumbers } from "./exact-json.ts";
 import type { Share } from "./fair-share.ts";
 import type { Permits } from "./job-limit.ts";

@@ -1,5 +1,5 @@
 /** Which events are told through which channels. */
-import { checkName, checkWorkName, type SpecProblem } from "./check-spec.ts";
+import { checkName, checkWorkName, type SpecProblem } from "../base/names.ts";
 import {
   CHANNELS_MAX,
   DESCRIPTION_CHARACTERS_MAX,

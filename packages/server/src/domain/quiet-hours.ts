@@ -1,7 +1,7 @@
 /** Hours in which people are not to be disturbed. */
-import type { SpecProblem } from "./check-spec.ts";
-import { compileRule } from "./schedule/compile-rule.ts";
+import type { SpecProblem } from "../base/names.ts";
 import { readTimeZone } from "./schedule/check-rule.ts";
+import { compileRule } from "./schedule/compile-rule.ts";
 import { FieldReader } from "./schedule/field-reader.ts";
 
 export interface QuietHours {

@@ -1,5 +1,6 @@
 /** What a schedule consists of, and the check of one that comes from outside. */
-import { checkName, checkRunOptions, checkSpec, type SpecProblem } from "./check-spec.ts";
+import { checkName, type SpecProblem } from "../base/names.ts";
+import { checkRunOptions, checkSpec } from "./check-spec.ts";
 import { checkTemplate } from "./expression/template-input.ts";
 import type { JobTarget, RunOptions } from "./job-target.ts";
 import { DESCRIPTION_CHARACTERS_MAX } from "./limits.ts";

@@ -1,11 +1,6 @@
 /** How a worker introduces itself, and what of that is refused. */
-import {
-  checkDefinition,
-  checkName,
-  checkWorkName,
-  isPlain,
-  type SpecProblem,
-} from "./check-spec.ts";
+import { checkName, checkWorkName, isPlain, type SpecProblem } from "../base/names.ts";
+import { checkDefinition } from "./check-spec.ts";
 import { cutText } from "./cut-text.ts";
 import { isUuid } from "./job-id.ts";
 import type { AttemptRef } from "./job.ts";

@@ -26,7 +26,6 @@ import { tickContext } from "../domain/schedule/tick-context.ts";
 import { isDatabaseTrouble, type Database } from "../store/db.ts";
 import * as store from "../store/schedule.ts";
 import { tickInsert, type NewTick } from "../store/tick.ts";
-import { timerInsert } from "../store/timer.ts";
 import type { Transaction } from "../store/transaction.ts";
 import { cancelJobsIn } from "./change-jobs.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
@@ -224,10 +223,7 @@ export async function writeSchedules(
     workflowOf(row.target.job) === undefined ? [] : advance.cancelledIds,
   );
   if (runIds.length === 0) return mergeEffects([inserted, cancelled]);
-  await timerInsert(
-    tx,
-    runIds.map((runId) => ({ runId, step: 0, what: "cancel" })),
-  );
+  await parts.cancelRuns?.(tx, runIds);
   return mergeEffects([inserted, cancelled, DUE_NOW]);
 }
 

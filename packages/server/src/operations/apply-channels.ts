@@ -1,5 +1,5 @@
+import type { SpecProblem } from "../base/names.ts";
 import { checkChannel, type Channel } from "../domain/channel.ts";
-import type { SpecProblem } from "../domain/check-spec.ts";
 import { CHANNELS_MAX, NOTIFICATION_RULES_MAX } from "../domain/limits.ts";
 import { checkNotificationRule, type NotificationRule } from "../domain/notification-rule.ts";
 import { AppError } from "../errors.ts";

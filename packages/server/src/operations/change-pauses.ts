@@ -2,10 +2,10 @@
 import { PAUSES_MAX } from "../domain/limits.ts";
 import type { Pausable, Pause } from "../domain/pause.ts";
 import { AppError } from "../errors.ts";
+import { clockMs } from "../store/clock.ts";
 import type { Database, Db } from "../store/db.ts";
 import { namespaceLock } from "../store/namespace.ts";
 import * as store from "../store/pause.ts";
-import { clockMs } from "../store/run.ts";
 import { mergeEffects, type Effects } from "./effects.ts";
 import { holdKeys } from "./permits.ts";
 

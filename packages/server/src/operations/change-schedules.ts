@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 
-import type { SpecProblem } from "../domain/check-spec.ts";
+import type { SpecProblem } from "../base/names.ts";
 import { compareVersions } from "../domain/compare-versions.ts";
 import { newJobId } from "../domain/job-id.ts";
 import { BACKFILL_TICKS_MAX, BACKFILL_UNCONFIRMED_TICKS_MAX } from "../domain/limits.ts";

@@ -9,13 +9,13 @@ import type { Ended } from "../domain/workflow/dialect.ts";
 import type { Program } from "../domain/workflow/program.ts";
 import { limitOfRun } from "../domain/workflow/run-limit.ts";
 import { initialState, writeState } from "../domain/workflow/run-state.ts";
-import { AppError } from "../errors.ts";
+import { AppError, invalidWorkflow } from "../errors.ts";
 import { runAdopt, runChildrenOfSteps, runDescendantCount, runRequeue } from "../store/run-tree.ts";
 import * as store from "../store/run.ts";
 import { resumeTimer, type NewTimer } from "../store/timer.ts";
 import type { Transaction } from "../store/transaction.ts";
 import { programFind, workflowProgram, type WorkflowProgram } from "../store/workflow.ts";
-import { invalidWorkflow, keepProgram } from "./keep-program.ts";
+import { keepProgram } from "./keep-program.ts";
 import type { RunParts } from "./run-parts.ts";
 
 /** What one run's decisions do to the runs below it. */

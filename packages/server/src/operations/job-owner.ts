@@ -33,6 +33,8 @@ export interface OwnedWork {
   readonly refusals?:
     | ((tx: Transaction, jobs: readonly OwnedJob[]) => Promise<ReadonlyMap<string, string>>)
     | undefined;
+  /** Cancels the runs that `insertJobs` started in place of jobs, after the commit. */
+  readonly cancelRuns?: ((tx: Transaction, runIds: readonly string[]) => Promise<void>) | undefined;
 }
 
 /** The end of a job that has an owner. */

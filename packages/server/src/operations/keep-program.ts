@@ -1,9 +1,8 @@
 /** Programs of definitions: compiled once, and never changed. */
-import type { SpecProblem } from "../domain/check-spec.ts";
 import { compileWorkflow, hashOf } from "../domain/workflow/compile-workflow.ts";
 import type { WorkflowDefinition } from "../domain/workflow/definition.ts";
 import type { Program } from "../domain/workflow/program.ts";
-import { AppError } from "../errors.ts";
+import { invalidWorkflow } from "../errors.ts";
 import type { Db } from "../store/db.ts";
 import { programInsert } from "../store/workflow.ts";
 
@@ -17,10 +16,4 @@ export async function keepProgram(db: Db, definition: WorkflowDefinition): Promi
   const id = ids.get(hash);
   if (id === undefined) throw new Error(`program ${hash} is not there`);
   return id;
-}
-
-export function invalidWorkflow(problems: readonly SpecProblem[]): AppError {
-  const messages = problems.map((problem) => problem.message);
-  const more = problems.length > 1 ? ` (and ${problems.length - 1} more)` : "";
-  return new AppError("invalid_workflow", `${messages[0]}${more}`, { problems });
 }

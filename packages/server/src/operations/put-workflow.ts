@@ -1,5 +1,5 @@
 /** Saves definitions as versions of workflows. */
-import { checkWorkName } from "../domain/check-spec.ts";
+import { checkWorkName } from "../base/names.ts";
 import type { WorkflowDefinition } from "../domain/workflow/definition.ts";
 import { readDefinition } from "../domain/workflow/read-definition.ts";
 import { AppError } from "../errors.ts";

@@ -1,4 +1,5 @@
 /** What the transactions about runs share. */
+import type { RunInput } from "../domain/job-target.ts";
 import type { Approval } from "../domain/workflow/approval-link.ts";
 import type { Translations } from "../domain/workflow/dialect.ts";
 import type { Inherited, RunDelay } from "../domain/workflow/run-state.ts";
@@ -30,16 +31,6 @@ export interface RunParts extends Translations {
     namespaceId: number,
     runs: readonly RunInput[],
   ) => Promise<readonly (string | AppError)[]>;
-}
-
-export interface RunInput {
-  readonly workflow: string;
-  /** The `inputSchema` of its program. Undefined: any input fits. */
-  readonly schema: unknown;
-  /** JSON text. */
-  readonly input: string;
-  /** The definition came with the run: a schema that cannot be used refuses it. That of a stored one checks nothing. */
-  readonly isNew?: boolean | undefined;
 }
 
 /** A run that starts. */

@@ -1,7 +1,7 @@
 /** Reads and writes secrets with the keys that this server has now. */
 import { randomBytes } from "node:crypto";
 
-import { checkName, checkWorkName } from "../domain/check-spec.ts";
+import { checkName, checkWorkName } from "../base/names.ts";
 import {
   SECRET_CHARACTERS_MAX,
   SECRET_CHARACTERS_MIN,

@@ -2,6 +2,7 @@
 import { workflowOf } from "../domain/job-target.ts";
 import { limitOfRun } from "../domain/workflow/run-limit.ts";
 import { AppError } from "../errors.ts";
+import { timerInsert } from "../store/timer.ts";
 import type { Transaction } from "../store/transaction.ts";
 import { workflowFind } from "../store/workflow.ts";
 import { mergeEffects } from "./effects.ts";
@@ -13,30 +14,32 @@ import { startLimitedRuns, type LimitedStart } from "./start-limited-runs.ts";
  * Inserts the jobs of ticks, and starts runs in place of those whose task is a workflow. When a run is refused it throws the
  * AppError, which the ledger then tells as the reason why the tick was skipped.
  */
-export function withScheduledRuns(
-  parts: RunParts,
-  insertJobs: OwnedWork["insertJobs"],
-): OwnedWork["insertJobs"] {
-  return async (tx, jobs) => {
-    if (jobs.every(({ spec }) => workflowOf(spec) === undefined)) return insertJobs(tx, jobs);
-    const plain = jobs.filter(({ spec }) => workflowOf(spec) === undefined);
-    const runs = [...(await runsOf(tx, parts, jobs)).values()].map((run) => {
-      if (run instanceof AppError) throw run;
-      return run;
-    });
-    const started = await startLimitedRuns(tx, parts, runs);
-    if (plain.length === 0) return started;
-    return mergeEffects([started, await insertJobs(tx, plain)]);
-  };
-}
-
-/** Tells which ticks {@link withScheduledRuns} would refuse. */
-export function refusedRuns(parts: RunParts): OwnedWork["refusals"] {
-  return async (tx, jobs) => {
-    const runs = [...(await runsOf(tx, parts, jobs))];
-    return new Map(
-      runs.flatMap(([id, run]) => (run instanceof AppError ? [[id, run.message]] : [])),
-    );
+export function withScheduledRuns(parts: RunParts): OwnedWork {
+  const { insertJobs } = parts;
+  return {
+    insertJobs: async (tx, jobs) => {
+      if (jobs.every(({ spec }) => workflowOf(spec) === undefined)) return insertJobs(tx, jobs);
+      const plain = jobs.filter(({ spec }) => workflowOf(spec) === undefined);
+      const runs = [...(await runsOf(tx, parts, jobs)).values()].map((run) => {
+        if (run instanceof AppError) throw run;
+        return run;
+      });
+      const started = await startLimitedRuns(tx, parts, runs);
+      if (plain.length === 0) return started;
+      return mergeEffects([started, await insertJobs(tx, plain)]);
+    },
+    refusals: async (tx, jobs) => {
+      const runs = [...(await runsOf(tx, parts, jobs))];
+      return new Map(
+        runs.flatMap(([id, run]) => (run instanceof AppError ? [[id, run.message]] : [])),
+      );
+    },
+    cancelRuns: async (tx, runIds) => {
+      await timerInsert(
+        tx,
+        runIds.map((runId) => ({ runId, step: 0, what: "cancel" })),
+      );
+    },
   };
 }
 

@@ -1,5 +1,18 @@
 import type { Database, Db } from "./db.ts";
-import { sql } from "./sql.ts";
+import { sql, type Statement } from "./sql.ts";
+
+/** An instant in Unix time. */
+export const ms = (instant: Statement): Statement =>
+  sql`floor(date_part('epoch', ${instant}) * 1000 + 0.0005)::bigint`;
+
+/** The database's clock, in milliseconds since 1970. */
+export async function clockMs(db: Db): Promise<number> {
+  const [row] = await db.query<{ readonly now_ms: number }>(
+    sql`select ${ms(sql`baton.clock()`)} as now_ms`,
+    "clock_ms",
+  );
+  return row?.now_ms ?? Date.now();
+}
 
 /** The real time by the clock of the database, Unix time. */
 export async function clockNow(db: Db): Promise<number> {

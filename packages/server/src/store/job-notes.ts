@@ -1,4 +1,5 @@
 /** Statements that keep what handlers say while they run: progress, heartbeats and log lines. */
+import type { NewLogLine } from "../domain/job.ts";
 import type { Db } from "./db.ts";
 import { fenceRows, runsUnder, type AttemptKey } from "./fence.ts";
 import { sql } from "./sql.ts";
@@ -66,13 +67,6 @@ export async function logCount(
      where ${runsUnder(sql`told`)}
        and lane.namespace_id = ${namespaceId}`);
   return row?.count;
-}
-
-export interface NewLogLine extends Readonly<Record<"jobId" | "level" | "message", string>> {
-  readonly attempt: number;
-  readonly at: Date;
-  /** JSON object as text. */
-  readonly fields: string | undefined;
 }
 
 /** Appends log lines in the order given. */

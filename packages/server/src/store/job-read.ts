@@ -2,9 +2,9 @@
 import type { JobOptions } from "../domain/check-spec.ts";
 import type { JobSpec } from "../domain/job-spec.ts";
 import { isFinal, LIVE_STATES, type JobError, type JobState, type Outcome } from "../domain/job.ts";
+import { STEP_NUMBERS } from "../domain/limits.ts";
 import type { AttemptView, JobFilter, JobView, LogLevel, LogLineView } from "../domain/views.ts";
 import { readWants } from "../domain/wants.ts";
-import { STEP_NUMBERS } from "../domain/workflow/program.ts";
 import type { Db } from "./db.ts";
 import type { AttemptKey } from "./fence.ts";
 import { filterConditions } from "./job-change.ts";

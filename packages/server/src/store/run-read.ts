@@ -1,10 +1,10 @@
 /** Runs as people look at them. */
 import type { JobError } from "../domain/job.ts";
+import { STEP_NUMBERS } from "../domain/limits.ts";
 import type { StepChange } from "../domain/workflow/decision.ts";
 import type { JobDefaults, RunState } from "../domain/workflow/run-state.ts";
 import type { RunOutcome, RunSummary } from "../domain/workflow/run-view.ts";
 import { uuidArray } from "./array-parameter.ts";
-import { STEP_NUMBERS } from "../domain/workflow/program.ts";
 import type { Db } from "./db.ts";
 import { sql, type Statement } from "./sql.ts";
 

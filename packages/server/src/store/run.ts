@@ -3,6 +3,7 @@ import type { JobError } from "../domain/job.ts";
 import type { StepChange } from "../domain/workflow/decision.ts";
 import type { RunState } from "../domain/workflow/run-state.ts";
 import { integerArray, textArray, uuidArray } from "./array-parameter.ts";
+import { ms } from "./clock.ts";
 import type { Db } from "./db.ts";
 import { sql, type Statement } from "./sql.ts";
 
@@ -33,9 +34,6 @@ export interface RunRow {
   readonly started_ms: number;
   readonly now_ms: number;
 }
-
-const ms = (instant: Statement): Statement =>
-  sql`floor(date_part('epoch', ${instant}) * 1000 + 0.0005)::bigint`;
 
 /**
  * Whether a run or its workflow is paused. The lock makes the end of the pause wait for this transaction, so that it finds
@@ -361,15 +359,6 @@ export async function runsPresent(db: Db, ids: readonly string[]): Promise<Reado
     union all
     select id from baton.run_finished where id = any(${given}::uuid[])`);
   return new Set(rows.map(({ id }) => id));
-}
-
-/** The database's clock, in milliseconds since 1970. */
-export async function clockMs(db: Db): Promise<number> {
-  const [row] = await db.query<{ readonly now_ms: number }>(
-    sql`select ${ms(sql`baton.clock()`)} as now_ms`,
-    "clock_ms",
-  );
-  return row?.now_ms ?? Date.now();
 }
 
 /** The database's clock, and which of these workflows are paused, for runs that start. Locks as {@link isRunPaused} does. */

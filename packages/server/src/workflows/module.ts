@@ -13,7 +13,7 @@ import { Programs } from "../operations/programs.ts";
 import { ValueCache } from "../operations/read-values.ts";
 import { runOwner } from "../operations/run-owner.ts";
 import type { RunParts } from "../operations/run-parts.ts";
-import { refusedRuns, withScheduledRuns } from "../operations/start-scheduled-runs.ts";
+import { withScheduledRuns } from "../operations/start-scheduled-runs.ts";
 import { dropPartitions, historyDays, untilDone, type Prune } from "../services/pruner.ts";
 import { fireTimersOnce } from "../services/run-timers.ts";
 import { linkKey } from "../store/link-key.ts";
@@ -72,7 +72,7 @@ export async function workflowModule(
   };
   return {
     parts,
-    work: { insertJobs: withScheduledRuns(runs, insertJobs), refusals: refusedRuns(runs) },
+    work: withScheduledRuns(runs),
     operations: provide(WORKFLOW_OPERATIONS, { ...engine, ...parts }),
     due: { timers: () => fireTimersOnce(db, runs, announce) },
     owners: { run: runOwner(runs) },

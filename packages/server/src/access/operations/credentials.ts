@@ -1,8 +1,8 @@
 /** Operations on API keys and sessions, which belong to no namespace. */
 import { checkCount, refuse } from "../../api/pages.ts";
+import { checkName, checkWorkName } from "../../base/names.ts";
 import { GLOBAL, itself, itsName, operation } from "../../base/operation.ts";
 import type { Grant, IdentityView, KeyRequest, KeyView } from "../../domain/access.ts";
-import { checkName, checkWorkName } from "../../domain/check-spec.ts";
 import {
   GRANTED_NAMES_MAX,
   KEY_MS_MAX,

@@ -1,5 +1,6 @@
 /** Operations on roles, which belong to no namespace. */
 import { refuse } from "../../api/pages.ts";
+import { checkName } from "../../base/names.ts";
 import { GLOBAL, itself, itsName, operation } from "../../base/operation.ts";
 import {
   excessOf,
@@ -8,7 +9,6 @@ import {
   type Grant,
   type RoleView,
 } from "../../domain/access.ts";
-import { checkName } from "../../domain/check-spec.ts";
 import { DESCRIPTION_CHARACTERS_MAX, ROLES_MAX } from "../../domain/limits.ts";
 import { PERMISSIONS, type Caller, type Permission } from "../../domain/scope.ts";
 import { AppError } from "../../errors.ts";

@@ -5,8 +5,8 @@
  */
 import { isIP } from "node:net";
 
+import { checkName, checkWorkName } from "../../base/names.ts";
 import type { AttemptOutcome } from "../../dispatch/outcomes.ts";
-import { checkName, checkWorkName } from "../../domain/check-spec.ts";
 import { jobTaskId } from "../../domain/conductor/task-id.ts";
 import type { AttemptRef } from "../../domain/job.ts";
 import { DEFAULT_NAMESPACE, type Caller } from "../../domain/scope.ts";

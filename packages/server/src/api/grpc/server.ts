@@ -1,6 +1,5 @@
 /**
- * The gRPC server: the native services `baton.v1.*`, `proto.MasterService` of the scheduler that Baton replaces, health
- * and reflection. See docs/grpc.md.
+ * The gRPC server: the native services `baton.v1.*`, those of compatibility APIs, health and reflection. See docs/grpc.md.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { Server, ServerCredentials, setLogger } from "@grpc/grpc-js";
@@ -13,26 +12,23 @@ import {
 } from "../../domain/limits.ts";
 import { LOCAL_ADMINISTRATOR } from "../../domain/scope.ts";
 import { AppError } from "../../errors.ts";
-import { MasterServiceService } from "../../gen/conductor/master.ts";
-import { OrchestratorService } from "../../gen/orchestrator/orchestrator.ts";
-import { masterMethods } from "../doors/master-service.ts";
-import { orchestratorMethods } from "../doors/orchestrator-service.ts";
 import { CallTally } from "../call-tally.ts";
+import type { CompatibilityApis } from "../compatibility.ts";
 import type { Entrance } from "../entrance.ts";
 import type { ServerTls } from "../server-tls.ts";
-import { bulkChangeMethods } from "./bulk-changes.ts";
-import type { Logger } from "./error-status.ts";
 import { accessMethods } from "./access.ts";
+import { bulkChangeMethods } from "./bulk-changes.ts";
 import { channelMethods } from "./channels.ts";
+import type { Logger } from "./error-status.ts";
 import { addHealth } from "./health.ts";
+import { holdMethods } from "./holds.ts";
 import { jobMethods } from "./jobs.ts";
+import { limitMethods } from "./limits.ts";
 import type { Method, MethodContext } from "./methods.ts";
 import { namespaceMethods } from "./namespaces.ts";
 import { queueMethods } from "./queues.ts";
 import { addReflection } from "./reflection.ts";
 import { calendarMethods, scheduleMethods } from "./schedules.ts";
-import { limitMethods } from "./limits.ts";
-import { holdMethods } from "./holds.ts";
 import { secretMethods } from "./secrets.ts";
 import { serverMethods } from "./servers.ts";
 import { taskMethods } from "./tasks.ts";
@@ -53,6 +49,8 @@ const HEALTH_ANSWER_MS_MAX = 5_000;
 
 export interface GrpcServerOptions {
   readonly entrance: Entrance;
+  /** @default none */
+  readonly compat?: CompatibilityApis | undefined;
   /** Takes worker streams. */
   readonly workerConnect: WorkerConnect;
   /** Id of this server as in `operations.serverList()`. */
@@ -102,7 +100,7 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
   const { calls = new CallTally() } = options;
   const context: MethodContext = { entrance, logger, openStreams: new Set(), calls };
   for (const method of allMethods(options, context)) method(server);
-  const health = addHealth(server, SERVICE_NAMES);
+  const health = addHealth(server, [...SERVICE_NAMES, ...(options.compat?.grpcServices ?? [])]);
   addReflection(server);
 
   const isReadyNow = async () => (await entrance.enterAs(LOCAL_ADMINISTRATOR)).isReady();
@@ -159,17 +157,12 @@ const SHUTTING_DOWN = new AppError(
   "This server is shutting down. Connect again, to another server or in a moment.",
 );
 
-const SERVICE_NAMES = [
-  ...Object.values(contract).flatMap((member) =>
-    typeof member === "object" && "fullName" in member ? member.fullName : [],
-  ),
-  ...[MasterServiceService, OrchestratorService].map(({ listJobs: { path } }) =>
-    path.slice(1, path.lastIndexOf("/")),
-  ),
-];
+const SERVICE_NAMES = Object.values(contract).flatMap((member) =>
+  typeof member === "object" && "fullName" in member ? member.fullName : [],
+);
 
 function allMethods(options: GrpcServerOptions, context: MethodContext): readonly Method[] {
-  const { workerConnect, serverId } = options;
+  const { workerConnect, serverId, compat } = options;
   const payloadBytesMax = options.payloadBytesMax ?? PAYLOAD_BYTES_MAX_DEFAULT;
   return [
     jobMethods(context, payloadBytesMax),
@@ -188,8 +181,7 @@ function allMethods(options: GrpcServerOptions, context: MethodContext): readonl
     limitMethods(context),
     holdMethods(context),
     secretMethods(context),
-    masterMethods({ context, serverId, payloadBytesMax }),
-    orchestratorMethods(context),
+    compat?.grpcMethods({ context, serverId, payloadBytesMax }) ?? [],
   ].flatMap((methods) => Object.values<Method>(methods));
 }
 

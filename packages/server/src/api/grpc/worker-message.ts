@@ -8,7 +8,13 @@ import type {
 import type { AttemptOutcome } from "../../dispatch/outcomes.ts";
 import { cutText } from "../../domain/cut-text.ts";
 import { isUuid } from "../../domain/job-id.ts";
-import { OUTCOMES, type AttemptRef, type JobError, type Outcome } from "../../domain/job.ts";
+import {
+  OUTCOMES,
+  type AttemptRef,
+  type JobError,
+  type NewLogLine,
+  type Outcome,
+} from "../../domain/job.ts";
 import { parseJsonText } from "../../domain/json-text.ts";
 import {
   DELAY_MS_MAX,
@@ -21,7 +27,6 @@ import {
 import { LOG_LEVELS } from "../../domain/views.ts";
 import type { WorkerHello } from "../../domain/worker-hello.ts";
 import { AppError } from "../../errors.ts";
-import type { NewLogLine } from "../../store/job-notes.ts";
 import { taskDefinitionFromMessage } from "./task-message.ts";
 
 const OUTCOME_BY_NAME: ReadonlyMap<string, Outcome> = new Map(

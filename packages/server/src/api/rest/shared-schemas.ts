@@ -25,17 +25,12 @@ import { TickEntry } from "../../domain/schedule/schedule-view.ts";
 import { Refusal, Server } from "../../domain/server-view.ts";
 import { Task } from "../../domain/task-view.ts";
 import { Worker } from "../../domain/worker-view.ts";
-import { OrchestratorJobStatus } from "../doors/http-orchestrator.ts";
-import { PlatformJobStatus } from "../doors/http-platform.ts";
-import { Channels, Delivery } from "./channels.ts";
 import { Identity, Key, Role } from "./access.ts";
 import { AuditEntry } from "./audit.ts";
+import { Channels, Delivery } from "./channels.ts";
 import { JobBody } from "./job-body.ts";
 import { Submitted } from "./job-submit.ts";
 import { Problem } from "./problem.ts";
-import { Secret } from "./secrets.ts";
-import { Settings } from "./settings.ts";
-import { TaskList } from "./tasks.ts";
 import {
   CalendarBody,
   CalendarEntry,
@@ -44,6 +39,9 @@ import {
   ScheduleBody,
   SchedulePage,
 } from "./schedule-json.ts";
+import { Secret } from "./secrets.ts";
+import { Settings } from "./settings.ts";
+import { TaskList } from "./tasks.ts";
 import {
   Run,
   RunEntry,
@@ -80,8 +78,6 @@ export const SHARED_SCHEMAS: readonly TSchema[] = [
   LogLine,
   LogPage,
   Namespace,
-  OrchestratorJobStatus,
-  PlatformJobStatus,
   Problem,
   CalendarBody,
   CalendarEntry,

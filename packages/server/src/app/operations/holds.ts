@@ -1,8 +1,9 @@
 /** Operations that pause and resume anything, whichever module it belongs to. */
 import { refuse } from "../../api/pages.ts";
+import { isPlain, type SpecProblem } from "../../base/names.ts";
 import { IN_NAMESPACE, itsName, operation } from "../../base/operation.ts";
 import { read } from "../../db/read.ts";
-import { checkReason, isPlain, type SpecProblem } from "../../domain/check-spec.ts";
+import { checkReason } from "../../domain/check-spec.ts";
 import { cutText } from "../../domain/cut-text.ts";
 import { KEY_CHARACTERS_MAX, NAME_CHARACTERS_MAX, PAUSES_MAX } from "../../domain/limits.ts";
 import { splitKeyName, type Pausable, type Pause, type PauseRequest } from "../../domain/pause.ts";

@@ -5,12 +5,13 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { before, describe, it } from "node:test";
 
-import { readSecretKeys } from "../../domain/sealed-secret.ts";
-import { createHttpApp } from "../../api/http.ts";
 import { anEngine } from "../../../test/an-engine.ts";
 import { runCli } from "../../../test/cli.ts";
 import { aDatabase } from "../../../test/database.ts";
 import { suiteCleanup } from "../../../test/suite.ts";
+import { createHttpApp } from "../../api/http.ts";
+import { COMPATIBILITY_APIS } from "../../compat/apis.ts";
+import { readSecretKeys } from "../../domain/sealed-secret.ts";
 
 const HUMAN = [{ name: "ask", taskReferenceName: "ask", type: "HUMAN" }];
 const WORKFLOW = { name: "order", version: 1, schemaVersion: 2, tasks: HUMAN };
@@ -38,7 +39,7 @@ describe("baton import conductor", () => {
     const serve = async (): Promise<string> => {
       const secretKeys = async () => keys;
       const { entrance } = await anEngine(await aDatabase(cleanup), cleanup, { secretKeys });
-      const app = createHttpApp({ entrance, version: "0.0.0" });
+      const app = createHttpApp({ compat: COMPATIBILITY_APIS, entrance, version: "0.0.0" });
       cleanup.after(() => app.close());
       return app.listen({ host: "127.0.0.1", port: 0 });
     };

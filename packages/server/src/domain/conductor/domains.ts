@@ -1,5 +1,5 @@
 /** Conductor's domains are queues. */
-import { checkName } from "../check-spec.ts";
+import { checkName } from "../../base/names.ts";
 import { isJsonObject } from "../exact-json.ts";
 import { DEFAULT_QUEUE } from "../new-job.ts";
 import type { StepDefinition } from "../workflow/definition.ts";

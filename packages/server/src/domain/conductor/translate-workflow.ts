@@ -2,7 +2,7 @@
  * Makes a workflow of Baton of one of Conductor. Each task becomes a step of its name; what follows a task in its list needs its
  * step, and so forks and joins are only more of these needs. What Baton cannot do is refused with its reason.
  */
-import { checkWorkName, type SpecProblem } from "../check-spec.ts";
+import { checkWorkName, type SpecProblem } from "../../base/names.ts";
 import { canonicalJson, isJsonNumber, isNested, readJson, rounded } from "../exact-json.ts";
 import { ExpressionError, parseExpression } from "../expression/parse-expression.ts";
 import { EVENT_TASK, SYSTEM_QUEUE } from "../new-job.ts";

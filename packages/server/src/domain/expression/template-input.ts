@@ -3,7 +3,7 @@
  * inside of a longer text, other values than texts stand as JSON. `$${` stands for `${`. Names of properties stay as they are,
  * and so do references to secrets, which are filled in when a worker gets the job.
  */
-import type { SpecProblem } from "../check-spec.ts";
+import type { SpecProblem } from "../../base/names.ts";
 import { isNested } from "../exact-json.ts";
 import { JSON_DEPTH_MAX, PAYLOAD_BYTES_MAX_DEFAULT } from "../limits.ts";
 import {

@@ -1,7 +1,6 @@
 /** Checks rules, policies and calendars that come from outside, and tells every problem at once. */
+import { checkName, type SpecProblem } from "../../base/names.ts";
 import { isDate } from "../is-date.ts";
-import type { SpecProblem } from "../check-spec.ts";
-import { checkName } from "../check-spec.ts";
 import {
   CALENDAR_DATES_MAX,
   CATCH_UP_WINDOW_MS_MAX,

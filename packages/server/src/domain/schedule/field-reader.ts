@@ -1,5 +1,5 @@
 /** Reads the fields of a JSON object of unknown shape, and collects everything that is wrong with them. */
-import { checkName, type SpecProblem } from "../check-spec.ts";
+import { checkName, type SpecProblem } from "../../base/names.ts";
 import { cutText } from "../cut-text.ts";
 import { isJsonObject, rounded } from "../exact-json.ts";
 import { isDate } from "../is-date.ts";

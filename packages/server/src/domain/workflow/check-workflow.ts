@@ -1,4 +1,4 @@
-import { checkWorkName, type SpecProblem } from "../check-spec.ts";
+import { checkWorkName, type SpecProblem } from "../../base/names.ts";
 import { compileWorkflow } from "./compile-workflow.ts";
 import type { WorkflowDefinition } from "./definition.ts";
 import { readDefinition } from "./read-definition.ts";

@@ -1,8 +1,9 @@
 /** Makes a program of a definition, or tells everything that is wrong with it. */
 import { createHash } from "node:crypto";
 
-import type { SpecProblem } from "../check-spec.ts";
+import type { SpecProblem } from "../../base/names.ts";
 import { readJson } from "../exact-json.ts";
+import { ExpressionError, parseExpression } from "../expression/parse-expression.ts";
 import {
   addNames,
   checkTemplate,
@@ -11,8 +12,7 @@ import {
   referencesIn,
   type Reference,
 } from "../expression/template-input.ts";
-import { ExpressionError, parseExpression } from "../expression/parse-expression.ts";
-import { RUN_VARIABLES_CHARACTERS_MAX } from "../limits.ts";
+import { RUN_VARIABLES_CHARACTERS_MAX, STEP_NUMBERS } from "../limits.ts";
 import { nearestName } from "../schedule/nearest-name.ts";
 import { approvalSignal } from "./approval-link.ts";
 import { orderProblems } from "./check-order.ts";
@@ -20,7 +20,6 @@ import type { StepDefinition, StepDefinitions, WorkflowDefinition } from "./defi
 import { partInput } from "./part-input.ts";
 import {
   PROGRAM_STEPS_MAX,
-  STEP_NUMBERS,
   type EachAction,
   type JobAction,
   type Program,

@@ -1,5 +1,5 @@
 /** The rules in which a workflow that was translated from another system differs from Baton's own. */
-import type { SpecProblem } from "../check-spec.ts";
+import type { SpecProblem } from "../../base/names.ts";
 import type { JobSpec } from "../job-spec.ts";
 import type { JobTarget } from "../job-target.ts";
 import type { JobError } from "../job.ts";

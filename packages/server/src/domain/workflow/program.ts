@@ -3,6 +3,7 @@
  * right behind it, so that a step is a number and a block is a range.
  */
 import type { JobTarget } from "../job-target.ts";
+import { STEP_NUMBERS } from "../limits.ts";
 import type { RetryPolicy } from "../retry.ts";
 import type { WhenFull } from "../when-full.ts";
 
@@ -245,11 +246,8 @@ export function isOutputKept({ action }: Step): boolean {
 
 /** Steps of a program, and so the number space that {@link StepRef} leaves to them. */
 export const PROGRAM_STEPS_MAX = 10_000;
-const STEP_BITS = 14;
-/** The number of a step is the rest of its packed reference, divided by this. */
-export const STEP_NUMBERS = 2 ** STEP_BITS;
 /** Executions of steps in one run: those of a loop count each time. */
-export const EXECUTIONS_MAX = 2 ** (31 - STEP_BITS) - 1;
+export const EXECUTIONS_MAX = 2 ** 31 / STEP_NUMBERS - 1;
 
 /**
  * One execution of a step, as jobs, timers and child runs name it. It is the fence between them and their run: what belongs to

@@ -1,5 +1,6 @@
 /** Reads a definition that comes from outside, and tells everything that is wrong with its shape. `compile-workflow.ts` checks its meaning. */
-import { checkWanted, checkWorkName, type SpecProblem } from "../check-spec.ts";
+import { checkWorkName, type SpecProblem } from "../../base/names.ts";
+import { checkWanted } from "../check-spec.ts";
 import { isJsonObject as isObject } from "../exact-json.ts";
 import {
   DELAY_MS_MAX,

@@ -1,5 +1,5 @@
 /** The limit that a workflow brings for its own runs. */
-import { checkName } from "../check-spec.ts";
+import { checkName } from "../../base/names.ts";
 import { readJson } from "../exact-json.ts";
 import { textOf } from "../job-limit.ts";
 import { KEY_CHARACTERS_MAX } from "../limits.ts";

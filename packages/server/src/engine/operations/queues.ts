@@ -1,8 +1,9 @@
 /** Operations that show and resume queues. */
 import { refuse } from "../../api/pages.ts";
+import { checkName } from "../../base/names.ts";
 import { DEFINES, IN_NAMESPACE, itself, operation, stream } from "../../base/operation.ts";
 import { read } from "../../db/read.ts";
-import { checkName, checkReason } from "../../domain/check-spec.ts";
+import { checkReason } from "../../domain/check-spec.ts";
 import { cutText } from "../../domain/cut-text.ts";
 import { historyStepMs } from "../../domain/history-step.ts";
 import { COUNT_MAX } from "../../domain/limits.ts";

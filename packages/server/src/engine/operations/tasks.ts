@@ -1,8 +1,9 @@
 /** Operations on the definitions of tasks. */
 import { refuse } from "../../api/pages.ts";
+import { checkWorkName } from "../../base/names.ts";
 import { itself, itsName, operation } from "../../base/operation.ts";
 import { read } from "../../db/read.ts";
-import { checkDefinition, checkWorkName } from "../../domain/check-spec.ts";
+import { checkDefinition } from "../../domain/check-spec.ts";
 import { cutText } from "../../domain/cut-text.ts";
 import { TASKS_MAX } from "../../domain/limits.ts";
 import type { TaskDefinition } from "../../domain/views.ts";

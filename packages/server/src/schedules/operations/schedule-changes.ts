@@ -1,7 +1,8 @@
 /** Operations that change schedules and calendars. */
 import { refuse } from "../../api/pages.ts";
+import { checkName } from "../../base/names.ts";
 import { DEFINES, IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.ts";
-import { checkName, checkReason } from "../../domain/check-spec.ts";
+import { checkReason } from "../../domain/check-spec.ts";
 import { workflowOf, type JobTarget } from "../../domain/job-target.ts";
 import type { ScheduleRequest } from "../../domain/schedule-spec.ts";
 import { isPermitted, type Permission } from "../../domain/scope.ts";

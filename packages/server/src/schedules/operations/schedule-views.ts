@@ -1,6 +1,6 @@
 /** Reads schedules as callers see them. */
+import { checkName } from "../../base/names.ts";
 import { nullText, omitted, type Payloads } from "../../base/payloads.ts";
-import { checkName } from "../../domain/check-spec.ts";
 import { workflowOf } from "../../domain/job-target.ts";
 import { compileRule } from "../../domain/schedule/compile-rule.ts";
 import { describeRule } from "../../domain/schedule/describe-rule.ts";

@@ -2,8 +2,9 @@
 import { setImmediate } from "node:timers/promises";
 
 import { refuse } from "../../api/pages.ts";
+import { checkWorkName, type SpecProblem } from "../../base/names.ts";
 import { DEFINES, itself, itsName, namesText, operation } from "../../base/operation.ts";
-import { checkRunOptions, checkWorkName, type SpecProblem } from "../../domain/check-spec.ts";
+import { checkRunOptions } from "../../domain/check-spec.ts";
 import { withCanonicalNumbers } from "../../domain/exact-json.ts";
 import { hashText } from "../../domain/hash-text.ts";
 import { newJobId } from "../../domain/job-id.ts";
@@ -21,8 +22,8 @@ import type { Program } from "../../domain/workflow/program.ts";
 import { limitOfRun } from "../../domain/workflow/run-limit.ts";
 import type { RunRequest } from "../../domain/workflow/run-request.ts";
 import type { StartedRun } from "../../domain/workflow/run-view.ts";
-import { AppError, refuseBadJobs, type BadJob } from "../../errors.ts";
-import { invalidWorkflow, keepProgram } from "../../operations/keep-program.ts";
+import { AppError, invalidWorkflow, refuseBadJobs, type BadJob } from "../../errors.ts";
+import { keepProgram } from "../../operations/keep-program.ts";
 import { settleRequest, withRequestId } from "../../operations/request-ids.ts";
 import type { RunStart } from "../../operations/run-parts.ts";
 import { isLimitedBulk, startKeyedRuns, type KeyedRun } from "../../operations/start-keyed-runs.ts";

@@ -1,8 +1,8 @@
 /** Operations on the definitions of workflows. */
 import { checkLimit, page, positionOf, type PageOptions } from "../../api/pages.ts";
+import { checkWorkName } from "../../base/names.ts";
 import { DEFINES, IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.ts";
 import { read } from "../../db/read.ts";
-import { checkWorkName } from "../../domain/check-spec.ts";
 import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../domain/limits.ts";
 import type { WorkflowDefinition } from "../../domain/workflow/definition.ts";
 import { initialState } from "../../domain/workflow/run-state.ts";

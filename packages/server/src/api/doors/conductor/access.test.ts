@@ -8,6 +8,7 @@ import { anEngine, type StartedEngine } from "../../../../test/an-engine.ts";
 import { conductorRoutes, type ConductorRoute } from "../../../../test/conductor-routes.ts";
 import { aDatabase } from "../../../../test/database.ts";
 import { suiteCleanup } from "../../../../test/suite.ts";
+import { COMPATIBILITY_APIS } from "../../../compat/apis.ts";
 import { BUILT_IN_ROLES } from "../../../domain/access.ts";
 import { createHttpApp } from "../../http.ts";
 
@@ -23,7 +24,11 @@ describe("Conductor's API with access control", () => {
   let routes: readonly ConductorRoute[];
   before(async () => {
     engine = await anEngine(await aDatabase(cleanup), cleanup, { access: {} });
-    app = createHttpApp({ entrance: engine.entrance, version: "0.0.0" });
+    app = createHttpApp({
+      compat: COMPATIBILITY_APIS,
+      entrance: engine.entrance,
+      version: "0.0.0",
+    });
     cleanup.after(() => app.close());
     routes = await conductorRoutes();
   });

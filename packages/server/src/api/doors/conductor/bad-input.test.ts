@@ -4,10 +4,11 @@ import { before, describe, it } from "node:test";
 import type { FastifyInstance } from "fastify";
 
 import { anEngine } from "../../../../test/an-engine.ts";
+import { conductorRoutes } from "../../../../test/conductor-routes.ts";
 import { aDatabase } from "../../../../test/database.ts";
 import { suiteCleanup } from "../../../../test/suite.ts";
+import { COMPATIBILITY_APIS } from "../../../compat/apis.ts";
 import { createHttpApp } from "../../http.ts";
-import { conductorRoutes } from "../../../../test/conductor-routes.ts";
 
 const PARAMETERS = [
   "none",
@@ -74,7 +75,7 @@ describe("Conductor's API", () => {
   let app: FastifyInstance;
   before(async () => {
     const { entrance } = await anEngine(await aDatabase(cleanup), cleanup);
-    app = createHttpApp({ entrance, version: "0.0.0" });
+    app = createHttpApp({ compat: COMPATIBILITY_APIS, entrance, version: "0.0.0" });
     cleanup.after(() => app.close());
   });
 

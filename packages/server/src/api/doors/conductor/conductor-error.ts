@@ -4,7 +4,7 @@ import { hostname } from "node:os";
 import type { FastifyReply, FastifyRequest } from "fastify";
 import { z } from "zod";
 
-import type { SpecProblem } from "../../../domain/check-spec.ts";
+import type { SpecProblem } from "../../../base/names.ts";
 import { AppError, ERRORS } from "../../../errors.ts";
 import { asAppError } from "../../rest/problem.ts";
 

@@ -2,7 +2,8 @@
 import type { FastifyRequest } from "fastify";
 import { z } from "zod";
 
-import { checkName, checkRunOptions } from "../../../domain/check-spec.ts";
+import { checkName } from "../../../base/names.ts";
+import { checkRunOptions } from "../../../domain/check-spec.ts";
 import { ConductorWorkflow } from "../../../domain/conductor/definition.ts";
 import { queueOf } from "../../../domain/conductor/domains.ts";
 import { outputOf, workflowStatus } from "../../../domain/conductor/execution.ts";

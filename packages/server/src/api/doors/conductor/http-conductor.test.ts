@@ -9,6 +9,7 @@ import { anEngine } from "../../../../test/an-engine.ts";
 import { aDatabase } from "../../../../test/database.ts";
 import { suiteCleanup } from "../../../../test/suite.ts";
 import { until } from "../../../../test/until.ts";
+import { COMPATIBILITY_APIS } from "../../../compat/apis.ts";
 import { createHttpApp } from "../../http.ts";
 import { EventWorker } from "./event-worker.ts";
 
@@ -101,7 +102,7 @@ describe("the door of Conductor", () => {
       const events = new EventWorker({ entrance, onError: () => undefined });
       engine.onEvents((namespace) => events.take(namespace));
       cleanup.after(() => events.stop());
-      const made = createHttpApp({ entrance, version: "0.0.0" });
+      const made = createHttpApp({ compat: COMPATIBILITY_APIS, entrance, version: "0.0.0" });
       cleanup.after(() => made.close());
       return made;
     };
@@ -701,7 +702,7 @@ describe("the door of Conductor with access control", () => {
     const keySecret = "baton_test_0123456789abcdef0123456789abcdef";
     const options = { access: { administratorKeys: [keySecret] } };
     const { entrance } = await anEngine(await aDatabase(cleanup), cleanup, options);
-    const guarded = createHttpApp({ entrance, version: "0.0.0" });
+    const guarded = createHttpApp({ compat: COMPATIBILITY_APIS, entrance, version: "0.0.0" });
     cleanup.after(() => guarded.close());
     const ask = (secret: string) =>
       guarded.inject({

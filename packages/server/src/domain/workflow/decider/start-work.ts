@@ -1,5 +1,6 @@
 /** Starts the job or the child run of a step, or of one of its items. */
-import { checkTags, checkWorkName, type SpecProblem } from "../../check-spec.ts";
+import { checkWorkName, type SpecProblem } from "../../../base/names.ts";
+import { checkTags } from "../../check-spec.ts";
 import { readJson, rounded } from "../../exact-json.ts";
 import type { ExpressionContext } from "../../expression/evaluate-expression.ts";
 import type { EarlierChild, StartedJob, StartedRun } from "../decision.ts";

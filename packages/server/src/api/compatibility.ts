@@ -1,0 +1,30 @@
+/** What compatibility APIs add to the HTTP and gRPC servers. main.ts passes them in; nothing in api/ knows them. */
+import type { TSchema } from "@fastify/type-provider-typebox";
+
+import type { Entrance } from "./entrance.ts";
+import type { Method, MethodContext } from "./grpc/methods.ts";
+import type { LongRequests } from "./long-requests.ts";
+import type { HttpApp } from "./rest/app.ts";
+
+export interface CompatibilityApis {
+  /** Those that routes refer to by `$id`. */
+  readonly schemas: readonly TSchema[];
+  /** Routes below `/api` that authenticate their callers themselves. */
+  readonly ownRoutes: (
+    app: HttpApp,
+    options: {
+      readonly entrance: Entrance;
+      readonly version: string;
+      readonly longRequests: LongRequests;
+    },
+  ) => void;
+  /** Routes whose requests have their operations. */
+  readonly routes: (app: HttpApp, serverId: () => string) => void;
+  /** Full names, for the health service. */
+  readonly grpcServices: readonly string[];
+  readonly grpcMethods: (options: {
+    readonly context: MethodContext;
+    readonly serverId: () => string;
+    readonly payloadBytesMax: number;
+  }) => readonly Method[];
+}

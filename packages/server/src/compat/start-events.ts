@@ -1,0 +1,39 @@
+import type { Logger } from "pino";
+
+import { EventWorker } from "../api/doors/conductor/event-worker.ts";
+import { KafkaEvents } from "../api/doors/conductor/kafka-events.ts";
+import type { App } from "../app/start-app.ts";
+import type { Kafka } from "../kafka.ts";
+
+interface EventOptions {
+  readonly kafka: Kafka | undefined;
+  readonly payloadBytesMax: number;
+  readonly logger: Logger;
+}
+
+/** Runs Conductor's event handlers, for the events of workflows and of Kafka. @returns what stops them */
+export function startEventHandlers(
+  app: App,
+  { kafka, payloadBytesMax, logger }: EventOptions,
+): () => Promise<void> {
+  const { entrance } = app;
+  const worker = new EventWorker({
+    entrance,
+    payloadBytesMax,
+    sendToKafka: kafka && ((record) => kafka.send([record])),
+    onError: (error) => logger.warn({ err: error }, "events cannot be handled; trying again"),
+  });
+  app.onEvents((namespace) => worker.take(namespace));
+  const topics =
+    kafka &&
+    new KafkaEvents({
+      entrance,
+      open: () => kafka.consumer("conductor"),
+      refuse: kafka.send,
+      onError: (error) => logger.warn({ err: error }, "Kafka"),
+    });
+  topics?.start();
+  return async () => {
+    await Promise.all([worker.stop(), topics?.stop()]);
+  };
+}
