@@ -18,6 +18,8 @@ export function aStep(
     case: null,
     isFinally: false,
     compensates: null,
+    approvers: null,
+    decision: null,
     state: to === undefined ? (from === undefined ? "pending" : "running") : "succeeded",
     startedAt: at(from),
     finishedAt: at(to),

@@ -4,6 +4,7 @@ import type { Reference, ReferenceTo, Template } from "./reference.ts";
 import type { Task } from "./task.ts";
 import type { Workflow } from "./typed-workflow.ts";
 import type {
+  Approvers,
   Compensation,
   StepBranchLimits,
   StepJobOptions,
@@ -178,7 +179,7 @@ export interface Flow {
   /** Waits until a person decides. */
   approval(
     name: string,
-    limit?: { readonly timeoutMs?: number | undefined },
+    limit?: { readonly timeoutMs?: number | undefined; readonly approvers?: Approvers | undefined },
     options?: StepOptions,
   ): Step;
   /** Sets variables of the run, which later steps read as `variables`. */

@@ -147,6 +147,7 @@ export type {
 export { text } from "./reference.ts";
 export type { Reference, ReferenceTo, Template } from "./reference.ts";
 export type {
+  Approvers,
   Compensation,
   StepDefinition,
   StepDefinitions,

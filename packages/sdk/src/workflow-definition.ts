@@ -121,7 +121,9 @@ export interface StepDefinition extends StepJobOptions, StepOrder, StepBranchLim
         readonly signal?: string | undefined;
       }
     | undefined;
-  readonly approval?: { readonly timeoutMs?: number | undefined } | undefined;
+  readonly approval?:
+    | { readonly timeoutMs?: number | undefined; readonly approvers?: Approvers | undefined }
+    | undefined;
   /** Variables of the run. */
   readonly set?: Readonly<Record<string, unknown>> | undefined;
   readonly end?:
@@ -137,4 +139,10 @@ export interface StepDefinition extends StepJobOptions, StepOrder, StepBranchLim
   readonly each?: unknown;
   /** Runs when the step has succeeded and the run then fails, is cancelled or times out. */
   readonly compensate?: Compensation | undefined;
+}
+
+/** Who may decide about an approval: identities with one of these names or one of these roles. */
+export interface Approvers {
+  readonly names?: readonly string[] | undefined;
+  readonly roles?: readonly string[] | undefined;
 }

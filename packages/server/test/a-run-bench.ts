@@ -27,11 +27,11 @@ export class RunBench {
   readonly jobIds = new Map<unknown, string>();
 
   /** Call it in a suite. */
-  constructor() {
+  constructor(options?: Parameters<typeof anEngine>[2]) {
     const cleanup = suiteCleanup();
     before(async () => {
       this.database = await aDatabase(cleanup);
-      this.engine = await anEngine(this.database, cleanup);
+      this.engine = await anEngine(this.database, cleanup, options);
       void this.#work(await aPlayedWorker(this.engine, { tasks: [{ name: "t" }] }));
     });
   }

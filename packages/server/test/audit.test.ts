@@ -96,7 +96,7 @@ describe("the audit log", () => {
     );
     assert.deepEqual(
       records.flat().map(({ object }) => object),
-      ["refund", "refund, inline (2 runs)", undefined],
+      ["refund", "refund, inline (2 runs)", `${runId} approve: approved`],
     );
   });
 

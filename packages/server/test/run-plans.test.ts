@@ -5,6 +5,7 @@ import { before, describe, it } from "node:test";
 import { CONDUCTOR_TRANSLATIONS } from "../src/domain/conductor/dialect.ts";
 import { newJobId } from "../src/domain/job-id.ts";
 import { DEFAULT_NAMESPACE } from "../src/domain/scope.ts";
+import { ApprovalLinks } from "../src/operations/approval-links.ts";
 import { NO_EFFECTS } from "../src/operations/effects.ts";
 import { endDeadlocks } from "../src/operations/end-deadlocks.ts";
 import { keepProgram } from "../src/operations/keep-program.ts";
@@ -30,7 +31,7 @@ const NO_PARTS: RunParts = {
   ...CONDUCTOR_TRANSLATIONS,
   checkInputs: () => Promise.resolve([]),
   payloadBytesMax: 0,
-  approvalUrl: () => "",
+  links: new ApprovalLinks("key", () => "/"),
   insertJobs: () => Promise.resolve(NO_EFFECTS),
 };
 

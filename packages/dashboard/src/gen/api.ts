@@ -741,6 +741,19 @@ export type RunStep = {
     readonly message: string;
   } | null;
   readonly iteration: number | null;
+  /** Of an approval that names who may decide. */
+  readonly approvers: {
+    readonly names: readonly (string)[];
+    readonly roles: readonly (string)[];
+  } | null;
+  /** Of an approval whose latest request was decided. */
+  readonly decision: {
+    readonly isApproved: boolean;
+    /** The name of an identity, or `approval link`. */
+    readonly by: string;
+    readonly at: string;
+    readonly comment: string;
+  } | null;
   readonly branches: {
     readonly count: number;
     readonly started: number;

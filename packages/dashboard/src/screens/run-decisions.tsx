@@ -45,11 +45,37 @@ export function Decisions({ run }: { readonly run: Run }) {
                 , asked <Time at={step.startedAt} />
               </>
             )}
+            {step.approvers !== null && `. Approvers: ${approversText(step.approvers)}`}
           </span>
           <Decide runId={id} step={step} />
         </li>
       ))}
       {waiting.length > SHOWN_MAX && <li>and {waiting.length - SHOWN_MAX} more</li>}
+    </ul>
+  );
+}
+
+function approversText({ names, roles }: NonNullable<RunStep["approvers"]>): string {
+  return visibleText([...names, ...roles.map((role) => `role ${role}`)].join(", "));
+}
+
+/** Who has approved or rejected the steps of a run. */
+export function Decided({ run }: { readonly run: Run }) {
+  const decided = run.steps.flatMap(({ name, decision }) =>
+    decision ? [{ name, ...decision }] : [],
+  );
+  if (decided.length === 0) return null;
+  return (
+    <ul className={styles.decisions} aria-label="Decisions">
+      {decided.map(({ name, isApproved, by, at, comment }) => (
+        <li key={name}>
+          <span>
+            <strong>{visibleText(name)}</strong> was {isApproved ? "approved" : "rejected"} by{" "}
+            {visibleText(by)} <Time at={at} />
+            {comment !== "" && `: ${visibleText(comment)}`}
+          </span>
+        </li>
+      ))}
     </ul>
   );
 }

@@ -16,7 +16,7 @@ import { stepTree } from "../run/step-tree.ts";
 import { KeptUntil } from "./kept-until.tsx";
 import { RunHolds } from "./holds.tsx";
 import { RunActions } from "./run-actions.tsx";
-import { Decisions } from "./run-decisions.tsx";
+import { Decided, Decisions } from "./run-decisions.tsx";
 import { nameOf, stateOf } from "./run-list.tsx";
 import { RunPanel } from "./run-panel.tsx";
 import { StepFilter, useShownSteps } from "./step-filter.tsx";
@@ -45,6 +45,7 @@ export function RunScreen() {
       <Facts run={run} />
       <Trouble run={run} />
       <Decisions run={run} />
+      <Decided run={run} />
       <RunHolds run={run} />
       <Views details={data} />
     </Page>

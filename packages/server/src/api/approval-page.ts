@@ -1,12 +1,13 @@
-/** The page behind an approval link: it shows what is asked, and takes the answer. It needs no sign-in: the link is the key. */
-import type { FastifyReply } from "fastify";
+/** The page behind an approval link: it shows what is asked, and takes the answer. The link is the key, unless the step names approvers. */
+import type { FastifyReply, FastifyRequest } from "fastify";
 import { Type } from "@fastify/type-provider-typebox";
 
+import { AppError, ERRORS } from "../errors.ts";
 import { LOCAL_ADMINISTRATOR, type Caller } from "../domain/scope.ts";
-import { AppError } from "../errors.ts";
-import type { ApprovalView } from "../workflows/operations/approvals.ts";
+import type { ApprovalView } from "../operations/decide-approval.ts";
 import type { Entrance } from "./entrance.ts";
 import type { HttpApp } from "./rest/app.ts";
+import { factsOf } from "./rest/enter.ts";
 
 /** May do nothing but what the link allows. */
 const APPROVER: Caller = { ...LOCAL_ADMINISTRATOR, name: "approval link", permissions: new Set() };
@@ -21,47 +22,56 @@ export function approvalPage(app: HttpApp, entrance: Entrance): void {
   );
   const params = Type.Object({ token: Type.String() });
 
-  app.get("/approvals/:token", { schema: { hide: true, params } }, async (request, reply) => {
-    const operations = await entrance.enterAs(APPROVER);
-    const page = await operations.approvalGet(request.params.token).then(askPage, problemPage);
-    return sendPage(reply, page);
-  });
+  const options = { schema: { hide: true, params } };
+  const asLink = async ({ ip }: FastifyRequest) => entrance.enterAs({ ...APPROVER, address: ip });
 
-  app.post("/approvals/:token", { schema: { hide: true, params } }, async (request, reply) => {
-    const form = new URLSearchParams(typeof request.body === "string" ? request.body : "");
-    const operations = await entrance.enterAs(APPROVER);
-    const decision = form.get("decision");
-    if (decision !== "approve" && decision !== "reject") {
-      const problem = `decision must be approve or reject, got ${JSON.stringify(decision)}`;
-      return sendPage(reply.code(400), problemPage(new AppError("invalid_argument", problem)));
-    }
-    const isApproved = decision === "approve";
-    const comment = form.get("comment") ?? "";
-    const page = await operations
-      .approvalDecide(request.params.token, { isApproved, comment })
-      .then(() =>
-        pageOf("Thank you", `<p>The step was ${isApproved ? "approved" : "rejected"}.</p>`),
-      )
-      .catch(problemPage);
-    return sendPage(reply, page);
-  });
+  app.get("/approvals/:token", options, (request, reply) =>
+    sendPage(reply, async () =>
+      askPage(await (await asLink(request)).approvalGet(request.params.token)),
+    ),
+  );
+
+  app.post("/approvals/:token", options, (request, reply) =>
+    sendPage(reply, async () => {
+      const form = new URLSearchParams(typeof request.body === "string" ? request.body : "");
+      const decision = form.get("decision");
+      if (decision !== "approve" && decision !== "reject") {
+        const problem = `decision must be approve or reject, got ${JSON.stringify(decision)}`;
+        throw new AppError("invalid_argument", problem);
+      }
+      const { token } = request.params;
+      const anonymous = await asLink(request);
+      // A link that does not work fails in the decision, where the audit log sees it.
+      const asked = await anonymous.approvalGet(token).catch(() => undefined);
+      const operations =
+        asked?.approvers === undefined
+          ? anonymous
+          : await entrance.enter({ namespace: undefined, from: factsOf(request) });
+      const isApproved = decision === "approve";
+      await operations.approvalDecide(token, { isApproved, comment: form.get("comment") ?? "" });
+      return pageOf("Thank you", `<p>The step was ${isApproved ? "approved" : "rejected"}.</p>`);
+    }),
+  );
 }
 
-function askPage({ workflow, step, isWaiting }: ApprovalView): string {
+const SIGN_IN =
+  '<p>Only its approvers can decide about this step. <a href="../ui/" target="_blank">Sign in</a> first, then decide on this page.</p>';
+
+function askPage({ workflow, step, approvers, isWaiting }: ApprovalView): string {
   const what = `<p>Workflow <b>${escapeHtml(workflow)}</b>, step <b>${escapeHtml(step)}</b></p>`;
   if (!isWaiting)
     return pageOf("Nothing to decide", `${what}<p>This step is not awaiting approval.</p>`);
   return pageOf(
     "Approve this step?",
-    `${what}<form method="post"><label>Comment<textarea name="comment" maxlength="1000"></textarea></label>` +
+    `${what}${approvers ? SIGN_IN : ""}<form method="post"><label>Comment<textarea name="comment" maxlength="1000"></textarea></label>` +
       '<button name="decision" value="approve">Approve</button> ' +
       '<button name="decision" value="reject" class="reject">Reject</button></form>',
   );
 }
 
-function problemPage(error: unknown): string {
-  if (!(error instanceof AppError)) throw error;
-  return pageOf("This link does not work", `<p>${escapeHtml(error.message)}</p>`);
+function problemPage({ code, message }: AppError): string {
+  if (code === "unauthenticated") return pageOf("You are not signed in", SIGN_IN);
+  return pageOf("This link does not work", `<p>${escapeHtml(message)}</p>`);
 }
 
 const STYLE =
@@ -77,7 +87,12 @@ function pageOf(title: string, content: string): string {
   );
 }
 
-function sendPage(reply: FastifyReply, page: string): FastifyReply {
+async function sendPage(reply: FastifyReply, make: () => Promise<string>): Promise<FastifyReply> {
+  const page = await make().catch((error: unknown) => {
+    if (!(error instanceof AppError)) throw error;
+    void reply.code(ERRORS[error.code].http);
+    return problemPage(error);
+  });
   const policy =
     "default-src 'none'; style-src 'unsafe-inline'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'";
   return reply

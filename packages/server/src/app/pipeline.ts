@@ -151,13 +151,14 @@ export class Pipeline {
   #recordFailure(error: unknown, given: Given, isRecorded: boolean): void {
     const code = error instanceof AppError ? error.code : "internal";
     if (isRecorded || code === "permission_denied") {
-      this.record(code, { object: this.#objectOf(given) });
+      const said = error instanceof AppError ? this.#declared.audited?.(error.details) : {};
+      this.record(code, { object: this.#objectOf(given), ...said });
     }
   }
 
-  #objectOf([first]: Given): string | undefined {
+  #objectOf(given: Given): string | undefined {
     const { object } = this.#declared;
-    return object === "none" ? undefined : object(first);
+    return object === "none" ? undefined : object(...given);
   }
 }
 

@@ -4,6 +4,7 @@
  */
 import { cutText } from "../domain/cut-text.ts";
 import type { Permission, Scope } from "../domain/scope.ts";
+import type { AppError } from "../errors.ts";
 import type { Payloads } from "./payloads.ts";
 
 /** The tasks of a caller that is restricted to some. */
@@ -45,9 +46,9 @@ export interface Policy<Context, Given extends readonly unknown[], Answer> {
   readonly needsAllNamespaces?: true;
   readonly tasks: TaskRule<Context, Given[0], Answer>;
   /** The name or id of what the call is about, for the audit log. Never a payload or a credential. */
-  readonly object: "none" | ((first: Given[0]) => string | undefined);
-  /** Replaces parts of the audit record of a call that succeeded. */
-  readonly audited?: (answer: Answer) => Audited;
+  readonly object: "none" | ((...given: Given) => string | undefined);
+  /** Replaces parts of the audit record of a call, from its answer or the details of its error. */
+  readonly audited?: (outcome: Answer | AppError["details"]) => Audited;
   /** Whether the audit log records it unless refused, too. @default it needs a permission that does not end in `:read` */
   readonly isChange?: boolean;
   /** What callers without `payloads:read` do not get. */

@@ -88,6 +88,7 @@ export function runText(run: Run, now = new Date()): string {
     ["input", run.input === null ? undefined : shortJson(run.input)],
     ["output", output === undefined || output === null ? undefined : shortJson(output)],
     ["error", error && paint("red", error.message)],
+    ...run.steps.map((step) => decisionRow(step, now)),
   ]);
   return `${sheet}\n\n${runGraphText(run, now)}`;
 }
@@ -174,6 +175,13 @@ function statesText(steps: readonly RunStep[]): string {
   if (state === "running" && iteration !== undefined) return `running, iteration ${iteration}`;
   if (state === "running" && (kind === "wait" || kind === "approval")) return "waiting";
   return state;
+}
+
+function decisionRow({ name, decision }: RunStep, now: Date): [string, string | undefined] {
+  if (decision === undefined) return ["", undefined];
+  const { isApproved, by, at, comment } = decision;
+  const text = `${name} by ${by}, ${agoText(at ?? now, now)}${comment === "" ? "" : `: ${comment}`}`;
+  return [isApproved ? "approved" : "rejected", printable(text)];
 }
 
 function tookOf(steps: readonly RunStep[], now: Date): string {

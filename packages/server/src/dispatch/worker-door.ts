@@ -164,10 +164,13 @@ export class WorkerDoor {
       ),
     );
     if (key === undefined) throw connectionReplaced();
-    const { secretKeys = NO_SECRET_KEYS } = this.#options;
+    const { secretKeys = NO_SECRET_KEYS, owners } = this.#options;
     const secrets = new WorkerSecrets({
       sink,
       read: (names) => withRetry(db, () => readSecrets(db, secretKeys, namespaceId, names)),
+      linksIn: (input) => owners.run?.links?.valuesIn(input) ?? [],
+      fillLinks: (runId, input) =>
+        withRetry(db, async () => owners.run?.links?.fill(db, runId, input)),
       onFailed: ({ jobId, attempt }, error) => {
         const held = session.find(jobId, attempt);
         if (held !== undefined) this.#options.outcomes.end(session, held, { kind: "retry", error });

@@ -1,17 +1,20 @@
 /**
- * Stands between a worker's session and its stream: fills secrets into inputs on their way down, and takes their values out
- * of what the worker says. So they are never stored, in whatever a handler returns, throws or logs.
+ * Stands between a worker's session and its stream: fills secrets and approval links into inputs on their way down, and takes
+ * their values out of what the worker says. So they are never stored, in whatever a handler returns, throws or logs.
  */
 import { redactJson, Redactor } from "@baton/sdk/contract";
 
 import type { AttemptRef, JobError, NewLogLine } from "../domain/job.ts";
 import {
   fillSecrets,
+  LINK_PLACEHOLDER_BEGIN,
   mayNameSecrets,
   secretNames,
+  type GivenSecret,
   type SecretValue,
 } from "../domain/secret-text.ts";
 import { AppError } from "../errors.ts";
+import type { FilledLinks, OwnerLinks } from "../operations/job-owner.ts";
 import type { AttemptOutcome } from "./outcomes.ts";
 import type { JobDelivery, StopReason, WorkerSink } from "./worker-session.ts";
 
@@ -19,6 +22,10 @@ export interface WorkerSecretsOptions {
   readonly sink: WorkerSink;
   /** Values by name. @throws AppError */
   readonly read: (names: readonly string[]) => Promise<ReadonlyMap<string, SecretValue>>;
+  /** The approval links that an input names. */
+  readonly linksIn: OwnerLinks["valuesIn"];
+  /** Fills in those that a job of this run may have. */
+  readonly fillLinks: (runId: string, input: string) => Promise<FilledLinks | undefined>;
   /** An attempt cannot start. */
   readonly onFailed: (ref: AttemptRef, error: JobError) => void;
 }
@@ -49,10 +56,10 @@ export class WorkerSecrets implements WorkerSink {
 
   jobs(jobs: readonly JobDelivery[]): void {
     const { sink } = this.#options;
-    if (!jobs.some(({ input }) => mayNameSecrets(input))) return sink.jobs(jobs);
-    const plain = jobs.filter(({ input }) => !mayNameSecrets(input));
+    if (!jobs.some(needsFilling)) return sink.jobs(jobs);
+    const plain = jobs.filter((job) => !needsFilling(job));
     if (plain.length > 0) sink.jobs(plain);
-    const others = jobs.filter(({ input }) => mayNameSecrets(input));
+    const others = jobs.filter(needsFilling);
     const filled = this.#fill(others).finally(() => {
       for (const { id } of others) this.#filling.delete(id);
     });
@@ -90,7 +97,7 @@ export class WorkerSecrets implements WorkerSink {
         const value = values.get(name)?.value;
         return value === undefined ? [] : [{ name, value }];
       });
-      this.#given.set(jobId, { attempt, redactor: new Redactor(secrets) });
+      this.#given.set(jobId, { attempt, redactor: this.#redactorFor(input, secrets) });
     }
   }
 
@@ -146,12 +153,20 @@ export class WorkerSecrets implements WorkerSink {
     return given?.attempt === attempt ? given.redactor : undefined;
   }
 
+  #redactorFor(input: string, secrets: readonly GivenSecret[]): Redactor {
+    return new Redactor([...secrets, ...this.#options.linksIn(input)]);
+  }
+
   async #fill(jobs: readonly JobDelivery[]): Promise<void> {
-    const { sink, read, onFailed } = this.#options;
+    const { sink, read, fillLinks, onFailed } = this.#options;
     const names = new Set(jobs.flatMap(({ input }) => secretNames(input)));
     let values: ReadonlyMap<string, SecretValue>;
+    const linked = new Map<string, FilledLinks | undefined>();
     try {
       values = await read([...names]);
+      for (const { id, owner, input } of jobs) {
+        if (owner?.kind === "run") linked.set(id, await fillLinks(owner.id, input));
+      }
     } catch (error) {
       const known = error instanceof AppError;
       const code = known ? error.code : "internal";
@@ -162,11 +177,12 @@ export class WorkerSecrets implements WorkerSink {
     const ready: JobDelivery[] = [];
     for (const job of jobs) {
       const { id: jobId, attempt } = job;
-      const filled = fillSecrets(job.input, values, job.lane.task);
+      const { input, secrets } = linked.get(jobId) ?? { input: job.input, secrets: [] };
+      const filled = fillSecrets(input, values, job.lane.task);
       switch (filled.kind) {
         case "filled":
-          this.#given.set(jobId, { attempt, redactor: new Redactor(filled.given) });
-          ready.push({ ...job, input: filled.input, secrets: filled.given });
+          this.#given.set(jobId, { attempt, redactor: this.#redactorFor(job.input, filled.given) });
+          ready.push({ ...job, input: filled.input, secrets: [...filled.given, ...secrets] });
           break;
         case "refused":
           onFailed({ jobId, attempt }, filled.error);
@@ -175,6 +191,10 @@ export class WorkerSecrets implements WorkerSink {
     }
     if (ready.length > 0) sink.jobs(ready);
   }
+}
+
+function needsFilling({ input, owner }: JobDelivery): boolean {
+  return mayNameSecrets(input) || (owner?.kind === "run" && input.includes(LINK_PLACEHOLDER_BEGIN));
 }
 
 const NO_VALUES: ReadonlyMap<string, SecretValue> = new Map();

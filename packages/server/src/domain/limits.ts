@@ -388,3 +388,6 @@ export const COUNT_MAX = 10_000;
 
 /** The column `step` packs an execution and a step: the step's number is the remainder of a division by this. */
 export const STEP_NUMBERS = 2 ** 14;
+
+/** Changes of steps, jobs and child runs that a look at one run reads. */
+export const RUN_HISTORY_MAX = 20_000;

@@ -16,6 +16,9 @@ export interface SecretValue {
   readonly tasks: readonly string[];
 }
 
+/** How the placeholders begin that are stored instead of approval links. */
+export const LINK_PLACEHOLDER_BEGIN = "[approval-";
+
 export const SECRET_BEGIN = "${secret.";
 /** With a second dollar it is text, and loses that dollar. */
 const REFERENCE = /\$?\$\{secret\.([^{}"\\\s]+)\}/g;

@@ -1,11 +1,17 @@
 /** What people do to runs. */
 import { approvedStep } from "../domain/workflow/approval-link.ts";
+import type { Decider } from "../domain/workflow/approvers.ts";
 import {
   CHILD_COMPENSATION_FAILED,
   COMPENSATION_FAILED,
   hasLeftovers,
 } from "../domain/workflow/decider/compensate.ts";
-import { RefusedChange, UnchangedRun, type Happening } from "../domain/workflow/decision.ts";
+import {
+  ForbiddenChange,
+  RefusedChange,
+  UnchangedRun,
+  type Happening,
+} from "../domain/workflow/decision.ts";
 import type { Program } from "../domain/workflow/program.ts";
 import { limitOfRun } from "../domain/workflow/run-limit.ts";
 import { initialState, writeState, type Repair } from "../domain/workflow/run-state.ts";
@@ -18,6 +24,7 @@ import { timerDeleteTimeouts } from "../store/timer.ts";
 import type { Transaction } from "../store/transaction.ts";
 import { advanceRuns, isItem } from "./advance-runs.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
+import { guardRepair } from "./guard-repair.ts";
 import { handSignals, lockWaitingItem } from "./hand-signals.ts";
 import { lockForEnds, requireRoom, wakeWaiting } from "./run-limits.ts";
 import { programOf } from "./programs.ts";
@@ -46,16 +53,22 @@ export function changeRun(
     .catch((error: unknown) => unlessRefused(error, runId));
 }
 
-/** The same for a run that may be over: it goes on then. @param repairOf of the run's program */
+/**
+ * The same for a run that may be over: it goes on then.
+ *
+ * @param repairOf of the run's program
+ * @param by absent: no approver
+ */
 export function repairRun(
   database: Database,
   parts: RunParts,
   namespaceId: number,
   runId: string,
   repairOf: (program: Program) => Repair,
+  by?: Decider,
 ): Promise<Effects> {
   return database
-    .transaction((tx) => repairIn(tx, parts, namespaceId, runId, repairOf))
+    .transaction((tx) => repairIn(tx, parts, namespaceId, runId, repairOf, by))
     .catch((error: unknown) => unlessRefused(error, runId));
 }
 
@@ -65,10 +78,12 @@ async function repairIn(
   namespaceId: number,
   runId: string,
   repairOf: (program: Program) => Repair,
+  by?: Decider,
 ): Promise<Effects> {
   const { row, wasOver } = await lockRevived(tx, namespaceId, runId);
   const program = await parts.programs.get(tx, row.program_id);
   const repair = repairOf(program);
+  await guardRepair(tx, parts.programs, { namespaceId, program }, { repair, by });
   // Otherwise it only runs the rest of its compensations, which nothing may hold up.
   if (!hasLeftovers(row.state)) {
     requireIndependent(row, program);
@@ -120,12 +135,11 @@ async function reopenParent(tx: Transaction, parts: RunParts, row: store.RunRow)
   }
 }
 
-/** @throws AppError change_refused, and any other error */
+/** @throws AppError change_refused, permission_denied, and any other error */
 function unlessRefused(error: unknown, runId: string): Effects {
   if (error instanceof UnchangedRun) return NO_EFFECTS;
-  throw error instanceof RefusedChange
-    ? new AppError("change_refused", error.message, { runId })
-    : error;
+  const code = error instanceof ForbiddenChange ? "permission_denied" : "change_refused";
+  throw error instanceof RefusedChange ? new AppError(code, error.message, { runId }) : error;
 }
 
 /**

@@ -70,7 +70,10 @@ export async function decideRun(
     budget,
     isOutOfTime: () => performance.now() - sinceMs > budget.ms,
     approvalUrl: (step, executions) =>
-      parts.approvalUrl({ runId: row.id, step, executions }, row.now_ms),
+      parts.links.placeholder(
+        { runId: row.id, step, executions, generation: row.generation },
+        row.now_ms,
+      ),
   };
   let values = new ValueReader(row, parts.values);
   const decided: Writes[] = [];

@@ -5,10 +5,11 @@
  * Locks are taken in one order everywhere: worker, owner (ascending by id), job, everything else. So what ends jobs in a
  * transaction calls {@link lockOwners} before it locks any of them.
  */
+import type { GivenSecret } from "../domain/secret-text.ts";
 import type { JobSpec } from "../domain/job-spec.ts";
 import type { RunOptions } from "../domain/job-target.ts";
 import type { AttemptRef, FinalState, JobError, Owner } from "../domain/job.ts";
-import { isDatabaseTrouble, type Database } from "../store/db.ts";
+import { isDatabaseTrouble, type Database, type Db } from "../store/db.ts";
 import type { Transaction } from "../store/transaction.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
 
@@ -51,6 +52,8 @@ export type Reaction = (tx: Transaction, ended: readonly EndedJob[]) => Promise<
 
 /** What a capability does when jobs of its own end. */
 export interface JobOwner {
+  /** Absent: the inputs of its jobs have no links. */
+  readonly links?: OwnerLinks;
   /**
    * Locks the rows of these owners, in ascending order of their ids. The statement is sent before this returns its promise:
    * the lock of their jobs follows without waiting for the answer.
@@ -157,4 +160,18 @@ function ownerOfKind(owners: JobOwners, kind: Owner["kind"]): JobOwner {
   const owner = owners[kind];
   if (owner === undefined) throw new Error(`no capability of this server owns jobs of a ${kind}`);
   return owner;
+}
+
+/** Secret links that an owner has put into the inputs of its jobs as placeholders. Inputs are JSON text. */
+export interface OwnerLinks {
+  /** The values that the placeholders of an input stand for, each with its placeholder as `reference`. */
+  valuesIn(input: string): readonly (GivenSecret & { readonly reference: string })[];
+  /** Fills in the links that a job of this owner may have. */
+  fill(db: Db, ownerId: string, input: string): Promise<FilledLinks>;
+}
+
+export interface FilledLinks {
+  readonly input: string;
+  /** What the worker must not log. */
+  readonly secrets: readonly GivenSecret[];
 }

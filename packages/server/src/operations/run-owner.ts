@@ -22,6 +22,7 @@ export function runOwner(parts: RunParts): JobOwner {
     );
   };
   return {
+    links: parts.links,
     lock: runHold,
     lockToReact: async (tx, runIds) => {
       const rows = await runLock(tx, runIds);

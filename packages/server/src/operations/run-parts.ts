@@ -1,11 +1,11 @@
 /** What the transactions about runs share. */
 import type { RunInput } from "../domain/job-target.ts";
-import type { Approval } from "../domain/workflow/approval-link.ts";
 import type { Translations } from "../domain/workflow/dialect.ts";
 import type { Inherited, RunDelay } from "../domain/workflow/run-state.ts";
 import type { AppError } from "../errors.ts";
 import type { RunLimit } from "../store/run.ts";
 import type { Transaction } from "../store/transaction.ts";
+import type { ApprovalLinks } from "./approval-links.ts";
 import type { Effects } from "./effects.ts";
 import type { JobOwners, OwnedJob } from "./job-owner.ts";
 import type { Programs } from "./programs.ts";
@@ -17,8 +17,7 @@ export interface RunParts extends Translations {
   readonly programs: Programs;
   readonly values: ValueCache;
   readonly payloadBytesMax: number;
-  /** The link by which people decide about an approval step. */
-  readonly approvalUrl: (approval: Omit<Approval, "expiresMs">, nowMs: number) => string;
+  readonly links: ApprovalLinks;
   /** Inserts jobs in a transaction. They reach their workers with its commit. */
   readonly insertJobs: (tx: Transaction, jobs: readonly OwnedJob[]) => Promise<Effects>;
   /**

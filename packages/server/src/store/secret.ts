@@ -2,6 +2,7 @@
 import type { AttemptRef } from "../domain/job.ts";
 import type { SealedSecret, SecretPlace } from "../domain/sealed-secret.ts";
 import type { SecretView } from "../domain/views.ts";
+import { LINK_PLACEHOLDER_BEGIN } from "../domain/secret-text.ts";
 import type { Db } from "./db.ts";
 import { sql } from "./sql.ts";
 
@@ -102,7 +103,7 @@ export function secretInputs(
              as held(id, attempt)
       join baton.job using (id, attempt)
       join baton.lane on lane.id = job.lane_id
-     where exists (select from baton.secret where namespace_id = ${namespaceId})
-       and lane.namespace_id = ${namespaceId}
-       and strpos(job.input, '\${secret.') > 0`);
+     where lane.namespace_id = ${namespaceId}
+       and (exists (select from baton.secret where namespace_id = ${namespaceId}) and strpos(job.input, '\${secret.') > 0
+            or job.run_id is not null and strpos(job.input, ${LINK_PLACEHOLDER_BEGIN}) > 0)`);
 }

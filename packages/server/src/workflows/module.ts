@@ -3,11 +3,11 @@ import { InputCheck } from "../dispatch/input-check.ts";
 import { RunStarts } from "../dispatch/run-starts.ts";
 import { WorkflowLookup } from "../dispatch/workflow-lookup.ts";
 import { SWEEP_BATCH_MAX } from "../domain/limits.ts";
-import { APPROVAL_LINK_MS, sealApproval } from "../domain/workflow/approval-link.ts";
 import { NO_TRANSLATIONS, type Translations } from "../domain/workflow/dialect.ts";
 import { atStart } from "../engine/core.ts";
 import type { Engine } from "../engine/module.ts";
 import { provide, type Module } from "../engine/server-module.ts";
+import { ApprovalLinks } from "../operations/approval-links.ts";
 import type { OwnedWork } from "../operations/job-owner.ts";
 import { Programs } from "../operations/programs.ts";
 import { ValueCache } from "../operations/read-values.ts";
@@ -59,10 +59,7 @@ export async function workflowModule(
     programs: new Programs(),
     values: new ValueCache(),
     checkInputs: runInputs.checkRuns.bind(runInputs),
-    approvalUrl: (approval, nowMs) => {
-      const token = sealApproval(key, { ...approval, expiresMs: nowMs + APPROVAL_LINK_MS });
-      return `${publicUrl ?? `${lease.httpAddress ?? ""}/`}approvals/${token}`;
-    },
+    links: new ApprovalLinks(key, () => publicUrl ?? `${lease.httpAddress ?? ""}/`),
   };
   const parts: WorkflowParts = {
     ...{ runs, runInputs, idempotencyMs },

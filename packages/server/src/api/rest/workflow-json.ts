@@ -113,6 +113,23 @@ export const RunStep = Type.Object(
     childId: orNull(Type.String({ description: "Its latest child run." })),
     error: orNull(JobError),
     iteration: orNull(Type.Integer()),
+    approvers: orNull(
+      Type.Object(
+        { names: Type.Array(Type.String()), roles: Type.Array(Type.String()) },
+        { description: "Of an approval that names who may decide." },
+      ),
+    ),
+    decision: orNull(
+      Type.Object(
+        {
+          isApproved: Type.Boolean(),
+          by: Type.String({ description: "The name of an identity, or `approval link`." }),
+          at: Instant,
+          comment: Type.String(),
+        },
+        { description: "Of an approval whose latest request was decided." },
+      ),
+    ),
     branches: orNull(
       Type.Object({
         count: Type.Integer(),
@@ -237,6 +254,8 @@ function stepJson(step: StepView): object {
     childId: step.childId ?? null,
     error: step.error ?? null,
     iteration: step.iteration ?? null,
+    approvers: step.approvers ? { names: [], roles: [], ...step.approvers } : null,
+    decision: step.decision ? { ...step.decision, at: instantJson(step.decision.at) } : null,
     branches: step.branches
       ? {
           ...step.branches,

@@ -8,6 +8,8 @@ export interface Approval {
   readonly expiresMs: number;
   /** Of the run, when the link was made: see `isLinkVoid`. */
   readonly executions: number;
+  /** Of the run. Links of 0.1.0 have none, and 0 executions. */
+  readonly generation?: number | undefined;
 }
 
 /** The signal that carries the decision about an approval step. */
@@ -28,27 +30,29 @@ export const APPROVAL_LINK_MS = 30 * 86_400_000;
 /** @param key only the servers of one database know it */
 export function sealApproval(
   key: string,
-  { runId, step, expiresMs, executions }: Approval,
+  { runId, step, expiresMs, executions, generation }: Approval,
 ): string {
-  const said = Buffer.from(JSON.stringify([runId, step, expiresMs, executions])).toString(
-    "base64url",
-  );
+  const parts = [runId, step, expiresMs, executions, generation];
+  const said = Buffer.from(JSON.stringify(parts)).toString("base64url");
   return `${said}.${sign(key, said)}`;
 }
 
 /** What a link says; undefined when it was not made with this key. */
 export function openApproval(key: string, token: string): Approval | undefined {
-  const [said = "", signature = ""] = token.split(".", 2);
-  const [given, right] = [Buffer.from(signature), Buffer.from(sign(key, said))];
+  const [said = ""] = token.split(".", 1);
+  // The whole token: a used link must have no second spelling.
+  const [given, right] = [Buffer.from(token), Buffer.from(`${said}.${sign(key, said)}`)];
   if (given.length !== right.length || !timingSafeEqual(given, right)) return undefined;
   const parts: unknown = JSON.parse(Buffer.from(said, "base64url").toString());
   const list: readonly unknown[] = Array.isArray(parts) ? parts : [];
-  const [runId, step, expiresMs, executions] = list;
+  const [runId, step, expiresMs, executions, generation] = list;
   if (typeof runId !== "string" || typeof step !== "string" || typeof expiresMs !== "number") {
     return undefined;
   }
-  // Links of 0.1.0 have no count.
-  return { runId, step, expiresMs, executions: typeof executions === "number" ? executions : 0 };
+  return {
+    ...{ runId, step, expiresMs, executions: typeof executions === "number" ? executions : 0 },
+    ...(typeof generation === "number" && { generation }),
+  };
 }
 
 function sign(key: string, said: string): string {

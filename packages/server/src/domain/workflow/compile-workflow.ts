@@ -351,12 +351,13 @@ class Compiler {
     if (definition.steps !== undefined) return { kind: "group" };
     if (wait !== undefined) return { kind: "wait", ...wait };
     if (approval !== undefined) {
-      const { timeoutMs } = approval;
+      const { timeoutMs, approvers } = approval;
       const signal = approvalSignal(this.#placed[number]?.name ?? "");
       return {
         kind: "wait",
         signal,
         isApproval: true,
+        ...(approvers !== undefined && { approvers }),
         ...(timeoutMs !== undefined && { forMs: timeoutMs }),
       };
     }

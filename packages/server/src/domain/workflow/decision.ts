@@ -1,6 +1,7 @@
 /** What the decider is told and what it answers. Steps are named by `packStep`. */
 import type { JobTarget } from "../job-target.ts";
 import type { FinalState, JobError } from "../job.ts";
+import type { Caller } from "../scope.ts";
 import type { TranslatedLater } from "./program.ts";
 import type { Repair, RunState, StepState } from "./run-state.ts";
 
@@ -34,6 +35,8 @@ export type Happening =
       readonly id?: string | undefined;
       /** Of the approval link by which it comes. */
       readonly executions?: number | undefined;
+      /** Who sends it. */
+      readonly by?: Pick<Caller, "name" | "roles"> | undefined;
     }
   /** An item of `each` has taken the first buffered signal of this name. */
   | { readonly kind: "handed"; readonly signal: string }
@@ -53,6 +56,9 @@ export type Happening =
 
 /** A requested change of a run is not possible. */
 export class RefusedChange extends Error {}
+
+/** Only the approvers of a step may request this change. */
+export class ForbiddenChange extends RefusedChange {}
 
 /** A requested change has nothing to do. The caller writes nothing, and reports success. */
 export class UnchangedRun extends Error {}
@@ -88,7 +94,7 @@ export interface RunFacts {
   readonly budget: Budget;
   /** Ends a decision like its budget, for work that this does not count, such as comparisons of large values. */
   readonly isOutOfTime?: (() => boolean) | undefined;
-  /** The address at which people decide about an approval step. */
+  /** The placeholder of the link by which people decide about an approval step. */
   readonly approvalUrl: (step: string, executions: number) => string;
 }
 
@@ -173,6 +179,15 @@ export interface StepChange {
   readonly execution: number;
   /** Of a loop. */
   readonly iteration?: number | undefined;
+  /** Of an approval that ends by it. */
+  readonly decision?: Decision | undefined;
+}
+
+export interface Decision {
+  readonly isApproved: boolean;
+  /** The name of an identity, or `approval link`. */
+  readonly by: string;
+  readonly comment: string;
 }
 
 export interface RunEnd {

@@ -1,6 +1,7 @@
 /** What people write: a workflow as JSON or YAML. `compile-workflow.ts` makes a program of it. */
 import type { JobTarget } from "../job-target.ts";
 import type {
+  Approvers,
   Computation,
   StepAttempts,
   StepCondition,
@@ -108,7 +109,9 @@ export interface StepDefinition extends Partial<Omit<JobTarget, "task" | "input"
         readonly signal?: string | undefined;
       }
     | undefined;
-  readonly approval?: { readonly timeoutMs?: number | undefined } | undefined;
+  readonly approval?:
+    | { readonly timeoutMs?: number | undefined; readonly approvers?: Approvers | undefined }
+    | undefined;
   readonly set?: Readonly<Record<string, unknown>> | undefined;
   /** In place of what `set` has: a template of all variables. Only for workflows that were translated. */
   readonly setFrom?: string | undefined;

@@ -38,6 +38,20 @@ export function graphOf(program: Program): ProgramGraph {
   return graph;
 }
 
+/** A step, the steps in it, and all that depend on these, however indirectly. */
+export function stepsFrom(program: Program, first: number): ReadonlySet<number> {
+  const { next, children } = graphOf(program);
+  // It grows while it is walked.
+  const found = new Set([first]);
+  for (const step of found) {
+    for (const inner of children.get(step) ?? []) found.add(inner);
+    for (let at: number | undefined = step; at !== undefined; at = program.steps[at]?.block) {
+      for (const later of next[at] ?? []) found.add(later);
+    }
+  }
+  return found;
+}
+
 function build(program: Program): ProgramGraph {
   const { steps, finallyFrom, outputReads } = program;
   const dependencies = orderOf(program);

@@ -189,6 +189,18 @@ export interface WaitAction {
   readonly signal?: string | undefined;
   /** People decide: the signal comes by a link. */
   readonly isApproval?: boolean | undefined;
+  readonly approvers?: Approvers | undefined;
+}
+
+/** Who may decide about an approval: identities with one of these names or one of these roles. */
+export interface Approvers {
+  readonly names?: readonly string[] | undefined;
+  readonly roles?: readonly string[] | undefined;
+}
+
+/** The action of an approval step; undefined for other steps. */
+export function approvalOf({ action }: Step): WaitAction | undefined {
+  return action.kind === "wait" && action.isApproval === true ? action : undefined;
 }
 
 /** Ends in the decision that starts it. */

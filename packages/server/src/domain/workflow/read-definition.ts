@@ -4,6 +4,7 @@ import { checkWanted } from "../check-spec.ts";
 import { isJsonObject as isObject } from "../exact-json.ts";
 import {
   DELAY_MS_MAX,
+  GRANTED_NAMES_MAX,
   DESCRIPTION_CHARACTERS_MAX,
   MAX_ATTEMPTS_MAX,
   NOTIFY_NAMES_MAX,
@@ -29,6 +30,7 @@ import type { Labels } from "../wants.ts";
 import { WHEN_FULL } from "../when-full.ts";
 import type { StepDefinition, StepDefinitions, WorkflowDefinition } from "./definition.ts";
 import {
+  type Approvers,
   COMPUTATION_NAMES,
   PROGRAM_STEPS_MAX,
   STEP_CONDITIONS,
@@ -386,8 +388,25 @@ function readApproval(
   value: unknown,
   field: string,
 ): StepDefinition["approval"] {
-  const reader = new FieldReader(value, field, ["timeoutMs"], problems);
-  return present({ timeoutMs: reader.field("timeoutMs", readInteger(1, DELAY_MS_MAX)) });
+  const reader = new FieldReader(value, field, ["timeoutMs", "approvers"], problems);
+  return present({
+    timeoutMs: reader.field("timeoutMs", readInteger(1, DELAY_MS_MAX)),
+    approvers: reader.field("approvers", readApprovers),
+  });
+}
+
+function readApprovers({ problems }: FieldReader, value: unknown, field: string): Approvers {
+  const reader = new FieldReader(value, field, ["names", "roles"], problems);
+  if (!reader.has("names") && !reader.has("roles")) reader.note(field, "must have names or roles");
+  return present({
+    names: reader.list("names", GRANTED_NAMES_MAX, readApprover),
+    roles: reader.list("roles", GRANTED_NAMES_MAX, readApprover),
+  });
+}
+
+function readApprover(reader: FieldReader, value: unknown, field: string): string | undefined {
+  const name = readText(reader, value, field);
+  return name === "" || name?.includes("${") ? reader.refuse(field, "a literal name", name) : name;
 }
 
 function readEnd({ problems }: FieldReader, value: unknown, field: string): StepDefinition["end"] {

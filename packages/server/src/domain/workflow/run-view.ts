@@ -1,6 +1,8 @@
 /** Workflows and runs as callers see them. */
 import type { JobError } from "../job.ts";
+import type { Decision } from "./decision.ts";
 import type { WorkflowDefinition } from "./definition.ts";
+import type { Approvers } from "./program.ts";
 import type { JobDefaults, StepState } from "./run-state.ts";
 
 export const RUN_STATES = ["running", "succeeded", "failed", "cancelled"] as const;
@@ -108,6 +110,10 @@ export interface StepView {
   readonly output: unknown;
   /** Of a loop. */
   readonly iteration: number | undefined;
+  /** Of an approval that names who may decide. */
+  readonly approvers?: Approvers | undefined;
+  /** Of an approval whose latest request was decided. */
+  readonly decision?: (Decision & { readonly at: Date }) | undefined;
   /** Of a step that runs for each item of a list. */
   readonly branches:
     | {

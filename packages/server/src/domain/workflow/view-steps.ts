@@ -1,7 +1,7 @@
 /** The steps of a run as people see them: from its program, its state and its history. */
 import type { StepChange } from "./decision.ts";
 import { graphOf, shownState } from "./program-graph.ts";
-import { isOutputKept, unpackStep, type Program, type Step } from "./program.ts";
+import { approvalOf, isOutputKept, unpackStep, type Program, type Step } from "./program.ts";
 import {
   StepStates,
   type Fork,
@@ -65,8 +65,10 @@ export function viewSteps(
   const finished = new Map<number, Date>();
   const executions = new Map<number, number>();
   const iterations = new Map<number, number>();
+  const decisions = new Map<number, StepView["decision"]>();
   for (const { at, changes } of entries) {
-    for (const { step, state: to, execution, iteration } of changes) {
+    for (const { step, state: to, execution, iteration, decision } of changes) {
+      decisions.set(step, decision && { ...decision, at });
       if (iteration !== undefined) iterations.set(step, iteration);
       if (to === "running") {
         // A loop says so at each iteration.
@@ -125,6 +127,9 @@ export function viewSteps(
       error: state.errors[number],
       output: isOutputKept(step) ? outputOf(state.values[number]) : undefined,
       iteration: state.loops[number]?.iteration ?? iterations.get(number),
+      approvers: approvalOf(step)?.approvers,
+      // A new iteration makes its steps pending without an entry in the history.
+      decision: stepState === "pending" ? undefined : decisions.get(number),
       branches: viewBranches(fork, branchesByStep.get(number)),
     };
   });
@@ -155,8 +160,8 @@ export function stepNumber(program: Program, name: string): number | undefined {
   return number < 0 ? undefined : number;
 }
 
-function kindOf({ action }: Step): StepKind {
-  return action.kind === "wait" && action.isApproval === true ? "approval" : action.kind;
+function kindOf(step: Step): StepKind {
+  return approvalOf(step) === undefined ? step.action.kind : "approval";
 }
 
 function taskOf({ action }: Step): string | undefined {

@@ -5,6 +5,8 @@ import { checkReason } from "../../domain/check-spec.ts";
 import { readJson } from "../../domain/exact-json.ts";
 import { isUuid } from "../../domain/job-id.ts";
 import type { JobError } from "../../domain/job.ts";
+import { approvedStep } from "../../domain/workflow/approval-link.ts";
+import { decisionText } from "../../domain/workflow/approvers.ts";
 import { stepNumber } from "../../domain/workflow/view-steps.ts";
 import { AppError } from "../../errors.ts";
 import {
@@ -70,6 +72,7 @@ export const RUN_CHANGES = {
   /** Tells a run something that a step waits for, now or later. @throws AppError run_finished */
   runSignal: operation({
     ...CHANGES_RUN,
+    object: signalObject,
     run: (context: WorkflowContext, runId: string, { name, payload, id, error }: Signal) =>
       apply(context, runId, changeRun, {
         kind: "signalled",
@@ -77,6 +80,7 @@ export const RUN_CHANGES = {
         payload: readJson(payload),
         id,
         error,
+        by: context.caller,
       }),
   }),
   /** Begins the run anew, whatever its state is. @param input JSON text; absent: its own */
@@ -99,20 +103,32 @@ export const RUN_CHANGES = {
   runRerun: operation({
     ...CHANGES_RUN,
     run: (context: WorkflowContext, runId: string, step: string, input: string | undefined) =>
-      apply(context, runId, repairRun, (program) => ({
-        kind: "rerun",
-        step: requireStep(stepNumber(program, step), step),
-        input: input === undefined ? undefined : readJson(input),
-      })),
+      apply(
+        context,
+        runId,
+        repairRun,
+        (program) => ({
+          kind: "rerun",
+          step: requireStep(stepNumber(program, step), step),
+          input: input === undefined ? undefined : readJson(input),
+        }),
+        context.caller,
+      ),
   }),
   /** Goes on as if a step had succeeded without an output. @throws AppError step_not_found */
   runSkip: operation({
     ...CHANGES_RUN,
     run: (context: WorkflowContext, runId: string, step: string) =>
-      apply(context, runId, repairRun, (program) => ({
-        kind: "skipped",
-        step: requireStep(stepNumber(program, step), step),
-      })),
+      apply(
+        context,
+        runId,
+        repairRun,
+        (program) => ({
+          kind: "skipped",
+          step: requireStep(stepNumber(program, step), step),
+        }),
+        context.caller,
+      ),
   }),
   /** Deletes a finished run and its jobs before their retention is over. @throws AppError change_refused */
   runRemove: operation({
@@ -128,6 +144,18 @@ export const RUN_CHANGES = {
     },
   }),
 };
+
+/** The audit object of a signal: its run, and what it decides about an approval. */
+function signalObject(runId: string, signal: Signal): string {
+  try {
+    const step = approvedStep(signal.name);
+    if (step === undefined) return runId;
+    return decisionText(runId, step, signal.error === undefined && readJson(signal.payload));
+  } catch {
+    // The call is refused for the same fault.
+    return runId;
+  }
+}
 
 /** Runs a transaction about one run, and announces its effects. */
 async function apply<Given extends readonly unknown[]>(

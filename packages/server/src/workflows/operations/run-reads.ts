@@ -11,6 +11,7 @@ import {
   LIST_LIMIT_MAX,
   LOG_LIST_LIMIT_DEFAULT,
   LOG_LIST_LIMIT_MAX,
+  RUN_HISTORY_MAX,
 } from "../../domain/limits.ts";
 import type { Page } from "../../domain/views.ts";
 import { unpackStep } from "../../domain/workflow/program.ts";
@@ -30,8 +31,6 @@ import { withRetry } from "../../store/retry.ts";
 import * as runs from "../../store/run-read.ts";
 import type { WorkflowContext } from "./context.ts";
 
-/** Changes of steps, jobs and child runs that a look at one run reads. */
-const RUN_HISTORY_MAX = 20_000;
 /** Failed branches that a step names. */
 const FAILURES_MAX = 20;
 

@@ -252,7 +252,29 @@ export interface RunStep {
     | string
     | undefined;
   /** When the wait expires. */
-  dueAt?: Date | undefined;
+  dueAt?:
+    | Date
+    | undefined;
+  /** Of an approval that names who may decide. */
+  approvers:
+    | StepApprovers
+    | undefined;
+  /** Of an approval whose latest request was decided. */
+  decision: StepDecision | undefined;
+}
+
+/** Identities with one of these names or one of these roles. */
+export interface StepApprovers {
+  names: string[];
+  roles: string[];
+}
+
+export interface StepDecision {
+  isApproved: boolean;
+  /** The name of an identity, or "approval link". */
+  by: string;
+  at: Date | undefined;
+  comment: string;
 }
 
 export interface StepBranches {
@@ -2171,6 +2193,8 @@ function createBaseRunStep(): RunStep {
     jobStartedAt: undefined,
     signal: undefined,
     dueAt: undefined,
+    approvers: undefined,
+    decision: undefined,
   };
 }
 
@@ -2235,6 +2259,12 @@ export const RunStep: MessageFns<RunStep> = {
     }
     if (message.dueAt !== undefined) {
       Timestamp.encode(toTimestamp(message.dueAt), writer.uint32(162).fork()).join();
+    }
+    if (message.approvers !== undefined) {
+      StepApprovers.encode(message.approvers, writer.uint32(170).fork()).join();
+    }
+    if (message.decision !== undefined) {
+      StepDecision.encode(message.decision, writer.uint32(178).fork()).join();
     }
     return writer;
   },
@@ -2412,6 +2442,22 @@ export const RunStep: MessageFns<RunStep> = {
             message.dueAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
             continue;
           }
+          case 21: {
+            if (tag !== 170) {
+              break;
+            }
+
+            message.approvers = StepApprovers.decode(reader, reader.uint32());
+            continue;
+          }
+          case 22: {
+            if (tag !== 178) {
+              break;
+            }
+
+            message.decision = StepDecision.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2453,6 +2499,170 @@ export const RunStep: MessageFns<RunStep> = {
     message.jobStartedAt = object.jobStartedAt ?? undefined;
     message.signal = object.signal ?? undefined;
     message.dueAt = object.dueAt ?? undefined;
+    message.approvers = (object.approvers !== undefined && object.approvers !== null)
+      ? StepApprovers.fromPartial(object.approvers)
+      : undefined;
+    message.decision = (object.decision !== undefined && object.decision !== null)
+      ? StepDecision.fromPartial(object.decision)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseStepApprovers(): StepApprovers {
+  return { names: [], roles: [] };
+}
+
+export const StepApprovers: MessageFns<StepApprovers> = {
+  encode(message: StepApprovers, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.names) {
+      writer.uint32(10).string(v!);
+    }
+    for (const v of message.roles) {
+      writer.uint32(18).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StepApprovers {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStepApprovers();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.names.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.roles.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<StepApprovers>, I>>(base?: I): StepApprovers {
+    return StepApprovers.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<StepApprovers>, I>>(object: I): StepApprovers {
+    const message = createBaseStepApprovers();
+    message.names = object.names?.map((e) => e) || [];
+    message.roles = object.roles?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseStepDecision(): StepDecision {
+  return { isApproved: false, by: "", at: undefined, comment: "" };
+}
+
+export const StepDecision: MessageFns<StepDecision> = {
+  encode(message: StepDecision, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.isApproved !== false) {
+      writer.uint32(8).bool(message.isApproved);
+    }
+    if (message.by !== "") {
+      writer.uint32(18).string(message.by);
+    }
+    if (message.at !== undefined) {
+      Timestamp.encode(toTimestamp(message.at), writer.uint32(26).fork()).join();
+    }
+    if (message.comment !== "") {
+      writer.uint32(34).string(message.comment);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StepDecision {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStepDecision();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.isApproved = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.by = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.at = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.comment = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<StepDecision>, I>>(base?: I): StepDecision {
+    return StepDecision.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<StepDecision>, I>>(object: I): StepDecision {
+    const message = createBaseStepDecision();
+    message.isApproved = object.isApproved ?? false;
+    message.by = object.by ?? "";
+    message.at = object.at ?? undefined;
+    message.comment = object.comment ?? "";
     return message;
   },
 };

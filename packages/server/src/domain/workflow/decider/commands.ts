@@ -1,6 +1,7 @@
 /** What operators do to a run: the section "Commands" of docs/workflow-reference.md. */
 import { RefusedChange, UnchangedRun, type Happening } from "../decision.ts";
-import { FINALLY } from "../program-graph.ts";
+import { FINALLY, stepsFrom } from "../program-graph.ts";
+import { approvalOf } from "../program.ts";
 import {
   initialState,
   isDone,
@@ -139,7 +140,9 @@ function apply(run: RunDraft, command: Repair): void {
   if (!isFinally || step === undefined) delete state.ending;
   if (!isFinally) leaveEnd(run);
   if (!isFinally) keepDelay(run);
-  if (command.kind === "rerun") resetSteps(run, { reset: [command.step], isRerun: true });
+  if (command.kind === "rerun") {
+    resetSteps(run, { reset: [command.step, ...askAgain(run, command.step)], isRerun: true });
+  }
   if (command.kind === "skipped") reset.push(command.step);
   const kept = command.kind === "redriven" ? { ...command, step: step ?? 0 } : undefined;
   resetSteps(run, { reset, continued: kept ? [...continued, kept.step] : continued, kept });
@@ -154,6 +157,30 @@ function apply(run: RunDraft, command: Repair): void {
   const { block } = run.stepAt(command.step);
   if (block === undefined || run.steps.get(block) === "running")
     run.change(command.step, "skipped");
+}
+
+/**
+ * Voids the links of the approvals that a rerun changes: those that depend on it, and those whose link it sends again.
+ *
+ * @returns those of them that must be decided again, because work that they have let through is repeated
+ */
+function askAgain(run: RunDraft, rerun: number): number[] {
+  const { program } = run;
+  const repeated = stepsFrom(program, rerun);
+  const senders = [...repeated]
+    .map((step) => JSON.stringify(run.stepAt(step).action))
+    .filter((text) => /\blinks[.[]/.test(text));
+  const again: number[] = [];
+  for (const [number, step] of program.steps.entries()) {
+    if (approvalOf(step) === undefined) continue;
+    // Names of steps have no character that is special in a pattern.
+    const reference = new RegExp(`\\blinks\\W+${step.name}(?![\\w-])`);
+    if (!repeated.has(number) && !senders.some((text) => reference.test(text))) continue;
+    run.voidLinks(number);
+    if (repeated.has(number) || run.steps.get(number) !== "succeeded") continue;
+    if (!stepsFrom(program, number).isDisjointFrom(repeated)) again.push(number);
+  }
+  return again;
 }
 
 /** Whether a retry has anything to do before `finally`. */

@@ -5,6 +5,7 @@ import type {
   AwaitedSignal,
   Budget,
   Decided,
+  Decision,
   KnownValues,
   RunEnd,
   StartedJob,
@@ -14,7 +15,14 @@ import type {
 } from "../decision.ts";
 import type { DialectFacts } from "../dialect.ts";
 import { graphOf, type ProgramGraph } from "../program-graph.ts";
-import { EXECUTIONS_MAX, isBlock, packStep, type Program, type Step } from "../program.ts";
+import {
+  approvalOf,
+  EXECUTIONS_MAX,
+  isBlock,
+  packStep,
+  type Program,
+  type Step,
+} from "../program.ts";
 import {
   hasEnded,
   runningStep,
@@ -210,6 +218,13 @@ export class RunDraft {
     if (hasEnded(state) || state === "cancelled") this.#touchAfter(step);
   }
 
+  /** Adds a decision to the history, at the latest change of its step. */
+  record(step: number, decision: Decision): void {
+    const index = this.#changes.findLastIndex((change) => change.step === step);
+    const change = this.#changes[index];
+    if (change !== undefined) this.#changes[index] = { ...change, decision };
+  }
+
   /** Begins an execution of a step. */
   open(step: number): void {
     this.nextExecution(step);
@@ -237,8 +252,7 @@ export class RunDraft {
 
   /** A link is for one request: those made so far cannot decide about what a step asks next. */
   voidLinks(step: number): void {
-    const { action } = this.stepAt(step);
-    if (action.kind !== "wait" || action.isApproval !== true) return;
+    if (approvalOf(this.stepAt(step)) === undefined) return;
     this.state.linksFrom = { ...this.state.linksFrom, [step]: (this.state.executions += 1) };
   }
 

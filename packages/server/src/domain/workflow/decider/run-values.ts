@@ -10,7 +10,7 @@ import { RUN_GATHERED_BYTES_MAX } from "../../limits.ts";
 import { valueKey, type KnownValues, type SavedValue, type ValueRef } from "../decision.ts";
 import type { DialectFacts } from "../dialect.ts";
 import { shownState, type ProgramGraph } from "../program-graph.ts";
-import { isOutputKept, type Program } from "../program.ts";
+import { approvalOf, isOutputKept, type Program } from "../program.ts";
 import { TOP, type RunState, type StepStates } from "../run-state.ts";
 import { StepProblem } from "../step-problem.ts";
 
@@ -105,9 +105,7 @@ export class RunValues {
   /** By the names of approval steps. */
   #links(): Readonly<Record<string, string>> {
     const { program, facts, state } = this.#run;
-    const approvals = program.steps.filter(
-      ({ action }) => action.kind === "wait" && action.isApproval === true,
-    );
+    const approvals = program.steps.filter(approvalOf);
     return Object.fromEntries(
       approvals.map(({ name }) => [name, facts.approvalUrl(name, state.executions)]),
     );

@@ -3,14 +3,15 @@ import type { ExpressionContext } from "../../expression/evaluate-expression.ts"
 import { isDate } from "../../is-date.ts";
 import { RUN_SIGNALS_CHARACTERS_MAX } from "../../limits.ts";
 import { approvedStep } from "../approval-link.ts";
+import { readDecision, requireApprover } from "../approvers.ts";
 import { RefusedChange, type Happening } from "../decision.ts";
-import type { WaitAction } from "../program.ts";
+import { approvalOf, type WaitAction } from "../program.ts";
 import { isLinkVoid, type RunState } from "../run-state.ts";
 import { StepProblem } from "../step-problem.ts";
 import { failAttempt } from "./attempts.ts";
 import { succeed } from "./compensate.ts";
 import type { RunDraft } from "./run-draft.ts";
-import { asRecord, asText } from "./run-values.ts";
+import { asText } from "./run-values.ts";
 
 /** Signals of one name that wait for a step, and ids of signals that are remembered. */
 const KEPT_SIGNALS_MAX = 100;
@@ -23,8 +24,8 @@ export function startWait(
 ): void {
   const { signal } = action;
   const dueMs = dueOf(run, action, context);
-  const buffered = signal === undefined ? undefined : handed(run, signal);
-  if (buffered !== undefined) return take(run, step, buffered.payload);
+  const buffered = signal === undefined || action.isApproval ? undefined : handed(run, signal);
+  if (buffered !== undefined) return succeed(run, step, JSON.stringify(buffered.payload));
   if (signal !== undefined && run.program.isPart === true)
     run.awaited.push({ step: run.packed(step), signal });
   if (dueMs === undefined) return;
@@ -71,6 +72,7 @@ export function signalled(
     payload,
     id,
     error,
+    by,
     executions = Infinity,
   }: Extract<Happening, { readonly kind: "signalled" }>,
 ): void {
@@ -91,9 +93,18 @@ export function signalled(
   if (id !== undefined && signalIds.push(id) > KEPT_SIGNALS_MAX) signalIds.shift();
   if (waiting === undefined) {
     // A step that waits later did not fail by it.
-    if (error === undefined) buffer(run, signal, payload);
-  } else if (error === undefined) take(run, waiting, payload);
-  else failAttempt(run, waiting, error, JSON.stringify(payload));
+    return error === undefined ? buffer(run, signal, payload) : undefined;
+  }
+  const step = run.stepAt(waiting);
+  const approval = approvalOf(step);
+  requireApprover(step.name, approval?.approvers, by);
+  if (error !== undefined) return failAttempt(run, waiting, error, JSON.stringify(payload));
+  const decision = approval && readDecision(payload);
+  if (decision?.isApproved === false) {
+    const reason = decision.comment === "" ? "." : `: ${decision.comment}`;
+    run.fail(waiting, { code: "rejected", message: `It was rejected${reason}` });
+  } else succeed(run, waiting, JSON.stringify(payload));
+  if (decision && by) run.record(waiting, { ...decision, by: by.name });
 }
 
 function bufferOf({ signals }: RunState, signal: string): unknown[] {
@@ -122,15 +133,4 @@ export function handed(
   const kept = bufferOf(state, signal);
   if (kept.length <= 1) delete state.signals[signal];
   return kept.length === 0 ? undefined : { payload: kept.shift() };
-}
-
-/** What a step waited for has come. An approval that was rejected fails its step. */
-function take(run: RunDraft, step: number, payload: unknown): void {
-  const { action } = run.stepAt(step);
-  const { isApproved, comment } = asRecord(payload);
-  if (action.kind !== "wait" || action.isApproval !== true || isApproved !== false) {
-    return succeed(run, step, JSON.stringify(payload));
-  }
-  const reason = typeof comment === "string" && comment !== "" ? `: ${comment}` : ".";
-  run.fail(step, { code: "rejected", message: `It was rejected${reason}` });
 }
