@@ -61,6 +61,6 @@ describe("checkChannel", () => {
 
 describe("channelView", () => {
   it("shows no secret", () => {
-    assert.deepEqual(channelView(HOOK), { name: "ops", kind: "webhook", url: HOOK.url });
+    assert.deepEqual(channelView(HOOK, true), { name: "ops", kind: "webhook", url: HOOK.url });
   });
 });

@@ -1,5 +1,6 @@
 /** Channels: ways to tell people or systems about events. */
 import { checkName, isPlain, type SpecProblem } from "../base/names.ts";
+import { SECRET_CHARACTERS_MIN } from "./limits.ts";
 import { checkQuietHours, type QuietHours } from "./quiet-hours.ts";
 import {
   FieldReader,
@@ -8,6 +9,7 @@ import {
   readText,
   withoutUndefined,
 } from "./schedule/field-reader.ts";
+import { secretNames } from "./secret-text.ts";
 
 interface ChannelBase {
   readonly name: string;
@@ -89,10 +91,31 @@ const SECRET_BYTES_MIN = 24;
 const SECRET_BYTES_MAX = 64;
 const SMTP_PORT_DEFAULT = 587;
 
-export function channelView(channel: Channel): ChannelView {
-  const secrets = SECRET_FIELDS[channel.kind];
-  const shown = Object.entries(channel).filter(([name]) => !secrets.includes(name));
+/** @param mayChange whether the caller needs all that is not secret, to apply the channel again. Others get no field that can hold a token. */
+export function channelView(channel: Channel, mayChange: boolean): ChannelView {
+  const secrets = [...SECRET_FIELDS[channel.kind], ...(mayChange ? [] : ["username", "fields"])];
+  const shown = Object.entries(channel)
+    .filter(([name]) => !secrets.includes(name))
+    .map(([name, value]: [string, unknown]): [string, unknown] => [
+      name,
+      name === "url" && !mayChange ? `${URL.parse(String(value))?.origin ?? ""}/…` : value,
+    ]);
   return { name: channel.name, kind: channel.kind, ...Object.fromEntries(shown) };
+}
+
+/** The texts of a channel that can be credentials. */
+export function channelCredentials(channel: Channel): readonly string[] {
+  const url = "url" in channel ? URL.parse(channel.url) : null;
+  const texts = [
+    ...(url?.pathname.split("/") ?? []),
+    ...(url?.searchParams.values() ?? []),
+    url?.search,
+    ...("fields" in channel ? Object.values(channel.fields) : []),
+    ...["secret", "username", "password"].map((name) => memberOf(channel, name)),
+  ];
+  return texts.filter(
+    (text): text is string => typeof text === "string" && text.length >= SECRET_CHARACTERS_MIN,
+  );
 }
 
 /**
@@ -222,7 +245,15 @@ const readShortText: Read<string> = (reader, value, field) =>
     ? value
     : reader.refuse(field, `text of at most ${TEXT_CHARACTERS_MAX} characters`, hidden(value));
 
+/** Such a field is checked when a message is sent, with the values of its secrets. */
+function hasReference(value: unknown): value is string {
+  return (
+    typeof value === "string" && value.length <= URL_CHARACTERS_MAX && secretNames(value).length > 0
+  );
+}
+
 const readHttpUrl: Read<string> = (reader, value, field) => {
+  if (hasReference(value)) return value;
   const url =
     typeof value === "string" && value.length <= URL_CHARACTERS_MAX ? URL.parse(value) : null;
   const isUsable =
@@ -278,6 +309,7 @@ const readFields: Read<Readonly<Record<string, string>>> = (reader, value, field
 };
 
 const readSecret: Read<string> = (reader, value, field) => {
+  if (hasReference(value)) return value;
   const encoded = typeof value === "string" ? /^whsec_([A-Za-z0-9+/]+=*)$/.exec(value)?.[1] : "";
   const { length } = Buffer.from(encoded ?? "", "base64");
   return typeof value === "string" && length >= SECRET_BYTES_MIN && length <= SECRET_BYTES_MAX
@@ -294,6 +326,7 @@ function hidden(value: unknown): unknown {
   return typeof value === "string" ? `${value.length} characters` : value;
 }
 
-function memberOf(value: unknown, name: string): unknown {
+/** An own member of a value that is not checked yet. */
+export function memberOf(value: unknown, name: string): unknown {
   return Object.getOwnPropertyDescriptor(Object(value), name)?.value;
 }

@@ -1,7 +1,8 @@
 import type { SpecProblem } from "../base/names.ts";
-import { checkChannel, type Channel } from "../domain/channel.ts";
+import { checkChannel, memberOf, type Channel } from "../domain/channel.ts";
 import { CHANNELS_MAX, NOTIFICATION_RULES_MAX } from "../domain/limits.ts";
 import { checkNotificationRule, type NotificationRule } from "../domain/notification-rule.ts";
+import type { SecretKey } from "../domain/sealed-secret.ts";
 import { AppError } from "../errors.ts";
 import {
   channelList,
@@ -10,18 +11,29 @@ import {
   notificationRuleReplace,
 } from "../store/channel.ts";
 import type { Database } from "../store/db.ts";
+import { requireChannel, storedForm } from "./seal-channels.ts";
 
-/** Makes these the channels and rules of a namespace. @throws AppError invalid_argument */
+/** Makes these the channels and rules of a namespace. @throws AppError invalid_argument, secret_key_missing */
 export function applyChannels(
   db: Database,
   namespaceId: number,
   wanted: { readonly channels: readonly unknown[]; readonly rules: readonly unknown[] },
+  keys: readonly SecretKey[],
 ): Promise<void> {
   return db.transaction(async (tx) => {
     await channelLock(tx, namespaceId);
-    const known = await channelList(tx, namespaceId);
+    // A channel whose key is lost can be deleted, but not replaced: the password that it keeps would be dropped silently.
+    const names = new Set(wanted.channels.map((channel) => memberOf(channel, "name")));
+    const known = (await channelList(tx, namespaceId))
+      .filter(({ name }) => names.has(name))
+      .map((stored) => requireChannel(keys, namespaceId, stored));
     const { channels, rules } = readWanted(wanted, known);
-    await channelReplace(tx, namespaceId, channels);
+    const toStored = await storedForm(tx, keys);
+    await channelReplace(
+      tx,
+      namespaceId,
+      channels.map((channel) => toStored(namespaceId, channel)),
+    );
     await notificationRuleReplace(tx, namespaceId, rules);
   });
 }

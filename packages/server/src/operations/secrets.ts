@@ -15,6 +15,7 @@ import type { SecretView } from "../domain/views.ts";
 import { AppError } from "../errors.ts";
 import type { Db } from "../store/db.ts";
 import { secretGet, secretPut, secretReseal, secretWithOtherKey } from "../store/secret.ts";
+import { resealChannels } from "./seal-channels.ts";
 
 /** The keys, read anew for each use, so that a changed file counts at once. The first one encrypts. */
 export type SecretKeys = () => Promise<readonly SecretKey[]>;
@@ -70,7 +71,7 @@ export async function writeSecret(
 }
 
 /**
- * Encrypts the secrets of all namespaces with the newest key, so that older keys can be removed.
+ * Encrypts the secrets and channels of all namespaces with the newest key, so that older keys can be removed.
  *
  * @throws AppError secret_key_missing
  */
@@ -79,7 +80,7 @@ export async function resealSecrets(db: Db, readKeys: SecretKeys): Promise<void>
   const keys = await readKeys();
   for (;;) {
     const batch = await secretWithOtherKey(db, newest.id, RESEAL_BATCH);
-    if (batch.length === 0) return;
+    if (batch.length === 0) return resealChannels(db, keys, true);
     for (const secret of batch) {
       const value = openSecret(keys, secret, secret);
       if (value === undefined) throw keyMissing(secret.name, secret.keyId);

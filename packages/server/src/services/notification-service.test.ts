@@ -7,6 +7,7 @@ import { aDatabase } from "../../test/database.ts";
 import { until } from "../../test/until.ts";
 import type { NotificationMessage } from "../domain/notification.ts";
 import { applyChannels } from "../operations/apply-channels.ts";
+import { NO_SECRET_KEYS } from "../operations/secrets.ts";
 import { sql } from "../store/sql.ts";
 import { NotificationService } from "./notification-service.ts";
 
@@ -22,12 +23,18 @@ async function start(t: TestContext, rule: object, channel: object = {}): Promis
   const cleanup = { after: (stop: () => Promise<void>) => t.after(stop) };
   const db = await aDatabase(cleanup);
   const scheduler = await aScheduler(db, cleanup, NOW);
-  await applyChannels(db, 1, {
-    channels: [{ ...CHAT, ...channel }],
-    rules: [{ name: "r", channels: ["chat"], groupMs: 0, repeatMs: 60_000, ...rule }],
-  });
+  await applyChannels(
+    db,
+    1,
+    {
+      channels: [{ ...CHAT, ...channel }],
+      rules: [{ name: "r", channels: ["chat"], groupMs: 0, repeatMs: 60_000, ...rule }],
+    },
+    [],
+  );
   const sent: NotificationMessage[] = [];
   const service = new NotificationService({
+    secretKeys: NO_SECRET_KEYS,
     db,
     send: async (_channel, _id, message) => {
       sent.push(message);

@@ -3,12 +3,12 @@
  * Every server does all of it; locks share out the work.
  */
 import { NOTIFICATION_ATTEMPTS_MAX, SEND_MS_MAX, SLOW_POLL_MS } from "../domain/limits.ts";
-import type { Send, SendResult } from "../domain/notification.ts";
+import type { SendResult } from "../domain/notification.ts";
 import { retryDelayMs, type RetryPolicy } from "../domain/retry.ts";
 import { collectEvents } from "../operations/collect-events.ts";
 import { judgeExpectations } from "../operations/judge-expectations.ts";
+import { resealChannels } from "../operations/seal-channels.ts";
 import { writeNotifications } from "../operations/write-notifications.ts";
-import type { Database } from "../store/db.ts";
 import {
   notificationFinish,
   notificationLease,
@@ -16,17 +16,18 @@ import {
   type LeasedNotification,
 } from "../store/notification.ts";
 import { withRetry } from "../store/retry.ts";
+import { sendStored, type SendParts } from "./send-stored.ts";
 
 /** Messages that one server sends at a time. */
 const SENDING_MAX = 32;
 const HEARTBEAT_INTERVAL_MS = 60_000;
+/** The form of channels follows the start and stop of older servers within this time. */
+const RESEAL_INTERVAL_MS = 10_000;
 /** Behind the time limit of an attempt and of the note about its end. */
 const LEASE_MS = SEND_MS_MAX * 2 + 30_000;
 const BACK_OFF: RetryPolicy = { baseMs: 5_000, maxMs: 3 * 3_600_000, jitter: "none" };
 
-export interface NotificationServiceOptions {
-  readonly db: Database;
-  readonly send: Send;
+export interface NotificationServiceOptions extends SendParts {
   /** Tells an outside monitoring service that this server works. @default no service */
   readonly heartbeat?: (() => Promise<void>) | undefined;
   readonly onError: (error: unknown) => void;
@@ -37,6 +38,7 @@ export class NotificationService {
   readonly #sending = new Set<Promise<void>>();
   readonly #stopping = new AbortController();
   #nextBeatMs = Number.NEGATIVE_INFINITY;
+  #nextResealMs = Number.NEGATIVE_INFINITY;
   #onFree: () => void = () => undefined;
 
   constructor(options: NotificationServiceOptions) {
@@ -56,6 +58,7 @@ export class NotificationService {
   /** One pass. @returns milliseconds until the next one */
   readonly passOnce = async (): Promise<number> => {
     const { db } = this.#options;
+    await this.#reseal();
     while (await collectEvents(db));
     await judgeExpectations(db);
     const [next] = await notificationLook(db);
@@ -63,7 +66,13 @@ export class NotificationService {
     if ((next?.group_due_in_ms ?? 1) <= 0 && (await writeNotifications(db)) > 0) return 0;
     const isSendDue = (next?.send_due_in_ms ?? 1) <= 0;
     if (isSendDue && this.#sending.size < SENDING_MAX) {
-      const leased = await notificationLease(db, SENDING_MAX - this.#sending.size, LEASE_MS);
+      const keyIds = (await this.#options.secretKeys()).map(({ id }) => id);
+      const leased = await notificationLease(
+        db,
+        SENDING_MAX - this.#sending.size,
+        LEASE_MS,
+        keyIds,
+      );
       for (const notification of leased) this.#start(notification);
     }
     const dueInMs = [next?.group_due_in_ms, next?.send_due_in_ms].flatMap((ms) =>
@@ -76,6 +85,12 @@ export class NotificationService {
   async stop(): Promise<void> {
     this.#stopping.abort();
     await Promise.all(this.#sending);
+  }
+
+  async #reseal(): Promise<void> {
+    if (performance.now() < this.#nextResealMs) return;
+    this.#nextResealMs = performance.now() + RESEAL_INTERVAL_MS;
+    await resealChannels(this.#options.db, await this.#options.secretKeys());
   }
 
   /** Only behind a pass that found the database well. */
@@ -99,14 +114,14 @@ export class NotificationService {
   }
 
   async #sendOne(notification: LeasedNotification): Promise<void> {
-    const { db, send } = this.#options;
-    const { id, definition, message, attempt } = notification;
+    const { db } = this.#options;
+    const { definition, message, attempt } = notification;
     const startMs = performance.now();
     const { signal } = this.#stopping;
     const result: SendResult =
       definition === null
         ? { kind: "failed", error: "The channel was deleted.", isRetryable: false }
-        : await send(definition, id, message, signal);
+        : await sendStored(this.#options, { ...notification, definition }, signal);
     // Its lease brings it back.
     if (signal.aborted && result.kind === "failed") return;
     const isRetried =

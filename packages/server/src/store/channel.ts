@@ -1,14 +1,52 @@
 /** Statements about channels and the rules that use them. */
-import type { Channel } from "../domain/channel.ts";
 import { NOTIFY_EVENTS, NOTIFY_RULE, type NotificationRule } from "../domain/notification-rule.ts";
+import type { StoredChannel } from "../domain/sealed-channel.ts";
 import type { Db } from "./db.ts";
 import { sql } from "./sql.ts";
 
 /** The channels of a namespace with their secrets, by name. */
-export async function channelList(db: Db, namespaceId: number): Promise<readonly Channel[]> {
-  const rows = await db.query<{ definition: Channel }>(sql`
+export async function channelList(db: Db, namespaceId: number): Promise<readonly StoredChannel[]> {
+  const rows = await db.query<{ definition: StoredChannel }>(sql`
     select definition from baton.channel where namespace_id = ${namespaceId} order by name`);
   return rows.map((row) => row.definition);
+}
+
+/** The release that added receipts also added the encryption of channels. */
+const plainChannelServer = sql`exists (select from baton.server where stopped_at is null and not writes_receipts)`;
+
+/** Whether a server runs that cannot decrypt channels. */
+export async function hasPlainChannelServer(db: Db): Promise<boolean> {
+  return (await db.query(sql`select where ${plainChannelServer}`)).length > 0;
+}
+
+export interface ChannelRow {
+  readonly namespaceId: number;
+  readonly definition: StoredChannel;
+  /** `definition` as it is stored. */
+  readonly text: string;
+}
+
+/** Channels of all namespaces that are encrypted although such a server runs, or the reverse, or have another key than `keyId`. */
+export function channelListUnfit(
+  db: Db,
+  keyId: string | undefined,
+): Promise<readonly ChannelRow[]> {
+  return db.query(sql`
+    select namespace_id as "namespaceId", definition, definition::text as text
+      from baton.channel
+     where (definition->'sealed' is not null) = ${plainChannelServer}
+        or definition->'sealed'->>'keyId' <> ${keyId ?? null}::text`);
+}
+
+/** Stores a channel in another form, unless it was changed meanwhile. */
+export async function channelReseal(
+  db: Db,
+  before: ChannelRow,
+  after: StoredChannel,
+): Promise<void> {
+  await db.query(sql`
+    update baton.channel set definition = ${JSON.stringify(after)}::json
+     where namespace_id = ${before.namespaceId} and name = ${after.name} and definition::text = ${before.text}`);
 }
 
 /** The rules of a namespace, by name. */
@@ -30,7 +68,7 @@ export async function channelLock(tx: Db, namespaceId: number): Promise<void> {
 export async function channelReplace(
   tx: Db,
   namespaceId: number,
-  channels: readonly Channel[],
+  channels: readonly StoredChannel[],
 ): Promise<void> {
   const names = channels.map(({ name }) => name);
   await tx.query(sql`

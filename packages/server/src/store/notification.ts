@@ -1,5 +1,4 @@
 /** Statements about notifications: what is collected, what waits to be sent, and what became of it. */
-import type { Channel } from "../domain/channel.ts";
 import { NOTIFICATION_JOBS_MAX } from "../domain/limits.ts";
 import type { NotificationJob, NotificationMessage } from "../domain/notification.ts";
 import {
@@ -9,6 +8,7 @@ import {
   type NotificationEvent,
 } from "../domain/notification-rule.ts";
 import { uuidArray } from "./array-parameter.ts";
+import type { StoredChannel } from "../domain/sealed-channel.ts";
 import type { Db } from "./db.ts";
 import { sql } from "./sql.ts";
 
@@ -76,7 +76,7 @@ export interface GroupRow {
   readonly is_urgent: boolean | null;
   readonly title_template: string | null;
   readonly text_template: string | null;
-  readonly definition: Channel | null;
+  readonly definition: StoredChannel | null;
   readonly now: Date;
 }
 
@@ -261,14 +261,20 @@ export interface LeasedNotification {
   readonly message: NotificationMessage;
   readonly attempt: number;
   /** Null when the channel was deleted meanwhile. */
-  readonly definition: Channel | null;
+  readonly definition: StoredChannel | null;
 }
 
-/** Takes due messages to send them. A server that does not report in time how that ended loses them to another one. */
+/**
+ * Takes due messages to send them. A server that does not report in time how that ended loses them to another one.
+ *
+ * @param keyIds this server's keys. Messages of channels with another key are left to other servers for `leaseMs`; after that, a
+ *   failed attempt shows that the key is missing.
+ */
 export function notificationLease(
   db: Db,
   limit: number,
   leaseMs: number,
+  keyIds: readonly string[],
 ): Promise<readonly LeasedNotification[]> {
   return db.query<LeasedNotification>(
     sql`
@@ -276,6 +282,11 @@ export function notificationLease(
       select id
         from baton.notification
        where due_at <= baton.clock()
+         and (due_at <= baton.clock() - ${leaseMs}::integer * interval '1 ms'
+              or not exists (select from baton.channel
+                              where channel.namespace_id = notification.namespace_id and channel.name = notification.channel
+                                and definition->'sealed' is not null
+                                and definition->'sealed'->>'keyId' <> all(${keyIds}::text[])))
        order by due_at
        limit ${limit}
          for no key update skip locked

@@ -9,10 +9,13 @@ import { cutText } from "../../domain/cut-text.ts";
 import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../domain/limits.ts";
 import type { NotificationRule } from "../../domain/notification-rule.ts";
 import { testMessage, type Send } from "../../domain/notification.ts";
+import { isPermitted } from "../../domain/scope.ts";
+import { openChannel } from "../../domain/sealed-channel.ts";
 import type { Page } from "../../domain/views.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
 import { AppError } from "../../errors.ts";
 import { applyChannels } from "../../operations/apply-channels.ts";
+import { sendStored } from "../../services/send-stored.ts";
 import { channelList, notificationRuleList } from "../../store/channel.ts";
 import { deliveryList, deliveryNote, type DeliveryRow } from "../../store/notification.ts";
 import { withRetry } from "../../store/retry.ts";
@@ -54,7 +57,7 @@ export const CHANNELS = {
    * Makes these the channels and rules of the namespace: what is not among them is deleted. A secret that a channel leaves out
    * stays as it was, as long as the channel leads to the same place.
    *
-   * @throws AppError invalid_argument: then nothing was changed
+   * @throws AppError invalid_argument, secret_key_missing: then nothing was changed
    */
   channelApply: operation({
     ...CHANGES,
@@ -64,7 +67,8 @@ export const CHANNELS = {
       wanted: { readonly channels: readonly unknown[]; readonly rules: readonly unknown[] },
     ) => {
       const { db, namespaceId } = context;
-      await withRetry(db, () => applyChannels(db, namespaceId, wanted));
+      const keys = await context.secretKeys();
+      await withRetry(db, () => applyChannels(db, namespaceId, wanted, keys));
       return listChannels(context);
     },
   }),
@@ -72,14 +76,16 @@ export const CHANNELS = {
   channelTest: operation({
     ...CHANGES,
     object: itself,
-    run: async ({ db, namespaceId, namespace, send }: ChannelContext, name: string) => {
+    run: async (context: ChannelContext, name: string) => {
+      const { db, namespaceId, namespace } = context;
       const channels = await withRetry(db, () => channelList(db, namespaceId));
       const channel = channels.find((one) => one.name === name);
       if (channel === undefined) throw channelNotFound(name);
       const id = randomUUID();
       const message = testMessage(namespace, new Date());
       const startMs = performance.now();
-      const result = await send(channel, id, message, new AbortController().signal);
+      const sending = { namespace_id: namespaceId, definition: channel, id, message };
+      const result = await sendStored(context, sending, new AbortController().signal);
       const delivery = {
         id,
         namespace_id: namespaceId,
@@ -116,12 +122,19 @@ export const CHANNELS = {
   }),
 };
 
-async function listChannels({ db, namespaceId }: ChannelContext): Promise<ChannelsView> {
+async function listChannels(context: ChannelContext): Promise<ChannelsView> {
+  const { db, namespaceId, caller } = context;
   // Not from `reads`: what a call has just changed must show in its answer.
   const [channels, rules] = await withRetry(db, () =>
     Promise.all([channelList(db, namespaceId), notificationRuleList(db, namespaceId)]),
   );
-  return { channels: channels.map(channelView), rules };
+  const keys = await context.secretKeys();
+  const mayChange = isPermitted(caller, "channels:change");
+  const views = channels.map((stored) => {
+    const channel = openChannel(keys, namespaceId, stored);
+    return channel ? channelView(channel, mayChange) : { name: stored.name, kind: stored.kind };
+  });
+  return { channels: views, rules };
 }
 
 function deliveryView(row: DeliveryRow): DeliveryView {
