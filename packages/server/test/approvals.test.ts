@@ -227,6 +227,22 @@ describe("approvals", () => {
     assert.deepEqual(bench.ran, [5, 5]);
   });
 
+  it("lets only approvers give another input to an item behind their approval", async () => {
+    const all = { needs: "approve", each: [5], steps: { pay: job("${item}") } };
+    const runId = await bench.start({ steps: { approve: GUARDED, all } }, null, [5]);
+    const [ada, bob] = [await as("ada", "operator"), await as("bob", "operator")];
+    await signal(ada, runId);
+    await bench.over(runId);
+    const itemId = (await bench.children(runId))[0]?.id ?? "";
+
+    await assert.rejects(bob.runRerun(itemId, "pay", "999999"), DENIED);
+    await assert.rejects(bob.runRestart(itemId, '{"item":999999}'), DENIED);
+    await ada.runRestart(itemId, '{"item":6}');
+
+    await bench.over(runId);
+    assert.deepEqual(bench.ran, [5, 6]);
+  });
+
   it("refuses a decision that is neither true nor false", async () => {
     const runId = await bench.start({ steps: { approve: OPEN } });
 

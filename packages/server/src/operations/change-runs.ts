@@ -24,7 +24,7 @@ import { timerDeleteTimeouts } from "../store/timer.ts";
 import type { Transaction } from "../store/transaction.ts";
 import { advanceRuns, isItem } from "./advance-runs.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
-import { guardRepair } from "./guard-repair.ts";
+import { guardParents, guardRepair } from "./guard-repair.ts";
 import { handSignals, lockWaitingItem } from "./hand-signals.ts";
 import { lockForEnds, requireRoom, wakeWaiting } from "./run-limits.ts";
 import { programOf } from "./programs.ts";
@@ -83,7 +83,7 @@ async function repairIn(
   const { row, wasOver } = await lockRevived(tx, namespaceId, runId);
   const program = await parts.programs.get(tx, row.program_id);
   const repair = repairOf(program);
-  await guardRepair(tx, parts.programs, { namespaceId, program }, { repair, by });
+  await guardRepair({ tx, programs: parts.programs, row, by }, program, repair);
   // Otherwise it only runs the rest of its compensations, which nothing may hold up.
   if (!hasLeftovers(row.state)) {
     requireIndependent(row, program);
@@ -176,20 +176,27 @@ export interface Restart {
   readonly isLatest?: boolean | undefined;
   /** Absent: its own. */
   readonly correlationId?: string | undefined;
+  /** Absent: no approver. */
+  readonly by?: Decider | undefined;
 }
 
-/** Begins a run anew, whatever its state is. @throws AppError run_not_found, change_refused, run_limit_reached */
+/** Begins a run anew, whatever its state is. @throws AppError run_not_found, change_refused, permission_denied, run_limit_reached */
 export function restartRun(
   database: Database,
   parts: RunParts,
   namespaceId: number,
   runId: string,
-  { input: given, isLatest = false, correlationId }: Restart,
+  { input: given, isLatest = false, correlationId, by }: Restart,
 ): Promise<Effects> {
   return database.transaction(async (tx) => {
     const isLive = isLatest && (await store.runLock(tx, [runId])).length > 0;
     if (isLive) throw new AppError("change_refused", `Run ${runId} has not ended.`, { runId });
     const { row, wasOver } = await lockRevived(tx, namespaceId, runId);
+    if (given !== undefined) {
+      await guardParents({ tx, programs: parts.programs, row, by }).catch((error: unknown) =>
+        unlessRefused(error, runId),
+      );
+    }
     const before = { ...row, input: await store.runInput(tx, row) };
     const latest = isLatest ? await workflowFind(tx, namespaceId, row.workflow) : undefined;
     const { program_id: programId } = latest ?? row;

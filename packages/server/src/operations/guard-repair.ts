@@ -4,18 +4,41 @@ import { graphOf, stepsFrom } from "../domain/workflow/program-graph.ts";
 import { approvalOf, type Program, type Step } from "../domain/workflow/program.ts";
 import type { Repair } from "../domain/workflow/run-state.ts";
 import type { Db } from "../store/db.ts";
+import { runFull } from "../store/run-read.ts";
+import type { RunRow } from "../store/run.ts";
 import { programFind, workflowProgram } from "../store/workflow.ts";
 import type { Programs } from "./programs.ts";
 
-/** Refuses a repair unless `by` may decide all approvals that it affects, also those of items and child workflows. @throws ForbiddenChange */
-export async function guardRepair(
-  tx: Db,
-  programs: Programs,
-  run: { readonly namespaceId: number; readonly program: Program },
-  { repair, by }: { readonly repair: Repair; readonly by: Decider | undefined },
-): Promise<void> {
-  // It grows while it is walked.
-  const steps = affectedBy(repair, run.program);
+interface Guard {
+  readonly tx: Db;
+  readonly programs: Programs;
+  readonly row: RunRow;
+  /** Absent: no approver. */
+  readonly by: Decider | undefined;
+}
+
+/** Refuses a repair unless its caller may decide all approvals that it affects. @throws ForbiddenChange */
+export async function guardRepair(guard: Guard, program: Program, repair: Repair): Promise<void> {
+  if (repair.kind === "skipped") await guardSteps(guard, affectedBySkip(program, repair.step));
+  if (repair.kind !== "rerun" || repair.input === undefined) return;
+  // Another input can change what was approved, or what is about to be.
+  await guardSteps(guard, [...program.steps]);
+  await guardParents(guard);
+}
+
+/** Refuses another input for a run that an approval in a run above it may have let through. @throws ForbiddenChange */
+export async function guardParents(guard: Guard): Promise<void> {
+  const { tx, programs, row } = guard;
+  for (let id = row.parent_id; id !== null;) {
+    const parent = await runFull(tx, row.namespace_id, id);
+    if (parent === undefined) return;
+    await guardSteps(guard, [...(await programs.get(tx, parent.program_id)).steps]);
+    id = parent.parent_id;
+  }
+}
+
+/** @param steps grows by the steps of their items and child workflows */
+async function guardSteps({ tx, programs, row, by }: Guard, steps: Step[]): Promise<void> {
   const seen = new Set<string>();
   for (const step of steps) {
     requireApprover(step.name, approvalOf(step)?.approvers, by);
@@ -29,20 +52,17 @@ export async function guardRepair(
     const id =
       "programHash" in workflow
         ? await programFind(tx, workflow.programHash)
-        : (await workflowProgram(tx, run.namespaceId, workflow.name, version))?.program_id;
+        : (await workflowProgram(tx, row.namespace_id, workflow.name, version))?.program_id;
     if (id !== undefined) steps.push(...(await programs.get(tx, id)).steps);
   }
 }
 
-function affectedBy(repair: Repair, program: Program): Step[] {
-  // Another input can change what was approved, or what is about to be.
-  if (repair.kind === "rerun" && repair.input !== undefined) return [...program.steps];
-  if (repair.kind !== "skipped") return [];
-  const after = stepsFrom(program, repair.step);
-  const end = graphOf(program).end[repair.step] ?? 0;
+function affectedBySkip(program: Program, skipped: number): Step[] {
+  const after = stepsFrom(program, skipped);
+  const end = graphOf(program).end[skipped] ?? 0;
   return program.steps.filter((step, number) => {
     if (!after.has(number)) return false;
-    if (number >= repair.step && number < end) return true;
+    if (number >= skipped && number < end) return true;
     // A later approval is still asked for, unless a missing output can make the run leave it out.
     const isCertain = step.if === undefined && step.when === undefined && step.block === undefined;
     return !isCertain || approvalOf(step) === undefined;

@@ -91,7 +91,7 @@ export const RUN_CHANGES = {
       runId: string,
       input: string | undefined,
       options?: RestartOptions,
-    ) => apply(context, runId, restartRun, { input, ...options }),
+    ) => apply(context, runId, restartRun, { input, ...options, by: context.caller }),
   }),
   /** Continues failed and cancelled steps, and resets what depends on them. @throws AppError change_refused */
   runRetry: operation({
