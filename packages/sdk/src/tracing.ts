@@ -4,6 +4,7 @@
  */
 import type { LeasedJob } from "./gen/baton/v1/worker.ts";
 import { requireOpenTelemetry } from "./require-open-telemetry.cjs";
+import { Redactor } from "./redactor.ts";
 import { VERSION } from "./version.ts";
 import { messageOf } from "./worker/job-error.ts";
 
@@ -79,8 +80,17 @@ export function startHandlerSpan(job: LeasedJob): HandlerSpan | undefined {
     run: (work) => context.with(inside, work),
     end: (error) => {
       if (error !== undefined) {
-        const message = messageOf(error);
-        span.recordException(error instanceof Error ? error : message);
+        const { message, stack } = new Redactor(job.secrets?.secrets ?? []).error({
+          code: "",
+          message: messageOf(error),
+          stack: error instanceof Error ? error.stack : undefined,
+        });
+        const recorded =
+          error instanceof Error ? { name: error.name, message, ...(stack && { stack }) } : message;
+        // The error itself says more, such as its code.
+        span.recordException(
+          job.secrets === undefined && error instanceof Error ? error : recorded,
+        );
         span.setStatus({ code: SpanStatusCode.ERROR, message });
       }
       span.end();

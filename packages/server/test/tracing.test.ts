@@ -34,6 +34,7 @@ describe("tracing", () => {
           BATON_HTTP_PORT: "0",
           BATON_GRPC_PORT: "0",
           BATON_METRICS_PORT: "off",
+          BATON_SECRETS_KEY: "0a".repeat(32),
         }),
         logger: pino({ level: "silent" }),
       });
@@ -43,8 +44,13 @@ describe("tracing", () => {
         name: "parent",
         run: async (_input: unknown, ctx) => (await ctx.enqueue(child, null)).id,
       });
+      const failing = task({
+        name: "failing",
+        maxAttempts: 1,
+        run: (key: string) => Promise.reject(new Error(`wrong ${key}`)),
+      });
       const definition = { name: "order", steps: { first: { task: "child" } } };
-      const worker = createWorker({ address, tasks: [parent, child] });
+      const worker = createWorker({ address, tasks: [parent, child, failing] });
       const client = createClient({ address });
       await worker.start();
 
@@ -55,6 +61,8 @@ describe("tracing", () => {
         span.end();
         return span.spanContext().traceId;
       });
+      await client.secrets.set("key", "tangerine");
+      await assert.rejects((await client.enqueue(failing, "${secret.key}")).result());
       client.close();
       await worker.drain();
       await server.stop();
@@ -66,6 +74,10 @@ describe("tracing", () => {
       assert.deepEqual(
         names.filter((name) => !sent.includes(name)),
         [],
+      );
+      assert.deepEqual(
+        [sent.includes("wrong ${secret.key}"), sent.includes("tangerine")],
+        [true, false],
       );
       // With the caller's own span, the start of the run, and three of its step.
       assert.equal(countOf(sent, Buffer.from(traceId, "hex")), names.length + 5);
