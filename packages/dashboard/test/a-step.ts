@@ -31,6 +31,7 @@ export function aStep(
     dueAt: null,
     childId: null,
     error: null,
+    output: null,
     iteration: null,
     branches: null,
     ...different,

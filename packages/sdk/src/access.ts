@@ -1,6 +1,7 @@
 /** The part of the client that is about identities, API keys and roles. */
 import type * as wire from "./gen/baton/v1/access.ts";
 import type { Calls } from "./services.ts";
+import type { View } from "./view.ts";
 
 /** What an identity may do. */
 interface Grant {
@@ -30,23 +31,9 @@ export interface CreatedApiKey {
   readonly key: string;
 }
 
-export interface ApiKeyView extends Grant {
-  readonly id: string;
-  readonly name: string;
-  readonly createdBy: string;
-  readonly createdAt: Date | undefined;
-  readonly expiresAt: Date | undefined;
-  readonly revokedAt: Date | undefined;
-  /** Exact to a minute. */
-  readonly lastUsedAt: Date | undefined;
-}
+export interface ApiKeyView extends Grant, Omit<View<wire.Key>, keyof Grant> {}
 
-export interface RoleView {
-  readonly name: string;
-  readonly permissions: readonly string[];
-  readonly description: string | undefined;
-  readonly isBuiltIn: boolean;
-}
+export interface RoleView extends View<wire.Role, "description"> {}
 
 export interface ApiKeys {
   /** Newest first, revoked ones included. */

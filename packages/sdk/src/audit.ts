@@ -1,24 +1,13 @@
 /** The part of the client that is about the audit log. */
 import type { AuditRecord as WireRecord } from "./gen/baton/v1/access.ts";
 import type { Calls } from "./services.ts";
+import { toView, type View } from "./view.ts";
 
 /** A call that changed something, or was refused. */
-export interface AuditEntry {
-  /** RFC 3339. */
-  readonly at: string;
-  /** Name of the identity. Absent: the caller had none. */
-  readonly caller: string | undefined;
-  readonly credentialId: string | undefined;
-  readonly address: string | undefined;
-  readonly namespace: string | undefined;
-  readonly operation: string;
-  /** Name or id of what the call was about. */
-  readonly object: string | undefined;
-  /** `ok`, or an error code. */
-  readonly result: string;
-  /** More than 1 for refused callers without an identity. */
-  readonly count: number;
-}
+export interface AuditEntry extends View<
+  WireRecord,
+  "caller" | "credentialId" | "address" | "namespace" | "object"
+> {}
 
 /** All given conditions must hold. */
 export interface AuditFilter {
@@ -86,13 +75,5 @@ export function makeAudit({ services: { access }, ask }: Calls): Audit {
 }
 
 function toEntry(record: WireRecord): AuditEntry {
-  const { caller, credentialId, address, namespace, object } = record;
-  return {
-    ...record,
-    caller: caller || undefined,
-    credentialId: credentialId || undefined,
-    address: address || undefined,
-    namespace: namespace || undefined,
-    object: object || undefined,
-  };
+  return toView(record, "caller", "credentialId", "address", "namespace", "object");
 }

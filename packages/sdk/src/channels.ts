@@ -1,6 +1,7 @@
 /** The part of the client that is about notifications. docs/notifications.md lists the fields of channels and rules. */
 import type * as wire from "./gen/baton/v1/channel.ts";
 import type { Calls } from "./services.ts";
+import type { View } from "./view.ts";
 
 /** A way to tell people or systems about events. Further fields depend on its kind. */
 export interface Channel {
@@ -24,19 +25,7 @@ export interface ChannelsAndRules {
 }
 
 /** An attempt to send a message. */
-export interface Delivery {
-  readonly at: Date | undefined;
-  /** Of the message; the same for all attempts to send it. */
-  readonly notificationId: string;
-  readonly channel: string;
-  /** Absent for a test message. */
-  readonly rule: string | undefined;
-  readonly title: string;
-  readonly attempt: number;
-  readonly outcome: string;
-  readonly durationMs: number;
-  readonly error: string | undefined;
-}
+export interface Delivery extends View<wire.Delivery, "rule" | "error"> {}
 
 export interface Channels {
   /** All channels and rules, without secrets. */

@@ -24,7 +24,7 @@ export type AuditEntry = {
   readonly address: string | null;
   readonly namespace: string | null;
   readonly operation: string;
-  /** Name or id of the affected resource. */
+  /** Name or id of the affected resource. Never an input, a result or a key. */
   readonly object: string | null;
   /** ok, or a code of docs/errors.md. */
   readonly result: string;
@@ -472,6 +472,7 @@ export type Key = {
   readonly createdAt: string;
   readonly expiresAt: string | null;
   readonly revokedAt: string | null;
+  /** Exact to a minute. */
   readonly lastUsedAt: string | null;
 };
 
@@ -635,8 +636,10 @@ export type Run = {
   readonly startedAt: string;
   readonly finishedAt: string | null;
   readonly error: {
+    /** A code of docs/errors.md or the name of the handler's error class. */
     readonly code: string;
     readonly message: string;
+    readonly stack: string | null;
   } | null;
   /** The parent run. */
   readonly parentId: string | null;
@@ -654,7 +657,9 @@ export type Run = {
   } | null;
   /** When the first steps of a delayed run start; unset from then on. */
   readonly startsAt: string | null;
+  /** Any JSON. */
   readonly input: unknown;
+  /** Of a run that succeeded. */
   readonly output: unknown;
   readonly variables: Readonly<Record<string, unknown>>;
   /** In the order of the definition. */
@@ -670,8 +675,10 @@ export type RunEntry = {
   readonly startedAt: string;
   readonly finishedAt: string | null;
   readonly error: {
+    /** A code of docs/errors.md or the name of the handler's error class. */
     readonly code: string;
     readonly message: string;
+    readonly stack: string | null;
   } | null;
   /** The parent run. */
   readonly parentId: string | null;
@@ -697,6 +704,7 @@ export type RunLogLine = {
   readonly at: string;
   readonly level: string;
   readonly message: string;
+  /** An object; absent when there are none. */
   readonly fields?: unknown;
 };
 
@@ -737,9 +745,13 @@ export type RunStep = {
   /** Its latest child run. */
   readonly childId: string | null;
   readonly error: {
+    /** A code of docs/errors.md or the name of the handler's error class. */
     readonly code: string;
     readonly message: string;
+    readonly stack: string | null;
   } | null;
+  /** The payload of the signal that it waited for. */
+  readonly output: unknown;
   readonly iteration: number | null;
   /** Of an approval that names who may decide. */
   readonly approvers: {

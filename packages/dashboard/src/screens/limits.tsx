@@ -86,7 +86,7 @@ interface LimitRowProps {
 
 function LimitRow({ limit, onEdit }: LimitRowProps) {
   const { updatedAt: _, keys, ...wish } = limit;
-  const { name, count = null, rate = null, whenFull } = wish;
+  const { name, count, rate, whenFull } = wish;
   const [isDeleting, setDeleting] = useState(false);
   const client = useQueryClient();
   const remove = useMutation({

@@ -1,4 +1,6 @@
 /** Roles, and what an API key or a token may do with them. */
+import type { Identity, Key, Role } from "./access-view.ts";
+import type { View } from "./schema.ts";
 import { PERMISSIONS, type Caller, type Permission } from "./scope.ts";
 
 /** What an identity is given: by its API key, its token, or its certificate. */
@@ -10,26 +12,12 @@ export interface Grant {
   readonly tasks?: readonly string[] | undefined;
 }
 
-export interface RoleView {
-  readonly name: string;
-  readonly permissions: readonly Permission[];
-  readonly description?: string | undefined;
-  readonly isBuiltIn: boolean;
+export interface RoleView extends View<typeof Role> {
   /** Whether the policy file has it: then no call can change it. */
   readonly isFromFile?: boolean | undefined;
 }
 
-/** An API key without its secret part. */
-export interface KeyView extends Grant {
-  readonly id: string;
-  readonly name: string;
-  readonly createdBy: string;
-  readonly createdAt: Date;
-  readonly expiresAt?: Date | undefined;
-  readonly revokedAt?: Date | undefined;
-  /** Exact to a minute. */
-  readonly lastUsedAt?: Date | undefined;
-}
+export type KeyView = View<typeof Key>;
 
 export interface KeyRequest extends Grant {
   readonly name: string;
@@ -37,11 +25,7 @@ export interface KeyRequest extends Grant {
   readonly expiresInMs?: number | undefined;
 }
 
-/** Who calls, as it is told to the caller itself. */
-export interface IdentityView extends Grant {
-  readonly name: string;
-  readonly permissions: readonly Permission[];
-}
+export type IdentityView = View<typeof Identity>;
 
 /** What the claims of an identity provider give. */
 export interface ClaimRules {

@@ -4,24 +4,11 @@
  */
 import { createHash } from "node:crypto";
 
-/** One call, or several that were refused for the same reason. */
-export interface AuditRecord {
-  /** RFC 3339. */
-  readonly at: string;
-  /** Name of the identity; absent when there was none. */
-  readonly caller?: string | undefined;
-  /** Id of its API key or session. */
-  readonly credentialId?: string | undefined;
-  readonly address?: string | undefined;
-  readonly namespace?: string | undefined;
-  readonly operation: string;
-  /** A name or an id. Never an input, a result or a key. */
-  readonly object?: string | undefined;
-  /** `ok`, or a code of docs/errors.md. */
-  readonly result: string;
-  /** Absent: 1. */
-  readonly count?: number | undefined;
-}
+import type { AuditEntry } from "./access-view.ts";
+import type { View } from "./schema.ts";
+
+/** One call in the audit log. */
+export type AuditRecord = View<typeof AuditEntry>;
 
 /** What one server wrote at one time. */
 export interface AuditLink {

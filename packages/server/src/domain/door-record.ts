@@ -1,10 +1,4 @@
-export const DOOR_RECORD_KINDS = [
-  "event_handler",
-  "schema",
-  "environment",
-  "tags",
-  "worker",
-] as const;
+const DOOR_RECORD_KINDS = ["event_handler", "schema", "environment", "tags", "worker"] as const;
 
 export interface DoorRecordKey {
   readonly kind: (typeof DOOR_RECORD_KINDS)[number];

@@ -17,7 +17,6 @@ import type { JobView } from "./views.ts";
 import type { RunView, StepView } from "./workflow/run-view.ts";
 
 export const EXPLAINED_KINDS = ["job", "run", "queue"] as const;
-export type ExplainedKind = (typeof EXPLAINED_KINDS)[number];
 
 /** A {@link Forecast} with instants. */
 export type ForecastView =

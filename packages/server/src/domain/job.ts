@@ -63,11 +63,6 @@ export function isFinal(state: JobState): state is FinalState {
   return (FINAL_STATES as readonly JobState[]).includes(state);
 }
 
-/** Narrows text from outside to a state. */
-export function isJobState(text: string): text is JobState {
-  return (JOB_STATES as readonly string[]).includes(text);
-}
-
 /** An error as kept with a job or an attempt. */
 export interface JobError {
   /** A code of docs/errors.md or the name of the handler's error class. */

@@ -1,10 +1,22 @@
-/** A secret without its value, which never leaves the server but to workers. */
-export interface SecretView {
-  readonly name: string;
-  /** Only jobs of these tasks get the value. Empty: all tasks, and channels. */
-  readonly tasks: readonly string[];
-  /** Only when the value is set: why it is risky. */
-  readonly warning?: string | undefined;
-  readonly updatedAt: Date;
-  readonly updatedBy: string;
-}
+import { Type } from "typebox";
+
+import { instant, type View } from "./schema.ts";
+
+export const SECRET_TASKS =
+  "Only jobs of these tasks get the value. Empty: all tasks, and channels.";
+
+export const Secret = Type.Object(
+  {
+    name: Type.String(),
+    tasks: Type.Array(Type.String(), { description: SECRET_TASKS }),
+    updatedAt: instant(),
+    updatedBy: Type.String(),
+    warning: Type.Optional(
+      Type.Unsafe<string | undefined>(
+        Type.String({ description: "When a value is set: why it is risky." }),
+      ),
+    ),
+  },
+  { $id: "Secret", description: "Secret metadata. The value is never returned." },
+);
+export type SecretView = View<typeof Secret>;

@@ -1,4 +1,4 @@
-export { type DoorRecordKey, type DoorRecord, DOOR_RECORD_KINDS } from "./door-record.ts";
+export { type DoorRecordKey, type DoorRecord } from "./door-record.ts";
 export { type JobFilter } from "./job-filter.ts";
 export {
   type JobCounts,
@@ -22,10 +22,4 @@ export { type QueueView, type SummaryView } from "./queue-view.ts";
 export { type SecretView } from "./secret-view.ts";
 export { type ServerView, type RefusalView, type NewRefusal } from "./server-view.ts";
 export { type TaskDefinition } from "./task-view.ts";
-export {
-  type WorkerState,
-  type WorkerHealth,
-  type WorkerView,
-  WORKER_STATES,
-  WORKER_HEALTH,
-} from "./worker-view.ts";
+export { type WorkerState, type WorkerHealth, type WorkerView } from "./worker-view.ts";

@@ -3,10 +3,10 @@ import { Type } from "typebox";
 import { instant, resource, type View } from "./schema.ts";
 
 /** active, paused (is given no jobs), draining (wants no more jobs), detached (no connection, lease not over), gone. */
-export const WORKER_STATES = ["active", "paused", "draining", "detached", "gone"] as const;
+const WORKER_STATES = ["active", "paused", "draining", "detached", "gone"] as const;
 export type WorkerState = (typeof WORKER_STATES)[number];
 
-export const WORKER_HEALTH = ["active", "suspected", "failed", "recovered", "left"] as const;
+const WORKER_HEALTH = ["active", "suspected", "failed", "recovered", "left"] as const;
 export type WorkerHealth = (typeof WORKER_HEALTH)[number];
 
 export const Worker = resource(

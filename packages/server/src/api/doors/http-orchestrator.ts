@@ -8,8 +8,8 @@ import type { Operations } from "../operations.ts";
 import type { HttpApp } from "../rest/app.ts";
 import { withJsonMembers } from "../rest/job-json.ts";
 import { memberOf } from "../rest/json-body.ts";
-import { textOf } from "../rest/optional.ts";
 import { refusals } from "../rest/refusals.ts";
+import { textOf } from "../rest/view-json.ts";
 import { plainJobId } from "./pulled-jobs.ts";
 
 /** Where jobs wait for workers of `orchestrator.Orchestrator`. */

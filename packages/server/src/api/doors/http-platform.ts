@@ -8,6 +8,7 @@ import { cutText } from "../../domain/cut-text.ts";
 import { exactJson } from "../../domain/exact-json.ts";
 import type { JobState } from "../../domain/job.ts";
 import { isUuid } from "../../domain/job-id.ts";
+import { optional, orNull } from "../../domain/schema.ts";
 import type { JobView } from "../../domain/views.ts";
 import type { RunView } from "../../domain/workflow/run-view.ts";
 import { AppError } from "../../errors.ts";
@@ -16,8 +17,8 @@ import type { HttpApp } from "../rest/app.ts";
 import { parseOptionalInstant } from "../rest/instant.ts";
 import { withJsonMembers } from "../rest/job-json.ts";
 import { memberOf } from "../rest/json-body.ts";
-import { optional, orNull, textOf } from "../rest/optional.ts";
 import { refusals } from "../rest/refusals.ts";
+import { textOf } from "../rest/view-json.ts";
 import { DagJobs, dagStatusJson, startDag, type PlatformStatus } from "./platform-dag.ts";
 
 const STATUSES = ["Pending", "In-Progress", "Completed", "Failed"] as const;

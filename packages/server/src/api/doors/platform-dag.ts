@@ -1,12 +1,12 @@
 /** Jobs that depend on each other, as clients of the job platform send them: a run of a workflow that is sent with it. */
 import { Type } from "@fastify/type-provider-typebox";
+import { optional } from "../../domain/schema.ts";
 import type { RunOutcome, RunView } from "../../domain/workflow/run-view.ts";
 import type { StepState } from "../../domain/workflow/run-state.ts";
 import { AppError } from "../../errors.ts";
 import type { Operations } from "../operations.ts";
 import { withJsonMembers } from "../rest/job-json.ts";
 import { memberOf } from "../rest/json-body.ts";
-import { optional } from "../rest/optional.ts";
 
 export type PlatformStatus = "Pending" | "In-Progress" | "Completed" | "Failed";
 

@@ -1,59 +1,26 @@
 /** baton.v1.ChannelService. */
-import {
-  Channels,
-  ChannelServiceService,
-  type Delivery,
-  ListChannelsRequest,
-  ListDeliveriesRequest,
-  TestChannelRequest,
-} from "@baton/sdk/contract";
+import { ChannelServiceDefinition, type Channels } from "@baton/sdk/contract";
 import { checkJsonText } from "../../domain/json-text.ts";
 import { AppError } from "../../errors.ts";
-import type { ChannelsView, DeliveryView } from "../../notifications/operations/channels.ts";
-import { decodeMessage } from "./decode.ts";
-import { type MethodContext, type Methods, unary } from "./methods.ts";
+import type { ChannelsView } from "../../notifications/operations/channels.ts";
+import type { Method, MethodContext } from "./methods.ts";
 import { presentText } from "./present.ts";
+import { serve } from "./serve.ts";
 
-export function channelMethods(context: MethodContext): Methods<typeof ChannelServiceService> {
-  const service = ChannelServiceService;
-  return {
-    list: unary(
-      context,
-      service.list,
-      decodeMessage(ListChannelsRequest),
-      async (_request, operations) => channelsMessage(await operations.channelList()),
-    ),
-    apply: unary(context, service.apply, decodeMessage(Channels), async (request, operations) =>
-      channelsMessage(
-        await operations.channelApply({
-          channels: request.channels.map((text, index) => parse(text, `channels[${index}]`)),
-          rules: request.rules.map((text, index) => parse(text, `rules[${index}]`)),
-        }),
-      ),
-    ),
-    test: unary(
-      context,
-      service.test,
-      decodeMessage(TestChannelRequest),
-      async ({ name }, operations) => deliveryMessage(await operations.channelTest(name)),
-    ),
-    listDeliveries: unary(
-      context,
-      service.listDeliveries,
-      decodeMessage(ListDeliveriesRequest),
-      async ({ channel, limit, cursor }, operations) => {
-        const page = await operations.deliveryList({
-          channel: presentText(channel),
-          limit,
-          cursor,
-        });
-        return {
-          deliveries: page.items.map(deliveryMessage),
-          nextCursor: page.nextCursor ?? "",
-        };
-      },
-    ),
-  };
+export function channelMethods(context: MethodContext): readonly Method[] {
+  return serve(context, ChannelServiceDefinition, {
+    list: async (_request, operations) => channelsMessage(await operations.channelList()),
+    apply: async (request, operations) => {
+      const channels = request.channels.map((text, index) => parse(text, `channels[${index}]`));
+      const rules = request.rules.map((text, index) => parse(text, `rules[${index}]`));
+      return channelsMessage(await operations.channelApply({ channels, rules }));
+    },
+    test: ({ name }, operations) => operations.channelTest(name),
+    listDeliveries: async ({ channel, limit, cursor }, operations) => {
+      const page = await operations.deliveryList({ channel: presentText(channel), limit, cursor });
+      return { ...page, deliveries: page.items };
+    },
+  });
 }
 
 function channelsMessage({ channels, rules }: ChannelsView): Channels {
@@ -61,10 +28,6 @@ function channelsMessage({ channels, rules }: ChannelsView): Channels {
     channels: channels.map((one) => JSON.stringify(one)),
     rules: rules.map((one) => JSON.stringify(one)),
   };
-}
-
-function deliveryMessage(delivery: DeliveryView): Delivery {
-  return { ...delivery, rule: delivery.rule ?? "", error: delivery.error ?? "" };
 }
 
 function parse(text: string, field: string): unknown {

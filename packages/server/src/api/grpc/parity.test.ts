@@ -16,6 +16,7 @@ import {
 } from "@bufbuild/protobuf";
 import { FileDescriptorProtoSchema, FileDescriptorSetSchema } from "@bufbuild/protobuf/wkt";
 
+import { AuditEntry, Identity, Key, Role } from "../../domain/access-view.ts";
 import { BulkChangeWithJobs } from "../../domain/bulk-change.ts";
 import { ExplanationSchema } from "../../domain/explanation.ts";
 import { ErrorGroup } from "../../domain/job-statistics.ts";
@@ -26,30 +27,41 @@ import { PauseSchema } from "../../domain/pause.ts";
 import { Queue } from "../../domain/queue-view.ts";
 import { ScheduleStatus, TickEntry } from "../../domain/schedule/schedule-view.ts";
 import { REFERS_TO, type SchemaNode } from "../../domain/schema.ts";
+import { Secret } from "../../domain/secret-view.ts";
 import { Refusal, Server } from "../../domain/server-view.ts";
 import { Task } from "../../domain/task-view.ts";
 import { Worker } from "../../domain/worker-view.ts";
+import { Run, Workflow } from "../../domain/workflow/run-schemas.ts";
 import { DESCRIPTORS } from "../../gen/descriptors.ts";
+import { Delivery } from "../rest/channels.ts";
 import { CalendarEntry } from "../rest/schedule-json.ts";
 
 const SCHEMAS_BY_MESSAGE: Readonly<Record<string, object>> = {
+  AuditRecord: AuditEntry,
   BulkChange: BulkChangeWithJobs,
   Calendar: CalendarEntry,
+  Delivery,
   ErrorGroup,
   Explanation: ExplanationSchema,
+  Identity,
   Job: JobWithAttempts,
   JobLimit: Limit,
+  Key,
   LogLine,
   Namespace,
   Pause: PauseSchema,
   Queue,
   Quota,
   Refusal,
+  Role,
+  Run,
   Schedule: ScheduleStatus,
+  Secret,
   Server,
   TaskDefinition: Task,
   Tick: TickEntry,
   Worker,
+  Workflow,
 };
 
 /** Exceptions, by their reason. */
@@ -71,6 +83,14 @@ const FIELD_EXCEPTIONS: Exceptions = {
       "Schedule.sourceVersion",
     ],
   ],
+  "released messages carry them as text": [
+    "AuditRecord.at",
+    "Run.input",
+    "Run.output",
+    "Run.variables",
+    "Workflow.definition",
+  ],
+  "released REST responses have it by accident": ["Run.steps.output"],
   "only a limit that is read by itself has them": [
     "TaskDefinition.limits.keys",
     "TaskDefinition.limits.updatedAt",

@@ -1,50 +1,13 @@
 /** Identities, API keys and roles. */
-import { type Static, Type } from "@fastify/type-provider-typebox";
+import { Type } from "@fastify/type-provider-typebox";
 
-import type { Grant, IdentityView, KeyView, RoleView } from "../../domain/access.ts";
-import { PERMISSIONS } from "../../domain/scope.ts";
+import { Identity, Key, Role } from "../../domain/access-view.ts";
+import { optional } from "../../domain/schema.ts";
 import type { HttpApp } from "./app.ts";
-import { Instant, instantJson } from "./job-json.ts";
-import { optional, orNull, refTo } from "./optional.ts";
 import { refusals } from "./refusals.ts";
+import { listOf, viewOf } from "./view-json.ts";
 
 const names = Type.Array(Type.String());
-const GrantFields = {
-  roles: names,
-  namespaces: orNull(names),
-  tasks: orNull(names),
-};
-const permissions = Type.Array(Type.Enum(PERMISSIONS, { type: "string" }));
-
-export const Identity = Type.Object(
-  { name: Type.String(), ...GrantFields, permissions },
-  {
-    $id: "Identity",
-    description: "The caller's identity. namespaces and tasks are null if unrestricted.",
-  },
-);
-export const Key = Type.Object(
-  {
-    id: Type.String(),
-    name: Type.String(),
-    ...GrantFields,
-    createdBy: Type.String(),
-    createdAt: Instant,
-    expiresAt: orNull(Instant),
-    revokedAt: orNull(Instant),
-    lastUsedAt: orNull(Instant),
-  },
-  { $id: "Key", description: "An API key without its secret part." },
-);
-export const Role = Type.Object(
-  {
-    name: Type.String(),
-    permissions,
-    description: orNull(Type.String()),
-    isBuiltIn: Type.Boolean(),
-  },
-  { $id: "Role" },
-);
 const NameParams = Type.Object({ name: Type.String() });
 
 export function accessRoutes(app: HttpApp): void {
@@ -55,10 +18,10 @@ export function accessRoutes(app: HttpApp): void {
         operationId: "whoAmI",
         summary: "Returns the caller's identity and permissions",
         tags: ["access"],
-        response: { 200: refTo(Identity) },
+        response: { 200: viewOf(Identity) },
       },
     },
-    async (request) => identityJson(await request.operations.whoAmI()),
+    ({ operations }) => operations.whoAmI(),
   );
   keyRoutes(app);
   roleRoutes(app);
@@ -72,10 +35,10 @@ function keyRoutes(app: HttpApp): void {
         operationId: "listKeys",
         summary: "API keys, newest first",
         tags: ["access"],
-        response: { 200: Type.Object({ items: Type.Array(refTo(Key)) }) },
+        response: { 200: listOf(Key) },
       },
     },
-    async (request) => ({ items: (await request.operations.keyList()).map(keyJson) }),
+    async (request) => ({ items: await request.operations.keyList() }),
   );
 
   app.post(
@@ -142,10 +105,10 @@ function roleRoutes(app: HttpApp): void {
         operationId: "listRoles",
         summary: "All roles with their permissions",
         tags: ["access"],
-        response: { 200: Type.Object({ items: Type.Array(refTo(Role)) }) },
+        response: { 200: listOf(Role) },
       },
     },
-    async (request) => ({ items: (await request.operations.roleList()).map(roleJson) }),
+    async (request) => ({ items: await request.operations.roleList() }),
   );
 
   app.put(
@@ -160,14 +123,14 @@ function roleRoutes(app: HttpApp): void {
           { permissions: names, description: optional(Type.String()) },
           { additionalProperties: false },
         ),
-        response: { 200: refTo(Role), ...refusals(400, 429) },
+        response: { 200: viewOf(Role), ...refusals(400, 429) },
       },
     },
     async (request) => {
       const { name } = request.params;
       const description = request.body.description ?? undefined;
       const role = { name, permissions: request.body.permissions, description };
-      return roleJson(await request.operations.rolePut(role));
+      return request.operations.rolePut(role);
     },
   );
 
@@ -188,38 +151,4 @@ function roleRoutes(app: HttpApp): void {
       return reply.code(204).send(null);
     },
   );
-}
-
-export function identityJson(identity: IdentityView): Static<typeof Identity> {
-  return { name: identity.name, ...grantJson(identity), permissions: [...identity.permissions] };
-}
-
-function grantJson({ roles, namespaces, tasks }: Grant) {
-  return {
-    roles: [...roles],
-    namespaces: namespaces === undefined ? null : [...namespaces],
-    tasks: tasks === undefined ? null : [...tasks],
-  };
-}
-
-function keyJson(key: KeyView): Static<typeof Key> {
-  return {
-    id: key.id,
-    name: key.name,
-    ...grantJson(key),
-    createdBy: key.createdBy,
-    createdAt: key.createdAt.toISOString(),
-    expiresAt: instantJson(key.expiresAt),
-    revokedAt: instantJson(key.revokedAt),
-    lastUsedAt: instantJson(key.lastUsedAt),
-  };
-}
-
-function roleJson(role: RoleView): Static<typeof Role> {
-  return {
-    name: role.name,
-    permissions: [...role.permissions],
-    description: role.description ?? null,
-    isBuiltIn: role.isBuiltIn,
-  };
 }

@@ -1,27 +1,12 @@
 /** The audit log. */
-import { type Static, Type } from "@fastify/type-provider-typebox";
+import { Type } from "@fastify/type-provider-typebox";
 
-import type { AuditRecord } from "../../domain/audit.ts";
+import { AuditEntry } from "../../domain/access-view.ts";
+import { instant, optional, resource } from "../../domain/schema.ts";
 import type { HttpApp } from "./app.ts";
 import { parseOptionalInstant } from "./instant.ts";
-import { Instant } from "./job-json.ts";
-import { orNull, refTo } from "./optional.ts";
 import { refusals } from "./refusals.ts";
-
-export const AuditEntry = Type.Object(
-  {
-    at: Instant,
-    caller: orNull(Type.String()),
-    credentialId: orNull(Type.String()),
-    address: orNull(Type.String()),
-    namespace: orNull(Type.String()),
-    operation: Type.String(),
-    object: orNull(Type.String({ description: "Name or id of the affected resource." })),
-    result: Type.String({ description: "ok, or a code of docs/errors.md." }),
-    count: Type.Integer({ description: "More than 1 when unauthenticated calls were aggregated." }),
-  },
-  { $id: "AuditEntry" },
-);
+import { pageOf, viewOf } from "./view-json.ts";
 
 const text = Type.Optional(Type.String());
 
@@ -42,10 +27,7 @@ export function auditRoutes(app: HttpApp): void {
           { additionalProperties: false },
         ),
         response: {
-          200: Type.Object({
-            items: Type.Array(refTo(AuditEntry)),
-            nextCursor: orNull(Type.String()),
-          }),
+          200: pageOf(AuditEntry),
           ...refusals(400),
         },
       },
@@ -57,8 +39,7 @@ export function auditRoutes(app: HttpApp): void {
         after: parseOptionalInstant("after", after),
         before: parseOptionalInstant("before", before),
       };
-      const { items, nextCursor } = await request.operations.auditList({ filter, ...rest });
-      return { items: items.map(entryJson), nextCursor: nextCursor ?? null };
+      return request.operations.auditList({ filter, ...rest });
     },
   );
 
@@ -72,46 +53,26 @@ export function auditRoutes(app: HttpApp): void {
         tags: ["access"],
         querystring: Type.Object({ cursor: text }, { additionalProperties: false }),
         response: {
-          200: Type.Object({
-            linkCount: Type.Integer(),
-            recordCount: Type.Integer(),
-            faults: Type.Array(
-              Type.Object({
-                server: Type.String(),
-                at: Instant,
-                chain: Type.String(),
-                number: Type.Integer(),
-                problem: Type.String(),
-              }),
-            ),
-            nextCursor: orNull(Type.String()),
-          }),
+          200: viewOf(
+            resource({
+              linkCount: Type.Integer(),
+              recordCount: Type.Integer(),
+              faults: Type.Array(
+                resource({
+                  server: Type.String(),
+                  at: instant(),
+                  chain: Type.String(),
+                  number: Type.Integer(),
+                  problem: Type.String(),
+                }),
+              ),
+              nextCursor: optional(Type.String()),
+            }),
+          ),
           ...refusals(400),
         },
       },
     },
-    async (request) => {
-      const checked = await request.operations.auditVerify(request.query.cursor);
-      return {
-        linkCount: checked.linkCount,
-        recordCount: checked.recordCount,
-        faults: checked.faults.map((fault) => ({ ...fault, at: fault.at.toISOString() })),
-        nextCursor: checked.nextCursor ?? null,
-      };
-    },
+    ({ query, operations }) => operations.auditVerify(query.cursor),
   );
-}
-
-function entryJson(record: AuditRecord): Static<typeof AuditEntry> {
-  return {
-    at: record.at,
-    caller: record.caller ?? null,
-    credentialId: record.credentialId ?? null,
-    address: record.address ?? null,
-    namespace: record.namespace ?? null,
-    operation: record.operation,
-    object: record.object ?? null,
-    result: record.result,
-    count: record.count ?? 1,
-  };
 }

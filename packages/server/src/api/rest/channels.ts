@@ -3,13 +3,12 @@ import { type Static, Type } from "@fastify/type-provider-typebox";
 import { CHANNEL_KINDS } from "../../domain/channel.ts";
 import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../domain/limits.ts";
 import { NOTIFICATION_EVENTS } from "../../domain/notification-rule.ts";
-import type { DeliveryView } from "../../notifications/operations/channels.ts";
+import { instant, optional, refTo, resource } from "../../domain/schema.ts";
 import type { HttpApp } from "./app.ts";
 import { acceptNoBody } from "./job-change.ts";
-import { Instant } from "./job-json.ts";
 import { Cursor, limitQuery, linkNext } from "./jobs.ts";
-import { optional, orNull, refTo } from "./optional.ts";
 import { refusals } from "./refusals.ts";
+import { pageOf, viewOf } from "./view-json.ts";
 
 const names = (description: string) => optional(Type.Array(Type.String(), { description }));
 /** Of a task, a schedule or a workflow. */
@@ -53,20 +52,20 @@ export const Channels = Type.Object(
   { $id: "Channels", additionalProperties: false },
 );
 
-export const Delivery = Type.Object(
+export const Delivery = resource(
   {
-    at: Instant,
+    at: instant(),
     notificationId: Type.String({
       format: "uuid",
       description: "Message id; the same for all delivery attempts.",
     }),
     channel: Type.String(),
-    rule: orNull(Type.String()),
+    rule: optional(Type.String()),
     title: Type.String(),
     attempt: Type.Integer(),
     outcome: Type.Enum(["delivered", "retry", "failed"], { type: "string" }),
     durationMs: Type.Integer(),
-    error: orNull(Type.String()),
+    error: optional(Type.String()),
   },
   { $id: "Delivery", description: "A delivery attempt." },
 );
@@ -113,10 +112,10 @@ export function channelRoutes(app: HttpApp): void {
         tags,
         params: Type.Object({ name: Type.String() }),
         body: Type.Object({}, { additionalProperties: false }),
-        response: { 200: refTo(Delivery), ...refusals(404) },
+        response: { 200: viewOf(Delivery), ...refusals(404) },
       },
     },
-    async (request) => deliveryJson(await request.operations.channelTest(request.params.name)),
+    ({ params, operations }) => operations.channelTest(params.name),
   );
 
   app.get(
@@ -135,10 +134,7 @@ export function channelRoutes(app: HttpApp): void {
           { additionalProperties: false },
         ),
         response: {
-          200: Type.Object({
-            items: Type.Array(refTo(Delivery)),
-            nextCursor: orNull(Type.String()),
-          }),
+          200: pageOf(Delivery),
           ...refusals(400),
         },
       },
@@ -146,7 +142,7 @@ export function channelRoutes(app: HttpApp): void {
     async (request, reply) => {
       const page = await request.operations.deliveryList(request.query);
       linkNext(reply, request.url, page.nextCursor);
-      return { items: page.items.map(deliveryJson), nextCursor: page.nextCursor ?? null };
+      return page;
     },
   );
 }
@@ -159,13 +155,4 @@ function shown({
   readonly rules: readonly object[];
 }): Static<typeof Channels> {
   return { channels: [...channels], rules: [...rules] };
-}
-
-function deliveryJson(delivery: DeliveryView): Static<typeof Delivery> {
-  return {
-    ...delivery,
-    at: delivery.at.toISOString(),
-    rule: delivery.rule ?? null,
-    error: delivery.error ?? null,
-  };
 }

@@ -2,11 +2,11 @@
 import { type Static, Type } from "@fastify/type-provider-typebox";
 
 import { PAUSABLE_KINDS, type Pausable, PauseSchema } from "../../domain/pause.ts";
+import { optional } from "../../domain/schema.ts";
 import { memberOf } from "../pages.ts";
 import type { HttpApp } from "./app.ts";
 import { parseOptionalInstant } from "./instant.ts";
 import { acceptNoBody, reason } from "./job-change.ts";
-import { optional } from "./optional.ts";
 import { refusals } from "./refusals.ts";
 import { listOf, viewOf, withoutNulls } from "./view-json.ts";
 

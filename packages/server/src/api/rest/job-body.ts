@@ -18,10 +18,10 @@ import {
   TAGS_MAX,
 } from "../../domain/limits.ts";
 import type { RetryPolicy } from "../../domain/retry.ts";
+import { optional } from "../../domain/schema.ts";
 import { AppError } from "../../errors.ts";
 import { parseOptionalInstant } from "./instant.ts";
 import { withJsonMembers } from "./job-json.ts";
-import { optional } from "./optional.ts";
 
 export const JobBody = Type.Object(
   {
@@ -122,7 +122,7 @@ export function jobBodyText({ input, ...spec }: JobSpec): string {
 type SharedOptions = Pick<JobBody, keyof typeof sharedOptions>;
 
 /** The options that a job and a task's definition share, null made absent. */
-export function sharedOptionsOf(body: SharedOptions): {
+function sharedOptionsOf(body: SharedOptions): {
   [Name in Exclude<keyof SharedOptions, "retry">]: number | undefined;
 } & { retry: RetryPolicy | undefined } {
   return {

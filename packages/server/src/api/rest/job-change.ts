@@ -6,10 +6,10 @@ import {
   FILTER_CHANGE_LIMIT_MAX,
   REASON_CHARACTERS_MAX,
 } from "../../domain/limits.ts";
+import { optional } from "../../domain/schema.ts";
 import type { HttpApp } from "./app.ts";
 import { FilterBody, filterOfBody } from "./job-filter.ts";
 import { JobParams } from "./jobs.ts";
-import { optional } from "./optional.ts";
 import { refusals } from "./refusals.ts";
 import { viewOf } from "./view-json.ts";
 

@@ -2,8 +2,8 @@
 import { type Static, Type } from "@fastify/type-provider-typebox";
 import { Filter, type JobFilter } from "../../domain/job-filter.ts";
 import { State } from "../../domain/job-view.ts";
+import { optional } from "../../domain/schema.ts";
 import { parseOptionalInstantOrAge } from "./instant.ts";
-import { optional } from "./optional.ts";
 import { withoutNulls } from "./view-json.ts";
 
 const INSTANT = "RFC 3339 with an offset, or an age such as 15m, 24h or 7d.";

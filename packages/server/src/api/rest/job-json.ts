@@ -10,11 +10,6 @@ export function withJsonInput(job: JobView): JobView {
   return { ...job, input: JSON.stringify(job.input) };
 }
 
-/** A page of items that are JSON text. */
-export function pageJson(items: readonly string[], nextCursor: string | undefined): string {
-  return `{"items":[${items.join(",")}],"nextCursor":${JSON.stringify(nextCursor ?? null)}}`;
-}
-
 /**
  * An object as JSON text with further members whose values are JSON text. Splicing instead of parsing
  * and writing again keeps large numbers exact and large payloads cheap.
@@ -29,8 +24,4 @@ export function withJsonMembers(
     text += `${text === "{" ? "" : ","}${JSON.stringify(name)}:${value}`;
   }
   return `${text}}`;
-}
-
-export function instantJson(instant: Date | undefined): string | null {
-  return instant === undefined ? null : instant.toISOString();
 }

@@ -5,12 +5,12 @@ import { exactJson } from "../../domain/exact-json.ts";
 import type { JobSpec, SubmitResult } from "../../domain/job-spec.ts";
 import { JOB_STATES } from "../../domain/job.ts";
 import { BULK_JOBS_MAX, MESSAGE_BYTES_MAX } from "../../domain/limits.ts";
+import { orNull, refTo } from "../../domain/schema.ts";
 import { AppError } from "../../errors.ts";
 import type { HttpApp } from "./app.ts";
 import { listCompiler, readList } from "./bulk-items.ts";
 import { JobBody, jobSpecOf } from "./job-body.ts";
 import { acceptJson, memberOf } from "./json-body.ts";
-import { orNull, refTo } from "./optional.ts";
 import { refusals } from "./refusals.ts";
 import { compileShape } from "./shape.ts";
 

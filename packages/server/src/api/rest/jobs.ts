@@ -16,11 +16,10 @@ import type { HttpApp } from "./app.ts";
 import { JobBody, jobBodyText } from "./job-body.ts";
 import { filterOfQuery, filterQuery } from "./job-filter.ts";
 import { withJsonInput } from "./job-json.ts";
-import { textOf } from "./optional.ts";
 import { refusals } from "./refusals.ts";
 import type { RouteOptions } from "./routes.ts";
 import { sharedRead } from "./shared-read.ts";
-import { listOf, viewJson, viewOf } from "./view-json.ts";
+import { listOf, textOf, viewJson, viewOf } from "./view-json.ts";
 
 export const JobParams = Type.Object({ id: Type.String({ description: "A job's UUID." }) });
 export const Cursor = Type.Optional(

@@ -10,8 +10,10 @@ import {
   LOG_LIST_LIMIT_MAX,
   MESSAGE_BYTES_MAX,
 } from "../../domain/limits.ts";
+import { optional } from "../../domain/schema.ts";
 import { WHEN_FULL } from "../../domain/when-full.ts";
 import type { RunRequest } from "../../domain/workflow/run-request.ts";
+import { Run, RunLogPage, RunPage, RunState } from "../../domain/workflow/run-schemas.ts";
 import type { RunView } from "../../domain/workflow/run-view.ts";
 import { runTargetOf } from "../run-target.ts";
 import { sendEvents, type ServerSentEvent } from "../sse.ts";
@@ -20,23 +22,13 @@ import { listCompiler, readList } from "./bulk-items.ts";
 import { parseOptionalInstant } from "./instant.ts";
 import { acceptNoBody, reason } from "./job-change.ts";
 import { eventStream, problemEvent } from "./job-events.ts";
-import { pageJson } from "./job-json.ts";
 import { traceOf } from "./job-submit.ts";
 import { Cursor, limitQuery, linkNext } from "./jobs.ts";
 import { acceptJson, memberOf } from "./json-body.ts";
-import { optional, textOf } from "./optional.ts";
 import { refusals } from "./refusals.ts";
 import type { RouteOptions } from "./routes.ts";
 import { compileShape } from "./shape.ts";
-import {
-  Run,
-  runEntryJson,
-  runJson,
-  runLogLineJson,
-  RunLogPage,
-  RunPage,
-  RunState,
-} from "./workflow-json.ts";
+import { viewJson, viewOf } from "./view-json.ts";
 
 const Started = Type.Object({
   runId: Type.String({ format: "uuid" }),
@@ -203,19 +195,18 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
           },
           { additionalProperties: false },
         ),
-        response: { 200: textOf(RunPage), ...refusals(400) },
+        response: { 200: viewOf(RunPage), ...refusals(400) },
       },
     },
     async (request, reply) => {
       const { limit, cursor, state, ...filter } = request.query;
-      const { items, nextCursor } = await request.operations.runList({
+      const page = await request.operations.runList({
         filter: { ...filter, states: state && [state] },
         limit,
         cursor,
       });
-      linkNext(reply, request.url, nextCursor);
-      const page = { items: items.map(runEntryJson), nextCursor: nextCursor ?? null };
-      return reply.type("application/json").send(JSON.stringify(page));
+      linkNext(reply, request.url, page.nextCursor);
+      return page;
     },
   );
 
@@ -227,13 +218,10 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
         summary: "One run with its steps",
         tags,
         params: Params,
-        response: { 200: textOf(Run), ...refusals(404) },
+        response: { 200: viewOf(Run), ...refusals(404) },
       },
     },
-    async (request, reply) => {
-      const run = await request.operations.runGet(request.params.id);
-      return reply.type("application/json").send(runJson(run));
-    },
+    ({ params, operations }) => operations.runGet(params.id),
   );
 
   app.get(
@@ -283,16 +271,16 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
           },
           { additionalProperties: false },
         ),
-        response: { 200: textOf(RunLogPage), ...refusals(400, 404) },
+        response: { 200: viewOf(RunLogPage), ...refusals(400, 404) },
       },
     },
     async (request, reply) => {
-      const { items, nextCursor } = await request.operations.runLogList({
+      const page = await request.operations.runLogList({
         runId: request.params.id,
         ...request.query,
       });
-      linkNext(reply, request.url, nextCursor);
-      return reply.type("application/json").send(pageJson(items.map(runLogLineJson), nextCursor));
+      linkNext(reply, request.url, page.nextCursor);
+      return page;
     },
   );
 
@@ -506,7 +494,7 @@ async function* runEvents(
   let result: IteratorResult<RunView> = { done: false, value: first };
   try {
     while (result.done !== true) {
-      yield { event: "run", data: runJson(result.value) };
+      yield { event: "run", data: viewJson(Run, result.value) };
       result = await rest.next();
     }
   } finally {

@@ -10,11 +10,10 @@ import {
 } from "../../domain/schedule/rule.ts";
 import { ScheduleStatus, type ScheduleView } from "../../domain/schedule/schedule-view.ts";
 import type { Tick } from "../../domain/schedule/tick.ts";
-import { jsonText, refTo, resource, type View } from "../../domain/schema.ts";
+import { jsonText, optional, orNull, refTo, resource, type View } from "../../domain/schema.ts";
 import { NotifyNames } from "./channels.ts";
 import { JobBody } from "./job-body.ts";
 import { Instant } from "./job-json.ts";
-import { optional, orNull } from "./optional.ts";
 
 const text = (description: string) => Type.String({ description });
 const textList = (description: string) => Type.Array(Type.String(), { description });

@@ -3,7 +3,7 @@ import { Type } from "@fastify/type-provider-typebox";
 import { exactJson } from "../../domain/exact-json.ts";
 import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX, PREVIEW_TICKS_DEFAULT } from "../../domain/limits.ts";
 import { TickEntry } from "../../domain/schedule/schedule-view.ts";
-import { resource } from "../../domain/schema.ts";
+import { optional, refTo } from "../../domain/schema.ts";
 import { jobTargetOf } from "../job-target.ts";
 import type { HttpApp } from "./app.ts";
 import { parseInstant, parseOptionalInstant } from "./instant.ts";
@@ -12,7 +12,6 @@ import { acceptNoBody, reason } from "./job-change.ts";
 import { Instant } from "./job-json.ts";
 import { Cursor, limitQuery, linkNext } from "./jobs.ts";
 import { memberOf } from "./json-body.ts";
-import { optional, refTo } from "./optional.ts";
 import { refusals } from "./refusals.ts";
 import {
   CalendarBody,
@@ -25,7 +24,7 @@ import {
   shownSchedule,
   SchedulePage,
 } from "./schedule-json.ts";
-import { listOf, viewOf } from "./view-json.ts";
+import { listOf, pageOf, viewOf } from "./view-json.ts";
 
 const Params = Type.Object({ name: Type.String() });
 const tags = ["schedules"];
@@ -246,9 +245,7 @@ export function scheduleRoutes(app: HttpApp): void {
           { additionalProperties: false },
         ),
         response: {
-          200: viewOf(
-            resource({ items: Type.Array(refTo(TickEntry)), nextCursor: optional(Type.String()) }),
-          ),
+          200: pageOf(TickEntry),
           ...refusals(400, 404),
         },
       },

@@ -1,24 +1,11 @@
 /** Secrets: their values come in, and never go out. */
-import { type Static, Type } from "@fastify/type-provider-typebox";
+import { Type } from "@fastify/type-provider-typebox";
 
-import type { SecretView } from "../../domain/views.ts";
+import { Secret, SECRET_TASKS } from "../../domain/secret-view.ts";
 import type { HttpApp } from "./app.ts";
-import { Instant } from "./job-json.ts";
-import { refTo } from "./optional.ts";
 import { refusals } from "./refusals.ts";
+import { listOf, viewOf } from "./view-json.ts";
 
-const TASKS = "Only jobs of these tasks get the value. Empty: all tasks, and channels.";
-
-export const Secret = Type.Object(
-  {
-    name: Type.String(),
-    tasks: Type.Array(Type.String(), { description: TASKS }),
-    updatedAt: Instant,
-    updatedBy: Type.String(),
-    warning: Type.Optional(Type.String({ description: "When a value is set: why it is risky." })),
-  },
-  { $id: "Secret", description: "Secret metadata. The value is never returned." },
-);
 const NameParams = Type.Object({ name: Type.String() });
 
 export function secretRoutes(app: HttpApp): void {
@@ -29,10 +16,10 @@ export function secretRoutes(app: HttpApp): void {
         operationId: "listSecrets",
         summary: "Names of secrets",
         tags: ["secrets"],
-        response: { 200: Type.Object({ items: Type.Array(refTo(Secret)) }), ...refusals(404) },
+        response: { 200: listOf(Secret), ...refusals(404) },
       },
     },
-    async (request) => ({ items: (await request.operations.secretList()).map(secretJson) }),
+    async (request) => ({ items: await request.operations.secretList() }),
   );
 
   app.put(
@@ -49,19 +36,16 @@ export function secretRoutes(app: HttpApp): void {
             value: Type.String(),
             tasks: Type.Optional(
               Type.Array(Type.String(), {
-                description: `${TASKS} Default: an existing secret keeps its tasks.`,
+                description: `${SECRET_TASKS} Default: an existing secret keeps its tasks.`,
               }),
             ),
           },
           { additionalProperties: false },
         ),
-        response: { 200: refTo(Secret), ...refusals(400, 409, 429) },
+        response: { 200: viewOf(Secret), ...refusals(400, 409, 429) },
       },
     },
-    async (request) => {
-      const { name } = request.params;
-      return secretJson(await request.operations.secretPut({ ...request.body, name }));
-    },
+    ({ params, body, operations }) => operations.secretPut({ ...body, name: params.name }),
   );
 
   app.delete(
@@ -97,13 +81,4 @@ export function secretRoutes(app: HttpApp): void {
       return reply.code(204).send(null);
     },
   );
-}
-
-function secretJson({ tasks, updatedAt, warning, ...secret }: SecretView): Static<typeof Secret> {
-  return {
-    ...secret,
-    tasks: [...tasks],
-    updatedAt: updatedAt.toISOString(),
-    ...(warning !== undefined && { warning }),
-  };
 }

@@ -2,17 +2,18 @@
 import { Type } from "@fastify/type-provider-typebox";
 import type { FastifyRequest } from "fastify";
 
+import { Identity } from "../../domain/access-view.ts";
 import { SESSION_MS_MAX } from "../../domain/limits.ts";
+import { optional } from "../../domain/schema.ts";
 import { AppError } from "../../errors.ts";
 import type { Entrance } from "../entrance.ts";
 import type { SingleSignOn } from "../single-sign-on.ts";
 import type { Operations } from "../operations.ts";
-import { Identity, identityJson } from "./access.ts";
 import type { HttpApp } from "./app.ts";
 import { factsOf } from "./enter.ts";
-import { optional, refTo } from "./optional.ts";
 import { refusals } from "./refusals.ts";
 import { begunOf, setBegun, setSession } from "./session-cookie.ts";
+import { viewOf } from "./view-json.ts";
 
 const TOKEN_MS_DEFAULT = 3_600_000;
 
@@ -49,14 +50,14 @@ function signInRoutes(app: HttpApp, enterWith: EnterWith): void {
         description: "Sets a cookie that lasts 12 hours.",
         tags: ["access"],
         body: Type.Object({ apiKey: Type.String() }, { additionalProperties: false }),
-        response: { 200: refTo(Identity), ...refusals(400, 401) },
+        response: { 200: viewOf(Identity), ...refusals(400, 401) },
       },
     },
     async (request, reply) => {
       const operations = await enterWith(request, request.body.apiKey);
       const identity = await operations.whoAmI();
       setSession(request, reply, await operations.sessionOpen(SESSION_MS_MAX));
-      return identityJson(identity);
+      return identity;
     },
   );
 

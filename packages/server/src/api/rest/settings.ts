@@ -6,8 +6,8 @@ import {
   RETENTION_DEAD_DAYS_DEFAULT,
   RETENTION_FINISHED_DAYS_DEFAULT,
 } from "../../domain/limits.ts";
+import { refTo } from "../../domain/schema.ts";
 import type { HttpApp } from "./app.ts";
-import { refTo } from "./optional.ts";
 
 export const Settings = Type.Object(
   {

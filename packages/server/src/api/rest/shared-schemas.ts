@@ -1,4 +1,5 @@
 import type { TSchema } from "@fastify/type-provider-typebox";
+import { AuditEntry, Identity, Key, Role } from "../../domain/access-view.ts";
 import { BulkChange, BulkChangeWithJobs } from "../../domain/bulk-change.ts";
 import { ExplanationSchema } from "../../domain/explanation.ts";
 import { HoldSchema } from "../../domain/holds.ts";
@@ -22,15 +23,27 @@ import { Namespace } from "../../domain/namespace-view.ts";
 import { PauseSchema } from "../../domain/pause.ts";
 import { Queue, Summary } from "../../domain/queue-view.ts";
 import { TickEntry } from "../../domain/schedule/schedule-view.ts";
+import { Secret } from "../../domain/secret-view.ts";
 import { Refusal, Server } from "../../domain/server-view.ts";
 import { Task } from "../../domain/task-view.ts";
 import { Worker } from "../../domain/worker-view.ts";
-import { Identity, Key, Role } from "./access.ts";
-import { AuditEntry } from "./audit.ts";
+import {
+  Run,
+  RunEntry,
+  RunLogEntry,
+  RunLogPage,
+  RunPage,
+  RunStep,
+  Workflow,
+  WorkflowPage,
+  WorkflowWithSteps,
+} from "../../domain/workflow/run-schemas.ts";
 import { Channels, Delivery } from "./channels.ts";
 import { JobBody } from "./job-body.ts";
 import { Submitted } from "./job-submit.ts";
 import { Problem } from "./problem.ts";
+import { Settings } from "./settings.ts";
+import { TaskList } from "./tasks.ts";
 import {
   CalendarBody,
   CalendarEntry,
@@ -39,20 +52,6 @@ import {
   ScheduleBody,
   SchedulePage,
 } from "./schedule-json.ts";
-import { Secret } from "./secrets.ts";
-import { Settings } from "./settings.ts";
-import { TaskList } from "./tasks.ts";
-import {
-  Run,
-  RunEntry,
-  RunLogLine,
-  RunLogPage,
-  RunPage,
-  RunStep,
-  Workflow,
-  WorkflowDetails,
-  WorkflowPage,
-} from "./workflow-json.ts";
 
 /**
  * Schemas that others refer to by `$id`. The app adds all of them before its first scope: a scope of
@@ -96,10 +95,10 @@ export const SHARED_SCHEMAS: readonly TSchema[] = [
   PauseSchema,
   Secret,
   Workflow,
-  WorkflowDetails,
+  WorkflowWithSteps,
   WorkflowPage,
   RunEntry,
-  RunLogLine,
+  RunLogEntry,
   RunLogPage,
   RunPage,
   RunStep,

@@ -1,9 +1,9 @@
 import { Type } from "@fastify/type-provider-typebox";
 import { exactJson } from "../../domain/exact-json.ts";
+import { refTo } from "../../domain/schema.ts";
 import { Task, TaskOptions } from "../../domain/task-view.ts";
 import type { HttpApp } from "./app.ts";
 import { memberOf } from "./json-body.ts";
-import { refTo } from "./optional.ts";
 import { refusals } from "./refusals.ts";
 import { viewOf, withoutNulls } from "./view-json.ts";
 

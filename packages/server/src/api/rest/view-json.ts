@@ -1,9 +1,12 @@
 /** Converts between views and JSON, as their schemas say. */
 import { type TSchema, type TUnsafe, Type } from "@fastify/type-provider-typebox";
+import type { Page } from "../../domain/page.ts";
 import {
   IS_JSON_TEXT,
   REFERS_TO,
+  optional,
   refTo,
+  resource,
   type SchemaNode,
   type View,
   type WithoutNulls,
@@ -26,33 +29,44 @@ export function listOf<Schema extends TSchema>(
   return Type.Unsafe({ ...viewOf(Type.Object({ items: Type.Array(refTo(schema)) })) });
 }
 
+/** A response whose handler returns a page of views. */
+export function pageOf<Schema extends TSchema>(schema: Schema): TUnsafe<Page<View<Schema>>> {
+  const page = resource({ items: Type.Array(refTo(schema)), nextCursor: optional(Type.String()) });
+  return Type.Unsafe({ ...viewOf(page) });
+}
+
+/** A response whose handler sends JSON text of the schema's shape, because it holds JSON text. */
+export function textOf(schema: TSchema): TUnsafe<string> {
+  return Type.Unsafe<string>({ ...refTo(schema) });
+}
+
 /** Fastify's serializer compiler. Its own (fast-json-stringify) costs 0.2 s at each start, and cannot embed JSON text. */
 export function serializerCompiler({
   schema,
 }: {
   readonly schema: SchemaNode;
 }): (value: unknown) => string {
-  return IS_VIEW in schema ? (value) => textOf(schema, value) : JSON.stringify;
+  return IS_VIEW in schema ? (value) => write(schema, value) : JSON.stringify;
 }
 
 /** The JSON text of a view. Properties that the schema does not name are left out. */
 export function viewJson<Schema extends TSchema>(schema: Schema, view: View<Schema>): string {
-  return textOf(schema, view);
+  return write(schema, view);
 }
 
-function textOf(node: SchemaNode, value: unknown): string {
+function write(node: SchemaNode, value: unknown): string {
   const schema = node[REFERS_TO] ?? node;
   const { properties, required, items } = schema;
   if (value === undefined || value === null) return JSON.stringify(schema.default ?? null);
   if (typeof value === "string" && schema[IS_JSON_TEXT]) return value;
   if (items && Array.isArray(value))
-    return `[${value.map((item) => textOf(items, item)).join(",")}]`;
+    return `[${value.map((item) => write(items, item)).join(",")}]`;
   if (properties === undefined || typeof value !== "object") return JSON.stringify(value);
   const members: string[] = [];
   for (const [name, property] of Object.entries(properties)) {
     const member: unknown = Reflect.get(value, name);
     if (member !== undefined || required?.includes(name))
-      members.push(`"${name}":${textOf(property, member)}`);
+      members.push(`"${name}":${write(property, member)}`);
   }
   return `{${members.join(",")}}`;
 }

@@ -4,19 +4,13 @@ import { Type } from "@fastify/type-provider-typebox";
 import { cutText } from "../../domain/cut-text.ts";
 import { exactJson } from "../../domain/exact-json.ts";
 import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../domain/limits.ts";
+import { Workflow, WorkflowPage, WorkflowWithSteps } from "../../domain/workflow/run-schemas.ts";
 import { AppError } from "../../errors.ts";
 import type { HttpApp } from "./app.ts";
 import { Cursor, limitQuery, linkNext } from "./jobs.ts";
-import { textOf } from "./optional.ts";
 import { refusals } from "./refusals.ts";
-import {
-  Workflow,
-  WorkflowBody,
-  WorkflowDetails,
-  workflowDetailsJson,
-  workflowJson,
-  WorkflowPage,
-} from "./workflow-json.ts";
+import { viewOf } from "./view-json.ts";
+import { WorkflowBody } from "./workflow-json.ts";
 
 const Params = Type.Object({ name: Type.String() });
 const tags = ["workflows"];
@@ -33,14 +27,13 @@ export function workflowRoutes(app: HttpApp): void {
           { limit: Type.Optional(limitQuery(LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX)), cursor: Cursor },
           { additionalProperties: false },
         ),
-        response: { 200: textOf(WorkflowPage), ...refusals(400) },
+        response: { 200: viewOf(WorkflowPage), ...refusals(400) },
       },
     },
     async (request, reply) => {
-      const { items, nextCursor } = await request.operations.workflowList(request.query);
-      linkNext(reply, request.url, nextCursor);
-      const page = { items: items.map(workflowJson), nextCursor: nextCursor ?? null };
-      return reply.type("application/json").send(JSON.stringify(page));
+      const page = await request.operations.workflowList(request.query);
+      linkNext(reply, request.url, page.nextCursor);
+      return page;
     },
   );
 
@@ -56,14 +49,10 @@ export function workflowRoutes(app: HttpApp): void {
           { version: Type.Optional(Type.Integer({ description: "Default: the latest." })) },
           { additionalProperties: false },
         ),
-        response: { 200: textOf(WorkflowDetails), ...refusals(404) },
+        response: { 200: viewOf(WorkflowWithSteps), ...refusals(404) },
       },
     },
-    async (request, reply) => {
-      const { params, query } = request;
-      const workflow = await request.operations.workflowGet(params.name, query.version);
-      return reply.type("application/json").send(JSON.stringify(workflowDetailsJson(workflow)));
-    },
+    ({ params, query, operations }) => operations.workflowGet(params.name, query.version),
   );
 
   app.put(
@@ -77,7 +66,7 @@ export function workflowRoutes(app: HttpApp): void {
         tags,
         params: Params,
         body: WorkflowBody,
-        response: { 200: textOf(Workflow), 201: textOf(Workflow), ...refusals(400, 413, 415, 429) },
+        response: { 200: viewOf(Workflow), 201: viewOf(Workflow), ...refusals(400, 413, 415, 429) },
       },
     },
     async (request, reply) => {
@@ -90,10 +79,7 @@ export function workflowRoutes(app: HttpApp): void {
       const body = exactJson(request.body, request.bodyText);
       const definition = { ...asObject(body), name };
       const workflow = await request.operations.workflowPut(definition);
-      return reply
-        .code(workflow.isNew ? 201 : 200)
-        .type("application/json")
-        .send(JSON.stringify(workflowJson(workflow)));
+      return reply.code(workflow.isNew ? 201 : 200).send(workflow);
     },
   );
 

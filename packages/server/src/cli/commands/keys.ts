@@ -3,7 +3,7 @@ import { Command } from "commander";
 
 import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
 import { parseDuration, parseList } from "../option-values.ts";
-import { note, writeJson, writeLine } from "../output.ts";
+import { note, writeJson, writeLine, writeView } from "../output.ts";
 import { tableText, type Column } from "../table.ts";
 import { printable } from "../terminal.ts";
 import { agoText } from "../time-text.ts";
@@ -21,7 +21,7 @@ function listCommand(): Command {
   return withClientOptions(new Command("list").description("Lists API keys.")).action(
     async (flags: ClientFlags) => {
       const keys = await useClient(flags, (client) => client.keys.list());
-      if (flags.json) return writeJson({ items: keys.map(keyJson) });
+      if (flags.json) return writeView({ items: keys });
       if (keys.length === 0) return note("No API keys. Make one: baton keys create NAME");
       await writeLine(tableText(COLUMNS, keys));
     },
@@ -97,16 +97,4 @@ function stateOf({ revokedAt, expiresAt }: ApiKeyView): string {
   if (revokedAt !== undefined) return "revoked";
   if (expiresAt === undefined) return "valid";
   return expiresAt.getTime() <= Date.now() ? "expired" : `until ${expiresAt.toISOString()}`;
-}
-
-function keyJson(key: ApiKeyView): Readonly<Record<string, unknown>> {
-  return {
-    ...key,
-    namespaces: key.namespaces ?? null,
-    tasks: key.tasks ?? null,
-    createdAt: key.createdAt ?? null,
-    expiresAt: key.expiresAt ?? null,
-    revokedAt: key.revokedAt ?? null,
-    lastUsedAt: key.lastUsedAt ?? null,
-  };
 }

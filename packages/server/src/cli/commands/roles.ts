@@ -3,7 +3,7 @@ import { Command } from "commander";
 
 import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
 import { parseList } from "../option-values.ts";
-import { note, writeJson, writeLine } from "../output.ts";
+import { note, writeJson, writeLine, writeView } from "../output.ts";
 import { tableText, type Column } from "../table.ts";
 import { printable } from "../terminal.ts";
 
@@ -20,9 +20,7 @@ function listCommand(): Command {
   return withClientOptions(new Command("list").description("Lists roles.")).action(
     async (flags: ClientFlags) => {
       const roles = await useClient(flags, (client) => client.roles.list());
-      await (flags.json
-        ? writeJson({ items: roles.map(roleJson) })
-        : writeLine(tableText(COLUMNS, roles)));
+      await (flags.json ? writeView({ items: roles }) : writeLine(tableText(COLUMNS, roles)));
     },
   );
 }
@@ -43,7 +41,7 @@ function putCommand(): Command {
     const role = await useClient(flags, (client) =>
       client.roles.put({ name, permissions, description }),
     );
-    if (flags.json) return writeJson(roleJson(role));
+    if (flags.json) return writeView(role);
     note(`Role ${printable(name)} has ${role.permissions.length} permissions.`);
   });
 }
@@ -64,7 +62,3 @@ const COLUMNS: readonly Column<RoleView>[] = [
   { head: "ROLE", cell: ({ name }) => name },
   { head: "PERMISSIONS", cell: ({ permissions }) => permissions.join(" "), isElastic: true },
 ];
-
-function roleJson(role: RoleView): Readonly<Record<string, unknown>> {
-  return { ...role, description: role.description ?? null };
-}

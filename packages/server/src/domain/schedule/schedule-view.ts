@@ -35,7 +35,6 @@ export const ScheduleStatus = resource({
   }),
 });
 export type ScheduleView = ScheduleSpec & View<typeof ScheduleStatus>;
-export type SchedulePauseView = NonNullable<ScheduleView["pause"]>;
 
 export const TICK_OUTCOMES = ["fired", "skipped", "buffered"] as const;
 export type TickOutcome = (typeof TICK_OUTCOMES)[number];

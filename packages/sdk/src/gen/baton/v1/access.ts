@@ -132,11 +132,13 @@ export interface ListAuditResponse {
 export interface AuditRecord {
   /** RFC 3339. */
   at: string;
+  /** Name of the identity. Empty: the caller had none. */
   caller: string;
   credentialId: string;
   address: string;
   namespace: string;
   operation: string;
+  /** Name or id of what the call was about. */
   object: string;
   /** "ok", or an error code. */
   result: string;
