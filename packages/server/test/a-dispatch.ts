@@ -13,7 +13,7 @@ import { Submissions } from "../src/dispatch/submit.ts";
 import type { WorkerSessionOptions } from "../src/dispatch/worker-session.ts";
 import { Workers } from "../src/dispatch/workers.ts";
 import type { AttemptRef } from "../src/domain/job.ts";
-import type { TaskDefinition } from "../src/domain/views.ts";
+import type { TaskDefinition } from "../src/domain/task-view.ts";
 import type { PresentedAttempt } from "../src/domain/worker-hello.ts";
 import { NO_OWNERS, type JobOwners } from "../src/operations/job-owner.ts";
 import type { Database, Db } from "../src/store/db.ts";

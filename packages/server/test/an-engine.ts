@@ -10,7 +10,7 @@ import type { JobDelivery, StopReason } from "../src/dispatch/worker-session.ts"
 import type { AttemptRef } from "../src/domain/job.ts";
 import { WORKER_LEASE_MS_MAX } from "../src/domain/limits.ts";
 import { LOCAL_ADMINISTRATOR } from "../src/domain/scope.ts";
-import type { TaskDefinition } from "../src/domain/views.ts";
+import type { TaskDefinition } from "../src/domain/task-view.ts";
 import { startModules, type ModuleOptions } from "../src/main.ts";
 import type { Database } from "../src/store/db.ts";
 

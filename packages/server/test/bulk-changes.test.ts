@@ -6,7 +6,7 @@ import { BULK_CHANGE_STEP_JOBS, BULK_CHANGE_TRIES_MAX } from "../src/domain/limi
 import { NO_OWNERS } from "../src/operations/job-owner.ts";
 import { stepBulkChange } from "../src/operations/change-bulk.ts";
 import { DEFAULT_NAMESPACE } from "../src/domain/scope.ts";
-import type { JobFilter } from "../src/domain/views.ts";
+import type { JobFilter } from "../src/domain/job-filter.ts";
 import { changeBulkOnce, type FailedSteps } from "../src/services/bulk-changer.ts";
 import { bulkChangeEnd, bulkChangeGet, bulkChangeInsert } from "../src/store/bulk-change.ts";
 import type { Database } from "../src/store/db.ts";

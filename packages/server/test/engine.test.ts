@@ -7,7 +7,7 @@ import { createHttpApp } from "../src/api/http.ts";
 import type { Operations } from "../src/api/operations.ts";
 import type { JobSpec } from "../src/domain/job-spec.ts";
 import type { JobState } from "../src/domain/job.ts";
-import type { JobView } from "../src/domain/views.ts";
+import type { JobView } from "../src/domain/job-view.ts";
 import type { Database } from "../src/store/db.ts";
 import { sql } from "../src/store/sql.ts";
 import { present } from "./a-job.ts";

@@ -1,6 +1,6 @@
 import type { Entrance } from "../src/api/entrance.ts";
 import { DECLARATIONS, type Operations } from "../src/api/operations.ts";
-import type { JobEventView, JobView } from "../src/domain/views.ts";
+import type { JobEventView, JobView } from "../src/domain/job-view.ts";
 
 export const JOB_ID = "0190a6b2-7c3e-7000-8000-000000000001";
 

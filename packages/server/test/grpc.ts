@@ -10,7 +10,7 @@ import {
 import type { WorkerConnect } from "../src/api/grpc/workers.ts";
 import type { Operations } from "../src/api/operations.ts";
 import { COMPATIBILITY_APIS } from "../src/compat/apis.ts";
-import type { JobView } from "../src/domain/views.ts";
+import type { JobView } from "../src/domain/job-view.ts";
 import { entranceTo, fakeOperations } from "./fake-operations.ts";
 
 /** What the server logged. */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { before, beforeEach, describe, it } from "node:test";
 
-import type { JobLimit } from "../src/domain/views.ts";
+import type { JobLimit } from "../src/domain/limit-view.ts";
 import type { Operations } from "../src/api/operations.ts";
 import type { Database } from "../src/store/db.ts";
 import { forgetUnusedKeys, wakeWaitingJobs } from "../src/operations/permits.ts";

@@ -1,7 +1,7 @@
 /** Paging, and the checks of arguments that operations and APIs share. */
 import type { SpecProblem } from "../base/names.ts";
 import { decodeCursor, encodeCursor } from "../domain/cursor.ts";
-import type { Page } from "../domain/views.ts";
+import type { Page } from "../domain/page.ts";
 import { AppError } from "../errors.ts";
 
 /** Which page of a list a caller wants. */

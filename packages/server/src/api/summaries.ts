@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
 import { SUMMARY_COST_FACTOR, SUMMARY_MS } from "../domain/limits.ts";
-import type { SummaryView } from "../domain/views.ts";
+import type { SummaryView } from "../domain/queue-view.ts";
 
 interface Reading {
   readonly summary: Promise<SummaryView>;

@@ -2,7 +2,7 @@
 import { holdsOf, type Hold, type LaneFacts, type LimitFacts } from "../domain/holds.ts";
 import type { JobSpec, SubmitResult } from "../domain/job-spec.ts";
 import { queueOf } from "../domain/new-job.ts";
-import type { JobView } from "../domain/views.ts";
+import type { JobView } from "../domain/job-view.ts";
 import { ANYWHERE, hasLabels, readWants, wantsText } from "../domain/wants.ts";
 import type { Database } from "../store/db.ts";
 import { laneFacts, limitFacts, workerOffers, type LaneFactsRow } from "../store/hold.ts";

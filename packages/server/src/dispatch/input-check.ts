@@ -9,7 +9,7 @@
 import type { JobSpec } from "../domain/job-spec.ts";
 import type { RunInput } from "../domain/job-target.ts";
 import { INPUT_CHECK_MS_MAX, INPUT_CHECKS_MS_MAX } from "../domain/limits.ts";
-import type { TaskDefinition } from "../domain/views.ts";
+import type { TaskDefinition } from "../domain/task-view.ts";
 import { AppError, invalidWorkflow } from "../errors.ts";
 import { checkInThread } from "./input-check-threads.ts";
 import type { SchemaInput, Verdict } from "./input-schema.ts";

@@ -1,7 +1,7 @@
 /** What this server knows of limits of jobs: a cache that submits read. */
 import { checkTaskLimits, LimitedJobs, type StoredLimit } from "../domain/job-limit.ts";
-import type { JobLimit } from "../domain/views.ts";
-import type { TaskDefinition } from "../domain/views.ts";
+import type { JobLimit } from "../domain/limit-view.ts";
+import type { TaskDefinition } from "../domain/task-view.ts";
 import { JOB_LIMIT_MAX, JOB_LIMITS_MAX } from "../domain/limits.ts";
 import { AppError } from "../errors.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../operations/effects.ts";

@@ -1,7 +1,7 @@
 /** What this server knows of lanes, queues, tasks and limits. The database decides; this is a cache that the hot path reads. */
 import { checkName } from "../base/names.ts";
 import { BULK_JOBS_MAX, INTAKE_PENDING_MAX, LANES_MAX, TASKS_MAX } from "../domain/limits.ts";
-import type { TaskDefinition } from "../domain/views.ts";
+import type { TaskDefinition } from "../domain/task-view.ts";
 import { ANYWHERE } from "../domain/wants.ts";
 import { AppError } from "../errors.ts";
 import {

@@ -13,7 +13,7 @@ import {
   STOP_SLACK_MS,
 } from "../domain/limits.ts";
 import type { NewJobExtra } from "../domain/new-job.ts";
-import type { TaskDefinition } from "../domain/views.ts";
+import type { TaskDefinition } from "../domain/task-view.ts";
 import type { Database } from "../store/db.ts";
 import { jobHear } from "../store/job-notes.ts";
 import { attemptList, jobGet } from "../store/job-read.ts";

@@ -6,7 +6,7 @@ import {
   STOP_SLACK_MS,
 } from "../domain/limits.ts";
 import type { ReportedOutcome } from "../domain/outcome.ts";
-import type { TaskDefinition } from "../domain/views.ts";
+import type { TaskDefinition } from "../domain/task-view.ts";
 import type { StopNotice } from "../operations/effects.ts";
 import type { Database } from "../store/db.ts";
 import { jobHeard } from "../store/job-notes.ts";

@@ -13,7 +13,7 @@ import {
   queueOf,
   repeatedKey,
 } from "../domain/new-job.ts";
-import type { TaskDefinition } from "../domain/views.ts";
+import type { TaskDefinition } from "../domain/task-view.ts";
 import { wantsText } from "../domain/wants.ts";
 import { AppError, refuseBadJobs, type BadJob } from "../errors.ts";
 import type { NewJob } from "../store/job-enqueue.ts";

@@ -5,7 +5,8 @@
 import { isFinal } from "../domain/job.ts";
 import { WATCHERS_PER_SERVER_MAX } from "../domain/limits.ts";
 import type { Scope } from "../domain/scope.ts";
-import type { JobEventView, JobFilter, JobView } from "../domain/views.ts";
+import type { JobFilter } from "../domain/job-filter.ts";
+import type { JobEventView, JobView } from "../domain/job-view.ts";
 import { AppError, jobNotFound } from "../errors.ts";
 import type { Database } from "../store/db.ts";
 import {

@@ -26,7 +26,8 @@ import {
 } from "./limits.ts";
 import { RETRY_JITTERS, RETRY_STRATEGIES, type RetryPolicy } from "./retry.ts";
 import { validTraceParent } from "./trace-parent.ts";
-import type { JobFilter, TaskDefinition } from "./views.ts";
+import type { JobFilter } from "./job-filter.ts";
+import type { TaskDefinition } from "./task-view.ts";
 import type { Labels, Wants } from "./wants.ts";
 
 /** What a job asks for beyond its task's definition; kept with its row, absent when it asks for nothing. */

@@ -13,7 +13,7 @@ import {
 } from "./holds.ts";
 import type { Pause } from "./pause.ts";
 import { instant, optional, refTo, resource, type View } from "./schema.ts";
-import type { JobView } from "./views.ts";
+import type { JobView } from "./job-view.ts";
 import type { RunView, StepView } from "./workflow/run-view.ts";
 
 export const EXPLAINED_KINDS = ["job", "run", "queue"] as const;

@@ -19,7 +19,7 @@ import {
   WEIGHT_MAX,
 } from "./limits.ts";
 import { RUNNING_QUOTA } from "./running-quota.ts";
-import type { JobLimit, JobRate } from "./views.ts";
+import type { JobLimit, JobRate } from "./limit-view.ts";
 import type { Cap } from "./when-full.ts";
 
 /** A limit as the tables know it. */

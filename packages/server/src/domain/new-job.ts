@@ -8,7 +8,7 @@ import type { Share } from "./fair-share.ts";
 import type { Permits } from "./job-limit.ts";
 import type { JobSpec } from "./job-spec.ts";
 import type { Owner } from "./job.ts";
-import type { TaskDefinition } from "./views.ts";
+import type { TaskDefinition } from "./task-view.ts";
 import type { Cap } from "./when-full.ts";
 
 /** Where jobs go that name no queue. */

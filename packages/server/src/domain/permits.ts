@@ -1,6 +1,6 @@
 /** Decides which jobs may start when their limits are nearly reached. */
 import type { Permits } from "./job-limit.ts";
-import type { JobLimit, JobRate } from "./views.ts";
+import type { JobLimit, JobRate } from "./limit-view.ts";
 
 /** A key as its row says while it is locked. */
 export interface PermitKey {

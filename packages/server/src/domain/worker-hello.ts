@@ -15,7 +15,7 @@ import {
   WORKER_SLOTS_MAX,
   WORKER_TASKS_MAX,
 } from "./limits.ts";
-import type { TaskDefinition } from "./views.ts";
+import type { TaskDefinition } from "./task-view.ts";
 
 /** An attempt that a worker has when it connects. */
 export interface PresentedAttempt extends AttemptRef {

@@ -1,7 +1,7 @@
 /** Cancel and redrive, of one job or by filter. */
 import { LIVE_STATES, type JobState } from "../domain/job.ts";
 import { FILTER_CHANGE_LIMIT_DEFAULT, FILTER_CHANGE_LIMIT_MAX } from "../domain/limits.ts";
-import type { JobFilter } from "../domain/views.ts";
+import type { JobFilter } from "../domain/job-filter.ts";
 import { AppError, jobNotFound } from "../errors.ts";
 import { isDuplicateError, type Database, type Db } from "../store/db.ts";
 import * as store from "../store/job-change.ts";

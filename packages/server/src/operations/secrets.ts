@@ -11,7 +11,7 @@ import {
 import type { Scope } from "../domain/scope.ts";
 import { NONCE_BYTES, openSecret, sealSecret, type SecretKey } from "../domain/sealed-secret.ts";
 import type { SecretValue } from "../domain/secret-text.ts";
-import type { SecretView } from "../domain/views.ts";
+import type { SecretView } from "../domain/secret-view.ts";
 import { AppError } from "../errors.ts";
 import type { Db } from "../store/db.ts";
 import { secretGet, secretPut, secretReseal, secretWithOtherKey } from "../store/secret.ts";

@@ -7,7 +7,7 @@ import type {
   SkipReason,
 } from "../domain/bulk-change.ts";
 import { frozenFilter } from "../domain/bulk-change.ts";
-import type { JobFilter } from "../domain/views.ts";
+import type { JobFilter } from "../domain/job-filter.ts";
 import { textArray, uuidArray } from "./array-parameter.ts";
 import type { Db } from "./db.ts";
 import { filterConditions } from "./job-change.ts";

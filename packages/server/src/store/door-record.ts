@@ -1,5 +1,5 @@
 /** Statements about what clients of compatibility doors keep. */
-import type { DoorRecord, DoorRecordKey } from "../domain/views.ts";
+import type { DoorRecord, DoorRecordKey } from "../domain/door-record.ts";
 import type { Db } from "./db.ts";
 import { sql } from "./sql.ts";
 

@@ -1,6 +1,6 @@
 /** Statements that people's commands and the clock bring about: cancel, redrive, due, expired. */
 import type { JobState } from "../domain/job.ts";
-import type { JobFilter } from "../domain/views.ts";
+import type { JobFilter } from "../domain/job-filter.ts";
 import { uuidArray } from "./array-parameter.ts";
 import type { Db } from "./db.ts";
 import { insertJobEvents } from "./event.ts";

@@ -1,6 +1,7 @@
 /** Statements that count jobs. Each looks at a bounded number of rows. */
 import { LIVE_STATES, type JobError, type JobState } from "../domain/job.ts";
-import type { ErrorGroups, ErrorGroupView, JobCounts, JobFilter } from "../domain/views.ts";
+import type { JobFilter } from "../domain/job-filter.ts";
+import type { ErrorGroups, ErrorGroupView, JobCounts } from "../domain/job-statistics.ts";
 import type { Db } from "./db.ts";
 import { filterConditions } from "./job-change.ts";
 import { errorCodeText } from "./job-filter.ts";

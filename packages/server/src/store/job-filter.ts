@@ -1,6 +1,6 @@
 /** Conditions of filters on ids, errors and the time of the end, on a row called `job`. */
 import { jobIdsFrom, jobIdTimeMs } from "../domain/job-id.ts";
-import type { JobFilter } from "../domain/views.ts";
+import type { JobFilter } from "../domain/job-filter.ts";
 import { sql, type Statement } from "./sql.ts";
 
 /** @param isLive whether the row is of the table of live jobs */

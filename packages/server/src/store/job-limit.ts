@@ -1,7 +1,7 @@
 /** Statements about limits of jobs. Those about their permits: permit.ts. */
 import type { StoredLimit } from "../domain/job-limit.ts";
 import { RUNNING_QUOTA } from "../domain/running-quota.ts";
-import type { JobLimit, JobRate } from "../domain/views.ts";
+import type { JobLimit, JobRate } from "../domain/limit-view.ts";
 import { integerArray } from "./array-parameter.ts";
 import type { Db } from "./db.ts";
 import { noteLimitChange } from "./limit-change.ts";

@@ -1,6 +1,6 @@
 /** Statements about how many jobs came and ended in each minute. */
 import { MINUTE_QUEUES_MAX } from "../domain/limits.ts";
-import type { JobFlow } from "../domain/views.ts";
+import type { JobFlow } from "../domain/job-statistics.ts";
 import type { Db } from "./db.ts";
 import { sql, type Statement } from "./sql.ts";
 

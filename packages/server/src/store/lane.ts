@@ -1,5 +1,6 @@
 /** Statements about queues, tasks and lanes. */
-import type { QueueView, TaskDefinition } from "../domain/views.ts";
+import type { QueueView } from "../domain/queue-view.ts";
+import type { TaskDefinition } from "../domain/task-view.ts";
 import { ANYWHERE } from "../domain/wants.ts";
 import type { Db } from "./db.ts";
 import { running } from "./lease-batch.ts";

@@ -1,5 +1,6 @@
 /** Statements about namespaces, and the conditions that keep them apart. */
-import type { JobFilter, NamespaceView } from "../domain/views.ts";
+import type { JobFilter } from "../domain/job-filter.ts";
+import type { NamespaceView } from "../domain/namespace-view.ts";
 import type { Db } from "./db.ts";
 import { sql, type Statement } from "./sql.ts";
 

@@ -1,6 +1,6 @@
 /** Statements about servers and workers that were not let into the cluster. */
 import { REFUSALS_MAX } from "../domain/limits.ts";
-import type { NewRefusal, RefusalView } from "../domain/views.ts";
+import type { NewRefusal, RefusalView } from "../domain/server-view.ts";
 import type { Db } from "./db.ts";
 import { sql } from "./sql.ts";
 

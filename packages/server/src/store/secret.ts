@@ -1,7 +1,7 @@
 /** Statements about secrets. Their values come and go encrypted. */
 import type { AttemptRef } from "../domain/job.ts";
 import type { SealedSecret, SecretPlace } from "../domain/sealed-secret.ts";
-import type { SecretView } from "../domain/views.ts";
+import type { SecretView } from "../domain/secret-view.ts";
 import { LINK_PLACEHOLDER_BEGIN } from "../domain/secret-text.ts";
 import type { Db } from "./db.ts";
 import { sql } from "./sql.ts";

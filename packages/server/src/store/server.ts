@@ -1,5 +1,5 @@
 /** Statements about servers, which lease their workers. The lease protocol stands in job-lease.ts. */
-import type { ServerView } from "../domain/views.ts";
+import type { ServerView } from "../domain/server-view.ts";
 import type { Db } from "./db.ts";
 import { sql } from "./sql.ts";
 import { leadershipPassed } from "./leadership.ts";

@@ -1,5 +1,5 @@
 /** Statements about workers. The lease protocol stands in job-lease.ts. */
-import type { WorkerHealth, WorkerState, WorkerView } from "../domain/views.ts";
+import type { WorkerHealth, WorkerState, WorkerView } from "../domain/worker-view.ts";
 import { bigintArray, integerArray } from "./array-parameter.ts";
 import type { Db } from "./db.ts";
 import { slotsTaken } from "./lane.ts";

@@ -9,7 +9,7 @@ import {
   LIST_LIMIT_DEFAULT,
   LIST_LIMIT_MAX,
 } from "../../domain/limits.ts";
-import type { Page } from "../../domain/views.ts";
+import type { Page } from "../../domain/page.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
 import {
   auditKeptSince,

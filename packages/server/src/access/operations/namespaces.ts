@@ -3,7 +3,7 @@ import { checkCount } from "../../api/pages.ts";
 import { GLOBAL, IN_NAMESPACE, operation } from "../../base/operation.ts";
 import { read } from "../../db/read.ts";
 import { JOB_LIMIT_MAX, QUOTA_MAX } from "../../domain/limits.ts";
-import type { NamespaceView } from "../../domain/views.ts";
+import type { NamespaceView } from "../../domain/namespace-view.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
 import { putRunningQuota } from "../../engine/operations/limits.ts";
 import { namespaceList, quotaPut, type Quota } from "../../store/namespace.ts";

@@ -2,7 +2,7 @@
 import { Type } from "@fastify/type-provider-typebox";
 import { exactJson } from "../../domain/exact-json.ts";
 import type { JobState } from "../../domain/job.ts";
-import type { JobView } from "../../domain/views.ts";
+import type { JobView } from "../../domain/job-view.ts";
 import { AppError } from "../../errors.ts";
 import type { Operations } from "../operations.ts";
 import type { HttpApp } from "../rest/app.ts";

@@ -9,7 +9,7 @@ import { exactJson } from "../../domain/exact-json.ts";
 import type { JobState } from "../../domain/job.ts";
 import { isUuid } from "../../domain/job-id.ts";
 import { optional, orNull } from "../../domain/schema.ts";
-import type { JobView } from "../../domain/views.ts";
+import type { JobView } from "../../domain/job-view.ts";
 import type { RunView } from "../../domain/workflow/run-view.ts";
 import { AppError } from "../../errors.ts";
 import type { Operations } from "../operations.ts";

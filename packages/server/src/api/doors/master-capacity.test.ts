@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { WorkerState } from "../../domain/views.ts";
+import type { WorkerState } from "../../domain/worker-view.ts";
 import { createCapacity } from "./master-capacity.ts";
 
 /** A capacity over a fleet and a clock that the test moves. */

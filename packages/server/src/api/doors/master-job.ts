@@ -4,7 +4,7 @@ import type { JobSpec } from "../../domain/job-spec.ts";
 import { isFinal, type JobState } from "../../domain/job.ts";
 import { parseJsonText } from "../../domain/json-text.ts";
 import { MAX_ATTEMPTS_MAX, TIMEOUT_MS_MAX } from "../../domain/limits.ts";
-import type { JobView } from "../../domain/views.ts";
+import type { JobView } from "../../domain/job-view.ts";
 import { AppError } from "../../errors.ts";
 import type { Job, JobResult, SubmitJobRequest } from "../../gen/conductor/master.ts";
 import { inputBytes } from "../grpc/job-message.ts";

@@ -4,7 +4,8 @@ import { status as Rpc } from "@grpc/grpc-js";
 import { aJobView, bareMethod, JOB_ID, startGrpc } from "../../../test/grpc.ts";
 import type { JobSpec } from "../../domain/job-spec.ts";
 import { JOB_STATES } from "../../domain/job.ts";
-import type { ServerView, WorkerView } from "../../domain/views.ts";
+import type { ServerView } from "../../domain/server-view.ts";
+import type { WorkerView } from "../../domain/worker-view.ts";
 import { AppError, type ErrorCode } from "../../errors.ts";
 import {
   ListDLQRequest,

@@ -4,7 +4,7 @@
  */
 import { BinaryReader } from "@bufbuild/protobuf/wire";
 import { cutText } from "../../domain/cut-text.ts";
-import type { ServerView } from "../../domain/views.ts";
+import type { ServerView } from "../../domain/server-view.ts";
 import { AppError } from "../../errors.ts";
 import {
   CancelJobRequest,

@@ -1,6 +1,6 @@
 /** Workers in the words of proto.MasterService. */
 import { cutText } from "../../domain/cut-text.ts";
-import type { WorkerState, WorkerView } from "../../domain/views.ts";
+import type { WorkerState, WorkerView } from "../../domain/worker-view.ts";
 import { AppError } from "../../errors.ts";
 import type { WorkerInfo } from "../../gen/conductor/master.ts";
 

@@ -8,7 +8,7 @@ import type { ServerDuplexStream } from "@grpc/grpc-js";
 import { readJson } from "../../domain/exact-json.ts";
 import { isUuid } from "../../domain/job-id.ts";
 import { NAME_CHARACTERS_MAX } from "../../domain/limits.ts";
-import type { JobView } from "../../domain/views.ts";
+import type { JobView } from "../../domain/job-view.ts";
 import { AppError } from "../../errors.ts";
 import {
   CompleteJobRequest,

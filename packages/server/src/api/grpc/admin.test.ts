@@ -9,7 +9,7 @@ import {
   WorkerServiceService,
 } from "@baton/sdk/contract";
 import { startGrpc } from "../../../test/grpc.ts";
-import type { QueueView } from "../../domain/views.ts";
+import type { QueueView } from "../../domain/queue-view.ts";
 import { AppError } from "../../errors.ts";
 
 const AT = new Date("2026-11-22T10:00:00.000Z");

@@ -14,7 +14,7 @@ import {
   roundTrip,
   startGrpc,
 } from "../../../test/grpc.ts";
-import type { JobEventView } from "../../domain/views.ts";
+import type { JobEventView } from "../../domain/job-view.ts";
 import { AppError } from "../../errors.ts";
 import type { Operations } from "../operations.ts";
 

@@ -24,7 +24,7 @@ import {
   NAME_CHARACTERS_MAX,
   PROGRESS_BYTES_MAX,
 } from "../../domain/limits.ts";
-import { LOG_LEVELS } from "../../domain/views.ts";
+import { LOG_LEVELS } from "../../domain/job-view.ts";
 import type { WorkerHello } from "../../domain/worker-hello.ts";
 import { AppError } from "../../errors.ts";
 import { taskDefinitionFromMessage } from "./task-message.ts";

@@ -4,7 +4,8 @@ import { describe, it } from "node:test";
 import { aFeed, openEventStream } from "../../../test/event-stream.ts";
 import { aJob, anEvent, JOB_ID } from "../../../test/fake-operations.ts";
 import { aListeningHttpApp, anHttpApp, problemLine } from "../../../test/http-app.ts";
-import type { JobEventView, JobFilter, JobView } from "../../domain/views.ts";
+import type { JobFilter } from "../../domain/job-filter.ts";
+import type { JobEventView, JobView } from "../../domain/job-view.ts";
 import { AppError } from "../../errors.ts";
 
 /** Where a mistake would make a test wait for ever. */

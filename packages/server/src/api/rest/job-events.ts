@@ -1,9 +1,8 @@
 /** Watching one job or the jobs of a filter, as server-sent events. */
 import { Type } from "@fastify/type-provider-typebox";
 import type { FastifyRequest } from "fastify";
-import { Job, JobEvent } from "../../domain/job-view.ts";
+import { Job, JobEvent, type JobEventView, type JobView } from "../../domain/job-view.ts";
 import { isFinal } from "../../domain/job.ts";
-import type { JobEventView, JobView } from "../../domain/views.ts";
 import { AppError } from "../../errors.ts";
 import { sendEvents, type ServerSentEvent } from "../sse.ts";
 import type { HttpApp } from "./app.ts";

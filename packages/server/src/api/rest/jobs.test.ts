@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { aFeed } from "../../../test/event-stream.ts";
 import { aJob, JOB_ID } from "../../../test/fake-operations.ts";
 import { aListeningHttpApp, anHttpApp, problemLine } from "../../../test/http-app.ts";
-import type { JobView } from "../../domain/views.ts";
+import type { JobView } from "../../domain/job-view.ts";
 import { AppError } from "../../errors.ts";
 import type { Operations } from "../operations.ts";
 

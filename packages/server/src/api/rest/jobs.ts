@@ -1,6 +1,13 @@
 /** Looking at jobs: one, many, its result, its attempts, its log. */
 import { Type } from "@fastify/type-provider-typebox";
-import { Attempt, JobPage, JobResult, JobWithAttempts, LogPage } from "../../domain/job-view.ts";
+import {
+  Attempt,
+  JobPage,
+  JobResult,
+  JobWithAttempts,
+  LogPage,
+  type JobView,
+} from "../../domain/job-view.ts";
 import { isFinal } from "../../domain/job.ts";
 import {
   LIST_LIMIT_DEFAULT,
@@ -10,7 +17,7 @@ import {
   RESULT_WAIT_MS_MAX,
   SEARCH_MS_MAX,
 } from "../../domain/limits.ts";
-import type { JobView, Page } from "../../domain/views.ts";
+import type { Page } from "../../domain/page.ts";
 import type { Operations } from "../operations.ts";
 import type { HttpApp } from "./app.ts";
 import { JobBody, jobBodyText } from "./job-body.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { anHttpApp, problemLine, send } from "../../../test/http-app.ts";
-import type { QueueView } from "../../domain/views.ts";
+import type { QueueView } from "../../domain/queue-view.ts";
 import { AppError } from "../../errors.ts";
 
 function aQueue(overrides: Partial<QueueView> = {}): QueueView {

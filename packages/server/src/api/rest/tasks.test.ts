@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { anHttpApp, problemLine, send } from "../../../test/http-app.ts";
-import type { TaskDefinition } from "../../domain/views.ts";
+import type { TaskDefinition } from "../../domain/task-view.ts";
 import { AppError } from "../../errors.ts";
 
 const TASK_JSON = {

@@ -9,7 +9,7 @@ import {
   type QueueFacts,
 } from "../../domain/explanation.ts";
 import type { Hold } from "../../domain/holds.ts";
-import type { JobView } from "../../domain/views.ts";
+import type { JobView } from "../../domain/job-view.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
 import { OF_JOB, requireJob } from "../../engine/operations/job-policy.ts";
 import { requireQueue } from "../../engine/operations/queues.ts";

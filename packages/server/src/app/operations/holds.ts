@@ -7,7 +7,7 @@ import { checkReason } from "../../domain/check-spec.ts";
 import { cutText } from "../../domain/cut-text.ts";
 import { KEY_CHARACTERS_MAX, NAME_CHARACTERS_MAX, PAUSES_MAX } from "../../domain/limits.ts";
 import { splitKeyName, type Pausable, type Pause, type PauseRequest } from "../../domain/pause.ts";
-import type { JobLimit } from "../../domain/views.ts";
+import type { JobLimit } from "../../domain/limit-view.ts";
 import { limitNotFound } from "../../engine/operations/limits.ts";
 import { requireTask } from "../../engine/operations/tasks.ts";
 import { AppError } from "../../errors.ts";

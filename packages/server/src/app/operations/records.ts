@@ -1,7 +1,7 @@
 /** What compatibility APIs keep for their clients. */
 import { DEFINES, IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.ts";
 import { DOOR_RECORDS_MAX, NAME_CHARACTERS_MAX } from "../../domain/limits.ts";
-import type { DoorRecord, DoorRecordKey } from "../../domain/views.ts";
+import type { DoorRecord, DoorRecordKey } from "../../domain/door-record.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
 import { AppError } from "../../errors.ts";
 import { doorRecordDelete, doorRecordList, doorRecordPut } from "../../store/door-record.ts";

@@ -2,7 +2,7 @@
 import { canonicalJson, readJson } from "../exact-json.ts";
 import type { JobState } from "../job.ts";
 import { DEFAULT_QUEUE, SYSTEM_QUEUE } from "../new-job.ts";
-import type { AttemptView, JobView } from "../views.ts";
+import type { AttemptView, JobView } from "../job-view.ts";
 import type { SystemType } from "../workflow/program.ts";
 import type { RunSummary, RunView, StepView, StepWorkView } from "../workflow/run-view.ts";
 import type { StepState } from "../workflow/run-state.ts";

@@ -1,7 +1,8 @@
 /** Definitions of tasks: Conductor's as Baton's. */
 import { MAX_ATTEMPTS_MAX, RETRY_MAX_MS_MAX, TIMEOUT_MS_MAX } from "../limits.ts";
 import { retryDelayMs, type RetryPolicy, type RetryStrategy } from "../retry.ts";
-import type { JobLimit, TaskDefinition } from "../views.ts";
+import type { JobLimit } from "../limit-view.ts";
+import type { TaskDefinition } from "../task-view.ts";
 import type { ConductorTask, ConductorTaskDef } from "./definition.ts";
 import { rootsIn } from "./parameters.ts";
 import { memberOf } from "./references.ts";

@@ -8,7 +8,7 @@ import { cutText } from "../../domain/cut-text.ts";
 import { isUuid, newJobId } from "../../domain/job-id.ts";
 import { LIVE_STATES } from "../../domain/job.ts";
 import { BULK_CHANGES_RUNNING_MAX, LIST_LIMIT_DEFAULT } from "../../domain/limits.ts";
-import type { JobFilter } from "../../domain/views.ts";
+import type { JobFilter } from "../../domain/job-filter.ts";
 import { AppError } from "../../errors.ts";
 import { statesWithin } from "../../operations/change-jobs.ts";
 import {

@@ -5,7 +5,7 @@ import { GLOBAL, IN_NAMESPACE, itself, itsName, operation } from "../../base/ope
 import { read } from "../../db/read.ts";
 import type { WorkerWelcome } from "../../dispatch/worker-door.ts";
 import type { WorkerSink } from "../../dispatch/worker-session.ts";
-import type { NewRefusal, ServerView } from "../../domain/views.ts";
+import type { NewRefusal, ServerView } from "../../domain/server-view.ts";
 import type { WorkerHello } from "../../domain/worker-hello.ts";
 import { AppError } from "../../errors.ts";
 import { changeLeader, drainServer } from "../../operations/change-cluster.ts";

@@ -4,7 +4,7 @@ import { itself, namesText, operation } from "../../base/operation.ts";
 import { limitRedrivenBy } from "../../dispatch/apply-limits.ts";
 import { checkFilter, checkReason } from "../../domain/check-spec.ts";
 import type { JobSpec, SubmitResult } from "../../domain/job-spec.ts";
-import type { JobFilter } from "../../domain/views.ts";
+import type { JobFilter } from "../../domain/job-filter.ts";
 import type { BadJob } from "../../errors.ts";
 import { cancelJob, cancelJobs, redriveJob, redriveJobs } from "../../operations/change-jobs.ts";
 import { settleRequest, withRequestId } from "../../operations/request-ids.ts";

@@ -9,14 +9,10 @@ import { encodeCursor } from "../../domain/cursor.ts";
 import { jobIdTimeMs } from "../../domain/job-id.ts";
 import { isFinal } from "../../domain/job.ts";
 import { COUNT_MAX, LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../domain/limits.ts";
-import type {
-  ErrorGroups,
-  JobCounts,
-  JobEventView,
-  JobFilter,
-  JobView,
-  Page,
-} from "../../domain/views.ts";
+import type { JobFilter } from "../../domain/job-filter.ts";
+import type { ErrorGroups, JobCounts } from "../../domain/job-statistics.ts";
+import type { JobEventView, JobView } from "../../domain/job-view.ts";
+import type { Page } from "../../domain/page.ts";
 import { errorGroups, jobCount } from "../../store/job-count.ts";
 import {
   finishedJobBelow,

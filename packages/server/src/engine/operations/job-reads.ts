@@ -8,7 +8,8 @@ import {
   LOG_LIST_LIMIT_DEFAULT,
   LOG_LIST_LIMIT_MAX,
 } from "../../domain/limits.ts";
-import type { AttemptView, JobView, LogLineView, Page } from "../../domain/views.ts";
+import type { AttemptView, JobView, LogLineView } from "../../domain/job-view.ts";
+import type { Page } from "../../domain/page.ts";
 import { jobNotFound } from "../../errors.ts";
 import { attemptList, jobSpecGet, jobStep, logList } from "../../store/job-read.ts";
 import { withRetry } from "../../store/retry.ts";

@@ -7,7 +7,7 @@ import { cutText } from "../../domain/cut-text.ts";
 import { checkJobLimit, type StoredLimit } from "../../domain/job-limit.ts";
 import { JOB_LIMIT_MAX, JOB_LIMITS_MAX, NAME_CHARACTERS_MAX } from "../../domain/limits.ts";
 import { RUNNING_QUOTA } from "../../domain/running-quota.ts";
-import type { JobLimit, JobLimitView } from "../../domain/views.ts";
+import type { JobLimit, JobLimitView } from "../../domain/limit-view.ts";
 import { AppError } from "../../errors.ts";
 import { limitDelete, limitList, limitPut, limitUse } from "../../store/job-limit.ts";
 import { withRetry } from "../../store/retry.ts";

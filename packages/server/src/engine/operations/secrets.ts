@@ -2,7 +2,7 @@
 import { SHORT_SECRET_CHARACTERS_MAX } from "@baton/sdk/contract";
 
 import { DEFINES, GLOBAL, IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.ts";
-import type { SecretView } from "../../domain/views.ts";
+import type { SecretView } from "../../domain/secret-view.ts";
 import { AppError } from "../../errors.ts";
 import { resealSecrets, writeSecret, type NewSecret } from "../../operations/secrets.ts";
 import { withRetry } from "../../store/retry.ts";

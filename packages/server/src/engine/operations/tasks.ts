@@ -6,7 +6,7 @@ import { read } from "../../db/read.ts";
 import { checkDefinition } from "../../domain/check-spec.ts";
 import { cutText } from "../../domain/cut-text.ts";
 import { TASKS_MAX } from "../../domain/limits.ts";
-import type { TaskDefinition } from "../../domain/views.ts";
+import type { TaskDefinition } from "../../domain/task-view.ts";
 import { AppError } from "../../errors.ts";
 import type { Database } from "../../store/db.ts";
 import * as laneStore from "../../store/lane.ts";

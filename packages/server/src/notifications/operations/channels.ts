@@ -11,7 +11,7 @@ import type { NotificationRule } from "../../domain/notification-rule.ts";
 import { testMessage, type Send } from "../../domain/notification.ts";
 import { isPermitted } from "../../domain/scope.ts";
 import { openChannel } from "../../domain/sealed-channel.ts";
-import type { Page } from "../../domain/views.ts";
+import type { Page } from "../../domain/page.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
 import { AppError } from "../../errors.ts";
 import { applyChannels } from "../../operations/apply-channels.ts";

@@ -16,7 +16,7 @@ import type {
   StartView,
   TickView,
 } from "../../domain/schedule/schedule-view.ts";
-import type { Page } from "../../domain/views.ts";
+import type { Page } from "../../domain/page.ts";
 import { AppError } from "../../errors.ts";
 import * as change from "../../operations/change-schedules.ts";
 import * as store from "../../store/schedule.ts";

@@ -13,7 +13,7 @@ import {
   LOG_LIST_LIMIT_MAX,
   RUN_HISTORY_MAX,
 } from "../../domain/limits.ts";
-import type { Page } from "../../domain/views.ts";
+import type { Page } from "../../domain/page.ts";
 import { unpackStep } from "../../domain/workflow/program.ts";
 import type { RunFilter } from "../../domain/workflow/run-request.ts";
 import { readState, startsAtMs } from "../../domain/workflow/run-state.ts";

@@ -2,7 +2,7 @@
 import { z } from "zod";
 
 import { EventHandler } from "../../../domain/conductor/event-handler.ts";
-import type { DoorRecord } from "../../../domain/views.ts";
+import type { DoorRecord } from "../../../domain/door-record.ts";
 import { AppError } from "../../../errors.ts";
 import type { Operations } from "../../operations.ts";
 import type { HttpApp } from "../../rest/app.ts";

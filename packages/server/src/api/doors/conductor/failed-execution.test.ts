@@ -11,7 +11,7 @@ import { suiteCleanup } from "../../../../test/suite.ts";
 import { until } from "../../../../test/until.ts";
 import { RUN_DEPTH_MAX } from "../../../domain/limits.ts";
 import { EVENT_TASK, SYSTEM_QUEUE } from "../../../domain/new-job.ts";
-import type { JobView } from "../../../domain/views.ts";
+import type { JobView } from "../../../domain/job-view.ts";
 
 interface Execution {
   readonly workflowId: string;

@@ -17,7 +17,7 @@ import {
 } from "../../../domain/conductor/task-definition.ts";
 import { translateWorkflow } from "../../../domain/conductor/translate-workflow.ts";
 import { LIST_LIMIT_MAX } from "../../../domain/limits.ts";
-import type { TaskDefinition } from "../../../domain/views.ts";
+import type { TaskDefinition } from "../../../domain/task-view.ts";
 import type { WorkflowDefinition } from "../../../domain/workflow/definition.ts";
 import type { WorkflowView } from "../../../domain/workflow/run-view.ts";
 import { AppError } from "../../../errors.ts";

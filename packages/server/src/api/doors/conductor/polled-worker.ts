@@ -11,7 +11,7 @@ import { cutText } from "../../../domain/cut-text.ts";
 import { fenceOf, type AttemptRef } from "../../../domain/job.ts";
 import { POLLING_LEASE_MS, WORKER_SLOTS_MAX } from "../../../domain/limits.ts";
 import { GIVEN_BACK } from "../../../domain/outcome.ts";
-import type { TaskDefinition } from "../../../domain/views.ts";
+import type { TaskDefinition } from "../../../domain/task-view.ts";
 import type { WorkerHello } from "../../../domain/worker-hello.ts";
 import type { Operations } from "../../operations.ts";
 

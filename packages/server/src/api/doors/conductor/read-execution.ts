@@ -21,7 +21,7 @@ import { withTemplate } from "../../../domain/conductor/task-definition.ts";
 import { parseTaskId } from "../../../domain/conductor/task-id.ts";
 import { readJson } from "../../../domain/exact-json.ts";
 import { LIST_LIMIT_MAX } from "../../../domain/limits.ts";
-import type { AttemptView, JobView } from "../../../domain/views.ts";
+import type { AttemptView, JobView } from "../../../domain/job-view.ts";
 import type { RunView } from "../../../domain/workflow/run-view.ts";
 import { AppError } from "../../../errors.ts";
 import type { Operations } from "../../operations.ts";

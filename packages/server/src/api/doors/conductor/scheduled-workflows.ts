@@ -12,7 +12,7 @@ import { readJson } from "../../../domain/exact-json.ts";
 import { workflowOf } from "../../../domain/job-target.ts";
 import type { ScheduleTarget } from "../../../domain/schedule-spec.ts";
 import type { ScheduleView, StartView } from "../../../domain/schedule/schedule-view.ts";
-import type { ServerView } from "../../../domain/views.ts";
+import type { ServerView } from "../../../domain/server-view.ts";
 import { AppError } from "../../../errors.ts";
 import type { Operations } from "../../operations.ts";
 import type { HttpApp } from "../../rest/app.ts";

@@ -5,7 +5,7 @@ import { isUuid } from "../../../domain/job-id.ts";
 import { JOB_STATES } from "../../../domain/job.ts";
 import { LIST_LIMIT_MAX } from "../../../domain/limits.ts";
 import { SYSTEM_QUEUE } from "../../../domain/new-job.ts";
-import type { JobView } from "../../../domain/views.ts";
+import type { JobView } from "../../../domain/job-view.ts";
 import type { Operations } from "../../operations.ts";
 import type { HttpApp } from "../../rest/app.ts";
 import { read } from "./conductor-error.ts";
