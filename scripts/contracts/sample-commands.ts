@@ -2,6 +2,7 @@
 
 /**
  * One command on each line; `--json` is appended. The line is its name in the snapshot, so add lines and change none.
+ * The queue `idle` is paused before its first job, because servers cache wait reasons for a second.
  * Roles come last: changing one makes the worker reconnect.
  *
  * - `NAME=field command` saves a field of the output for later use as `$NAME`.
@@ -25,6 +26,7 @@ secrets delete password
 DONE=id submit copy 1 --tags a --unique-key a --wait
 DEAD=id submit fail 1 --wait
 LATER=id submit copy 1 --delay-ms 1h
+~ queues pause idle
 QUEUED=id submit copy 1 --queue idle
 submit --file jobs.jsonl
 submit unknown

@@ -45,7 +45,7 @@ const aFullView: Required<JobView> = {
 
 describe("jobMessage", () => {
   it("carries everything that a caller may see", () => {
-    const { attemptTimeoutMs: _, runId: _run, step: _step, wants: _wants, ...shown } = aFullView;
+    const { wants: _wants, ...shown } = aFullView;
 
     assert.deepEqual(onTheWire(jobMessage(aFullView)), {
       ...shown,

@@ -390,7 +390,7 @@ describe("JobService.List", () => {
 
     const answer = await bench.answer(JobServiceService.list, ListJobsRequest.fromPartial({}));
 
-    assert.deepEqual(answer, { jobs: [], nextCursor: "" });
+    assert.deepEqual(answer, { jobs: [], nextCursor: "", searchedBackTo: undefined });
     assert.deepEqual(asked, [
       { filter: undefined, limit: undefined, cursor: undefined, includePayloads: false },
     ]);
