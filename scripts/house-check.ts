@@ -29,7 +29,10 @@ const RULES: readonly Rule[] = [
     const isIndex = /^index\.(ts|tsx|mjs|js)$/.test(basename(file));
     return [
       ...(isIndex && !isExported ? ["index files stand only where a package's exports point"] : []),
-      ...lines(text, /^export \*/).map((line) => `line ${line}: export by name, not with *`),
+      // Generated files are exported whole: the proto files already list their names.
+      ...lines(text, /^export \*(?! from "\.\/gen\/)/).map(
+        (line) => `line ${line}: export by name, not with *`,
+      ),
     ];
   },
 
