@@ -64,7 +64,7 @@ export async function accessModule(
   };
 }
 
-export const pruneAccess: Prune = async (db, retention) => {
+const pruneAccess: Prune = async (db, retention) => {
   await untilDone((limit) => credentialPrune(db, historyDays(retention), limit));
   return dropPartitions(db, retention.auditDays ?? AUDIT_DAYS_DEFAULT, "audit");
 };

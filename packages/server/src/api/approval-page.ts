@@ -2,9 +2,9 @@
 import type { FastifyReply, FastifyRequest } from "fastify";
 import { Type } from "@fastify/type-provider-typebox";
 
-import { AppError, ERRORS } from "../errors.ts";
 import { LOCAL_ADMINISTRATOR, type Caller } from "../domain/scope.ts";
-import type { ApprovalView } from "../operations/decide-approval.ts";
+import type { ApprovalView } from "../domain/workflow/run-view.ts";
+import { AppError, ERRORS } from "../errors.ts";
 import type { Entrance } from "./entrance.ts";
 import type { HttpApp } from "./rest/app.ts";
 import { factsOf } from "./rest/enter.ts";

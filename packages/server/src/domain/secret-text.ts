@@ -1,6 +1,5 @@
 /** References to secrets in a job's input, `${secret.name}`. */
 import { readJson } from "./exact-json.ts";
-import type { JobError } from "./job.ts";
 import { SECRET_INPUT_CHARACTERS_MAX } from "./limits.ts";
 
 /** A value that an attempt was given. */
@@ -53,7 +52,10 @@ export function secretReferenceAt(text: string, index: number): string | undefin
 
 export type FilledInput =
   | { readonly kind: "filled"; readonly input: string; readonly given: readonly GivenSecret[] }
-  | { readonly kind: "refused"; readonly error: JobError };
+  | {
+      readonly kind: "refused";
+      readonly error: { readonly code: string; readonly message: string };
+    };
 
 /**
  * Puts values into a JSON text.

@@ -1,5 +1,6 @@
 /** What can be done with an approval link. */
 import { hashText } from "../domain/hash-text.ts";
+import { isUuid } from "../domain/job-id.ts";
 import { RUN_HISTORY_MAX } from "../domain/limits.ts";
 import type { Caller } from "../domain/scope.ts";
 import {
@@ -12,8 +13,8 @@ import type { Decision } from "../domain/workflow/decision.ts";
 import { graphOf } from "../domain/workflow/program-graph.ts";
 import { approvalOf, type Approvers, type Program } from "../domain/workflow/program.ts";
 import { isLinkVoid, StepStates } from "../domain/workflow/run-state.ts";
+import type { ApprovalView } from "../domain/workflow/run-view.ts";
 import { stepNumber } from "../domain/workflow/view-steps.ts";
-import { isUuid } from "../domain/job-id.ts";
 import { AppError } from "../errors.ts";
 import type { Database, Db } from "../store/db.ts";
 import { namespaceNames } from "../store/namespace.ts";
@@ -23,18 +24,6 @@ import { changeRun, requireStep, runNotFound } from "./change-runs.ts";
 import type { Effects } from "./effects.ts";
 import { lockWaitingItem } from "./hand-signals.ts";
 import type { RunParts } from "./run-parts.ts";
-
-/** What an approval link asks. */
-export interface ApprovalView {
-  readonly namespace: string;
-  readonly runId: string;
-  readonly workflow: string;
-  readonly step: string;
-  /** Absent: the link is enough. */
-  readonly approvers: Approvers | undefined;
-  /** False when it was decided, or does not wait yet. */
-  readonly isWaiting: boolean;
-}
 
 export type DecidedApproval = Pick<ApprovalView, "namespace" | "runId" | "step"> &
   Pick<Decision, "isApproved">;

@@ -24,10 +24,10 @@ export async function clockNow(db: Db): Promise<number> {
 }
 
 /** Moves the clock of a throw-away database forward: from now on `baton.clock()` is ahead of the real time. */
-export async function clockSkip(db: Database, ms: number): Promise<void> {
+export async function clockSkip(db: Database, skippedMs: number): Promise<void> {
   await db.transaction(async (tx) => {
     await tx.query(sql`create table if not exists baton.clock_skip (ms bigint not null)`);
-    await tx.query(sql`insert into baton.clock_skip values (${ms})`);
+    await tx.query(sql`insert into baton.clock_skip values (${skippedMs})`);
     await tx.query(sql`
       create or replace function baton.clock() returns timestamptz
         language sql stable parallel safe

@@ -73,3 +73,15 @@ export interface RunView extends RunSummary, View<typeof Run> {
   /** The definition that the run's was translated from, if a compatibility adapter did that. */
   readonly origin?: unknown;
 }
+
+/** What an approval link asks. */
+export interface ApprovalView {
+  readonly namespace: string;
+  readonly runId: string;
+  readonly workflow: string;
+  readonly step: string;
+  /** Absent: the link is enough. */
+  readonly approvers: Approvers | undefined;
+  /** False when it was decided, or does not wait yet. */
+  readonly isWaiting: boolean;
+}
