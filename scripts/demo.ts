@@ -2,7 +2,7 @@
  * `npm run demo`: a server and a worker on throw-away data, real work of every kind, shown live. Exits 0 only if all of
  * it came out as it should.
  */
-import { openLifetime } from "../packages/server/src/cli/lifetime.ts";
+import { openLifetime } from "../packages/server/src/cli/run/lifetime.ts";
 import { ACTS } from "./demo/acts.ts";
 import { play, type ActResult } from "./demo/play.ts";
 import { resultText } from "./demo/result-table.ts";

@@ -113,7 +113,7 @@ describe("launch", () => {
       "scripts/baton.mjs",
       "scripts/launch.mjs",
       "scripts/launch",
-      "packages/server/src/cli/parent.ts",
+      "packages/server/src/cli/run/parent.ts",
     ]) {
       cpSync(join(REPOSITORY, path), join(root, path), { recursive: true });
     }

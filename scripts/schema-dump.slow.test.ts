@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { before, describe, it, type TestContext } from "node:test";
 
+import { openDatabase, type Database } from "../packages/server/src/db/db.ts";
+import { sql, Statement } from "../packages/server/src/db/sql.ts";
 import { aDatabase, anEmptyDatabaseConnection } from "../packages/server/test/database.ts";
-import { openDatabase, type Database } from "../packages/server/src/store/db.ts";
-import { sql, Statement } from "../packages/server/src/store/sql.ts";
 import { suiteCleanup } from "../packages/server/test/suite.ts";
 import { describeSchema } from "./schema/describe.ts";
 

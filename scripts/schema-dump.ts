@@ -5,8 +5,8 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
-import { openDatabase } from "../packages/server/src/store/db.ts";
-import { migrate } from "../packages/server/src/store/migrate.ts";
+import { openDatabase } from "../packages/server/src/db/db.ts";
+import { migrate } from "../packages/server/src/db/migrate.ts";
 import { startTestPostgres } from "../packages/server/test/run-postgres.ts";
 import { describeSchema } from "./schema/describe.ts";
 

@@ -12,7 +12,7 @@ import { isSlow } from "./test-files.ts";
 /** Of a group: enough to save most loading, and few enough to keep every core busy to the end. */
 const FILES_MAX = 20;
 /** Files of one area load the same modules. */
-const AREA = /^(packages\/server\/(test|src\/(api|cli|domain))|packages\/\w+|\w+)/;
+const AREA = /^(packages\/server\/(test|src\/(api|cli|compat|engine))|packages\/\w+|\w+)/;
 /** Signs that a file changes its process, or has hooks that would apply to the whole group. */
 const NEEDS_OWN_PROCESS =
   /process\.env\[.*\] = |process\.(chdir|umask|memoryUsage)|useOwnServer|loadTasks|OTEL_|^(before|after)(Each)?\(|^(const .* = )?(await |suiteCleanup)/m;

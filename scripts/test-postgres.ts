@@ -3,7 +3,7 @@
  * is gone. A process of its own in a session of its own, so that neither Ctrl-C nor `kill -9` of the whole run leaves a
  * PostgreSQL behind.
  */
-import { onParentExit } from "../packages/server/src/cli/parent.ts";
+import { onParentExit } from "../packages/server/src/cli/run/parent.ts";
 import { startTestPostgres } from "../packages/server/test/run-postgres.ts";
 
 const gone = Promise.withResolvers<void>();

@@ -11,8 +11,8 @@ import { spec, type TestEvent } from "node:test/reporters";
 
 import { Command } from "commander";
 
-import { onParentExit } from "../packages/server/src/cli/parent.ts";
-import { compileCacheDirectory } from "../packages/server/src/compile-cache.ts";
+import { compileCacheDirectory } from "../packages/server/src/cli/run/compile-cache.ts";
+import { onParentExit } from "../packages/server/src/cli/run/parent.ts";
 import { TEST_POSTGRES } from "../packages/server/test/run-postgres.ts";
 import { SEED } from "../packages/server/test/seed.ts";
 import { chooseFiles, isSlow, type Tier } from "./test-files.ts";

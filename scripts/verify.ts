@@ -8,7 +8,7 @@ import { once } from "node:events";
 import { availableParallelism } from "node:os";
 import { dirname, join } from "node:path";
 
-import { onParentExit } from "../packages/server/src/cli/parent.ts";
+import { onParentExit } from "../packages/server/src/cli/run/parent.ts";
 import { GATES, runGate, type Gate } from "./gates/gates.ts";
 
 const root = dirname(import.meta.dirname);

@@ -9,8 +9,11 @@ import { freePorts } from "../packages/server/src/cli/cluster/free-ports.ts";
 import {
   openDataDirectory,
   POSTGRES_USER,
-} from "../packages/server/src/postgres/data-directory.ts";
-import { runningPostmaster, stopPostmaster } from "../packages/server/src/postgres/postmaster.ts";
+} from "../packages/server/src/db/embedded/data-directory.ts";
+import {
+  runningPostmaster,
+  stopPostmaster,
+} from "../packages/server/src/db/embedded/postmaster.ts";
 import { startProgram, type RunningProgram } from "./child-process.ts";
 import { logFile, tellLogOnFailure } from "./log-tail.ts";
 import type { Stage } from "./stage.ts";

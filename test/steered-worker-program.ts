@@ -4,7 +4,7 @@
  */
 import { createWorker, task, type TaskContext } from "@baton/sdk";
 
-import { onParentExit } from "../packages/server/src/cli/parent.ts";
+import { onParentExit } from "../packages/server/src/cli/run/parent.ts";
 import type { HandlerOrder, SteeredWorkerInput, WorkerReport } from "./steered-worker.ts";
 
 const input: SteeredWorkerInput = JSON.parse(process.argv[2] ?? "{}");

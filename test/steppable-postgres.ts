@@ -6,9 +6,9 @@ import { chmod, chown, mkdtemp, rm, writeFile } from "node:fs/promises";
 import os from "node:os";
 import path from "node:path";
 
-import { postgresBinaries } from "../packages/server/src/postgres/binaries.ts";
-import { openDataDirectory } from "../packages/server/src/postgres/data-directory.ts";
-import { startEmbeddedPostgres } from "../packages/server/src/postgres/embedded.ts";
+import { postgresBinaries } from "../packages/server/src/db/embedded/binaries.ts";
+import { openDataDirectory } from "../packages/server/src/db/embedded/data-directory.ts";
+import { startEmbeddedPostgres } from "../packages/server/src/db/embedded/embedded.ts";
 import { databaseUrl } from "../packages/server/test/database.ts";
 import { installPackage } from "../packages/server/test/install-package.ts";
 import { aProgramLog } from "../packages/server/test/program-log.ts";

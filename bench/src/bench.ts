@@ -2,7 +2,7 @@
 import { writeFile } from "node:fs/promises";
 import { resolve } from "node:path";
 
-import { onParentExit } from "../../packages/server/src/cli/parent.ts";
+import { onParentExit } from "../../packages/server/src/cli/run/parent.ts";
 import { LaunchError } from "../../scripts/launch/install.mjs";
 import { parseArguments, settingsRecord } from "./arguments.ts";
 import { addBaseline } from "./baseline.ts";

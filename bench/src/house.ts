@@ -8,7 +8,7 @@ import { join } from "node:path";
 
 import pg from "pg";
 
-import { startEmbeddedPostgres } from "../../packages/server/src/postgres/embedded.ts";
+import { startEmbeddedPostgres } from "../../packages/server/src/db/embedded/embedded.ts";
 import type { House } from "./systems/system.ts";
 
 /** What one statement of SQL did in all its calls. */

@@ -4,8 +4,8 @@
  */
 import Table from "cli-table3";
 
-import { compileRule } from "../../packages/server/src/domain/schedule/compile-rule.ts";
-import type { Calendar, ScheduleRule } from "../../packages/server/src/domain/schedule/rule.ts";
+import { compileRule } from "../../packages/server/src/schedules/domain/compile-rule.ts";
+import type { Calendar, ScheduleRule } from "../../packages/server/src/schedules/domain/rule.ts";
 
 const CALENDARS: readonly Calendar[] = [
   { name: "weekends", weekdays: ["saturday", "sunday"] },

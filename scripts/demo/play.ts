@@ -1,4 +1,4 @@
-import { durationText } from "../../packages/server/src/cli/time-text.ts";
+import { durationText } from "../../packages/server/src/cli/output/time-text.ts";
 import type { Act } from "./act.ts";
 import { rowOf } from "./screen.ts";
 import type { System } from "./system.ts";

@@ -1,8 +1,8 @@
 /** What happened: the last thing that the demo shows. */
 import CliTable3 from "cli-table3";
 
-import { columnsOf, paint, printable } from "../../packages/server/src/cli/terminal.ts";
-import { durationText } from "../../packages/server/src/cli/time-text.ts";
+import { columnsOf, paint, printable } from "../../packages/server/src/cli/output/terminal.ts";
+import { durationText } from "../../packages/server/src/cli/output/time-text.ts";
 import type { ActResult } from "./play.ts";
 
 const COLUMNS_DEFAULT = 140;

@@ -1,6 +1,6 @@
 /** What the demo says while it runs: a line for each thing that happens. */
-import { paint, printable } from "../../packages/server/src/cli/terminal.ts";
-import { clockText, durationText } from "../../packages/server/src/cli/time-text.ts";
+import { paint, printable } from "../../packages/server/src/cli/output/terminal.ts";
+import { clockText, durationText } from "../../packages/server/src/cli/output/time-text.ts";
 import type { Act } from "./act.ts";
 
 export interface Row {

@@ -7,11 +7,11 @@ import path from "node:path";
 
 import { createClient, type Client } from "@baton/sdk";
 
-import { endsWithin } from "../../packages/server/src/cli/lifetime.ts";
+import { endsWithin } from "../../packages/server/src/cli/run/lifetime.ts";
 import {
   superviseWorker,
   type SupervisedWorker,
-} from "../../packages/server/src/cli/supervised-worker.ts";
+} from "../../packages/server/src/cli/run/supervised-worker.ts";
 import { say, step } from "./screen.ts";
 import { startSite } from "./site.ts";
 

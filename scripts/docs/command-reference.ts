@@ -4,7 +4,7 @@ import { Command, type Argument, type Option } from "commander";
 import { withClientOptions } from "../../packages/server/src/cli/client.ts";
 import { EXIT_MEANINGS } from "../../packages/server/src/cli/exit-codes.ts";
 import { SHARED_GROUP } from "../../packages/server/src/cli/help-groups.ts";
-import { SETTING_GROUP } from "../../packages/server/src/cli/setting-options.ts";
+import { SETTING_GROUP } from "../../packages/server/src/cli/input/setting-options.ts";
 import { createProgram } from "../../packages/server/src/cli/program.ts";
 
 const program = await createProgram([]);

@@ -1,6 +1,6 @@
 import { status as Rpc } from "@grpc/grpc-js";
 
-import { ERRORS } from "../../packages/server/src/errors.ts";
+import { ERRORS } from "../../packages/server/src/base/errors.ts";
 import type { Markdown } from "./markdown.ts";
 
 const HEADING = /^### `(\w+)`$/;

@@ -10,12 +10,17 @@ import { stateDiagram } from "./state-diagram.ts";
 
 /** What stands in documents between `<!-- name:begin -->` and `<!-- name:end -->`, and the code that it comes from. */
 const PARTS = [
-  { file: "docs/concepts.md", name: "state-diagram", source: "domain/job.ts", make: stateDiagram },
+  {
+    file: "docs/concepts.md",
+    name: "state-diagram",
+    source: "engine/domain/job.ts",
+    make: stateDiagram,
+  },
   { file: "docs/configuration.md", name: "settings", source: "config.ts", make: settingsTable },
   {
     file: "docs/metrics.md",
     name: "metrics",
-    source: "api/metrics/metric-table.ts",
+    source: "telemetry/metric-table.ts",
     make: metricsTable,
   },
   {
@@ -28,7 +33,7 @@ const PARTS = [
   { file: "docs/cli.md", name: "commands", source: "cli/commands", make: commandReference },
   { file: "docs/cli.md", name: "command-overview", source: "cli/commands", make: commandOverview },
   { file: "docs/grpc.md", name: "services", source: "proto/baton/v1", make: serviceTable },
-  { file: "docs/access.md", name: "permissions", source: "api/entrance.ts", make: permissionTable },
+  { file: "docs/access.md", name: "permissions", source: "app/entrance.ts", make: permissionTable },
 ] as const;
 
 /** Writes the generated parts of the documents anew. */

@@ -1,5 +1,5 @@
 import { WORKER_METRICS } from "../../packages/sdk/src/worker/worker-figures.ts";
-import { METRICS } from "../../packages/server/src/api/metrics/metric-table.ts";
+import { METRICS } from "../../packages/server/src/telemetry/metric-table.ts";
 
 /** The metrics of a server as a table, from the rows of metric-table.ts. */
 export function metricsTable(): string {

@@ -1,6 +1,6 @@
-import { DECLARATIONS } from "../../packages/server/src/api/operations.ts";
-import { BUILT_IN_ROLES } from "../../packages/server/src/domain/access.ts";
-import { PERMISSIONS } from "../../packages/server/src/domain/scope.ts";
+import { BUILT_IN_ROLES } from "../../packages/server/src/access/domain/access.ts";
+import { DECLARATIONS } from "../../packages/server/src/app/operations.ts";
+import { PERMISSIONS } from "../../packages/server/src/base/scope.ts";
 
 /** Lists each permission with the operations that need it and the built-in roles that have it. */
 export function permissionTable(): string {

@@ -2,7 +2,7 @@
  * Prints the TypeScript types of the REST API's schemas, made from the OpenAPI document. Types only: the dashboard reads
  * answers with them and ships no line of this.
  */
-import { createHttpApp } from "../../packages/server/src/api/http.ts";
+import { createHttpApp } from "../../packages/server/src/api/http/http.ts";
 import { COMPATIBILITY_APIS } from "../../packages/server/src/compat/apis.ts";
 import { entranceTo, fakeOperations } from "../../packages/server/test/fake-operations.ts";
 

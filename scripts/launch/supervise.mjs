@@ -5,7 +5,7 @@
  * - Ctrl-C: the terminal sends SIGINT to the whole process group, so the child has it already; here it is ignored.
  * - SIGTERM and SIGHUP are passed on.
  * - When this process is killed with -9, the child sees its IPC channel close; `onParentExit` of
- *   packages/server/src/cli/parent.ts tells it.
+ *   packages/server/src/cli/run/parent.ts tells it.
  */
 import { spawn } from "node:child_process";
 import { constants } from "node:os";

@@ -4,8 +4,8 @@
  * The text runs: on an empty database it makes the same schema again. The order is fixed by names, so that the text
  * changes only where the schema does. An object of a kind that is not described here is an error rather than left out.
  */
-import type { Database, Db } from "../../packages/server/src/store/db.ts";
-import { sql } from "../../packages/server/src/store/sql.ts";
+import type { Database, Db } from "../../packages/server/src/db/db.ts";
+import { sql } from "../../packages/server/src/db/sql.ts";
 import { tables } from "./tables.ts";
 
 const HEADER = `-- The schema after all migrations, for reading and for reviews. Written by npm run schema:dump: do not edit.

@@ -1,5 +1,5 @@
-import type { Db } from "../../packages/server/src/store/db.ts";
-import { sql } from "../../packages/server/src/store/sql.ts";
+import type { Db } from "../../packages/server/src/db/db.ts";
+import { sql } from "../../packages/server/src/db/sql.ts";
 
 interface Table {
   readonly oid: number;

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { zoneOffsets } from "../../packages/server/src/domain/schedule/zone-offsets.ts";
-import { CLOCK_CHANGES } from "../../packages/server/test/clock-changes.ts";
+import { zoneOffsets } from "../../packages/server/src/schedules/domain/zone-offsets.ts";
+import { CLOCK_CHANGES } from "../../packages/server/test/schedules/clock-changes.ts";
 
 const FROM = Date.UTC(2000, 0, 1) / 1_000;
 const TO = Date.UTC(2038, 0, 1) / 1_000;

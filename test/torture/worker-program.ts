@@ -4,7 +4,7 @@
  */
 import { createWorker } from "@baton/sdk";
 
-import { onParentExit } from "../../packages/server/src/cli/parent.ts";
+import { onParentExit } from "../../packages/server/src/cli/run/parent.ts";
 import { JournalWriter } from "../../packages/server/src/cli/torture/journal.ts";
 import { loadTask } from "../../packages/server/src/cli/torture/load-task.ts";
 import { modelTask } from "../../packages/server/src/cli/torture/model-task.ts";

@@ -53,8 +53,8 @@ async function secured({ house }: Turn): Promise<Environment> {
   // Not every revision that is measured has these.
   const { makeAuthority, makeCertificate } =
     await import("../../../packages/server/src/cli/make-certificates.ts");
-  const { readConfig } = await import("../../../packages/server/src/config.ts");
-  const { makeToken } = await import("../../../packages/server/src/own-tokens.ts");
+  const { readConfig } = await import("../../../packages/server/src/config/config.ts");
+  const { makeToken } = await import("../../../packages/server/src/config/own-tokens.ts");
   const directory = await house.createDirectory("certificates");
   const authority = await makeAuthority(90);
   const requests = {

@@ -10,8 +10,8 @@ import { auditFilterOf } from "./api/audit.ts";
 import { PAGES } from "./api/client.ts";
 import { filterOf, parseSearch, searchText } from "./job-filter.ts";
 import { runFilterOf, runViewOf } from "./run/run-address.ts";
-import { JobScreen } from "./screens/job.tsx";
-import { Jobs } from "./screens/jobs.tsx";
+import { JobScreen } from "./screens/jobs/job.tsx";
+import { Jobs } from "./screens/jobs/jobs.tsx";
 import { NotFound } from "./screens/not-found.tsx";
 import { Overview } from "./screens/overview.tsx";
 import { Broken, Shell } from "./shell/shell.tsx";
@@ -46,7 +46,7 @@ const routes = [
   createRoute({
     getParentRoute,
     path: "/jobs/new",
-    component: lazy(() => import("./screens/new-job.tsx"), "NewJobScreen"),
+    component: lazy(() => import("./screens/jobs/new-job.tsx"), "NewJobScreen"),
     validateSearch: (search): { task?: string; from?: string } => {
       const task = text(search["task"]);
       const from = text(search["from"]);
@@ -57,17 +57,17 @@ const routes = [
   createRoute({
     getParentRoute,
     path: "/bulk",
-    component: lazy(() => import("./screens/bulk-changes.tsx"), "BulkChanges"),
+    component: lazy(() => import("./screens/errors/bulk-changes.tsx"), "BulkChanges"),
   }),
   createRoute({
     getParentRoute,
     path: "/bulk/$id",
-    component: lazy(() => import("./screens/bulk-change.tsx"), "BulkChangeScreen"),
+    component: lazy(() => import("./screens/errors/bulk-change.tsx"), "BulkChangeScreen"),
   }),
   createRoute({
     getParentRoute,
     path: "/compare",
-    component: lazy(() => import("./screens/compare.tsx"), "Compare"),
+    component: lazy(() => import("./screens/jobs/compare.tsx"), "Compare"),
     validateSearch: (search): { a?: string; b?: string } => {
       const a = text(search["a"]);
       const b = text(search["b"]);
@@ -77,60 +77,60 @@ const routes = [
   createRoute({
     getParentRoute,
     path: "/queues",
-    component: lazy(() => import("./screens/queues.tsx"), "Queues"),
+    component: lazy(() => import("./screens/queues/queues.tsx"), "Queues"),
   }),
   createRoute({
     getParentRoute,
     path: "/queues/$name",
-    component: lazy(() => import("./screens/queue.tsx"), "QueueScreen"),
+    component: lazy(() => import("./screens/queues/queue.tsx"), "QueueScreen"),
   }),
   createRoute({
     getParentRoute,
     path: "/limits",
-    component: lazy(() => import("./screens/limits.tsx"), "Limits"),
+    component: lazy(() => import("./screens/queues/limits.tsx"), "Limits"),
   }),
   createRoute({
     getParentRoute,
     path: "/audit",
-    component: lazy(() => import("./screens/audit.tsx"), "Audit"),
+    component: lazy(() => import("./screens/access/audit.tsx"), "Audit"),
     validateSearch: auditFilterOf,
   }),
   createRoute({
     getParentRoute,
     path: "/paused",
-    component: lazy(() => import("./screens/paused.tsx"), "Paused"),
+    component: lazy(() => import("./screens/queues/paused.tsx"), "Paused"),
   }),
   createRoute({
     getParentRoute,
     path: "/tasks",
-    component: lazy(() => import("./screens/tasks.tsx"), "Tasks"),
+    component: lazy(() => import("./screens/queues/tasks.tsx"), "Tasks"),
   }),
   createRoute({
     getParentRoute,
     path: "/tasks/$name",
-    component: lazy(() => import("./screens/task.tsx"), "TaskScreen"),
+    component: lazy(() => import("./screens/queues/task.tsx"), "TaskScreen"),
   }),
   createRoute({
     getParentRoute,
     path: "/runs",
-    component: lazy(() => import("./screens/runs.tsx"), "Runs"),
+    component: lazy(() => import("./screens/workflows/runs.tsx"), "Runs"),
     validateSearch: runFilterOf,
   }),
   createRoute({
     getParentRoute,
     path: "/runs/$id",
-    component: lazy(() => import("./screens/run.tsx"), "RunScreen"),
+    component: lazy(() => import("./screens/runs/run.tsx"), "RunScreen"),
     validateSearch: runViewOf,
   }),
   createRoute({
     getParentRoute,
     path: "/workflows",
-    component: lazy(() => import("./screens/workflows.tsx"), "Workflows"),
+    component: lazy(() => import("./screens/workflows/workflows.tsx"), "Workflows"),
   }),
   createRoute({
     getParentRoute,
     path: "/workflows/$name",
-    component: lazy(() => import("./screens/workflow.tsx"), "WorkflowScreen"),
+    component: lazy(() => import("./screens/workflows/workflow.tsx"), "WorkflowScreen"),
     validateSearch: (search): { version?: string } => {
       const version = text(search["version"]);
       return version === undefined ? {} : { version };
@@ -139,7 +139,7 @@ const routes = [
   createRoute({
     getParentRoute,
     path: "/workflows/$name/start",
-    component: lazy(() => import("./screens/start-run.tsx"), "StartRun"),
+    component: lazy(() => import("./screens/workflows/start-run.tsx"), "StartRun"),
     validateSearch: (search): { version?: string; from?: string } => {
       const version = text(search["version"]);
       const from = text(search["from"]);
@@ -149,27 +149,27 @@ const routes = [
   createRoute({
     getParentRoute,
     path: "/schedules",
-    component: lazy(() => import("./screens/schedules.tsx"), "Schedules"),
+    component: lazy(() => import("./screens/schedules/schedules.tsx"), "Schedules"),
   }),
   createRoute({
     getParentRoute,
     path: "/schedules/new",
-    component: lazy(() => import("./screens/schedule-edit.tsx"), "NewSchedule"),
+    component: lazy(() => import("./screens/schedules/schedule-edit.tsx"), "NewSchedule"),
   }),
   createRoute({
     getParentRoute,
     path: "/schedules/$name/edit",
-    component: lazy(() => import("./screens/schedule-edit.tsx"), "EditSchedule"),
+    component: lazy(() => import("./screens/schedules/schedule-edit.tsx"), "EditSchedule"),
   }),
   createRoute({
     getParentRoute,
     path: "/schedules/$name",
-    component: lazy(() => import("./screens/schedule.tsx"), "ScheduleScreen"),
+    component: lazy(() => import("./screens/schedules/schedule.tsx"), "ScheduleScreen"),
   }),
   createRoute({
     getParentRoute,
     path: "/errors",
-    component: lazy(() => import("./screens/errors.tsx"), "Errors"),
+    component: lazy(() => import("./screens/errors/errors.tsx"), "Errors"),
     validateSearch: (search): { finishedAfter?: string } => {
       const finishedAfter = text(search["finishedAfter"]);
       return finishedAfter === undefined ? {} : { finishedAfter };
@@ -178,12 +178,12 @@ const routes = [
   createRoute({
     getParentRoute,
     path: "/settings",
-    component: lazy(() => import("./screens/settings.tsx"), "SettingsScreen"),
+    component: lazy(() => import("./screens/access/settings.tsx"), "SettingsScreen"),
   }),
   createRoute({
     getParentRoute,
     path: "/cluster",
-    component: lazy(() => import("./screens/cluster.tsx"), "Cluster"),
+    component: lazy(() => import("./screens/cluster/cluster.tsx"), "Cluster"),
   }),
 ] as const;
 

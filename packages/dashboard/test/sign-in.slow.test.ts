@@ -7,7 +7,7 @@ import { AxeBuilder } from "@axe-core/playwright";
 import type { Browser } from "playwright-core";
 
 import { ensureDashboard } from "../../../scripts/launch/dashboard.mjs";
-import { createHttpApp } from "../../server/src/api/http.ts";
+import { createHttpApp } from "../../server/src/api/http/http.ts";
 import { anEngine } from "../../server/test/an-engine.ts";
 import { aDatabase } from "../../server/test/database.ts";
 import { suiteCleanup } from "../../server/test/suite.ts";

@@ -1,20 +1,17 @@
-import type { ApiKeys, IdentityView, Roles } from "./access.ts";
-import type { BulkChanges } from "./bulk-changes.ts";
-import type { Channels } from "./channels.ts";
-import type { Audit } from "./audit.ts";
-import type { ConnectionOptions } from "./connection.ts";
-import type { EnqueueOptions } from "./enqueue-options.ts";
-import type { JobBatch } from "./job-batch.ts";
-import type { JobHandle } from "./job-handle.ts";
-import type { JobRequest } from "./job-spec.ts";
-import type { JsonOf } from "./json-type.ts";
-import type { WorkerLogger } from "./logger.ts";
-import type { Calendars, Schedules } from "./schedules.ts";
-import type { JobLimits } from "./job-limits.ts";
-import type { ExplainedKind, Explanation, Holds } from "./holds.ts";
-import type { Secrets } from "./secrets.ts";
-import type { SubmitStreamOptions, SubmitStreamResult } from "./submit-stream.ts";
-import type { Task } from "./task.ts";
+import type { ApiKeys, IdentityView, Roles } from "./access/access.ts";
+import type { Audit } from "./access/audit.ts";
+import type { JsonOf } from "./base/json-type.ts";
+import type { WorkerLogger } from "./base/logger.ts";
+import type { BulkChanges } from "./jobs/bulk-changes.ts";
+import type { EnqueueOptions } from "./jobs/enqueue-options.ts";
+import type { ExplainedKind, Explanation, Holds } from "./jobs/holds.ts";
+import type { JobBatch } from "./jobs/job-batch.ts";
+import type { JobHandle } from "./jobs/job-handle.ts";
+import type { JobLimits } from "./jobs/job-limits.ts";
+import type { JobRequest } from "./jobs/job-spec.ts";
+import type { Secrets } from "./jobs/secrets.ts";
+import type { SubmitStreamOptions, SubmitStreamResult } from "./jobs/submit-stream.ts";
+import type { Task } from "./jobs/task.ts";
 import type {
   CancelManyResult,
   ErrorGroups,
@@ -32,8 +29,11 @@ import type {
   ServerView,
   TaskDefinition,
   WorkerView,
-} from "./views.ts";
-import type { Runs, Workflows } from "./workflows.ts";
+} from "./jobs/views.ts";
+import type { Channels } from "./notifications/channels.ts";
+import type { Calendars, Schedules } from "./schedules/schedules.ts";
+import type { ConnectionOptions } from "./transport/connection.ts";
+import type { Runs, Workflows } from "./workflows/workflows.ts";
 
 export interface ClientOptions extends ConnectionOptions {
   /** Of one call, repetitions included. @default 30,000 */

@@ -3,11 +3,11 @@
  * want the bare wire. Names are those of the proto files; each message is a type and a codec of the same name.
  */
 // A reader that the codecs recognise, for servers that decode more strictly than `decode(bytes)` does.
-export { TextReader } from "./text-reader.ts";
+export { TextReader } from "./base/text-reader.ts";
 // The wording of refused values, for what a server's commands check themselves.
-export { issueText } from "./issue-text.ts";
+export { issueText } from "./base/issue-text.ts";
 // Servers redact secrets by the same rules as workers.
-export { redactJson, Redactor, SHORT_SECRET_CHARACTERS_MAX } from "./redactor.ts";
+export { redactJson, Redactor, SHORT_SECRET_CHARACTERS_MAX } from "./base/redactor.ts";
 export * from "./gen/baton/v1/access.ts";
 export * from "./gen/baton/v1/admin.ts";
 export * from "./gen/baton/v1/bulk_change.ts";

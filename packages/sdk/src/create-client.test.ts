@@ -15,9 +15,8 @@ import {
   jobId,
   Mailbox,
   status,
+  type Scripts,
 } from "../test/fake-server.ts";
-import type { Scripts } from "../test/fake-server.ts";
-import { createClient } from "./create-client.ts";
 import type { Client, ClientOptions } from "./client.ts";
 import type {
   JobSpec,
@@ -26,7 +25,8 @@ import type {
   SubmitResponse,
   TaskDefinition,
 } from "./contract.ts";
-import { task } from "./task.ts";
+import { createClient } from "./create-client.ts";
+import { task } from "./jobs/task.ts";
 
 const accepted: SubmitResponse = { jobId: jobId(1), isDuplicate: false, state: "queued" };
 const unavailable = fault(status.UNAVAILABLE, { code: "unavailable", message: "restarting" });

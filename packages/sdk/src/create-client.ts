@@ -1,10 +1,18 @@
-import { makeKeys, makeRoles, toIdentity } from "./access.ts";
-import type { IdentityView } from "./access.ts";
-import { makeBulkChanges } from "./bulk-changes.ts";
-import { makeChannels } from "./channels.ts";
-import { makeAudit } from "./audit.ts";
-import { checkMessage } from "./check-message.ts";
-import { resolveConnection } from "./connection.ts";
+import { makeKeys, makeRoles, toIdentity, type IdentityView } from "./access/access.ts";
+import { makeAudit } from "./access/audit.ts";
+import { BatonError, hasItemCode } from "./base/errors.ts";
+import {
+  CALL_TIMEOUT_MS_DEFAULT,
+  CONNECT_TIMEOUT_MS_DEFAULT,
+  PAGE_JOBS,
+  WATCH_OUTAGE_MS_MAX,
+} from "./base/limits.ts";
+import { stderrLogger } from "./base/logger.ts";
+import { checkOptionNames, optionNames } from "./base/option-names.ts";
+import { redactJson, Redactor, type RedactedValue } from "./base/redactor.ts";
+import { checkedTimeoutMs } from "./base/timeout.ts";
+import { toView } from "./base/view.ts";
+import { Warnings } from "./base/warnings.ts";
 import type {
   BulkOptions,
   CancelManyOptions,
@@ -15,9 +23,11 @@ import type {
   ListOptions,
   WatchOptions,
 } from "./client.ts";
-import type { EnqueueOptions } from "./enqueue-options.ts";
-import { BatonError, hasItemCode } from "./errors.ts";
-import { toChangeFilter, toWireFilter } from "./filter.ts";
+import type { JobSpec, SubmitResponse } from "./gen/baton/v1/job.ts";
+import type { TaskDefinition as WireTaskDefinition } from "./gen/baton/v1/worker.ts";
+import { makeBulkChanges } from "./jobs/bulk-changes.ts";
+import type { EnqueueOptions } from "./jobs/enqueue-options.ts";
+import { toChangeFilter, toWireFilter } from "./jobs/filter.ts";
 import {
   isJson,
   toErrorGroups,
@@ -28,41 +38,21 @@ import {
   toServer,
   toTaskDefinition,
   toWorker,
-} from "./from-wire.ts";
-import type { JobSpec, SubmitResponse } from "./gen/baton/v1/job.ts";
-import type { TaskDefinition as WireTaskDefinition } from "./gen/baton/v1/worker.ts";
-import { SubmittedBatch } from "./job-batch.ts";
-import type { BatchCalls, JobBatch } from "./job-batch.ts";
-import type { JobHandle } from "./job-handle.ts";
-import { toJobSpec, toWireTaskDefinition } from "./job-spec.ts";
-import type { JobRequest } from "./job-spec.ts";
+} from "./jobs/from-wire.ts";
+import { makeHolds, toExplanation, type ExplainedKind, type Explanation } from "./jobs/holds.ts";
+import { SubmittedBatch, type BatchCalls, type JobBatch } from "./jobs/job-batch.ts";
+import type { JobHandle } from "./jobs/job-handle.ts";
+import { makeJobLimits } from "./jobs/job-limits.ts";
+import { toJobSpec, toWireTaskDefinition, type JobRequest } from "./jobs/job-spec.ts";
+import { makeSecrets } from "./jobs/secrets.ts";
+import { submitJob, submitJobs } from "./jobs/submit-jobs.ts";
 import {
-  CALL_TIMEOUT_MS_DEFAULT,
-  CONNECT_TIMEOUT_MS_DEFAULT,
-  PAGE_JOBS,
-  WATCH_OUTAGE_MS_MAX,
-} from "./limits.ts";
-import { stderrLogger } from "./logger.ts";
-import { checkBulkBytes } from "./message-size.ts";
-import { checkOptionNames, optionNames } from "./option-names.ts";
-import { makeCalendars, makeSchedules } from "./schedules.ts";
-import { makeJobLimits } from "./job-limits.ts";
-import { makeHolds, toExplanation, type ExplainedKind, type Explanation } from "./holds.ts";
-import { redactJson, Redactor, type RedactedValue } from "./redactor.ts";
-import { makeSecrets } from "./secrets.ts";
-import { openServices } from "./services.ts";
-import type { Calls, Services } from "./services.ts";
-import { submitJob, submitJobs } from "./submit-jobs.ts";
-import { submitStream } from "./submit-stream.ts";
-import type { SubmitStreamOptions, SubmitStreamResult } from "./submit-stream.ts";
-import { SubmittedJob } from "./submitted-job.ts";
-import { checkedTimeoutMs } from "./timeout.ts";
-import type { JobCalls } from "./submitted-job.ts";
-import { isTask } from "./task.ts";
-import type { Task } from "./task.ts";
-import { callUnary } from "./unary.ts";
-import type { UnaryMethod, UnaryOptions } from "./unary.ts";
-import { toView } from "./view.ts";
+  submitStream,
+  type SubmitStreamOptions,
+  type SubmitStreamResult,
+} from "./jobs/submit-stream.ts";
+import { SubmittedJob, type JobCalls } from "./jobs/submitted-job.ts";
+import { isTask, type Task } from "./jobs/task.ts";
 import type {
   CancelManyResult,
   ErrorGroups,
@@ -78,11 +68,16 @@ import type {
   RefusalView,
   ServerView,
   WorkerView,
-} from "./views.ts";
-import { Warnings } from "./warnings.ts";
-import { watchEvents, watchJob } from "./watch.ts";
-import type { WatchTarget } from "./watch.ts";
-import { makeRuns, makeWorkflows } from "./workflows.ts";
+} from "./jobs/views.ts";
+import { watchEvents, watchJob, type WatchTarget } from "./jobs/watch.ts";
+import { makeChannels } from "./notifications/channels.ts";
+import { makeCalendars, makeSchedules } from "./schedules/schedules.ts";
+import { checkMessage } from "./transport/check-message.ts";
+import { resolveConnection } from "./transport/connection.ts";
+import { checkBulkBytes } from "./transport/message-size.ts";
+import { openServices, type Calls, type Services } from "./transport/services.ts";
+import { callUnary, type UnaryMethod, type UnaryOptions } from "./transport/unary.ts";
+import { makeRuns, makeWorkflows } from "./workflows/workflows.ts";
 
 const OPTION_NAMES = optionNames<ClientOptions>({
   address: true,

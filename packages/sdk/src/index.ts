@@ -7,16 +7,22 @@ export type {
   IdentityView,
   Roles,
   RoleView,
-} from "./access.ts";
-export type { Audit, AuditEntry, AuditFilter, AuditPage, AuditVerification } from "./audit.ts";
-export type { BulkChange, BulkChanges } from "./bulk-changes.ts";
+} from "./access/access.ts";
+export type {
+  Audit,
+  AuditEntry,
+  AuditFilter,
+  AuditPage,
+  AuditVerification,
+} from "./access/audit.ts";
+export type { BulkChange, BulkChanges } from "./jobs/bulk-changes.ts";
 export type {
   Channel,
   Channels,
   ChannelsAndRules,
   Delivery,
   NotificationRule,
-} from "./channels.ts";
+} from "./notifications/channels.ts";
 export type {
   BulkOptions,
   CancelManyOptions,
@@ -27,8 +33,8 @@ export type {
   ListOptions,
   WatchOptions,
 } from "./client.ts";
-export type { TlsOptions } from "./client-tls.ts";
-export type { ConnectionOptions } from "./connection.ts";
+export type { TlsOptions } from "./transport/client-tls.ts";
+export type { ConnectionOptions } from "./transport/connection.ts";
 export type {
   EnqueueNext,
   HandlerContext,
@@ -38,7 +44,7 @@ export type {
   NextTask,
   TaskContext,
   TaskLog,
-} from "./context.ts";
+} from "./jobs/context.ts";
 export {
   Cancelled,
   Fatal,
@@ -48,19 +54,19 @@ export {
   Snooze,
   TimedOut,
   WorkerStopped,
-} from "./control-errors.ts";
-export type { FatalOptions, TimeoutReason } from "./control-errors.ts";
+} from "./jobs/control-errors.ts";
+export type { FatalOptions, TimeoutReason } from "./jobs/control-errors.ts";
 export { createClient } from "./create-client.ts";
-export type { EnqueueOptions } from "./enqueue-options.ts";
-export { BatonError, JobFailedError } from "./errors.ts";
-export type { BatonErrorCode, ClientErrorCode, ServerErrorCode } from "./errors.ts";
-export type { BatchProgress, JobBatch } from "./job-batch.ts";
-export type { JobHandle, ResultOptions } from "./job-handle.ts";
-export type { JobRequest } from "./job-spec.ts";
-export type { JsonOf } from "./json-type.ts";
-export type { RetryPolicy } from "./retry-policy.ts";
-export { schedulesOf } from "./schedule-message.ts";
-export type { ScheduleRequest } from "./schedule-message.ts";
+export type { EnqueueOptions } from "./jobs/enqueue-options.ts";
+export { BatonError, JobFailedError } from "./base/errors.ts";
+export type { BatonErrorCode, ClientErrorCode, ServerErrorCode } from "./base/errors.ts";
+export type { BatchProgress, JobBatch } from "./jobs/job-batch.ts";
+export type { JobHandle, ResultOptions } from "./jobs/job-handle.ts";
+export type { JobRequest } from "./jobs/job-spec.ts";
+export type { JsonOf } from "./base/json-type.ts";
+export type { RetryPolicy } from "./jobs/retry-policy.ts";
+export { schedulesOf } from "./schedules/schedule-message.ts";
+export type { ScheduleRequest } from "./schedules/schedule-message.ts";
 export type {
   Instant,
   ScheduledJobOptions,
@@ -68,7 +74,7 @@ export type {
   ScheduleRule,
   TaskSchedule,
   WorkflowSchedule,
-} from "./schedule-options.ts";
+} from "./schedules/schedule-options.ts";
 export type {
   AppliedSchedule,
   Calendar,
@@ -77,10 +83,15 @@ export type {
   SchedulePlan,
   SchedulePreview,
   Tick,
-} from "./schedule-views.ts";
-export type { Calendars, ScheduleFilter, Schedules, ScheduleSource } from "./schedules.ts";
-export type { JobLimit, JobLimits, JobLimitView } from "./job-limits.ts";
-export type { JobRate, TaskLimit, WhenFull } from "./task-limit.ts";
+} from "./schedules/schedule-views.ts";
+export type {
+  Calendars,
+  ScheduleFilter,
+  Schedules,
+  ScheduleSource,
+} from "./schedules/schedules.ts";
+export type { JobLimit, JobLimits, JobLimitView } from "./jobs/job-limits.ts";
+export type { JobRate, TaskLimit, WhenFull } from "./jobs/task-limit.ts";
 export type {
   ExplainedKind,
   Explanation,
@@ -89,19 +100,19 @@ export type {
   PausableKind,
   Pause,
   PauseOptions,
-} from "./holds.ts";
-export type { WorkerWants, WantedLabels } from "./wants.ts";
-export type { SecretOptions, Secrets, SecretView } from "./secrets.ts";
-export type { InputIssue } from "./schema.ts";
+} from "./jobs/holds.ts";
+export type { WorkerWants, WantedLabels } from "./jobs/wants.ts";
+export type { SecretOptions, Secrets, SecretView } from "./jobs/secrets.ts";
+export type { InputIssue } from "./base/schema.ts";
 export type {
   RefusedBatch,
   SubmitStreamOptions,
   SubmitStreamProgress,
   SubmitStreamResult,
-} from "./submit-stream.ts";
-export { isTask, task } from "./task.ts";
-export type { PlainTaskOptions, SchemaTaskOptions, Task, TaskSettings } from "./task.ts";
-export { VERSION } from "./version.ts";
+} from "./jobs/submit-stream.ts";
+export { isTask, task } from "./jobs/task.ts";
+export type { PlainTaskOptions, SchemaTaskOptions, Task, TaskSettings } from "./jobs/task.ts";
+export { VERSION } from "./base/version.ts";
 export type {
   Attempt,
   AttemptOutcome,
@@ -126,8 +137,8 @@ export type {
   ServerView,
   TaskDefinition,
   WorkerView,
-} from "./views.ts";
-export { isWorkflow, workflow } from "./workflow-builder.ts";
+} from "./jobs/views.ts";
+export { isWorkflow, workflow } from "./workflows/workflow-builder.ts";
 export type {
   EachStep,
   Flow,
@@ -136,23 +147,23 @@ export type {
   Step,
   StepOptions,
   TaskStepOptions,
-} from "./flow.ts";
+} from "./workflows/flow.ts";
 export type {
   FinallyContext,
   PlainWorkflowOptions,
   RunContext,
   SchemaWorkflowOptions,
   Workflow,
-} from "./workflow-builder.ts";
-export { text } from "./reference.ts";
-export type { Reference, ReferenceTo, Template } from "./reference.ts";
+} from "./workflows/workflow-builder.ts";
+export { text } from "./workflows/reference.ts";
+export type { Reference, ReferenceTo, Template } from "./workflows/reference.ts";
 export type {
   Approvers,
   Compensation,
   StepDefinition,
   StepDefinitions,
   WorkflowDefinition,
-} from "./workflow-definition.ts";
+} from "./workflows/workflow-definition.ts";
 export type {
   Run,
   RunLogLine,
@@ -161,8 +172,8 @@ export type {
   RunSummary,
   StepState,
   WorkflowView,
-} from "./workflow-views.ts";
-export { RunFailedError } from "./workflows.ts";
+} from "./workflows/workflow-views.ts";
+export { RunFailedError } from "./workflows/workflows.ts";
 export type {
   ApprovalDecision,
   RunFilter,
@@ -172,8 +183,8 @@ export type {
   StartRunOptions,
   WaitOptions,
   Workflows,
-} from "./workflows.ts";
+} from "./workflows/workflows.ts";
 export { createWorker } from "./worker/create-worker.ts";
-export type { WorkerLogger } from "./logger.ts";
+export type { WorkerLogger } from "./base/logger.ts";
 export type { WorkerOptions } from "./worker/options.ts";
 export type { Worker, WorkerState } from "./worker/worker.ts";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { Cancelled, LeaseLost, TimedOut, WorkerStopped } from "./control-errors.ts";
-import { task } from "./task.ts";
+import { Cancelled, LeaseLost, TimedOut, WorkerStopped } from "./jobs/control-errors.ts";
+import { task } from "./jobs/task.ts";
 import { testContext } from "./testing.ts";
 
 describe("testContext", () => {

@@ -1,16 +1,14 @@
 /** `@baton/sdk/testing`: what tests of one's own tasks need. See docs/testing.md. */
 import { randomUUID } from "node:crypto";
 
-import type { HandlerJobInfo, HandlerContext } from "./context.ts";
-import type { EnqueueOptions } from "./enqueue-options.ts";
-import { BatonError } from "./errors.ts";
-import { checkOptionNames, optionNames } from "./option-names.ts";
-import { SubmittedJob } from "./submitted-job.ts";
-import type { JobCalls } from "./submitted-job.ts";
-import type { LogLevel } from "./views.ts";
-import { Attempt } from "./worker/attempt.ts";
-import type { StopReason } from "./worker/attempt.ts";
+import { BatonError } from "./base/errors.ts";
+import { checkOptionNames, optionNames } from "./base/option-names.ts";
+import type { HandlerJobInfo, HandlerContext } from "./jobs/context.ts";
+import type { EnqueueOptions } from "./jobs/enqueue-options.ts";
+import { SubmittedJob, type JobCalls } from "./jobs/submitted-job.ts";
+import type { LogLevel } from "./jobs/views.ts";
 import { AttemptContext } from "./worker/attempt-context.ts";
+import { Attempt, type StopReason } from "./worker/attempt.ts";
 
 export type { StopReason } from "./worker/attempt.ts";
 

@@ -1,11 +1,11 @@
 /** A worker on a fake server and a clock that stands still. */
 import type { TestContext } from "node:test";
 
-import { makeWorker } from "../src/worker/stream-worker.ts";
+import type { TaskContext } from "../src/jobs/context.ts";
+import { task } from "../src/jobs/task.ts";
 import type { WorkerOptions } from "../src/worker/options.ts";
+import { makeWorker } from "../src/worker/stream-worker.ts";
 import type { Worker } from "../src/worker/worker.ts";
-import { task } from "../src/task.ts";
-import type { TaskContext } from "../src/context.ts";
 import { FakeServer, Mailbox } from "./fake-server.ts";
 import { ManualClock } from "./manual-clock.ts";
 

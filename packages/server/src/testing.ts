@@ -17,9 +17,9 @@ import {
   type WorkerOptions,
 } from "@baton/sdk";
 
-import { compileCacheDirectory } from "./compile-cache.ts";
-import { SYSTEM_QUEUE, SYSTEM_TASKS } from "./domain/new-job.ts";
-import { supportedNode } from "./supported-node.ts";
+import { compileCacheDirectory } from "./cli/run/compile-cache.ts";
+import { supportedNode } from "./cli/run/supported-node.ts";
+import { SYSTEM_QUEUE, SYSTEM_TASKS } from "./engine/domain/new-job.ts";
 
 /** The tasks to run, and how: options of `createWorker`. */
 export interface StartBatonOptions extends Omit<
@@ -106,7 +106,7 @@ function workerOf({ tasks, ...options }: StartBatonOptions, address: string): Wo
 
 /** In a session of its own, so that neither Ctrl-C nor the end of a process group keeps it from cleaning up. */
 function startServerProcess(options: readonly string[]): ChildProcess {
-  const program = `cli/throw-away-server${path.extname(import.meta.filename)}`;
+  const program = `cli/run/throw-away-server${path.extname(import.meta.filename)}`;
   return fork(path.join(import.meta.dirname, program), [...options], {
     execPath: supportedNode(),
     detached: true,

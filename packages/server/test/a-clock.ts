@@ -1,7 +1,7 @@
 /** The database's clock in the hands of a test. */
-import type { Database } from "../src/store/db.ts";
-import { sql } from "../src/store/sql.ts";
-import { present } from "./a-job.ts";
+import type { Database } from "../src/db/db.ts";
+import { sql } from "../src/db/sql.ts";
+import { present } from "./engine/a-job.ts";
 
 /** The clock of one database, which stands still until it is moved. */
 export interface StoppedClock {

@@ -2,17 +2,17 @@
 import { randomUUID } from "node:crypto";
 import { pino } from "pino";
 
-import type { Operations } from "../src/api/operations.ts";
+import type { Operations } from "../src/app/operations.ts";
 import type { App } from "../src/app/start-app.ts";
-import type { WorkerConnection } from "../src/dispatch/worker-connection.ts";
-import type { WorkerWelcome } from "../src/dispatch/worker-door.ts";
-import type { JobDelivery, StopReason } from "../src/dispatch/worker-session.ts";
-import type { AttemptRef } from "../src/domain/job.ts";
-import { WORKER_LEASE_MS_MAX } from "../src/domain/limits.ts";
-import { LOCAL_ADMINISTRATOR } from "../src/domain/scope.ts";
-import type { TaskDefinition } from "../src/domain/task-view.ts";
+import { WORKER_LEASE_MS_MAX } from "../src/base/limits.ts";
+import { LOCAL_ADMINISTRATOR } from "../src/base/scope.ts";
+import type { Database } from "../src/db/db.ts";
+import type { WorkerConnection } from "../src/engine/dispatch/workers/worker-connection.ts";
+import type { WorkerWelcome } from "../src/engine/dispatch/workers/worker-door.ts";
+import type { JobDelivery, StopReason } from "../src/engine/dispatch/workers/worker-session.ts";
+import type { AttemptRef } from "../src/engine/domain/job.ts";
+import type { TaskDefinition } from "../src/engine/domain/views/task-view.ts";
 import { startModules, type ModuleOptions } from "../src/main.ts";
-import type { Database } from "../src/store/db.ts";
 
 /** An engine, and its operations in the default namespace. */
 export type StartedEngine = App & { readonly operations: Operations };

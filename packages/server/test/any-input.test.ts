@@ -8,9 +8,9 @@ import { before, describe, it } from "node:test";
 
 import type { FastifyInstance, InjectOptions } from "fastify";
 
-import { createHttpApp } from "../src/api/http.ts";
+import { createHttpApp } from "../src/api/http/http.ts";
 import { COMPATIBILITY_APIS } from "../src/compat/apis.ts";
-import { readSecretKeys } from "../src/domain/sealed-secret.ts";
+import { readSecretKeys } from "../src/engine/domain/sealed-secret.ts";
 import { anEngine } from "./an-engine.ts";
 import { INTERNALS, ODD_TEXTS, randomFrom } from "./any-value.ts";
 import { aDatabase } from "./database.ts";

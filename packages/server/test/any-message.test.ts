@@ -19,8 +19,8 @@ import { reflect } from "@bufbuild/protobuf/reflect";
 import { FileDescriptorProtoSchema, FileDescriptorSetSchema } from "@bufbuild/protobuf/wkt";
 import { status as Rpc, type ServiceError } from "@grpc/grpc-js";
 
-import { workerStream } from "../src/api/grpc/worker-stream.ts";
-import { readSecretKeys } from "../src/domain/sealed-secret.ts";
+import { workerStream } from "../src/api/grpc/workers/worker-stream.ts";
+import { readSecretKeys } from "../src/engine/domain/sealed-secret.ts";
 import { DESCRIPTORS } from "../src/gen/descriptors.ts";
 import { anEngine } from "./an-engine.ts";
 import { INTERNALS, ODD_TEXTS, randomFrom } from "./any-value.ts";

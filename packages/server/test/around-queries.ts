@@ -1,5 +1,5 @@
-import type { Db } from "../src/store/db.ts";
-import type { Transaction } from "../src/store/transaction.ts";
+import type { Db } from "../src/db/db.ts";
+import type { Transaction } from "../src/db/transaction.ts";
 
 /** A transaction whose statements go through something of the test's. */
 export function aroundQueries(tx: Transaction, queryOf: (on: Db) => Db["query"]): Transaction {

@@ -1,4 +1,4 @@
-import type { Database, Db } from "../src/store/db.ts";
+import type { Database, Db } from "../src/db/db.ts";
 import { aroundQueries } from "./around-queries.ts";
 
 /**

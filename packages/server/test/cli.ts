@@ -8,7 +8,7 @@ import type { TestContext } from "node:test";
 
 import { pino } from "pino";
 
-import { readConfig } from "../src/config.ts";
+import { readConfig } from "../src/config/config.ts";
 import { startServer } from "../src/main.ts";
 import { aDatabaseConnection, databaseUrl } from "./database.ts";
 

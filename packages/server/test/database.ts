@@ -11,9 +11,9 @@ import { after } from "node:test";
 
 import type pg from "pg";
 
-import { openDatabase, type Database, type DatabaseOptions } from "../src/store/db.ts";
-import { migrate } from "../src/store/migrate.ts";
-import { sql } from "../src/store/sql.ts";
+import { openDatabase, type Database, type DatabaseOptions } from "../src/db/db.ts";
+import { migrate } from "../src/db/migrate.ts";
+import { sql } from "../src/db/sql.ts";
 import { onServer, startTestPostgres, TEST_POSTGRES, type TestPostgres } from "./run-postgres.ts";
 
 /** A test, or what collects the cleanups of a suite. */

@@ -1,7 +1,7 @@
 import type { TestContext } from "node:test";
 import type { FastifyInstance, LightMyRequestResponse } from "fastify";
-import { createHttpApp, type HttpAppOptions } from "../src/api/http.ts";
-import type { Operations } from "../src/api/operations.ts";
+import { createHttpApp, type HttpAppOptions } from "../src/api/http/http.ts";
+import type { Operations } from "../src/app/operations.ts";
 import { COMPATIBILITY_APIS } from "../src/compat/apis.ts";
 import { entranceTo, fakeOperations } from "./fake-operations.ts";
 

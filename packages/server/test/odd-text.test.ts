@@ -10,8 +10,8 @@ import {
   TaskDefinition,
   TaskServiceService,
 } from "@baton/sdk/contract";
-import { createHttpApp } from "../src/api/http.ts";
-import { memberOf } from "../src/api/rest/json-body.ts";
+import { createHttpApp } from "../src/api/http/http.ts";
+import { memberOf } from "../src/api/http/json-body.ts";
 import { COMPATIBILITY_APIS } from "../src/compat/apis.ts";
 import { anEngine, aPlayedWorker, type StartedEngine } from "./an-engine.ts";
 import { aDatabase } from "./database.ts";

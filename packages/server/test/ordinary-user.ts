@@ -1,6 +1,6 @@
 import { readFile } from "node:fs/promises";
 
-import { unreachablePart } from "../src/postgres/account.ts";
+import { unreachablePart } from "../src/db/embedded/account.ts";
 
 export const IS_ROOT = process.getuid?.() === 0;
 

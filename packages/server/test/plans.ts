@@ -1,6 +1,6 @@
 /** What statements did, as PostgreSQL tells it. */
-import type { Database, Db } from "../src/store/db.ts";
-import { sql } from "../src/store/sql.ts";
+import type { Database, Db } from "../src/db/db.ts";
+import { sql } from "../src/db/sql.ts";
 
 /** How statements were run, in a transaction that was taken back. */
 export async function plansOf(

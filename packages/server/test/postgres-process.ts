@@ -11,8 +11,8 @@ import { promisify } from "node:util";
 
 import pg from "pg";
 
-import { startEmbeddedPostgres } from "../src/postgres/embedded.ts";
-import { runningPostmaster, stopPostmaster } from "../src/postgres/postmaster.ts";
+import { startEmbeddedPostgres } from "../src/db/embedded/embedded.ts";
+import { runningPostmaster, stopPostmaster } from "../src/db/embedded/postmaster.ts";
 
 /** What postgres-program.ts is told. */
 export interface PostgresProgramInput {

@@ -2,8 +2,8 @@
  * A process that owns an embedded PostgreSQL, as `baton server` does, for tests that kill it. Takes a
  * `PostgresProgramInput` as its argument, writes a `PostgresProgramLine` per line, and stops on SIGTERM.
  */
-import { AppError } from "../src/errors.ts";
-import { superviseEmbeddedPostgres } from "../src/postgres/supervise.ts";
+import { AppError } from "../src/base/errors.ts";
+import { superviseEmbeddedPostgres } from "../src/db/embedded/supervise.ts";
 import type { PostgresProgramInput, PostgresProgramLine } from "./postgres-process.ts";
 
 const input: PostgresProgramInput = JSON.parse(process.argv[2] ?? "{}");

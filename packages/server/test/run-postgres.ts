@@ -8,7 +8,7 @@ import path from "node:path";
 
 import pg from "pg";
 
-import { startEmbeddedPostgres } from "../src/postgres/embedded.ts";
+import { startEmbeddedPostgres } from "../src/db/embedded/embedded.ts";
 
 /** The variable that carries the server of the run: a `pg.ClientConfig` as JSON. */
 export const TEST_POSTGRES = "BATON_TEST_POSTGRES";

@@ -10,9 +10,9 @@ import { Server, ServerCredentials } from "@grpc/grpc-js";
 import { trace } from "@opentelemetry/api";
 import { pino } from "pino";
 
-import { readConfig } from "../src/config.ts";
+import { readConfig } from "../src/config/config.ts";
 import { startServer } from "../src/main.ts";
-import { startTracing } from "../src/tracing.ts";
+import { startTracing } from "../src/telemetry/tracing.ts";
 import { aDatabaseConnection, databaseUrl } from "./database.ts";
 
 describe("tracing", () => {

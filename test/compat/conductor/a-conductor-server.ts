@@ -1,4 +1,4 @@
-import { createHttpApp } from "../../../packages/server/src/api/http.ts";
+import { createHttpApp } from "../../../packages/server/src/api/http/http.ts";
 import { COMPATIBILITY_APIS } from "../../../packages/server/src/compat/apis.ts";
 import { anEngine } from "../../../packages/server/test/an-engine.ts";
 import { aDatabase } from "../../../packages/server/test/database.ts";

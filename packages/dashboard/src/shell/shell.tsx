@@ -2,20 +2,20 @@ import { Link, Outlet, useNavigate } from "@tanstack/react-router";
 import { Keyboard, Monitor, Moon, Search, Sun } from "lucide-react";
 import { lazy, Suspense, useEffect, useState } from "react";
 import { askBulk, useBulkQuestion } from "../bulk-question.ts";
-import { cyclePreference, usePreference } from "../preferences.ts";
 import { Fault } from "../parts/note.tsx";
+import { cyclePreference, usePreference } from "../preferences.ts";
 import { ConnectionNote } from "./connection-note.tsx";
 import { chooseRow, listenForKeys, moveRow } from "./keys.ts";
 import { NamespaceChoice } from "./namespace-choice.tsx";
-import { ShortcutSheet } from "./shortcut-sheet.tsx";
 import { Places } from "./place-links.tsx";
 import { PLACES } from "./places.ts";
+import { ShortcutSheet } from "./shortcut-sheet.tsx";
 import { SignOut } from "./signed-in.tsx";
 import styles from "./shell.module.css";
 
 const Palette = lazy(async () => ({ default: (await import("./palette.tsx")).Palette }));
 const BulkDialog = lazy(async () => ({
-  default: (await import("../screens/bulk-dialog.tsx")).BulkDialog,
+  default: (await import("../screens/errors/bulk-dialog.tsx")).BulkDialog,
 }));
 const FIND_KEY = navigator.userAgent.includes("Mac") ? "⌘K" : "Ctrl K";
 

@@ -1,3 +1,6 @@
+import { BatonError } from "../base/errors.ts";
+import { jsonFault } from "../base/json-fault.ts";
+import { PROGRESS_BYTES_MAX } from "../base/limits.ts";
 import type {
   EnqueueNext,
   HandlerJobInfo,
@@ -5,14 +8,11 @@ import type {
   NextTask,
   HandlerContext,
   TaskLog,
-} from "../context.ts";
-import type { EnqueueOptions } from "../enqueue-options.ts";
-import { BatonError } from "../errors.ts";
-import { isJson } from "../from-wire.ts";
-import type { JobHandle } from "../job-handle.ts";
-import { jsonFault } from "../json-fault.ts";
-import { PROGRESS_BYTES_MAX } from "../limits.ts";
-import type { LogLevel } from "../views.ts";
+} from "../jobs/context.ts";
+import type { EnqueueOptions } from "../jobs/enqueue-options.ts";
+import { isJson } from "../jobs/from-wire.ts";
+import type { JobHandle } from "../jobs/job-handle.ts";
+import type { LogLevel } from "../jobs/views.ts";
 import type { Attempt } from "./attempt.ts";
 
 /** Where a handler's reports and submissions go. */

@@ -1,6 +1,11 @@
-import { Cancelled, LeaseLost, TimedOut, WorkerStopped } from "../control-errors.ts";
-import type { TimeoutReason } from "../control-errors.ts";
 import type { LeasedJob } from "../gen/baton/v1/worker.ts";
+import {
+  Cancelled,
+  LeaseLost,
+  TimedOut,
+  WorkerStopped,
+  type TimeoutReason,
+} from "../jobs/control-errors.ts";
 
 /** Why an attempt shall end before its handler does. */
 export type StopReason = "cancelled" | TimeoutReason | "worker_stopped" | "lease_lost";

@@ -1,5 +1,11 @@
 /** The attempts that this worker holds: which wait, which run, which are told to stop, and how each ended. */
-import { controlOf } from "../control-errors.ts";
+import {
+  OUTCOME_BYTES_WAITING_MAX,
+  OUTCOMES_WAITING_MAX,
+  RESULT_BYTES_MAX_DEFAULT,
+} from "../base/limits.ts";
+import { Redactor } from "../base/redactor.ts";
+import { startHandlerSpan } from "../base/tracing.ts";
 import type {
   AttemptRef,
   HeldAttempt,
@@ -7,22 +13,12 @@ import type {
   Outcome,
   StopAttempt,
 } from "../gen/baton/v1/worker.ts";
-import {
-  OUTCOME_BYTES_WAITING_MAX,
-  OUTCOMES_WAITING_MAX,
-  RESULT_BYTES_MAX_DEFAULT,
-} from "../limits.ts";
-import { Redactor } from "../redactor.ts";
-import { startHandlerSpan } from "../tracing.ts";
-import { Attempt } from "./attempt.ts";
-import type { StopReason } from "./attempt.ts";
-import { AttemptContext, toJobInfo } from "./attempt-context.ts";
-import type { ReportSink } from "./attempt-context.ts";
-import { classifyOutcome, endingOfStop } from "./classify-outcome.ts";
-import type { Ending } from "./classify-outcome.ts";
+import { controlOf } from "../jobs/control-errors.ts";
+import { AttemptContext, toJobInfo, type ReportSink } from "./attempt-context.ts";
+import { Attempt, type StopReason } from "./attempt.ts";
+import { classifyOutcome, endingOfStop, type Ending } from "./classify-outcome.ts";
 import type { Clock } from "./clock.ts";
-import { execute } from "./execute.ts";
-import type { Settlement } from "./execute.ts";
+import { execute, type Settlement } from "./execute.ts";
 import type { FailureLog } from "./failure-log.ts";
 import { messageOf } from "./job-error.ts";
 import type { WorkerSettings } from "./options.ts";

@@ -1,10 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { BatonError } from "../errors.ts";
-import { Cancelled, Fatal, RetryAfter, Snooze } from "../control-errors.ts";
-import { classifyOutcome, endingOfStop } from "./classify-outcome.ts";
-import type { EndingFacts } from "./classify-outcome.ts";
+import { BatonError } from "../base/errors.ts";
+import { Cancelled, Fatal, RetryAfter, Snooze } from "../jobs/control-errors.ts";
+import { classifyOutcome, endingOfStop, type EndingFacts } from "./classify-outcome.ts";
 
 const facts: EndingFacts = {
   task: "t",

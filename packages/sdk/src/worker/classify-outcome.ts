@@ -1,8 +1,8 @@
 /** Decides what a settlement means for the job. */
-import { controlOf } from "../control-errors.ts";
+import { jsonFault } from "../base/json-fault.ts";
+import { invalidInput } from "../base/schema.ts";
 import type { JobError } from "../gen/baton/v1/job.ts";
-import { jsonFault } from "../json-fault.ts";
-import { invalidInput } from "../schema.ts";
+import { controlOf } from "../jobs/control-errors.ts";
 import type { StopReason } from "./attempt.ts";
 import type { Settlement } from "./execute.ts";
 import { messageOf, toWireError, wireError } from "./job-error.ts";

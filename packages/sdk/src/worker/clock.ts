@@ -1,4 +1,4 @@
-import { startTimer } from "../timeout.ts";
+import { startTimer } from "../base/timeout.ts";
 
 /** Time as the worker sees it, a parameter so that tests own it. */
 export interface Clock {

@@ -1,10 +1,9 @@
 /** One attempt from its lease to its settlement, as a list of steps. */
-import type { TaskContext } from "../context.ts";
-import { toInput } from "../from-wire.ts";
+import type { Refusal, Validation } from "../base/schema.ts";
 import type { LeasedJob } from "../gen/baton/v1/worker.ts";
-import type { Refusal, Validation } from "../schema.ts";
-import { stepsOf } from "../task.ts";
-import type { Task, TaskSteps } from "../task.ts";
+import type { TaskContext } from "../jobs/context.ts";
+import { toInput } from "../jobs/from-wire.ts";
+import { stepsOf, type Task, type TaskSteps } from "../jobs/task.ts";
 
 /** How the handler ended, or why it was not called. */
 export type Settlement =

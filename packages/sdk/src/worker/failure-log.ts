@@ -1,9 +1,9 @@
 /** Tells of attempts that failed: each by a line, as long as they are few, and by their number when there are many. */
+import type { WorkerLogger } from "../base/logger.ts";
+import { traceIdOf } from "../base/tracing.ts";
 import type { LeasedJob } from "../gen/baton/v1/worker.ts";
 import type { Ending } from "./classify-outcome.ts";
 import type { Clock } from "./clock.ts";
-import type { WorkerLogger } from "../logger.ts";
-import { traceIdOf } from "../tracing.ts";
 
 const WINDOW_MS = 10_000;
 const LINES_PER_WINDOW_MAX = 10;

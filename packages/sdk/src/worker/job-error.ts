@@ -1,11 +1,11 @@
-import { BatonError } from "../errors.ts";
-import type { JobError } from "../gen/baton/v1/job.ts";
+import { BatonError } from "../base/errors.ts";
 import {
   ERROR_CODE_CHARACTERS_MAX,
   ERROR_MESSAGE_CHARACTERS_MAX,
   ERROR_STACK_CHARACTERS_MAX,
-} from "../limits.ts";
-import { inspected } from "../shown.ts";
+} from "../base/limits.ts";
+import { inspected } from "../base/shown.ts";
+import type { JobError } from "../gen/baton/v1/job.ts";
 import { truncateCharacters } from "./truncate.ts";
 
 /**

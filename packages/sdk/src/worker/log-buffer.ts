@@ -6,8 +6,7 @@
  * costs another one its lines (dynamic queue thresholds, Choudhury and Hahne 1998). What an attempt writes beyond its
  * share is counted, and one line says at its place how many are missing; the attempt is heard again when that is sent.
  */
-import { jsonFault } from "../json-fault.ts";
-import type { LogBatch, LogEntry } from "../gen/baton/v1/worker.ts";
+import { jsonFault } from "../base/json-fault.ts";
 import {
   LOG_BATCH_BYTES_MAX,
   LOG_BATCH_LINES_MAX,
@@ -15,9 +14,10 @@ import {
   LOG_FIELDS_BYTES_MAX,
   LOG_LINES_WAITING_MAX,
   LOG_MESSAGE_BYTES_MAX,
-} from "../limits.ts";
-import { inspected } from "../shown.ts";
-import type { LogLevel } from "../views.ts";
+} from "../base/limits.ts";
+import { inspected } from "../base/shown.ts";
+import type { LogBatch, LogEntry } from "../gen/baton/v1/worker.ts";
+import type { LogLevel } from "../jobs/views.ts";
 import type { Attempt } from "./attempt.ts";
 import { truncateBytes } from "./truncate.ts";
 

@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { task } from "../task.ts";
-import type { Task } from "../task.ts";
+import { task, type Task } from "../jobs/task.ts";
 import { resolveWorkerOptions } from "./options.ts";
 
 const echo = task({ name: "echo", run: (input: unknown) => input });

@@ -1,11 +1,6 @@
 import { hostname } from "node:os";
 
-import { checkMessage, checkText } from "../check-message.ts";
-import { resolveConnection } from "../connection.ts";
-import type { Connection, ConnectionOptions } from "../connection.ts";
-import type { HandlerJobInfo } from "../context.ts";
-import { BatonError } from "../errors.ts";
-import { toWireTaskDefinition } from "../job-spec.ts";
+import { BatonError } from "../base/errors.ts";
 import {
   WORKER_LEASE_MS_DEFAULT,
   WORKER_LEASE_MS_MAX,
@@ -13,14 +8,20 @@ import {
   WORKER_PREFETCH_MAX,
   WORKER_SLOTS_DEFAULT,
   WORKER_SLOTS_MAX,
-} from "../limits.ts";
-import { checkOptionNames, optionNames } from "../option-names.ts";
-import { shown } from "../shown.ts";
-import { isTask } from "../task.ts";
-import type { Task } from "../task.ts";
-import { stderrLogger } from "../logger.ts";
-import type { WorkerLogger } from "../logger.ts";
-import { isWorkflow, type Workflow } from "../workflow-builder.ts";
+} from "../base/limits.ts";
+import { stderrLogger, type WorkerLogger } from "../base/logger.ts";
+import { checkOptionNames, optionNames } from "../base/option-names.ts";
+import { shown } from "../base/shown.ts";
+import type { HandlerJobInfo } from "../jobs/context.ts";
+import { toWireTaskDefinition } from "../jobs/job-spec.ts";
+import { isTask, type Task } from "../jobs/task.ts";
+import { checkMessage, checkText } from "../transport/check-message.ts";
+import {
+  resolveConnection,
+  type Connection,
+  type ConnectionOptions,
+} from "../transport/connection.ts";
+import { isWorkflow, type Workflow } from "../workflows/workflow-builder.ts";
 
 export interface WorkerOptions extends ConnectionOptions {
   /** 1 to 500, with different names. */

@@ -1,6 +1,10 @@
 /** Outcomes on their way: kept until the server has acknowledged them, and sent again on the next stream. */
+import {
+  OUTCOME_BATCH_BYTES_MAX,
+  OUTCOME_BATCH_MAX,
+  OUTCOME_MESSAGES_MAX,
+} from "../base/limits.ts";
 import type { AttemptRef, Outcome, Outcomes } from "../gen/baton/v1/worker.ts";
-import { OUTCOME_BATCH_BYTES_MAX, OUTCOME_BATCH_MAX, OUTCOME_MESSAGES_MAX } from "../limits.ts";
 
 /** In the order in which they came; nothing is lost and nothing is sent twice on one stream. */
 export class Outbox {

@@ -1,6 +1,6 @@
 /** Progress on its way up: the latest value of each attempt, at most every so often. */
+import { PROGRESS_INTERVAL_MS } from "../base/limits.ts";
 import type { ProgressReports } from "../gen/baton/v1/worker.ts";
-import { PROGRESS_INTERVAL_MS } from "../limits.ts";
 import type { Attempt } from "./attempt.ts";
 
 export class ProgressBuffer {

@@ -3,7 +3,7 @@ import {
   RECONNECT_MAX_MS,
   RECONNECT_PATIENT_AFTER_MS,
   RECONNECT_PATIENT_MAX_MS,
-} from "../limits.ts";
+} from "../base/limits.ts";
 
 /**
  * Pause before the next connection: exponential with full jitter ("Exponential Backoff and Jitter", AWS Architecture

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { BatonError } from "../errors.ts";
+import { BatonError } from "../base/errors.ts";
 import { runUntilSignal } from "./run-until-signal.ts";
 
 describe("runUntilSignal", () => {

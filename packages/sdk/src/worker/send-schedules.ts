@@ -1,9 +1,9 @@
 /** Tells the server of the schedules that a worker's tasks and workflows have. */
-import { schedulesOf } from "../schedule-message.ts";
-import { applySchedules } from "../schedules.ts";
-import { CALL_TIMEOUT_MS_DEFAULT, CONNECT_TIMEOUT_MS_DEFAULT } from "../limits.ts";
-import { openServices } from "../services.ts";
-import { callUnary } from "../unary.ts";
+import { CALL_TIMEOUT_MS_DEFAULT, CONNECT_TIMEOUT_MS_DEFAULT } from "../base/limits.ts";
+import { schedulesOf } from "../schedules/schedule-message.ts";
+import { applySchedules } from "../schedules/schedules.ts";
+import { openServices } from "../transport/services.ts";
+import { callUnary } from "../transport/unary.ts";
 import type { WorkerSettings } from "./options.ts";
 
 const REPEATED = {

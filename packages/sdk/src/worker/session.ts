@@ -1,21 +1,7 @@
 /** One stream to one server: from Hello to its end. It knows the protocol's order and beat, and nothing of jobs. */
 import type { ClientDuplexStream } from "@grpc/grpc-js";
 
-import type { Connection } from "../connection.ts";
-import { BatonError } from "../errors.ts";
-import {
-  ServerMessage,
-  WorkerServiceClient,
-  WorkerServiceService,
-} from "../gen/baton/v1/worker.ts";
-import type {
-  Hello,
-  LeasedJob,
-  OutcomesAck,
-  StopAttempt,
-  Welcome,
-  WorkerMessage,
-} from "../gen/baton/v1/worker.ts";
+import { BatonError } from "../base/errors.ts";
 import {
   CLOSE_TIMEOUT_MS,
   DRAIN_TIMEOUT_MS,
@@ -23,9 +9,21 @@ import {
   PINGLESS_LEASE_MS_MAX,
   SILENT_HEARTBEATS_MAX,
   WELCOME_TIMEOUT_MS,
-} from "../limits.ts";
-import { AVOIDED_SERVER } from "../several-servers.ts";
-import { TextReader } from "../text-reader.ts";
+} from "../base/limits.ts";
+import { TextReader } from "../base/text-reader.ts";
+import {
+  ServerMessage,
+  WorkerServiceClient,
+  WorkerServiceService,
+  type Hello,
+  type LeasedJob,
+  type OutcomesAck,
+  type StopAttempt,
+  type Welcome,
+  type WorkerMessage,
+} from "../gen/baton/v1/worker.ts";
+import type { Connection } from "../transport/connection.ts";
+import { AVOIDED_SERVER } from "../transport/several-servers.ts";
 import type { Clock } from "./clock.ts";
 
 /** What a session tells its worker. Nothing comes after `onEnd`. */

@@ -10,8 +10,8 @@ import {
   Mailbox,
 } from "../../test/fake-server.ts";
 import { aWorker, ManualTask } from "../../test/worker-fixture.ts";
-import { LeaseLost } from "../control-errors.ts";
-import { task } from "../task.ts";
+import { LeaseLost } from "../jobs/control-errors.ts";
+import { task } from "../jobs/task.ts";
 
 const echo = task({ name: "echo", run: (input: unknown) => input });
 

@@ -4,8 +4,8 @@ import { describe, it } from "node:test";
 
 import { aLeasedJob, jobId } from "../../test/fake-server.ts";
 import { aWorker, ManualTask } from "../../test/worker-fixture.ts";
-import { Cancelled, LeaseLost, TimedOut, WorkerStopped } from "../control-errors.ts";
-import { task } from "../task.ts";
+import { Cancelled, LeaseLost, TimedOut, WorkerStopped } from "../jobs/control-errors.ts";
+import { task } from "../jobs/task.ts";
 
 const echo = task({ name: "echo", run: (input: unknown) => input });
 

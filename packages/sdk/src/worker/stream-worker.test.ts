@@ -5,8 +5,8 @@ import { z } from "zod";
 
 import { aLeasedJob, jobId, nextTurn, status } from "../../test/fake-server.ts";
 import { aWorker, ManualTask } from "../../test/worker-fixture.ts";
-import { Cancelled, Fatal, LeaseLost, RetryAfter, Snooze } from "../control-errors.ts";
-import { task } from "../task.ts";
+import { Cancelled, Fatal, LeaseLost, RetryAfter, Snooze } from "../jobs/control-errors.ts";
+import { task } from "../jobs/task.ts";
 
 const echo = task({ name: "echo", run: (input: unknown) => input });
 

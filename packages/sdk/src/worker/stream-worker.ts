@@ -14,11 +14,12 @@ import { hostname } from "node:os";
 
 import { status as Rpc } from "@grpc/grpc-js";
 
-import { deferred } from "../deferred.ts";
-import type { NextTask } from "../context.ts";
+import { deferred } from "../base/deferred.ts";
+import { BatonError } from "../base/errors.ts";
+import { RESULT_BYTES_MAX_DEFAULT, STOP_GRACE_MS } from "../base/limits.ts";
+import { shown } from "../base/shown.ts";
+import { SDK } from "../base/version.ts";
 import { BatonClient } from "../create-client.ts";
-import type { EnqueueOptions } from "../enqueue-options.ts";
-import { BatonError } from "../errors.ts";
 import type {
   Hello,
   LeasedJob,
@@ -26,29 +27,31 @@ import type {
   Welcome,
   WorkerMessage,
 } from "../gen/baton/v1/worker.ts";
-import type { JobHandle } from "../job-handle.ts";
-import { toWireTaskDefinition } from "../job-spec.ts";
-import { RESULT_BYTES_MAX_DEFAULT, STOP_GRACE_MS } from "../limits.ts";
-import { isServiceError, toBatonError } from "../rpc-error.ts";
-import { shown } from "../shown.ts";
-import { isTask } from "../task.ts";
-import { SDK } from "../version.ts";
+import type { NextTask } from "../jobs/context.ts";
+import type { EnqueueOptions } from "../jobs/enqueue-options.ts";
+import type { JobHandle } from "../jobs/job-handle.ts";
+import { toWireTaskDefinition } from "../jobs/job-spec.ts";
+import { isTask } from "../jobs/task.ts";
+import { isServiceError, toBatonError } from "../transport/rpc-error.ts";
 import type { Attempt } from "./attempt.ts";
 import { Attempts } from "./attempts.ts";
 import type { Clock } from "./clock.ts";
 import { FailureLog } from "./failure-log.ts";
 import { Lease } from "./lease.ts";
 import { LogBuffer } from "./log-buffer.ts";
-import { checkSlots, resolveWorkerOptions } from "./options.ts";
-import type { WorkerOptions, WorkerSettings } from "./options.ts";
+import {
+  checkSlots,
+  resolveWorkerOptions,
+  type WorkerOptions,
+  type WorkerSettings,
+} from "./options.ts";
 import { Outbox } from "./outbox.ts";
 import { ProgressBuffer } from "./progress-buffer.ts";
 import { reconnectDelayMs } from "./reconnect-delay.ts";
 import { runUntilSignal } from "./run-until-signal.ts";
 import { sendSchedules } from "./send-schedules.ts";
 import { sendWorkflows } from "./send-workflows.ts";
-import { Session } from "./session.ts";
-import type { SessionEnd, SessionEvents } from "./session.ts";
+import { Session, type SessionEnd, type SessionEvents } from "./session.ts";
 import { WorkerFigures, workerMetricsText } from "./worker-figures.ts";
 import type { Worker, WorkerState } from "./worker.ts";
 

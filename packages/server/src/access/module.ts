@@ -1,18 +1,23 @@
 /** Access control: identities, roles, quotas and the audit log. */
-import { AuditLog } from "../api/audit-log.ts";
-import { auditWriter } from "../api/audit-writer.ts";
-import { Identities, type ConnectionFacts, type IdentitiesOptions } from "../api/identities.ts";
-import { AUDIT_DAYS_DEFAULT } from "../domain/limits.ts";
-import { LOCAL_ADMINISTRATOR, type Caller } from "../domain/scope.ts";
+import { AUDIT_DAYS_DEFAULT } from "../base/limits.ts";
+import { LOCAL_ADMINISTRATOR, type Caller } from "../base/scope.ts";
 import { atStart } from "../engine/core.ts";
+import {
+  dropPartitions,
+  historyDays,
+  untilDone,
+  type Prune,
+} from "../engine/dispatch/loops/pruner.ts";
 import type { Engine } from "../engine/module.ts";
 import { every, provide, type Module } from "../engine/server-module.ts";
-import { dropPartitions, historyDays, untilDone, type Prune } from "../services/pruner.ts";
-import { credentialPrune } from "../store/credential.ts";
+import { AuditLog } from "./dispatch/audit-log.ts";
+import { auditWriter } from "./dispatch/audit-writer.ts";
+import { Identities, type ConnectionFacts, type IdentitiesOptions } from "./dispatch/identities.ts";
 import { AUDIT } from "./operations/audit.ts";
 import { CREDENTIALS } from "./operations/credentials.ts";
 import { NAMESPACES } from "./operations/namespaces.ts";
 import { ROLES } from "./operations/roles.ts";
+import { credentialPrune } from "./store/credential.ts";
 
 /** What a server that is killed may not have written of its audit log. */
 const AUDIT_WRITE_MS = 500;

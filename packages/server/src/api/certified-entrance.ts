@@ -1,4 +1,4 @@
-import type { Entrance } from "./entrance.ts";
+import type { Entrance } from "../app/entrance.ts";
 import type { ServerTls } from "./server-tls.ts";
 
 /**

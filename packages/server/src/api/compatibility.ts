@@ -1,10 +1,10 @@
 /** What compatibility APIs add to the HTTP and gRPC servers. main.ts passes them in; nothing in api/ knows them. */
 import type { TSchema } from "@fastify/type-provider-typebox";
 
-import type { Entrance } from "./entrance.ts";
+import type { Entrance } from "../app/entrance.ts";
 import type { Method, MethodContext } from "./grpc/methods.ts";
-import type { LongRequests } from "./long-requests.ts";
-import type { HttpApp } from "./rest/app.ts";
+import type { HttpApp } from "./http/app.ts";
+import type { LongRequests } from "./http/long-requests.ts";
 
 export interface CompatibilityApis {
   /** Those that routes refer to by `$id`. */

@@ -1,6 +1,6 @@
-import type { JobSpec } from "../domain/job-spec.ts";
-import type { JobTarget } from "../domain/job-target.ts";
-import { AppError } from "../errors.ts";
+import { AppError } from "../base/errors.ts";
+import type { JobSpec } from "../engine/domain/job-spec.ts";
+import type { JobTarget } from "../engine/domain/job-target.ts";
 
 /**
  * The target that a job spec describes.

@@ -1,4 +1,4 @@
-import { AppError, type BadJob } from "../errors.ts";
+import { AppError, type BadJob } from "../base/errors.ts";
 
 /** What a door could read of a bulk call, in order, and what is wrong with the others. */
 export interface ReadSpecs<Item> {

@@ -10,8 +10,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Socket } from "node:net";
 import { createSecureContext, type Server, type TlsOptions, type TLSSocket } from "node:tls";
 
-import { GENERATED_ORGANIZATION, type TlsFiles } from "../config.ts";
-import { AppError } from "../errors.ts";
+import { AppError } from "../base/errors.ts";
+import { GENERATED_ORGANIZATION, type TlsFiles } from "../config/config.ts";
 
 /** What a client has shown: who it is, or why it does not count. */
 export type ClientCertificate =

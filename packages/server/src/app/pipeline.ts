@@ -2,12 +2,12 @@
  * Applies the policy of an operation's declaration to each call, in this order: credential, permission, namespaces, tasks,
  * permissions that depend on the arguments, handler, audit record, payloads. No API reaches a handler in another way.
  */
-import type { AuditLog } from "../api/audit-log.ts";
+import type { AuditLog } from "../access/dispatch/audit-log.ts";
+import { cutText } from "../base/cut-text.ts";
+import { AppError } from "../base/errors.ts";
 import type { AllowedTasks, Audited, Declaration } from "../base/operation.ts";
 import { withoutPayloads } from "../base/payloads.ts";
-import { cutText } from "../domain/cut-text.ts";
-import { isPermitted, type Caller, type Permission, type Scope } from "../domain/scope.ts";
-import { AppError } from "../errors.ts";
+import { isPermitted, type Caller, type Permission, type Scope } from "../base/scope.ts";
 
 const OBJECT_CHARACTERS_MAX = 200;
 

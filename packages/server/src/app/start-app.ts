@@ -2,22 +2,22 @@
 import assert from "node:assert/strict";
 
 import type { Access } from "../access/module.ts";
-import { createEntrance, type Entrance } from "../api/entrance.ts";
-import { DECLARATIONS } from "../api/operations.ts";
-import type { Announcer } from "../dispatch/announcer.ts";
-import type { Lane } from "../dispatch/lane.ts";
-import type { WorkerDoor } from "../dispatch/worker-door.ts";
-import { EVENT_TASK, SYSTEM_QUEUE } from "../domain/new-job.ts";
+import type { AppError } from "../base/errors.ts";
+import { runEvery } from "../base/loop.ts";
+import { clockSkip } from "../db/clock.ts";
+import { withRetry } from "../db/retry.ts";
 import { logFailure, type Core, type Dispatch } from "../engine/core.ts";
+import type { Announcer } from "../engine/dispatch/announcer.ts";
+import type { Lane } from "../engine/dispatch/lane.ts";
+import type { Retention } from "../engine/dispatch/loops/pruner.ts";
+import type { ServerAddresses } from "../engine/dispatch/loops/server-lease.ts";
+import type { WorkerDoor } from "../engine/dispatch/workers/worker-door.ts";
+import { EVENT_TASK, SYSTEM_QUEUE } from "../engine/domain/new-job.ts";
 import type { Engine } from "../engine/module.ts";
 import { every, type Module } from "../engine/server-module.ts";
-import type { AppError } from "../errors.ts";
-import { runEvery } from "../services/loop.ts";
-import type { Retention } from "../services/pruner.ts";
-import type { ServerAddresses } from "../services/server-lease.ts";
-import { clockSkip } from "../store/clock.ts";
-import { namespaceNames } from "../store/namespace.ts";
-import { withRetry } from "../store/retry.ts";
+import { namespaceNames } from "../engine/store/namespace.ts";
+import { createEntrance, type Entrance } from "./entrance.ts";
+import { DECLARATIONS } from "./operations.ts";
 
 /** The parts that count what they do. */
 type Counting = Pick<Dispatch, "submissions" | "outcomes" | "leaser" | "workers"> &

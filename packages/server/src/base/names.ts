@@ -1,6 +1,6 @@
 /** The checks of names that all modules share. */
-import { cutText } from "../domain/cut-text.ts";
-import { NAME_CHARACTERS_MAX } from "../domain/limits.ts";
+import { cutText } from "./cut-text.ts";
+import { NAME_CHARACTERS_MAX } from "./limits.ts";
 
 /** Something wrong with a spec: which field, what was expected, what came. */
 export interface SpecProblem {

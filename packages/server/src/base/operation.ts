@@ -2,10 +2,10 @@
  * An operation is declared once: its handler, and the policy that app/pipeline.ts applies around it. Handlers check arguments,
  * never callers.
  */
-import { cutText } from "../domain/cut-text.ts";
-import type { Permission, Scope } from "../domain/scope.ts";
-import type { AppError } from "../errors.ts";
+import { cutText } from "./cut-text.ts";
+import type { AppError } from "./errors.ts";
 import type { Payloads } from "./payloads.ts";
+import type { Permission, Scope } from "./scope.ts";
 
 /** The tasks of a caller that is restricted to some. */
 export interface AllowedTasks {

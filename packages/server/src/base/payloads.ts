@@ -1,7 +1,7 @@
 /** Which fields of a view hold users' data, and what callers without `payloads:read` get in their place. */
 import assert from "node:assert/strict";
 
-import type { Caller } from "../domain/scope.ts";
+import type { Caller } from "./scope.ts";
 
 /** Has the shape of the view. A function replaces its field, and must keep its type. That of a list applies to each item. */
 export type Payloads<View> = View extends readonly (infer Item)[]

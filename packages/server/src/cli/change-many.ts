@@ -5,10 +5,10 @@ import type { Client, JobFilter } from "@baton/sdk";
 import type { Command } from "commander";
 
 import { usageError } from "./failure.ts";
-import { filterText, isFiltered, type FilterFlags } from "./filter-options.ts";
-import { parseInteger } from "./option-values.ts";
-import { note } from "./output.ts";
-import { openProgress } from "./progress.ts";
+import { filterText, isFiltered, type FilterFlags } from "./input/filter-options.ts";
+import { parseInteger } from "./input/option-values.ts";
+import { note } from "./output/output.ts";
+import { openProgress } from "./output/progress.ts";
 
 /** Options of {@link withManyOptions}. */
 export interface ManyFlags {

@@ -2,10 +2,10 @@
 import { createClient, type Client, type TlsOptions } from "@baton/sdk";
 import { Option, type Command } from "commander";
 
-import { readJson } from "../domain/exact-json.ts";
+import { readJson } from "../base/json/exact-json.ts";
 import { SHARED_GROUP } from "./help-groups.ts";
+import { warningLogger } from "./output/warnings.ts";
 import { apiKeyFor } from "./saved-keys.ts";
-import { warningLogger } from "./warnings.ts";
 
 /** Options of {@link withConnectionOptions}. */
 export interface ConnectionFlags {

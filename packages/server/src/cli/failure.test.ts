@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 
 import { BatonError } from "@baton/sdk";
 
-import { AppError, ERRORS } from "../errors.ts";
+import { AppError, ERRORS } from "../base/errors.ts";
 import { EXIT, EXIT_MEANINGS, exitCodeOf } from "./exit-codes.ts";
 import { describeFailure, failureText, usageError } from "./failure.ts";
 

@@ -2,7 +2,7 @@
 import { CommanderError } from "commander";
 
 import { EXIT, exitCodeOf, type ExitCode } from "./exit-codes.ts";
-import { commandName, paint, printableLines, withCommandName } from "./terminal.ts";
+import { commandName, paint, printableLines, withCommandName } from "./output/terminal.ts";
 
 /** A failure that the command itself finds: wrong usage, a file that cannot be read … */
 export class CliError extends Error {

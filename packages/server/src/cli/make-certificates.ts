@@ -18,7 +18,7 @@ import {
   X509CertificateGenerator,
 } from "@peculiar/x509";
 
-import { GENERATED_ORGANIZATION } from "../config.ts";
+import { GENERATED_ORGANIZATION } from "../config/config.ts";
 
 /** A certificate and its key, as PEM. */
 export interface KeyedCertificate {

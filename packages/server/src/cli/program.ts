@@ -1,10 +1,10 @@
 /** All commands, put together. */
 import { Command } from "commander";
 
-import { VERSION } from "../version.ts";
+import { VERSION } from "../base/version.ts";
 import { EXIT_MEANINGS } from "./exit-codes.ts";
 import { groupItems } from "./help-groups.ts";
-import { paint } from "./terminal.ts";
+import { paint } from "./output/terminal.ts";
 
 interface CommandModule {
   readonly createCommand: () => Command;
@@ -19,38 +19,38 @@ const COMMANDS: Readonly<Record<string, () => Promise<CommandModule>>> = {
   torture: () => import("./commands/torture.ts"),
   migrate: () => import("./commands/migrate.ts"),
   config: () => import("./commands/config.ts"),
-  certs: () => import("./commands/certs.ts"),
-  submit: () => import("./commands/submit.ts"),
-  status: () => import("./commands/status.ts"),
-  list: () => import("./commands/list.ts"),
-  watch: () => import("./commands/watch.ts"),
-  logs: () => import("./commands/logs.ts"),
-  cancel: () => import("./commands/cancel.ts"),
-  dlq: () => import("./commands/dlq.ts"),
-  "bulk-changes": () => import("./commands/bulk-changes.ts"),
+  certs: () => import("./commands/access/certs.ts"),
+  submit: () => import("./commands/jobs/submit.ts"),
+  status: () => import("./commands/jobs/status.ts"),
+  list: () => import("./commands/jobs/list.ts"),
+  watch: () => import("./commands/jobs/watch.ts"),
+  logs: () => import("./commands/jobs/logs.ts"),
+  cancel: () => import("./commands/jobs/cancel.ts"),
+  dlq: () => import("./commands/jobs/dlq.ts"),
+  "bulk-changes": () => import("./commands/jobs/bulk-changes.ts"),
   schedules: () => import("./commands/schedules.ts"),
   channels: () => import("./commands/channels.ts"),
   calendars: () => import("./commands/calendars.ts"),
   workflows: () => import("./commands/workflows.ts"),
   runs: () => import("./commands/runs.ts"),
-  explain: () => import("./commands/explain.ts"),
-  pause: () => import("./commands/pause.ts"),
-  resume: () => import("./commands/resume.ts"),
-  holds: () => import("./commands/holds.ts"),
+  explain: () => import("./commands/jobs/explain.ts"),
+  pause: () => import("./commands/jobs/pause.ts"),
+  resume: () => import("./commands/jobs/resume.ts"),
+  holds: () => import("./commands/jobs/holds.ts"),
   import: () => import("./commands/import.ts"),
-  queues: () => import("./commands/queues.ts"),
-  tasks: () => import("./commands/tasks.ts"),
-  workers: () => import("./commands/workers.ts"),
+  queues: () => import("./commands/jobs/queues.ts"),
+  tasks: () => import("./commands/jobs/tasks.ts"),
+  workers: () => import("./commands/jobs/workers.ts"),
   servers: () => import("./commands/servers.ts"),
-  limits: () => import("./commands/limits.ts"),
-  secrets: () => import("./commands/secrets.ts"),
-  namespaces: () => import("./commands/namespaces.ts"),
-  quota: () => import("./commands/quota.ts"),
-  login: () => import("./commands/login.ts"),
-  keys: () => import("./commands/keys.ts"),
-  tokens: () => import("./commands/tokens.ts"),
-  audit: () => import("./commands/audit.ts"),
-  roles: () => import("./commands/roles.ts"),
+  limits: () => import("./commands/jobs/limits.ts"),
+  secrets: () => import("./commands/access/secrets.ts"),
+  namespaces: () => import("./commands/access/namespaces.ts"),
+  quota: () => import("./commands/access/quota.ts"),
+  login: () => import("./commands/access/login.ts"),
+  keys: () => import("./commands/access/keys.ts"),
+  tokens: () => import("./commands/access/tokens.ts"),
+  audit: () => import("./commands/access/audit.ts"),
+  roles: () => import("./commands/access/roles.ts"),
   completion: () => import("./commands/completion.ts"),
 };
 

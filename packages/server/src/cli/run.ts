@@ -3,7 +3,7 @@ import { type Command, CommanderError } from "commander";
 
 import { EXIT } from "./exit-codes.ts";
 import { describeFailure, failureJson, failureText } from "./failure.ts";
-import { endWithReader } from "./output.ts";
+import { endWithReader } from "./output/output.ts";
 import { createProgram } from "./program.ts";
 
 /** @param argv arguments after the program's name */

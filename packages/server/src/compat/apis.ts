@@ -1,14 +1,14 @@
 /** The APIs of the systems that Baton replaces. */
 import type { CompatibilityApis } from "../api/compatibility.ts";
-import { conductorDoor } from "../api/doors/conductor/http-conductor.ts";
-import { clusterDoor } from "../api/doors/http-cluster.ts";
-import { orchestratorDoor, OrchestratorJobStatus } from "../api/doors/http-orchestrator.ts";
-import { platformDoor, PlatformJobStatus } from "../api/doors/http-platform.ts";
-import { masterMethods } from "../api/doors/master-service.ts";
-import { orchestratorMethods } from "../api/doors/orchestrator-service.ts";
-import { takeJsonOfAnyForm } from "../api/rest/json-body.ts";
+import { takeJsonOfAnyForm } from "../api/http/json-body.ts";
 import { MasterServiceService } from "../gen/conductor/master.ts";
 import { OrchestratorService } from "../gen/orchestrator/orchestrator.ts";
+import { conductorDoor } from "./conductor/routes/http-conductor.ts";
+import { clusterDoor } from "./master/http-cluster.ts";
+import { masterMethods } from "./master/master-service.ts";
+import { orchestratorDoor, OrchestratorJobStatus } from "./orchestrator/http-orchestrator.ts";
+import { orchestratorMethods } from "./orchestrator/orchestrator-service.ts";
+import { platformDoor, PlatformJobStatus } from "./platform/http-platform.ts";
 
 export const COMPATIBILITY_APIS: CompatibilityApis = {
   schemas: [OrchestratorJobStatus, PlatformJobStatus],

@@ -1,9 +1,9 @@
 import type { Logger } from "pino";
 
-import { EventWorker } from "../api/doors/conductor/event-worker.ts";
-import { KafkaEvents } from "../api/doors/conductor/kafka-events.ts";
 import type { App } from "../app/start-app.ts";
-import type { Kafka } from "../kafka.ts";
+import type { Kafka } from "../kafka/start-kafka.ts";
+import { EventWorker } from "./conductor/event-worker.ts";
+import { KafkaEvents } from "./conductor/kafka-events.ts";
 
 interface EventOptions {
   readonly kafka: Kafka | undefined;

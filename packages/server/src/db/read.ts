@@ -1,7 +1,7 @@
-import { READ_MS_MAX } from "../domain/limits.ts";
-import { AppError } from "../errors.ts";
-import { isStatementTimeout, type Database } from "../store/db.ts";
-import { withRetry } from "../store/retry.ts";
+import { AppError } from "../base/errors.ts";
+import { READ_MS_MAX } from "../base/limits.ts";
+import { isStatementTimeout, type Database } from "./db.ts";
+import { withRetry } from "./retry.ts";
 
 /** Runs a caller's query on the pool whose statements have a time limit. @throws AppError query_timed_out, unavailable */
 export async function read<Result>(reads: Database, query: () => Promise<Result>): Promise<Result> {

@@ -1,32 +1,32 @@
 /** What all parts of the engine need, and the dispatch that is wired from it. */
 import type { Logger } from "pino";
 
-import { Announcer } from "../dispatch/announcer.ts";
-import { HoldReader } from "../dispatch/hold-reader.ts";
-import type { JobSpans } from "../dispatch/job-spans.ts";
-import { Lanes } from "../dispatch/lanes.ts";
-import { Leaser } from "../dispatch/leaser.ts";
-import { Outcomes } from "../dispatch/outcomes.ts";
-import { OwnedJobs } from "../dispatch/owned-jobs.ts";
-import { Placement } from "../dispatch/place.ts";
-import { Reports } from "../dispatch/reports.ts";
-import { Stops } from "../dispatch/stops.ts";
-import { SubmitCheck } from "../dispatch/submit-check.ts";
-import { Submissions } from "../dispatch/submit.ts";
-import { Watchers } from "../dispatch/watchers.ts";
-import { WorkerDoor } from "../dispatch/worker-door.ts";
-import { Workers } from "../dispatch/workers.ts";
-import { PARTITION_DAYS_AHEAD, SLOW_POLL_MS } from "../domain/limits.ts";
-import type { SchedulingPolicy } from "../domain/scheduling-policy.ts";
-import { AppError } from "../errors.ts";
-import type { JobOwners } from "../operations/job-owner.ts";
-import { NO_SECRET_KEYS, type SecretKeys } from "../operations/secrets.ts";
-import { DueService } from "../services/due-service.ts";
-import { Notifier } from "../services/notifier.ts";
-import { ServerLease } from "../services/server-lease.ts";
-import { isLockTimeout, isUnavailable, type Database } from "../store/db.ts";
-import { partitionEnsure } from "../store/event.ts";
-import { withRetry } from "../store/retry.ts";
+import { DueService } from "../base/due-service.ts";
+import { AppError } from "../base/errors.ts";
+import { PARTITION_DAYS_AHEAD, SLOW_POLL_MS } from "../base/limits.ts";
+import { isLockTimeout, isUnavailable, type Database } from "../db/db.ts";
+import { withRetry } from "../db/retry.ts";
+import { Announcer } from "./dispatch/announcer.ts";
+import { HoldReader } from "./dispatch/hold-reader.ts";
+import type { JobSpans } from "./dispatch/job-spans.ts";
+import { Lanes } from "./dispatch/lanes.ts";
+import { Leaser } from "./dispatch/lease/leaser.ts";
+import { Notifier } from "./dispatch/loops/notifier.ts";
+import { ServerLease } from "./dispatch/loops/server-lease.ts";
+import { Outcomes } from "./dispatch/outcomes/outcomes.ts";
+import { Reports } from "./dispatch/outcomes/reports.ts";
+import { Stops } from "./dispatch/outcomes/stops.ts";
+import { OwnedJobs } from "./dispatch/submit/owned-jobs.ts";
+import { Placement } from "./dispatch/submit/place.ts";
+import { SubmitCheck } from "./dispatch/submit/submit-check.ts";
+import { Submissions } from "./dispatch/submit/submit.ts";
+import { Watchers } from "./dispatch/watchers.ts";
+import { WorkerDoor } from "./dispatch/workers/worker-door.ts";
+import { Workers } from "./dispatch/workers/workers.ts";
+import type { SchedulingPolicy } from "./domain/scheduling-policy.ts";
+import { partitionEnsure } from "./store/event.ts";
+import type { JobOwners } from "./transactions/job-owner.ts";
+import { NO_SECRET_KEYS, type SecretKeys } from "./transactions/secrets.ts";
 
 export interface EngineOptions {
   readonly db: Database;

@@ -1,30 +1,30 @@
 /** The engine's background loops. */
-import { applyLimitsOnce, limitRedrivenBy, promoteFairly } from "../dispatch/apply-limits.ts";
-import { PolledAttempts } from "../dispatch/polled-attempts.ts";
+import type { DuePass } from "../base/due-service.ts";
+import { AppError } from "../base/errors.ts";
 import {
   DELIVERY_MS_MAX,
   REAP_INTERVAL_MS,
   REBALANCE_INTERVAL_MS,
   SERVER_RENEW_MS,
   SLOW_POLL_MS,
-} from "../domain/limits.ts";
-import { AppError } from "../errors.ts";
-import { wakeWaitingJobs } from "../operations/permits.ts";
-import { noteRefusedServer } from "../operations/refuse-server.ts";
-import { Ageing } from "../services/ageing.ts";
-import { changeBulkOnce, type FailedSteps } from "../services/bulk-changer.ts";
-import type { DuePass } from "../services/due-service.ts";
-import { writeFlowsOnce } from "../services/flow-writer.ts";
-import { openKeysOnce } from "../services/key-opener.ts";
-import { tidyLeasesOnce } from "../services/lease-tidier.ts";
-import { runListener } from "../services/notifier.ts";
-import { endPausesOnce } from "../services/pause-ends.ts";
-import { promoteOnce } from "../services/promoter.ts";
-import { expireOnce, reapGoneOnce, Reaper, type ReapOptions } from "../services/reaper.ts";
-import { Vacuumer } from "../services/vacuumer.ts";
-import { jobCancelRequested } from "../store/job-lease.ts";
+} from "../base/limits.ts";
 import type { Core, Dispatch } from "./core.ts";
+import { applyLimitsOnce, limitRedrivenBy, promoteFairly } from "./dispatch/apply-limits.ts";
+import { Ageing } from "./dispatch/loops/ageing.ts";
+import { changeBulkOnce, type FailedSteps } from "./dispatch/loops/bulk-changer.ts";
+import { writeFlowsOnce } from "./dispatch/loops/flow-writer.ts";
+import { openKeysOnce } from "./dispatch/loops/key-opener.ts";
+import { tidyLeasesOnce } from "./dispatch/loops/lease-tidier.ts";
+import { runListener } from "./dispatch/loops/notifier.ts";
+import { endPausesOnce } from "./dispatch/loops/pause-ends.ts";
+import { promoteOnce } from "./dispatch/loops/promoter.ts";
+import { expireOnce, reapGoneOnce, Reaper, type ReapOptions } from "./dispatch/loops/reaper.ts";
+import { Vacuumer } from "./dispatch/loops/vacuumer.ts";
+import { PolledAttempts } from "./dispatch/workers/polled-attempts.ts";
 import { every, type Loop } from "./server-module.ts";
+import { jobCancelRequested } from "./store/jobs/job-lease.ts";
+import { wakeWaitingJobs } from "./transactions/permits.ts";
+import { noteRefusedServer } from "./transactions/refuse-server.ts";
 
 /** Charts are behind by so much. */
 const FLOWS_INTERVAL_MS = 10_000;

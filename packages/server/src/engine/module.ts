@@ -1,12 +1,6 @@
 /** The engine: jobs, queues, workers, limits, pauses and secrets. All other modules build on it. */
-import { Quotas } from "../api/quotas.ts";
-import { SharedReads } from "../api/shared-reads.ts";
-import { Summaries } from "../api/summaries.ts";
-import { COUNT_MAX } from "../domain/limits.ts";
-import { drainServer } from "../operations/change-cluster.ts";
-import { eventLatest } from "../store/event.ts";
-import { queueList } from "../store/lane.ts";
-import { withRetry } from "../store/retry.ts";
+import { COUNT_MAX } from "../base/limits.ts";
+import { withRetry } from "../db/retry.ts";
 import {
   atStart,
   startCore,
@@ -15,6 +9,10 @@ import {
   type Dispatch,
   type EngineOptions,
 } from "./core.ts";
+import { pruneJobs } from "./dispatch/loops/prune-jobs.ts";
+import { SharedReads } from "./dispatch/shared-reads.ts";
+import { Quotas } from "./dispatch/submit/quotas.ts";
+import { Summaries } from "./dispatch/summaries.ts";
 import { engineLoops, enginePasses, listen } from "./loops.ts";
 import { BULK_CHANGES } from "./operations/bulk-changes.ts";
 import { CLUSTER } from "./operations/cluster.ts";
@@ -26,8 +24,10 @@ import { LIMITS } from "./operations/limits.ts";
 import { QUEUES } from "./operations/queues.ts";
 import { SECRETS } from "./operations/secrets.ts";
 import { TASKS } from "./operations/tasks.ts";
-import { pruneJobs } from "./prune-jobs.ts";
 import { every, provide, type Module } from "./server-module.ts";
+import { eventLatest } from "./store/event.ts";
+import { queueList } from "./store/lane.ts";
+import { drainServer } from "./transactions/change-cluster.ts";
 
 /** How long shutdown waits for an unreachable database. Workers report their outcomes to the next server. */
 const DATABASE_STOP_WAIT_MS = 15_000;

@@ -1,9 +1,9 @@
 /** What a module hands over to the server. main.ts lists the modules, and app/start-app.ts runs them. */
+import type { DuePass } from "../base/due-service.ts";
 import type { Declarations } from "../base/operation.ts";
-import type { Scope } from "../domain/scope.ts";
-import type { JobOwners } from "../operations/job-owner.ts";
-import type { DuePass } from "../services/due-service.ts";
-import type { Prune } from "../services/pruner.ts";
+import type { Scope } from "../base/scope.ts";
+import type { Prune } from "./dispatch/loops/pruner.ts";
+import type { JobOwners } from "./transactions/job-owner.ts";
 
 export interface Module {
   readonly operations: Provided;

@@ -1,11 +1,11 @@
 /** Notifications: tells people and systems about events. */
-import type { Send } from "../domain/notification.ts";
+import { DueService } from "../base/due-service.ts";
 import { logFailure } from "../engine/core.ts";
+import { dropPartitions, historyDays } from "../engine/dispatch/loops/pruner.ts";
 import type { Engine } from "../engine/module.ts";
 import { provide, type Module } from "../engine/server-module.ts";
-import { DueService } from "../services/due-service.ts";
-import { NotificationService } from "../services/notification-service.ts";
-import { dropPartitions, historyDays } from "../services/pruner.ts";
+import { NotificationService } from "./dispatch/notification-service.ts";
+import type { Send } from "./domain/notification.ts";
 import { CHANNELS } from "./operations/channels.ts";
 
 export interface NotificationOptions {

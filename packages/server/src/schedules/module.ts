@@ -1,14 +1,14 @@
 /** Schedules and calendars. Schedules own the jobs of their ticks. */
-import { loadTimeZones } from "../domain/schedule/zone-offsets.ts";
+import { dropPartitions, historyDays } from "../engine/dispatch/loops/pruner.ts";
 import type { Engine } from "../engine/module.ts";
 import { provide, type Module } from "../engine/server-module.ts";
-import type { ScheduleParts } from "../operations/advance-schedules.ts";
-import type { OwnedWork } from "../operations/job-owner.ts";
-import { scheduleOwner } from "../operations/schedule-owner.ts";
-import { dropPartitions, historyDays } from "../services/pruner.ts";
-import { backfillAllOnce, tickOnce } from "../services/ticker.ts";
+import type { OwnedWork } from "../engine/transactions/job-owner.ts";
+import { backfillAllOnce, tickOnce } from "./dispatch/ticker.ts";
+import { loadTimeZones } from "./domain/zone-offsets.ts";
 import { SCHEDULE_CHANGES } from "./operations/schedule-changes.ts";
 import { SCHEDULE_READS } from "./operations/schedule-reads.ts";
+import type { ScheduleParts } from "./transactions/advance-schedules.ts";
+import { scheduleOwner } from "./transactions/schedule-owner.ts";
 
 export const SCHEDULE_OPERATIONS = { ...SCHEDULE_READS, ...SCHEDULE_CHANGES };
 

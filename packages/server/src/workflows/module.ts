@@ -1,30 +1,35 @@
 /** Workflows and their runs, which own the jobs of their steps. */
-import { InputCheck } from "../dispatch/input-check.ts";
-import { RunStarts } from "../dispatch/run-starts.ts";
-import { WorkflowLookup } from "../dispatch/workflow-lookup.ts";
-import { SWEEP_BATCH_MAX } from "../domain/limits.ts";
-import { NO_TRANSLATIONS, type Translations } from "../domain/workflow/dialect.ts";
+import { SWEEP_BATCH_MAX } from "../base/limits.ts";
 import { atStart } from "../engine/core.ts";
+import {
+  dropPartitions,
+  historyDays,
+  untilDone,
+  type Prune,
+} from "../engine/dispatch/loops/pruner.ts";
+import { InputCheck } from "../engine/dispatch/submit/input-check.ts";
 import type { Engine } from "../engine/module.ts";
 import { provide, type Module } from "../engine/server-module.ts";
-import { ApprovalLinks } from "../operations/approval-links.ts";
-import type { OwnedWork } from "../operations/job-owner.ts";
-import { Programs } from "../operations/programs.ts";
-import { ValueCache } from "../operations/read-values.ts";
-import { runOwner } from "../operations/run-owner.ts";
-import type { RunParts } from "../operations/run-parts.ts";
-import { withScheduledRuns } from "../operations/start-scheduled-runs.ts";
-import { dropPartitions, historyDays, untilDone, type Prune } from "../services/pruner.ts";
-import { fireTimersOnce } from "../services/run-timers.ts";
-import { linkKey } from "../store/link-key.ts";
-import { runChildrenRenew, runTreePrune } from "../store/run-tree.ts";
-import { runValuePrune } from "../store/run-value.ts";
+import type { OwnedWork } from "../engine/transactions/job-owner.ts";
+import { RunStarts } from "./dispatch/run-starts.ts";
+import { fireTimersOnce } from "./dispatch/run-timers.ts";
+import { WorkflowLookup } from "./dispatch/workflow-lookup.ts";
+import { NO_TRANSLATIONS, type Translations } from "./domain/dialect.ts";
 import { APPROVALS } from "./operations/approvals.ts";
 import type { WorkflowParts } from "./operations/context.ts";
 import { RUN_CHANGES } from "./operations/run-changes.ts";
 import { RUN_READS } from "./operations/run-reads.ts";
 import { RUN_STARTS } from "./operations/run-starts.ts";
 import { WORKFLOWS } from "./operations/workflows.ts";
+import { linkKey } from "./store/link-key.ts";
+import { runChildrenRenew, runTreePrune } from "./store/run-tree.ts";
+import { runValuePrune } from "./store/run-value.ts";
+import { ApprovalLinks } from "./transactions/approval-links.ts";
+import { Programs } from "./transactions/programs.ts";
+import { ValueCache } from "./transactions/read-values.ts";
+import { runOwner } from "./transactions/run-owner.ts";
+import type { RunParts } from "./transactions/run-parts.ts";
+import { withScheduledRuns } from "./transactions/start-scheduled-runs.ts";
 
 export const WORKFLOW_OPERATIONS = {
   ...WORKFLOWS,

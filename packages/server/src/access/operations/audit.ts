@@ -1,23 +1,23 @@
 /** Operations on the audit log, which belongs to no namespace. */
-import { checkLimit, page, positionOf, type PageOptions } from "../../api/pages.ts";
-import { GLOBAL, operation } from "../../base/operation.ts";
-import { read } from "../../db/read.ts";
-import { linkFault, type AuditRecord } from "../../domain/audit.ts";
-import { encodeCursor } from "../../domain/cursor.ts";
+import { encodeCursor } from "../../base/cursor.ts";
 import {
   AUDIT_LINKS_PER_CHECK_MAX,
   LIST_LIMIT_DEFAULT,
   LIST_LIMIT_MAX,
-} from "../../domain/limits.ts";
-import type { Page } from "../../domain/page.ts";
+} from "../../base/limits.ts";
+import { GLOBAL, operation } from "../../base/operation.ts";
+import type { Page } from "../../base/page.ts";
+import { checkLimit, page, positionOf, type PageOptions } from "../../base/pages.ts";
+import { read } from "../../db/read.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
+import { linkFault, type AuditRecord } from "../domain/audit.ts";
 import {
   auditKeptSince,
   auditLinks,
   auditList,
   type AuditFilter,
   type AuditPosition,
-} from "../../store/audit.ts";
+} from "../store/audit.ts";
 
 export interface AuditVerification {
   readonly linkCount: number;

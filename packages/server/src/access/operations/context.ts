@@ -1,4 +1,4 @@
-import type { Identities } from "../../api/identities.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
+import type { Identities } from "../dispatch/identities.ts";
 
 export type AccessContext = EngineContext & { readonly identities: Identities };

@@ -1,18 +1,19 @@
 /** Operations on API keys and sessions, which belong to no namespace. */
-import { checkCount, refuse } from "../../api/pages.ts";
-import { checkName, checkWorkName } from "../../base/names.ts";
-import { GLOBAL, itself, itsName, operation } from "../../base/operation.ts";
-import type { Grant, IdentityView, KeyRequest, KeyView } from "../../domain/access.ts";
+import { AppError } from "../../base/errors.ts";
 import {
   GRANTED_NAMES_MAX,
   KEY_MS_MAX,
   KEYS_MAX,
   SESSION_MS_MAX,
   SESSIONS_PER_KEY_MAX,
-} from "../../domain/limits.ts";
-import { PERMISSIONS, type Caller } from "../../domain/scope.ts";
-import { AppError } from "../../errors.ts";
-import { makeCredential } from "../../operations/make-credential.ts";
+} from "../../base/limits.ts";
+import { checkName, checkWorkName } from "../../base/names.ts";
+import { GLOBAL, itself, itsName, operation } from "../../base/operation.ts";
+import { checkCount, refuse } from "../../base/pages.ts";
+import { PERMISSIONS, type Caller } from "../../base/scope.ts";
+import type { Database } from "../../db/db.ts";
+import { withRetry } from "../../db/retry.ts";
+import type { Grant, IdentityView, KeyRequest, KeyView } from "../domain/access.ts";
 import {
   credentialGet,
   credentialRevoke,
@@ -20,9 +21,8 @@ import {
   keyList,
   keyRemainingMs,
   sessionCount,
-} from "../../store/credential.ts";
-import type { Database } from "../../store/db.ts";
-import { withRetry } from "../../store/retry.ts";
+} from "../store/credential.ts";
+import { makeCredential } from "../transactions/make-credential.ts";
 import type { AccessContext } from "./context.ts";
 import { refuseExcess, requireRoles } from "./roles.ts";
 

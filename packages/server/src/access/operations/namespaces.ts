@@ -1,13 +1,13 @@
 /** Operations on namespaces and their quotas. */
-import { checkCount } from "../../api/pages.ts";
+import { JOB_LIMIT_MAX, QUOTA_MAX } from "../../base/limits.ts";
 import { GLOBAL, IN_NAMESPACE, operation } from "../../base/operation.ts";
+import { checkCount } from "../../base/pages.ts";
 import { read } from "../../db/read.ts";
-import { JOB_LIMIT_MAX, QUOTA_MAX } from "../../domain/limits.ts";
-import type { NamespaceView } from "../../domain/namespace-view.ts";
+import { withRetry } from "../../db/retry.ts";
+import type { NamespaceView } from "../../engine/domain/views/namespace-view.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
 import { putRunningQuota } from "../../engine/operations/limits.ts";
-import { namespaceList, quotaPut, type Quota } from "../../store/namespace.ts";
-import { withRetry } from "../../store/retry.ts";
+import { namespaceList, quotaPut, type Quota } from "../../engine/store/namespace.ts";
 
 interface NamespaceQuota extends Quota {
   /** Jobs that run at the same time, on all servers together. */

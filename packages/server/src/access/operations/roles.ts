@@ -1,19 +1,19 @@
 /** Operations on roles, which belong to no namespace. */
-import { refuse } from "../../api/pages.ts";
+import { AppError } from "../../base/errors.ts";
+import { DESCRIPTION_CHARACTERS_MAX, ROLES_MAX } from "../../base/limits.ts";
 import { checkName } from "../../base/names.ts";
 import { GLOBAL, itself, itsName, operation } from "../../base/operation.ts";
+import { refuse } from "../../base/pages.ts";
+import { PERMISSIONS, type Caller, type Permission } from "../../base/scope.ts";
+import { withRetry } from "../../db/retry.ts";
 import {
   excessOf,
   permissionsNamed,
   permissionsOf,
   type Grant,
   type RoleView,
-} from "../../domain/access.ts";
-import { DESCRIPTION_CHARACTERS_MAX, ROLES_MAX } from "../../domain/limits.ts";
-import { PERMISSIONS, type Caller, type Permission } from "../../domain/scope.ts";
-import { AppError } from "../../errors.ts";
-import { withRetry } from "../../store/retry.ts";
-import { roleDelete, rolePut } from "../../store/role.ts";
+} from "../domain/access.ts";
+import { roleDelete, rolePut } from "../store/role.ts";
 import type { AccessContext } from "./context.ts";
 
 interface NewRole {

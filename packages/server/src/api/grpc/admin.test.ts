@@ -9,8 +9,8 @@ import {
   WorkerServiceService,
 } from "@baton/sdk/contract";
 import { startGrpc } from "../../../test/grpc.ts";
-import type { QueueView } from "../../domain/queue-view.ts";
-import { AppError } from "../../errors.ts";
+import { AppError } from "../../base/errors.ts";
+import type { QueueView } from "../../engine/domain/views/queue-view.ts";
 
 const AT = new Date("2026-11-22T10:00:00.000Z");
 

@@ -1,7 +1,7 @@
 /** baton.v1.ChannelService. */
 import { ChannelServiceDefinition, type Channels } from "@baton/sdk/contract";
-import { checkJsonText } from "../../domain/json-text.ts";
-import { AppError } from "../../errors.ts";
+import { AppError } from "../../base/errors.ts";
+import { checkJsonText } from "../../base/json/json-text.ts";
 import type { ChannelsView } from "../../notifications/operations/channels.ts";
 import type { Method, MethodContext } from "./methods.ts";
 import { presentText } from "./present.ts";

@@ -1,6 +1,6 @@
 import type { Metadata } from "@grpc/grpc-js";
 
-import type { EntranceRequest } from "../entrance.ts";
+import type { EntranceRequest } from "../../app/entrance.ts";
 
 /** What all kinds of calls have. */
 export interface IncomingCall {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
-import { AppError } from "../../errors.ts";
+import { AppError } from "../../base/errors.ts";
 import { asciiJson, boundDetails, boundMessage, refusedBulk } from "./error-bounds.ts";
 
 const anyText = fc.string({ unit: "binary", maxLength: 300 });

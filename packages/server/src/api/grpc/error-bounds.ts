@@ -3,8 +3,8 @@
  * an answer, which has room for every item.
  */
 import type { RefusedBulk } from "@baton/sdk/contract";
-import { cutText } from "../../domain/cut-text.ts";
-import { AppError } from "../../errors.ts";
+import { cutText } from "../../base/cut-text.ts";
+import { AppError } from "../../base/errors.ts";
 
 /** Items of a bulk error that are told one by one, where they fit. */
 const ITEMS_MAX = 50;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { status as Rpc } from "@grpc/grpc-js";
-import { AppError, ERRORS, type ErrorCode } from "../../errors.ts";
+import { AppError, ERRORS, type ErrorCode } from "../../base/errors.ts";
 import { ERROR_TRAILER_BYTES_MAX, errorStatus } from "./error-status.ts";
 
 function aLogger() {

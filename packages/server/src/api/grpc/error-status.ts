@@ -1,8 +1,8 @@
 /** From errors to what the caller gets: a gRPC status, a message for people, and the trailer `baton-error`. */
 import { randomUUID } from "node:crypto";
 import { Metadata, status as Rpc } from "@grpc/grpc-js";
-import { AppError, ERRORS } from "../../errors.ts";
-import { textFault } from "../text-fault.ts";
+import { textFault } from "../../app/text-fault.ts";
+import { AppError, ERRORS } from "../../base/errors.ts";
 import { asciiJson, boundDetails, boundMessage } from "./error-bounds.ts";
 
 /** Where unexpected errors go, once each. A pino logger fits. */

@@ -1,8 +1,8 @@
 /** baton.v1.HoldService. */
 import { HoldServiceDefinition } from "@baton/sdk/contract";
-import { EXPLAINED_KINDS } from "../../domain/explanation.ts";
-import { PAUSABLE_KINDS } from "../../domain/pause.ts";
-import { memberOf } from "../pages.ts";
+import { EXPLAINED_KINDS } from "../../app/domain/explanation.ts";
+import { memberOf } from "../../base/pages.ts";
+import { PAUSABLE_KINDS } from "../../engine/domain/pause.ts";
 import type { Method, MethodContext } from "./methods.ts";
 import { presentText } from "./present.ts";
 import { serve } from "./serve.ts";

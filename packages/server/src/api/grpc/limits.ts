@@ -1,6 +1,6 @@
 /** baton.v1.LimitService. */
 import { LimitServiceDefinition } from "@baton/sdk/contract";
-import { LimitDefinition } from "../../domain/limit-view.ts";
+import { LimitDefinition } from "../../engine/domain/views/limit-view.ts";
 import type { Method, MethodContext } from "./methods.ts";
 import { fromMessage } from "./present.ts";
 import { serve } from "./serve.ts";

@@ -11,11 +11,11 @@ import type {
   sendUnaryData,
 } from "@grpc/grpc-js";
 import { status as Rpc } from "@grpc/grpc-js";
-import { MESSAGE_BYTES_MAX } from "../../domain/limits.ts";
-import { AppError } from "../../errors.ts";
+import type { Entrance } from "../../app/entrance.ts";
+import type { Operations } from "../../app/operations.ts";
+import { AppError } from "../../base/errors.ts";
+import { MESSAGE_BYTES_MAX } from "../../base/limits.ts";
 import type { CallTally } from "../call-tally.ts";
-import type { Entrance } from "../entrance.ts";
-import type { Operations } from "../operations.ts";
 import type { Decoded } from "./decode.ts";
 import { requestOf, type IncomingCall } from "./entrance-request.ts";
 import { errorStatus, type ErrorStatus, type Logger } from "./error-status.ts";

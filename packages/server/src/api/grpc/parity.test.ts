@@ -16,23 +16,23 @@ import {
 } from "@bufbuild/protobuf";
 import { FileDescriptorProtoSchema, FileDescriptorSetSchema } from "@bufbuild/protobuf/wkt";
 
-import { AuditEntry, Identity, Key, Role } from "../../domain/access-view.ts";
-import { BulkChangeWithJobs } from "../../domain/bulk-change.ts";
-import { ExplanationSchema } from "../../domain/explanation.ts";
-import { ErrorGroup } from "../../domain/job-statistics.ts";
-import { JobWithAttempts, LogLine } from "../../domain/job-view.ts";
-import { Limit } from "../../domain/limit-view.ts";
-import { Namespace, Quota } from "../../domain/namespace-view.ts";
-import { PauseSchema } from "../../domain/pause.ts";
-import { Queue } from "../../domain/queue-view.ts";
-import { ScheduleStatus, TickEntry } from "../../domain/schedule/schedule-view.ts";
-import { REFERS_TO, type SchemaNode } from "../../domain/schema.ts";
-import { Secret } from "../../domain/secret-view.ts";
-import { Refusal, Server } from "../../domain/server-view.ts";
-import { Task } from "../../domain/task-view.ts";
-import { Worker } from "../../domain/worker-view.ts";
-import { Run, Workflow } from "../../domain/workflow/run-schemas.ts";
+import { AuditEntry, Identity, Key, Role } from "../../access/domain/access-view.ts";
+import { ExplanationSchema } from "../../app/domain/explanation.ts";
+import { REFERS_TO, type SchemaNode } from "../../base/schema.ts";
+import { BulkChangeWithJobs } from "../../engine/domain/bulk-change.ts";
+import { PauseSchema } from "../../engine/domain/pause.ts";
+import { ErrorGroup } from "../../engine/domain/views/job-statistics.ts";
+import { JobWithAttempts, LogLine } from "../../engine/domain/views/job-view.ts";
+import { Limit } from "../../engine/domain/views/limit-view.ts";
+import { Namespace, Quota } from "../../engine/domain/views/namespace-view.ts";
+import { Queue } from "../../engine/domain/views/queue-view.ts";
+import { Secret } from "../../engine/domain/views/secret-view.ts";
+import { Refusal, Server } from "../../engine/domain/views/server-view.ts";
+import { Task } from "../../engine/domain/views/task-view.ts";
+import { Worker } from "../../engine/domain/views/worker-view.ts";
 import { DESCRIPTORS } from "../../gen/descriptors.ts";
+import { ScheduleStatus, TickEntry } from "../../schedules/domain/schedule-view.ts";
+import { Run, Workflow } from "../../workflows/domain/run-schemas.ts";
 import { Delivery } from "../rest/channels.ts";
 import { CalendarEntry } from "../rest/schedule-json.ts";
 
@@ -143,7 +143,7 @@ describe("the APIs", () => {
   });
 
   it("call the same operations in REST and gRPC", () => {
-    const rest = operationsIn(sourcesBeside("../rest/app.ts"));
+    const rest = operationsIn(sourcesBeside("../http/app.ts"));
     const grpc = operationsIn(sourcesBeside("./serve.ts"));
 
     assertOnly([...rest.difference(grpc)], ONLY_REST);

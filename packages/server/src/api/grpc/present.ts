@@ -1,8 +1,8 @@
 /** Protobuf says "absent" with an empty text or list; the domain says it with `undefined`. */
 import type { TObject } from "typebox";
-import type { SchemaNode, View } from "../../domain/schema.ts";
-import { AppError } from "../../errors.ts";
-import { memberOf } from "../pages.ts";
+import { AppError } from "../../base/errors.ts";
+import { memberOf } from "../../base/pages.ts";
+import type { SchemaNode, View } from "../../base/schema.ts";
 
 export function presentText(text: string): string | undefined {
   return text === "" ? undefined : text;

@@ -6,12 +6,12 @@ import type {
   ScheduleRule as RuleMessage,
   ScheduleSpec as SpecMessage,
 } from "@baton/sdk/contract";
-import type { ScheduleRequest } from "../../domain/schedule-spec.ts";
-import type { ScheduleView } from "../../domain/schedule/schedule-view.ts";
-import type { Tick } from "../../domain/schedule/tick.ts";
-import { AppError } from "../../errors.ts";
+import { AppError } from "../../base/errors.ts";
+import type { ScheduleRequest } from "../../schedules/domain/schedule-spec.ts";
+import type { ScheduleView } from "../../schedules/domain/schedule-view.ts";
+import type { Tick } from "../../schedules/domain/tick.ts";
 import { jobTargetOf } from "../job-target.ts";
-import { jobSpecFromMessage } from "./job-spec-message.ts";
+import { jobSpecFromMessage } from "./jobs/job-spec-message.ts";
 import { presentText } from "./present.ts";
 import type { Fields } from "./serve.ts";
 import { wantsMessage } from "./task-message.ts";

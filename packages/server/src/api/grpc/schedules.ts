@@ -1,6 +1,6 @@
 /** baton.v1.ScheduleService and baton.v1.CalendarService. */
 import { CalendarServiceDefinition, ScheduleServiceDefinition } from "@baton/sdk/contract";
-import { AppError } from "../../errors.ts";
+import { AppError } from "../../base/errors.ts";
 import type { Method, MethodContext } from "./methods.ts";
 import { presentText } from "./present.ts";
 import {

@@ -1,6 +1,6 @@
 /** Serves a generated service. Handlers return views: the generated `fromPartial` drops what a message lacks and fills in its defaults. */
 import type { TextReader } from "@baton/sdk/contract";
-import type { Operations } from "../operations.ts";
+import type { Operations } from "../../app/operations.ts";
 import { type Codec, decodeMessage } from "./decode.ts";
 import type { IncomingCall } from "./entrance-request.ts";
 import { type Method, type MethodContext, unary } from "./methods.ts";

@@ -24,10 +24,10 @@ import {
   roundTrip,
   startGrpc,
 } from "../../../test/grpc.ts";
-import { MESSAGE_BYTES_MAX } from "../../domain/limits.ts";
-import { AppError } from "../../errors.ts";
+import type { Operations } from "../../app/operations.ts";
+import { AppError } from "../../base/errors.ts";
+import { MESSAGE_BYTES_MAX } from "../../base/limits.ts";
 import { MasterServiceService } from "../../gen/conductor/master.ts";
-import type { Operations } from "../operations.ts";
 
 const SERVICES = [
   JobServiceService,

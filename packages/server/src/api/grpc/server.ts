@@ -4,25 +4,25 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { Server, ServerCredentials, setLogger } from "@grpc/grpc-js";
 import * as contract from "@baton/sdk/contract";
+import type { Entrance } from "../../app/entrance.ts";
+import { AppError } from "../../base/errors.ts";
 import {
   MESSAGE_BYTES_MAX,
   PAYLOAD_BYTES_MAX_DEFAULT,
   WATCHERS_PER_SERVER_MAX,
   WORKERS_PER_SERVER_MAX,
-} from "../../domain/limits.ts";
-import { LOCAL_ADMINISTRATOR } from "../../domain/scope.ts";
-import { AppError } from "../../errors.ts";
+} from "../../base/limits.ts";
+import { LOCAL_ADMINISTRATOR } from "../../base/scope.ts";
 import { CallTally } from "../call-tally.ts";
 import type { CompatibilityApis } from "../compatibility.ts";
-import type { Entrance } from "../entrance.ts";
 import type { ServerTls } from "../server-tls.ts";
 import { accessMethods } from "./access.ts";
-import { bulkChangeMethods } from "./bulk-changes.ts";
 import { channelMethods } from "./channels.ts";
 import type { Logger } from "./error-status.ts";
 import { addHealth } from "./health.ts";
 import { holdMethods } from "./holds.ts";
-import { jobMethods } from "./jobs.ts";
+import { bulkChangeMethods } from "./jobs/bulk-changes.ts";
+import { jobMethods } from "./jobs/jobs.ts";
 import { limitMethods } from "./limits.ts";
 import type { Method, MethodContext } from "./methods.ts";
 import { namespaceMethods } from "./namespaces.ts";
@@ -33,7 +33,7 @@ import { secretMethods } from "./secrets.ts";
 import { serverMethods } from "./servers.ts";
 import { taskMethods } from "./tasks.ts";
 import { listenWithTls } from "./tls-listener.ts";
-import { type WorkerConnect, workerMethods } from "./workers.ts";
+import { type WorkerConnect, workerMethods } from "./workers/workers.ts";
 import { runMethods, workflowMethods } from "./workflows.ts";
 
 /** Idle time after which a connection gets a ping, so that streams of dead clients end. */

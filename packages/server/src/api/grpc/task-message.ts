@@ -4,12 +4,12 @@ import type {
   RetryPolicy as RetryPolicyMessage,
   TaskDefinition as TaskDefinitionMessage,
 } from "@baton/sdk/contract";
-import { parseJsonText } from "../../domain/json-text.ts";
-import { TaskOptions, type TaskDefinition } from "../../domain/task-view.ts";
-import type { Labels, Wants } from "../../domain/wants.ts";
-import { RETRY_JITTERS, RETRY_STRATEGIES, type RetryPolicy } from "../../domain/retry.ts";
-import { AppError } from "../../errors.ts";
-import { memberOf } from "../pages.ts";
+import { AppError } from "../../base/errors.ts";
+import { parseJsonText } from "../../base/json/json-text.ts";
+import { memberOf } from "../../base/pages.ts";
+import { RETRY_JITTERS, RETRY_STRATEGIES, type RetryPolicy } from "../../engine/domain/retry.ts";
+import { TaskOptions, type TaskDefinition } from "../../engine/domain/views/task-view.ts";
+import type { Labels, Wants } from "../../engine/domain/wants.ts";
 import { fromMessage } from "./present.ts";
 import type { Fields } from "./serve.ts";
 

@@ -9,7 +9,7 @@ import type {
   RunSummary,
   RunView,
   WorkflowView,
-} from "../../domain/workflow/run-view.ts";
+} from "../../workflows/domain/run-view.ts";
 import { toMessage } from "./serve.ts";
 
 export function workflowMessage(workflow: WorkflowView): WorkflowMessage {

@@ -7,15 +7,15 @@ import {
   WatchRunRequest,
   WorkflowServiceDefinition,
 } from "@baton/sdk/contract";
-import { exactJson } from "../../domain/exact-json.ts";
-import { checkJsonText } from "../../domain/json-text.ts";
-import { MESSAGE_BYTES_MAX } from "../../domain/limits.ts";
-import { WHEN_FULL } from "../../domain/when-full.ts";
-import type { RunRequest } from "../../domain/workflow/run-request.ts";
-import { RUN_STATES } from "../../domain/workflow/run-schemas.ts";
-import { AppError } from "../../errors.ts";
-import type { Operations } from "../operations.ts";
-import { memberOf } from "../pages.ts";
+import type { Operations } from "../../app/operations.ts";
+import { AppError } from "../../base/errors.ts";
+import { exactJson } from "../../base/json/exact-json.ts";
+import { checkJsonText } from "../../base/json/json-text.ts";
+import { MESSAGE_BYTES_MAX } from "../../base/limits.ts";
+import { memberOf } from "../../base/pages.ts";
+import { WHEN_FULL } from "../../engine/domain/when-full.ts";
+import type { RunRequest } from "../../workflows/domain/run-request.ts";
+import { RUN_STATES } from "../../workflows/domain/run-schemas.ts";
 import { readEach } from "../read-each.ts";
 import { runTargetOf } from "../run-target.ts";
 import { decodeMessage } from "./decode.ts";

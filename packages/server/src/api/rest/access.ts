@@ -1,11 +1,11 @@
 /** Identities, API keys and roles. */
 import { Type } from "@fastify/type-provider-typebox";
 
-import { Identity, Key, Role } from "../../domain/access-view.ts";
-import { optional } from "../../domain/schema.ts";
-import type { HttpApp } from "./app.ts";
+import { Identity, Key, Role } from "../../access/domain/access-view.ts";
+import { optional } from "../../base/schema.ts";
+import type { HttpApp } from "../http/app.ts";
+import { listOf, viewOf } from "../http/view-json.ts";
 import { refusals } from "./refusals.ts";
-import { listOf, viewOf } from "./view-json.ts";
 
 const names = Type.Array(Type.String());
 const NameParams = Type.Object({ name: Type.String() });

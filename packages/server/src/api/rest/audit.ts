@@ -1,12 +1,12 @@
 /** The audit log. */
 import { Type } from "@fastify/type-provider-typebox";
 
-import { AuditEntry } from "../../domain/access-view.ts";
-import { instant, optional, resource } from "../../domain/schema.ts";
-import type { HttpApp } from "./app.ts";
+import { AuditEntry } from "../../access/domain/access-view.ts";
+import { instant, optional, resource } from "../../base/schema.ts";
+import type { HttpApp } from "../http/app.ts";
+import { pageOf, viewOf } from "../http/view-json.ts";
 import { parseOptionalInstant } from "./instant.ts";
 import { refusals } from "./refusals.ts";
-import { pageOf, viewOf } from "./view-json.ts";
 
 const text = Type.Optional(Type.String());
 

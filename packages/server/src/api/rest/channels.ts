@@ -1,14 +1,14 @@
 /** Channels, the rules that use them, and what became of their messages. */
 import { type Static, Type } from "@fastify/type-provider-typebox";
-import { CHANNEL_KINDS } from "../../domain/channel.ts";
-import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../domain/limits.ts";
-import { NOTIFICATION_EVENTS } from "../../domain/notification-rule.ts";
-import { instant, optional, refTo, resource } from "../../domain/schema.ts";
-import type { HttpApp } from "./app.ts";
-import { acceptNoBody } from "./job-change.ts";
-import { Cursor, limitQuery, linkNext } from "./jobs.ts";
+import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../base/limits.ts";
+import { instant, optional, refTo, resource } from "../../base/schema.ts";
+import { CHANNEL_KINDS } from "../../notifications/domain/channel.ts";
+import { NOTIFICATION_EVENTS } from "../../notifications/domain/notification-rule.ts";
+import type { HttpApp } from "../http/app.ts";
+import { pageOf, viewOf } from "../http/view-json.ts";
+import { acceptNoBody } from "./jobs/job-change.ts";
+import { Cursor, limitQuery, linkNext } from "./jobs/jobs.ts";
 import { refusals } from "./refusals.ts";
-import { pageOf, viewOf } from "./view-json.ts";
 
 const names = (description: string) => optional(Type.Array(Type.String(), { description }));
 /** Of a task, a schedule or a workflow. */

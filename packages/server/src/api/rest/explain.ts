@@ -1,10 +1,10 @@
 /** Why something does not go on, and when it will. */
 import { Type } from "@fastify/type-provider-typebox";
 
-import { ExplanationSchema } from "../../domain/explanation.ts";
-import type { HttpApp } from "./app.ts";
+import { ExplanationSchema } from "../../app/domain/explanation.ts";
+import type { HttpApp } from "../http/app.ts";
+import { viewOf } from "../http/view-json.ts";
 import { refusals } from "./refusals.ts";
-import { viewOf } from "./view-json.ts";
 
 export function explainRoutes(app: HttpApp): void {
   const response = { 200: viewOf(ExplanationSchema), ...refusals(400, 404) };

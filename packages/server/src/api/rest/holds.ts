@@ -1,14 +1,14 @@
 /** Holds: what is paused, and pausing and resuming anything. */
 import { type Static, Type } from "@fastify/type-provider-typebox";
 
-import { PAUSABLE_KINDS, type Pausable, PauseSchema } from "../../domain/pause.ts";
-import { optional } from "../../domain/schema.ts";
-import { memberOf } from "../pages.ts";
-import type { HttpApp } from "./app.ts";
+import { memberOf } from "../../base/pages.ts";
+import { optional } from "../../base/schema.ts";
+import { PAUSABLE_KINDS, type Pausable, PauseSchema } from "../../engine/domain/pause.ts";
+import type { HttpApp } from "../http/app.ts";
+import { listOf, viewOf, withoutNulls } from "../http/view-json.ts";
 import { parseOptionalInstant } from "./instant.ts";
-import { acceptNoBody, reason } from "./job-change.ts";
+import { acceptNoBody, reason } from "./jobs/job-change.ts";
 import { refusals } from "./refusals.ts";
-import { listOf, viewOf, withoutNulls } from "./view-json.ts";
 
 const TargetParams = Type.Object({
   kind: Type.String({ description: `One of ${PAUSABLE_KINDS.join(", ")}.` }),

@@ -1,10 +1,10 @@
 /** Limits of jobs. */
 import { Type } from "@fastify/type-provider-typebox";
 
-import { Limit, limitOptions } from "../../domain/limit-view.ts";
-import type { HttpApp } from "./app.ts";
+import { Limit, limitOptions } from "../../engine/domain/views/limit-view.ts";
+import type { HttpApp } from "../http/app.ts";
+import { listOf, viewOf, withoutNulls } from "../http/view-json.ts";
 import { refusals } from "./refusals.ts";
-import { listOf, viewOf, withoutNulls } from "./view-json.ts";
 
 const NameParams = Type.Object({ name: Type.String() });
 

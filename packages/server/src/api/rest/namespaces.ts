@@ -1,8 +1,8 @@
-import { Namespace, Quota } from "../../domain/namespace-view.ts";
-import { resource } from "../../domain/schema.ts";
-import type { HttpApp } from "./app.ts";
+import { resource } from "../../base/schema.ts";
+import { Namespace, Quota } from "../../engine/domain/views/namespace-view.ts";
+import type { HttpApp } from "../http/app.ts";
+import { listOf, viewOf, withoutNulls } from "../http/view-json.ts";
 import { refusals } from "./refusals.ts";
-import { listOf, viewOf, withoutNulls } from "./view-json.ts";
 
 export function namespaceRoutes(app: HttpApp): void {
   app.put(

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { anHttpApp, problemLine, send } from "../../../test/http-app.ts";
-import type { QueueView } from "../../domain/queue-view.ts";
-import { AppError } from "../../errors.ts";
+import { AppError } from "../../base/errors.ts";
+import type { QueueView } from "../../engine/domain/views/queue-view.ts";
 
 function aQueue(overrides: Partial<QueueView> = {}): QueueView {
   return {

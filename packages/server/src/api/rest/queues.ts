@@ -1,9 +1,9 @@
 import { Type } from "@fastify/type-provider-typebox";
-import { Queue } from "../../domain/queue-view.ts";
-import type { HttpApp } from "./app.ts";
-import { acceptNoBody, reason } from "./job-change.ts";
+import { Queue } from "../../engine/domain/views/queue-view.ts";
+import type { HttpApp } from "../http/app.ts";
+import { listOf, viewOf } from "../http/view-json.ts";
+import { acceptNoBody, reason } from "./jobs/job-change.ts";
 import { refusals } from "./refusals.ts";
-import { listOf, viewOf } from "./view-json.ts";
 
 const QueueParams = Type.Object({ name: Type.String() });
 

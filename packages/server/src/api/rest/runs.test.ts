@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 
 import { anHttpApp, problemLine, send } from "../../../test/http-app.ts";
-import type { RunRequest } from "../../domain/workflow/run-request.ts";
-import { refuseBadJobs } from "../../errors.ts";
+import { refuseBadJobs } from "../../base/errors.ts";
+import type { RunRequest } from "../../workflows/domain/run-request.ts";
 
 const RUN_ID = "01a20136-0000-7000-8000-000000000001";
 

@@ -1,7 +1,7 @@
 /** Runs of workflows under `/runs`. */
 import { Type, type Static } from "@fastify/type-provider-typebox";
 
-import { exactJson } from "../../domain/exact-json.ts";
+import { exactJson } from "../../base/json/exact-json.ts";
 import {
   DELAY_MS_MAX,
   LIST_LIMIT_DEFAULT,
@@ -9,26 +9,26 @@ import {
   LOG_LIST_LIMIT_DEFAULT,
   LOG_LIST_LIMIT_MAX,
   MESSAGE_BYTES_MAX,
-} from "../../domain/limits.ts";
-import { optional } from "../../domain/schema.ts";
-import { WHEN_FULL } from "../../domain/when-full.ts";
-import type { RunRequest } from "../../domain/workflow/run-request.ts";
-import { Run, RunLogPage, RunPage, RunState } from "../../domain/workflow/run-schemas.ts";
-import type { RunView } from "../../domain/workflow/run-view.ts";
+} from "../../base/limits.ts";
+import { optional } from "../../base/schema.ts";
+import { WHEN_FULL } from "../../engine/domain/when-full.ts";
+import type { RunRequest } from "../../workflows/domain/run-request.ts";
+import { Run, RunLogPage, RunPage, RunState } from "../../workflows/domain/run-schemas.ts";
+import type { RunView } from "../../workflows/domain/run-view.ts";
+import type { HttpApp } from "../http/app.ts";
+import { acceptJson, memberOf } from "../http/json-body.ts";
+import type { RouteOptions } from "../http/routes.ts";
+import { compileShape } from "../http/shape.ts";
+import { sendEvents, type ServerSentEvent } from "../http/sse.ts";
+import { viewJson, viewOf } from "../http/view-json.ts";
 import { runTargetOf } from "../run-target.ts";
-import { sendEvents, type ServerSentEvent } from "../sse.ts";
-import type { HttpApp } from "./app.ts";
-import { listCompiler, readList } from "./bulk-items.ts";
 import { parseOptionalInstant } from "./instant.ts";
-import { acceptNoBody, reason } from "./job-change.ts";
-import { eventStream, problemEvent } from "./job-events.ts";
-import { traceOf } from "./job-submit.ts";
-import { Cursor, limitQuery, linkNext } from "./jobs.ts";
-import { acceptJson, memberOf } from "./json-body.ts";
+import { listCompiler, readList } from "./jobs/bulk-items.ts";
+import { acceptNoBody, reason } from "./jobs/job-change.ts";
+import { eventStream, problemEvent } from "./jobs/job-events.ts";
+import { traceOf } from "./jobs/job-submit.ts";
+import { Cursor, limitQuery, linkNext } from "./jobs/jobs.ts";
 import { refusals } from "./refusals.ts";
-import type { RouteOptions } from "./routes.ts";
-import { compileShape } from "./shape.ts";
-import { viewJson, viewOf } from "./view-json.ts";
 
 const Started = Type.Object({
   runId: Type.String({ format: "uuid" }),

@@ -1,19 +1,19 @@
 /** Schedules, ticks and calendars as REST shows and takes them. */
 import { type Static, Type } from "@fastify/type-provider-typebox";
-import { SCHEDULE_SPREAD_MS_MAX, TICK_FAILURES_MAX } from "../../domain/limits.ts";
-import { CATCH_UPS, OVERLAPS } from "../../domain/schedule/decide-ticks.ts";
+import { SCHEDULE_SPREAD_MS_MAX, TICK_FAILURES_MAX } from "../../base/limits.ts";
+import { jsonText, optional, orNull, refTo, resource, type View } from "../../base/schema.ts";
+import { CATCH_UPS, OVERLAPS } from "../../schedules/domain/decide-ticks.ts";
 import {
   CRON_DIALECTS,
   DOUBLED_TIMES,
   SKIPPED_TIMES,
   WEEKDAYS,
-} from "../../domain/schedule/rule.ts";
-import { ScheduleStatus, type ScheduleView } from "../../domain/schedule/schedule-view.ts";
-import type { Tick } from "../../domain/schedule/tick.ts";
-import { jsonText, optional, orNull, refTo, resource, type View } from "../../domain/schema.ts";
+} from "../../schedules/domain/rule.ts";
+import { ScheduleStatus, type ScheduleView } from "../../schedules/domain/schedule-view.ts";
+import type { Tick } from "../../schedules/domain/tick.ts";
 import { NotifyNames } from "./channels.ts";
-import { JobBody } from "./job-body.ts";
-import { Instant } from "./job-json.ts";
+import { JobBody } from "./jobs/job-body.ts";
+import { Instant } from "./jobs/job-json.ts";
 
 const text = (description: string) => Type.String({ description });
 const textList = (description: string) => Type.Array(Type.String(), { description });

@@ -1,17 +1,18 @@
 /** Schedules, their ticks, and calendars. */
 import { Type } from "@fastify/type-provider-typebox";
-import { exactJson } from "../../domain/exact-json.ts";
-import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX, PREVIEW_TICKS_DEFAULT } from "../../domain/limits.ts";
-import { TickEntry } from "../../domain/schedule/schedule-view.ts";
-import { optional, refTo } from "../../domain/schema.ts";
+import { exactJson } from "../../base/json/exact-json.ts";
+import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX, PREVIEW_TICKS_DEFAULT } from "../../base/limits.ts";
+import { optional, refTo } from "../../base/schema.ts";
+import { TickEntry } from "../../schedules/domain/schedule-view.ts";
+import type { HttpApp } from "../http/app.ts";
+import { memberOf } from "../http/json-body.ts";
+import { listOf, pageOf, viewOf } from "../http/view-json.ts";
 import { jobTargetOf } from "../job-target.ts";
-import type { HttpApp } from "./app.ts";
 import { parseInstant, parseOptionalInstant } from "./instant.ts";
-import { jobSpecOf } from "./job-body.ts";
-import { acceptNoBody, reason } from "./job-change.ts";
-import { Instant } from "./job-json.ts";
-import { Cursor, limitQuery, linkNext } from "./jobs.ts";
-import { memberOf } from "./json-body.ts";
+import { jobSpecOf } from "./jobs/job-body.ts";
+import { acceptNoBody, reason } from "./jobs/job-change.ts";
+import { Instant } from "./jobs/job-json.ts";
+import { Cursor, limitQuery, linkNext } from "./jobs/jobs.ts";
 import { refusals } from "./refusals.ts";
 import {
   CalendarBody,
@@ -24,7 +25,6 @@ import {
   shownSchedule,
   SchedulePage,
 } from "./schedule-json.ts";
-import { listOf, pageOf, viewOf } from "./view-json.ts";
 
 const Params = Type.Object({ name: Type.String() });
 const tags = ["schedules"];

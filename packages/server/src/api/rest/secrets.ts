@@ -1,10 +1,10 @@
 /** Secrets: their values come in, and never go out. */
 import { Type } from "@fastify/type-provider-typebox";
 
-import { Secret, SECRET_TASKS } from "../../domain/secret-view.ts";
-import type { HttpApp } from "./app.ts";
+import { Secret, SECRET_TASKS } from "../../engine/domain/views/secret-view.ts";
+import type { HttpApp } from "../http/app.ts";
+import { listOf, viewOf } from "../http/view-json.ts";
 import { refusals } from "./refusals.ts";
-import { listOf, viewOf } from "./view-json.ts";
 
 const NameParams = Type.Object({ name: Type.String() });
 

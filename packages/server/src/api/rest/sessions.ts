@@ -2,18 +2,18 @@
 import { Type } from "@fastify/type-provider-typebox";
 import type { FastifyRequest } from "fastify";
 
-import { Identity } from "../../domain/access-view.ts";
-import { SESSION_MS_MAX } from "../../domain/limits.ts";
-import { optional } from "../../domain/schema.ts";
-import { AppError } from "../../errors.ts";
-import type { Entrance } from "../entrance.ts";
-import type { SingleSignOn } from "../single-sign-on.ts";
-import type { Operations } from "../operations.ts";
-import type { HttpApp } from "./app.ts";
-import { factsOf } from "./enter.ts";
+import type { SingleSignOn } from "../../access/dispatch/single-sign-on.ts";
+import { Identity } from "../../access/domain/access-view.ts";
+import type { Entrance } from "../../app/entrance.ts";
+import type { Operations } from "../../app/operations.ts";
+import { AppError } from "../../base/errors.ts";
+import { SESSION_MS_MAX } from "../../base/limits.ts";
+import { optional } from "../../base/schema.ts";
+import type { HttpApp } from "../http/app.ts";
+import { factsOf } from "../http/enter.ts";
+import { begunOf, setBegun, setSession } from "../http/session-cookie.ts";
+import { viewOf } from "../http/view-json.ts";
 import { refusals } from "./refusals.ts";
-import { begunOf, setBegun, setSession } from "./session-cookie.ts";
-import { viewOf } from "./view-json.ts";
 
 const TOKEN_MS_DEFAULT = 3_600_000;
 

@@ -5,9 +5,9 @@ import {
   PAYLOAD_BYTES_MAX_DEFAULT,
   RETENTION_DEAD_DAYS_DEFAULT,
   RETENTION_FINISHED_DAYS_DEFAULT,
-} from "../../domain/limits.ts";
-import { refTo } from "../../domain/schema.ts";
-import type { HttpApp } from "./app.ts";
+} from "../../base/limits.ts";
+import { refTo } from "../../base/schema.ts";
+import type { HttpApp } from "../http/app.ts";
 
 export const Settings = Type.Object(
   {

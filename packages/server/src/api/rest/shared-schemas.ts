@@ -1,13 +1,14 @@
 import type { TSchema } from "@fastify/type-provider-typebox";
-import { AuditEntry, Identity, Key, Role } from "../../domain/access-view.ts";
-import { BulkChange, BulkChangeWithJobs } from "../../domain/bulk-change.ts";
-import { ExplanationSchema } from "../../domain/explanation.ts";
-import { HoldSchema } from "../../domain/holds.ts";
+import { AuditEntry, Identity, Key, Role } from "../../access/domain/access-view.ts";
+import { ExplanationSchema } from "../../app/domain/explanation.ts";
+import { BulkChange, BulkChangeWithJobs } from "../../engine/domain/bulk-change.ts";
+import { HoldSchema } from "../../engine/domain/holds.ts";
+import { PauseSchema } from "../../engine/domain/pause.ts";
 import {
   ErrorGroupsSchema,
   JobCountsSchema,
   JobHistorySchema,
-} from "../../domain/job-statistics.ts";
+} from "../../engine/domain/views/job-statistics.ts";
 import {
   Attempt,
   Job,
@@ -17,16 +18,15 @@ import {
   JobWithAttempts,
   LogLine,
   LogPage,
-} from "../../domain/job-view.ts";
-import { Limit } from "../../domain/limit-view.ts";
-import { Namespace } from "../../domain/namespace-view.ts";
-import { PauseSchema } from "../../domain/pause.ts";
-import { Queue, Summary } from "../../domain/queue-view.ts";
-import { TickEntry } from "../../domain/schedule/schedule-view.ts";
-import { Secret } from "../../domain/secret-view.ts";
-import { Refusal, Server } from "../../domain/server-view.ts";
-import { Task } from "../../domain/task-view.ts";
-import { Worker } from "../../domain/worker-view.ts";
+} from "../../engine/domain/views/job-view.ts";
+import { Limit } from "../../engine/domain/views/limit-view.ts";
+import { Namespace } from "../../engine/domain/views/namespace-view.ts";
+import { Queue, Summary } from "../../engine/domain/views/queue-view.ts";
+import { Secret } from "../../engine/domain/views/secret-view.ts";
+import { Refusal, Server } from "../../engine/domain/views/server-view.ts";
+import { Task } from "../../engine/domain/views/task-view.ts";
+import { Worker } from "../../engine/domain/views/worker-view.ts";
+import { TickEntry } from "../../schedules/domain/schedule-view.ts";
 import {
   Run,
   RunEntry,
@@ -37,13 +37,11 @@ import {
   Workflow,
   WorkflowPage,
   WorkflowWithSteps,
-} from "../../domain/workflow/run-schemas.ts";
+} from "../../workflows/domain/run-schemas.ts";
+import { Problem } from "../http/problem.ts";
 import { Channels, Delivery } from "./channels.ts";
-import { JobBody } from "./job-body.ts";
-import { Submitted } from "./job-submit.ts";
-import { Problem } from "./problem.ts";
-import { Settings } from "./settings.ts";
-import { TaskList } from "./tasks.ts";
+import { JobBody } from "./jobs/job-body.ts";
+import { Submitted } from "./jobs/job-submit.ts";
 import {
   CalendarBody,
   CalendarEntry,
@@ -52,6 +50,8 @@ import {
   ScheduleBody,
   SchedulePage,
 } from "./schedule-json.ts";
+import { Settings } from "./settings.ts";
+import { TaskList } from "./tasks.ts";
 
 /**
  * Schemas that others refer to by `$id`. The app adds all of them before its first scope: a scope of

@@ -1,12 +1,12 @@
 /** Watching a namespace as a whole, for dashboards. */
 import { Type } from "@fastify/type-provider-typebox";
-import { Summary, type SummaryView } from "../../domain/queue-view.ts";
-import { sendEvents, type ServerSentEvent } from "../sse.ts";
-import type { HttpApp } from "./app.ts";
-import { eventStream, problemEvent } from "./job-events.ts";
+import { Summary, type SummaryView } from "../../engine/domain/views/queue-view.ts";
+import type { HttpApp } from "../http/app.ts";
+import type { RouteOptions } from "../http/routes.ts";
+import { sendEvents, type ServerSentEvent } from "../http/sse.ts";
+import { viewJson } from "../http/view-json.ts";
+import { eventStream, problemEvent } from "./jobs/job-events.ts";
 import { refusals } from "./refusals.ts";
-import type { RouteOptions } from "./routes.ts";
-import { viewJson } from "./view-json.ts";
 
 export function summaryRoutes(app: HttpApp, options: RouteOptions): void {
   app.get(

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { anHttpApp, problemLine, send } from "../../../test/http-app.ts";
-import type { TaskDefinition } from "../../domain/task-view.ts";
-import { AppError } from "../../errors.ts";
+import { AppError } from "../../base/errors.ts";
+import type { TaskDefinition } from "../../engine/domain/views/task-view.ts";
 
 const TASK_JSON = {
   name: "resize",

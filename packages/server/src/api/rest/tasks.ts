@@ -1,11 +1,11 @@
 import { Type } from "@fastify/type-provider-typebox";
-import { exactJson } from "../../domain/exact-json.ts";
-import { refTo } from "../../domain/schema.ts";
-import { Task, TaskOptions } from "../../domain/task-view.ts";
-import type { HttpApp } from "./app.ts";
-import { memberOf } from "./json-body.ts";
+import { exactJson } from "../../base/json/exact-json.ts";
+import { refTo } from "../../base/schema.ts";
+import { Task, TaskOptions } from "../../engine/domain/views/task-view.ts";
+import type { HttpApp } from "../http/app.ts";
+import { memberOf } from "../http/json-body.ts";
+import { viewOf, withoutNulls } from "../http/view-json.ts";
 import { refusals } from "./refusals.ts";
-import { viewOf, withoutNulls } from "./view-json.ts";
 
 const TaskBody = Type.Object(
   {

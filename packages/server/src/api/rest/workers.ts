@@ -1,10 +1,10 @@
 import { Type } from "@fastify/type-provider-typebox";
-import { Refusal, Server } from "../../domain/server-view.ts";
-import { Worker } from "../../domain/worker-view.ts";
-import type { HttpApp } from "./app.ts";
-import { acceptNoBody } from "./job-change.ts";
+import { Refusal, Server } from "../../engine/domain/views/server-view.ts";
+import { Worker } from "../../engine/domain/views/worker-view.ts";
+import type { HttpApp } from "../http/app.ts";
+import { listOf, viewOf } from "../http/view-json.ts";
+import { acceptNoBody } from "./jobs/job-change.ts";
 import { refusals } from "./refusals.ts";
-import { listOf, viewOf } from "./view-json.ts";
 
 const ServerParams = Type.Object({ server: Type.String({ description: "Name or id." }) });
 

@@ -1,6 +1,6 @@
 /** Workflows as REST takes them. */
 import { Type } from "@fastify/type-provider-typebox";
-import { optional } from "../../domain/schema.ts";
+import { optional } from "../../base/schema.ts";
 import { NotifyNames } from "./channels.ts";
 
 /** Steps are checked by the operation, which tells everything that is wrong with them at once. */

@@ -1,15 +1,15 @@
 /** Workflows under `/workflows`. */
 import { Type } from "@fastify/type-provider-typebox";
 
-import { cutText } from "../../domain/cut-text.ts";
-import { exactJson } from "../../domain/exact-json.ts";
-import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../domain/limits.ts";
-import { Workflow, WorkflowPage, WorkflowWithSteps } from "../../domain/workflow/run-schemas.ts";
-import { AppError } from "../../errors.ts";
-import type { HttpApp } from "./app.ts";
-import { Cursor, limitQuery, linkNext } from "./jobs.ts";
+import { cutText } from "../../base/cut-text.ts";
+import { AppError } from "../../base/errors.ts";
+import { exactJson } from "../../base/json/exact-json.ts";
+import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../base/limits.ts";
+import { Workflow, WorkflowPage, WorkflowWithSteps } from "../../workflows/domain/run-schemas.ts";
+import type { HttpApp } from "../http/app.ts";
+import { viewOf } from "../http/view-json.ts";
+import { Cursor, limitQuery, linkNext } from "./jobs/jobs.ts";
 import { refusals } from "./refusals.ts";
-import { viewOf } from "./view-json.ts";
 import { WorkflowBody } from "./workflow-json.ts";
 
 const Params = Type.Object({ name: Type.String() });

@@ -1,24 +1,24 @@
 /** Operations that say why jobs, runs and queues do not go on, and when they will. */
 import { IN_NAMESPACE, itself, operation } from "../../base/operation.ts";
 import { read } from "../../db/read.ts";
+import type { Hold } from "../../engine/domain/holds.ts";
+import type { JobView } from "../../engine/domain/views/job-view.ts";
+import type { EngineContext } from "../../engine/operations/context.ts";
+import { OF_JOB, requireJob } from "../../engine/operations/job-policy.ts";
+import { requireQueue } from "../../engine/operations/queues.ts";
+import { queueLimited } from "../../engine/store/hold.ts";
+import { jobsAhead, queueMoments, queueWaiting } from "../../engine/store/pace.ts";
+import { pauseFind } from "../../engine/store/pause.ts";
+import { laneKey } from "../../engine/transactions/make-lanes.ts";
+import type { WorkflowContext } from "../../workflows/operations/context.ts";
+import { runGet } from "../../workflows/operations/run-reads.ts";
 import {
   explainJob,
   explainQueue,
   explainRun,
   type Explanation,
   type QueueFacts,
-} from "../../domain/explanation.ts";
-import type { Hold } from "../../domain/holds.ts";
-import type { JobView } from "../../domain/job-view.ts";
-import type { EngineContext } from "../../engine/operations/context.ts";
-import { OF_JOB, requireJob } from "../../engine/operations/job-policy.ts";
-import { requireQueue } from "../../engine/operations/queues.ts";
-import { laneKey } from "../../operations/make-lanes.ts";
-import { queueLimited } from "../../store/hold.ts";
-import { jobsAhead, queueMoments, queueWaiting } from "../../store/pace.ts";
-import { pauseFind } from "../../store/pause.ts";
-import type { WorkflowContext } from "../../workflows/operations/context.ts";
-import { runGet } from "../../workflows/operations/run-reads.ts";
+} from "../domain/explanation.ts";
 
 /** Waiting jobs of one task are counted up to here: up to seconds of PostgreSQL's time. */
 const WAITING_MAX = 1_000_000;

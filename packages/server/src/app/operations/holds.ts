@@ -1,23 +1,28 @@
 /** Operations that pause and resume anything, whichever module it belongs to. */
-import { refuse } from "../../api/pages.ts";
+import { cutText } from "../../base/cut-text.ts";
+import { AppError } from "../../base/errors.ts";
+import { KEY_CHARACTERS_MAX, NAME_CHARACTERS_MAX, PAUSES_MAX } from "../../base/limits.ts";
 import { isPlain, type SpecProblem } from "../../base/names.ts";
 import { IN_NAMESPACE, itsName, operation } from "../../base/operation.ts";
+import { refuse } from "../../base/pages.ts";
 import { read } from "../../db/read.ts";
-import { checkReason } from "../../domain/check-spec.ts";
-import { cutText } from "../../domain/cut-text.ts";
-import { KEY_CHARACTERS_MAX, NAME_CHARACTERS_MAX, PAUSES_MAX } from "../../domain/limits.ts";
-import { splitKeyName, type Pausable, type Pause, type PauseRequest } from "../../domain/pause.ts";
-import type { JobLimit } from "../../domain/limit-view.ts";
+import { withRetry } from "../../db/retry.ts";
+import { checkReason } from "../../engine/domain/check-spec.ts";
+import {
+  splitKeyName,
+  type Pausable,
+  type Pause,
+  type PauseRequest,
+} from "../../engine/domain/pause.ts";
+import type { JobLimit } from "../../engine/domain/views/limit-view.ts";
 import { limitNotFound } from "../../engine/operations/limits.ts";
 import { requireTask } from "../../engine/operations/tasks.ts";
-import { AppError } from "../../errors.ts";
-import { beginPause, endPause } from "../../operations/change-pauses.ts";
+import { limitList } from "../../engine/store/limits/job-limit.ts";
+import { pauseList } from "../../engine/store/pause.ts";
+import { workerIsKnown } from "../../engine/store/worker.ts";
+import { beginPause, endPause } from "../../engine/transactions/change-pauses.ts";
 import { SCHEDULE_CHANGES } from "../../schedules/operations/schedule-changes.ts";
 import type { ScheduleContext } from "../../schedules/operations/schedule-views.ts";
-import { limitList } from "../../store/job-limit.ts";
-import { pauseList } from "../../store/pause.ts";
-import { withRetry } from "../../store/retry.ts";
-import { workerIsKnown } from "../../store/worker.ts";
 import type { WorkflowContext } from "../../workflows/operations/context.ts";
 import { RUN_CHANGES } from "../../workflows/operations/run-changes.ts";
 import { runGet } from "../../workflows/operations/run-reads.ts";

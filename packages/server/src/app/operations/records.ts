@@ -1,11 +1,11 @@
 /** What compatibility APIs keep for their clients. */
+import { AppError } from "../../base/errors.ts";
+import { DOOR_RECORDS_MAX, NAME_CHARACTERS_MAX } from "../../base/limits.ts";
 import { DEFINES, IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.ts";
-import { DOOR_RECORDS_MAX, NAME_CHARACTERS_MAX } from "../../domain/limits.ts";
-import type { DoorRecord, DoorRecordKey } from "../../domain/door-record.ts";
+import { withRetry } from "../../db/retry.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
-import { AppError } from "../../errors.ts";
-import { doorRecordDelete, doorRecordList, doorRecordPut } from "../../store/door-record.ts";
-import { withRetry } from "../../store/retry.ts";
+import type { DoorRecord, DoorRecordKey } from "../domain/door-record.ts";
+import { doorRecordDelete, doorRecordList, doorRecordPut } from "../store/door-record.ts";
 
 const CHANGES = { permission: "workflows:change", object: itsName, payloads: "none" } as const;
 

@@ -8,8 +8,8 @@ import { closeSync, fstatSync, openSync } from "node:fs";
 import { readFile, rm, writeFile } from "node:fs/promises";
 import path from "node:path";
 
-import { commandLine, isAlive, waitUntilGone } from "../../postgres/postmaster.ts";
-import type { Account } from "../../postgres/account.ts";
+import type { Account } from "../../db/embedded/account.ts";
+import { commandLine, isAlive, waitUntilGone } from "../../db/embedded/postmaster.ts";
 import { CliError } from "../failure.ts";
 
 export interface BackgroundProgram {

@@ -1,9 +1,9 @@
 /** What people see when a cluster has started: what runs where, and what to try. */
 import path from "node:path";
 
-import { countText } from "../count-text.ts";
-import { commandName, paint } from "../terminal.ts";
-import { durationText } from "../time-text.ts";
+import { countText } from "../output/count-text.ts";
+import { commandName, paint } from "../output/terminal.ts";
+import { durationText } from "../output/time-text.ts";
 import { addressOf, type ClusterPlan } from "./cluster-plan.ts";
 import type { ClusterProcess } from "./cluster-process.ts";
 

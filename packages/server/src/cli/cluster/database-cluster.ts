@@ -12,9 +12,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import { z } from "zod";
 
-import { openDataDirectory, POSTGRES_USER } from "../../postgres/data-directory.ts";
-import { runningPostmaster, stopPostmaster } from "../../postgres/postmaster.ts";
-import type { Account } from "../../postgres/account.ts";
+import type { Account } from "../../db/embedded/account.ts";
+import { openDataDirectory, POSTGRES_USER } from "../../db/embedded/data-directory.ts";
+import { runningPostmaster, stopPostmaster } from "../../db/embedded/postmaster.ts";
 import { CliError } from "../failure.ts";
 import {
   logFileOf,
@@ -23,8 +23,8 @@ import {
   stopInBackground,
   type BackgroundProgram,
 } from "./background-process.ts";
-import type { ClusterProcess } from "./cluster-process.ts";
 import type { DatabaseNode } from "./cluster-plan.ts";
+import type { ClusterProcess } from "./cluster-process.ts";
 
 export interface DatabaseCluster {
   /** Names all servers; connections follow the primary. */

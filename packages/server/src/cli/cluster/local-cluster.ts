@@ -8,12 +8,12 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import { createClient } from "@baton/sdk";
 
-import { defaultDataDirectory } from "../../postgres/data-directory.ts";
-import { startEmbeddedPostgres } from "../../postgres/embedded.ts";
-import { runningPostmaster, stopPostmaster } from "../../postgres/postmaster.ts";
-import { requireFreePorts } from "../../ports.ts";
-import { countText } from "../count-text.ts";
+import { requireFreePorts } from "../../api/ports.ts";
+import { defaultDataDirectory } from "../../db/embedded/data-directory.ts";
+import { startEmbeddedPostgres } from "../../db/embedded/embedded.ts";
+import { runningPostmaster, stopPostmaster } from "../../db/embedded/postmaster.ts";
 import { CliError } from "../failure.ts";
+import { countText } from "../output/count-text.ts";
 import {
   logFileOf,
   pidInBackground,
@@ -21,13 +21,13 @@ import {
   stopInBackground,
   type BackgroundProcess,
 } from "./background-process.ts";
+import { addressOf, ClusterPlan, type ClusterServer, type ClusterWorker } from "./cluster-plan.ts";
 import type { ClusterProcess } from "./cluster-process.ts";
 import {
   startDatabaseCluster,
   stopDatabaseCluster,
   type DatabaseCluster,
 } from "./database-cluster.ts";
-import { addressOf, ClusterPlan, type ClusterServer, type ClusterWorker } from "./cluster-plan.ts";
 
 export interface StartClusterOptions {
   readonly directory: string;

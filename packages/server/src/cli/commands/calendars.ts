@@ -3,9 +3,9 @@ import { Command } from "commander";
 
 import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
 import { CliError } from "../failure.ts";
-import { note, writeJson, writeLine } from "../output.ts";
-import { sheetText, tableText, type Column } from "../table.ts";
-import { printable } from "../terminal.ts";
+import { note, writeJson, writeLine } from "../output/output.ts";
+import { sheetText, tableText, type Column } from "../output/table.ts";
+import { printable } from "../output/terminal.ts";
 
 /** `baton calendars` */
 export function createCommand(): Command {
@@ -58,7 +58,7 @@ function applyCommand(): Command {
       )
       .argument("<file>", 'JSON, such as {"calendars": [{"name": "holidays", …}]}, or "-"'),
   ).action(async (file: string, flags: ClientFlags) => {
-    const { readCalendarFile } = await import("../schedule-file.ts");
+    const { readCalendarFile } = await import("../input/schedule-file.ts");
     const calendars = await readCalendarFile(file);
     const applied = await useClient(flags, async (client) => {
       const items: Calendar[] = [];

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
-import { aReceiver, type Receiver } from "../../../test/a-receiver.ts";
 import { aServer, runCli, type CliOptions, type CliResult } from "../../../test/cli.ts";
+import { aReceiver, type Receiver } from "../../../test/notifications/a-receiver.ts";
 import { suiteCleanup } from "../../../test/suite.ts";
 
 describe("baton channels", () => {

@@ -3,15 +3,15 @@ import { Command } from "commander";
 import { z } from "zod";
 
 import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
-import { countText } from "../count-text.ts";
 import { EXIT } from "../exit-codes.ts";
 import { CliError } from "../failure.ts";
-import { decodeUtf8, readInput } from "../input.ts";
-import { parseJsonText } from "../json-text.ts";
-import { parseInteger } from "../option-values.ts";
-import { note, writeJson, writeLine } from "../output.ts";
-import { tableText, type Column } from "../table.ts";
-import { agoText } from "../time-text.ts";
+import { decodeUtf8, readInput } from "../input/input.ts";
+import { parseInteger } from "../input/option-values.ts";
+import { countText } from "../output/count-text.ts";
+import { parseJsonText } from "../output/json-text.ts";
+import { note, writeJson, writeLine } from "../output/output.ts";
+import { tableText, type Column } from "../output/table.ts";
+import { agoText } from "../output/time-text.ts";
 
 const LIST_MAX = 10_000;
 const SHOWN_DEFAULT = 50;

@@ -4,8 +4,8 @@ import type { RefusalView, ServerView } from "@baton/sdk";
 import { Command } from "commander";
 
 import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
-import { clusterProblems } from "../cluster/cluster-problems.ts";
 import { nextPlan, usualPlan } from "../cluster/cluster-plan.ts";
+import { clusterProblems } from "../cluster/cluster-problems.ts";
 import { clusterText } from "../cluster/cluster-screen.ts";
 import {
   defaultClusterDirectory,
@@ -13,14 +13,14 @@ import {
   startCluster,
   stopCluster,
 } from "../cluster/local-cluster.ts";
-import { countText } from "../count-text.ts";
-import { openSteps } from "../dev-screen.ts";
 import { usageError } from "../failure.ts";
-import { parseInteger, parseOneMore } from "../option-values.ts";
-import { note, writeLine, writeView } from "../output.ts";
-import { tableText, type Column } from "../table.ts";
-import { printable } from "../terminal.ts";
-import { agoText } from "../time-text.ts";
+import { parseInteger, parseOneMore } from "../input/option-values.ts";
+import { countText } from "../output/count-text.ts";
+import { note, writeLine, writeView } from "../output/output.ts";
+import { tableText, type Column } from "../output/table.ts";
+import { printable } from "../output/terminal.ts";
+import { agoText } from "../output/time-text.ts";
+import { openSteps } from "../run/dev-screen.ts";
 
 interface DirectoryFlags {
   readonly directory?: string;

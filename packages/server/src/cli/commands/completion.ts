@@ -1,7 +1,7 @@
 import { Argument, Command } from "commander";
 
 import { completionScript, SHELLS, type Shell } from "../completion-script.ts";
-import { writeLine } from "../output.ts";
+import { writeLine } from "../output/output.ts";
 
 /** `baton completion` */
 export function createCommand(): Command {

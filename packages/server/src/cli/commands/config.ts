@@ -1,11 +1,11 @@
 import { Command } from "commander";
 
-import { keyOf, settingDocs, type SettingDoc } from "../../config.ts";
-import { configFileSchema } from "../../config-schema.ts";
-import type { LoadedConfig } from "../../load-config.ts";
-import { note, writeJson, writeLine } from "../output.ts";
-import { loadedConfigOf, withSettingOptions, type SettingFlags } from "../setting-options.ts";
-import { tableText, type Column } from "../table.ts";
+import { configFileSchema } from "../../config/config-schema.ts";
+import { keyOf, settingDocs, type SettingDoc } from "../../config/config.ts";
+import type { LoadedConfig } from "../../config/load-config.ts";
+import { loadedConfigOf, withSettingOptions, type SettingFlags } from "../input/setting-options.ts";
+import { note, writeJson, writeLine } from "../output/output.ts";
+import { tableText, type Column } from "../output/table.ts";
 
 interface Flags extends SettingFlags {
   readonly json?: true;

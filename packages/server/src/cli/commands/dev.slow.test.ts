@@ -8,10 +8,10 @@ import { before, describe, it } from "node:test";
 
 import { createClient, type Client } from "@baton/sdk";
 
+import { until } from "../../../../../test/until.ts";
 import { runCli, startCli, type CliOptions, type CliProcess } from "../../../test/cli.ts";
 import { suiteCleanup } from "../../../test/suite.ts";
-import { until } from "../../../../../test/until.ts";
-import { runningPostmaster, stopPostmaster } from "../../postgres/postmaster.ts";
+import { runningPostmaster, stopPostmaster } from "../../db/embedded/postmaster.ts";
 
 /** Where to look, read from what dev prints. */
 interface Dev extends CliProcess {

@@ -1,13 +1,13 @@
 import { Command } from "commander";
 
-import { parseInteger, parseOneMore } from "../option-values.ts";
-import { runDev } from "../run-dev.ts";
+import { parseInteger, parseOneMore } from "../input/option-values.ts";
 import {
   configOf,
   settingsGiven,
   withSettingOptions,
   type SettingFlags,
-} from "../setting-options.ts";
+} from "../input/setting-options.ts";
+import { runDev } from "../run/run-dev.ts";
 
 interface Flags {
   readonly tasks?: readonly string[];

@@ -9,9 +9,9 @@ import { anEngine } from "../../../test/an-engine.ts";
 import { runCli } from "../../../test/cli.ts";
 import { aDatabase } from "../../../test/database.ts";
 import { suiteCleanup } from "../../../test/suite.ts";
-import { createHttpApp } from "../../api/http.ts";
+import { createHttpApp } from "../../api/http/http.ts";
 import { COMPATIBILITY_APIS } from "../../compat/apis.ts";
-import { readSecretKeys } from "../../domain/sealed-secret.ts";
+import { readSecretKeys } from "../../engine/domain/sealed-secret.ts";
 
 const HUMAN = [{ name: "ask", taskReferenceName: "ask", type: "HUMAN" }];
 const WORKFLOW = { name: "order", version: 1, schemaVersion: 2, tasks: HUMAN };

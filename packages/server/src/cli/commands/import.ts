@@ -2,24 +2,24 @@ import { Command } from "commander";
 import { z } from "zod";
 
 import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
-import { ConductorApi } from "../conductor-api.ts";
-import { definitionsOfFolder, definitionsOfServer } from "../conductor-definitions.ts";
-import { countText } from "../count-text.ts";
-import { readCrontab } from "../crontab.ts";
 import { EXIT } from "../exit-codes.ts";
 import { usageError } from "../failure.ts";
+import { ConductorApi } from "../import/conductor-api.ts";
+import { definitionsOfFolder, definitionsOfServer } from "../import/conductor-definitions.ts";
+import { readCrontab } from "../import/crontab.ts";
 import {
   IMPORT_RESULTS,
   importDefinitions,
   missingSecrets,
   type Imported,
-} from "../import-conductor.ts";
-import { decodeUtf8, readInput } from "../input.ts";
-import { note, writeJson, writeLine } from "../output.ts";
+} from "../import/import-conductor.ts";
+import { decodeUtf8, readInput } from "../input/input.ts";
+import { countText } from "../output/count-text.ts";
+import { note, writeJson, writeLine } from "../output/output.ts";
+import { schedulesText } from "../output/schedule-text.ts";
+import { tableText, type Column } from "../output/table.ts";
+import { commandName } from "../output/terminal.ts";
 import { apiKeyFor } from "../saved-keys.ts";
-import { schedulesText } from "../schedule-text.ts";
-import { tableText, type Column } from "../table.ts";
-import { commandName } from "../terminal.ts";
 
 interface Flags extends ClientFlags {
   readonly system?: true;

@@ -3,16 +3,16 @@ import { join } from "node:path";
 
 import { Command } from "commander";
 
-import type { Config } from "../../config.ts";
-import { defaultDataDirectory } from "../../postgres/data-directory.ts";
-import { superviseEmbeddedPostgres } from "../../postgres/supervise.ts";
-import { openDatabase, type Database } from "../../store/db.ts";
-import { migrate, migrationStatus } from "../../store/migrate.ts";
+import type { Config } from "../../config/config.ts";
+import { openDatabase, type Database } from "../../db/db.ts";
+import { defaultDataDirectory } from "../../db/embedded/data-directory.ts";
+import { superviseEmbeddedPostgres } from "../../db/embedded/supervise.ts";
+import { migrate, migrationStatus } from "../../db/migrate.ts";
 import { explainingDatabaseErrors } from "../database-error.ts";
 import { usageError } from "../failure.ts";
-import { note, writeJson, writeLine } from "../output.ts";
-import { configOf, withSettingOptions, type SettingFlags } from "../setting-options.ts";
-import { tableText } from "../table.ts";
+import { configOf, withSettingOptions, type SettingFlags } from "../input/setting-options.ts";
+import { note, writeJson, writeLine } from "../output/output.ts";
+import { tableText } from "../output/table.ts";
 
 interface Flags extends SettingFlags {
   readonly status?: true;

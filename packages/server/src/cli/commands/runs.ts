@@ -5,13 +5,13 @@ import { Command, Option } from "commander";
 import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
 import { CliError } from "../failure.ts";
 import { onlyApproval } from "../find-approval.ts";
-import { decodeUtf8, readInput, STDIN } from "../input.ts";
-import { parseJsonText } from "../json-text.ts";
-import { parseChoices, parseDuration, parseInstant, parseInteger } from "../option-values.ts";
-import { note, writeJson, writeLine, writeViewLine } from "../output.ts";
-import { runLogLineText, runsText, runText } from "../run-text.ts";
-import { commandName, printable } from "../terminal.ts";
-import { watchRun } from "../watch-run.ts";
+import { decodeUtf8, readInput, STDIN } from "../input/input.ts";
+import { parseChoices, parseDuration, parseInstant, parseInteger } from "../input/option-values.ts";
+import { parseJsonText } from "../output/json-text.ts";
+import { note, writeJson, writeLine, writeViewLine } from "../output/output.ts";
+import { runLogLineText, runsText, runText } from "../output/run-text.ts";
+import { commandName, printable } from "../output/terminal.ts";
+import { watchRun } from "../output/watch-run.ts";
 
 const LIST_MAX = 10_000;
 const SHOWN_DEFAULT = 20;
@@ -192,7 +192,7 @@ function startCommand(): Command {
 }
 
 async function definitionIn(file: string): Promise<WorkflowDefinition> {
-  const { readWorkflowFile, refuseProblems } = await import("../workflow-file.ts");
+  const { readWorkflowFile, refuseProblems } = await import("../input/workflow-file.ts");
   const { workflows, problems } = await readWorkflowFile(file);
   refuseProblems(problems);
   const [definition] = workflows;

@@ -2,12 +2,9 @@ import type { AppliedSchedule, Client, PlannedTick, Schedule, Tick } from "@bato
 import { Command } from "commander";
 
 import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
-import { countText } from "../count-text.ts";
 import { usageError } from "../failure.ts";
-import { enqueueOptionsOf, withScheduledJobOptions, type JobFlags } from "../job-options.ts";
-import { parseJsonText } from "../json-text.ts";
-import { parseInstant, parseInstantOrAge, parseInteger } from "../option-values.ts";
-import { note, writeJson, writeLine } from "../output.ts";
+import { enqueueOptionsOf, withScheduledJobOptions, type JobFlags } from "../input/job-options.ts";
+import { parseInstant, parseInstantOrAge, parseInteger } from "../input/option-values.ts";
 import {
   isRuleGiven,
   policyOf,
@@ -16,7 +13,10 @@ import {
   withRuleOptions,
   type PolicyFlags,
   type RuleFlags,
-} from "../rule-options.ts";
+} from "../input/rule-options.ts";
+import { countText } from "../output/count-text.ts";
+import { parseJsonText } from "../output/json-text.ts";
+import { note, writeJson, writeLine } from "../output/output.ts";
 import {
   plannedTicksText,
   previewText,
@@ -24,9 +24,9 @@ import {
   scheduleText,
   ticksText,
   zonedText,
-} from "../schedule-text.ts";
-import { tableText, type Column } from "../table.ts";
-import { printable } from "../terminal.ts";
+} from "../output/schedule-text.ts";
+import { tableText, type Column } from "../output/table.ts";
+import { printable } from "../output/terminal.ts";
 
 const LIST_MAX = 10_000;
 const SHOWN_DEFAULT = 50;
@@ -139,7 +139,7 @@ function applyCommand(): Command {
       )
       .option("--prune", "delete schedules of this source that are not in the file"),
   ).action(async (file: string, flags: ApplyFlags) => {
-    const { readScheduleFile } = await import("../schedule-file.ts");
+    const { readScheduleFile } = await import("../input/schedule-file.ts");
     const { calendars, schedules } = await readScheduleFile(file);
     const applied = await useClient(flags, async (client) => {
       for (const calendar of calendars) await client.calendars.put(calendar);

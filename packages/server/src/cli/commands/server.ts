@@ -1,8 +1,8 @@
 import { Command } from "commander";
 
-import { createLogger } from "../log.ts";
-import { runServer } from "../run-server.ts";
-import { loadedConfigOf, withSettingOptions, type SettingFlags } from "../setting-options.ts";
+import { loadedConfigOf, withSettingOptions, type SettingFlags } from "../input/setting-options.ts";
+import { createLogger } from "../run/log.ts";
+import { runServer } from "../run/run-server.ts";
 
 /** `baton server` */
 export function createCommand(): Command {

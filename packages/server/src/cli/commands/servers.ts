@@ -2,9 +2,9 @@ import type { ServerView } from "@baton/sdk";
 import { Command } from "commander";
 
 import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
-import { writeLine, writeView } from "../output.ts";
-import { tableText, type Column } from "../table.ts";
-import { agoText } from "../time-text.ts";
+import { writeLine, writeView } from "../output/output.ts";
+import { tableText, type Column } from "../output/table.ts";
+import { agoText } from "../output/time-text.ts";
 
 /** `baton servers` */
 export function createCommand(): Command {

@@ -1,14 +1,14 @@
 import { createClient } from "@baton/sdk";
 import { Command } from "commander";
 
-import { countText } from "../count-text.ts";
 import { EXIT } from "../exit-codes.ts";
 import { usageError } from "../failure.ts";
-import { parseDuration, parseInteger } from "../option-values.ts";
-import { note, writeLine } from "../output.ts";
+import { parseDuration, parseInteger } from "../input/option-values.ts";
+import { countText } from "../output/count-text.ts";
+import { note, writeLine } from "../output/output.ts";
 import { JournalReader } from "../torture/journal.ts";
-import { torture } from "../torture/torture.ts";
 import { openTortureSite } from "../torture/torture-site.ts";
+import { torture } from "../torture/torture.ts";
 
 interface Flags {
   readonly duration: number;

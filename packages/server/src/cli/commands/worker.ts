@@ -7,9 +7,9 @@ import {
   parseList,
   parseOneMore,
   parsePair,
-} from "../option-values.ts";
-import { runWorker } from "../run-worker.ts";
-import { LOG_LEVELS, readWorkerSettings, SLOTS_MAX } from "../worker-settings.ts";
+} from "../input/option-values.ts";
+import { runWorker } from "../run/run-worker.ts";
+import { LOG_LEVELS, readWorkerSettings, SLOTS_MAX } from "../run/worker-settings.ts";
 
 interface Flags extends ConnectionFlags {
   readonly tasks?: readonly string[];

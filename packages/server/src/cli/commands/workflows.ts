@@ -1,16 +1,16 @@
 import type { Client, WorkflowView } from "@baton/sdk";
 import { Command } from "commander";
 
-import type { WorkflowDefinition } from "../../domain/workflow/definition.ts";
+import type { WorkflowDefinition } from "../../workflows/domain/definition.ts";
 import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
-import { countText } from "../count-text.ts";
 import { CliError } from "../failure.ts";
-import { parseInteger } from "../option-values.ts";
-import { note, writeJson, writeLine } from "../output.ts";
-import { tableText, type Column } from "../table.ts";
-import { paint, printable } from "../terminal.ts";
-import { agoText } from "../time-text.ts";
-import { missingParts } from "../workflow-parts.ts";
+import { parseInteger } from "../input/option-values.ts";
+import { missingParts } from "../input/workflow-parts.ts";
+import { countText } from "../output/count-text.ts";
+import { note, writeJson, writeLine } from "../output/output.ts";
+import { tableText, type Column } from "../output/table.ts";
+import { paint, printable } from "../output/terminal.ts";
+import { agoText } from "../output/time-text.ts";
 
 const VERSION_MAX = 2 ** 31 - 1;
 
@@ -53,7 +53,7 @@ const WORKFLOW_COLUMNS: readonly Column<WorkflowView>[] = [
 function applyCommand(): Command {
   return withFiles("apply", "Creates workflows, and new versions of those that changed.").action(
     async (files: readonly string[], flags: ClientFlags) => {
-      const { readWorkflowFile, refuseProblems } = await import("../workflow-file.ts");
+      const { readWorkflowFile, refuseProblems } = await import("../input/workflow-file.ts");
       const read = await Promise.all(files.map(readWorkflowFile));
       refuseProblems(read.flatMap(({ problems }) => problems));
       const definitions = read.flatMap(({ workflows }) => workflows);
@@ -93,7 +93,7 @@ function validateCommand(): Command {
     "validate",
     "Validates workflow definitions. Needs no server; with one, it also warns of tasks that no worker has.",
   ).action(async (files: readonly string[], flags: ClientFlags) => {
-    const { readWorkflowFile, problemText } = await import("../workflow-file.ts");
+    const { readWorkflowFile, problemText } = await import("../input/workflow-file.ts");
     const read = await Promise.all(files.map(readWorkflowFile));
     const problems = read.flatMap((one) => one.problems);
     const definitions = read.flatMap(({ workflows }) => workflows);
@@ -148,7 +148,7 @@ function showCommand(): Command {
         client.workflows.get(name, flags.workflowVersion),
       );
       if (flags.json) return writeJson(workflow);
-      const { yamlText } = await import("../exact-yaml.ts");
+      const { yamlText } = await import("../input/exact-yaml.ts");
       await writeLine(yamlText(workflow.definition));
     });
 }
@@ -161,7 +161,7 @@ function graphCommand(): Command {
         ? await definitionsIn(name)
         : [await definitionOf(name, flags)];
       if (flags.json) return writeJson({ items: definitions });
-      const { workflowGraphText } = await import("../workflow-graph.ts");
+      const { workflowGraphText } = await import("../output/workflow-graph.ts");
       for (const definition of definitions) {
         if (definitions.length > 1) await writeLine(`${paint("bold", definition.name)}\n`);
         await writeLine(workflowGraphText(definition));
@@ -184,7 +184,7 @@ function deleteCommand(): Command {
 }
 
 async function definitionsIn(file: string): Promise<readonly WorkflowDefinition[]> {
-  const { readWorkflowFile, refuseProblems } = await import("../workflow-file.ts");
+  const { readWorkflowFile, refuseProblems } = await import("../input/workflow-file.ts");
   const { workflows, problems } = await readWorkflowFile(file);
   refuseProblems(problems);
   return workflows;

@@ -7,14 +7,14 @@ import {
   startEmbeddedPostgres,
   type EmbeddedPostgres,
   type EmbeddedPostgresOptions,
-} from "../../postgres/embedded.ts";
-import { childrenOf, commandLine } from "../../postgres/postmaster.ts";
+} from "../../db/embedded/embedded.ts";
+import { childrenOf, commandLine } from "../../db/embedded/postmaster.ts";
 import {
   makeSynchronous,
   promote,
   REPLICATION_SETTINGS,
   startStandby,
-} from "../../postgres/standby.ts";
+} from "../../db/embedded/standby.ts";
 import { aFakeClock, fakeTimeLibrary } from "./fake-clock.ts";
 import { aSmallDisk, canFailWrites, failWrites } from "./full-disk.ts";
 import { aTcpProxy, type TcpProxy } from "./tcp-proxy.ts";

@@ -6,16 +6,16 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import type { Client } from "@baton/sdk";
 
-import { countText } from "../count-text.ts";
 import { usageError } from "../failure.ts";
+import { countText } from "../output/count-text.ts";
 import { planFaults, possibleFaults, type Faults, type Victims } from "./faults.ts";
 import { handlerTimes, withoutHaltedTime, type Halt } from "./handler-times.ts";
 import { checkHistory } from "./history.ts";
 import { limitFaults, pauseFaults } from "./hold-faults.ts";
 import { Interventions } from "./interventions.ts";
 import type { JournalReader } from "./journal.ts";
-import { Load } from "./load.ts";
 import { PAUSED_TASK, PERMITS, TICK_TASK } from "./load-job.ts";
+import { Load } from "./load.ts";
 import { driveModelRuns } from "./model-runs.ts";
 import { ANY_PID, ledgerUntil, recordedAttempts, recordedJobs } from "./recorded.ts";
 import { runFaults } from "./run-faults.ts";

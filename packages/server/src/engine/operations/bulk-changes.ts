@@ -1,23 +1,23 @@
 /** Operations on bulk changes, which the engine carries out in steps, also when the caller is gone. */
-import { refuse } from "../../api/pages.ts";
+import { cutText } from "../../base/cut-text.ts";
+import { AppError } from "../../base/errors.ts";
+import { isUuid, newJobId } from "../../base/job-id.ts";
+import { BULK_CHANGES_RUNNING_MAX, LIST_LIMIT_DEFAULT } from "../../base/limits.ts";
 import { itself, operation, type AllowedTasks } from "../../base/operation.ts";
+import { refuse } from "../../base/pages.ts";
 import { read } from "../../db/read.ts";
-import type { BulkChangeKind, BulkChangeView } from "../../domain/bulk-change.ts";
-import { checkFilter, checkReason } from "../../domain/check-spec.ts";
-import { cutText } from "../../domain/cut-text.ts";
-import { isUuid, newJobId } from "../../domain/job-id.ts";
-import { LIVE_STATES } from "../../domain/job.ts";
-import { BULK_CHANGES_RUNNING_MAX, LIST_LIMIT_DEFAULT } from "../../domain/limits.ts";
-import type { JobFilter } from "../../domain/job-filter.ts";
-import { AppError } from "../../errors.ts";
-import { statesWithin } from "../../operations/change-jobs.ts";
+import { withRetry } from "../../db/retry.ts";
+import type { BulkChangeKind, BulkChangeView } from "../domain/bulk-change.ts";
+import { checkFilter, checkReason } from "../domain/check-spec.ts";
+import { LIVE_STATES } from "../domain/job.ts";
+import type { JobFilter } from "../domain/views/job-filter.ts";
 import {
   bulkChangeEnd,
   bulkChangeGet,
   bulkChangeInsert,
   bulkChangeList,
-} from "../../store/bulk-change.ts";
-import { withRetry } from "../../store/retry.ts";
+} from "../store/jobs/bulk-change.ts";
+import { statesWithin } from "../transactions/change-jobs.ts";
 import type { EngineContext } from "./context.ts";
 import { countQuickly } from "./job-lists.ts";
 import { OF_FILTER } from "./job-policy.ts";

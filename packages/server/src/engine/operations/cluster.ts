@@ -1,18 +1,18 @@
 /** Operations on workers and servers. */
 import { setTimeout as sleep } from "node:timers/promises";
 
+import { AppError } from "../../base/errors.ts";
 import { GLOBAL, IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.ts";
 import { read } from "../../db/read.ts";
-import type { WorkerWelcome } from "../../dispatch/worker-door.ts";
-import type { WorkerSink } from "../../dispatch/worker-session.ts";
-import type { NewRefusal, ServerView } from "../../domain/server-view.ts";
-import type { WorkerHello } from "../../domain/worker-hello.ts";
-import { AppError } from "../../errors.ts";
-import { changeLeader, drainServer } from "../../operations/change-cluster.ts";
-import { refusalList, refusalNote } from "../../store/refusal.ts";
-import { withRetry } from "../../store/retry.ts";
-import { serverList, writeCheck } from "../../store/server.ts";
-import { workerList } from "../../store/worker.ts";
+import { withRetry } from "../../db/retry.ts";
+import type { WorkerWelcome } from "../dispatch/workers/worker-door.ts";
+import type { WorkerSink } from "../dispatch/workers/worker-session.ts";
+import type { NewRefusal, ServerView } from "../domain/views/server-view.ts";
+import type { WorkerHello } from "../domain/worker-hello.ts";
+import { refusalList, refusalNote } from "../store/refusal.ts";
+import { serverList, writeCheck } from "../store/server.ts";
+import { workerList } from "../store/worker.ts";
+import { changeLeader, drainServer } from "../transactions/change-cluster.ts";
 import type { EngineContext } from "./context.ts";
 
 /** A database that takes longer than this to say anything is not one to send jobs to. */

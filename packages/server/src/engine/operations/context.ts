@@ -1,20 +1,20 @@
-import type { Quotas } from "../../api/quotas.ts";
-import type { SharedReads } from "../../api/shared-reads.ts";
-import type { Summaries } from "../../api/summaries.ts";
-import type { HoldReader } from "../../dispatch/hold-reader.ts";
-import type { JobSpans } from "../../dispatch/job-spans.ts";
-import type { Lanes } from "../../dispatch/lanes.ts";
-import type { Submissions } from "../../dispatch/submit.ts";
-import type { Watchers } from "../../dispatch/watchers.ts";
-import type { WorkerDoor } from "../../dispatch/worker-door.ts";
-import type { Scope } from "../../domain/scope.ts";
-import type { ErrorGroups } from "../../domain/job-statistics.ts";
-import type { JobView } from "../../domain/job-view.ts";
-import type { Page } from "../../domain/page.ts";
-import type { Effects } from "../../operations/effects.ts";
-import type { JobOwners } from "../../operations/job-owner.ts";
-import type { SecretKeys } from "../../operations/secrets.ts";
-import type { Database } from "../../store/db.ts";
+import type { Page } from "../../base/page.ts";
+import type { Scope } from "../../base/scope.ts";
+import type { Database } from "../../db/db.ts";
+import type { HoldReader } from "../dispatch/hold-reader.ts";
+import type { JobSpans } from "../dispatch/job-spans.ts";
+import type { Lanes } from "../dispatch/lanes.ts";
+import type { SharedReads } from "../dispatch/shared-reads.ts";
+import type { Quotas } from "../dispatch/submit/quotas.ts";
+import type { Submissions } from "../dispatch/submit/submit.ts";
+import type { Summaries } from "../dispatch/summaries.ts";
+import type { Watchers } from "../dispatch/watchers.ts";
+import type { WorkerDoor } from "../dispatch/workers/worker-door.ts";
+import type { ErrorGroups } from "../domain/views/job-statistics.ts";
+import type { JobView } from "../domain/views/job-view.ts";
+import type { Effects } from "../transactions/effects.ts";
+import type { JobOwners } from "../transactions/job-owner.ts";
+import type { SecretKeys } from "../transactions/secrets.ts";
 
 /** What the engine offers to the operations of all modules. */
 export interface EngineParts {

@@ -1,17 +1,17 @@
 /** Operations that submit, cancel and redrive jobs. */
-import { refuse } from "../../api/pages.ts";
+import type { BadJob } from "../../base/errors.ts";
 import { itself, namesText, operation } from "../../base/operation.ts";
-import { limitRedrivenBy } from "../../dispatch/apply-limits.ts";
-import { checkFilter, checkReason } from "../../domain/check-spec.ts";
-import type { JobSpec, SubmitResult } from "../../domain/job-spec.ts";
-import type { JobFilter } from "../../domain/job-filter.ts";
-import type { BadJob } from "../../errors.ts";
-import { cancelJob, cancelJobs, redriveJob, redriveJobs } from "../../operations/change-jobs.ts";
-import { settleRequest, withRequestId } from "../../operations/request-ids.ts";
-import { jobOwner } from "../../store/job-change.ts";
-import { jobPresent } from "../../store/job-enqueue.ts";
-import { ownerOf } from "../../store/owner.ts";
-import { withConflictRetry, withRetry } from "../../store/retry.ts";
+import { refuse } from "../../base/pages.ts";
+import { withConflictRetry, withRetry } from "../../db/retry.ts";
+import { limitRedrivenBy } from "../dispatch/apply-limits.ts";
+import { checkFilter, checkReason } from "../domain/check-spec.ts";
+import type { JobSpec, SubmitResult } from "../domain/job-spec.ts";
+import type { JobFilter } from "../domain/views/job-filter.ts";
+import { jobOwner } from "../store/jobs/job-change.ts";
+import { jobPresent } from "../store/jobs/job-enqueue.ts";
+import { ownerOf } from "../store/jobs/owner.ts";
+import { cancelJob, cancelJobs, redriveJob, redriveJobs } from "../transactions/change-jobs.ts";
+import { settleRequest, withRequestId } from "../transactions/request-ids.ts";
 import type { EngineContext } from "./context.ts";
 import { checkJobId, OF_FILTER, OF_JOB, requireJob, systemJobNeeds } from "./job-policy.ts";
 

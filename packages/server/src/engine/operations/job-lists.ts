@@ -1,26 +1,26 @@
 /** Operations that show the jobs of a filter. */
-import { checkLimit, page, positionOf, refuse, type PageOptions } from "../../api/pages.ts";
-import { searchJobs } from "../../api/search-jobs.ts";
-import type { SharedRead } from "../../api/shared-reads.ts";
+import { encodeCursor } from "../../base/cursor.ts";
+import { jobIdTimeMs } from "../../base/job-id.ts";
+import { COUNT_MAX, LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../base/limits.ts";
 import { IN_NAMESPACE, operation, stream } from "../../base/operation.ts";
+import type { Page } from "../../base/page.ts";
+import { checkLimit, page, positionOf, refuse, type PageOptions } from "../../base/pages.ts";
 import { read } from "../../db/read.ts";
-import { checkFilter } from "../../domain/check-spec.ts";
-import { encodeCursor } from "../../domain/cursor.ts";
-import { jobIdTimeMs } from "../../domain/job-id.ts";
-import { isFinal } from "../../domain/job.ts";
-import { COUNT_MAX, LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../domain/limits.ts";
-import type { JobFilter } from "../../domain/job-filter.ts";
-import type { ErrorGroups, JobCounts } from "../../domain/job-statistics.ts";
-import type { JobEventView, JobView } from "../../domain/job-view.ts";
-import type { Page } from "../../domain/page.ts";
-import { errorGroups, jobCount } from "../../store/job-count.ts";
+import { searchJobs } from "../dispatch/search-jobs.ts";
+import type { SharedRead } from "../dispatch/shared-reads.ts";
+import { checkFilter } from "../domain/check-spec.ts";
+import { isFinal } from "../domain/job.ts";
+import type { JobFilter } from "../domain/views/job-filter.ts";
+import type { ErrorGroups, JobCounts } from "../domain/views/job-statistics.ts";
+import type { JobEventView, JobView } from "../domain/views/job-view.ts";
+import { errorGroups, jobCount } from "../store/jobs/job-count.ts";
 import {
   finishedJobBelow,
   historyOf,
   isRareTag,
   jobCounts,
   jobList,
-} from "../../store/job-read.ts";
+} from "../store/jobs/job-read.ts";
 import type { EngineContext } from "./context.ts";
 import { JOB_PAYLOADS, OF_FILTER, withinTasks } from "./job-policy.ts";
 

@@ -1,17 +1,17 @@
 /** The policies that operations on jobs share. */
+import { cutText } from "../../base/cut-text.ts";
+import { AppError, jobNotFound } from "../../base/errors.ts";
+import { isUuid } from "../../base/job-id.ts";
 import { itself, type AllowedTasks } from "../../base/operation.ts";
 import { omitted, type Payloads } from "../../base/payloads.ts";
-import { cutText } from "../../domain/cut-text.ts";
-import { isUuid } from "../../domain/job-id.ts";
-import type { JobSpec } from "../../domain/job-spec.ts";
-import type { JobError } from "../../domain/job.ts";
-import { EVENT_TASK, SYSTEM_QUEUE } from "../../domain/new-job.ts";
-import { isPermitted, type Caller, type Permission } from "../../domain/scope.ts";
-import type { JobFilter } from "../../domain/job-filter.ts";
-import type { JobView } from "../../domain/job-view.ts";
-import { AppError, jobNotFound } from "../../errors.ts";
-import { jobGet } from "../../store/job-read.ts";
-import { withRetry } from "../../store/retry.ts";
+import { isPermitted, type Caller, type Permission } from "../../base/scope.ts";
+import { withRetry } from "../../db/retry.ts";
+import type { JobSpec } from "../domain/job-spec.ts";
+import type { JobError } from "../domain/job.ts";
+import { EVENT_TASK, SYSTEM_QUEUE } from "../domain/new-job.ts";
+import type { JobFilter } from "../domain/views/job-filter.ts";
+import type { JobView } from "../domain/views/job-view.ts";
+import { jobGet } from "../store/jobs/job-read.ts";
 import type { EngineContext } from "./context.ts";
 
 /** For operations whose first argument is the id of a job. */

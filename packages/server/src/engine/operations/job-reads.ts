@@ -1,18 +1,14 @@
 /** Operations that show single jobs. */
-import { checkLimit, page, positionOf, type PageOptions } from "../../api/pages.ts";
+import { jobNotFound } from "../../base/errors.ts";
+import { ATTEMPT_LIST_MAX, LOG_LIST_LIMIT_DEFAULT, LOG_LIST_LIMIT_MAX } from "../../base/limits.ts";
 import { operation, stream } from "../../base/operation.ts";
+import type { Page } from "../../base/page.ts";
+import { checkLimit, page, positionOf, type PageOptions } from "../../base/pages.ts";
 import { read } from "../../db/read.ts";
-import type { JobSpec } from "../../domain/job-spec.ts";
-import {
-  ATTEMPT_LIST_MAX,
-  LOG_LIST_LIMIT_DEFAULT,
-  LOG_LIST_LIMIT_MAX,
-} from "../../domain/limits.ts";
-import type { AttemptView, JobView, LogLineView } from "../../domain/job-view.ts";
-import type { Page } from "../../domain/page.ts";
-import { jobNotFound } from "../../errors.ts";
-import { attemptList, jobSpecGet, jobStep, logList } from "../../store/job-read.ts";
-import { withRetry } from "../../store/retry.ts";
+import { withRetry } from "../../db/retry.ts";
+import type { JobSpec } from "../domain/job-spec.ts";
+import type { AttemptView, JobView, LogLineView } from "../domain/views/job-view.ts";
+import { attemptList, jobSpecGet, jobStep, logList } from "../store/jobs/job-read.ts";
 import type { EngineContext } from "./context.ts";
 import {
   checkJobId,

@@ -1,16 +1,16 @@
 /** Operations on limits of jobs. */
-import { refuse } from "../../api/pages.ts";
+import { cutText } from "../../base/cut-text.ts";
+import { AppError } from "../../base/errors.ts";
+import { JOB_LIMIT_MAX, JOB_LIMITS_MAX, NAME_CHARACTERS_MAX } from "../../base/limits.ts";
 import { DEFINES, IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.ts";
+import { refuse } from "../../base/pages.ts";
 import { read } from "../../db/read.ts";
-import { applyLimitsOf } from "../../dispatch/apply-limits.ts";
-import { cutText } from "../../domain/cut-text.ts";
-import { checkJobLimit, type StoredLimit } from "../../domain/job-limit.ts";
-import { JOB_LIMIT_MAX, JOB_LIMITS_MAX, NAME_CHARACTERS_MAX } from "../../domain/limits.ts";
-import { RUNNING_QUOTA } from "../../domain/running-quota.ts";
-import type { JobLimit, JobLimitView } from "../../domain/limit-view.ts";
-import { AppError } from "../../errors.ts";
-import { limitDelete, limitList, limitPut, limitUse } from "../../store/job-limit.ts";
-import { withRetry } from "../../store/retry.ts";
+import { withRetry } from "../../db/retry.ts";
+import { applyLimitsOf } from "../dispatch/apply-limits.ts";
+import { checkJobLimit, type StoredLimit } from "../domain/job-limit.ts";
+import { RUNNING_QUOTA } from "../domain/running-quota.ts";
+import type { JobLimit, JobLimitView } from "../domain/views/limit-view.ts";
+import { limitDelete, limitList, limitPut, limitUse } from "../store/limits/job-limit.ts";
 import type { EngineContext } from "./context.ts";
 
 export const LIMITS = {

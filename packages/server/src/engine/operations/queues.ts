@@ -1,19 +1,19 @@
 /** Operations that show and resume queues. */
-import { refuse } from "../../api/pages.ts";
+import { cutText } from "../../base/cut-text.ts";
+import { AppError } from "../../base/errors.ts";
+import { COUNT_MAX } from "../../base/limits.ts";
 import { checkName } from "../../base/names.ts";
 import { DEFINES, IN_NAMESPACE, itself, operation, stream } from "../../base/operation.ts";
+import { refuse } from "../../base/pages.ts";
 import { read } from "../../db/read.ts";
-import { checkReason } from "../../domain/check-spec.ts";
-import { cutText } from "../../domain/cut-text.ts";
-import { historyStepMs } from "../../domain/history-step.ts";
-import { COUNT_MAX } from "../../domain/limits.ts";
-import type { JobHistory } from "../../domain/job-statistics.ts";
-import type { QueueView } from "../../domain/queue-view.ts";
-import { AppError } from "../../errors.ts";
-import { beginPause, endPause } from "../../operations/change-pauses.ts";
-import { jobMinuteList, type MinutesOf } from "../../store/job-minute.ts";
-import { queueList } from "../../store/lane.ts";
-import { withRetry } from "../../store/retry.ts";
+import { withRetry } from "../../db/retry.ts";
+import { checkReason } from "../domain/check-spec.ts";
+import { historyStepMs } from "../domain/history-step.ts";
+import type { JobHistory } from "../domain/views/job-statistics.ts";
+import type { QueueView } from "../domain/views/queue-view.ts";
+import { jobMinuteList, type MinutesOf } from "../store/jobs/job-minute.ts";
+import { queueList } from "../store/lane.ts";
+import { beginPause, endPause } from "../transactions/change-pauses.ts";
 import type { EngineContext } from "./context.ts";
 
 const READS = {

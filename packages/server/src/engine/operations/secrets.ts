@@ -1,12 +1,12 @@
 /** Operations on secrets. Their values go in, and never out. */
 import { SHORT_SECRET_CHARACTERS_MAX } from "@baton/sdk/contract";
 
+import { AppError } from "../../base/errors.ts";
 import { DEFINES, GLOBAL, IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.ts";
-import type { SecretView } from "../../domain/secret-view.ts";
-import { AppError } from "../../errors.ts";
-import { resealSecrets, writeSecret, type NewSecret } from "../../operations/secrets.ts";
-import { withRetry } from "../../store/retry.ts";
-import { secretDelete, secretList } from "../../store/secret.ts";
+import { withRetry } from "../../db/retry.ts";
+import type { SecretView } from "../domain/views/secret-view.ts";
+import { secretDelete, secretList } from "../store/secret.ts";
+import { resealSecrets, writeSecret, type NewSecret } from "../transactions/secrets.ts";
 import type { EngineContext } from "./context.ts";
 
 const SHORT =

@@ -1,16 +1,16 @@
 /** Operations on the definitions of tasks. */
-import { refuse } from "../../api/pages.ts";
+import { cutText } from "../../base/cut-text.ts";
+import { AppError } from "../../base/errors.ts";
+import { TASKS_MAX } from "../../base/limits.ts";
 import { checkWorkName } from "../../base/names.ts";
 import { itself, itsName, operation } from "../../base/operation.ts";
+import { refuse } from "../../base/pages.ts";
+import type { Database } from "../../db/db.ts";
 import { read } from "../../db/read.ts";
-import { checkDefinition } from "../../domain/check-spec.ts";
-import { cutText } from "../../domain/cut-text.ts";
-import { TASKS_MAX } from "../../domain/limits.ts";
-import type { TaskDefinition } from "../../domain/task-view.ts";
-import { AppError } from "../../errors.ts";
-import type { Database } from "../../store/db.ts";
-import * as laneStore from "../../store/lane.ts";
-import { withRetry } from "../../store/retry.ts";
+import { withRetry } from "../../db/retry.ts";
+import { checkDefinition } from "../domain/check-spec.ts";
+import type { TaskDefinition } from "../domain/views/task-view.ts";
+import * as laneStore from "../store/lane.ts";
 import type { EngineContext } from "./context.ts";
 
 export const TASKS = {

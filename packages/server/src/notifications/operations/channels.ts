@@ -1,24 +1,24 @@
 /** Operations on channels, their rules and their deliveries. */
 import { randomUUID } from "node:crypto";
 
-import { checkLimit, page, positionOf, type PageOptions } from "../../api/pages.ts";
+import { cutText } from "../../base/cut-text.ts";
+import { AppError } from "../../base/errors.ts";
+import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../base/limits.ts";
 import { DEFINES, IN_NAMESPACE, itself, operation } from "../../base/operation.ts";
+import type { Page } from "../../base/page.ts";
+import { checkLimit, page, positionOf, type PageOptions } from "../../base/pages.ts";
+import { isPermitted } from "../../base/scope.ts";
 import { read } from "../../db/read.ts";
-import { channelView, type ChannelView } from "../../domain/channel.ts";
-import { cutText } from "../../domain/cut-text.ts";
-import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../domain/limits.ts";
-import type { NotificationRule } from "../../domain/notification-rule.ts";
-import { testMessage, type Send } from "../../domain/notification.ts";
-import { isPermitted } from "../../domain/scope.ts";
-import { openChannel } from "../../domain/sealed-channel.ts";
-import type { Page } from "../../domain/page.ts";
+import { withRetry } from "../../db/retry.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
-import { AppError } from "../../errors.ts";
-import { applyChannels } from "../../operations/apply-channels.ts";
-import { sendStored } from "../../services/send-stored.ts";
-import { channelList, notificationRuleList } from "../../store/channel.ts";
-import { deliveryList, deliveryNote, type DeliveryRow } from "../../store/notification.ts";
-import { withRetry } from "../../store/retry.ts";
+import { sendStored } from "../dispatch/send-stored.ts";
+import { channelView, type ChannelView } from "../domain/channel.ts";
+import type { NotificationRule } from "../domain/notification-rule.ts";
+import { testMessage, type Send } from "../domain/notification.ts";
+import { openChannel } from "../domain/sealed-channel.ts";
+import { channelList, notificationRuleList } from "../store/channel.ts";
+import { deliveryList, deliveryNote, type DeliveryRow } from "../store/notification.ts";
+import { applyChannels } from "../transactions/apply-channels.ts";
 
 /** All channels of a namespace, and the rules that use them. */
 export interface ChannelsView {

@@ -1,15 +1,15 @@
 /** Operations that change schedules and calendars. */
-import { refuse } from "../../api/pages.ts";
 import { checkName } from "../../base/names.ts";
 import { DEFINES, IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.ts";
-import { checkReason } from "../../domain/check-spec.ts";
-import { workflowOf, type JobTarget } from "../../domain/job-target.ts";
-import type { ScheduleRequest } from "../../domain/schedule-spec.ts";
-import { isPermitted, type Permission } from "../../domain/scope.ts";
+import { refuse } from "../../base/pages.ts";
+import { isPermitted, type Permission } from "../../base/scope.ts";
+import { withConflictRetry, withRetry } from "../../db/retry.ts";
+import { checkReason } from "../../engine/domain/check-spec.ts";
+import { workflowOf, type JobTarget } from "../../engine/domain/job-target.ts";
 import { systemJobNeeds } from "../../engine/operations/job-policy.ts";
-import { deleteCalendar, putCalendar } from "../../operations/change-calendars.ts";
-import * as change from "../../operations/change-schedules.ts";
-import { withConflictRetry, withRetry } from "../../store/retry.ts";
+import type { ScheduleRequest } from "../domain/schedule-spec.ts";
+import { deleteCalendar, putCalendar } from "../transactions/change-calendars.ts";
+import * as change from "../transactions/change-schedules.ts";
 import { rowOf, SCHEDULE_PAYLOADS, scheduleOf, type ScheduleContext } from "./schedule-views.ts";
 
 interface ApplyOptions {

@@ -1,26 +1,26 @@
 /** Operations that show schedules, their ticks and calendars. */
-import { checkLimit, page, positionOf, type PageOptions } from "../../api/pages.ts";
+import { AppError } from "../../base/errors.ts";
+import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX, PREVIEW_TICKS_DEFAULT } from "../../base/limits.ts";
 import { IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.ts";
+import type { Page } from "../../base/page.ts";
+import { checkLimit, page, positionOf, type PageOptions } from "../../base/pages.ts";
 import { read } from "../../db/read.ts";
-import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX, PREVIEW_TICKS_DEFAULT } from "../../domain/limits.ts";
-import { withLists } from "../../domain/schedule-spec.ts";
-import { checkRule } from "../../domain/schedule/check-rule.ts";
-import { compileRule } from "../../domain/schedule/compile-rule.ts";
-import { SKIP_REASONS } from "../../domain/schedule/decide-ticks.ts";
-import { describeRule } from "../../domain/schedule/describe-rule.ts";
-import { planChange } from "../../domain/schedule/plan-change.ts";
-import type { Calendar, ScheduleRule } from "../../domain/schedule/rule.ts";
+import { checkRule } from "../domain/check-rule.ts";
+import { compileRule } from "../domain/compile-rule.ts";
+import { SKIP_REASONS } from "../domain/decide-ticks.ts";
+import { describeRule } from "../domain/describe-rule.ts";
+import { planChange } from "../domain/plan-change.ts";
+import type { Calendar, ScheduleRule } from "../domain/rule.ts";
+import { withLists } from "../domain/schedule-spec.ts";
 import type {
   SchedulePreview,
   ScheduleView,
   StartView,
   TickView,
-} from "../../domain/schedule/schedule-view.ts";
-import type { Page } from "../../domain/page.ts";
-import { AppError } from "../../errors.ts";
-import * as change from "../../operations/change-schedules.ts";
-import * as store from "../../store/schedule.ts";
-import { tickList, tickStarts, type TickRow } from "../../store/tick.ts";
+} from "../domain/schedule-view.ts";
+import * as store from "../store/schedule.ts";
+import { tickList, tickStarts, type TickRow } from "../store/tick.ts";
+import * as change from "../transactions/change-schedules.ts";
 import {
   calendarsOf,
   rowOf,

@@ -1,16 +1,16 @@
 /** Reads schedules as callers see them. */
 import { checkName } from "../../base/names.ts";
 import { nullText, omitted, type Payloads } from "../../base/payloads.ts";
-import { workflowOf } from "../../domain/job-target.ts";
-import { compileRule } from "../../domain/schedule/compile-rule.ts";
-import { describeRule } from "../../domain/schedule/describe-rule.ts";
-import type { Calendar } from "../../domain/schedule/rule.ts";
-import type { ScheduleView } from "../../domain/schedule/schedule-view.ts";
+import { withRetry } from "../../db/retry.ts";
+import { workflowOf } from "../../engine/domain/job-target.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
-import type { ScheduleParts } from "../../operations/advance-schedules.ts";
-import * as change from "../../operations/change-schedules.ts";
-import { withRetry } from "../../store/retry.ts";
-import * as store from "../../store/schedule.ts";
+import { compileRule } from "../domain/compile-rule.ts";
+import { describeRule } from "../domain/describe-rule.ts";
+import type { Calendar } from "../domain/rule.ts";
+import type { ScheduleView } from "../domain/schedule-view.ts";
+import * as store from "../store/schedule.ts";
+import type { ScheduleParts } from "../transactions/advance-schedules.ts";
+import * as change from "../transactions/change-schedules.ts";
 
 export type ScheduleContext = EngineContext & { readonly schedules: ScheduleParts };
 

@@ -1,8 +1,8 @@
 /** The operations on approval steps. */
 import { operation } from "../../base/operation.ts";
-import { decisionText } from "../../domain/workflow/approvers.ts";
-import { approvalLink, decideApproval, findApproval } from "../../operations/decide-approval.ts";
-import { withConflictRetry, withRetry } from "../../store/retry.ts";
+import { withConflictRetry, withRetry } from "../../db/retry.ts";
+import { decisionText } from "../domain/approvers.ts";
+import { approvalLink, decideApproval, findApproval } from "../transactions/decide-approval.ts";
 import { CHANGES_RUN, type WorkflowContext } from "./context.ts";
 
 /** The first argument is the token of a link: the only credential that these need, and no object for the audit log. */

@@ -1,10 +1,10 @@
-import type { StepPlaces } from "../../api/step-places.ts";
 import { IN_NAMESPACE, itself } from "../../base/operation.ts";
-import type { InputCheck } from "../../dispatch/input-check.ts";
-import type { RunStarts } from "../../dispatch/run-starts.ts";
-import type { WorkflowLookup } from "../../dispatch/workflow-lookup.ts";
+import type { InputCheck } from "../../engine/dispatch/submit/input-check.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
-import type { RunParts } from "../../operations/run-parts.ts";
+import type { RunStarts } from "../dispatch/run-starts.ts";
+import type { StepPlaces } from "../dispatch/step-places.ts";
+import type { WorkflowLookup } from "../dispatch/workflow-lookup.ts";
+import type { RunParts } from "../transactions/run-parts.ts";
 
 export interface WorkflowParts {
   readonly runs: RunParts;

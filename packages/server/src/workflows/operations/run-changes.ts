@@ -1,14 +1,18 @@
 /** Operations that steer and repair runs. All throw AppError run_not_found. */
-import { refuse } from "../../api/pages.ts";
+import { AppError } from "../../base/errors.ts";
+import { isUuid } from "../../base/job-id.ts";
+import { readJson } from "../../base/json/exact-json.ts";
 import { operation } from "../../base/operation.ts";
-import { checkReason } from "../../domain/check-spec.ts";
-import { readJson } from "../../domain/exact-json.ts";
-import { isUuid } from "../../domain/job-id.ts";
-import type { JobError } from "../../domain/job.ts";
-import { approvedStep } from "../../domain/workflow/approval-link.ts";
-import { decisionText } from "../../domain/workflow/approvers.ts";
-import { stepNumber } from "../../domain/workflow/view-steps.ts";
-import { AppError } from "../../errors.ts";
+import { refuse } from "../../base/pages.ts";
+import type { Database } from "../../db/db.ts";
+import { withConflictRetry, withRetry } from "../../db/retry.ts";
+import { checkReason } from "../../engine/domain/check-spec.ts";
+import type { JobError } from "../../engine/domain/job.ts";
+import type { Effects } from "../../engine/transactions/effects.ts";
+import { approvedStep } from "../domain/approval-link.ts";
+import { decisionText } from "../domain/approvers.ts";
+import { stepNumber } from "../domain/view-steps.ts";
+import { runRemove } from "../store/run-remove.ts";
 import {
   changeRun,
   pauseRun,
@@ -17,12 +21,8 @@ import {
   restartRun,
   resumeRun,
   runNotFound,
-} from "../../operations/change-runs.ts";
-import type { Effects } from "../../operations/effects.ts";
-import type { RunParts } from "../../operations/run-parts.ts";
-import type { Database } from "../../store/db.ts";
-import { withConflictRetry, withRetry } from "../../store/retry.ts";
-import { runRemove } from "../../store/run-remove.ts";
+} from "../transactions/change-runs.ts";
+import type { RunParts } from "../transactions/run-parts.ts";
 import { CHANGES_RUN, type WorkflowContext } from "./context.ts";
 import { runGet } from "./run-reads.ts";
 

@@ -1,34 +1,29 @@
 /** Operations that show runs. */
-import { checkLimit, page, positionOf, type PageOptions } from "../../api/pages.ts";
-import { StepPlaces, type PlacedRun } from "../../api/step-places.ts";
-import { IN_NAMESPACE, itself, operation, stream } from "../../base/operation.ts";
-import { nullText, omitted, type Payloads } from "../../base/payloads.ts";
-import { read } from "../../db/read.ts";
-import { cutText } from "../../domain/cut-text.ts";
-import { isUuid } from "../../domain/job-id.ts";
+import { cutText } from "../../base/cut-text.ts";
+import { AppError } from "../../base/errors.ts";
+import { isUuid } from "../../base/job-id.ts";
 import {
   LIST_LIMIT_DEFAULT,
   LIST_LIMIT_MAX,
   LOG_LIST_LIMIT_DEFAULT,
   LOG_LIST_LIMIT_MAX,
   RUN_HISTORY_MAX,
-} from "../../domain/limits.ts";
-import type { Page } from "../../domain/page.ts";
-import { unpackStep } from "../../domain/workflow/program.ts";
-import type { RunFilter } from "../../domain/workflow/run-request.ts";
-import { readState, startsAtMs } from "../../domain/workflow/run-state.ts";
-import type {
-  RunLogLine,
-  RunSummary,
-  RunView,
-  StepWorkView,
-} from "../../domain/workflow/run-view.ts";
-import { viewSteps, type StepBranches } from "../../domain/workflow/view-steps.ts";
+} from "../../base/limits.ts";
+import { IN_NAMESPACE, itself, operation, stream } from "../../base/operation.ts";
+import type { Page } from "../../base/page.ts";
+import { checkLimit, page, positionOf, type PageOptions } from "../../base/pages.ts";
+import { nullText, omitted, type Payloads } from "../../base/payloads.ts";
+import { read } from "../../db/read.ts";
+import { withRetry } from "../../db/retry.ts";
 import { withoutOutput } from "../../engine/operations/job-policy.ts";
-import { AppError } from "../../errors.ts";
-import { runNotFound } from "../../operations/change-runs.ts";
-import { withRetry } from "../../store/retry.ts";
-import * as runs from "../../store/run-read.ts";
+import { StepPlaces, type PlacedRun } from "../dispatch/step-places.ts";
+import { unpackStep } from "../domain/program.ts";
+import type { RunFilter } from "../domain/run-request.ts";
+import { readState, startsAtMs } from "../domain/run-state.ts";
+import type { RunLogLine, RunSummary, RunView, StepWorkView } from "../domain/run-view.ts";
+import { viewSteps, type StepBranches } from "../domain/view-steps.ts";
+import * as runs from "../store/run-read.ts";
+import { runNotFound } from "../transactions/change-runs.ts";
 import type { WorkflowContext } from "./context.ts";
 
 /** Failed branches that a step names. */

@@ -1,33 +1,33 @@
 /** The operations that start runs. */
 import { setImmediate } from "node:timers/promises";
 
-import { refuse } from "../../api/pages.ts";
-import { checkWorkName, type SpecProblem } from "../../base/names.ts";
-import { DEFINES, itself, itsName, namesText, operation } from "../../base/operation.ts";
-import { checkRunOptions } from "../../domain/check-spec.ts";
-import { withCanonicalNumbers } from "../../domain/exact-json.ts";
-import { hashText } from "../../domain/hash-text.ts";
-import { newJobId } from "../../domain/job-id.ts";
+import { AppError, invalidWorkflow, refuseBadJobs, type BadJob } from "../../base/errors.ts";
+import { hashText } from "../../base/hash-text.ts";
+import { newJobId } from "../../base/job-id.ts";
+import { withCanonicalNumbers } from "../../base/json/exact-json.ts";
 import {
   BULK_RUNS_MAX,
   KEY_CHARACTERS_MAX,
   RUN_DEPTH_MAX,
   RUN_LIMIT_MAX,
-} from "../../domain/limits.ts";
-import { numberedSpecs, repeatedKey } from "../../domain/new-job.ts";
-import { validTraceParent } from "../../domain/trace-parent.ts";
-import { checkWorkflow } from "../../domain/workflow/check-workflow.ts";
-import type { WorkflowDefinition } from "../../domain/workflow/definition.ts";
-import type { Program } from "../../domain/workflow/program.ts";
-import { limitOfRun } from "../../domain/workflow/run-limit.ts";
-import type { RunRequest } from "../../domain/workflow/run-request.ts";
-import type { StartedRun } from "../../domain/workflow/run-view.ts";
-import { AppError, invalidWorkflow, refuseBadJobs, type BadJob } from "../../errors.ts";
-import { keepProgram } from "../../operations/keep-program.ts";
-import { settleRequest, withRequestId } from "../../operations/request-ids.ts";
-import type { RunStart } from "../../operations/run-parts.ts";
-import { isLimitedBulk, startKeyedRuns, type KeyedRun } from "../../operations/start-keyed-runs.ts";
-import { withRetry } from "../../store/retry.ts";
+} from "../../base/limits.ts";
+import { checkWorkName, type SpecProblem } from "../../base/names.ts";
+import { DEFINES, itself, itsName, namesText, operation } from "../../base/operation.ts";
+import { refuse } from "../../base/pages.ts";
+import { validTraceParent } from "../../base/trace-parent.ts";
+import { withRetry } from "../../db/retry.ts";
+import { checkRunOptions } from "../../engine/domain/check-spec.ts";
+import { numberedSpecs, repeatedKey } from "../../engine/domain/new-job.ts";
+import { settleRequest, withRequestId } from "../../engine/transactions/request-ids.ts";
+import { checkWorkflow } from "../domain/check-workflow.ts";
+import type { WorkflowDefinition } from "../domain/definition.ts";
+import type { Program } from "../domain/program.ts";
+import { limitOfRun } from "../domain/run-limit.ts";
+import type { RunRequest } from "../domain/run-request.ts";
+import type { StartedRun } from "../domain/run-view.ts";
+import { keepProgram } from "../transactions/keep-program.ts";
+import type { RunStart } from "../transactions/run-parts.ts";
+import { isLimitedBulk, startKeyedRuns, type KeyedRun } from "../transactions/start-keyed-runs.ts";
 import type { WorkflowContext } from "./context.ts";
 
 type RunProgram = Pick<RunStart, "programId" | "workflow" | "workflowVersion">;

@@ -1,22 +1,22 @@
 /** Operations on the definitions of workflows. */
-import { checkLimit, page, positionOf, type PageOptions } from "../../api/pages.ts";
+import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../base/limits.ts";
 import { checkWorkName } from "../../base/names.ts";
 import { DEFINES, IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.ts";
+import { checkLimit, page, positionOf, type PageOptions } from "../../base/pages.ts";
 import { read } from "../../db/read.ts";
-import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../domain/limits.ts";
-import type { WorkflowDefinition } from "../../domain/workflow/definition.ts";
-import { initialState } from "../../domain/workflow/run-state.ts";
-import type { WorkflowDetails, WorkflowView } from "../../domain/workflow/run-view.ts";
-import { NO_HISTORY, viewSteps } from "../../domain/workflow/view-steps.ts";
-import { putWorkflow, storedBefore } from "../../operations/put-workflow.ts";
-import { withRetry } from "../../store/retry.ts";
+import { withRetry } from "../../db/retry.ts";
+import type { WorkflowDefinition } from "../domain/definition.ts";
+import { initialState } from "../domain/run-state.ts";
+import type { WorkflowDetails, WorkflowView } from "../domain/run-view.ts";
+import { NO_HISTORY, viewSteps } from "../domain/view-steps.ts";
 import {
   workflowDelete,
   workflowFind,
   workflowList,
   workflowVersionList,
   type WorkflowRow,
-} from "../../store/workflow.ts";
+} from "../store/workflow.ts";
+import { putWorkflow, storedBefore } from "../transactions/put-workflow.ts";
 import type { WorkflowContext } from "./context.ts";
 import { readDefinition, refuseWorkflow } from "./run-starts.ts";
 

@@ -1,0 +1,113 @@
+import { useInfiniteQuery } from "@tanstack/react-query";
+import { Link, useSearch } from "@tanstack/react-router";
+import { X } from "lucide-react";
+import { audit, type AuditFilter, auditFilterOf } from "../../api/audit.ts";
+import type { AuditEntry } from "../../gen/api.ts";
+import { visibleText } from "../../json/format-json.ts";
+import { Button } from "../../parts/button.tsx";
+import { Empty } from "../../parts/note.tsx";
+import { Page, Unread } from "../../parts/page.tsx";
+import table from "../../parts/table.module.css";
+import { ExactTime } from "../../parts/time.tsx";
+import styles from "./audit.module.css";
+
+/** Who did what, the latest first. Each value of a row leads to all entries with it. */
+export function Audit() {
+  const filter = useSearch({ from: "/audit", select: auditFilterOf, structuralSharing: true });
+  const { data, error, hasNextPage, fetchNextPage, isFetchingNextPage } = useInfiniteQuery(
+    audit(filter),
+  );
+  if (data === undefined) return <Unread title="Audit" error={error} />;
+  const entries = data.pages.flatMap(({ items }) => items);
+  const chosen = Object.entries(filter);
+  return (
+    <Page title="Audit">
+      {chosen.length > 0 && (
+        <p className={styles.chosen}>
+          {chosen.map(([name, value]) => (
+            <Link
+              key={name}
+              to="/audit"
+              search={{ ...filter, [name]: undefined }}
+              aria-label={`Remove ${name} ${value}`}
+            >
+              <span>{name}</span> {visibleText(value)}
+              <X size={14} aria-hidden="true" />
+            </Link>
+          ))}
+        </p>
+      )}
+      {entries.length === 0 ? (
+        <Empty title="Nothing was recorded">
+          <p>
+            With access control, each change is recorded here: who, when, from where, and whether it
+            was refused.
+          </p>
+        </Empty>
+      ) : (
+        <div className={table.frame}>
+          <table className={table.table}>
+            <thead>
+              <tr>
+                <th>Time</th>
+                <th>Who</th>
+                <th>Did</th>
+                <th>To</th>
+                <th>Result</th>
+              </tr>
+            </thead>
+            <tbody>
+              {entries.map((entry, index) => (
+                <AuditRow key={`${entry.at} ${index}`} entry={entry} filter={filter} />
+              ))}
+            </tbody>
+          </table>
+        </div>
+      )}
+      {hasNextPage && (
+        <div className={table.more}>
+          <Button onClick={() => void fetchNextPage()} disabled={isFetchingNextPage}>
+            Show more
+          </Button>
+        </div>
+      )}
+    </Page>
+  );
+}
+
+interface AuditRowProps {
+  readonly entry: AuditEntry;
+  readonly filter: AuditFilter;
+}
+
+function AuditRow({ entry, filter }: AuditRowProps) {
+  const { at, caller, address, operation, object, namespace, result, count } = entry;
+  const only = (name: keyof AuditFilter, value: string | null) =>
+    value !== null && (
+      <Link to="/audit" search={{ ...filter, [name]: value }}>
+        {visibleText(value)}
+      </Link>
+    );
+  return (
+    <tr className={table.row}>
+      <td className={table.noWrap}>
+        <ExactTime at={at} />
+      </td>
+      <td>
+        {only("caller", caller) || "unknown"}
+        {address !== null && <div className={styles.small}>{visibleText(address)}</div>}
+      </td>
+      <td>{only("operation", operation)}</td>
+      <td className={styles.object}>
+        {only("object", object)}
+        {namespace !== null && namespace !== "default" && (
+          <div className={styles.small}>in {visibleText(namespace)}</div>
+        )}
+      </td>
+      <td className={result === "ok" ? table.soft : styles.refused}>
+        {result}
+        {count > 1 && ` × ${count}`}
+      </td>
+    </tr>
+  );
+}

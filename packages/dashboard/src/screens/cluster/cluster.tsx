@@ -1,0 +1,139 @@
+import { useQuery } from "@tanstack/react-query";
+import type { ReactNode } from "react";
+import { OFTEN, servers, workers } from "../../api/queries.ts";
+import type { Server, Worker } from "../../gen/api.ts";
+import { visibleText } from "../../json/format-json.ts";
+import { Empty, Fault } from "../../parts/note.tsx";
+import { Page, Section } from "../../parts/page.tsx";
+import table from "../../parts/table.module.css";
+import { Time } from "../../parts/time.tsx";
+import { PauseButton } from "../queues/pause-button.tsx";
+import { Presence } from "./presence.tsx";
+import { Refused } from "./refused.tsx";
+import { Mismatches, Servers } from "./servers.tsx";
+import styles from "./cluster.module.css";
+
+/** The processes: who runs jobs, and who hands them out. */
+export function Cluster() {
+  const workerList = useQuery({ ...workers, ...OFTEN });
+  const serverList = useQuery({ ...servers, ...OFTEN });
+  const error = workerList.error ?? serverList.error;
+  const isMissing = workerList.data === undefined || serverList.data === undefined;
+  return (
+    <Page title="Cluster">
+      {isMissing && error !== null && <Fault error={error} title="The cluster could not be read" />}
+      {workerList.data !== undefined && (
+        <Section title="Workers">
+          {!workerList.data.some(isConnected) ? (
+            <Empty title="No worker is connected">
+              <p>
+                Jobs wait until one is. <code>baton worker</code> starts one with the built-in
+                tasks.
+              </p>
+            </Empty>
+          ) : (
+            <Workers workers={workerList.data.filter(isConnected)} />
+          )}
+          <Gone count={workerList.data.filter((worker) => !isConnected(worker)).length}>
+            <Workers workers={workerList.data.filter((worker) => !isConnected(worker))} />
+          </Gone>
+        </Section>
+      )}
+      {serverList.data !== undefined && (
+        <Section title="Servers">
+          <Mismatches servers={serverList.data.filter(isAlive)} />
+          <Servers servers={serverList.data.filter(isAlive)} />
+          <Gone count={serverList.data.filter((server) => !isAlive(server)).length}>
+            <Servers servers={serverList.data.filter((server) => !isAlive(server))} />
+          </Gone>
+        </Section>
+      )}
+      <Refused />
+    </Page>
+  );
+}
+
+const isConnected = ({ state }: Worker): boolean => state !== "gone";
+/** Not heard of for a while, or only just back. */
+const hasTrouble = ({ health }: Worker): boolean =>
+  ["suspected", "failed", "recovered"].includes(health);
+const isAlive = (server: Server): boolean => server.isAlive;
+
+/** A folded list of servers or workers that are gone. */
+function Gone({ count, children }: { readonly count: number; readonly children: ReactNode }) {
+  if (count === 0) return null;
+  return (
+    <details className={styles.gone}>
+      <summary>{count} gone</summary>
+      {children}
+    </details>
+  );
+}
+
+function Workers({ workers: all }: { readonly workers: readonly Worker[] }) {
+  return (
+    <div className={table.frame}>
+      <table className={table.table}>
+        <thead>
+          <tr>
+            <th>Worker</th>
+            <th>State</th>
+            <th>Slots</th>
+            <th>Tasks</th>
+            <th>Seen</th>
+            <th>
+              <span className={table.hidden}>Drain</span>
+            </th>
+          </tr>
+        </thead>
+        <tbody>
+          {all.map((worker) => (
+            <tr key={worker.id}>
+              <td className={table.wide}>
+                <strong>{visibleText(worker.name)}</strong>
+                <div className={styles.small}>
+                  {worker.host} · process {worker.pid} · {worker.sdk}
+                </div>
+              </td>
+              <td>
+                <Presence
+                  state={hasTrouble(worker) ? worker.health : worker.state}
+                  isGood={worker.state === "active" && !hasTrouble(worker)}
+                />
+              </td>
+              <td className={table.noWrap}>
+                <meter
+                  className={styles.slots}
+                  max={worker.slots}
+                  value={worker.busySlots}
+                  aria-label="Slots in use"
+                />
+                {worker.busySlots} of {worker.slots}
+              </td>
+              <td className={`${table.soft} ${styles.tasks}`}>
+                {worker.tasks.join(", ")}
+                {worker.queues.length > 0 && (
+                  <div className={styles.small}>only from {worker.queues.join(", ")}</div>
+                )}
+              </td>
+              <td className={`${table.soft} ${table.noWrap}`} data-label="seen">
+                <Time at={worker.seenAt} />
+              </td>
+              <td className={table.buttons}>
+                {isConnected(worker) && (
+                  <PauseButton
+                    kind="worker"
+                    name={worker.name}
+                    isPaused={worker.state === "paused"}
+                    look="quiet"
+                    words="Drain"
+                  />
+                )}
+              </td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </div>
+  );
+}

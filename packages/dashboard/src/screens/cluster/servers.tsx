@@ -1,0 +1,126 @@
+import { useMutation, useQueryClient } from "@tanstack/react-query";
+import { useState } from "react";
+import { drainServer } from "../../api/queries.ts";
+import type { Server } from "../../gen/api.ts";
+import { visibleText } from "../../json/format-json.ts";
+import { Button } from "../../parts/button.tsx";
+import { Fault, Note } from "../../parts/note.tsx";
+import table from "../../parts/table.module.css";
+import { durationText } from "../../parts/time-text.ts";
+import { Time } from "../../parts/time.tsx";
+import { ChangeDialog } from "../errors/change-dialog.tsx";
+import { Presence } from "./presence.tsx";
+import styles from "./cluster.module.css";
+
+export function Servers({ servers: all }: { readonly servers: readonly Server[] }) {
+  return (
+    <div className={table.frame}>
+      <table className={table.table}>
+        <thead>
+          <tr>
+            <th>Server</th>
+            <th>State</th>
+            <th>Version</th>
+            <th className={table.number}>Workers</th>
+            <th>Started</th>
+            <th>
+              <span className={table.hidden}>Drain</span>
+            </th>
+          </tr>
+        </thead>
+        <tbody>
+          {all.map((server) => (
+            <tr key={server.id}>
+              <td className={table.wide}>
+                <strong>{visibleText(server.name)}</strong>
+                {server.httpAddress !== null && (
+                  <div className={styles.small}>{visibleText(server.httpAddress)}</div>
+                )}
+              </td>
+              <td>
+                <Presence state={roleOf(server)} isGood={server.isAlive && !server.isDraining} />
+              </td>
+              <td className={table.soft}>{server.version}</td>
+              <td className={table.number} data-label="workers">
+                {server.workerCount}
+              </td>
+              <td className={`${table.soft} ${table.noWrap}`}>
+                <Time at={server.startedAt} />
+              </td>
+              <td className={table.buttons}>
+                {/* The only server has to stay. */}
+                {server.isAlive && all.length > 1 && <DrainServer server={server} />}
+              </td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </div>
+  );
+}
+
+function roleOf({ isAlive: lives, term, isDraining }: Server): string {
+  if (!lives) return "gone";
+  if (term !== null) return "leads";
+  return isDraining ? "drained" : "alive";
+}
+
+/** Above this, the times that servers write confuse people. Jobs are safe: the database's clock decides. */
+const CLOCK_MS_MAX = 30_000;
+
+/** What differs between servers and should not. */
+export function Mismatches({ servers: all }: { readonly servers: readonly Server[] }) {
+  const versions = new Set(all.map(({ version }) => version));
+  const wrongClocks = all.filter(({ clockAheadMs }) => Math.abs(clockAheadMs) > CLOCK_MS_MAX);
+  if (versions.size <= 1 && wrongClocks.length === 0) return null;
+  return (
+    <div className={styles.mismatches}>
+      {versions.size > 1 && (
+        <Note look="warning" title="Servers have different versions">
+          <p>{[...versions].join(", ")}. Finish the update.</p>
+        </Note>
+      )}
+      {wrongClocks.map(({ id, name, clockAheadMs }) => (
+        <Note key={id} look="warning" title={`The clock of ${visibleText(name)} is wrong`}>
+          <p>
+            It is {durationText(Math.abs(clockAheadMs))} {clockAheadMs > 0 ? "ahead" : "behind"}.
+          </p>
+        </Note>
+      ))}
+    </div>
+  );
+}
+
+/** Takes a server out before its machine is stopped. */
+function DrainServer({ server: { name, isDraining } }: { readonly server: Server }) {
+  const [isAsking, setAsking] = useState(false);
+  const client = useQueryClient();
+  const drain = useMutation({
+    mutationFn: () => drainServer(name, !isDraining),
+    onSettled: () => client.invalidateQueries(),
+  });
+  const words = isDraining ? "End maintenance" : "Drain";
+  return (
+    <>
+      <Button
+        needs="servers:change"
+        look={isDraining ? "plain" : "quiet"}
+        onClick={() => (isDraining ? drain.mutate() : setAsking(true))}
+        disabled={drain.isPending}
+        aria-label={`${words} ${visibleText(name)}`}
+      >
+        {words}
+      </Button>
+      {drain.error !== null && <Fault error={drain.error} title="That did not work" />}
+      {isAsking && (
+        <ChangeDialog
+          title={`Drain ${visibleText(name)}?`}
+          consequence="Its workers connect to other servers and keep their running jobs. Load balancers leave it out."
+          action="Drain"
+          onClose={() => setAsking(false)}
+          onConfirm={() => drain.mutate()}
+        />
+      )}
+    </>
+  );
+}

@@ -1,0 +1,207 @@
+import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
+import { Link, useParams } from "@tanstack/react-router";
+import { CircleStop } from "lucide-react";
+import { useEffect } from "react";
+import { bulkChange, jobFilterOf, stopBulkChange } from "../../api/bulk-change.ts";
+import { Refusal } from "../../api/client.ts";
+import { forgetLeftLists, namedJobs, SHOWN_ROWS_MAX } from "../../api/job-list.ts";
+import type { BulkChangeWithJobs } from "../../gen/api.ts";
+import { visibleText } from "../../json/format-json.ts";
+import { Button } from "../../parts/button.tsx";
+import { numberText } from "../../parts/count-text.ts";
+import { Empty, Fault, Note } from "../../parts/note.tsx";
+import { Page, Section, Unread } from "../../parts/page.tsx";
+import { StateMark } from "../../parts/state-mark.tsx";
+import table from "../../parts/table.module.css";
+import { ExactTime, Took } from "../../parts/time.tsx";
+import { BULK_DONE, BULK_TITLES } from "./bulk-words.ts";
+import styles from "./bulk-change.module.css";
+import { FilterWords } from "../jobs/filter-words.tsx";
+import { JobTable } from "../jobs/job-table.tsx";
+import { KeptUntil } from "../jobs/kept-until.tsx";
+
+/** One change of many jobs: what was chosen, how far it is, and what became of the jobs. */
+export function BulkChangeScreen() {
+  const { id } = useParams({ from: "/bulk/$id" });
+  const { data, error } = useQuery(bulkChange(id));
+  const client = useQueryClient();
+  const changedCount = data?.changedCount;
+  useEffect(() => forgetLeftLists(client), [client, changedCount]);
+  if (error instanceof Refusal && error.status === 404) return <Gone id={id} />;
+  if (data === undefined) return <Unread title="Bulk change" error={error} />;
+  return (
+    <Page
+      title={BULK_TITLES[data.kind]}
+      above={<Link to="/bulk">Bulk changes</Link>}
+      beside={<StateMark state={data.state} />}
+      actions={data.state === "running" && <StopButton id={id} />}
+    >
+      {data.error !== null && (
+        <Note look="bad" title="It stopped here">
+          <p>{visibleText(data.error)}</p>
+        </Note>
+      )}
+      <Progress change={data} />
+      <Facts change={data} />
+      <Section title="Filter">
+        <FilterWords filter={jobFilterOf(data)} />
+      </Section>
+      <Skipped change={data} />
+      <Changed change={data} />
+    </Page>
+  );
+}
+
+function StopButton({ id }: { readonly id: string }) {
+  const client = useQueryClient();
+  const stop = useMutation({
+    mutationFn: () => stopBulkChange(id),
+    onSettled: () => client.invalidateQueries({ queryKey: ["bulk changes"] }),
+  });
+  return (
+    <>
+      <Button
+        needs="jobs:change"
+        aria-keyshortcuts="c"
+        onClick={() => stop.mutate()}
+        disabled={stop.isPending}
+      >
+        <CircleStop size={16} aria-hidden="true" />
+        Stop
+      </Button>
+      {stop.error !== null && <Fault error={stop.error} title="It was not stopped" />}
+    </>
+  );
+}
+
+function Progress({ change }: { readonly change: BulkChangeWithJobs }) {
+  const { kind, state, matchedCount, isPartial, changedCount, skippedCount } = change;
+  const looked = changedCount + skippedCount;
+  const isRunning = state === "running";
+  return (
+    <div role="status" className={styles.progress}>
+      <p>
+        <strong>{numberText(changedCount)}</strong> {BULK_DONE[kind]}
+        {isRunning &&
+          ` of ${numberText(Math.max(matchedCount, looked))}${isPartial ? " or more" : ""}`}
+        {skippedCount > 0 && (
+          <span className={styles.skipped}> · {numberText(skippedCount)} skipped</span>
+        )}
+      </p>
+      {isRunning && (
+        <progress
+          aria-label="Progress"
+          max={Math.max(matchedCount, looked, 1)}
+          value={isPartial ? undefined : looked}
+        />
+      )}
+    </div>
+  );
+}
+
+function Facts({ change }: { readonly change: BulkChangeWithJobs }) {
+  const { by, reason, createdAt, finishedAt } = change;
+  return (
+    <dl className={styles.facts}>
+      <div>
+        <dt>By</dt>
+        <dd>{visibleText(by)}</dd>
+      </div>
+      {reason !== null && (
+        <div>
+          <dt>Reason</dt>
+          <dd>{visibleText(reason)}</dd>
+        </div>
+      )}
+      <div>
+        <dt>Began</dt>
+        <dd>
+          <ExactTime at={createdAt} />
+        </dd>
+      </div>
+      <div>
+        <dt>Took</dt>
+        <dd>
+          <Took from={createdAt} to={finishedAt} />
+        </dd>
+      </div>
+    </dl>
+  );
+}
+
+const SKIP_WORDS: Readonly<Record<BulkChangeWithJobs["skipped"][number]["reason"], string>> = {
+  changed_meanwhile: "It had changed meanwhile",
+  step_of_run: "It is a step of a run: retry the run",
+  unique_key_in_use: "Another unfinished job has its unique key",
+};
+
+function Skipped({ change }: { readonly change: BulkChangeWithJobs }) {
+  const shown = change.skipped.slice(0, SHOWN_ROWS_MAX);
+  if (shown.length === 0) return null;
+  return (
+    <Section title="Skipped" beside={<More shown={shown.length} all={change.skippedCount} />}>
+      <div className={table.frame}>
+        <table className={table.table}>
+          <thead>
+            <tr>
+              <th>Job</th>
+              <th>Why</th>
+            </tr>
+          </thead>
+          <tbody>
+            {shown.map(({ jobId, reason }) => (
+              <tr key={jobId} className={table.row}>
+                <td>
+                  <Link to="/jobs/$id" params={{ id: jobId }} className={table.rowLink} data-row>
+                    <code>{jobId}</code>
+                  </Link>
+                </td>
+                <td className={table.soft}>{SKIP_WORDS[reason] ?? reason}</td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </div>
+    </Section>
+  );
+}
+
+/** The changed jobs as they are now: whether they have succeeded since. */
+function Changed({ change }: { readonly change: BulkChangeWithJobs }) {
+  const ids = change.changedIds.slice(0, SHOWN_ROWS_MAX);
+  const { data, error } = useQuery(namedJobs(ids));
+  if (error !== null && data === undefined) {
+    return <Fault error={error} title="Its jobs could not be read" />;
+  }
+  if (data === undefined || data.items.length === 0) return null;
+  return (
+    <Section
+      title="Changed jobs, as they are now"
+      beside={<More shown={data.items.length} all={change.changedCount} />}
+    >
+      <JobTable jobs={data.items} />
+    </Section>
+  );
+}
+
+function More({ shown, all }: { readonly shown: number; readonly all: number }) {
+  if (shown >= all) return null;
+  return (
+    <span className={styles.skipped}>
+      the first {numberText(shown)} of {numberText(all)}
+    </span>
+  );
+}
+
+function Gone({ id }: { readonly id: string }) {
+  return (
+    <Page title="No such bulk change" above={<Link to="/bulk">Bulk changes</Link>}>
+      <Empty title="There is no bulk change with this id">
+        <p>
+          <code>{visibleText(id)}</code>
+        </p>
+        <KeptUntil id={id} what="change" />
+      </Empty>
+    </Page>
+  );
+}

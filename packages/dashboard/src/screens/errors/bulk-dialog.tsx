@@ -1,0 +1,164 @@
+import { useMutation, useQuery } from "@tanstack/react-query";
+import { Link, useNavigate } from "@tanstack/react-router";
+import { type SubmitEvent, useState } from "react";
+import { beginBulkChange, type DryRun, dryRun, dryRunOf } from "../../api/bulk-change.ts";
+import { Refusal, serverNow } from "../../api/client.ts";
+import { type BulkKind, frozenFilter } from "../../frozen-filter.ts";
+import type { Job } from "../../gen/api.ts";
+import type { JobFilter } from "../../job-filter.ts";
+import { Button } from "../../parts/button.tsx";
+import { numberText } from "../../parts/count-text.ts";
+import { Dialog, Field } from "../../parts/dialog.tsx";
+import { Fault } from "../../parts/note.tsx";
+import { StateMark } from "../../parts/state-mark.tsx";
+import { Time } from "../../parts/time.tsx";
+import styles from "./bulk-dialog.module.css";
+import { FilterWords } from "../jobs/filter-words.tsx";
+
+/** Above this the number must be typed. */
+const UNASKED_JOBS_MAX = 100;
+
+const WORDS = {
+  redrive: {
+    title: "Try these jobs again?",
+    action: "Try again",
+    none: "No dead job matches.",
+    effect: "They go back to their queues with all their attempts.",
+  },
+  cancel: {
+    title: "Cancel these jobs?",
+    action: "Cancel them",
+    none: "No unfinished job matches.",
+    effect: "Waiting jobs never start. Running jobs are aborted.",
+  },
+} as const;
+
+interface BulkDialogProps {
+  readonly kind: BulkKind;
+  readonly filter: JobFilter;
+  readonly jobs?: readonly Job[];
+  readonly onClose: () => void;
+}
+
+/** Asks whether many jobs shall be changed: what would be changed, and how many. The page of the change shows the rest. */
+export function BulkDialog({ kind, filter: asked, jobs, onClose }: BulkDialogProps) {
+  const words = WORDS[kind];
+  // What the dialog shows is what is changed, whatever happens meanwhile.
+  const [filter] = useState(() => {
+    const wanted = jobs === undefined ? asked : { jobId: jobs.map(({ id }) => id) };
+    return frozenFilter(kind, wanted, serverNow()) ?? wanted;
+  });
+  const preview = useQuery({
+    queryKey: ["dry run", kind, filter],
+    queryFn: ({ signal }) => dryRun(filter, signal),
+    ...(jobs !== undefined && { initialData: () => dryRunOf(jobs) }),
+    staleTime: Infinity,
+    gcTime: 0,
+  });
+  const navigate = useNavigate();
+  const change = useMutation({
+    mutationFn: (reason: string | undefined) => beginBulkChange(kind, filter, reason),
+    onSuccess: ({ id }) => {
+      onClose();
+      void navigate({ to: "/bulk/$id", params: { id } });
+    },
+  });
+  const { data } = preview;
+  return (
+    <Dialog title={words.title} onClose={onClose}>
+      {jobs === undefined && (
+        <div className={styles.filter}>
+          <FilterWords filter={filter} />
+        </div>
+      )}
+      {preview.error !== null && <Fault error={preview.error} title="They could not be counted" />}
+      {preview.isPending && <p className={styles.soft}>Counting …</p>}
+      {change.error !== null && <NotBegun error={change.error} onClose={onClose} />}
+      {data !== undefined && data.count > 0 ? (
+        <Question
+          kind={kind}
+          data={data}
+          isSent={change.isPending}
+          onClose={onClose}
+          onConfirm={(reason) => change.mutate(reason)}
+        />
+      ) : (
+        <>
+          {data !== undefined && <p>{words.none}</p>}
+          <div className={styles.buttons}>
+            <Button onClick={onClose}>Close</Button>
+          </div>
+        </>
+      )}
+    </Dialog>
+  );
+}
+
+function NotBegun({ error, onClose }: { readonly error: Error; readonly onClose: () => void }) {
+  if (error instanceof Refusal && error.status < 500) {
+    return <Fault error={error} title="It did not begin" />;
+  }
+  return (
+    <Fault error={error} title="It may have begun">
+      <p>
+        Look at the{" "}
+        <Link to="/bulk" onClick={onClose}>
+          Bulk changes
+        </Link>{" "}
+        before you try again.
+      </p>
+    </Fault>
+  );
+}
+
+interface QuestionProps {
+  readonly kind: BulkKind;
+  readonly data: DryRun;
+  readonly isSent: boolean;
+  readonly onClose: () => void;
+  readonly onConfirm: (reason: string | undefined) => void;
+}
+
+function Question({ kind, data, isSent, onClose, onConfirm }: QuestionProps) {
+  const [typed, setTyped] = useState("");
+  const [reason, setReason] = useState("");
+  const { count, isPartial, sample } = data;
+  const words = WORDS[kind];
+  const mustType = count > UNASKED_JOBS_MAX;
+  const onSubmit = (event: SubmitEvent) => {
+    event.preventDefault();
+    onConfirm(reason.trim() === "" ? undefined : reason.trim());
+  };
+  return (
+    <form onSubmit={onSubmit} className={styles.question}>
+      <p>
+        This will {kind} <strong>{numberText(count)}</strong>
+        {isPartial && " or more"} {count === 1 ? "job" : "jobs"}. {words.effect}
+      </p>
+      <ul className={styles.sample} aria-label="Some of them">
+        {sample.map((job) => (
+          <li key={job.id}>
+            <StateMark state={job.state} />
+            <span>{job.task}</span>
+            <Time at={job.createdAt} />
+          </li>
+        ))}
+        {count > sample.length && (
+          <li className={styles.soft}>and {numberText(count - sample.length)} more</li>
+        )}
+      </ul>
+      {kind === "cancel" && <Field label="Reason (optional)" value={reason} onChange={setReason} />}
+      {mustType && <Field label={`Type ${count} to continue`} value={typed} onChange={setTyped} />}
+      <div className={styles.buttons}>
+        <Button onClick={onClose}>Back</Button>
+        <Button
+          type="submit"
+          look={kind === "cancel" ? "danger" : "main"}
+          disabled={isSent || (mustType && typed.replaceAll(/\D/g, "") !== String(count))}
+        >
+          {words.action}
+        </Button>
+      </div>
+    </form>
+  );
+}

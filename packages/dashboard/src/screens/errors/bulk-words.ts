@@ -1,0 +1,14 @@
+/** How changes of many jobs are named. */
+import type { BulkChange } from "../../gen/api.ts";
+
+type Kind = BulkChange["kind"];
+
+export const BULK_TITLES: Readonly<Record<Kind, string>> = {
+  cancel: "Cancel jobs",
+  redrive: "Try jobs again",
+};
+/** Behind a number of jobs. */
+export const BULK_DONE: Readonly<Record<Kind, string>> = {
+  cancel: "cancelled",
+  redrive: "back in their queues",
+};

@@ -1,0 +1,97 @@
+/** Jobs that the user has chosen in a list, to change them together. */
+import { Ban, RotateCw, X } from "lucide-react";
+import { type ReactNode, useCallback, useState } from "react";
+import { FINAL_STATES } from "../../api/queries.ts";
+import { askBulk } from "../../bulk-question.ts";
+import type { BulkKind } from "../../frozen-filter.ts";
+import type { Job } from "../../gen/api.ts";
+import { Button } from "../../parts/button.tsx";
+import { numberText } from "../../parts/count-text.ts";
+import styles from "./chosen-jobs.module.css";
+
+/** As many as the server changes by their ids. */
+const CHOSEN_MAX = 10_000;
+
+export interface Choice {
+  readonly ids: ReadonlySet<string>;
+  /** @param isRange all jobs from the one that was chosen before, too */
+  readonly choose: (id: string, isChosen: boolean, isRange: boolean) => void;
+  readonly chooseAll: (isChosen: boolean) => void;
+}
+
+interface Chosen {
+  readonly ids: ReadonlySet<string>;
+  readonly lastId?: string;
+}
+
+const NONE: Chosen = { ids: new Set() };
+
+export function useChoice(jobs: readonly Job[]): Choice {
+  const [{ ids }, setChosen] = useState(NONE);
+  const choose = useCallback(
+    (id: string, isChosen: boolean, isRange: boolean) =>
+      setChosen((old) => {
+        const changed = isRange ? rangeOf(jobs, old.lastId ?? id, id) : [id];
+        const next = isChosen
+          ? new Set([...old.ids, ...changed].slice(0, CHOSEN_MAX))
+          : old.ids.difference(new Set(changed));
+        return { ids: next, lastId: id };
+      }),
+    [jobs],
+  );
+  const chooseAll = (isChosen: boolean) =>
+    setChosen(isChosen ? { ids: new Set(jobs.slice(0, CHOSEN_MAX).map(({ id }) => id)) } : NONE);
+  return { ids, choose, chooseAll };
+}
+
+/** The ids between two jobs, both included. */
+function rangeOf(jobs: readonly Job[], from: string, to: string): readonly string[] {
+  const ends = [from, to].map((end) => jobs.findIndex(({ id }) => id === end));
+  return jobs.slice(Math.min(...ends), Math.max(...ends) + 1).map(({ id }) => id);
+}
+
+const ACTIONS: readonly (readonly [BulkKind, string, ReactNode])[] = [
+  ["redrive", "Try again", <RotateCw key="icon" size={14} aria-hidden="true" />],
+  ["cancel", "Cancel", <Ban key="icon" size={14} aria-hidden="true" />],
+];
+
+/** What can be done with the chosen jobs. It stays on the screen while the list scrolls. */
+export function ChosenBar({
+  jobs,
+  choice,
+}: {
+  readonly jobs: readonly Job[];
+  readonly choice: Choice;
+}) {
+  if (choice.ids.size === 0) return null;
+  const chosen = jobs.filter(({ id }) => choice.ids.has(id));
+  const changeable: Readonly<Record<BulkKind, readonly Job[]>> = {
+    redrive: chosen.filter(({ state }) => state === "dead"),
+    cancel: chosen.filter(({ state }) => !FINAL_STATES.includes(state)),
+  };
+  return (
+    <div className={styles.bar} role="group" aria-label="Chosen jobs">
+      <span role="status">{numberText(chosen.length)} chosen</span>
+      {ACTIONS.filter(([kind]) => changeable[kind].length > 0).map(([kind, words, icon]) => (
+        <Button
+          needs={kind === "redrive" ? "jobs:redrive" : "jobs:change"}
+          key={kind}
+          onClick={() => askBulk({ kind, filter: {}, jobs: changeable[kind] })}
+        >
+          {icon}
+          {words}
+          {changeable[kind].length < chosen.length && ` (${changeable[kind].length})`}
+        </Button>
+      ))}
+      <Button
+        look="quiet"
+        aria-keyshortcuts="Escape"
+        aria-label="Choose none"
+        title="Choose none (Esc)"
+        onClick={() => choice.chooseAll(false)}
+      >
+        <X size={16} aria-hidden="true" />
+      </Button>
+    </div>
+  );
+}

@@ -1,0 +1,38 @@
+import type { JobFilter } from "../../job-filter.ts";
+import { visibleText } from "../../json/format-json.ts";
+import { ExactTime } from "../../parts/time.tsx";
+import styles from "./filter-words.module.css";
+
+const FILTER_WORDS: Readonly<Record<string, string>> = {
+  state: "state",
+  queue: "queue",
+  task: "task",
+  tag: "tag",
+  idPrefix: "id",
+  errorCode: "error",
+  createdAfter: "created after",
+  createdBefore: "created before",
+  jobId: "jobs",
+  finishedAfter: "finished after",
+  finishedBefore: "finished before",
+};
+
+/** What a change of many jobs was, or would be, for. */
+export function FilterWords({ filter }: { readonly filter: JobFilter }) {
+  return (
+    <dl className={styles.filter}>
+      {Object.entries(filter).map(([name, value]) => (
+        <div key={name}>
+          <dt>{FILTER_WORDS[name] ?? name}</dt>
+          <dd>
+            {typeof value === "string" && /After|Before/.test(name) ? (
+              <ExactTime at={value} />
+            ) : (
+              visibleText(name === "jobId" ? "chosen one by one" : [value].flat().join(", "))
+            )}
+          </dd>
+        </div>
+      ))}
+    </dl>
+  );
+}

@@ -1,0 +1,61 @@
+import { useMutation, useQuery } from "@tanstack/react-query";
+import { useNavigate } from "@tanstack/react-router";
+import { Play } from "lucide-react";
+import { submitJob, tasks } from "../../api/queries.ts";
+import { Button } from "../../parts/button.tsx";
+import { Copy } from "../../parts/copy.tsx";
+import { Empty, Fault } from "../../parts/note.tsx";
+import styles from "./first-job.module.css";
+
+const INPUT = '{"hello":"world"}';
+const SUBMIT = `baton submit echo '${INPUT}'`;
+const WORK = "baton worker";
+
+/** Where there has never been a job: what one is, and a button that makes it. */
+export function FirstJob() {
+  const navigate = useNavigate();
+  const { data: known = [] } = useQuery(tasks);
+  const submit = useMutation({
+    mutationFn: () => submitJob({ body: { task: "echo" }, input: INPUT }),
+    onSuccess: ({ id }) => navigate({ to: "/jobs/$id", params: { id } }),
+  });
+  const canEcho = known.some(({ name }) => name === "echo");
+  return (
+    <Empty title="No jobs yet">
+      <p className={styles.text}>
+        A job is one run of a task with an input. Baton keeps it, gives it to a worker, and tries it
+        again when it fails.
+      </p>
+      {canEcho ? (
+        <>
+          <Button
+            needs="jobs:submit"
+            look="main"
+            onClick={() => submit.mutate()}
+            disabled={submit.isPending}
+          >
+            <Play size={16} aria-hidden="true" />
+            Run the first job
+          </Button>
+          <p>or type in a terminal</p>
+          <Command text={SUBMIT} />
+        </>
+      ) : (
+        <>
+          <p>First start a worker with the built-in tasks:</p>
+          <Command text={WORK} />
+        </>
+      )}
+      {submit.error !== null && <Fault error={submit.error} title="The job was not accepted" />}
+    </Empty>
+  );
+}
+
+function Command({ text }: { readonly text: string }) {
+  return (
+    <div className={styles.command}>
+      <code>{text}</code>
+      <Copy text={text} what="command" />
+    </div>
+  );
+}

@@ -1,0 +1,82 @@
+import { Link } from "@tanstack/react-router";
+import type { Attempt } from "../../gen/api.ts";
+import { visibleText } from "../../json/format-json.ts";
+import { Section } from "../../parts/page.tsx";
+import { StateMark } from "../../parts/state-mark.tsx";
+import { ExactTime, Took } from "../../parts/time.tsx";
+import table from "../../parts/table.module.css";
+import styles from "./job-attempts.module.css";
+
+interface AttemptsProps {
+  readonly jobId: string;
+  readonly attempts: readonly Attempt[];
+}
+
+/** Every try of a job, the latest first, each with its own error. */
+export function Attempts({ jobId, attempts }: AttemptsProps) {
+  const [before, last] = attempts.slice(-2);
+  return (
+    <Section
+      title="Attempts"
+      beside={
+        before !== undefined &&
+        last !== undefined && (
+          <Link
+            to="/compare"
+            search={{ a: `${jobId}.${before.attempt}`, b: `${jobId}.${last.attempt}` }}
+          >
+            Compare the last two
+          </Link>
+        )
+      }
+    >
+      <ol className={table.frame}>
+        {attempts.toReversed().map((attempt) => (
+          <AttemptItem key={attempt.attempt} attempt={attempt} />
+        ))}
+      </ol>
+    </Section>
+  );
+}
+
+function AttemptItem({ attempt }: { readonly attempt: Attempt }) {
+  const { error, worker } = attempt;
+  const from = attempt.startedAt ?? attempt.leasedAt;
+  return (
+    <li className={styles.attempt} id={`attempt-${attempt.attempt}`}>
+      <div className={styles.line}>
+        <strong>{attempt.attempt}</strong>
+        <StateMark state={outcomeText(attempt)} />
+        {from !== null && (
+          <span className={table.soft}>
+            <ExactTime at={from} />
+          </span>
+        )}
+        {from !== null && (
+          <span className={table.soft}>
+            <Took from={from} to={attempt.finishedAt} />
+          </span>
+        )}
+        {worker !== null && <span className={table.soft}>on {worker}</span>}
+      </div>
+      {error !== null && (
+        <div className={styles.error}>
+          <p>
+            <strong>{visibleText(error.code)}</strong> {visibleText(error.message)}
+          </p>
+          {error.stack !== null && (
+            <details>
+              <summary>Stack</summary>
+              <pre tabIndex={0}>{visibleText(error.stack)}</pre>
+            </details>
+          )}
+        </div>
+      )}
+    </li>
+  );
+}
+
+/** "retry" says what followed; the attempt itself failed. */
+function outcomeText({ outcome }: Attempt): string {
+  return outcome === "retry" ? "failed" : (outcome ?? "running");
+}

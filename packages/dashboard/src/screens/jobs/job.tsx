@@ -1,0 +1,224 @@
+import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
+import { Link, useParams } from "@tanstack/react-router";
+import { Ban, GitCompare, Pencil, RotateCw } from "lucide-react";
+import { useState } from "react";
+import { Refusal } from "../../api/client.ts";
+import { forgetLeftLists } from "../../api/job-list.ts";
+import { cancelJob, FINAL_STATES, job as jobQuery, redriveJob } from "../../api/queries.ts";
+import type { Job, JobWithAttempts } from "../../gen/api.ts";
+import { visibleText } from "../../json/format-json.ts";
+import { Button, buttonClass } from "../../parts/button.tsx";
+import { Copy } from "../../parts/copy.tsx";
+import { ReasonDialog } from "../../parts/dialog.tsx";
+import { JsonView } from "../../parts/json-view.tsx";
+import { Empty, Fault, Note } from "../../parts/note.tsx";
+import { Unread, Page, Section } from "../../parts/page.tsx";
+import { StateMark } from "../../parts/state-mark.tsx";
+import { durationText } from "../../parts/time-text.ts";
+import { JobHolds } from "../queues/holds.tsx";
+import { attemptText } from "./attempt-text.ts";
+import { Attempts } from "./job-attempts.tsx";
+import { JobLife } from "./job-life.tsx";
+import { JobLog } from "./job-log.tsx";
+import { KeptUntil } from "./kept-until.tsx";
+import styles from "./job.module.css";
+
+/** Everything about one job: what happened, why, and what can be done about it. */
+export function JobScreen() {
+  const { id } = useParams({ from: "/jobs/$id" });
+  const { data, error } = useQuery(jobQuery(id));
+  // 400: no job can have such an id.
+  const isGone = error instanceof Refusal && [400, 404].includes(error.status);
+  if (isGone) return <Gone id={id} />;
+  if (data === undefined) {
+    return <Unread title="Job" error={error} />;
+  }
+  const { job, input, result, progress } = data;
+  return (
+    <Page
+      title={job.task}
+      above={<Link to="/jobs">Jobs</Link>}
+      beside={<StateMark state={job.state} />}
+      actions={<Actions job={job} />}
+    >
+      <p className={styles.id}>
+        <code>{job.id}</code>
+        <Copy text={job.id} what="id" />
+        {job.runId !== null && <StepLink runId={job.runId} step={job.step} />}
+        {job.tags.map((tag) => (
+          <Link key={tag} to="/jobs" search={{ tag }}>
+            {visibleText(tag)}
+          </Link>
+        ))}
+      </p>
+      <Trouble job={job} />
+      <JobHolds job={job} />
+      <JobLife job={job} />
+      <Facts job={job} />
+      <div className={styles.payloads}>
+        <Section title="Input">
+          {input === undefined ? <p>None</p> : <JsonView text={input} what="input" />}
+        </Section>
+        {result !== undefined && (
+          <Section title="Result">
+            <JsonView text={result} what="result" />
+          </Section>
+        )}
+        {result === undefined && progress !== undefined && (
+          <Section title="Progress">
+            <JsonView text={progress} what="progress" />
+          </Section>
+        )}
+      </div>
+      {job.attempts.length > 0 && <Attempts jobId={id} attempts={job.attempts} />}
+      <JobLog id={id} isOver={FINAL_STATES.includes(job.state)} />
+    </Page>
+  );
+}
+
+function StepLink({ runId, step }: { readonly runId: string; readonly step: Job["step"] }) {
+  if (step === null) return null;
+  const { name, branch } = step;
+  return (
+    <Link to="/runs/$id" params={{ id: runId }} search={{ step: name }}>
+      step {visibleText(name)}
+      {branch !== null && `, branch ${branch + 1}`} of a run
+    </Link>
+  );
+}
+
+/** What went wrong last, before anything else. */
+function Trouble({ job }: { readonly job: JobWithAttempts }) {
+  const { error, state, cancelReason, cancelRequestedAt } = job;
+  if (state === "cancelled" || (state === "running" && cancelRequestedAt !== null)) {
+    const title = state === "cancelled" ? "Cancelled" : "Cancellation requested";
+    return (
+      <Note look="plain" title={title}>
+        <p>{visibleText(cancelReason ?? "No reason was given.")}</p>
+      </Note>
+    );
+  }
+  if (error === null) return null;
+  const isDead = state === "dead";
+  return (
+    <Note look={isDead ? "bad" : "warning"} title={visibleText(error.code)}>
+      <p className={styles.message}>{visibleText(error.message)}</p>
+    </Note>
+  );
+}
+
+function Actions({ job }: { readonly job: JobWithAttempts }) {
+  const [isCancelling, setCancelling] = useState(false);
+  const client = useQueryClient();
+  const onSettled = () => {
+    forgetLeftLists(client);
+    return client.invalidateQueries({ queryKey: ["job", job.id] });
+  };
+  const cancel = useMutation({
+    mutationFn: (reason: string | undefined) => cancelJob(job.id, reason),
+    onSettled,
+  });
+  const redrive = useMutation({ mutationFn: () => redriveJob(job.id), onSettled });
+  const isOver = FINAL_STATES.includes(job.state);
+  const failure = cancel.error ?? redrive.error;
+  return (
+    <>
+      {job.state === "dead" && (
+        <Button
+          needs="jobs:redrive"
+          aria-keyshortcuts="a"
+          look="main"
+          onClick={() => redrive.mutate()}
+          disabled={redrive.isPending}
+        >
+          <RotateCw size={16} aria-hidden="true" />
+          Try again
+        </Button>
+      )}
+      <Link
+        aria-keyshortcuts="r"
+        to="/jobs/new"
+        search={{ task: job.task, from: job.id }}
+        className={buttonClass()}
+      >
+        <Pencil size={16} aria-hidden="true" />
+        Run a copy
+      </Link>
+      {job.error !== null && (
+        <Link aria-keyshortcuts="d" to="/compare" search={{ a: job.id }} className={buttonClass()}>
+          <GitCompare size={16} aria-hidden="true" />
+          Compare with last success
+        </Link>
+      )}
+      {!isOver && (
+        <Button
+          needs="jobs:change"
+          aria-keyshortcuts="c"
+          look="danger"
+          onClick={() => setCancelling(true)}
+          disabled={job.cancelRequestedAt !== null}
+        >
+          <Ban size={16} aria-hidden="true" />
+          Cancel
+        </Button>
+      )}
+      {isCancelling && (
+        <ReasonDialog
+          title={`Cancel this ${job.task} job?`}
+          consequence={
+            job.state === "running"
+              ? `It runs on ${job.worker ?? "a worker"}, which will abort it.`
+              : "It has not started, and never will."
+          }
+          action="Cancel the job"
+          isDanger
+          onClose={() => setCancelling(false)}
+          onConfirm={(reason) => cancel.mutate(reason)}
+        />
+      )}
+      {failure !== null && <Fault error={failure} title="That did not work" />}
+    </>
+  );
+}
+
+function Facts({ job }: { readonly job: JobWithAttempts }) {
+  const facts = [
+    [
+      "Queue",
+      <Link key="q" to="/jobs" search={{ queue: job.queue }}>
+        {job.queue}
+      </Link>,
+    ],
+    ["Attempt", attemptText(job)],
+    ["Priority", job.priority],
+    ["Worker", job.worker],
+    ["Unique key", job.uniqueKey === null ? null : visibleText(job.uniqueKey)],
+    ["Time limit", job.attemptTimeoutMs === null ? null : durationText(job.attemptTimeoutMs)],
+  ] as const;
+  return (
+    <dl className={styles.facts}>
+      {facts.map(
+        ([name, value]) =>
+          value !== null && (
+            <div key={name}>
+              <dt>{name}</dt>
+              <dd>{value}</dd>
+            </div>
+          ),
+      )}
+    </dl>
+  );
+}
+
+function Gone({ id }: { readonly id: string }) {
+  return (
+    <Page title="No such job" above={<Link to="/jobs">Jobs</Link>}>
+      <Empty title="There is no job with this id">
+        <p>
+          <code>{visibleText(id)}</code>
+        </p>
+        <KeptUntil id={id} what="job" />
+      </Empty>
+    </Page>
+  );
+}

@@ -1,0 +1,239 @@
+import { useMutation, useQuery } from "@tanstack/react-query";
+import { Link, useNavigate, useSearch } from "@tanstack/react-router";
+import { Play } from "lucide-react";
+import { type SubmitEvent, useState } from "react";
+import {
+  job,
+  jobSpec,
+  submitJob,
+  tasks,
+  type JobSpec,
+  type ListedTask,
+} from "../../api/queries.ts";
+import { formatJson, visibleText } from "../../json/format-json.ts";
+import { jsonFault } from "../../json/json-fault.ts";
+import { exampleOf } from "../../json/schema.ts";
+import { Button } from "../../parts/button.tsx";
+import { JsonEditor } from "../../parts/json-editor.tsx";
+import { Empty, Fault, Note } from "../../parts/note.tsx";
+import { Page } from "../../parts/page.tsx";
+import { durationText } from "../../parts/time-text.ts";
+import { SchemaFields } from "../schema-fields.tsx";
+import styles from "./new-job.module.css";
+
+/** Writes a job, from nothing or from an earlier one. */
+export function NewJobScreen() {
+  const { task, from } = useSearch({ from: "/jobs/new" });
+  const known = useQuery({ ...tasks, refetchInterval: false });
+  const original = useQuery({
+    ...jobSpec(from ?? ""),
+    enabled: from !== undefined,
+  });
+  const originalJob = useQuery({
+    ...job(from ?? ""),
+    enabled: from !== undefined,
+    refetchInterval: false,
+  });
+  const error = known.error ?? original.error ?? originalJob.error;
+  const isReady =
+    known.data !== undefined &&
+    (from === undefined || (original.data !== undefined && originalJob.data !== undefined));
+  return (
+    <Page
+      title={from === undefined ? "New job" : "Run a copy"}
+      above={
+        from === undefined ? (
+          <Link to="/jobs">Jobs</Link>
+        ) : (
+          <Link to="/jobs/$id" params={{ id: from }}>
+            Back to the original
+          </Link>
+        )
+      }
+    >
+      {error !== null && !isReady && <Fault error={error} title="This could not be read" />}
+      {isReady && known.data.length === 0 && (
+        <Empty title="No tasks yet">
+          <p>A task is known once a worker that runs it has connected.</p>
+        </Empty>
+      )}
+      {isReady && known.data.length > 0 && (
+        <Form
+          key={from}
+          tasks={known.data}
+          taskName={task}
+          original={original.data}
+          isOriginalOver={originalJob.data?.job.finishedAt !== null}
+        />
+      )}
+    </Page>
+  );
+}
+
+interface FormProps {
+  readonly tasks: readonly ListedTask[];
+  readonly taskName: string | undefined;
+  readonly original: JobSpec | undefined;
+  /** Until then, only the original can have its unique key. */
+  readonly isOriginalOver: boolean;
+}
+
+const KEPT = [
+  ["tags", "tags"],
+  ["uniqueKey", "unique key"],
+  ["maxAttempts", "attempts"],
+  ["retry", "retries"],
+  ["attemptTimeoutMs", "time limit"],
+  ["queueTimeoutMs", "must start within"],
+  ["deadlineMs", "must end within"],
+  ["heartbeatTimeoutMs", "heartbeat within"],
+  ["cancelGraceMs", "time to stop"],
+  ["requires", "only on"],
+  ["prefers", "rather on"],
+  ["slots", "slots"],
+] as const satisfies readonly (readonly [keyof JobSpec["body"], string])[];
+
+/** What a copy has of its original besides the fields of the form. */
+function Kept({
+  body,
+  hasLostKey,
+}: {
+  readonly body: JobSpec["body"];
+  readonly hasLostKey: boolean;
+}) {
+  const kept = KEPT.flatMap(([name, words]) => {
+    const value = body[name] ?? undefined;
+    return value === undefined ? [] : [[words, keptText(name, value)] as const];
+  });
+  return (
+    <div className={styles.kept}>
+      <span>Kept from the original:</span>
+      <dl>
+        {kept.map(([words, value]) => (
+          <div key={words}>
+            <dt>{words}</dt>
+            <dd>{visibleText(value)}</dd>
+          </div>
+        ))}
+      </dl>
+      {hasLostKey && <p>The copy has no unique key: the original needs it until it ends.</p>}
+    </div>
+  );
+}
+
+function keptText(name: string, value: object | string | number): string {
+  if (typeof value === "number") return name.endsWith("Ms") ? durationText(value) : String(value);
+  if (typeof value === "string") return value;
+  if (Array.isArray(value)) return value.join(", ");
+  return Object.entries(value)
+    .map(([key, part]) => `${key} ${part}`)
+    .join(", ");
+}
+
+function Form({ tasks: known, taskName, original: earlier, isOriginalOver }: FormProps) {
+  const hasLostKey = !isOriginalOver && (earlier?.body.uniqueKey ?? null) !== null;
+  const original =
+    earlier && hasLostKey ? { ...earlier, body: { ...earlier.body, uniqueKey: null } } : earlier;
+  const navigate = useNavigate();
+  const [name, setName] = useState(taskName ?? original?.body.task ?? known[0]?.name ?? "");
+  const task = known.find((one) => one.name === name);
+  const [begun] = useState(() =>
+    original?.input === undefined ? undefined : formatJson(original.input),
+  );
+  // Absent: nothing was typed yet, so another task may bring its own example.
+  const [typed, setTyped] = useState<string>();
+  const [queue, setQueue] = useState(original?.body.queue ?? "");
+  const [priority, setPriority] = useState(String(original?.body.priority ?? 0));
+  const input = typed ?? begun ?? exampleOf(task?.inputSchemaText);
+  const fault = jsonFault(input)?.message;
+  const submit = useMutation({
+    mutationFn: () =>
+      submitJob({
+        body: {
+          ...original?.body,
+          task: name,
+          queue: queue.trim() || null,
+          priority: Number(priority),
+        },
+        input,
+      }),
+    onSuccess: ({ id }) => navigate({ to: "/jobs/$id", params: { id } }),
+  });
+  const onSubmit = (event: SubmitEvent) => {
+    event.preventDefault();
+    submit.mutate();
+  };
+  return (
+    <form onSubmit={onSubmit} className={styles.form}>
+      <div className={styles.main}>
+        <label>
+          Task
+          <select value={name} onChange={(event) => setName(event.target.value)}>
+            {known.map((one) => (
+              <option key={one.name}>{one.name}</option>
+            ))}
+          </select>
+        </label>
+        <div className={styles.field}>
+          Input
+          <JsonEditor
+            label="Input"
+            value={input}
+            onChange={setTyped}
+            schema={original?.body.inputContentType ? undefined : task?.inputSchema}
+          />
+        </div>
+        <p className={styles.fault} role="status">
+          {fault}
+          {fault === undefined &&
+            begun !== undefined &&
+            input !== begun &&
+            "Changed from the original."}
+        </p>
+        <div className={styles.options}>
+          <label>
+            Queue
+            <input
+              value={queue}
+              onChange={(event) => setQueue(event.target.value)}
+              placeholder="default"
+            />
+          </label>
+          <label>
+            Priority
+            <input
+              type="number"
+              value={priority}
+              onChange={(event) => setPriority(event.target.value)}
+              required
+            />
+          </label>
+        </div>
+        {original !== undefined && <Kept body={original.body} hasLostKey={hasLostKey} />}
+        {submit.error !== null && <Fault error={submit.error} title="The job was not accepted" />}
+        <div>
+          <Button
+            needs="jobs:submit"
+            type="submit"
+            look="main"
+            disabled={submit.isPending || fault !== undefined}
+          >
+            <Play size={16} aria-hidden="true" />
+            Run
+          </Button>
+        </div>
+      </div>
+      <div className={styles.help}>
+        {task === undefined ? (
+          <Note look="warning" title={`No task is called ${name}`} />
+        ) : (
+          <>
+            <h2>{task.name}</h2>
+            {task.description !== null && <p>{task.description}</p>}
+            <SchemaFields schemaText={task.inputSchemaText} />
+          </>
+        )}
+      </div>
+    </form>
+  );
+}

@@ -1,0 +1,37 @@
+import { type SubmitEvent, useState } from "react";
+import type { JobFilter } from "../../job-filter.ts";
+import { Button } from "../../parts/button.tsx";
+import { Dialog, Field } from "../../parts/dialog.tsx";
+import dialog from "../../parts/dialog.module.css";
+import { saveView, viewOf } from "../../saved-views.ts";
+
+interface SaveViewProps {
+  readonly filter: JobFilter;
+  readonly onClose: () => void;
+}
+
+/** Asks for the name of a filter. */
+export function SaveView({ filter, onClose }: SaveViewProps) {
+  const [name, setName] = useState("");
+  const onSubmit = (event: SubmitEvent) => {
+    event.preventDefault();
+    saveView(viewOf(name.trim(), filter));
+    onClose();
+  };
+  return (
+    <Dialog title="Save this view" onClose={onClose}>
+      <p className={dialog.consequence}>
+        It is kept in this browser. To share it, send the address of this page.
+      </p>
+      <form onSubmit={onSubmit} className={dialog.form}>
+        <Field label="Name" value={name} onChange={setName} />
+        <div className={dialog.buttons}>
+          <Button onClick={onClose}>Back</Button>
+          <Button type="submit" look="main" disabled={name.trim() === ""}>
+            Save
+          </Button>
+        </div>
+      </form>
+    </Dialog>
+  );
+}

@@ -1,0 +1,308 @@
+import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
+import { Pencil, Plus, Trash2 } from "lucide-react";
+import { type SubmitEvent, useState } from "react";
+import { OFTEN, deleteLimit, type LimitWish, limits, putLimit } from "../../api/queries.ts";
+import type { Limit } from "../../gen/api.ts";
+import { visibleText } from "../../json/format-json.ts";
+import { Button } from "../../parts/button.tsx";
+import { Dialog, Field } from "../../parts/dialog.tsx";
+import { Empty, Fault } from "../../parts/note.tsx";
+import { Page, Unread } from "../../parts/page.tsx";
+import table from "../../parts/table.module.css";
+import { durationText } from "../../parts/time-text.ts";
+import { ChangeDialog } from "../errors/change-dialog.tsx";
+import styles from "./limits.module.css";
+import { PauseButton } from "./pause-button.tsx";
+
+const SHOWN_KEYS = 3;
+const NEW: LimitWish = { name: "", count: 10 };
+
+const WHEN_FULL = ["wait", "refuse", "drop", "replace"] as const;
+/** What happens to new jobs at the limit. */
+const CHOICES = {
+  wait: "wait",
+  refuse: "are refused",
+  drop: "are cancelled at once",
+  replace: "replace the oldest",
+} as const;
+
+/** How many jobs may run at the same time, and how many do. */
+export function Limits() {
+  const { data, error } = useQuery({ ...limits, ...OFTEN });
+  const [edited, setEdited] = useState<LimitWish>();
+  if (data === undefined) return <Unread title="Limits" error={error} />;
+  return (
+    <Page
+      title="Limits"
+      actions={
+        <Button
+          needs="queues:change"
+          look="main"
+          aria-keyshortcuts="n"
+          onClick={() => setEdited(NEW)}
+        >
+          <Plus size={16} aria-hidden="true" />
+          New limit
+        </Button>
+      }
+    >
+      {data.length === 0 ? (
+        <Empty title="No limits yet">
+          <p>
+            A limit says how many jobs run at the same time, on all workers together: for an API
+            that allows 10 connections, or for a customer who must not take all workers.
+          </p>
+        </Empty>
+      ) : (
+        <div className={table.frame}>
+          <table className={table.table}>
+            <thead>
+              <tr>
+                <th>Limit</th>
+                <th>In use</th>
+                <th className={table.number}>At most</th>
+                <th>
+                  <span className={table.hidden}>Change</span>
+                </th>
+              </tr>
+            </thead>
+            <tbody>
+              {data.map((limit) => (
+                <LimitRow key={limit.name} limit={limit} onEdit={setEdited} />
+              ))}
+            </tbody>
+          </table>
+        </div>
+      )}
+      {edited !== undefined && <LimitDialog limit={edited} onClose={() => setEdited(undefined)} />}
+    </Page>
+  );
+}
+
+interface LimitRowProps {
+  readonly limit: Limit;
+  readonly onEdit: (limit: LimitWish) => void;
+}
+
+function LimitRow({ limit, onEdit }: LimitRowProps) {
+  const { updatedAt: _, keys, ...wish } = limit;
+  const { name, count, rate, whenFull } = wish;
+  const [isDeleting, setDeleting] = useState(false);
+  const client = useQueryClient();
+  const remove = useMutation({
+    mutationFn: () => deleteLimit(name),
+    onSettled: () => client.invalidateQueries(),
+  });
+  return (
+    <tr className={table.row}>
+      <td className={table.wide}>
+        <strong>{visibleText(name)}</strong>
+        <div className={styles.scope}>{visibleText(scopeText(wish))}</div>
+      </td>
+      <td data-label="in use">
+        {keys.length === 0 && <span className={table.soft}>nothing</span>}
+        {keys.slice(0, SHOWN_KEYS).map(({ key, inUse }) => (
+          <div key={key} className={styles.use}>
+            {count !== null && (
+              <meter max={count} value={inUse} aria-label={`In use ${visibleText(key)}`} />
+            )}
+            <span>{inUse}</span>
+            {key !== "" && <span className={styles.key}>{visibleText(key)}</span>}
+            {key !== "" && (
+              <PauseButton kind="key" name={`${name}=${key}`} isPaused={false} look="quiet" />
+            )}
+          </div>
+        ))}
+      </td>
+      <td className={table.number} data-label="at most">
+        {count !== null && <div className={styles.most}>{count} at a time</div>}
+        {whenFull && whenFull !== "wait" && <div className={table.soft}>{CHOICES[whenFull]}</div>}
+        {rate !== null && (
+          <div className={styles.most}>
+            {rate.count} in {rate.isWindowed === true && "each "}
+            {durationText(rate.perMs)}
+          </div>
+        )}
+      </td>
+      <td className={table.buttons}>
+        <Button
+          needs="queues:change"
+          look="quiet"
+          onClick={() => onEdit(wish)}
+          aria-label={`Edit ${visibleText(name)}`}
+        >
+          <Pencil size={14} aria-hidden="true" />
+          Edit
+        </Button>
+        <Button
+          needs="queues:change"
+          look="quiet"
+          onClick={() => setDeleting(true)}
+          disabled={remove.isPending}
+          aria-label={`Delete ${visibleText(name)}`}
+        >
+          <Trash2 size={14} aria-hidden="true" />
+        </Button>
+        {remove.error !== null && <Fault error={remove.error} title="That did not work" />}
+        {isDeleting && (
+          <ChangeDialog
+            title={`Delete ${visibleText(name)}?`}
+            consequence="Jobs that wait for it start at once, as far as workers have free slots."
+            action="Delete the limit"
+            isDanger
+            onClose={() => setDeleting(false)}
+            onConfirm={() => remove.mutate()}
+          />
+        )}
+      </td>
+    </tr>
+  );
+}
+
+/** "jobs of the task sync, for each ${input.shop}" */
+function scopeText({ queue = null, task = null, key = null, permits = null }: LimitWish): string {
+  const parts = [
+    task === null ? "all jobs" : `jobs of the task ${task}`,
+    ...(queue === null ? [] : [`in the queue ${queue}`]),
+    ...(key === null ? [] : [`for each ${key}`]),
+    ...(permits === null ? [] : [`each takes ${permits}`]),
+  ];
+  return parts.join(", ");
+}
+
+function LimitDialog({
+  limit,
+  onClose,
+}: {
+  readonly limit: LimitWish;
+  readonly onClose: () => void;
+}) {
+  const isNew = limit.name === "";
+  const [wish, setWish] = useState(limit);
+  const client = useQueryClient();
+  const save = useMutation({
+    mutationFn: () => putLimit(wish),
+    onSuccess: () => {
+      void client.invalidateQueries();
+      onClose();
+    },
+  });
+  const onSubmit = (event: SubmitEvent) => {
+    event.preventDefault();
+    save.mutate();
+  };
+  const field = (label: string, name: "queue" | "task" | "key" | "permits") => (
+    <Field
+      label={label}
+      value={wish[name] ?? ""}
+      onChange={(value) => setWish({ ...wish, [name]: value.trim() === "" ? null : value.trim() })}
+    />
+  );
+  return (
+    <Dialog title={isNew ? "New limit" : `Edit ${visibleText(limit.name)}`} onClose={onClose}>
+      <form onSubmit={onSubmit} className={styles.form}>
+        {isNew && (
+          <Field
+            label="Name"
+            value={wish.name}
+            onChange={(name) => setWish({ ...wish, name: name.trim() })}
+          />
+        )}
+        <Field
+          label="Jobs at the same time"
+          value={String(wish.count ?? "")}
+          onChange={(count) => setWish({ ...wish, count: numberOf(count) })}
+        />
+        <label>
+          Others
+          <select
+            className={styles.select}
+            value={wish.whenFull ?? "wait"}
+            onChange={({ target: { value } }) => {
+              const whenFull = WHEN_FULL.find((choice) => choice === value) ?? null;
+              setWish({ ...wish, whenFull });
+            }}
+          >
+            {WHEN_FULL.map((choice) => (
+              <option key={choice} value={choice}>
+                {CHOICES[choice]}
+              </option>
+            ))}
+          </select>
+        </label>
+        <RateFields rate={wish.rate} onChange={(rate) => setWish({ ...wish, rate })} />
+        <div className={styles.pair}>
+          {field("Only this task", "task")}
+          {field("Only this queue", "queue")}
+        </div>
+        {field("For each (for example ${input.customer})", "key")}
+        {field("A job counts as (default 1)", "permits")}
+        {save.error !== null && <Fault error={save.error} title="The limit was not saved" />}
+        <div className={styles.buttons}>
+          <Button onClick={onClose}>Back</Button>
+          <Button type="submit" look="main" disabled={wish.name === "" || save.isPending}>
+            Save
+          </Button>
+        </div>
+      </form>
+    </Dialog>
+  );
+}
+
+/** The number that was typed; null when there is none. */
+function numberOf(text: string): number | null {
+  const digits = text.replaceAll(/\D/g, "");
+  return digits === "" ? null : Number(digits);
+}
+
+const MINUTE_MS = 60_000;
+const PERIODS = [
+  ["in a second", 1_000],
+  ["in a minute", MINUTE_MS],
+  ["in an hour", 60 * MINUTE_MS],
+  ["in a day", 24 * 60 * MINUTE_MS],
+] as const;
+
+type Rate = LimitWish["rate"];
+
+interface RateFieldsProps {
+  readonly rate: Rate | undefined;
+  readonly onChange: (rate: NonNullable<Rate> | null) => void;
+}
+
+/** How many jobs start in which time. Without a number there is no rate. */
+function RateFields({ rate = null, onChange }: RateFieldsProps) {
+  const [perMs, setPerMs] = useState(rate?.perMs ?? MINUTE_MS);
+  const isOther = PERIODS.every(([, periodMs]) => periodMs !== perMs);
+  return (
+    <div className={styles.pair}>
+      <Field
+        label="Jobs that start"
+        value={String(rate?.count ?? "")}
+        onChange={(text) => {
+          const count = numberOf(text);
+          onChange(count === null ? null : { ...rate, count, perMs });
+        }}
+      />
+      <label>
+        Time
+        <select
+          className={styles.select}
+          value={perMs}
+          onChange={(event) => {
+            const nextMs = Number(event.target.value);
+            setPerMs(nextMs);
+            if (rate !== null) onChange({ ...rate, perMs: nextMs });
+          }}
+        >
+          {PERIODS.map(([text, periodMs]) => (
+            <option key={text} value={periodMs}>
+              {text}
+            </option>
+          ))}
+          {isOther && <option value={perMs}>in {durationText(perMs)}</option>}
+        </select>
+      </label>
+    </div>
+  );
+}

@@ -1,0 +1,168 @@
+import { useMutation, useQueryClient } from "@tanstack/react-query";
+import { Pause, Play } from "lucide-react";
+import { type SubmitEvent, useState } from "react";
+import { serverNow } from "../../api/client.ts";
+import { pause, type PauseTarget, type PauseWish, resume } from "../../api/queries.ts";
+import { visibleText } from "../../json/format-json.ts";
+import { Button } from "../../parts/button.tsx";
+import { Dialog, Field } from "../../parts/dialog.tsx";
+import { Fault } from "../../parts/note.tsx";
+import styles from "./pause-button.module.css";
+
+/** What a pause does, for the user who is about to begin it. */
+const CONSEQUENCES: Readonly<Record<PauseTarget["kind"], string>> = {
+  namespace:
+    "No job, run or schedule of this namespace starts anything new. Running jobs continue.",
+  queue: "Running jobs continue. No other job of this queue starts.",
+  task: "Running jobs continue. No other job of this task starts, in any queue.",
+  workflow: "Running steps continue. Its runs start no other step, and new runs wait.",
+  run: "Running steps continue. No other step starts.",
+  schedule: "Running jobs continue. Ticks that fall into the pause are skipped.",
+  key: "Running jobs continue. No other job with this value starts.",
+  worker: "It finishes the jobs that it runs, and gets no others. Other workers take them.",
+};
+
+const HOUR_MS = 3_600_000;
+const LENGTHS = [
+  ["until someone resumes it", undefined],
+  ["for 15 minutes", HOUR_MS / 4],
+  ["for an hour", HOUR_MS],
+  ["for 4 hours", 4 * HOUR_MS],
+  ["for a day", 24 * HOUR_MS],
+] as const;
+
+interface PauseButtonProps extends PauseTarget {
+  readonly isPaused: boolean;
+  readonly look?: "plain" | "quiet";
+  /** What the button says while nothing is paused. */
+  readonly words?: string;
+  readonly shortcut?: string;
+}
+
+/** Pauses something, or lets it go on. */
+export function PauseButton({ isPaused, ...props }: PauseButtonProps) {
+  const [isAsking, setAsking] = useState(false);
+  const { kind, name, look = "plain", words = "Pause", shortcut } = props;
+  const client = useQueryClient();
+  const stop = useMutation({
+    mutationFn: (wish: PauseWish) => pause({ kind, name }, wish),
+    onSettled: () => client.invalidateQueries(),
+  });
+  if (isPaused) return <ResumeButton kind={kind} name={name} shortcut={shortcut} />;
+  return (
+    <>
+      <Button
+        needs="holds:change"
+        look={look}
+        aria-keyshortcuts={shortcut}
+        aria-label={look === "quiet" ? `${words} ${visibleText(name)}` : undefined}
+        onClick={() => setAsking(true)}
+        disabled={stop.isPending}
+      >
+        <Pause size={14} aria-hidden="true" />
+        {words}
+      </Button>
+      {stop.error !== null && <Fault error={stop.error} title="That did not work" />}
+      {isAsking && (
+        <PauseDialog
+          target={{ kind, name }}
+          action={words}
+          onClose={() => setAsking(false)}
+          onConfirm={(wish) => stop.mutate(wish)}
+        />
+      )}
+    </>
+  );
+}
+
+interface ResumeButtonProps extends PauseTarget {
+  readonly shortcut?: string | undefined;
+}
+
+export function ResumeButton({ kind, name, shortcut }: ResumeButtonProps) {
+  const client = useQueryClient();
+  const start = useMutation({
+    mutationFn: () => resume({ kind, name }),
+    onSettled: () => client.invalidateQueries(),
+  });
+  return (
+    <>
+      <Button
+        needs="holds:change"
+        aria-keyshortcuts={shortcut}
+        aria-label={`Resume ${visibleText(name)}`}
+        onClick={() => start.mutate()}
+        disabled={start.isPending}
+      >
+        <Play size={14} aria-hidden="true" />
+        Resume
+      </Button>
+      {start.error !== null && <Fault error={start.error} title="That did not work" />}
+    </>
+  );
+}
+
+interface PauseDialogProps {
+  readonly target: PauseTarget;
+  readonly action: string;
+  readonly onClose: () => void;
+  readonly onConfirm: (wish: PauseWish) => void;
+}
+
+function PauseDialog({ target: { kind, name }, action, onClose, onConfirm }: PauseDialogProps) {
+  const [reason, setReason] = useState("");
+  const [length, setLength] = useState(0);
+  const [thenStops, setThenStops] = useState(false);
+  const onSubmit = (event: SubmitEvent) => {
+    event.preventDefault();
+    const lengthMs = LENGTHS[length]?.[1];
+    const until =
+      lengthMs === undefined ? undefined : new Date(serverNow() + lengthMs).toISOString();
+    onConfirm({
+      reason: reason.trim() === "" ? undefined : reason.trim(),
+      until: thenStops ? undefined : until,
+      ...(kind === "worker" && { thenStops }),
+    });
+    onClose();
+  };
+  return (
+    <Dialog title={`${action} ${visibleText(name)}?`} onClose={onClose}>
+      <p className={styles.consequence}>{CONSEQUENCES[kind]}</p>
+      <form onSubmit={onSubmit} className={styles.form}>
+        <Field label="Reason (optional)" value={reason} onChange={setReason} />
+        {kind === "worker" && (
+          <label className={styles.choice}>
+            <input
+              type="checkbox"
+              checked={thenStops}
+              onChange={(event) => setThenStops(event.target.checked)}
+            />
+            Then end the worker
+          </label>
+        )}
+        {!thenStops && (
+          <label>
+            How long
+            <select
+              className={styles.select}
+              value={length}
+              onChange={(event) => setLength(Number(event.target.value))}
+            >
+              {LENGTHS.map(([text], index) => (
+                <option key={text} value={index}>
+                  {text}
+                </option>
+              ))}
+            </select>
+          </label>
+        )}
+        <div className={styles.buttons}>
+          <Button onClick={onClose}>Back</Button>
+          <Button type="submit" look="main">
+            {action}
+          </Button>
+        </div>
+      </form>
+    </Dialog>
+  );
+}

@@ -1,0 +1,140 @@
+import { useQuery } from "@tanstack/react-query";
+import { Link } from "@tanstack/react-router";
+import { NAMESPACE } from "../../api/client.ts";
+import { OFTEN, pauses } from "../../api/queries.ts";
+import type { Pause } from "../../gen/api.ts";
+import { visibleText } from "../../json/format-json.ts";
+import { Empty } from "../../parts/note.tsx";
+import { Page, Unread } from "../../parts/page.tsx";
+import table from "../../parts/table.module.css";
+import { ExactTime, Time } from "../../parts/time.tsx";
+import { PauseButton, ResumeButton } from "./pause-button.tsx";
+import styles from "./paused.module.css";
+
+/** Everything that is paused: by whom, why and until when. */
+export function Paused() {
+  const { data, error } = useQuery({ ...pauses, ...OFTEN });
+  if (data === undefined) return <Unread title="Paused" error={error} />;
+  const isAllPaused = data.some(({ kind }) => kind === "namespace");
+  return (
+    <Page
+      title="Paused"
+      actions={
+        !isAllPaused && (
+          <PauseButton
+            kind="namespace"
+            name={NAMESPACE ?? "default"}
+            isPaused={false}
+            words="Pause everything"
+          />
+        )
+      }
+    >
+      {data.length === 0 ? (
+        <Empty title="Nothing is paused">
+          <p>
+            Pause a queue, task, workflow, schedule or worker when something goes wrong. What runs
+            goes on, and what waits is kept.
+          </p>
+        </Empty>
+      ) : (
+        <div className={table.frame}>
+          <table className={table.table}>
+            <thead>
+              <tr>
+                <th>What</th>
+                <th>Since</th>
+                <th>Ends</th>
+                <th className={styles.action}>
+                  <span className={table.hidden}>Resume</span>
+                </th>
+              </tr>
+            </thead>
+            <tbody>
+              {data.map((pause) => (
+                <PauseRow key={`${pause.kind} ${pause.name}`} pause={pause} />
+              ))}
+            </tbody>
+          </table>
+        </div>
+      )}
+    </Page>
+  );
+}
+
+function PauseRow({ pause }: { readonly pause: Pause }) {
+  const { kind, name, at, by, reason, until, thenStops } = pause;
+  return (
+    <tr className={table.row}>
+      <td className={table.wide}>
+        <span className={styles.kind}>{kind}</span> <PausedLink kind={kind} name={name} />
+        <div className={styles.reason}>{visibleText(reason ?? "No reason was given")}</div>
+      </td>
+      <td className={table.soft}>
+        <Time at={at} />
+        {by !== "" && ` by ${visibleText(by)}`}
+      </td>
+      <td className={table.soft} data-label="ends">
+        {until !== null && <ExactTime at={until} />}
+        {until === null && (thenStops ? "when its jobs are finished" : "when someone resumes it")}
+      </td>
+      <td className={table.buttons}>
+        <div className={table.above}>
+          <ResumeButton kind={kind} name={name} />
+        </div>
+      </td>
+    </tr>
+  );
+}
+
+/** A link to what is paused, where it has a page. */
+export function PausedLink({ kind, name }: Pick<Pause, "kind" | "name">) {
+  const props = { params: { name }, className: table.rowLink, "data-row": true } as const;
+  const text = visibleText(name);
+  switch (kind) {
+    case "queue":
+      return (
+        <Link to="/queues/$name" {...props}>
+          {text}
+        </Link>
+      );
+    case "task":
+      return (
+        <Link to="/tasks/$name" {...props}>
+          {text}
+        </Link>
+      );
+    case "workflow":
+      return (
+        <Link to="/workflows/$name" {...props}>
+          {text}
+        </Link>
+      );
+    case "schedule":
+      return (
+        <Link to="/schedules/$name" {...props}>
+          {text}
+        </Link>
+      );
+    case "run":
+      return (
+        <Link to="/runs/$id" {...props} params={{ id: name }}>
+          {text}
+        </Link>
+      );
+    case "worker":
+      return (
+        <Link to="/cluster" className={table.rowLink} data-row>
+          {text}
+        </Link>
+      );
+    case "key":
+      return (
+        <Link to="/limits" className={table.rowLink} data-row>
+          {text}
+        </Link>
+      );
+    case "namespace":
+      return <strong>{text}</strong>;
+  }
+}

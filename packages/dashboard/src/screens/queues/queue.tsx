@@ -1,0 +1,128 @@
+import { useInfiniteQuery, useQuery } from "@tanstack/react-query";
+import { Link, useParams } from "@tanstack/react-router";
+import { explanation, jobs, queues, workers } from "../../api/queries.ts";
+import type { Explanation, Queue } from "../../gen/api.ts";
+import { countText } from "../../parts/count-text.ts";
+import { Empty } from "../../parts/note.tsx";
+import { Page, Section, Unread } from "../../parts/page.tsx";
+import { Time } from "../../parts/time.tsx";
+import { JobFlow } from "../jobs/job-flow.tsx";
+import { JobTable } from "../jobs/job-table.tsx";
+import { Forecast, HoldList } from "./holds.tsx";
+import { PauseButton } from "./pause-button.tsx";
+import facts from "../jobs/job.module.css";
+
+const RECENT_JOBS = 20;
+
+/** One queue: what holds it, how fast it moves, and who serves it. */
+export function QueueScreen() {
+  const { name } = useParams({ from: "/queues/$name" });
+  const { data, error } = useQuery(queues);
+  if (data === undefined) return <Unread title={name} error={error} />;
+  const queue = data.find((one) => one.name === name);
+  return (
+    <Page
+      title={name}
+      above={<Link to="/queues">Queues</Link>}
+      actions={
+        // What resumes it stands beside the reason.
+        queue?.isPaused === false && (
+          <PauseButton kind="queue" name={name} isPaused={false} shortcut="p" />
+        )
+      }
+    >
+      {queue === undefined ? (
+        <Empty title="No queue has this name">
+          <p>A queue is made by the first job that names it.</p>
+        </Empty>
+      ) : (
+        <Details queue={queue} />
+      )}
+    </Page>
+  );
+}
+
+function Details({ queue }: { readonly queue: Queue }) {
+  const { name, queuedCount } = queue;
+  const { data: why } = useQuery(explanation("queues", name));
+  const recent = useInfiniteQuery(jobs({ queue: name }, RECENT_JOBS));
+  const latest = recent.data?.pages[0]?.items ?? [];
+  const holds = why?.holds ?? [];
+  return (
+    <>
+      <HoldList
+        title={queuedCount + queue.waitingCount > 0 ? "Why its jobs wait" : "Held"}
+        held={{ queue: name }}
+        holds={holds}
+        forecast={why?.forecast}
+        kind="queue"
+      />
+      {holds.length === 0 && queuedCount > 0 && (
+        <Forecast kind="queue" forecast={why?.forecast ?? null} />
+      )}
+      <Facts queue={queue} why={why} />
+      <JobFlow of={{ queue: name }} />
+      {latest.length > 0 && (
+        <Section
+          title="Latest jobs"
+          beside={
+            <Link to="/jobs" search={{ queue: name }}>
+              All jobs
+            </Link>
+          }
+        >
+          <JobTable jobs={latest} />
+        </Section>
+      )}
+    </>
+  );
+}
+
+interface FactsProps {
+  readonly queue: Queue;
+  readonly why: Explanation | undefined;
+}
+
+function Facts({ queue, why }: FactsProps) {
+  const { name, oldestQueuedAt } = queue;
+  const { data: connected = [] } = useQuery(workers);
+  const serving = connected.filter(
+    ({ state, queues: taken }) =>
+      state === "active" && (taken.length === 0 || taken.includes(name)),
+  );
+  const list = [
+    ["Queued", countText(queue.queuedCount)],
+    ["Running", countText(queue.runningCount)],
+    ["At a limit", countText(queue.waitingCount)],
+    ["Scheduled", countText(queue.scheduledCount)],
+    ["Oldest", oldestQueuedAt === null ? null : <Time key="oldest" at={oldestQueuedAt} />],
+    ["Start", rateText(why?.startedPerSecond)],
+    ["Come", rateText(why?.arrivedPerSecond)],
+    [
+      "Workers",
+      <Link key="workers" to="/cluster">
+        {serving.length}
+      </Link>,
+    ],
+  ] as const;
+  return (
+    <dl className={facts.facts}>
+      {list.map(
+        ([term, value]) =>
+          value !== null && (
+            <div key={term}>
+              <dt>{term}</dt>
+              <dd>{value}</dd>
+            </div>
+          ),
+      )}
+    </dl>
+  );
+}
+
+/** "11.8/s", "3/min"; null when there is nothing to say. */
+function rateText(perSecond: number | null | undefined): string | null {
+  if (perSecond === null || perSecond === undefined || perSecond === 0) return null;
+  const [rate, unit] = perSecond >= 1 ? [perSecond, "s"] : [perSecond * 60, "min"];
+  return `${rate >= 10 ? Math.round(rate) : rate.toFixed(1)}/${unit}`;
+}

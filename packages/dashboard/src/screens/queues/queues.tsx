@@ -1,0 +1,95 @@
+import { useQuery } from "@tanstack/react-query";
+import { Link } from "@tanstack/react-router";
+import { queues } from "../../api/queries.ts";
+import type { Queue } from "../../gen/api.ts";
+import { visibleText } from "../../json/format-json.ts";
+import { countText } from "../../parts/count-text.ts";
+import { Empty, Fault } from "../../parts/note.tsx";
+import { Page } from "../../parts/page.tsx";
+import table from "../../parts/table.module.css";
+import { Time } from "../../parts/time.tsx";
+import { PauseButton } from "./pause-button.tsx";
+import styles from "./queues.module.css";
+
+export function Queues() {
+  const { data, error } = useQuery(queues);
+  return (
+    <Page title="Queues">
+      {data === undefined && error !== null && (
+        <Fault error={error} title="The queues could not be read" />
+      )}
+      {data?.length === 0 && (
+        <Empty title="No queues yet">
+          <p>A queue is made by the first job that names it.</p>
+        </Empty>
+      )}
+      {data !== undefined && data.length > 0 && <QueueTable queues={data} />}
+    </Page>
+  );
+}
+
+function QueueTable({ queues: all }: { readonly queues: readonly Queue[] }) {
+  return (
+    <div className={table.frame}>
+      <table className={table.table}>
+        <thead>
+          <tr>
+            <th>Queue</th>
+            <th className={table.number}>Queued</th>
+            <th className={table.number}>At a limit</th>
+            <th className={table.number}>Running</th>
+            <th className={table.number}>Scheduled</th>
+            <th>Oldest waits since</th>
+            <th className={styles.action}>
+              <span className={table.hidden}>Pause or resume</span>
+            </th>
+          </tr>
+        </thead>
+        <tbody>
+          {all.map((queue) => (
+            <QueueRow key={queue.name} queue={queue} />
+          ))}
+        </tbody>
+      </table>
+    </div>
+  );
+}
+
+function QueueRow({ queue }: { readonly queue: Queue }) {
+  const { name, isPaused, pauseReason, pausedAt, oldestQueuedAt } = queue;
+  return (
+    <tr className={table.row}>
+      <td className={styles.name}>
+        <Link to="/queues/$name" params={{ name }} className={table.rowLink} data-row>
+          {name}
+        </Link>
+        {isPaused && (
+          <div className={styles.paused}>
+            Paused {pausedAt !== null && <Time at={pausedAt} />}
+            {pauseReason !== null && `: ${visibleText(pauseReason)}`}
+          </div>
+        )}
+      </td>
+      <td className={table.number} data-label="queued">
+        {countText(queue.queuedCount)}
+      </td>
+      <td className={table.number} data-label="at a limit">
+        {countText(queue.waitingCount)}
+      </td>
+      <td className={table.number} data-label="running">
+        {countText(queue.runningCount)}
+      </td>
+      <td className={table.number} data-label="scheduled">
+        {countText(queue.scheduledCount)}
+      </td>
+      <td className={table.soft} data-label="oldest">
+        {oldestQueuedAt !== null && <Time at={oldestQueuedAt} />}
+      </td>
+      <td className={`${table.number} ${styles.button}`}>
+        <div className={table.above}>
+          <PauseButton kind="queue" name={name} isPaused={isPaused} look="quiet" />
+        </div>
+      </td>
+    </tr>
+  );
+}

@@ -1,0 +1,100 @@
+import { useInfiniteQuery, useQuery } from "@tanstack/react-query";
+import { Link, useParams } from "@tanstack/react-router";
+import { Play } from "lucide-react";
+import { jobs, tasks, workers, type ListedTask } from "../../api/queries.ts";
+import { buttonClass } from "../../parts/button.tsx";
+import { Empty, Note } from "../../parts/note.tsx";
+import { Unread, Page, Section } from "../../parts/page.tsx";
+import { durationText } from "../../parts/time-text.ts";
+import { JobFlow } from "../jobs/job-flow.tsx";
+import { JobTable } from "../jobs/job-table.tsx";
+import { SchemaFields } from "../schema-fields.tsx";
+import styles from "../jobs/job.module.css";
+
+const RECENT_JOBS = 10;
+
+/** What a task takes, how its jobs are treated, and how the latest went. */
+export function TaskScreen() {
+  const { name } = useParams({ from: "/tasks/$name" });
+  const { data, error } = useQuery(tasks);
+  if (data === undefined) {
+    return <Unread title={name} error={error} />;
+  }
+  const task = data.find((one) => one.name === name);
+  return (
+    <Page
+      title={name}
+      above={<Link to="/tasks">Tasks</Link>}
+      actions={
+        task !== undefined && (
+          <Link to="/jobs/new" search={{ task: name }} className={buttonClass("main")}>
+            <Play size={16} aria-hidden="true" />
+            Run it
+          </Link>
+        )
+      }
+    >
+      {task === undefined ? (
+        <Empty title="No task has this name">
+          <p>A task is known once a worker that runs it has connected.</p>
+        </Empty>
+      ) : (
+        <Details task={task} />
+      )}
+    </Page>
+  );
+}
+
+function Details({ task }: { readonly task: ListedTask }) {
+  const { data: connected } = useQuery(workers);
+  const recent = useInfiniteQuery(jobs({ task: task.name }, RECENT_JOBS));
+  const latest = recent.data?.pages[0]?.items ?? [];
+  const isServed = connected?.some(
+    ({ state, tasks: run }) => state === "active" && run.includes(task.name),
+  );
+  const settings = [
+    ["Attempts", task.maxAttempts],
+    ["Time limit of an attempt", task.attemptTimeoutMs],
+    ["Longest wait in the queue", task.queueTimeoutMs],
+    ["Deadline", task.deadlineMs],
+  ] as const;
+  return (
+    <>
+      {task.description !== null && <p>{task.description}</p>}
+      {isServed === false && (
+        <Note look="warning" title="No connected worker runs this task">
+          <p>Its jobs wait until one does.</p>
+        </Note>
+      )}
+      {settings.some(([, value]) => value !== null) && (
+        <dl className={styles.facts}>
+          {settings.map(
+            ([name, value]) =>
+              value !== null && (
+                <div key={name}>
+                  <dt>{name}</dt>
+                  <dd>{name === "Attempts" ? value : durationText(value)}</dd>
+                </div>
+              ),
+          )}
+        </dl>
+      )}
+      <JobFlow of={{ task: task.name }} />
+      <Section title="Input">
+        <SchemaFields schemaText={task.inputSchemaText} />
+      </Section>
+      {latest.length > 0 && (
+        <Section
+          title="Latest jobs"
+          beside={
+            <Link to="/jobs" search={{ task: task.name }}>
+              All jobs
+            </Link>
+          }
+        >
+          <JobTable jobs={latest} />
+        </Section>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,54 @@
+import { useQuery } from "@tanstack/react-query";
+import { Link } from "@tanstack/react-router";
+import { tasks, workers } from "../../api/queries.ts";
+import { Empty, Fault } from "../../parts/note.tsx";
+import { Page } from "../../parts/page.tsx";
+import table from "../../parts/table.module.css";
+import { FirstTask } from "../jobs/first-task.tsx";
+
+export function Tasks() {
+  const { data, error } = useQuery(tasks);
+  const { data: connected = [] } = useQuery(workers);
+  const workerCount = (task: string) =>
+    connected.filter(({ state, tasks: run }) => state === "active" && run.includes(task)).length;
+  return (
+    <Page title="Tasks">
+      {data === undefined && error !== null && (
+        <Fault error={error} title="The tasks could not be read" />
+      )}
+      {data?.length === 0 && (
+        <Empty title="No tasks yet">
+          <FirstTask />
+        </Empty>
+      )}
+      {data !== undefined && data.length > 0 && (
+        <div className={table.frame}>
+          <table className={table.table}>
+            <thead>
+              <tr>
+                <th>Task</th>
+                <th>Does</th>
+                <th className={table.number}>Workers</th>
+              </tr>
+            </thead>
+            <tbody>
+              {data.map(({ name, description }) => (
+                <tr key={name} className={table.row}>
+                  <td className={table.wide}>
+                    <Link to="/tasks/$name" params={{ name }} className={table.rowLink} data-row>
+                      {name}
+                    </Link>
+                  </td>
+                  <td className={table.soft}>{description}</td>
+                  <td className={table.number} data-label="workers">
+                    {workerCount(name)}
+                  </td>
+                </tr>
+              ))}
+            </tbody>
+          </table>
+        </div>
+      )}
+    </Page>
+  );
+}

@@ -1,0 +1,211 @@
+import { useQuery } from "@tanstack/react-query";
+import { Link } from "@tanstack/react-router";
+import { X } from "lucide-react";
+import { type ReactNode, useEffect, useRef } from "react";
+import { FINAL_STATES, job as jobQuery } from "../../api/queries.ts";
+import type { RunDetails } from "../../api/runs.ts";
+import type { RunStep } from "../../gen/api.ts";
+import { visibleText } from "../../json/format-json.ts";
+import { Button, buttonClass } from "../../parts/button.tsx";
+import { numberText } from "../../parts/count-text.ts";
+import { JsonView } from "../../parts/json-view.tsx";
+import { Note } from "../../parts/note.tsx";
+import { StateMark } from "../../parts/state-mark.tsx";
+import { durationText } from "../../parts/time-text.ts";
+import { ClockTime, Time, Took } from "../../parts/time.tsx";
+import { shownState } from "../../run/step-tree.ts";
+import { stepWords } from "../../run/step-words.ts";
+import { JobLog } from "../jobs/job-log.tsx";
+import { JobHolds } from "../queues/holds.tsx";
+import { StepActions } from "./step-actions.tsx";
+import styles from "./run-panel.module.css";
+
+interface RunPanelProps {
+  readonly details: RunDetails;
+  readonly step: RunStep | undefined;
+  readonly onClose: () => void;
+}
+
+/** Everything about the selected step; of the run itself while none is selected. */
+export function RunPanel({ details, step, onClose }: RunPanelProps) {
+  if (step === undefined) return <WholeRun details={details} />;
+  return <StepDetails key={step.name} runId={details.run.id} step={step} onClose={onClose} />;
+}
+
+function WholeRun({
+  details: { run, input, output, variables },
+}: {
+  readonly details: RunDetails;
+}) {
+  return (
+    <aside className={styles.panel} aria-label="The run">
+      <Part title="Input">
+        <JsonView text={input} what="input" />
+      </Part>
+      {run.state === "succeeded" && (
+        <Part title="Output">
+          <JsonView text={output} what="output" />
+        </Part>
+      )}
+      {Object.keys(run.variables).length > 0 && (
+        <Part title="Variables">
+          <JsonView text={variables} what="variables" />
+        </Part>
+      )}
+    </aside>
+  );
+}
+
+function Part({ title, children }: { readonly title: string; readonly children: ReactNode }) {
+  return (
+    <section className={styles.part}>
+      <h2>{title}</h2>
+      {children}
+    </section>
+  );
+}
+
+interface StepDetailsProps {
+  readonly runId: string;
+  readonly step: RunStep;
+  readonly onClose: () => void;
+}
+
+function StepDetails({ runId, step, onClose }: StepDetailsProps) {
+  const { name, state, error, jobId, childId, branches } = step;
+  const panel = useRef<HTMLElement>(null);
+  // Where it stands below its view, a selection would else change nothing that one sees.
+  useEffect(() => {
+    const top = panel.current?.getBoundingClientRect().top ?? 0;
+    if (top > window.innerHeight * 0.7) panel.current?.scrollIntoView({ block: "center" });
+  }, []);
+  return (
+    <aside ref={panel} className={styles.panel} aria-label={`Step ${visibleText(name)}`}>
+      <header className={styles.header}>
+        <h2>{visibleText(name)}</h2>
+        <StateMark state={shownState(step)} />
+        <Button look="quiet" onClick={onClose} aria-label="Back to the run" title="Back to the run">
+          <X size={16} aria-hidden="true" />
+        </Button>
+      </header>
+      <Facts step={step} />
+      {error !== null && (
+        <Note look={state === "ignored" ? "warning" : "bad"} title={visibleText(error.code)}>
+          <p className={styles.message}>{visibleText(error.message)}</p>
+        </Note>
+      )}
+      <div className={styles.actions}>
+        <StepActions runId={runId} step={step} />
+        {jobId !== null && (
+          <Link to="/jobs/$id" params={{ id: jobId }} className={buttonClass()}>
+            Open the job
+          </Link>
+        )}
+        {childId !== null && (
+          <Link to="/runs/$id" params={{ id: childId }} className={buttonClass()}>
+            Open its run
+          </Link>
+        )}
+      </div>
+      {branches !== null && branches.failures.length > 0 && <Failures {...branches} />}
+      {jobId !== null && <StepJob id={jobId} />}
+    </aside>
+  );
+}
+
+function Facts({ step }: { readonly step: RunStep }) {
+  const { startedAt, finishedAt, jobStartedAt, attempt, branches, dueAt, needs } = step;
+  const queuedMs =
+    startedAt === null || jobStartedAt === null
+      ? undefined
+      : Math.max(0, Date.parse(jobStartedAt) - Date.parse(startedAt));
+  const facts: readonly (readonly [string, ReactNode])[] = [
+    ["Does", visibleText(stepWords(step))],
+    ["After", needs.length > 0 && visibleText(needs.slice(0, 20).join(", "))],
+    ["Started", startedAt !== null && <ClockTime at={startedAt} />],
+    [
+      finishedAt === null ? "Runs for" : "Took",
+      startedAt !== null && <Took from={startedAt} to={finishedAt} />,
+    ],
+    [
+      (attempt ?? 1) > 1 ? "Earlier attempts" : "Queued for",
+      queuedMs !== undefined && durationText(queuedMs),
+    ],
+    ["Goes on", dueAt !== null && <Time at={dueAt} />],
+    ["Attempts", attempt !== null && attempt > 1 && attempt],
+    ["Branches", branches !== null && <Branches {...branches} />],
+  ];
+  return (
+    <dl className={styles.facts}>
+      {facts.map(
+        ([name, value]) =>
+          value !== false && (
+            <div key={name}>
+              <dt>{name}</dt>
+              <dd>{value}</dd>
+            </div>
+          ),
+      )}
+    </dl>
+  );
+}
+
+function Branches({ count, started, running, failed }: NonNullable<RunStep["branches"]>) {
+  const parts = [
+    [started - running - failed, "succeeded"],
+    [running, "running"],
+    [failed, "failed"],
+    [count - started, "not started"],
+  ] as const;
+  return parts
+    .filter(([number]) => number > 0)
+    .map(([number, words]) => `${numberText(number)} ${words}`)
+    .join(", ");
+}
+
+/** Of thousands of branches, those that failed are the ones to look at. */
+function Failures({ failed, failures }: NonNullable<RunStep["branches"]>) {
+  return (
+    <Part title={failed > failures.length ? `The first ${failures.length} that failed` : "Failed"}>
+      <ul className={styles.failures}>
+        {failures.map(({ branch, jobId, childId }) => (
+          <li key={branch}>
+            {jobId !== null && (
+              <Link to="/jobs/$id" params={{ id: jobId }}>
+                branch {numberText(branch + 1)}
+              </Link>
+            )}
+            {childId !== null && (
+              <Link to="/runs/$id" params={{ id: childId }}>
+                branch {numberText(branch + 1)}
+              </Link>
+            )}
+          </li>
+        ))}
+      </ul>
+    </Part>
+  );
+}
+
+/** The latest job of a step: why it waits, what it was given and gave, and its log. */
+function StepJob({ id }: { readonly id: string }) {
+  const { data } = useQuery(jobQuery(id));
+  if (data === undefined) return null;
+  const { job, input, result } = data;
+  return (
+    <>
+      <JobHolds job={job} />
+      {input !== undefined && (
+        <Part title="Input">
+          <JsonView text={input} what="input" />
+        </Part>
+      )}
+      {result !== undefined && (
+        <Part title="Output">
+          <JsonView text={result} what="output" />
+        </Part>
+      )}
+      <JobLog id={id} isOver={FINAL_STATES.includes(job.state)} />
+    </>
+  );
+}

@@ -1,0 +1,213 @@
+import { useQuery } from "@tanstack/react-query";
+import { Link, useNavigate, useParams, useSearch } from "@tanstack/react-router";
+import { ChartGantt, type LucideIcon, Table2, Workflow } from "lucide-react";
+import { lazy, Suspense, useMemo } from "react";
+import { Refusal } from "../../api/client.ts";
+import { run as runQuery, type RunDetails } from "../../api/runs.ts";
+import type { Run, RunStep } from "../../gen/api.ts";
+import { visibleText } from "../../json/format-json.ts";
+import { Copy } from "../../parts/copy.tsx";
+import { Empty, Note } from "../../parts/note.tsx";
+import { Page, Unread } from "../../parts/page.tsx";
+import { StateMark } from "../../parts/state-mark.tsx";
+import { ExactTime, Time, Took } from "../../parts/time.tsx";
+import { RUN_VIEWS, type RunView } from "../../run/run-address.ts";
+import { stepTree } from "../../run/step-tree.ts";
+import { KeptUntil } from "../jobs/kept-until.tsx";
+import { RunHolds } from "../queues/holds.tsx";
+import { nameOf, stateOf } from "../workflows/run-list.tsx";
+import { RunActions } from "./run-actions.tsx";
+import { Decided, Decisions } from "./run-decisions.tsx";
+import { RunPanel } from "./run-panel.tsx";
+import { Timeline } from "./run-timeline.tsx";
+import { StepFilter, useShownSteps } from "./step-filter.tsx";
+import { StepTable } from "./step-table.tsx";
+import facts from "../jobs/job.module.css";
+import styles from "./run.module.css";
+
+const StepGraph = lazy(async () => ({ default: (await import("./step-graph.tsx")).StepGraph }));
+
+/** One run: three views of its steps, and everything about the selected one. */
+export function RunScreen() {
+  const { id } = useParams({ from: "/runs/$id" });
+  const { data, error } = useQuery(runQuery(id));
+  const isGone = error instanceof Refusal && [400, 404].includes(error.status);
+  if (isGone) return <Gone id={id} />;
+  if (data === undefined) return <Unread title="Run" error={error} />;
+  const { run } = data;
+  return (
+    <Page
+      title={nameOf(run)}
+      above={<Link to="/runs">Runs</Link>}
+      beside={<StateMark state={stateOf(run)} />}
+      actions={<RunActions details={data} />}
+    >
+      <Facts run={run} />
+      <Trouble run={run} />
+      <Decisions run={run} />
+      <Decided run={run} />
+      <RunHolds run={run} />
+      <Views details={data} />
+    </Page>
+  );
+}
+
+function Facts({ run }: { readonly run: Run }) {
+  const { workflow, workflowVersion: version, parentId, correlationId } = run;
+  return (
+    <p className={facts.id}>
+      <code>{run.id}</code>
+      <Copy text={run.id} what="id" />
+      {version !== null && (
+        <Link to="/workflows/$name" params={{ name: workflow }} search={{ version: `${version}` }}>
+          version {version}
+        </Link>
+      )}
+      {run.generation > 1 && <span>restarted {run.generation - 1} ×</span>}
+      <span>
+        started <ExactTime at={run.startedAt} />
+      </span>
+      {run.startsAt !== null && (
+        <span>
+          delayed until <ExactTime at={run.startsAt} />
+        </span>
+      )}
+      <span>
+        {run.finishedAt === null ? "runs for" : "took"}{" "}
+        <Took from={run.startedAt} to={run.finishedAt} />
+      </span>
+      {parentId !== null && (
+        <Link to="/runs/$id" params={{ id: parentId }}>
+          the run that started it
+        </Link>
+      )}
+      {correlationId !== null && (
+        <Link to="/runs" search={{ correlationId }}>
+          {visibleText(correlationId)}
+        </Link>
+      )}
+      {run.tags.map((tag) => (
+        <Link key={tag} to="/runs" search={{ tag }}>
+          {visibleText(tag)}
+        </Link>
+      ))}
+    </p>
+  );
+}
+
+/** Why it failed or does not go on, before anything else. */
+function Trouble({ run }: { readonly run: Run }) {
+  const { error, pause, steps } = run;
+  if (pause !== null) {
+    return (
+      <Note look="warning" title={visibleText(pause.reason ?? "Paused")}>
+        <p>
+          Paused by {visibleText(pause.by)} <Time at={pause.at} />. Running steps continue; no other
+          step starts.
+        </p>
+      </Note>
+    );
+  }
+  if (run.isWaiting) {
+    return (
+      <Note look="plain" title="Waits for its turn">
+        <p>
+          As many runs with the key {visibleText(run.limitKey ?? "")} run as may run at the same
+          time.
+        </p>
+      </Note>
+    );
+  }
+  if (error === null) return null;
+  const failed = steps.find(({ state, kind }) => state === "failed" && kind !== "group");
+  return (
+    <Note look={run.state === "failed" ? "bad" : "plain"} title={visibleText(error.message)}>
+      {failed !== undefined && (
+        <p>
+          <Link to="/runs/$id" params={{ id: run.id }} search={{ step: failed.name }}>
+            Show {visibleText(failed.name)}
+          </Link>
+        </p>
+      )}
+    </Note>
+  );
+}
+
+const VIEW_LOOKS: Readonly<
+  Record<(typeof RUN_VIEWS)[number], { readonly name: string; readonly icon: LucideIcon }>
+> = {
+  time: { name: "Timeline", icon: ChartGantt },
+  graph: { name: "Graph", icon: Workflow },
+  table: { name: "Table", icon: Table2 },
+};
+
+function Views({ details }: { readonly details: RunDetails }) {
+  const { run } = details;
+  const search = useSearch({ from: "/runs/$id" });
+  const navigate = useNavigate({ from: "/runs/$id" });
+  const { view = "time", step: selected } = search;
+  const tree = useMemo(() => stepTree(run.steps), [run.steps]);
+  const shown = useShownSteps(tree.steps, search);
+  // Each selection is a step of the browser's history; each letter of a search is not.
+  const change = (next: RunView, replace = false) =>
+    void navigate({ search: next, replace, resetScroll: false });
+  // A second click on the selected step gives the run itself back.
+  const select = ({ name }: RunStep) => {
+    const { step: _, ...others } = search;
+    change(name === selected ? others : { ...others, step: name });
+  };
+  const props = { steps: shown, selected, onSelect: select };
+  return (
+    <div className={styles.views}>
+      <div className={styles.view}>
+        <div className={styles.bar}>
+          <div className={styles.tabs} role="group" aria-label="View">
+            {RUN_VIEWS.map((name) => {
+              const { name: words, icon: Icon } = VIEW_LOOKS[name];
+              return (
+                <button
+                  key={name}
+                  type="button"
+                  aria-pressed={view === name}
+                  onClick={() => change({ ...search, view: name })}
+                >
+                  <Icon size={16} aria-hidden="true" />
+                  {words}
+                </button>
+              );
+            })}
+          </div>
+          <StepFilter steps={run.steps} view={search} onChange={(next) => change(next, true)} />
+        </div>
+        {view === "time" && <Timeline run={run} tree={tree} {...props} />}
+        {view === "table" && <StepTable tree={tree} {...props} />}
+        {view === "graph" && (
+          <Suspense>
+            <StepGraph tree={tree} {...props} />
+          </Suspense>
+        )}
+      </div>
+      <RunPanel
+        details={details}
+        step={selected === undefined ? undefined : tree.byName.get(selected)}
+        onClose={() => {
+          const { step: _, ...others } = search;
+          change(others);
+        }}
+      />
+    </div>
+  );
+}
+
+function Gone({ id }: { readonly id: string }) {
+  return (
+    <Page title="No such run" above={<Link to="/runs">Runs</Link>}>
+      <Empty title="There is no run with this id">
+        <p>
+          <code>{visibleText(id)}</code>
+        </p>
+        <KeptUntil id={id} what="run" />
+      </Empty>
+    </Page>
+  );
+}

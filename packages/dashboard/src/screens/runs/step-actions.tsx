@@ -1,0 +1,90 @@
+import { useQuery } from "@tanstack/react-query";
+import { Radio, SkipForward, StepForward } from "lucide-react";
+import { useState } from "react";
+import { job as jobQuery } from "../../api/queries.ts";
+import type { RunStep } from "../../gen/api.ts";
+import { visibleText } from "../../json/format-json.ts";
+import { Button } from "../../parts/button.tsx";
+import { Fault } from "../../parts/note.tsx";
+import { useChangeRun } from "../../run/use-change-run.ts";
+import { ChangeDialog } from "../errors/change-dialog.tsx";
+
+/** What can be done to one step of a run. */
+export function StepActions({ runId, step }: { readonly runId: string; readonly step: RunStep }) {
+  const [asked, setAsked] = useState<"rerun" | "skip" | "signal">();
+  const { mutate, isPending, error } = useChangeRun(runId);
+  const input = useQuery({ ...jobQuery(step.jobId ?? ""), enabled: step.jobId !== null }).data
+    ?.input;
+  const { state, signal } = step;
+  const name = visibleText(step.name);
+  const isRunning = state === "running";
+  // A compensation is repeated by a retry of its run.
+  const isCompensation = step.compensates !== null;
+  const canSkip = isCompensation
+    ? state === "failed" || state === "cancelled"
+    : state !== "succeeded" && state !== "skipped";
+  const close = () => setAsked(undefined);
+  return (
+    <>
+      {step.kind === "wait" && isRunning && signal !== null && (
+        <Button
+          needs="runs:change"
+          look="main"
+          onClick={() => setAsked("signal")}
+          disabled={isPending}
+        >
+          <Radio size={16} aria-hidden="true" />
+          Send the signal
+        </Button>
+      )}
+      {step.startedAt !== null && !isRunning && !isCompensation && (
+        <Button needs="runs:change" onClick={() => setAsked("rerun")} disabled={isPending}>
+          <StepForward size={16} aria-hidden="true" />
+          Run again from here
+        </Button>
+      )}
+      {canSkip && (
+        <Button needs="runs:change" onClick={() => setAsked("skip")} disabled={isPending}>
+          <SkipForward size={16} aria-hidden="true" />
+          Skip
+        </Button>
+      )}
+      {asked === "rerun" && (
+        <ChangeDialog
+          title={`Run again from ${name}?`}
+          consequence="This step and all that follow from it run again; the others keep their outputs. What the steps did outside of Baton is not undone."
+          action="Run again"
+          input={input}
+          onClose={close}
+          onConfirm={(changed) => mutate({ kind: "rerun", step: step.name, input: changed })}
+        />
+      )}
+      {asked === "skip" && (
+        <ChangeDialog
+          title={`Skip ${name}?`}
+          consequence={
+            isCompensation
+              ? "This records that you have undone the step by hand."
+              : `The run continues as if ${name} had succeeded without an output.${isRunning ? " What it runs is stopped." : ""}`
+          }
+          action="Skip the step"
+          isDanger={isRunning}
+          onClose={close}
+          onConfirm={() => mutate({ kind: "skip", step: step.name })}
+        />
+      )}
+      {asked === "signal" && signal !== null && (
+        <ChangeDialog
+          title={`Send ${visibleText(signal)}?`}
+          consequence={`${name} ends, and what you send is its output.`}
+          action="Send"
+          input="null"
+          inputLabel="Payload"
+          onClose={close}
+          onConfirm={(payload = "null") => mutate({ kind: "signal", name: signal, payload })}
+        />
+      )}
+      {error !== null && <Fault error={error} title="That did not work" />}
+    </>
+  );
+}

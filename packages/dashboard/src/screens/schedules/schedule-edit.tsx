@@ -1,0 +1,289 @@
+import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
+import { Link, useNavigate, useParams } from "@tanstack/react-router";
+import { Save } from "lucide-react";
+import { type SubmitEvent, useState } from "react";
+import { putSchedule, schedule as scheduleQuery, tasks } from "../../api/queries.ts";
+import type { Schedule, ScheduleBody } from "../../gen/api.ts";
+import { formatJson } from "../../json/format-json.ts";
+import { jsonFault } from "../../json/json-fault.ts";
+import { Button } from "../../parts/button.tsx";
+import { JsonEditor } from "../../parts/json-editor.tsx";
+import { Fault } from "../../parts/note.tsx";
+import { Unread, Page } from "../../parts/page.tsx";
+import { SchedulePlan } from "./schedule-plan.tsx";
+import styles from "../jobs/new-job.module.css";
+
+type Rule = ScheduleBody["rule"];
+
+const UNITS = [
+  ["seconds", 1_000],
+  ["minutes", 60_000],
+  ["hours", 3_600_000],
+  ["days", 86_400_000],
+] as const;
+
+const OVERLAPS = {
+  skip: "skip the tick",
+  allow: "run beside it",
+  buffer_one: "wait for it, one tick at most",
+  buffer_all: "wait for it, each tick",
+  cancel_running: "cancel the earlier job",
+} as const;
+const CATCH_UPS = {
+  last: "run the last one",
+  all: "run all of them",
+  none: "skip them",
+} as const;
+
+/** Writes a schedule: on the left what it says, on the right which ticks that changes. */
+export function EditSchedule() {
+  const { name } = useParams({ from: "/schedules/$name/edit" });
+  const { data, error } = useQuery(scheduleQuery(name));
+  if (data === undefined) {
+    return <Unread title={name} error={error} />;
+  }
+  return (
+    <Page
+      title={`Edit ${name}`}
+      above={
+        <Link to="/schedules/$name" params={{ name }}>
+          Back to the schedule
+        </Link>
+      }
+    >
+      <Form name={name} schedule={data.schedule} input={data.input} />
+    </Page>
+  );
+}
+
+export function NewSchedule() {
+  const [name, setName] = useState("");
+  return (
+    <Page title="New schedule" above={<Link to="/schedules">Schedules</Link>}>
+      <Form name={name} onName={setName} schedule={undefined} input="null" />
+    </Page>
+  );
+}
+
+interface FormProps {
+  readonly name: string;
+  /** Absent: the name is given. */
+  readonly onName?: (name: string) => void;
+  readonly schedule: Schedule | undefined;
+  /** JSON text. */
+  readonly input: string;
+}
+
+function Form({ name, onName, schedule, input: begun }: FormProps) {
+  const navigate = useNavigate();
+  const client = useQueryClient();
+  const { data: known = [] } = useQuery({ ...tasks, refetchInterval: false });
+  const [rule, setRule] = useState<Rule>(schedule?.rule ?? { cron: ["0 9 * * 1-5"] });
+  const [policy, setPolicy] = useState(schedule?.policy ?? {});
+  const [task, setTask] = useState(schedule?.job.task ?? "");
+  const [input, setInput] = useState(() => formatJson(begun));
+  const chosen = task === "" ? (known[0]?.name ?? "") : task;
+  const fault = jsonFault(input);
+  const save = useMutation({
+    mutationFn: () =>
+      putSchedule(
+        name,
+        { ...(schedule !== undefined && { description: schedule.description }), rule, policy },
+        { ...schedule?.job, task: chosen },
+        input,
+      ),
+    onSuccess: async () => {
+      await client.invalidateQueries();
+      await navigate({ to: "/schedules/$name", params: { name } });
+    },
+  });
+  const onSubmit = (event: SubmitEvent) => {
+    event.preventDefault();
+    save.mutate();
+  };
+  return (
+    <form onSubmit={onSubmit} className={styles.form}>
+      <div className={styles.main}>
+        {onName !== undefined && (
+          <label>
+            Name
+            <input
+              value={name}
+              onChange={(event) => onName(event.target.value)}
+              required
+              autoFocus
+            />
+          </label>
+        )}
+        <RuleFields rule={rule} onChange={setRule} />
+        <div className={styles.options}>
+          <label>
+            When the job before still runs
+            <select
+              value={policy.overlap ?? "skip"}
+              onChange={({ target }) =>
+                setPolicy({ ...policy, overlap: keyOf(OVERLAPS, target.value) })
+              }
+            >
+              {Object.entries(OVERLAPS).map(([value, words]) => (
+                <option key={value} value={value}>
+                  {words}
+                </option>
+              ))}
+            </select>
+          </label>
+          <label>
+            Ticks missed in an outage
+            <select
+              value={policy.catchUp ?? "last"}
+              onChange={({ target }) =>
+                setPolicy({ ...policy, catchUp: keyOf(CATCH_UPS, target.value) })
+              }
+            >
+              {Object.entries(CATCH_UPS).map(([value, words]) => (
+                <option key={value} value={value}>
+                  {words}
+                </option>
+              ))}
+            </select>
+          </label>
+        </div>
+        <label>
+          Task
+          <select value={chosen} onChange={(event) => setTask(event.target.value)}>
+            {[...new Set([chosen, ...known.map((one) => one.name)])].map((one) => (
+              <option key={one}>{one}</option>
+            ))}
+          </select>
+        </label>
+        <div className={styles.field}>
+          Input
+          <JsonEditor label="Input" value={input} onChange={setInput} />
+        </div>
+        {fault !== undefined && <p className={styles.fault}>{fault.message}</p>}
+        {save.error !== null && <Fault error={save.error} title="The schedule was not saved" />}
+        <div>
+          <Button
+            needs="schedules:change"
+            type="submit"
+            look="main"
+            disabled={save.isPending || fault !== undefined}
+          >
+            <Save size={16} aria-hidden="true" />
+            Save
+          </Button>
+        </div>
+      </div>
+      <SchedulePlan name={schedule?.name} rule={rule} />
+    </form>
+  );
+}
+
+/** The key that a text is. */
+function keyOf<Words extends object>(words: Words, text: string): keyof Words | null {
+  return isKey(words, text) ? text : null;
+}
+function isKey<Words extends object>(words: Words, text: PropertyKey): text is keyof Words {
+  return Object.hasOwn(words, text);
+}
+
+interface RuleFieldsProps {
+  readonly rule: Rule;
+  readonly onChange: (rule: Rule) => void;
+}
+
+/** The parts of a rule that most people change. What else a rule says, stays. */
+function RuleFields({ rule, onChange }: RuleFieldsProps) {
+  const { cron: _cron, every: _every, at: _at, ...others } = rule;
+  const kind = rule.every ? "every" : rule.at ? "at" : "cron";
+  const setKind = (next: string) => {
+    if (next === "every") onChange({ ...others, every: { intervalMs: 3_600_000 } });
+    else if (next === "at")
+      onChange({ ...others, at: [new Date(Date.now() + 86_400_000).toISOString()] });
+    else onChange({ ...others, cron: ["0 9 * * 1-5"] });
+  };
+  const intervalMs = rule.every?.intervalMs ?? 0;
+  const unit = UNITS.findLast(([, ms]) => intervalMs % ms === 0)?.[1] ?? 1_000;
+  const setIntervalMs = (count: number, unitMs: number) =>
+    onChange({ ...others, every: { ...rule.every, intervalMs: Math.round(count * unitMs) } });
+  const lines = (text: string) => text.split("\n");
+  return (
+    <>
+      <div className={styles.options}>
+        <label>
+          Runs
+          <select value={kind} onChange={(event) => setKind(event.target.value)}>
+            <option value="cron">by cron lines</option>
+            <option value="every">at an interval</option>
+            <option value="at">at given times</option>
+          </select>
+        </label>
+        <label>
+          Time zone
+          <input
+            value={rule.timeZone ?? ""}
+            onChange={(event) =>
+              onChange({ ...rule, timeZone: event.target.value === "" ? null : event.target.value })
+            }
+            placeholder="UTC"
+            list="time-zones"
+            spellCheck={false}
+          />
+        </label>
+        <datalist id="time-zones">
+          {Intl.supportedValuesOf("timeZone").map((zone) => (
+            <option key={zone}>{zone}</option>
+          ))}
+        </datalist>
+      </div>
+      {kind === "cron" && (
+        <label>
+          Cron lines
+          <textarea
+            rows={2}
+            value={[rule.cron ?? []].flat().join("\n")}
+            onChange={(event) => onChange({ ...rule, cron: lines(event.target.value) })}
+            spellCheck={false}
+          />
+        </label>
+      )}
+      {kind === "at" && (
+        <label>
+          Times, each on a line
+          <textarea
+            rows={3}
+            value={[rule.at ?? []].flat().join("\n")}
+            onChange={(event) => onChange({ ...rule, at: lines(event.target.value) })}
+            spellCheck={false}
+          />
+        </label>
+      )}
+      {kind === "every" && (
+        <div className={styles.options}>
+          <label>
+            Every
+            <input
+              type="number"
+              min={1}
+              value={intervalMs / unit}
+              onChange={(event) => setIntervalMs(event.target.valueAsNumber || 1, unit)}
+            />
+          </label>
+          <label>
+            Unit
+            <select
+              value={unit}
+              onChange={(event) => setIntervalMs(intervalMs / unit, Number(event.target.value))}
+            >
+              {UNITS.map(([words, ms]) => (
+                <option key={ms} value={ms}>
+                  {words}
+                </option>
+              ))}
+            </select>
+          </label>
+        </div>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,92 @@
+import { keepPreviousData, useQuery } from "@tanstack/react-query";
+import { useEffect, useState } from "react";
+import { schedulePlan } from "../../api/queries.ts";
+import type { PlannedTick, ScheduleBody } from "../../gen/api.ts";
+import { Fault } from "../../parts/note.tsx";
+import { ExactTime } from "../../parts/time.tsx";
+import styles from "./schedule-plan.module.css";
+
+const REST_MS = 300;
+const SHOWN_TICKS = 40;
+
+const CHANGES = {
+  removed: { sign: "−", word: "removed" },
+  added: { sign: "+", word: "added" },
+  kept: { sign: "=", word: "kept" },
+} as const;
+type Change = keyof typeof CHANGES;
+
+interface SchedulePlanProps {
+  /** Absent: the schedule is new. */
+  readonly name: string | undefined;
+  readonly rule: ScheduleBody["rule"];
+}
+
+/** Which ticks a rule removes, adds and keeps, while it is being written. */
+export function SchedulePlan({ name, rule }: SchedulePlanProps) {
+  const text = JSON.stringify(rule);
+  const [rested, setRested] = useState(text);
+  useEffect(() => {
+    const timer = window.setTimeout(() => setRested(text), REST_MS);
+    return () => window.clearTimeout(timer);
+  }, [text]);
+  const { data, error } = useQuery({
+    ...schedulePlan(name, rested),
+    placeholderData: keepPreviousData,
+  });
+  if (error !== null) {
+    return (
+      <section className={styles.plan} aria-label="Plan">
+        <Fault error={error} title="This rule does not work yet" />
+      </section>
+    );
+  }
+  if (data === undefined) return <section className={styles.plan} aria-label="Plan" />;
+  const ticks = (["removed", "added", "kept"] as const)
+    .flatMap((change) => data[change].map((tick) => ({ change, tick })))
+    .sort((one, other) => (one.tick.dueAt < other.tick.dueAt ? -1 : 1));
+  const isChanged = data.removed.length + data.added.length > 0;
+  return (
+    <section className={styles.plan} aria-label="Plan">
+      <h2>{data.summary}</h2>
+      {name !== undefined && (
+        <p className={styles.counts}>
+          {isChanged
+            ? (["removed", "added", "kept"] as const).map((change) => (
+                <span key={change} className={styles[change]}>
+                  {CHANGES[change].sign} {data[change].length} {CHANGES[change].word}
+                </span>
+              ))
+            : "The same ticks as now."}
+        </p>
+      )}
+      {ticks.length === 0 && <p>It never ticks.</p>}
+      <ol className={styles.ticks}>
+        {ticks.slice(0, SHOWN_TICKS).map(({ change, tick }) => (
+          <TickItem key={tick.dueAt} change={name === undefined ? "kept" : change} tick={tick} />
+        ))}
+      </ol>
+      {data.until !== undefined && (
+        <p className={styles.until}>
+          Up to <ExactTime at={data.until} />
+          {ticks.length > SHOWN_TICKS && `, the first ${SHOWN_TICKS} of ${ticks.length}`}
+        </p>
+      )}
+    </section>
+  );
+}
+
+function TickItem({ change, tick }: { readonly change: Change; readonly tick: PlannedTick }) {
+  return (
+    <li className={styles[change]}>
+      <span aria-label={CHANGES[change].word}>{CHANGES[change].sign}</span>
+      <ExactTime at={tick.dueAt} />
+      {tick.clockChange !== null && (
+        <span className={styles.clock}>
+          clock change: {tick.clockChange.localTime.slice(11, 16)}{" "}
+          {tick.clockChange.kind === "moved" ? "does not exist" : "comes twice"}
+        </span>
+      )}
+    </li>
+  );
+}

@@ -1,0 +1,60 @@
+import { useMutation, useQuery } from "@tanstack/react-query";
+import { useNavigate } from "@tanstack/react-router";
+import { Play } from "lucide-react";
+import { tasks } from "../../api/queries.ts";
+import { putWorkflow, startRun } from "../../api/runs.ts";
+import { Button } from "../../parts/button.tsx";
+import { JsonView } from "../../parts/json-view.tsx";
+import { Empty, Fault } from "../../parts/note.tsx";
+import styles from "./first-workflow.module.css";
+
+const NAME = "hello";
+const DEFINITION = `{
+  "steps": {
+    "greet": { "task": "echo", "input": { "hello": "\${input.name}" } },
+    "check": { "task": "echo", "input": "\${greet.output.hello}" },
+    "thank": { "task": "echo", "input": { "thanks": "\${greet.output.hello}" } },
+    "done": { "needs": ["check", "thank"], "pass": "\${thank.output}" }
+  }
+}`;
+
+/** Where there is no workflow yet: what one is, and a button that makes it and runs it. */
+export function FirstWorkflow({ title }: { readonly title: string }) {
+  const navigate = useNavigate();
+  const { data: known = [] } = useQuery(tasks);
+  const start = useMutation({
+    mutationFn: async () => {
+      await putWorkflow(NAME, DEFINITION);
+      return startRun(NAME, undefined, '{"name":"Ada"}');
+    },
+    onSuccess: (id) => navigate({ to: "/runs/$id", params: { id } }),
+  });
+  const canEcho = known.some(({ name }) => name === "echo");
+  return (
+    <Empty title={title}>
+      <p className={styles.text}>
+        A workflow is a graph of steps, and each step is a job. A step starts when the steps that it
+        refers to have ended. Each execution of a workflow is a run.
+      </p>
+      <div className={styles.definition}>
+        <JsonView text={DEFINITION} what="definition" />
+      </div>
+      {canEcho ? (
+        <Button
+          needs="workflows:change"
+          look="main"
+          onClick={() => start.mutate()}
+          disabled={start.isPending}
+        >
+          <Play size={16} aria-hidden="true" />
+          Keep and run this workflow
+        </Button>
+      ) : (
+        <p>
+          Start a worker with the built-in tasks to try it: <code>baton worker</code>
+        </p>
+      )}
+      {start.error !== null && <Fault error={start.error} title="The run was not started" />}
+    </Empty>
+  );
+}

@@ -1,0 +1,95 @@
+import { Link } from "@tanstack/react-router";
+import type { RunEntry } from "../../gen/api.ts";
+import { visibleText } from "../../json/format-json.ts";
+import { StateMark } from "../../parts/state-mark.tsx";
+import table from "../../parts/table.module.css";
+import { Time, Took } from "../../parts/time.tsx";
+import styles from "./run-list.module.css";
+
+const MESSAGE_CHARACTERS_MAX = 300;
+
+/** Runs as rows, each of them one link to its run. */
+export function RunList({ runs }: { readonly runs: readonly RunEntry[] }) {
+  return (
+    <div className={table.frame}>
+      <table className={`${table.table} ${styles.table}`}>
+        <thead>
+          <tr>
+            <th className={styles.state}>State</th>
+            <th className={styles.workflow}>Workflow</th>
+            <th>Details</th>
+            <th className={styles.started}>Started</th>
+            <th className={`${styles.took} ${table.number}`}>Took</th>
+          </tr>
+        </thead>
+        <tbody>
+          {runs.map((run) => (
+            <RunRow key={run.id} run={run} />
+          ))}
+        </tbody>
+      </table>
+    </div>
+  );
+}
+
+function RunRow({ run }: { readonly run: RunEntry }) {
+  return (
+    <tr className={`${table.row} ${styles.row}`}>
+      <td className={styles.stateCell}>
+        <StateMark state={stateOf(run)} />
+      </td>
+      <td className={styles.workflowCell}>
+        <Link to="/runs/$id" params={{ id: run.id }} className={table.rowLink} data-row>
+          {nameOf(run)}
+        </Link>
+        {run.workflowVersion !== null && (
+          <span className={styles.version}> v{run.workflowVersion}</span>
+        )}
+      </td>
+      <td className={styles.details}>
+        <Details run={run} />
+      </td>
+      <td className={`${table.soft} ${styles.startedCell}`}>
+        <Time at={run.startedAt} />
+      </td>
+      <td className={`${table.soft} ${table.number} ${styles.tookCell}`}>
+        <Took from={run.startedAt} to={run.finishedAt} />
+      </td>
+    </tr>
+  );
+}
+
+/** The child run for an item of a list has no workflow of its own. */
+export function nameOf({ workflow }: Pick<RunEntry, "workflow">): string {
+  return workflow === "" ? "Item of a run" : visibleText(workflow);
+}
+
+/** A pause, and the wait for a place among runs with the same key, matter more than that a run is not over. */
+export function stateOf(run: Pick<RunEntry, "state" | "pause" | "isWaiting">): string {
+  if (run.pause !== null) return "paused";
+  return run.isWaiting ? "waiting" : run.state;
+}
+
+function Details({ run }: { readonly run: RunEntry }) {
+  const { error, pause, tags } = run;
+  return (
+    <>
+      {error !== null && (
+        <span title={visibleText(error.message)}>
+          {visibleText(error.message.slice(0, MESSAGE_CHARACTERS_MAX))}
+        </span>
+      )}
+      {pause !== null && (
+        <span className={styles.paused}>
+          {pause.reason === null ? `by ${visibleText(pause.by)}` : visibleText(pause.reason)}
+        </span>
+      )}
+      {run.isWaiting && <span>for another run of {visibleText(run.limitKey ?? "its key")}</span>}
+      {tags.map((tag) => (
+        <Link key={tag} to="/runs" search={{ tag }} className={`${styles.tag} ${table.above}`}>
+          {visibleText(tag)}
+        </Link>
+      ))}
+    </>
+  );
+}

@@ -1,0 +1,108 @@
+import { useMutation, useQuery } from "@tanstack/react-query";
+import { Link, useNavigate, useParams, useSearch } from "@tanstack/react-router";
+import { Play } from "lucide-react";
+import { type SubmitEvent, useState } from "react";
+import { rawMembers } from "../../api/raw-members.ts";
+import { run as runQuery, startRun, workflow as workflowQuery } from "../../api/runs.ts";
+import type { WorkflowDetails } from "../../gen/api.ts";
+import { formatJson, visibleText } from "../../json/format-json.ts";
+import { jsonFault } from "../../json/json-fault.ts";
+import { exampleOf } from "../../json/schema.ts";
+import { Button } from "../../parts/button.tsx";
+import { JsonEditor } from "../../parts/json-editor.tsx";
+import { Fault } from "../../parts/note.tsx";
+import { Page, Unread } from "../../parts/page.tsx";
+import { descriptionOf, inputSchemaOf } from "../../run/definition.ts";
+import { SchemaFields } from "../schema-fields.tsx";
+import styles from "../jobs/new-job.module.css";
+
+/** Writes the input of a run, from nothing or from an earlier run. */
+export function StartRun() {
+  const { name } = useParams({ from: "/workflows/$name/start" });
+  const { version, from } = useSearch({ from: "/workflows/$name/start" });
+  const found = useQuery({
+    ...workflowQuery(name, version === undefined ? undefined : Number(version)),
+    refetchInterval: false,
+  });
+  const original = useQuery({
+    ...runQuery(from ?? ""),
+    enabled: from !== undefined,
+    refetchInterval: false,
+  });
+  const error = found.error ?? original.error;
+  if (found.data === undefined || (from !== undefined && original.data === undefined)) {
+    return <Unread title="Start a run" error={error} />;
+  }
+  return (
+    <Page
+      title={`Start ${visibleText(name)}`}
+      above={
+        <Link to="/workflows/$name" params={{ name }}>
+          {visibleText(name)}
+        </Link>
+      }
+    >
+      <Form
+        workflow={found.data.workflow}
+        schemaText={rawMembers(found.data.definition).get("inputSchema")}
+        begun={original.data?.input}
+      />
+    </Page>
+  );
+}
+
+interface FormProps {
+  readonly workflow: WorkflowDetails;
+  readonly schemaText: string | undefined;
+  /** JSON text. */
+  readonly begun: string | undefined;
+}
+
+function Form({ workflow: { name, version, definition }, schemaText, begun }: FormProps) {
+  const navigate = useNavigate();
+  const schema = inputSchemaOf(definition);
+  const [input, setInput] = useState(() =>
+    begun === undefined ? exampleOf(schemaText) : formatJson(begun),
+  );
+  const fault = jsonFault(input)?.message;
+  const start = useMutation({
+    mutationFn: () => startRun(name, version, input),
+    onSuccess: (id) => navigate({ to: "/runs/$id", params: { id } }),
+  });
+  const onSubmit = (event: SubmitEvent) => {
+    event.preventDefault();
+    start.mutate();
+  };
+  return (
+    <form onSubmit={onSubmit} className={styles.form}>
+      <div className={styles.main}>
+        <div className={styles.field}>
+          Input
+          <JsonEditor label="Input" value={input} onChange={setInput} schema={schema} />
+        </div>
+        <p className={styles.fault} role="status">
+          {fault}
+        </p>
+        {start.error !== null && <Fault error={start.error} title="The run was not started" />}
+        <div>
+          <Button
+            needs="runs:start"
+            type="submit"
+            look="main"
+            disabled={start.isPending || fault !== undefined}
+          >
+            <Play size={16} aria-hidden="true" />
+            Start
+          </Button>
+        </div>
+      </div>
+      <div className={styles.help}>
+        <h2>
+          {visibleText(name)}, version {version}
+        </h2>
+        <p>{visibleText(descriptionOf(definition))}</p>
+        <SchemaFields schemaText={schemaText} />
+      </div>
+    </form>
+  );
+}

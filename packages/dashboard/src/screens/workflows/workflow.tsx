@@ -1,0 +1,173 @@
+import { useInfiniteQuery, useQuery } from "@tanstack/react-query";
+import { Link, useNavigate, useParams, useSearch } from "@tanstack/react-router";
+import { Play } from "lucide-react";
+import { lazy, Suspense, useMemo, useState } from "react";
+import { Refusal } from "../../api/client.ts";
+import { runPages, workflow as workflowQuery } from "../../api/runs.ts";
+import type { WorkflowDetails } from "../../gen/api.ts";
+import { formatJson, visibleText } from "../../json/format-json.ts";
+import { Button, buttonClass } from "../../parts/button.tsx";
+import { JsonView } from "../../parts/json-view.tsx";
+import { Empty } from "../../parts/note.tsx";
+import { Page, Section, Unread } from "../../parts/page.tsx";
+import { ExactTime } from "../../parts/time.tsx";
+import { descriptionOf } from "../../run/definition.ts";
+import { stepTree } from "../../run/step-tree.ts";
+import { StepGraph } from "../runs/step-graph.tsx";
+import { RunGrid } from "./run-grid.tsx";
+import { RunList } from "./run-list.tsx";
+import styles from "./workflow.module.css";
+
+const TextDiff = lazy(async () => ({
+  default: (await import("../../parts/text-diff.tsx")).TextDiff,
+}));
+
+/** Of these, the grid shows how each step went. */
+const LATEST_RUNS = 20;
+const LISTED_RUNS = 5;
+/** Larger workflows are no grid that one can read, and each run of them takes long to read. */
+const GRID_STEPS_MAX = 60;
+
+/** One workflow: its graph, its latest runs, and its definition with its earlier versions. */
+export function WorkflowScreen() {
+  const { name } = useParams({ from: "/workflows/$name" });
+  const { version } = useSearch({ from: "/workflows/$name" });
+  const latest = useQuery(workflowQuery(name));
+  const chosen = useQuery({
+    ...workflowQuery(name, Number(version)),
+    enabled: version !== undefined,
+  });
+  const { data, error } = version === undefined ? latest : chosen;
+  if (error instanceof Refusal && error.status === 404) {
+    return (
+      <Page title="No such workflow" above={<Link to="/workflows">Workflows</Link>}>
+        <Empty title={`No workflow is called ${visibleText(name)}, or it has no such version`} />
+      </Page>
+    );
+  }
+  if (data === undefined) return <Unread title={name} error={error} />;
+  const { workflow, definition } = data;
+  const latestVersion = latest.data?.workflow.version ?? workflow.version;
+  return (
+    <Page
+      title={visibleText(name)}
+      above={<Link to="/workflows">Workflows</Link>}
+      beside={<Versions workflow={workflow} latest={latestVersion} />}
+      actions={
+        <Link
+          to="/workflows/$name/start"
+          params={{ name }}
+          search={version === undefined ? {} : { version }}
+          className={buttonClass("main")}
+        >
+          <Play size={16} aria-hidden="true" />
+          Start a run
+        </Link>
+      }
+    >
+      <p className={styles.description}>{visibleText(descriptionOf(workflow.definition))}</p>
+      <Graph workflow={workflow} />
+      <LatestRuns workflow={workflow} />
+      <Definition workflow={workflow} text={definition} />
+    </Page>
+  );
+}
+
+function Versions({
+  workflow: { name, version },
+  latest,
+}: {
+  readonly workflow: WorkflowDetails;
+  readonly latest: number;
+}) {
+  const navigate = useNavigate({ from: "/workflows/$name" });
+  if (latest === 1) return <span className={styles.version}>version 1</span>;
+  const versions = Array.from({ length: latest }, (_, index) => latest - index);
+  return (
+    <select
+      className={styles.versions}
+      aria-label={`Version of ${visibleText(name)}`}
+      value={version}
+      onChange={({ target: { value } }) =>
+        void navigate({ search: Number(value) === latest ? {} : { version: value } })
+      }
+    >
+      {versions.map((number) => (
+        <option key={number} value={number}>
+          version {number}
+          {number === latest && ", the latest"}
+        </option>
+      ))}
+    </select>
+  );
+}
+
+function Graph({ workflow: { steps } }: { readonly workflow: WorkflowDetails }) {
+  const tree = useMemo(() => stepTree(steps), [steps]);
+  const [selected, setSelected] = useState<string>();
+  return (
+    <StepGraph
+      tree={tree}
+      steps={steps}
+      selected={selected}
+      onSelect={({ name }) => setSelected(name === selected ? undefined : name)}
+      isPlan
+    />
+  );
+}
+
+function LatestRuns({ workflow: { name, steps } }: { readonly workflow: WorkflowDetails }) {
+  const { data } = useInfiniteQuery(runPages({ workflow: name }, LATEST_RUNS));
+  const runs = data?.pages[0]?.items ?? [];
+  if (runs.length === 0) return null;
+  return (
+    <Section
+      title="Latest runs"
+      beside={
+        <Link to="/runs" search={{ workflow: name }}>
+          All runs
+        </Link>
+      }
+    >
+      {runs.length > 1 && steps.length <= GRID_STEPS_MAX && <RunGrid runs={runs} steps={steps} />}
+      <RunList runs={runs.slice(0, LISTED_RUNS)} />
+    </Section>
+  );
+}
+
+function Definition({
+  workflow: { name, version, createdAt },
+  text,
+}: {
+  readonly workflow: WorkflowDetails;
+  readonly text: string;
+}) {
+  const [isCompared, setCompared] = useState(false);
+  const before = useQuery({ ...workflowQuery(name, version - 1), enabled: isCompared }).data;
+  return (
+    <Section
+      title="Definition"
+      beside={
+        <span className={styles.version}>
+          since <ExactTime at={createdAt} />
+          {version > 1 && (
+            <Button look="quiet" onClick={() => setCompared(!isCompared)}>
+              {isCompared ? "Show it whole" : `Compare with version ${version - 1}`}
+            </Button>
+          )}
+        </span>
+      }
+    >
+      {isCompared && before !== undefined ? (
+        <Suspense>
+          <TextDiff
+            texts={[formatJson(before.definition), formatJson(text)]}
+            same="Both versions are the same."
+          />
+        </Suspense>
+      ) : (
+        <JsonView text={text} what="definition" />
+      )}
+    </Section>
+  );
+}

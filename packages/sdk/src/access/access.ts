@@ -1,0 +1,101 @@
+/** The part of the client that is about identities, API keys and roles. */
+import type { View } from "../base/view.ts";
+import type * as wire from "../gen/baton/v1/access.ts";
+import type { Calls } from "../transport/services.ts";
+
+/** What an identity may do. */
+interface Grant {
+  /** `admin`, `operator`, `viewer`, `worker`, `submitter`, or roles of your own. */
+  readonly roles: readonly string[];
+  /** @default all */
+  readonly namespaces?: readonly string[] | undefined;
+  /** @default all */
+  readonly tasks?: readonly string[] | undefined;
+}
+
+export interface IdentityView extends Grant {
+  readonly name: string;
+  readonly permissions: readonly string[];
+}
+
+export interface ApiKeyRequest extends Grant {
+  /** Who or what uses it. */
+  readonly name: string;
+  /** @default it does not expire */
+  readonly expiresInMs?: number | undefined;
+}
+
+export interface CreatedApiKey {
+  readonly id: string;
+  /** The key itself, which is never shown again. */
+  readonly key: string;
+}
+
+export interface ApiKeyView extends Grant, Omit<View<wire.Key>, keyof Grant> {}
+
+export interface RoleView extends View<wire.Role, "description"> {}
+
+export interface ApiKeys {
+  /** Newest first, revoked ones included. */
+  list(): Promise<readonly ApiKeyView[]>;
+  /** @throws BatonError role_not_found, permission_denied: the key would have more rights than this client */
+  create(request: ApiKeyRequest): Promise<CreatedApiKey>;
+  /** Workers and watchers that use it are disconnected within seconds. @throws BatonError key_not_found */
+  revoke(id: string): Promise<void>;
+}
+
+export interface Roles {
+  list(): Promise<readonly RoleView[]>;
+  /** Creates a role, or replaces its permissions. */
+  put(role: {
+    readonly name: string;
+    readonly permissions: readonly string[];
+    readonly description?: string | undefined;
+  }): Promise<RoleView>;
+  /** @throws BatonError role_not_found */
+  delete(name: string): Promise<void>;
+}
+
+export function makeKeys({ services: { access }, ask, once }: Calls): ApiKeys {
+  return {
+    list: async () =>
+      (await ask(access.listKeys, {})).keys.map((key) => ({ ...key, ...toGrant(key) })),
+    create: async ({ name, roles, namespaces = [], tasks = [], expiresInMs }) => {
+      const { id, key } = await once(access.createKey, {
+        name,
+        roles: [...roles],
+        namespaces: [...namespaces],
+        tasks: [...tasks],
+        expiresInMs,
+      });
+      return { id, key };
+    },
+    revoke: async (id) => void (await ask(access.revokeKey, { id })),
+  };
+}
+
+export function makeRoles({ services: { access }, ask }: Calls): Roles {
+  return {
+    list: async () => (await ask(access.listRoles, {})).roles.map(toRole),
+    put: async ({ name, permissions, description = "" }) =>
+      toRole(await ask(access.putRole, { name, permissions: [...permissions], description })),
+    delete: async (name) => void (await ask(access.deleteRole, { name })),
+  };
+}
+
+export function toIdentity(identity: wire.Identity): IdentityView {
+  return { ...identity, ...toGrant(identity) };
+}
+
+function toRole(role: wire.Role): RoleView {
+  return { ...role, description: role.description === "" ? undefined : role.description };
+}
+
+/** On the wire an empty list means all. */
+function toGrant({ roles, namespaces, tasks }: Pick<wire.Key, keyof Grant>): Grant {
+  return { roles, namespaces: presentNames(namespaces), tasks: presentNames(tasks) };
+}
+
+function presentNames(names: readonly string[]): readonly string[] | undefined {
+  return names.length === 0 ? undefined : names;
+}

@@ -1,0 +1,73 @@
+/** Says why a value is not JSON, and where. */
+import { messageOf } from "../worker/job-error.ts";
+import { shown } from "./shown.ts";
+
+/**
+ * The error message for a value that `JSON.stringify` refused or had no text for: `input.user.id must be JSON, got a
+ * BigInt`. Never throws, whatever the value's own code does.
+ *
+ * @param name   of the value, for instance `input`
+ * @param thrown what `JSON.stringify` threw; undefined when it returned nothing
+ */
+export function jsonFault(name: string, value: unknown, thrown?: unknown): string {
+  const fault = findFault(name, "", value, []);
+  if (fault !== undefined) return fault;
+  const reason = thrown === undefined ? `got ${shown(value)}` : messageOf(thrown);
+  return `${name} must be JSON: ${reason}`;
+}
+
+/** What servers take. */
+const DEPTH_MAX = 200;
+const IDENTIFIER = /^[\p{L}_$][\p{L}\p{N}_$]*$/u;
+
+/** Follows the way of `JSON.stringify` to the first value that stops it. */
+function findFault(
+  place: string,
+  key: string,
+  value: unknown,
+  parents: readonly object[],
+): string | undefined {
+  let written: unknown;
+  let members: readonly (readonly [string, unknown])[];
+  try {
+    written = toJson(value, key);
+    members = typeof written === "object" && written !== null ? Object.entries(written) : [];
+  } catch (error) {
+    return `${place} must be JSON, but reading it failed: ${messageOf(error)}`;
+  }
+  if (typeof written === "bigint") {
+    return `${place} must be JSON, got a BigInt; send it as a string`;
+  }
+  // Below the top, `JSON.stringify` leaves out functions and symbols.
+  if (parents.length === 0 && (typeof written === "function" || typeof written === "symbol")) {
+    return `${place} must be JSON, got ${shown(written)}`;
+  }
+  if (typeof written !== "object" || written === null) return undefined;
+  if (parents.includes(written)) return `${place} must be JSON, got an object that contains itself`;
+  if (parents.length === DEPTH_MAX) {
+    return `${nameOf(place)} must be JSON of at most ${DEPTH_MAX} levels, got more`;
+  }
+  const isList = Array.isArray(written);
+  const inside = [...parents, written];
+  for (const [name, member] of members) {
+    const fault = findFault(`${place}${isList ? `[${name}]` : step(name)}`, name, member, inside);
+    if (fault !== undefined) return fault;
+  }
+  return undefined;
+}
+
+/** What `JSON.stringify` writes in place of a value. */
+function toJson(value: unknown, key: string): unknown {
+  if (value === undefined || value === null) return value;
+  const method: unknown = Reflect.get(Object(value), "toJSON");
+  return typeof method === "function" ? Reflect.apply(method, value, [key]) : value;
+}
+
+function step(name: string): string {
+  return IDENTIFIER.test(name) ? `.${name}` : `[${shown(name)}]`;
+}
+
+/** The name that a place begins with. */
+function nameOf(place: string): string {
+  return /^[^.[]*/.exec(place)?.[0] ?? place;
+}

@@ -1,0 +1,119 @@
+/** Finds what JavaScript did wrong with references and values before they reached a step of `workflow()`. */
+import { COMPUTE, isReference, MARKED, withoutMarks } from "../workflows/reference.ts";
+import { BatonError } from "./errors.ts";
+import { shown } from "./shown.ts";
+
+const REFERENCE = /\$\{(?:"(?:[^"\\]|\\.)*"|[^}])*\}/g;
+const REFERENCE_OR_QUOTED = new RegExp(
+  String.raw`${REFERENCE.source}|"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'`,
+  "g",
+);
+/** What is left of a sum without its references: nothing, or numbers. */
+const NUMBERS = /^(?:-?(?:0|[1-9]\d*)(?:\.\d+)?)?$/;
+/** JSON has `{}` for these, or an object of indexes. */
+const NO_JSON =
+  /^\[object (?:(?:Weak)?(?:Map|Set)|RegExp|Promise|\w+Array|ArrayBuffer|\w*Generator|.* Iterator)\]$/;
+
+/** The checks of one workflow. Code that is certainly wrong throws; code that may be right gets a warning. */
+export class TemplateCheck {
+  /** The references that JavaScript converted to strings, with their JSON Schema types. */
+  readonly converted = new Map<string, unknown>();
+  readonly #used = new Set<string>();
+  readonly #workflow: string;
+
+  constructor(workflow: string) {
+    this.#workflow = workflow;
+  }
+
+  /** @throws BatonError invalid_argument */
+  check(field: string, value: unknown, parents: readonly unknown[] = []): void {
+    if (typeof value === "string") return this.#checkText(field, withoutMarks(value));
+    // Throws when the reference is out of its scope.
+    if (isReference(value)) return void value.toJSON();
+    if (!isJson(value)) throw fault(field, `must be JSON, got ${shown(value)}`);
+    // `jsonText` reports cycles.
+    if (typeof value !== "object" || value === null || parents.includes(value)) return;
+    if ("toJSON" in value && typeof value.toJSON === "function") {
+      return this.check(field, Reflect.apply(value.toJSON, value, []), [...parents, value]);
+    }
+    for (const [key, member] of Object.entries(value)) {
+      if (key.includes(MARKED)) {
+        throw fault(
+          field,
+          `has a reference as a key, which is not filled in: ${withoutMarks(key)}. ${COMPUTE}`,
+        );
+      }
+      const below = Array.isArray(value) ? `${field}[${key}]` : `${field}.${key}`;
+      this.check(below, member, [...parents, value]);
+    }
+  }
+
+  /** A condition, in which references stand without braces. @throws BatonError invalid_argument */
+  condition(field: string, given: unknown): string {
+    const condition = isReference(given) ? given.toJSON() : given;
+    if (typeof condition !== "string") {
+      const example = 'text`${input.kind} == "a"`';
+      throw fault(field, `must be a condition such as ${example}, got ${shown(condition)}`);
+    }
+    this.check(field, condition);
+    return withoutMarks(condition).replace(
+      REFERENCE_OR_QUOTED,
+      (found, at: number, whole: string) => {
+        if (found.startsWith("$")) return found.slice(2, -1);
+        if (!whole.includes("}", at)) return found;
+        if (!/(?<!\$)\$\{/.test(found)) return found.replaceAll("$${", "${");
+        throw fault(
+          field,
+          'has a reference inside quotes, which is not filled in. Remove the quotes, as in text`${input.kind} == "a"`; join strings in a flow.pass first',
+        );
+      },
+    );
+  }
+
+  /** `==`, `table[reference]` and string functions convert a reference to a string, and then drop that. */
+  warnOfUnused(): void {
+    for (const found of this.converted.keys()) {
+      if (this.#used.has(found)) continue;
+      const message = `${found.slice(2, -1)} was converted to a string that no step uses; it has no value until the workflow runs`;
+      warn(this.#workflow, message);
+    }
+  }
+
+  #checkText(field: string, text: string): void {
+    if (text.includes(encodeURIComponent(MARKED.slice(1)))) {
+      throw fault(field, `has a URL-encoded reference, which is not filled in. ${COMPUTE}`);
+    }
+    const references = text.match(REFERENCE) ?? [];
+    for (const found of references) this.#used.add(found);
+    // `+` converts its operands in the same way for a sum and for a concatenation.
+    const isSum =
+      references.length > 0 &&
+      text !== references[0] &&
+      references.every((found) => this.converted.has(found)) &&
+      text.split(REFERENCE).every((part) => NUMBERS.test(part));
+    const types = references.map((found) => this.converted.get(found));
+    if (!isSum || types.includes("string")) return;
+    const problem = `adds to a reference, which gives the string ${shown(text)}. Join strings with text\`…\`. ${COMPUTE}`;
+    if (types.every((type) => type === "number" || type === "integer")) throw fault(field, problem);
+    warn(this.#workflow, `${field} ${problem}`);
+  }
+}
+
+/** Emits a process warning about the code of a workflow. */
+export function warn(workflow: string, message: string): void {
+  process.emitWarning(`workflow "${workflow}": ${message}`, { code: "BATON_WORKFLOW" });
+}
+
+function isJson(value: unknown): boolean {
+  if (typeof value === "number") return Number.isFinite(value);
+  if (typeof value !== "object") return !["function", "symbol", "bigint"].includes(typeof value);
+  if (value === null) return true;
+  // By its tag, because test runners have classes of another realm.
+  const tag = Object.prototype.toString.call(value);
+  if (tag === "[object Date]") return !Number.isNaN(Number(value));
+  return "toJSON" in value || !NO_JSON.test(tag);
+}
+
+function fault(field: string, problem: string): BatonError {
+  return new BatonError("invalid_argument", `${field} ${problem}`, { field });
+}

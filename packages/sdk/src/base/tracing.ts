@@ -1,0 +1,99 @@
+/**
+ * Spans of OpenTelemetry around handlers, and the context that jobs carry from their submit to their worker. For programs
+ * that have `@opentelemetry/api`, an optional peer; in others nothing happens here.
+ */
+import type { LeasedJob } from "../gen/baton/v1/worker.ts";
+import { requireOpenTelemetry } from "./require-open-telemetry.cjs";
+import { Redactor } from "./redactor.ts";
+import { VERSION } from "./version.ts";
+import { messageOf } from "../worker/job-error.ts";
+
+type Api = NonNullable<ReturnType<typeof requireOpenTelemetry>>;
+
+/** Null: this program has none. */
+let found: Api | null | undefined;
+
+/** Loaded when it is first needed, as the commands of a terminal need it never. */
+function openTelemetry(): Api | null {
+  if (found === undefined) found = requireOpenTelemetry();
+  return found;
+}
+
+/** The span that is active where this is called, as a `traceparent` of W3C Trace Context. Absent without one. */
+export function activeTraceParent(): string | undefined {
+  const api = openTelemetry();
+  if (api === null) return undefined;
+  const span = api.trace.getSpanContext(api.context.active());
+  if (span === undefined || !api.isSpanContextValid(span)) return undefined;
+  return `00-${span.traceId}-${span.spanId}-${span.traceFlags.toString(16).padStart(2, "0")}`;
+}
+
+/** A trace as logs name it. Absent for jobs without one. */
+export function traceIdOf(traceParent: string): string | undefined {
+  return TRACE_PARENT.exec(traceParent)?.[1];
+}
+
+const TRACE_PARENT = /^[0-9a-f]{2}-([0-9a-f]{32})-([0-9a-f]{16})-([0-9a-f]{2})(?:-.*)?$/;
+
+/** The span of one attempt's handler. */
+export interface HandlerSpan {
+  /** Runs `work` inside of the span: spans that it starts, and jobs that it submits, are its children. */
+  run<Result>(work: () => Result): Result;
+  /** @param error why the attempt failed; undefined when it did not */
+  end(error: unknown): void;
+}
+
+/** Starts the span of a handler as a child of what submitted its job. Undefined when it is not recorded. */
+export function startHandlerSpan(job: LeasedJob): HandlerSpan | undefined {
+  const api = openTelemetry();
+  if (api === null) return undefined;
+  const { trace, context, SpanKind, SpanStatusCode } = api;
+  const [, traceId = "", spanId = "", flags = "0"] = TRACE_PARENT.exec(job.traceParent) ?? [];
+  const parent =
+    traceId === ""
+      ? api.ROOT_CONTEXT
+      : trace.setSpanContext(api.ROOT_CONTEXT, {
+          traceId,
+          spanId,
+          traceFlags: Number.parseInt(flags, 16),
+          isRemote: true,
+        });
+  const span = trace.getTracer("@baton/sdk", VERSION).startSpan(
+    `run ${job.task}`,
+    {
+      kind: SpanKind.CONSUMER,
+      attributes: {
+        "messaging.system": "baton",
+        "messaging.operation.type": "process",
+        "messaging.destination.name": job.queue,
+        "messaging.message.id": job.jobId,
+        "baton.task": job.task,
+        "baton.attempt": job.attempt,
+      },
+    },
+    parent,
+  );
+  // Without a tracer, and for traces that are not recorded: the context still goes on to further jobs.
+  if (!span.isRecording() && traceId === "") return undefined;
+  const inside = trace.setSpan(parent, span);
+  return {
+    run: (work) => context.with(inside, work),
+    end: (error) => {
+      if (error !== undefined) {
+        const { message, stack } = new Redactor(job.secrets?.secrets ?? []).error({
+          code: "",
+          message: messageOf(error),
+          stack: error instanceof Error ? error.stack : undefined,
+        });
+        const recorded =
+          error instanceof Error ? { name: error.name, message, ...(stack && { stack }) } : message;
+        // The error itself says more, such as its code.
+        span.recordException(
+          job.secrets === undefined && error instanceof Error ? error : recorded,
+        );
+        span.setStatus({ code: SpanStatusCode.ERROR, message });
+      }
+      span.end();
+    },
+  };
+}

@@ -1,0 +1,109 @@
+import type { JsonOf } from "../base/json-type.ts";
+import type { EnqueueOptions } from "./enqueue-options.ts";
+import type { JobHandle } from "./job-handle.ts";
+
+/** What a handler is given beside its input. A hand-made one for a test may omit `enqueue` and `job.namespace`. */
+export interface TaskContext extends Omittable<{ readonly enqueue?: EnqueueNext }> {
+  readonly job: JobInfo;
+  /**
+   * The job's input as JSON text, in which numbers have all their digits: the handler's `input` has doubles. Undefined for an
+   * input with another content type, and in a test context.
+   */
+  readonly inputText?: string | undefined;
+  /**
+   * The fence: valid for this attempt only, growing with each one. Give it to your own writes (`where fence < $1`) and
+   * a stale worker cannot overwrite what its successor wrote.
+   */
+  readonly fence: { readonly jobId: string; readonly attempt: number };
+  /**
+   * Aborted when the attempt shall stop. `signal.reason` is `Cancelled`, `TimedOut`, `LeaseLost` or `WorkerStopped`;
+   * rethrow it (`signal.throwIfAborted()`) or return a result within the grace.
+   */
+  readonly signal: AbortSignal;
+  /**
+   * Shows how far the job is; any JSON value. Goes up at most every 100 ms, the latest value wins. Counts as a heartbeat.
+   *
+   * @throws BatonError payload_too_large (over 16 KiB), invalid_argument (not JSON)
+   */
+  readonly progress: (value: unknown) => void;
+  /** Says that the handler is alive, for tasks with `heartbeatTimeoutMs`. */
+  readonly heartbeat: () => void;
+  /** Writes to the job's log. Never throws; messages over 16 KiB are cut with a mark. */
+  readonly log: TaskLog;
+}
+
+/** The context that a worker passes: nothing is omitted. */
+export interface HandlerContext extends TaskContext {
+  readonly job: HandlerJobInfo;
+  /**
+   * Submits another job, to the server and the namespace of this one and, unless the options say otherwise, with its
+   * priority. A handler that is run again submits again: give the job an `idempotencyKey`.
+   *
+   * @throws BatonError as `client.enqueue`
+   */
+  readonly enqueue: EnqueueNext;
+}
+
+/**
+ * Methods that an object literal may omit, and that callers need not check for. TypeScript adds no `undefined` to an optional
+ * member of a mapped type whose type mentions `void`.
+ */
+type Omittable<Methods> = {
+  [Name in keyof Methods]: NonNullable<Methods[Name]> | (NonNullable<Methods[Name]> & void);
+};
+
+/** `client.enqueue` from within a handler. */
+export interface EnqueueNext {
+  <Input, Output>(
+    task: NextTask<Input, Output>,
+    input: NoInfer<Input>,
+    options?: NextOptions,
+  ): Promise<JobHandle<JsonOf<Output>>>;
+  <Output = unknown>(
+    task: string,
+    input?: unknown,
+    options?: NextOptions,
+  ): Promise<JobHandle<Output>>;
+}
+
+/** A task made by `task()`, as far as `enqueue` looks at it. */
+export interface NextTask<in Input, out Output> {
+  readonly name: string;
+  readonly run: (input: Input, ctx: never) => Promise<Output>;
+}
+
+export interface NextOptions extends EnqueueOptions {
+  /** Gives the job the tags of this one, too. @default false */
+  readonly keepTags?: boolean | undefined;
+}
+
+/** The job as its handler sees it. */
+export interface JobInfo {
+  readonly id: string;
+  /** A string, see {@link HandlerJobInfo}. */
+  // oxlint-disable-next-line typescript/no-explicit-any -- No other type can be both omitted and read as a string.
+  readonly namespace?: any;
+  /** From 1, grows with each attempt. */
+  readonly attempt: number;
+  readonly task: string;
+  readonly queue: string;
+  readonly tags: readonly string[];
+  readonly createdAt: Date;
+  readonly maxAttempts: number;
+  /** Failed attempts before this one. */
+  readonly failureCount: number;
+  readonly priority: number;
+}
+
+/** The job as a worker passes it. */
+export interface HandlerJobInfo extends JobInfo {
+  /** For a client in the handler, so that the jobs it submits stay in this one's namespace. */
+  readonly namespace: string;
+}
+
+export interface TaskLog {
+  debug(message: string, fields?: Readonly<Record<string, unknown>>): void;
+  info(message: string, fields?: Readonly<Record<string, unknown>>): void;
+  warn(message: string, fields?: Readonly<Record<string, unknown>>): void;
+  error(message: string, fields?: Readonly<Record<string, unknown>>): void;
+}

@@ -1,0 +1,78 @@
+import { BatonError } from "../base/errors.ts";
+import { shown } from "../base/shown.ts";
+import type { JobFilter as WireJobFilter } from "../gen/baton/v1/job.ts";
+import { checkMessage } from "../transport/check-message.ts";
+import type { JobFilter } from "./views.ts";
+
+/** Without `idPrefix`: an older server would ignore it, and cancel or redrive more jobs than were meant. */
+const FIELDS = [
+  "states",
+  "queue",
+  "task",
+  "tag",
+  "createdAfter",
+  "createdBefore",
+  "jobIds",
+  "errorCode",
+  "finishedAfter",
+  "finishedBefore",
+];
+
+/**
+ * A filter as a message. A misspelt condition must not widen a cancel or a redrive, so unknown ones are refused.
+ *
+ * @throws BatonError invalid_argument
+ */
+export function toWireFilter(filter: JobFilter): WireJobFilter {
+  if (typeof filter !== "object" || filter === null) {
+    throw new BatonError("invalid_argument", `a filter must be an object, got ${shown(filter)}`);
+  }
+  for (const field of Object.keys(filter)) {
+    if (!FIELDS.includes(field)) {
+      throw new BatonError(
+        "invalid_argument",
+        `unknown filter field "${field}"; fields are ${FIELDS.join(", ")}`,
+        { field },
+      );
+    }
+  }
+  checkMessage(filter, "filter.");
+  // On the wire no ids would mean every job.
+  if (filter.jobIds?.length === 0) {
+    throw new BatonError("invalid_argument", "filter.jobIds must hold at least one id, got none", {
+      field: "jobIds",
+    });
+  }
+  return {
+    states: [...(filter.states ?? [])],
+    queue: filter.queue ?? "",
+    task: filter.task ?? "",
+    tag: filter.tag ?? "",
+    createdAfter: filter.createdAfter,
+    createdBefore: filter.createdBefore,
+    jobIds: [...(filter.jobIds ?? [])],
+    errorCode: filter.errorCode ?? "",
+    finishedAfter: filter.finishedAfter,
+    finishedBefore: filter.finishedBefore,
+  };
+}
+
+/**
+ * The filter of a cancel or a redrive. On the wire an empty condition is no condition, so an unset variable would match every job.
+ *
+ * @throws BatonError invalid_argument
+ */
+export function toChangeFilter(filter: JobFilter): WireJobFilter {
+  const message = toWireFilter(filter);
+  const [field] = Object.entries(filter).find(([, value]) => isEmpty(value)) ?? [];
+  if (field === undefined) return message;
+  throw new BatonError(
+    "invalid_argument",
+    `filter.${field} must not be empty. Omit it to match every job.`,
+    { field },
+  );
+}
+
+export function isEmpty(condition: unknown): boolean {
+  return condition === "" || (Array.isArray(condition) && condition.length === 0);
+}

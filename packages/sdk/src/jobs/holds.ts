@@ -1,0 +1,68 @@
+/** The part of the client that is about holds: what is paused, and why something does not go on. */
+import { toView, type View } from "../base/view.ts";
+import type * as wire from "../gen/baton/v1/hold.ts";
+import type { Calls } from "../transport/services.ts";
+import { toHold } from "./from-wire.ts";
+import type { Hold } from "./views.ts";
+
+/** What can be paused. */
+export type PausableKind =
+  | "namespace"
+  | "queue"
+  | "task"
+  | "workflow"
+  | "run"
+  | "schedule"
+  | "worker"
+  | "key";
+
+/** Something that starts nothing new until it is resumed. */
+export interface Pause extends View<wire.Pause, "reason"> {}
+
+export interface PauseOptions {
+  readonly reason?: string | undefined;
+  /** When it resumes by itself. Not for runs. */
+  readonly until?: Date | undefined;
+  /** Only for a worker: it ends when it has finished what it runs. @default false */
+  readonly thenStops?: boolean | undefined;
+}
+
+/** Pauses and resumes anything. Running jobs continue. */
+export interface Holds {
+  /** Everything that is paused, the latest first. */
+  list(): Promise<readonly Pause[]>;
+  /** @throws BatonError when there is no such thing; a queue is created */
+  pause(kind: PausableKind, name: string, options?: PauseOptions): Promise<Pause>;
+  /** @throws BatonError not_paused */
+  resume(kind: PausableKind, name: string): Promise<void>;
+}
+
+export type ExplainedKind = "job" | "run" | "queue";
+
+/** Why something does not go on, and when it will. */
+export interface Explanation extends Omit<View<wire.Explanation>, "holds"> {
+  /** All wait reasons. */
+  readonly holds: readonly Hold[];
+  /** When the job starts, or when nothing waits in the queue any more. Absent: it does not wait. */
+  readonly forecast: Forecast | undefined;
+}
+
+/** From the pace of the last minutes. It holds as long as nothing changes. */
+export interface Forecast extends View<wire.Forecast> {}
+
+export function makeHolds({ services: { holds }, ask }: Calls): Holds {
+  return {
+    list: async () => (await ask(holds.list, {})).pauses.map(toPause),
+    pause: async (kind, name, { reason = "", until, thenStops = false } = {}) =>
+      toPause(await ask(holds.pause, { kind, name, reason, until, thenStops })),
+    resume: async (kind, name) => void (await ask(holds.resume, { kind, name })),
+  };
+}
+
+export function toExplanation(explanation: wire.Explanation): Explanation {
+  return { ...toView(explanation), holds: explanation.holds.map(toHold) };
+}
+
+function toPause(pause: wire.Pause): Pause {
+  return toView(pause, "reason");
+}

@@ -1,0 +1,144 @@
+import { BatonError, JobFailedError } from "../base/errors.ts";
+import { pause, withTimeout } from "../base/timeout.ts";
+import type { JobHandle, ResultOptions } from "./job-handle.ts";
+import type { Job, JobCounts, JobFilter, JobState } from "./views.ts";
+import { isAborted } from "./watch.ts";
+
+/** How far the jobs of a batch are. */
+export interface BatchProgress {
+  /** Jobs of the batch; two requests that led to one job count once. */
+  readonly totalCount: number;
+  /** Succeeded, dead or cancelled. */
+  readonly endedCount: number;
+  /** Dead or cancelled. */
+  readonly failedCount: number;
+  readonly counts: Readonly<Record<JobState, number>>;
+}
+
+/** The jobs of one bulk, in order: an array of handles that can be watched as a whole. */
+export interface JobBatch<Output = unknown> extends ReadonlyArray<JobHandle<Output>> {
+  /** How far the jobs are now. */
+  progress(): Promise<BatchProgress>;
+  /** How far the jobs are, now and after changes; ends when all have ended, or quietly when the signal aborts. */
+  watch(options?: { readonly signal?: AbortSignal | undefined }): AsyncIterable<BatchProgress>;
+  /**
+   * Waits until all jobs have succeeded.
+   *
+   * @returns what their handlers returned, in the order of the batch
+   * @throws JobFailedError as soon as a job is dead or cancelled, the others go on; BatonError deadline_exceeded after
+   *   `timeoutMs`; the signal's reason when it aborts
+   */
+  results(options?: ResultOptions): Promise<readonly Output[]>;
+}
+
+/** What a batch asks its client for. */
+export interface BatchCalls {
+  countJobs(filter: JobFilter): Promise<JobCounts>;
+  /** The same for a watch: it outlasts an outage of the server. @throws the signal's reason */
+  pollJobs(filter: JobFilter, signal: AbortSignal | undefined): Promise<JobCounts>;
+  /** With payloads. */
+  jobs<Output>(filter: JobFilter): AsyncIterable<Job<Output>>;
+}
+
+/** Between two looks, at least; and so many times as long as a look takes. */
+const LOOK_MS_MIN = 100;
+const LOOK_MS_MAX = 1_000;
+const REST_TIMES = 10;
+/** A look that sat out an outage says nothing about its cost. */
+const REST_MS_MAX = 5_000;
+/** Jobs whose results are read together. */
+const RESULTS_PER_CALL = 500;
+
+/** @see JobBatch */
+export class SubmittedBatch<Output> extends Array<JobHandle<Output>> implements JobBatch<Output> {
+  readonly #calls: BatchCalls;
+
+  /** `map`, `filter` and the like make plain arrays. */
+  static override get [Symbol.species](): ArrayConstructor {
+    return Array;
+  }
+
+  constructor(calls: BatchCalls, handles: readonly JobHandle<Output>[]) {
+    super(...handles);
+    this.#calls = calls;
+  }
+
+  async progress(): Promise<BatchProgress> {
+    const jobIds = this.#jobIds();
+    return progressOf(jobIds.length, await this.#calls.countJobs({ jobIds }));
+  }
+
+  async *watch(
+    options: { readonly signal?: AbortSignal | undefined } = {},
+  ): AsyncGenerator<BatchProgress, void, undefined> {
+    const { signal } = options;
+    const jobIds = this.#jobIds();
+    let shown = "";
+    let restMs = LOOK_MS_MIN;
+    while (!isAborted(signal)) {
+      const startedAt = performance.now();
+      const counts = await this.#calls.pollJobs({ jobIds }, signal).catch((error: unknown) => {
+        if (!isAborted(signal)) throw error;
+      });
+      if (counts === undefined) return;
+      const progress = progressOf(jobIds.length, counts);
+      const text = JSON.stringify(progress.counts);
+      if (text !== shown) yield progress;
+      if (progress.endedCount >= progress.totalCount) return;
+      restMs = text === shown ? Math.min(restMs * 2, LOOK_MS_MAX) : LOOK_MS_MIN;
+      shown = text;
+      const tookMs = performance.now() - startedAt;
+      await pause(Math.max(restMs, Math.min(REST_TIMES * tookMs, REST_MS_MAX)), signal);
+    }
+  }
+
+  async results(options: ResultOptions = {}): Promise<readonly Output[]> {
+    const results = await withTimeout(options, async (signal) => {
+      for await (const progress of this.watch({ signal })) {
+        if (progress.failedCount > 0) throw await this.#failure();
+        if (progress.endedCount === progress.totalCount) return this.#read();
+      }
+      return undefined;
+    });
+    if (results !== undefined) return results;
+    const { timeoutMs } = options;
+    throw new BatonError(
+      "deadline_exceeded",
+      `the ${this.length} jobs of the batch have not ended within ${timeoutMs} ms; they continue`,
+      { timeoutMs },
+    );
+  }
+
+  async #failure(): Promise<Error> {
+    const jobIds = this.#jobIds();
+    for await (const job of this.#calls.jobs({ jobIds, states: ["dead", "cancelled"] })) {
+      return new JobFailedError(job);
+    }
+    return new BatonError("job_failed", "a job of the batch had failed and was redriven since");
+  }
+
+  async #read(): Promise<readonly Output[]> {
+    const jobIds = this.#jobIds();
+    const results = new Map<string, Output>();
+    for (let from = 0; from < jobIds.length; from += RESULTS_PER_CALL) {
+      const some = jobIds.slice(from, from + RESULTS_PER_CALL);
+      for await (const job of this.#calls.jobs<Output>({ jobIds: some })) {
+        if (job.result !== undefined) results.set(job.id, job.result);
+      }
+    }
+    return this.map(({ id }) => {
+      const result = results.get(id);
+      if (result !== undefined) return result;
+      throw new BatonError("job_not_found", `the result of job ${id} has been deleted`);
+    });
+  }
+
+  #jobIds(): readonly string[] {
+    return [...new Set(this.map(({ id }) => id))];
+  }
+}
+
+function progressOf(totalCount: number, { counts }: JobCounts): BatchProgress {
+  const failedCount = counts.dead + counts.cancelled;
+  return { totalCount, endedCount: failedCount + counts.succeeded, failedCount, counts };
+}

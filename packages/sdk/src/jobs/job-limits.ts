@@ -1,0 +1,41 @@
+/** The part of the client that is about limits of jobs. */
+import { toView, type View } from "../base/view.ts";
+import type * as wire from "../gen/baton/v1/limit.ts";
+import type { Calls } from "../transport/services.ts";
+import { toWhenFull, toWireLimit, type TaskLimit } from "./task-limit.ts";
+
+/** A limit of jobs. */
+export interface JobLimit extends TaskLimit {
+  readonly name: string;
+  /** Only for jobs of this queue. */
+  readonly queue?: string | undefined;
+  /** Only for jobs of this task. */
+  readonly task?: string | undefined;
+}
+
+/** A limit, and how much of it is used. */
+export interface JobLimitView extends JobLimit, Omit<View<wire.JobLimit>, keyof JobLimit> {
+  readonly permits: string;
+}
+
+/** Limits of how many jobs run at the same time. */
+export interface JobLimits {
+  list(): Promise<readonly JobLimitView[]>;
+  /** Creates or replaces a limit. */
+  set(limit: JobLimit): Promise<JobLimitView>;
+  /** Jobs that wait for it go on. @throws BatonError limit_not_found */
+  delete(name: string): Promise<void>;
+}
+
+export function makeJobLimits({ services: { limits }, ask }: Calls): JobLimits {
+  return {
+    list: async () => (await ask(limits.list, {})).limits.map(toLimit),
+    set: async (limit) => toLimit(await ask(limits.put, toWireLimit(limit))),
+    delete: async (name) => void (await ask(limits.delete, { name })),
+  };
+}
+
+function toLimit(limit: wire.JobLimit): JobLimitView {
+  const view = toView(limit, "queue", "task", "key", "weight");
+  return { ...view, permits: limit.permits || "1", whenFull: toWhenFull(limit.whenFull) };
+}

@@ -1,0 +1,63 @@
+/** Calls that create jobs or runs, repeated after a lost answer without creating them twice. See docs/grpc.md#lost-answers. */
+import { randomUUID } from "node:crypto";
+
+import { BatonError } from "../base/errors.ts";
+import { RECOVERY_MS_MAX } from "../base/limits.ts";
+import { pause } from "../base/timeout.ts";
+import type { RecoverRequest } from "../gen/baton/v1/job.ts";
+import {
+  callUnary,
+  repeatDelayMs,
+  type CallLimits,
+  type CallTarget,
+  type UnaryMethod,
+} from "../transport/unary.ts";
+
+export interface Submission<Request, Response, Receipt> {
+  readonly method: UnaryMethod<Request, Response>;
+  readonly request: Request;
+  /** The jobs or runs of the request. When each has an idempotency key, the call needs no request id. */
+  readonly items: readonly { readonly idempotencyKey: string }[];
+  readonly recover: UnaryMethod<RecoverRequest, Receipt>;
+  /** Undefined when the receipt is empty: the call was not committed, and never will be. */
+  readonly responseOf: (receipt: Receipt) => Response | undefined;
+}
+
+/** @throws BatonError as {@link callUnary}; with `details.mayHaveHappened` when the answer cannot be recovered in time */
+export async function submitOnce<Request, Response, Receipt>(
+  target: CallTarget,
+  { method, request, items, recover, responseOf }: Submission<Request, Response, Receipt>,
+  limits: CallLimits,
+): Promise<Response> {
+  if (items.every(({ idempotencyKey }) => idempotencyKey !== "")) {
+    return callUnary(target, method, request, { ...limits, repeat: "idempotent" });
+  }
+  const deadlineMs = performance.now() + limits.timeoutMs;
+  const left = (): CallLimits => ({ ...limits, timeoutMs: deadlineMs - performance.now() });
+  for (let failures = 1; ; failures += 1) {
+    // The wall clock, which also counts the time for which the machine is suspended.
+    const sentAtMs = Date.now();
+    const requestId = newRequestId(sentAtMs);
+    try {
+      return await callUnary(target, method, request, { ...left(), repeat: "once", requestId });
+    } catch (error) {
+      if (!(error instanceof BatonError) || error.details["mayHaveHappened"] !== true) throw error;
+      const options = { ...left(), repeat: "safe", waitsForRateLimit: true } as const;
+      const receipt = await callUnary(target, recover, { requestId }, options).catch(() => {
+        throw error;
+      });
+      const response = responseOf(receipt);
+      if (response !== undefined) return response;
+      const delayMs = repeatDelayMs(failures, Math.random());
+      const mayHaveExpired = Math.abs(Date.now() - sentAtMs) > RECOVERY_MS_MAX;
+      if (mayHaveExpired || delayMs >= left().timeoutMs) throw error;
+      await pause(delayMs, limits.signal);
+    }
+  }
+}
+
+/** A UUIDv7 (RFC 9562 §5.7): ids in time order keep the server's index inserts on a few pages. */
+function newRequestId(nowMs: number): string {
+  const time = nowMs.toString(16).padStart(12, "0");
+  return `${time.slice(0, 8)}-${time.slice(8)}-7${randomUUID().slice(15)}`;
+}

@@ -1,0 +1,57 @@
+import type { SubmitResponse } from "../gen/baton/v1/job.ts";
+import { toJobState } from "./from-wire.ts";
+import { awaitResult, type JobHandle, type ResultOptions } from "./job-handle.ts";
+import type { Hold, Job, JobState, LogLine } from "./views.ts";
+
+/** What a handle asks its client for. */
+export interface JobCalls {
+  get<Output>(id: string): Promise<Job<Output>>;
+  watch<Output>(id: string, signal: AbortSignal | undefined): AsyncIterable<Job<Output>>;
+  cancel(id: string, reason: string | undefined): Promise<"cancelled" | "running">;
+  logs(id: string): AsyncIterable<LogLine>;
+  /** Called with the reason when a job does not start while a caller waits for its result. */
+  onHold(id: string, hold: Hold): void;
+}
+
+/**
+ * The handle of a job. What it can do is made when it is first asked for, because a bulk gives a thousand handles of which
+ * few are used; and everything works when taken apart by name (`const { id, result } = handle`). A copy by `{ ...handle }`
+ * has only its data.
+ */
+export class SubmittedJob<Output> implements JobHandle<Output> {
+  readonly id: string;
+  readonly isDuplicate: boolean;
+  readonly state: JobState | undefined;
+  readonly #calls: JobCalls;
+
+  constructor(calls: JobCalls, { jobId, isDuplicate, state }: SubmitResponse) {
+    this.id = jobId;
+    this.isDuplicate = isDuplicate;
+    this.state = state === "" ? undefined : toJobState(state);
+    this.#calls = calls;
+  }
+
+  get result(): JobHandle<Output>["result"] {
+    const watch = (signal: AbortSignal | undefined): AsyncIterable<Job<Output>> =>
+      this.#calls.watch<Output>(this.id, signal);
+    const onHold = (hold: Hold): void => this.#calls.onHold(this.id, hold);
+    return (options: ResultOptions = {}) =>
+      awaitResult<Output>(watch, this.id, { ...options, onHold });
+  }
+
+  get get(): JobHandle<Output>["get"] {
+    return () => this.#calls.get<Output>(this.id);
+  }
+
+  get watch(): JobHandle<Output>["watch"] {
+    return (options = {}) => this.#calls.watch<Output>(this.id, options.signal);
+  }
+
+  get cancel(): JobHandle<Output>["cancel"] {
+    return (reason) => this.#calls.cancel(this.id, reason);
+  }
+
+  get logs(): JobHandle<Output>["logs"] {
+    return () => this.#calls.logs(this.id);
+  }
+}

@@ -1,0 +1,86 @@
+/** Limits that the definition of a task brings. */
+import { toView } from "../base/view.ts";
+import type { JobLimit as WireLimit } from "../gen/baton/v1/limit.ts";
+
+export interface JobRate {
+  readonly count: number;
+  readonly perMs: number;
+  /** Starts at once, after a rest. @default 1 */
+  readonly burst?: number | undefined;
+  /** Counts anew at each full `perMs` of the UTC clock, and lets jobs start at any time in between. @default equal distances */
+  readonly isWindowed?: boolean | undefined;
+}
+
+/** What happens to a new job at the limit. `drop`: it ends at once as cancelled. `replace`: the oldest one is cancelled. */
+export type WhenFull = "wait" | "refuse" | "drop" | "replace";
+
+/** A limit of the jobs of one task. */
+export interface TaskLimit {
+  /** Needed where a task has several limits. @default "limit" */
+  readonly name?: string | undefined;
+  /**
+   * A template such as `${input.customerId}`, of `input`, `tags`, `queue` and `task`. Jobs with one value share the permits; those
+   * without a value are not limited. @default all jobs share them
+   */
+  readonly key?: string | undefined;
+  /** Jobs with one key that run at the same time, or permits when jobs take several. @default any number */
+  readonly count?: number | undefined;
+  /** How many jobs with one key start in a time, at equal distances but for a burst. @default any number */
+  readonly rate?: JobRate | undefined;
+  /** How many permits a job takes: a number, or a template that gives one. @default 1 */
+  readonly permits?: number | string | undefined;
+  /** Keys share their queue by weight: a number from 1 to 1,000, or a template that gives one. @default first come, first served */
+  readonly weight?: number | string | undefined;
+  /**
+   * What happens to a new job when the unfinished ones with its key take the whole count. `refuse`: submitting it fails with
+   * `job_limit_reached`. @default "wait"
+   */
+  readonly whenFull?: WhenFull | undefined;
+}
+
+export function toWireLimit(
+  limit: TaskLimit & { readonly queue?: string | undefined; readonly task?: string | undefined },
+): WireLimit {
+  const {
+    name = "limit",
+    queue = "",
+    task = "",
+    key = "",
+    count,
+    rate,
+    permits = "",
+    weight = "",
+    whenFull = "",
+  } = limit;
+  const updatedAt = undefined;
+  return {
+    name,
+    queue,
+    task,
+    key,
+    count,
+    rate: rate && { burst: undefined, ...rate, isWindowed: rate.isWindowed ?? false },
+    permits: String(permits),
+    weight: String(weight),
+    whenFull,
+    updatedAt,
+    keys: [],
+  };
+}
+
+export function toTaskLimit({
+  task: _task,
+  updatedAt: _updatedAt,
+  keys: _keys,
+  ...limit
+}: WireLimit): TaskLimit {
+  return {
+    ...toView(limit, "queue", "key", "permits", "weight"),
+    whenFull: toWhenFull(limit.whenFull),
+  };
+}
+
+/** @returns undefined when it waits */
+export function toWhenFull(text: string): WhenFull | undefined {
+  return text === "refuse" || text === "drop" || text === "replace" ? text : undefined;
+}

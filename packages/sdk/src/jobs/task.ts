@@ -1,0 +1,214 @@
+import type { StandardSchemaV1 } from "@standard-schema/spec";
+
+import { BatonError } from "../base/errors.ts";
+import { checkOptionNames, optionNames } from "../base/option-names.ts";
+import {
+  invalidInput,
+  isStandardSchema,
+  jsonSchemaOf,
+  validate,
+  type Validation,
+} from "../base/schema.ts";
+import { shown } from "../base/shown.ts";
+import {
+  addSchedule,
+  checkScheduleOptions,
+  type TaskSchedule,
+} from "../schedules/schedule-options.ts";
+import type { HandlerContext, TaskContext } from "./context.ts";
+import type { RetryPolicy } from "./retry-policy.ts";
+import type { TaskLimit } from "./task-limit.ts";
+import type { WorkerWants } from "./wants.ts";
+
+/** Everything of a task but its input and its code. All durations are milliseconds. */
+export interface TaskSettings extends WorkerWants {
+  /** 1 to 128 characters without `*`, such as `send-mail`; what jobs are enqueued for. */
+  readonly name: string;
+  /** For people. */
+  readonly description?: string | undefined;
+  /** Where its jobs go unless `enqueue` says otherwise; workers with the task take jobs from it. @default "default" */
+  readonly queue?: string | undefined;
+  /** Failed attempts until a job is dead, 1 to 1,000. @default 3 */
+  readonly maxAttempts?: number | undefined;
+  /** How long to wait between attempts. @default exponential from 1 s to 1 h with full jitter */
+  readonly retry?: RetryPolicy | undefined;
+  /** Time limit of one attempt; 0 means no limit. @default 1 hour */
+  readonly attemptTimeoutMs?: number | undefined;
+  /** Time limit from when the job is due until its first attempt starts. @default no limit */
+  readonly queueTimeoutMs?: number | undefined;
+  /** Time limit of the whole job, retries included. @default no limit */
+  readonly deadlineMs?: number | undefined;
+  /** Longest time between two calls of `ctx.progress` or `ctx.heartbeat`. @default no limit */
+  readonly heartbeatTimeoutMs?: number | undefined;
+  /** How long a handler may take to end after it was told to stop. @default 10 s */
+  readonly cancelGraceMs?: number | undefined;
+  /** Channels that are told when its jobs are dead; or rules of notifications, which then hold for it, too. @default none */
+  readonly notify?: readonly string[] | undefined;
+  /** JSON Schema of the input. The server refuses jobs that do not fit it. @default what the validator of `input` says of itself */
+  readonly inputSchema?: Readonly<Record<string, unknown>> | undefined;
+  /** How many of its jobs run at the same time, on all workers together. @default as many as there are slots */
+  readonly limits?: readonly TaskLimit[] | undefined;
+}
+
+/** A task with a validator: the input's type flows from it. */
+export interface SchemaTaskOptions<Schema extends StandardSchemaV1, Output> extends TaskSettings {
+  /** Any Standard Schema v1 validator. The producer checks with it before sending, the worker before running. */
+  readonly input: Schema;
+  readonly run: (
+    input: StandardSchemaV1.InferOutput<Schema>,
+    ctx: HandlerContext,
+  ) => Output | Promise<Output>;
+}
+
+/** A task without a validator: the input is whatever JSON the producer sent. */
+export interface PlainTaskOptions<Input, Output> extends TaskSettings {
+  readonly input?: undefined;
+  readonly run: (input: Input, ctx: HandlerContext) => Output | Promise<Output>;
+}
+
+/** Marks tasks, so that they are known even across two copies of this package. */
+const TASK: unique symbol = Symbol.for("@baton/sdk task");
+
+/**
+ * A named kind of work. `Task` without parameters is any task.
+ *
+ * @typeParam Input  what producers pass to `enqueue`
+ * @typeParam Output what the handler returns
+ */
+export interface Task<in Input = never, out Output = unknown> extends TaskSettings {
+  /** Checks the input and runs the handler: what a worker does with a job, for tests of the task itself. */
+  readonly run: (input: Input, ctx: TaskContext) => Promise<Output>;
+  /**
+   * Adds a schedule, which the server is told of when a worker with this task connects. Returns the task.
+   *
+   * @example task({ name: "report", run }).schedule({ cron: "0 9 * * 1-5", timeZone: "Europe/Lisbon" })
+   * @throws BatonError invalid_argument: an unknown option, or two schedules with one name
+   */
+  schedule(schedule: TaskSchedule<Input>): Task<Input, Output>;
+  readonly [TASK]: TaskSteps;
+}
+
+/** The two steps of a task, apart, for producers and workers. */
+export interface TaskSteps {
+  readonly hasSchema: boolean;
+  readonly validate: (input: unknown) => Validation | Promise<Validation>;
+  /** Runs the handler on an input that `validate` has returned. */
+  readonly handle: (input: unknown, ctx: TaskContext) => unknown;
+  readonly schedules: readonly TaskSchedule[];
+}
+
+/**
+ * Defines a task.
+ *
+ * @example
+ * const resize = task({
+ *   name: "resize",
+ *   input: z.object({ url: z.url(), width: z.number().int() }),
+ *   async run({ url, width }, ctx) {
+ *     return { bytes: (await resizeImage(url, width, ctx.signal)).length };
+ *   },
+ * });
+ * @throws BatonError invalid_argument: an unknown option, a bad name, no `run`, an `input` that is no Standard Schema
+ */
+export function task<Schema extends StandardSchemaV1, Output>(
+  options: SchemaTaskOptions<Schema, Output>,
+): Task<StandardSchemaV1.InferInput<Schema>, Output>;
+export function task<Input = unknown, Output = unknown>(
+  options: PlainTaskOptions<Input, Output>,
+): Task<Input, Output>;
+export function task(options: LooseTaskOptions): Task {
+  checkOptions(options);
+  const { input: schema, run: handle, ...settings } = options;
+  const schedules: TaskSchedule[] = [];
+  const steps: TaskSteps =
+    schema === undefined
+      ? {
+          hasSchema: false,
+          validate: (input) => ({ kind: "valid", value: input }),
+          handle,
+          schedules,
+        }
+      : { hasSchema: true, validate: (input) => validate(schema, input), handle, schedules };
+  const made: Task<unknown> = Object.freeze({
+    ...settings,
+    run: async (input: unknown, ctx: TaskContext) => {
+      const validation = await steps.validate(input);
+      if (validation.kind === "invalid") throw invalidInput(settings.name, validation);
+      return steps.handle(validation.value, ctx);
+    },
+    schedule: (schedule: TaskSchedule) => {
+      checkScheduleOptions(schedule);
+      addSchedule(schedules, schedule, { kind: "task", name: settings.name });
+      return made;
+    },
+    get inputSchema() {
+      return options.inputSchema ?? (schema === undefined ? undefined : jsonSchemaOf(schema));
+    },
+    [TASK]: steps,
+  });
+  return made;
+}
+
+/** Tells whether a value was made by {@link task}. */
+export function isTask(value: unknown): value is Task {
+  return typeof value === "object" && value !== null && TASK in value;
+}
+
+/** The steps of a task. */
+export function stepsOf(definition: Task): TaskSteps {
+  return definition[TASK];
+}
+
+const NAME =
+  /^(?!-|.*\$\{)(?=.*[\p{L}\p{N}])[^\p{C}\p{Z}*](?:[^\p{C}\p{Zl}\p{Zp}*]{0,126}[^\p{C}\p{Z}*])?$/u;
+
+/** Both forms of options at once, as the implementation sees them. */
+interface LooseTaskOptions extends TaskSettings {
+  readonly input?: StandardSchemaV1 | undefined;
+  run(this: void, input: unknown, ctx: TaskContext): unknown;
+}
+
+const OPTION_NAMES = optionNames<LooseTaskOptions>({
+  name: true,
+  input: true,
+  run: true,
+  description: true,
+  queue: true,
+  maxAttempts: true,
+  retry: true,
+  attemptTimeoutMs: true,
+  queueTimeoutMs: true,
+  deadlineMs: true,
+  heartbeatTimeoutMs: true,
+  requires: true,
+  prefers: true,
+  slots: true,
+  cancelGraceMs: true,
+  notify: true,
+  inputSchema: true,
+  limits: true,
+});
+
+function checkOptions(options: LooseTaskOptions): void {
+  checkOptionNames(options, OPTION_NAMES);
+  const { name, input, run } = options;
+  if (typeof name !== "string" || !NAME.test(name)) {
+    throw new BatonError(
+      "invalid_argument",
+      `a task's name must be 1 to 128 characters with a letter or digit, without *, \${ and spaces at its ends, got ${shown(name)}`,
+    );
+  }
+  if (typeof run !== "function") {
+    throw new BatonError(
+      "invalid_argument",
+      `task "${name}" needs a function run(input, ctx), got ${shown(run)}`,
+    );
+  }
+  if (input !== undefined && !isStandardSchema(input)) {
+    throw new BatonError(
+      "invalid_argument",
+      `input of task "${name}" must be a Standard Schema (zod 4, valibot, arktype …); ` +
+        `pass a JSON Schema as inputSchema; got ${shown(input)}`,
+    );
+  }
+}

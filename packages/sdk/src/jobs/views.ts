@@ -1,0 +1,181 @@
+/** What the client shows: plain objects. Instants are `Date`, payloads are parsed JSON, absent is `undefined`. */
+import type { View } from "../base/view.ts";
+import type * as wire from "../contract.ts";
+import type { RetryPolicy } from "./retry-policy.ts";
+import type { TaskLimit } from "./task-limit.ts";
+import type { WorkerWants } from "./wants.ts";
+
+/** `succeeded`, `dead` and `cancelled` are final; a dead job can be redriven. */
+export type JobState =
+  | "waiting"
+  | "scheduled"
+  | "queued"
+  | "running"
+  | "succeeded"
+  | "dead"
+  | "cancelled";
+
+/** How an attempt ended. */
+export type AttemptOutcome =
+  | "succeeded"
+  | "retry"
+  | "failed"
+  | "snoozed"
+  | "cancelled"
+  | "timed_out"
+  | "lost";
+
+/** An error as kept with a job or an attempt. */
+export interface JobError extends View<wire.JobError, "stack"> {}
+
+/** A reason why a job does not run. */
+export interface Hold extends View<wire.Hold, "by" | "command"> {}
+
+/** One request to run one task with one input. */
+export interface Job<Output = unknown> extends Omit<
+  View<wire.Job, "inputContentType" | "cancelReason" | "uniqueKey" | "worker">,
+  "input" | "result" | "progress" | "error" | "attempts" | "holds"
+> {
+  readonly state: JobState;
+  /** Parsed JSON, or a Buffer when `inputContentType` is set. Absent in lists unless asked for. */
+  readonly input: unknown;
+  /** Present when succeeded; null when the handler returned nothing. Absent in lists unless asked for. */
+  readonly result: Output | undefined;
+  /** The latest that the handler reported. */
+  readonly progress: unknown;
+  readonly error: JobError | undefined;
+  readonly createdAt: Date;
+  /** Oldest first; only from `getJob` and `handle.get`, otherwise empty. */
+  readonly attempts: readonly Attempt[];
+  /** Why a waiting job does not run. Not in lists of more than 100 jobs. */
+  readonly holds: readonly Hold[];
+}
+
+/** One try of a job. */
+export interface Attempt extends Omit<View<wire.Attempt, "outcome" | "worker">, "error"> {
+  /** Absent while it runs. */
+  readonly outcome: AttemptOutcome | undefined;
+  readonly error: JobError | undefined;
+}
+
+/** All given conditions must hold. */
+export interface JobFilter {
+  /** Any of these. */
+  readonly states?: readonly JobState[] | undefined;
+  readonly queue?: string | undefined;
+  readonly task?: string | undefined;
+  readonly tag?: string | undefined;
+  readonly createdAfter?: Date | undefined;
+  readonly createdBefore?: Date | undefined;
+  /** Any of these, 1 to 10,000. */
+  readonly jobIds?: readonly string[] | undefined;
+  /** Code of the latest error. */
+  readonly errorCode?: string | undefined;
+  /** Only finished jobs. */
+  readonly finishedAfter?: Date | undefined;
+  readonly finishedBefore?: Date | undefined;
+}
+
+/** Jobs by state. */
+export interface JobCounts {
+  readonly counts: Readonly<Record<JobState, number>>;
+  /** More than 1,000,000 jobs match, and counting stopped there. */
+  readonly isPartial: boolean;
+}
+
+/** Dead jobs of one task with one error code. */
+export interface ErrorGroup extends View<wire.ErrorGroup> {
+  /** When the first and the latest of them died. */
+  readonly firstAt: Date;
+  readonly lastAt: Date;
+}
+
+export interface ErrorGroups {
+  /** The largest first. */
+  readonly groups: readonly ErrorGroup[];
+  /** More than 100,000 dead jobs match; only the latest were grouped. */
+  readonly isPartial: boolean;
+}
+
+/** A change of a job's state. */
+export interface JobEvent {
+  /** Pass the last one that you have handled as `afterSequence` to go on from there. */
+  readonly sequence: number;
+  readonly at: Date;
+  readonly job: {
+    readonly id: string;
+    readonly task: string;
+    readonly queue: string;
+    readonly state: JobState;
+    readonly attempt: number;
+  };
+}
+
+export interface JobPage {
+  /** Newest first. */
+  readonly jobs: readonly Job[];
+  /** Absent on the last page. */
+  readonly nextCursor: string | undefined;
+  /** Present if the search timed out: older jobs were not scanned. The next page continues from here. */
+  readonly searchedBackTo?: Date | undefined;
+}
+
+export type LogLevel = "debug" | "info" | "warn" | "error";
+
+export interface LogLine {
+  readonly attempt: number;
+  readonly at: Date;
+  readonly level: LogLevel;
+  readonly message: string;
+  readonly fields: Readonly<Record<string, unknown>> | undefined;
+}
+
+export interface QueueView extends View<wire.Queue, "pauseReason"> {}
+
+/** What the server knows of a task. Absent values are the server's defaults. Durations are milliseconds. */
+export interface TaskDefinition extends WorkerWants {
+  readonly name: string;
+  readonly description?: string | undefined;
+  /** Where its jobs go that name no queue. */
+  readonly queue?: string | undefined;
+  readonly maxAttempts?: number | undefined;
+  readonly retry?: RetryPolicy | undefined;
+  readonly attemptTimeoutMs?: number | undefined;
+  readonly queueTimeoutMs?: number | undefined;
+  readonly deadlineMs?: number | undefined;
+  readonly heartbeatTimeoutMs?: number | undefined;
+  readonly cancelGraceMs?: number | undefined;
+  /** Channels that are told when its jobs are dead, and rules that hold for it. */
+  readonly notify?: readonly string[] | undefined;
+  /** JSON Schema. */
+  readonly inputSchema?: Readonly<Record<string, unknown>> | undefined;
+  /** How many of its jobs run at the same time. */
+  readonly limits?: readonly TaskLimit[] | undefined;
+  readonly updatedAt?: Date | undefined;
+}
+
+export interface WorkerView extends View<wire.Worker> {
+  /** detached: no connection, but its lease is not over. */
+  readonly state: "active" | "paused" | "draining" | "detached" | "gone";
+  /**
+   * suspected: its connection is gone, its lease is not over. failed: its jobs were taken back. recovered: back for less than a minute.
+   * left: it said goodbye.
+   */
+  readonly health: "active" | "suspected" | "failed" | "recovered" | "left";
+}
+
+export interface ServerView extends View<wire.Server, "term" | "grpcAddress" | "httpAddress"> {}
+
+/** A server or worker that was not let into the cluster. */
+export interface RefusalView extends View<wire.Refusal> {}
+
+export interface NamespaceView extends View<wire.Namespace> {}
+
+/** The quotas of a namespace. Absent: no quota. */
+export interface Quota extends View<wire.Quota> {}
+
+/** What a cancel by filter did. */
+export interface CancelManyResult extends View<wire.CancelResponse> {}
+
+/** What a redrive by filter did. */
+export interface RedriveManyResult extends View<wire.RedriveResponse> {}

@@ -1,0 +1,161 @@
+/** Server streams that survive the loss of their server. */
+import { status as Rpc, type ClientReadableStream } from "@grpc/grpc-js";
+
+import { BatonError } from "../base/errors.ts";
+import { WATCH_END_MS_MAX, WATCH_HEALTHY_MS, WATCH_OUTAGE_MS_MAX } from "../base/limits.ts";
+import { pause } from "../base/timeout.ts";
+import type { JobServiceClient, WatchRequest, WatchResponse } from "../gen/baton/v1/job.ts";
+import { checkMessage } from "../transport/check-message.ts";
+import { isServiceError, isTransient, toBatonError, wasNeverSent } from "../transport/rpc-error.ts";
+import type { CallTarget } from "../transport/unary.ts";
+import { toWireFilter } from "./filter.ts";
+import { toJob, toJobEvent, type ParseJson } from "./from-wire.ts";
+import type { Job, JobEvent, JobFilter } from "./views.ts";
+
+export interface WatchTarget extends CallTarget {
+  readonly jobs: JobServiceClient;
+  readonly parseJson?: ParseJson | undefined;
+}
+
+/**
+ * One job: its present shape, again after each change, and the end after its final state. After a reconnect the
+ * present shape comes again. Ends quietly when `signal` aborts.
+ *
+ * @throws BatonError job_not_found, connection_failed (no server for 5 minutes)
+ */
+export async function* watchJob<Output>(
+  to: WatchTarget,
+  jobId: string,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<Job<Output>, void, undefined> {
+  const request: WatchRequest = { jobId, filter: undefined, afterSequence: undefined };
+  checkMessage(request);
+  const isLast = ({ job }: WatchResponse): boolean =>
+    job?.state === "succeeded" || job?.state === "dead" || job?.state === "cancelled";
+  for await (const { job } of resumed(to, { ...jobsOf(to, () => request), isLast }, signal)) {
+    if (job !== undefined) yield toJob<Output>(job, true, to.parseJson);
+  }
+}
+
+/**
+ * Changes of state of matching jobs, from now on or after a sequence. After a reconnect it goes on behind the last
+ * event it delivered; only when there was none yet and no `afterSequence`, what happened meanwhile is not seen.
+ */
+export async function* watchEvents(
+  to: WatchTarget,
+  filter: JobFilter,
+  afterSequence: number | undefined,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<JobEvent, void, undefined> {
+  const wireFilter = toWireFilter(filter);
+  let last = afterSequence;
+  const request = () => ({ jobId: "", filter: wireFilter, afterSequence: last });
+  checkMessage(request());
+  for await (const response of resumed(to, jobsOf(to, request), signal)) {
+    last = response.sequence;
+    yield toJobEvent(response);
+  }
+}
+
+/** A stream of responses as a generated client opens it, and what they must have: it is typed by its generator only. */
+export interface Watched<Response> {
+  readonly open: () => ClientReadableStream<Response>;
+  readonly isResponse: (response: object) => response is Response & object;
+  /** Whether the server ends the stream after this response. Absent: it has no end. */
+  readonly isLast?: (response: Response) => boolean;
+}
+
+function jobsOf(to: WatchTarget, request: () => WatchRequest): Watched<WatchResponse> {
+  return {
+    open: () => to.jobs.watch(request(), to.connection.metadata()),
+    isResponse: (response): response is WatchResponse =>
+      "sequence" in response && "job" in response,
+  };
+}
+
+/** Opens the stream again whenever it breaks, until its last response, the caller stops, or the outage is too long. */
+export async function* resumed<Response>(
+  to: CallTarget,
+  watched: Watched<Response>,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<Response, void, undefined> {
+  let failures = 0;
+  let lostAt = performance.now();
+  while (!isAborted(signal)) {
+    to.calls.checkOpen();
+    const openedAt = performance.now();
+    let hasDelivered = false;
+    let end: unknown = new BatonError("connection_failed", "the server ended the watch");
+    try {
+      for await (const response of open(to, watched, signal)) {
+        hasDelivered = true;
+        yield response;
+        if (watched.isLast?.(response) === true) return;
+      }
+    } catch (error) {
+      to.calls.checkOpen();
+      if (isAborted(signal)) return;
+      if (!mayResume(error)) throw toBatonError(error, to.connection.address);
+      end = error;
+    }
+    if (hasDelivered || (!wasNeverSent(end) && performance.now() - openedAt > WATCH_HEALTHY_MS)) {
+      failures = 0;
+      lostAt = performance.now();
+    }
+    if (performance.now() - lostAt > WATCH_OUTAGE_MS_MAX) {
+      throw toBatonError(end, to.connection.address);
+    }
+    failures += 1;
+    const delayMs = Math.min(2_000, 100 * 2 ** (failures - 1)) * Math.random();
+    await pause(delayMs, signal);
+  }
+}
+
+/** Read through a call, because the signal changes behind the compiler's back. */
+export function isAborted(signal: AbortSignal | undefined): boolean {
+  return signal?.aborted === true;
+}
+
+async function* open<Response>(
+  to: CallTarget,
+  { open: start, isResponse, isLast }: Watched<Response>,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<Response, void, undefined> {
+  const call = start();
+  // An error that comes after the loop has ended must not be unhandled.
+  call.on("error", () => undefined);
+  const untrack = to.calls.track(call, signal);
+  let isOpen = true;
+  let isComplete = false;
+  let endTimer: NodeJS.Timeout | undefined;
+  call.once("status", () => {
+    isOpen = false;
+    clearTimeout(endTimer);
+    untrack();
+  });
+  try {
+    for await (const message of call.iterator({ destroyOnReturn: false })) {
+      const response = checked(message, isResponse);
+      isComplete = isLast?.(response) === true;
+      yield response;
+    }
+  } finally {
+    // A complete stream is read to its end: servers and proxies close connections on which many are cancelled.
+    call.resume();
+    if (!isComplete) call.cancel();
+    else if (isOpen) endTimer = setTimeout(() => call.cancel(), WATCH_END_MS_MAX).unref();
+  }
+}
+
+function checked<Response>(
+  response: unknown,
+  isResponse: Watched<Response>["isResponse"],
+): Response {
+  if (typeof response === "object" && response !== null && isResponse(response)) return response;
+  throw new BatonError("internal", "the stream delivered something that it should not have");
+}
+
+/** A broken connection, a restarting server, or a watcher that was too slow and resumes by its sequence. */
+function mayResume(error: unknown): boolean {
+  return isTransient(error) || (isServiceError(error) && error.code === Rpc.RESOURCE_EXHAUSTED);
+}

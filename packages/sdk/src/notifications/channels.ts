@@ -1,0 +1,89 @@
+/** The part of the client that is about notifications. docs/notifications.md lists the fields of channels and rules. */
+import type { View } from "../base/view.ts";
+import type * as wire from "../gen/baton/v1/channel.ts";
+import type { Calls } from "../transport/services.ts";
+
+/** A way to tell people or systems about events. Further fields depend on its kind. */
+export interface Channel {
+  readonly name: string;
+  readonly kind: string;
+  readonly [field: string]: unknown;
+}
+
+/** Which events are told through which channels. */
+export interface NotificationRule {
+  readonly name: string;
+  /** Absent: the rule has `expect`. */
+  readonly events?: readonly string[] | undefined;
+  readonly channels: readonly string[];
+  readonly [field: string]: unknown;
+}
+
+export interface ChannelsAndRules {
+  readonly channels: readonly Channel[];
+  readonly rules: readonly NotificationRule[];
+}
+
+/** An attempt to send a message. */
+export interface Delivery extends View<wire.Delivery, "rule" | "error"> {}
+
+export interface Channels {
+  /** All channels and rules, without secrets. */
+  list(): Promise<ChannelsAndRules>;
+  /**
+   * Replaces all channels and rules of the namespace. What is not given is deleted.
+   *
+   * @throws BatonError invalid_argument: then nothing was changed
+   */
+  apply(wanted: ChannelsAndRules): Promise<ChannelsAndRules>;
+  /** Sends a test message, once and now. @throws BatonError channel_not_found */
+  test(name: string): Promise<Delivery>;
+  /** Attempts to send messages, newest first. */
+  deliveries(filter?: { readonly channel?: string | undefined }): AsyncIterable<Delivery>;
+}
+
+export function makeChannels({ services: { channels }, ask, once }: Calls): Channels {
+  return {
+    list: async () => toChannelsAndRules(await ask(channels.list, {})),
+    apply: async (wanted) =>
+      toChannelsAndRules(
+        await ask(channels.apply, {
+          channels: wanted.channels.map((one) => JSON.stringify(one)),
+          rules: wanted.rules.map((one) => JSON.stringify(one)),
+        }),
+      ),
+    test: async (name) => toDelivery(await once(channels.test, { name })),
+    deliveries: async function* ({ channel = "" } = {}) {
+      let cursor = "";
+      do {
+        const page = await ask(channels.listDeliveries, { channel, limit: undefined, cursor });
+        yield* page.deliveries.map(toDelivery);
+        cursor = page.nextCursor;
+      } while (cursor !== "");
+    },
+  };
+}
+
+function toChannelsAndRules({ channels, rules }: wire.Channels): ChannelsAndRules {
+  return {
+    channels: channels.map(parse).filter(isChannel),
+    rules: rules.map(parse).filter(isRule),
+  };
+}
+
+function parse(text: string): object {
+  const value: unknown = JSON.parse(text);
+  return typeof value === "object" && value !== null ? value : {};
+}
+
+function isChannel(value: object): value is Channel {
+  return "name" in value && "kind" in value;
+}
+
+function isRule(value: object): value is NotificationRule {
+  return "name" in value && "channels" in value;
+}
+
+function toDelivery({ rule, error, ...delivery }: wire.Delivery): Delivery {
+  return { ...delivery, rule: rule || undefined, error: error || undefined };
+}

@@ -1,0 +1,264 @@
+/** Schedules and calendars as messages. */
+import { BatonError } from "../base/errors.ts";
+import { shown } from "../base/shown.ts";
+import { toView } from "../base/view.ts";
+import type {
+  Calendar as WireCalendar,
+  PlannedTick as WirePlannedTick,
+  Schedule as WireSchedule,
+  ScheduleRule as WireRule,
+  ScheduleSpec as WireSpec,
+  Tick as WireTick,
+} from "../gen/baton/v1/schedule.ts";
+import { toRetryPolicy, type ParseJson } from "../jobs/from-wire.ts";
+import { toJobSpec } from "../jobs/job-spec.ts";
+import { isTask, stepsOf, type Task } from "../jobs/task.ts";
+import { toWants } from "../jobs/wants.ts";
+import { extrasOf, type Workflow } from "../workflows/workflow-builder.ts";
+import {
+  checkScheduleOptions,
+  type Instant,
+  type ScheduleRule,
+  type TaskSchedule,
+} from "./schedule-options.ts";
+import type { Calendar, PlannedTick, Schedule, Tick } from "./schedule-views.ts";
+
+/** A schedule with its task, for `client.schedules.put`. */
+export interface ScheduleRequest extends TaskSchedule {
+  readonly name: string;
+  readonly task: Task | string;
+}
+
+/** @throws BatonError invalid_argument, invalid_input; what a rule means is the server's to check */
+export async function toWireSchedule({ task, ...schedule }: ScheduleRequest): Promise<WireSpec> {
+  checkScheduleOptions(schedule);
+  const { queue, priority, maxAttempts, retry, tags, requires, prefers, slots } = schedule;
+  const { attemptTimeoutMs, queueTimeoutMs, deadlineMs, heartbeatTimeoutMs, cancelGraceMs } =
+    schedule;
+  const timeouts = {
+    attemptTimeoutMs,
+    queueTimeoutMs,
+    deadlineMs,
+    heartbeatTimeoutMs,
+    cancelGraceMs,
+  };
+  const options = {
+    ...{ queue, priority, maxAttempts, retry, tags, requires, prefers, slots },
+    ...timeouts,
+  };
+  const { input } = schedule;
+  // What references become is known at each tick only, so that a validator would judge their text.
+  const hasReferences = (JSON.stringify(input ?? null) ?? "").includes("${");
+  const job = await toJobSpec({ task: hasReferences ? nameOf(task) : task, input, options });
+  return {
+    name: schedule.name,
+    description: schedule.description ?? "",
+    rule: toWireRule(schedule),
+    policy: {
+      overlap: schedule.overlap ?? "",
+      catchUp: schedule.catchUp ?? "",
+      catchUpWindowMs: schedule.catchUpWindowMs,
+      pauseAfterFailures: schedule.pauseAfterFailures,
+      notify: [...(schedule.notify ?? [])],
+    },
+    job,
+  };
+}
+
+export function toWireRule(rule: ScheduleRule): WireRule {
+  const { every, calendars, clockChange } = rule;
+  return {
+    cron: listOf("cron", rule.cron).map(String),
+    dialect: rule.dialect ?? "",
+    every: every && {
+      intervalMs: every.intervalMs,
+      anchorAt: instantText("every.anchorAt", every.anchorAt),
+    },
+    at: listOf("at", rule.at).map((instant) => instantText("at", instant)),
+    timeZone: rule.timeZone ?? "",
+    skippedTimes: clockChange?.skipped ?? "",
+    doubledTimes: clockChange?.doubled ?? "",
+    calendars: calendars && {
+      leaveOut: [...(calendars.leaveOut ?? [])],
+      keep: [...(calendars.keep ?? [])],
+      isMovedToNextDay: calendars.isMovedToNextDay ?? false,
+    },
+    startAt: instantText("startAt", rule.startAt),
+    endAt: instantText("endAt", rule.endAt),
+    tickCount: rule.tickCount,
+    spreadMs: rule.spreadMs,
+  };
+}
+
+export function toWireCalendar(calendar: Calendar): WireCalendar {
+  return {
+    name: calendar.name,
+    dates: [...(calendar.dates ?? [])],
+    yearlyDates: [...(calendar.yearlyDates ?? [])],
+    weekdays: [...(calendar.weekdays ?? [])],
+    hours: [...(calendar.hours ?? [])],
+  };
+}
+
+export function toSchedule(schedule: WireSchedule, parse: ParseJson = JSON.parse): Schedule {
+  const { spec, pause } = schedule;
+  const { rule, policy, job } = spec ?? {};
+  return {
+    id: schedule.id,
+    name: spec?.name ?? "",
+    description: present(spec?.description),
+    summary: schedule.summary,
+    rule: rule === undefined ? {} : toRule(rule),
+    policy: withoutAbsent({
+      overlap: present(policy?.overlap),
+      catchUp: present(policy?.catchUp),
+      catchUpWindowMs: policy?.catchUpWindowMs,
+      pauseAfterFailures: policy?.pauseAfterFailures,
+      notify: policy === undefined || policy.notify.length === 0 ? undefined : policy.notify,
+    }),
+    job: withoutAbsent({
+      task: job?.task ?? "",
+      input: parse(job?.input.toString("utf8") || "null"),
+      queue: present(job?.queue),
+      priority: job?.priority,
+      maxAttempts: job?.maxAttempts,
+      retry: job?.retry && toRetryPolicy(job.retry),
+      attemptTimeoutMs: job?.attemptTimeoutMs,
+      queueTimeoutMs: job?.queueTimeoutMs,
+      deadlineMs: job?.deadlineMs,
+      heartbeatTimeoutMs: job?.heartbeatTimeoutMs,
+      cancelGraceMs: job?.cancelGraceMs,
+      tags: job === undefined || job.tags.length === 0 ? undefined : job.tags,
+      ...toWants(job?.wants),
+    }),
+    nextAt: schedule.nextAt,
+    lastAt: schedule.lastAt,
+    lastSuccessAt: schedule.lastSuccessAt,
+    failureCount: schedule.failureCount,
+    runningCount: schedule.runningCount,
+    bufferedCount: schedule.bufferedCount,
+    pause: pause && {
+      at: pause.at ?? new Date(0),
+      by: pause.by,
+      reason: present(pause.reason),
+      until: pause.until,
+    },
+    source:
+      schedule.source === ""
+        ? undefined
+        : { name: schedule.source, version: schedule.sourceVersion },
+    createdAt: schedule.createdAt ?? new Date(0),
+    updatedAt: schedule.updatedAt ?? new Date(0),
+    warnings: schedule.warnings,
+  };
+}
+
+function toRule(rule: WireRule): Schedule["rule"] {
+  const { every, calendars } = rule;
+  const clockChange = withoutAbsent({
+    skipped: present(rule.skippedTimes),
+    doubled: present(rule.doubledTimes),
+  });
+  return withoutAbsent({
+    cron: rule.cron.length === 0 ? undefined : rule.cron,
+    dialect: present(rule.dialect),
+    every:
+      every && withoutAbsent({ intervalMs: every.intervalMs, anchorAt: present(every.anchorAt) }),
+    at: rule.at.length === 0 ? undefined : rule.at,
+    timeZone: present(rule.timeZone),
+    clockChange: Object.keys(clockChange).length === 0 ? undefined : clockChange,
+    calendars:
+      calendars &&
+      withoutAbsent({
+        leaveOut: calendars.leaveOut.length === 0 ? undefined : calendars.leaveOut,
+        keep: calendars.keep.length === 0 ? undefined : calendars.keep,
+        isMovedToNextDay: calendars.isMovedToNextDay || undefined,
+      }),
+    startAt: present(rule.startAt),
+    endAt: present(rule.endAt),
+    tickCount: rule.tickCount,
+    spreadMs: rule.spreadMs,
+  });
+}
+
+export function toPlannedTick(tick: WirePlannedTick): PlannedTick {
+  const { nominalAt = new Date(0), dueAt = nominalAt, clockChange, localTime } = tick;
+  return {
+    nominalAt,
+    dueAt,
+    clockChange: clockChange === "" ? undefined : { kind: clockChange, localTime },
+  };
+}
+
+export function toTick(tick: WireTick): Tick {
+  const { nominalAt = new Date(0), lastNominalAt = nominalAt, at = nominalAt } = tick;
+  return { ...toView(tick, "jobId", "jobState", "reason"), nominalAt, lastNominalAt, at };
+}
+
+export function toCalendar(calendar: WireCalendar): Calendar {
+  const { name, dates, yearlyDates, weekdays, hours } = calendar;
+  return {
+    name,
+    ...(dates.length > 0 && { dates }),
+    ...(yearlyDates.length > 0 && { yearlyDates }),
+    ...(weekdays.length > 0 && { weekdays }),
+    ...(hours.length > 0 && { hours }),
+  };
+}
+
+/** The schedules that a task or a workflow has, as `client.schedules.apply` takes them. */
+export function schedulesOf(owner: Task | Workflow): readonly ScheduleRequest[] {
+  const { schedules = [] } = isTask(owner) ? stepsOf(owner) : extrasOf(owner);
+  return schedules.map((schedule) => ({
+    ...schedule,
+    name: schedule.name ?? owner.name,
+    task: isTask(owner) ? owner : `workflow:${owner.name}`,
+  }));
+}
+
+function nameOf(task: Task | string): string {
+  return isTask(task) ? task.name : task;
+}
+
+function present(text: string | undefined): string | undefined {
+  return text === "" ? undefined : text;
+}
+
+function withoutAbsent<Fields extends object>(fields: Fields): Fields {
+  const copy = { ...fields };
+  for (const name in copy) {
+    if (copy[name] === undefined) delete copy[name];
+  }
+  return copy;
+}
+
+function listOf(
+  option: string,
+  value: Instant | readonly Instant[] | undefined,
+): readonly Instant[] {
+  if (value === undefined) return [];
+  if (typeof value === "string" || value instanceof Date) return [value];
+  if (isList(value)) return value;
+  throw new BatonError(
+    "invalid_argument",
+    `${option} must be a string or an array of strings, got ${shown(value)}`,
+    { option },
+  );
+}
+
+function isList(value: unknown): value is readonly Instant[] {
+  return (
+    Array.isArray(value) && value.every((item) => typeof item === "string" || item instanceof Date)
+  );
+}
+
+function instantText(option: string, instant: Instant | undefined): string {
+  if (instant === undefined) return "";
+  if (typeof instant === "string") return instant;
+  if (instant instanceof Date && !Number.isNaN(instant.getTime())) return instant.toISOString();
+  throw new BatonError(
+    "invalid_argument",
+    `${option} must be a valid Date or a text such as 2026-11-22T14:00:00Z, got ${shown(instant)}`,
+    { option },
+  );
+}

@@ -1,0 +1,149 @@
+/** What a schedule is to its author: when it ticks, what it does when it is busy or late, and the job of each tick. */
+import { BatonError } from "../base/errors.ts";
+import { checkOptionNames, optionNames } from "../base/option-names.ts";
+import type { EnqueueOptions } from "../jobs/enqueue-options.ts";
+
+/** An instant: a `Date`, or RFC 3339 text with an offset. */
+export type Instant = Date | string;
+
+/** When a schedule ticks. Exactly one of `cron`, `every` and `at` is given. */
+export interface ScheduleRule {
+  /** One line or several, such as `0 9 * * 1-5`; the schedule ticks when any of them does. */
+  readonly cron?: string | readonly string[] | undefined;
+  /** standard: five fields or a macro; quartz and spring: six, from seconds on. @default "standard" */
+  readonly dialect?: "standard" | "quartz" | "spring" | undefined;
+  /** A fixed interval in elapsed time, whatever clocks do. Ticks lie whole intervals from `anchorAt`. */
+  readonly every?:
+    | { readonly intervalMs: number; readonly anchorAt?: Instant | undefined }
+    | undefined;
+  readonly at?: Instant | readonly Instant[] | undefined;
+  /** IANA name, such as `Europe/Lisbon`. @default "UTC" */
+  readonly timeZone?: string | undefined;
+  readonly clockChange?:
+    | {
+        /** A local time that does not exist runs when clocks jump, as much later, or not at all. @default "run_at_jump" */
+        readonly skipped?: "run_at_jump" | "shift" | "skip" | undefined;
+        /** A local time that comes twice. @default "first" */
+        readonly doubled?: "first" | "last" | "both" | undefined;
+      }
+    | undefined;
+  /** Names of calendars, whose days and hours are read in `timeZone`. */
+  readonly calendars?:
+    | {
+        readonly leaveOut?: readonly string[] | undefined;
+        readonly keep?: readonly string[] | undefined;
+        /** A tick that would be left out runs at the same local time on the next day that allows it. @default false */
+        readonly isMovedToNextDay?: boolean | undefined;
+      }
+    | undefined;
+  /** No tick before this instant. */
+  readonly startAt?: Instant | undefined;
+  /** No tick at this instant or later. */
+  readonly endAt?: Instant | undefined;
+  /** Ticks until the rule ends, counted from `startAt`. */
+  readonly tickCount?: number | undefined;
+  /** The schedule runs later by a constant of its own, from 0 to this, so that not all start at once. @default 0 */
+  readonly spreadMs?: number | undefined;
+}
+
+export interface SchedulePolicy {
+  /** What a tick does while the job of an earlier one has not ended, retries included. @default "skip" */
+  readonly overlap?: "skip" | "allow" | "buffer_one" | "buffer_all" | "cancel_running" | undefined;
+  /** Which ticks still run that an outage delayed. @default "last" */
+  readonly catchUp?: "last" | "none" | "all" | undefined;
+  /** How late a tick may be that `all` still runs. @default a day */
+  readonly catchUpWindowMs?: number | undefined;
+  /** Pause the schedule after this number of failed ticks in a row. @default never */
+  readonly pauseAfterFailures?: number | undefined;
+  /** Channels that are told when its jobs are dead or its runs fail; or rules of notifications, which then hold for it, too. @default none */
+  readonly notify?: readonly string[] | undefined;
+}
+
+/** Options of the job of each tick. */
+export type ScheduledJobOptions = Omit<
+  EnqueueOptions,
+  "delayMs" | "runAt" | "idempotencyKey" | "uniqueKey" | "onConflict" | "inputContentType"
+>;
+
+/** A schedule of a task: rule, policy and job options side by side. */
+export interface TaskSchedule<Input = unknown>
+  extends ScheduleRule, SchedulePolicy, ScheduledJobOptions {
+  /** @default the task's name */
+  readonly name?: string | undefined;
+  readonly description?: string | undefined;
+  /**
+   * Texts in it may refer to the tick: `${tick.nominalTime}`, `${tick.localDate}`, `${tick.intervalStart}`,
+   * `${tick.previousTime}`, `${tick.lastSuccessTime}`. @default null
+   */
+  readonly input?: Input | undefined;
+}
+
+/** A schedule of a workflow. Its name is the workflow's unless it has its own; `tags` are those of the runs. */
+export interface WorkflowSchedule<Input = unknown>
+  extends
+    ScheduleRule,
+    SchedulePolicy,
+    Pick<TaskSchedule<Input>, "name" | "description" | "input" | "tags"> {}
+
+const RULE_NAMES = optionNames<ScheduleRule>({
+  cron: true,
+  dialect: true,
+  every: true,
+  at: true,
+  timeZone: true,
+  clockChange: true,
+  calendars: true,
+  startAt: true,
+  endAt: true,
+  tickCount: true,
+  spreadMs: true,
+});
+const POLICY_NAMES = optionNames<SchedulePolicy>({
+  overlap: true,
+  catchUp: true,
+  catchUpWindowMs: true,
+  pauseAfterFailures: true,
+  notify: true,
+});
+const JOB_NAMES = optionNames<ScheduledJobOptions>({
+  queue: true,
+  priority: true,
+  maxAttempts: true,
+  retry: true,
+  attemptTimeoutMs: true,
+  queueTimeoutMs: true,
+  deadlineMs: true,
+  heartbeatTimeoutMs: true,
+  cancelGraceMs: true,
+  tags: true,
+  requires: true,
+  prefers: true,
+  slots: true,
+});
+const COMMON_NAMES = ["name", "description", "input", ...RULE_NAMES, ...POLICY_NAMES];
+
+/** @throws BatonError invalid_argument: an unknown option */
+export function checkScheduleOptions(schedule: TaskSchedule): void {
+  checkOptionNames(schedule, [...COMMON_NAMES, ...JOB_NAMES]);
+}
+
+/** @throws BatonError invalid_argument: an unknown option */
+export function checkWorkflowSchedule(schedule: WorkflowSchedule): void {
+  checkOptionNames(schedule, [...COMMON_NAMES, "tags"]);
+}
+
+/** Adds a schedule to those of a task or a workflow. @throws BatonError invalid_argument: one of them has its name */
+export function addSchedule(
+  schedules: TaskSchedule[],
+  schedule: TaskSchedule,
+  owner: { readonly kind: "task" | "workflow"; readonly name: string },
+): void {
+  const { name = owner.name } = schedule;
+  if (schedules.some((other) => (other.name ?? owner.name) === name)) {
+    throw new BatonError(
+      "invalid_argument",
+      `${owner.kind} "${owner.name}" has two schedules with the name "${name}"; schedule names must be unique`,
+    );
+  }
+  schedules.push(schedule);
+}

@@ -1,0 +1,147 @@
+/** Schedules, ticks and calendars as the client gives them. */
+import type { View } from "../base/view.ts";
+import type * as wire from "../contract.ts";
+import type { RetryPolicy } from "../jobs/retry-policy.ts";
+import type { WantedLabels } from "../jobs/wants.ts";
+
+export interface Schedule {
+  readonly id: string;
+  readonly name: string;
+  readonly description: string | undefined;
+  /** The rule in words. */
+  readonly summary: string;
+  readonly rule: {
+    readonly cron?: readonly string[] | undefined;
+    readonly dialect?: string | undefined;
+    readonly every?:
+      | { readonly intervalMs: number; readonly anchorAt?: string | undefined }
+      | undefined;
+    readonly at?: readonly string[] | undefined;
+    readonly timeZone?: string | undefined;
+    readonly clockChange?:
+      | { readonly skipped?: string | undefined; readonly doubled?: string | undefined }
+      | undefined;
+    readonly calendars?:
+      | {
+          readonly leaveOut?: readonly string[] | undefined;
+          readonly keep?: readonly string[] | undefined;
+          readonly isMovedToNextDay?: boolean | undefined;
+        }
+      | undefined;
+    readonly startAt?: string | undefined;
+    readonly endAt?: string | undefined;
+    readonly tickCount?: number | undefined;
+    readonly spreadMs?: number | undefined;
+  };
+  readonly policy: {
+    readonly overlap?: string | undefined;
+    readonly catchUp?: string | undefined;
+    readonly catchUpWindowMs?: number | undefined;
+    readonly pauseAfterFailures?: number | undefined;
+    readonly notify?: readonly string[] | undefined;
+  };
+  /** The job of each tick. */
+  readonly job: {
+    readonly task: string;
+    readonly input: unknown;
+    readonly queue?: string | undefined;
+    readonly priority?: number | undefined;
+    readonly maxAttempts?: number | undefined;
+    readonly retry?: RetryPolicy | undefined;
+    readonly attemptTimeoutMs?: number | undefined;
+    readonly queueTimeoutMs?: number | undefined;
+    readonly deadlineMs?: number | undefined;
+    readonly heartbeatTimeoutMs?: number | undefined;
+    readonly cancelGraceMs?: number | undefined;
+    readonly tags?: readonly string[] | undefined;
+    readonly requires?: WantedLabels | undefined;
+    readonly prefers?: WantedLabels | undefined;
+    readonly slots?: number | undefined;
+  };
+  /** When the next tick runs. Absent: none will, or none while it is paused. */
+  readonly nextAt: Date | undefined;
+  /** Nominal time of the latest tick that ran, and of the latest one whose job succeeded. */
+  readonly lastAt: Date | undefined;
+  readonly lastSuccessAt: Date | undefined;
+  /** Ticks in a row whose jobs died. */
+  readonly failureCount: number;
+  readonly runningCount: number;
+  readonly bufferedCount: number;
+  readonly pause:
+    | {
+        readonly at: Date;
+        readonly by: string;
+        readonly reason: string | undefined;
+        /** It resumes by itself then. */
+        readonly until: Date | undefined;
+      }
+    | undefined;
+  /** The program that keeps it; absent for one that a person made. */
+  readonly source: { readonly name: string; readonly version: string } | undefined;
+  readonly createdAt: Date;
+  readonly updatedAt: Date;
+  /** What is allowed and probably not meant. */
+  readonly warnings: readonly string[];
+}
+
+/** A tick, or a range of ticks that were skipped together. */
+export interface Tick extends View<wire.Tick, "jobId" | "jobState" | "reason"> {
+  readonly nominalAt: Date;
+  /** Of the last tick of a range. */
+  readonly lastNominalAt: Date;
+  /** When it was decided. */
+  readonly at: Date;
+}
+
+/** A tick that is still to come. */
+export interface PlannedTick {
+  readonly nominalAt: Date;
+  /** When it runs: later in a spread window. */
+  readonly dueAt: Date;
+  /** What a clock change did to it: moved, first_of_two, second_of_two. `localTime` is what the rule names. */
+  readonly clockChange: { readonly kind: string; readonly localTime: string } | undefined;
+}
+
+export interface SchedulePreview {
+  /** The rule in words. */
+  readonly summary: string;
+  readonly timeZone: string;
+  readonly ticks: readonly PlannedTick[];
+  /** Local times that a clock change leaves out. */
+  readonly skippedTimes: readonly { readonly jumpAt: Date; readonly localTime: string }[];
+}
+
+/** What a new rule would change. */
+export interface SchedulePlan {
+  /** The new rule in words. */
+  readonly summary: string;
+  readonly removed: readonly PlannedTick[];
+  readonly added: readonly PlannedTick[];
+  readonly kept: readonly PlannedTick[];
+  /** The plan is complete up to here. */
+  readonly until: Date;
+}
+
+/** What became of a schedule that a program sent: created, updated, unchanged, removed, newer, foreign. */
+export interface AppliedSchedule {
+  readonly name: string;
+  readonly result: string;
+}
+
+/**
+ * A named set of days or hours. A day belongs to it when any of `dates`, `yearlyDates` and `weekdays` names it; without
+ * these three every day does.
+ *
+ * @example { name: "holidays", dates: ["2026-04-03"], yearlyDates: ["12-25"] }
+ */
+export interface Calendar {
+  readonly name: string;
+  /** `YYYY-MM-DD`. */
+  readonly dates?: readonly string[] | undefined;
+  /** `MM-DD`. */
+  readonly yearlyDates?: readonly string[] | undefined;
+  /** sunday to saturday. */
+  readonly weekdays?: readonly string[] | undefined;
+  /** From 0 to 23. */
+  readonly hours?: readonly number[] | undefined;
+}

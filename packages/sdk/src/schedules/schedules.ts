@@ -1,0 +1,183 @@
+/** The part of the client that is about schedules and calendars. */
+import type {
+  ApplySchedulesRequest,
+  ApplySchedulesResponse,
+  Schedule as WireSchedule,
+} from "../gen/baton/v1/schedule.ts";
+import type { JobHandle } from "../jobs/job-handle.ts";
+import type { Calls } from "../transport/services.ts";
+import {
+  toCalendar,
+  toPlannedTick,
+  toSchedule,
+  toTick,
+  toWireCalendar,
+  toWireRule,
+  toWireSchedule,
+  type ScheduleRequest,
+} from "./schedule-message.ts";
+import type { ScheduleRule } from "./schedule-options.ts";
+import type {
+  AppliedSchedule,
+  Calendar,
+  Schedule,
+  SchedulePlan,
+  SchedulePreview,
+  Tick,
+} from "./schedule-views.ts";
+
+export interface ScheduleFilter {
+  readonly namePrefix?: string | undefined;
+  /** The program that keeps them. */
+  readonly source?: string | undefined;
+  readonly isPaused?: boolean | undefined;
+}
+
+/** The program that keeps some schedules. */
+export interface ScheduleSource {
+  readonly source: string;
+  /** An older version never overwrites what a newer one said. @default "" (older than all others) */
+  readonly version?: string | undefined;
+  /** Deletes schedules of the source that are not among the given ones. @default false */
+  readonly isPruning?: boolean | undefined;
+}
+
+export interface Schedules {
+  /** Creates a schedule, or replaces what it says. A pause stays. */
+  put(schedule: ScheduleRequest): Promise<Schedule>;
+  /** Brings the schedules of a program up to date. Edits by hand stay until the program says something new. */
+  apply(
+    schedules: readonly ScheduleRequest[],
+    source: ScheduleSource,
+  ): Promise<readonly AppliedSchedule[]>;
+  /** @throws BatonError schedule_not_found */
+  get(name: string): Promise<Schedule>;
+  /** All that match, by name. */
+  list(filter?: ScheduleFilter): AsyncIterable<Schedule>;
+  /** Jobs of its ticks go on. @throws BatonError schedule_not_found */
+  delete(name: string): Promise<void>;
+  /** Nothing starts any more; running jobs go on. @throws BatonError schedule_not_found */
+  pause(
+    name: string,
+    options?: { readonly reason?: string | undefined; readonly until?: Date | undefined },
+  ): Promise<Schedule>;
+  /** What was due meanwhile is skipped. @throws BatonError schedule_not_found */
+  resume(name: string): Promise<Schedule>;
+  /** Starts its job now, whatever its rule and policy say. @throws BatonError schedule_not_found */
+  run(name: string): Promise<JobHandle>;
+  /**
+   * Runs the ticks of a past range, each by the rule that was in force then. More than 1,000 must be confirmed.
+   *
+   * @throws BatonError schedule_not_found, invalid_argument
+   */
+  backfill(
+    name: string,
+    range: { readonly from: Date; readonly to: Date; readonly isConfirmed?: boolean | undefined },
+  ): Promise<{ readonly tickCount: number; readonly isCountExact: boolean }>;
+  /** The next ticks of a schedule, or of a rule that no schedule has yet. @throws BatonError schedule_not_found */
+  preview(
+    of: string | ScheduleRule,
+    options?: { readonly from?: Date | undefined; readonly limit?: number | undefined },
+  ): Promise<SchedulePreview>;
+  /** The ticks that a new rule would remove, add and keep. @throws BatonError schedule_not_found */
+  plan(
+    name: string,
+    rule: ScheduleRule,
+    range?: { readonly from?: Date | undefined; readonly to?: Date | undefined },
+  ): Promise<SchedulePlan>;
+  /** What became of its ticks, newest first. @throws BatonError schedule_not_found */
+  ticks(name: string): AsyncIterable<Tick>;
+}
+
+export interface Calendars {
+  list(): Promise<readonly Calendar[]>;
+  /** Creates or replaces; schedules follow it at once. */
+  put(calendar: Calendar): Promise<Calendar>;
+  /** @throws BatonError calendar_not_found, calendar_in_use */
+  delete(name: string): Promise<void>;
+}
+
+export function makeSchedules({
+  services: { schedules, parseJson },
+  ask,
+  once,
+  job,
+}: Calls): Schedules {
+  const toView = (schedule: WireSchedule) => toSchedule(schedule, parseJson);
+  return {
+    put: async (schedule) => toView(await ask(schedules.put, await toWireSchedule(schedule))),
+    apply: (requests, source) =>
+      applySchedules((request) => ask(schedules.apply, request), requests, source),
+    get: async (name) => toView(await ask(schedules.get, { name })),
+    list: async function* ({ namePrefix = "", source = "", isPaused } = {}) {
+      let cursor = "";
+      do {
+        const filter = { namePrefix, source, isPaused };
+        const page = await ask(schedules.list, { ...filter, limit: undefined, cursor });
+        yield* page.schedules.map(toView);
+        cursor = page.nextCursor;
+      } while (cursor !== "");
+    },
+    delete: async (name) => {
+      await once(schedules.delete, { name });
+    },
+    pause: async (name, { reason = "", until } = {}) =>
+      toView(await ask(schedules.pause, { name, reason, until })),
+    resume: async (name) => toView(await ask(schedules.resume, { name })),
+    run: async (name) => job((await once(schedules.run, { name })).jobId),
+    backfill: (name, { from, to, isConfirmed = false }) =>
+      once(schedules.backfill, { name, from, to, isConfirmed }),
+    preview: async (of, { from, limit } = {}) => {
+      const subject =
+        typeof of === "string" ? { name: of, rule: undefined } : { name: "", rule: toWireRule(of) };
+      const preview = await ask(schedules.preview, { ...subject, from, limit });
+      return {
+        summary: preview.summary,
+        timeZone: preview.timeZone,
+        ticks: preview.ticks.map(toPlannedTick),
+        skippedTimes: preview.skippedTimes.map(({ jumpAt = new Date(0), localTime }) => ({
+          jumpAt,
+          localTime,
+        })),
+      };
+    },
+    plan: async (name, rule, { from, to } = {}) => {
+      const plan = await ask(schedules.plan, { name, rule: toWireRule(rule), from, to });
+      return {
+        summary: plan.summary,
+        removed: plan.removed.map(toPlannedTick),
+        added: plan.added.map(toPlannedTick),
+        kept: plan.kept.map(toPlannedTick),
+        until: plan.until ?? new Date(0),
+      };
+    },
+    ticks: async function* (schedule) {
+      let cursor = "";
+      do {
+        const page = await ask(schedules.listTicks, { schedule, limit: undefined, cursor });
+        yield* page.ticks.map(toTick);
+        cursor = page.nextCursor;
+      } while (cursor !== "");
+    },
+  };
+}
+
+export function makeCalendars({ services: { calendars }, ask, once }: Calls): Calendars {
+  return {
+    list: async () => (await ask(calendars.list, {})).calendars.map(toCalendar),
+    put: async (calendar) => toCalendar(await ask(calendars.put, toWireCalendar(calendar))),
+    delete: async (name) => {
+      await once(calendars.delete, { name });
+    },
+  };
+}
+
+/** Sends the schedules of a program; also a worker does this when it connects. */
+export async function applySchedules(
+  call: (request: ApplySchedulesRequest) => Promise<ApplySchedulesResponse>,
+  requests: readonly ScheduleRequest[],
+  { source, version = "", isPruning = false }: ScheduleSource,
+): Promise<readonly AppliedSchedule[]> {
+  const schedules = await Promise.all(requests.map(toWireSchedule));
+  return (await call({ source, version, schedules, isPruning })).schedules;
+}

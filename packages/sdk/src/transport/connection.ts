@@ -1,0 +1,132 @@
+/** Where the server is and how to talk to it. */
+import { credentials as grpcCredentials, Metadata } from "@grpc/grpc-js";
+import type { ChannelCredentials, ClientOptions } from "@grpc/grpc-js";
+
+import { BatonError } from "../base/errors.ts";
+import { KEEPALIVE_MS, KEEPALIVE_TIMEOUT_MS, MESSAGE_BYTES_MAX } from "../base/limits.ts";
+import { shown } from "../base/shown.ts";
+import { resolveTls, tlsCredentials, type TlsOptions } from "./client-tls.ts";
+import { grpcTarget } from "./several-servers.ts";
+
+export interface ConnectionOptions {
+  /**
+   * `host:port` of a server, or several separated by commas: when one is gone, another one is used.
+   * @default the environment's BATON_ADDRESS, or "localhost:9000"
+   */
+  readonly address?: string | undefined;
+  /** Whose queues, tasks, jobs and workers are meant. @default the environment's BATON_NAMESPACE, or "default" */
+  readonly namespace?: string | undefined;
+  /** Who calls. @default the environment's BATON_API_KEY */
+  readonly apiKey?: string | undefined;
+  /** A token of your identity provider, instead of an API key. A function is asked before every call and connection. */
+  readonly token?: string | (() => string) | undefined;
+  /**
+   * TLS with the files named here, or with Node's authorities for `true`. @default the environment's BATON_CA_FILE,
+   * BATON_CERT_FILE and BATON_KEY_FILE; without these, and without BATON_TLS=true, connections are not encrypted
+   */
+  readonly tls?: TlsOptions | boolean | undefined;
+  /** Channel credentials of @grpc/grpc-js, instead of `tls`. */
+  readonly credentials?: ChannelCredentials | undefined;
+}
+
+/** Options with their defaults. */
+export interface Connection {
+  readonly address: string;
+  /** The address in the words of gRPC. */
+  readonly target: string;
+  readonly namespace: string;
+  readonly credentials: ChannelCredentials;
+  readonly channelOptions: Partial<ClientOptions>;
+  /** A fresh one for each call. */
+  readonly metadata: () => Metadata;
+}
+
+/** @throws BatonError invalid_argument: an address that is not `host:port`, a namespace that is no name, a key or token that no header can carry */
+export function resolveConnection(options: ConnectionOptions): Connection {
+  const address = options.address ?? process.env["BATON_ADDRESS"] ?? DEFAULT_ADDRESS;
+  if (!ADDRESS.test(address) && !SOCKET.test(address)) {
+    throw new BatonError(
+      "invalid_argument",
+      `address must be host:port of the server's gRPC, for instance ${DEFAULT_ADDRESS}, or several separated by commas, ` +
+        `got ${JSON.stringify(address)}`,
+      { address },
+    );
+  }
+  const namespace =
+    options.namespace ?? (process.env["BATON_NAMESPACE"] || undefined) ?? DEFAULT_NAMESPACE;
+  checkNamespace(namespace);
+  const { token } = options;
+  const apiKey = options.apiKey ?? (process.env["BATON_API_KEY"] || undefined);
+  checkToken("apiKey", apiKey);
+  if (typeof token === "string") checkToken("token", token);
+  const credentialNow = (): string | undefined => {
+    if (typeof token !== "function") return token ?? apiKey;
+    const fresh = token();
+    checkToken("token", fresh);
+    return fresh;
+  };
+  const tls = options.credentials === undefined ? resolveTls(options.tls) : undefined;
+  const encrypted = tls && tlsCredentials(tls, firstHost(address));
+  return {
+    address,
+    target: grpcTarget(address),
+    namespace,
+    credentials: options.credentials ?? encrypted?.credentials ?? grpcCredentials.createInsecure(),
+    channelOptions:
+      encrypted?.askedName === undefined
+        ? CHANNEL_OPTIONS
+        : { ...CHANNEL_OPTIONS, "grpc.ssl_target_name_override": encrypted.askedName },
+    metadata: () => {
+      const metadata = new Metadata();
+      if (namespace !== DEFAULT_NAMESPACE) metadata.set("baton-namespace", namespace);
+      const credential = credentialNow();
+      if (credential !== undefined) metadata.set("authorization", `Bearer ${credential}`);
+      return metadata;
+    },
+  };
+}
+
+/** Without the brackets of IPv6. */
+function firstHost(address: string): string {
+  return (address.split(",", 1)[0] ?? "").replace(/:\d+$/, "").replace(/^\[(.*)\]$/, "$1");
+}
+
+/** The server's rule for names, so that no header is made of what cannot be one. */
+function checkNamespace(namespace: string): void {
+  if (NAMESPACE.test(namespace)) return;
+  throw new BatonError(
+    "invalid_argument",
+    `namespace must be 1 to 128 letters, digits or _ - . : / and begin with a letter or digit, got ${shown(namespace)}`,
+    { option: "namespace" },
+  );
+}
+
+/** One from a file often ends in a line feed. The message must not show the token; that of gRPC would. */
+function checkToken(option: "apiKey" | "token", token: string | undefined): void {
+  const at = token?.search(/[^ -~]/) ?? -1;
+  if (token === undefined || at === -1) return;
+  throw new BatonError(
+    "invalid_argument",
+    `${option} must be printable ASCII, got ${JSON.stringify(token[at])} at index ${at} of ${token.length} characters`,
+    { option },
+  );
+}
+
+const DEFAULT_ADDRESS = "localhost:9000";
+const DEFAULT_NAMESPACE = "default";
+const NAMESPACE = /^[A-Za-z0-9][A-Za-z0-9_.:/-]{0,127}$/;
+/** A name, an IPv4 address or an IPv6 address in brackets, and a port; up to 100 of them. */
+const ADDRESS = /^(?:(?:[A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\]):\d{1,5}(?:,(?!$)|$)){1,100}$/;
+/** The socket, or named pipe on Windows, by which a server reaches its own worker. */
+const SOCKET = /^unix:(?:\/|\\\\\.\\pipe\\).+$/;
+
+const CHANNEL_OPTIONS: Partial<ClientOptions> = {
+  // A restart of the server takes a second; the defaults (1 s growing to 2 min) would be felt long after it.
+  "grpc.initial_reconnect_backoff_ms": 100,
+  "grpc.max_reconnect_backoff_ms": 1_000,
+  // A watch says nothing for hours; only this notices that the server's machine is gone.
+  "grpc.keepalive_time_ms": KEEPALIVE_MS,
+  "grpc.keepalive_timeout_ms": KEEPALIVE_TIMEOUT_MS,
+  "grpc.max_receive_message_length": MESSAGE_BYTES_MAX + 1024 * 1024,
+  "grpc.max_send_message_length": -1,
+};

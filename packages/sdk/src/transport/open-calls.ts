@@ -1,0 +1,38 @@
+import { BatonError } from "../base/errors.ts";
+
+/** What closing a client must end: grpc-js would let open calls go on, and the process with them. */
+export class OpenCalls {
+  readonly #calls = new Set<{ cancel(): void }>();
+  #isClosed = false;
+
+  /** Counts a call as open, and lets the signal cancel it, until the returned function is called. */
+  track(call: { cancel(): void }, signal?: AbortSignal): () => void {
+    const onAbort = (): void => call.cancel();
+    signal?.addEventListener("abort", onAbort, { once: true });
+    this.#calls.add(call);
+    return () => {
+      signal?.removeEventListener("abort", onAbort);
+      this.#calls.delete(call);
+    };
+  }
+
+  /** What calls fail with after `close`; undefined before it. */
+  closedError(): BatonError | undefined {
+    return this.#isClosed
+      ? new BatonError("connection_failed", "the client was closed")
+      : undefined;
+  }
+
+  /** @throws BatonError connection_failed after `close` */
+  checkOpen(): void {
+    const error = this.closedError();
+    if (error !== undefined) throw error;
+  }
+
+  /** Cancels all calls; further ones are refused. */
+  close(): void {
+    this.#isClosed = true;
+    for (const call of this.#calls) call.cancel();
+    this.#calls.clear();
+  }
+}

@@ -1,0 +1,102 @@
+/** The services of the gRPC API on one channel, with their methods as plain functions. */
+import type { Client, ClientReadableStream, Metadata, MethodDefinition } from "@grpc/grpc-js";
+
+import * as wire from "../contract.ts";
+import type { ParseJson } from "../jobs/from-wire.ts";
+import type { JobHandle } from "../jobs/job-handle.ts";
+import type { Connection } from "./connection.ts";
+import { OpenCalls } from "./open-calls.ts";
+import { SERVER_SWITCH, ServerSwitch } from "./several-servers.ts";
+import type { CallTarget, UnaryMethod } from "./unary.ts";
+
+const SERVICES = {
+  access: wire.AccessServiceService,
+  bulkChanges: wire.BulkChangeServiceService,
+  calendars: wire.CalendarServiceService,
+  channels: wire.ChannelServiceService,
+  holds: wire.HoldServiceService,
+  jobs: wire.JobServiceService,
+  limits: wire.LimitServiceService,
+  namespaces: wire.NamespaceServiceService,
+  queues: wire.QueueServiceService,
+  runs: wire.RunServiceService,
+  schedules: wire.ScheduleServiceService,
+  secrets: wire.SecretServiceService,
+  servers: wire.ServerServiceService,
+  tasks: wire.TaskServiceService,
+  workers: wire.WorkerServiceService,
+  workflows: wire.WorkflowServiceService,
+};
+
+type Stubs = {
+  readonly [Service in keyof typeof SERVICES]: {
+    readonly [Name in keyof (typeof SERVICES)[Service]]: Stub<(typeof SERVICES)[Service][Name]>;
+  };
+};
+
+/** Methods that take a stream have no stub. */
+type Stub<Method> = Method extends MethodDefinition<infer Request, infer Response> & {
+  readonly requestStream: false;
+}
+  ? Method["responseStream"] extends true
+    ? (request: Request, metadata: Metadata) => ClientReadableStream<Response>
+    : UnaryMethod<Request, Response>
+  : never;
+
+export interface Services extends CallTarget, Stubs {
+  readonly parseJson: ParseJson | undefined;
+  /** For its streams. */
+  readonly raw: wire.JobServiceClient;
+  readonly close: () => void;
+}
+
+type Call = <Request extends object, Response>(
+  method: UnaryMethod<Request, Response>,
+  request: Request,
+) => Promise<Response>;
+
+/** What the parts of a client share: `ask` for calls that may be retried, `once` for those that may not. */
+export interface Calls {
+  readonly services: Services;
+  readonly ask: Call;
+  readonly once: Call;
+  readonly job: (id: string) => JobHandle;
+}
+
+/** Makes the stubs; the channel connects with the first call. */
+export function openServices(connection: Connection, parseJson?: ParseJson): Services {
+  const { target, credentials, channelOptions } = connection;
+  const serverSwitch = new ServerSwitch();
+  const raw = new wire.JobServiceClient(target, credentials, {
+    ...channelOptions,
+    [SERVER_SWITCH]: serverSwitch,
+  });
+  const calls = new OpenCalls();
+  const close = (): void => {
+    calls.close();
+    raw.close();
+  };
+  return { ...stubsOf(raw), connection, parseJson, calls, serverSwitch, raw, close };
+}
+
+/** A client is only a channel: it can call the methods of any service. */
+function stubsOf(client: Client): Stubs {
+  const stub = (method: AnyMethod): unknown => {
+    const { path, requestSerialize, responseDeserialize } = method;
+    const call: (...parameters: never[]) => unknown = method.responseStream
+      ? client.makeServerStreamRequest.bind(client)
+      : client.makeUnaryRequest.bind(client);
+    return (...parameters: readonly unknown[]): unknown =>
+      Reflect.apply(call, undefined, [path, requestSerialize, responseDeserialize, ...parameters]);
+  };
+  const stubs = Object.entries(SERVICES).map(([service, methods]: [string, Methods]) => [
+    service,
+    Object.fromEntries(Object.entries(methods).map(([name, method]) => [name, stub(method)])),
+  ]);
+  // Object.fromEntries forgets which key has which type.
+  // oxlint-disable-next-line typescript/no-unsafe-type-assertion
+  return Object.fromEntries(stubs) as Stubs;
+}
+
+type AnyMethod = Omit<MethodDefinition<never, unknown>, "requestDeserialize" | "responseSerialize">;
+type Methods = Readonly<Record<string, AnyMethod>>;

@@ -1,0 +1,154 @@
+/**
+ * Addresses of several servers as one target of gRPC. A channel connects to one of them, and to another one when it is gone.
+ * The order is random, so that many workers spread over the servers.
+ */
+import { lookup } from "node:dns/promises";
+
+import { type ChannelOptions, experimental, Metadata, status as Rpc } from "@grpc/grpc-js";
+
+import { brand } from "../base/brand.ts";
+
+const SCHEME = "baton";
+
+/** Option of a channel: `host:port` of a server that is tried last, as it has sent the worker away. */
+export const AVOIDED_SERVER = "baton.avoided_server";
+
+/** Option of a channel: its {@link ServerSwitch}. The prefix lets channels still share their connections. */
+export const SERVER_SWITCH = `${experimental.SUBCHANNEL_ARGS_EXCLUDE_KEY_PREFIX}.baton_server_switch`;
+
+/** Moves a channel away from a server that is connected, but cannot serve. gRPC itself moves only when a connection breaks. */
+export class ServerSwitch {
+  static {
+    brand(this, "ServerSwitch");
+  }
+
+  /** Takes the server in the form of `getPeer()`. Set by the channel's resolver; does nothing with one address. */
+  leave: (server: string) => void = () => undefined;
+}
+
+/** The target for `host:port`, or for several separated by commas. */
+export function grpcTarget(address: string): string {
+  if (!address.includes(",")) return address;
+  register();
+  return `${SCHEME}:${address}`;
+}
+
+let isRegistered = false;
+
+function register(): void {
+  if (isRegistered) return;
+  isRegistered = true;
+  experimental.registerResolver(SCHEME, SeveralServers);
+}
+
+/**
+ * Time between two lists of addresses. gRPC asks for another one as soon as it could connect to none of the last one: without a pause
+ * that never ends while all servers are gone, and takes a whole processor.
+ */
+const RESOLUTION_INTERVAL_MS = 1_000;
+
+class SeveralServers implements experimental.Resolver {
+  readonly #servers: readonly string[];
+  readonly #listener: experimental.ResolverListener;
+  readonly #avoided: unknown;
+  /** Left out of the next list. The channel stays connected to it until another server answers. */
+  #left: string | undefined;
+  #current: object | undefined;
+  #rest: NodeJS.Timeout | undefined;
+  /** Asked for a list while it rested. */
+  #isWanted = false;
+
+  constructor(
+    target: experimental.GrpcUri,
+    listener: experimental.ResolverListener,
+    options: ChannelOptions,
+  ) {
+    this.#servers = target.path.split(",");
+    this.#listener = listener;
+    this.#avoided = options[AVOIDED_SERVER];
+    const serverSwitch: unknown = options[SERVER_SWITCH];
+    if (serverSwitch instanceof ServerSwitch) {
+      serverSwitch.leave = (server) => {
+        this.#left = server;
+        this.updateResolution();
+      };
+    }
+  }
+
+  /** With TLS, the name that all certificates must have. */
+  static getDefaultAuthority(target: experimental.GrpcUri): string {
+    return target.path.split(",")[0] ?? "";
+  }
+
+  updateResolution(): void {
+    if (this.#rest !== undefined) {
+      this.#isWanted = true;
+      return;
+    }
+    this.#isWanted = false;
+    this.#rest = setTimeout(() => {
+      this.#rest = undefined;
+      if (this.#isWanted) this.updateResolution();
+    }, RESOLUTION_INTERVAL_MS).unref();
+    const current = {};
+    this.#current = current;
+    void Promise.allSettled(this.#servers.map(endpointOf)).then((results) => {
+      // Destroyed meanwhile, or asked anew since.
+      if (this.#current !== current) return;
+      this.#current = undefined;
+      const endpoints = results.flatMap((result) =>
+        result.status === "fulfilled" ? [result.value] : [],
+      );
+      const others = endpoints.filter((endpoint) => !hasAddress(endpoint, this.#left));
+      this.#left = undefined;
+      this.#listener(
+        endpoints.length > 0
+          ? experimental.statusOrFromValue(
+              inRandomOrder(others.length > 0 ? others : endpoints, this.#avoided),
+            )
+          : this.#notFound(),
+        {},
+        null,
+        "",
+      );
+    });
+  }
+
+  destroy(): void {
+    clearTimeout(this.#rest);
+    this.#rest = undefined;
+    this.#isWanted = false;
+    this.#current = undefined;
+  }
+
+  #notFound(): experimental.StatusOr<experimental.Endpoint[]> {
+    return experimental.statusOrFromError({
+      code: Rpc.UNAVAILABLE,
+      details: `Name resolution failed for ${this.#servers.join(",")}`,
+      metadata: new Metadata(),
+    });
+  }
+}
+
+/** Shuffles servers, and puts the one last whose address is `avoided`, in the form of `getPeer()`. */
+export function inRandomOrder(
+  endpoints: readonly experimental.Endpoint[],
+  avoided: unknown,
+): experimental.Endpoint[] {
+  return endpoints
+    .map((endpoint) => ({ endpoint, place: hasAddress(endpoint, avoided) ? 1 : Math.random() }))
+    .sort((left, right) => left.place - right.place)
+    .map(({ endpoint }) => endpoint);
+}
+
+function hasAddress({ addresses }: experimental.Endpoint, peer: unknown): boolean {
+  return addresses.some((address) => experimental.subchannelAddressToString(address) === peer);
+}
+
+async function endpointOf(server: string): Promise<experimental.Endpoint> {
+  const colon = server.lastIndexOf(":");
+  const host = server.slice(0, colon).replace(/^\[|\]$/g, "");
+  const port = Number(server.slice(colon + 1));
+  const found = await lookup(host, { all: true });
+  return { addresses: found.map(({ address }) => ({ host: address, port })) };
+}

@@ -1,0 +1,148 @@
+/** One request, one answer, with a deadline, and with repetition where repeating is safe. */
+import type { CallOptions, ClientUnaryCall, Metadata, ServiceError } from "@grpc/grpc-js";
+
+import { BatonError } from "../base/errors.ts";
+import { TIMER_MS_MAX } from "../base/limits.ts";
+import { pause } from "../base/timeout.ts";
+import type { Connection } from "./connection.ts";
+import type { OpenCalls } from "./open-calls.ts";
+import {
+  isLastingFault,
+  isLate,
+  isServerUnavailable,
+  isServiceError,
+  isTransient,
+  toBatonError,
+  wasNeverSent,
+} from "./rpc-error.ts";
+import type { ServerSwitch } from "./several-servers.ts";
+
+/** Whom to call. */
+export interface CallTarget {
+  readonly connection: Connection;
+  readonly calls: OpenCalls;
+  readonly serverSwitch: ServerSwitch;
+}
+
+/** A method of a generated client. */
+export type UnaryMethod<Request, Response> = (
+  request: Request,
+  metadata: Metadata,
+  options: Partial<CallOptions>,
+  callback: (error: ServiceError | null, response: Response) => void,
+) => ClientUnaryCall;
+
+export interface CallLimits {
+  /** From the first try to the last answer. */
+  readonly timeoutMs: number;
+  /** How long to retry while no server can be reached. */
+  readonly connectTimeoutMs: number;
+  /** Cancels the call, which then throws the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
+  /** Whether a call that the server's API rate limit refuses is retried until `timeoutMs`. */
+  readonly waitsForRateLimit?: boolean;
+}
+
+export interface UnaryOptions extends CallLimits {
+  /**
+   * safe: doing it twice is doing it once, so a lost answer is asked for again. idempotent: the same for a call that
+   * creates something, whose error says when it may have. once: repeated only when the call surely did not leave this process.
+   */
+  readonly repeat: "safe" | "idempotent" | "once";
+  /** Sent as the header `baton-request-id`. */
+  readonly requestId?: string;
+}
+
+/**
+ * Calls until an answer, an error that repeating cannot mend, or the deadline.
+ *
+ * @throws BatonError with the server's code, or connection_failed, deadline_exceeded
+ */
+export async function callUnary<Request, Response>(
+  target: CallTarget,
+  method: UnaryMethod<Request, Response>,
+  request: Request,
+  options: UnaryOptions,
+): Promise<Response> {
+  const startedAt = performance.now();
+  let reachedAt = startedAt;
+  let refusal: BatonError | undefined;
+  let isUncertain = false;
+  for (let failures = 1; ; failures += 1) {
+    const timeoutMs = options.timeoutMs - (performance.now() - startedAt);
+    try {
+      options.signal?.throwIfAborted();
+      target.calls.checkOpen();
+      return await callOnce(target, method, request, { ...options, timeoutMs });
+    } catch (error) {
+      options.signal?.throwIfAborted();
+      const told = toBatonError(error, target.connection.address);
+      const nowMs = performance.now();
+      if (isServiceError(error) && !wasNeverSent(error)) {
+        reachedAt = nowMs;
+        isUncertain ||= options.repeat !== "safe" && UNCERTAIN_CODES.has(told.code);
+      }
+      const delayMs = repeatDelayMs(failures, Math.random());
+      const mayRepeat = wasNeverSent(error)
+        ? nowMs + delayMs - reachedAt < options.connectTimeoutMs
+        : (options.repeat !== "once" && isTransient(error)) ||
+          (options.waitsForRateLimit === true && isRateLimited(told));
+      const isInTime = nowMs + delayMs - startedAt < options.timeoutMs;
+      const closed = target.calls.closedError();
+      if (closed !== undefined || !mayRepeat || !isInTime || isLastingFault(error)) {
+        // The server's reason says more than the deadline of the repeat.
+        const last = closed ?? (isLate(error) ? (refusal ?? told) : told);
+        throw isUncertain ? withDoubt(last) : last;
+      }
+      refusal = isServerUnavailable(error) ? told : undefined;
+      await pause(delayMs, options.signal);
+    }
+  }
+}
+
+function callOnce<Request, Response>(
+  target: CallTarget,
+  method: UnaryMethod<Request, Response>,
+  request: Request,
+  { timeoutMs, requestId, signal }: UnaryOptions,
+): Promise<Response> {
+  return new Promise((resolve, reject) => {
+    const deadline = Date.now() + Math.min(Math.max(1, Math.ceil(timeoutMs)), TIMER_MS_MAX);
+    const metadata = target.connection.metadata();
+    if (requestId !== undefined) metadata.set("baton-request-id", requestId);
+    const call = method(request, metadata, { deadline }, (error, response) => {
+      untrack();
+      if (isServerUnavailable(error)) target.serverSwitch.leave(call.getPeer());
+      if (error === null) resolve(response);
+      else reject(error);
+    });
+    const untrack = target.calls.track(call, signal);
+  });
+}
+
+/** Full jitter between 0 and 100 ms, doubling to 1 s. */
+export function repeatDelayMs(failures: number, random: number): number {
+  return Math.min(1_000, 100 * 2 ** (failures - 1)) * random;
+}
+
+function isRateLimited({ code, details }: BatonError): boolean {
+  return code === "resource_exhausted" && "perSecond" in details;
+}
+
+function withDoubt(told: BatonError): BatonError {
+  return new BatonError(
+    told.code,
+    `${told.message.replace(/\.$/, "")}; the server may have executed the call`,
+    { ...told.details, mayHaveHappened: true },
+    { cause: told.cause },
+  );
+}
+
+/** After these nobody but the server knows whether the call was carried out. */
+const UNCERTAIN_CODES: ReadonlySet<string> = new Set([
+  "connection_failed",
+  "deadline_exceeded",
+  "unavailable",
+  // A proxy has delivered the call twice.
+  "request_id_used",
+]);

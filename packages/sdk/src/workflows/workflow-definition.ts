@@ -1,0 +1,148 @@
+/** A workflow as JSON or YAML says it. docs/workflow-reference.md explains each field. */
+import type { RetryPolicy } from "../jobs/retry-policy.ts";
+import type { WhenFull } from "../jobs/task-limit.ts";
+import type { WorkerWants } from "../jobs/wants.ts";
+
+export interface WorkflowDefinition {
+  readonly name: string;
+  readonly description?: string | undefined;
+  /** JSON Schema of the input. */
+  readonly inputSchema?: unknown;
+  /** Their values at the start. */
+  readonly variables?: Readonly<Record<string, unknown>> | undefined;
+  /** By name. A step starts when the steps that it needs or refers to have ended. */
+  readonly steps: StepDefinitions;
+  /** Steps that run at the end, whatever happened. */
+  readonly finally?: StepDefinitions | undefined;
+  /** A template. @default the output of the last step; of several, an object of them by name */
+  readonly output?: unknown;
+  readonly timeoutMs?: number | undefined;
+  /** The first failure stops all other steps. @default false: what does not depend on the failed step runs */
+  readonly failFast?: boolean | undefined;
+  /** The number of its runs that may run at the same time. A call that starts a run with a limit of its own replaces it. */
+  readonly limit?: WorkflowLimit | undefined;
+  /** Channels that are told when a run fails; or rules of notifications, which then hold for it, too. */
+  readonly notify?: readonly string[] | undefined;
+  /** A workflow that is started when a run fails. */
+  readonly onFailure?: string | undefined;
+}
+
+export interface WorkflowLimit {
+  readonly count: number;
+  /** A template such as `${input.customer}`: runs with one value share the count. @default all runs do */
+  readonly key?: string | undefined;
+  /** What happens to a new run beyond it; `drop` cancels the new one, `replace` the others. @default "wait" */
+  readonly whenFull?: WhenFull | undefined;
+}
+
+export type StepDefinitions = Readonly<Record<string, StepDefinition>>;
+
+/** Options of the job of a step. */
+export interface StepJobOptions extends WorkerWants {
+  readonly queue?: string | undefined;
+  readonly priority?: number | undefined;
+  readonly maxAttempts?: number | undefined;
+  readonly retry?: RetryPolicy | undefined;
+  readonly attemptTimeoutMs?: number | undefined;
+  readonly queueTimeoutMs?: number | undefined;
+  readonly deadlineMs?: number | undefined;
+  readonly heartbeatTimeoutMs?: number | undefined;
+  readonly cancelGraceMs?: number | undefined;
+  readonly tags?: readonly string[] | undefined;
+}
+
+/** When and whether a step runs. */
+export interface StepOrder {
+  /** Start when the first of `needs` has succeeded. @default when all have ended */
+  readonly needsAny?: boolean | undefined;
+  /** Of the steps before it: none failed, all ended, or one failed. @default "succeeded" */
+  readonly when?: "succeeded" | "ended" | "failed" | undefined;
+  /** Its failure does not fail the run. */
+  readonly optional?: boolean | undefined;
+  /** Time from the moment when it could run until its job may start. */
+  readonly delayMs?: number | undefined;
+}
+
+/** Of a step that runs once for each item of a list. */
+export interface StepBranchLimits {
+  /** Branches that run at the same time. @default all */
+  readonly parallelMax?: number | undefined;
+  /** Branches that may fail without failing the step. @default 0 */
+  readonly failuresMax?: number | undefined;
+}
+
+/** What undoes a step. Has exactly one of `task`, `script`, `jq`, `http` and `workflow`; its templates can read the step's output. */
+export interface Compensation
+  extends
+    StepJobOptions,
+    Pick<
+      StepDefinition,
+      "task" | "script" | "jq" | "http" | "workflow" | "workflowVersion" | "input"
+    > {}
+
+/** Has exactly one member that says what the step does: task, workflow, steps, switch, loop, wait, approval, set, end or pass. */
+export interface StepDefinition extends StepJobOptions, StepOrder, StepBranchLimits {
+  readonly needs?: string | readonly string[] | undefined;
+  /** An expression; the step is left out when it is false. */
+  readonly if?: string | undefined;
+  /** A template: of a job or of a workflow. */
+  readonly input?: unknown;
+  readonly task?: string | undefined;
+  /** JavaScript that computes the output; it sees `input`. */
+  readonly script?: string | undefined;
+  /** A jq filter that is applied to `input`. */
+  readonly jq?: string | undefined;
+  /** A request: the input of the built-in task `http`, as a template. */
+  readonly http?: Readonly<Record<string, unknown>> | undefined;
+  readonly workflow?: string | undefined;
+  /** @default its latest */
+  readonly workflowVersion?: number | undefined;
+  /** With `workflow`: nothing waits for its end. @default false */
+  readonly detached?: boolean | undefined;
+  /** Steps that belong together; with `each`, they run for each item. */
+  readonly steps?: StepDefinitions | undefined;
+  readonly switch?: unknown;
+  /** Of a switch: steps by the value of the case; `default` for all others. */
+  readonly cases?: Readonly<Record<string, StepDefinitions>> | undefined;
+  readonly loop?:
+    | {
+        readonly items?: unknown;
+        readonly while?: string | undefined;
+        /** @default 1,000 */
+        readonly iterationsMax?: number | undefined;
+        /** Iterations whose outputs it keeps. @default 1 */
+        readonly keptMax?: number | undefined;
+      }
+    | undefined;
+  readonly wait?:
+    | {
+        readonly forMs?: number | undefined;
+        readonly until?: string | undefined;
+        readonly signal?: string | undefined;
+      }
+    | undefined;
+  readonly approval?:
+    | { readonly timeoutMs?: number | undefined; readonly approvers?: Approvers | undefined }
+    | undefined;
+  /** Variables of the run. */
+  readonly set?: Readonly<Record<string, unknown>> | undefined;
+  readonly end?:
+    | {
+        readonly state: "succeeded" | "failed" | "cancelled";
+        readonly output?: unknown;
+        readonly reason?: string | undefined;
+      }
+    | undefined;
+  /** Does nothing but give this output, a template. */
+  readonly pass?: unknown;
+  /** With `task`, `workflow` or `steps`: a template of a list; once for each item. */
+  readonly each?: unknown;
+  /** Runs when the step has succeeded and the run then fails, is cancelled or times out. */
+  readonly compensate?: Compensation | undefined;
+}
+
+/** Who may decide about an approval: identities with one of these names or one of these roles. */
+export interface Approvers {
+  readonly names?: readonly string[] | undefined;
+  readonly roles?: readonly string[] | undefined;
+}

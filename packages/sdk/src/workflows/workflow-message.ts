@@ -1,0 +1,108 @@
+/** Workflows and runs as messages. */
+import { BatonError } from "../base/errors.ts";
+import { jsonFault } from "../base/json-fault.ts";
+import { toView } from "../base/view.ts";
+import type * as wire from "../gen/baton/v1/workflow.ts";
+import {
+  oneOf,
+  parseTrusted,
+  present,
+  toJobError,
+  toLogLine,
+  type ParseJson,
+} from "../jobs/from-wire.ts";
+import type {
+  Run,
+  RunLogLine,
+  RunState,
+  RunStep,
+  RunSummary,
+  StepState,
+  WorkflowView,
+} from "./workflow-views.ts";
+
+const RUN_STATES: readonly RunState[] = ["running", "succeeded", "failed", "cancelled"];
+const STEP_STATES: readonly StepState[] = [
+  "pending",
+  "running",
+  "succeeded",
+  "failed",
+  "ignored",
+  "skipped",
+  "blocked",
+  "cancelled",
+];
+
+/** @throws BatonError invalid_argument: it is no JSON */
+export function jsonText(name: string, value: unknown): string {
+  let text: string | undefined;
+  let thrown: unknown;
+  try {
+    text = JSON.stringify(value);
+  } catch (error) {
+    thrown = error;
+  }
+  if (text !== undefined) return text;
+  throw new BatonError("invalid_argument", jsonFault(name, value, thrown), { field: name });
+}
+
+export function toWorkflowView(
+  workflow: wire.Workflow | undefined,
+  parse?: ParseJson,
+): WorkflowView {
+  const { name = "", version = 0, createdAt = new Date(0), definition = "" } = workflow ?? {};
+  return { name, version, createdAt, definition: parseTrusted(definition, "definition", parse) };
+}
+
+export function toRunSummary(run: wire.Run): RunSummary {
+  const { pause } = run;
+  return {
+    id: run.id,
+    workflow: run.workflow,
+    workflowVersion: run.workflowVersion,
+    state: oneOf(RUN_STATES, run.state, "run state"),
+    startedAt: run.startedAt ?? new Date(0),
+    finishedAt: run.finishedAt,
+    error: toJobError(run.error),
+    parentId: present(run.parentId),
+    correlationId: present(run.correlationId),
+    tags: run.tags,
+    limitKey: present(run.limitKey),
+    isWaiting: run.isWaiting,
+    generation: run.generation,
+    pause: pause && {
+      at: pause.at ?? new Date(0),
+      by: pause.by,
+      reason: present(pause.reason),
+    },
+  };
+}
+
+/** @typeParam Output what the caller knows of the run's output; trusted, not checked */
+export function toRun<Output>(run: wire.Run, parse?: ParseJson): Run<Output> {
+  return {
+    ...toRunSummary(run),
+    startsAt: run.startsAt,
+    input: parseTrusted(run.input, "input", parse),
+    output: run.output === "" ? undefined : parseTrusted<Output>(run.output, "output", parse),
+    variables: parseTrusted(run.variables, "variables", parse),
+    steps: run.steps.map(toRunStep),
+  };
+}
+
+export function toRunLogLine(
+  { step, branch, jobId, line }: wire.RunLogLine,
+  parse?: ParseJson,
+): RunLogLine {
+  if (line === undefined)
+    throw new BatonError("internal", "the server sent a log line without text");
+  return { ...toLogLine(line, parse), step, branch, jobId };
+}
+
+function toRunStep(step: wire.RunStep): RunStep {
+  return {
+    ...toView(step, "block", "case", "compensates", "task", "jobId", "childId"),
+    state: oneOf(STEP_STATES, step.state, "step state"),
+    error: toJobError(step.error),
+  };
+}

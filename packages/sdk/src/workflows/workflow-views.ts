@@ -1,0 +1,82 @@
+/** Workflows and runs as the client gives them. */
+import type { View } from "../base/view.ts";
+import type * as wire from "../contract.ts";
+import type { JobError, LogLine } from "../jobs/views.ts";
+import type { WorkflowDefinition } from "./workflow-definition.ts";
+
+/** One version of a workflow. */
+export interface WorkflowView {
+  readonly name: string;
+  readonly version: number;
+  readonly createdAt: Date;
+  readonly definition: WorkflowDefinition;
+}
+
+export type RunState = "running" | "succeeded" | "failed" | "cancelled";
+
+export interface RunSummary {
+  readonly id: string;
+  readonly workflow: string;
+  /** Absent: the definition was sent with the run. */
+  readonly workflowVersion: number | undefined;
+  readonly state: RunState;
+  readonly startedAt: Date;
+  readonly finishedAt: Date | undefined;
+  readonly error: JobError | undefined;
+  /** The run whose step waits for this one. */
+  readonly parentId: string | undefined;
+  readonly correlationId: string | undefined;
+  readonly tags: readonly string[];
+  /** Of the limit that it counts for. */
+  readonly limitKey: string | undefined;
+  /** It waits for a run with the same key to end. */
+  readonly isWaiting: boolean;
+  /** Counts from 1: a restart begins the next one. */
+  readonly generation: number;
+  /** Absent: it is not paused. */
+  readonly pause:
+    | { readonly at: Date; readonly by: string; readonly reason: string | undefined }
+    | undefined;
+}
+
+export interface Run<Output = unknown> extends RunSummary {
+  /** When the first steps of a delayed run start; unset from then on. */
+  readonly startsAt: Date | undefined;
+  readonly input: unknown;
+  /** Of a run that succeeded. */
+  readonly output: Output | undefined;
+  readonly variables: Readonly<Record<string, unknown>>;
+  /** In the order of the definition. */
+  readonly steps: readonly RunStep[];
+}
+
+/** A log line of a job of a run. */
+export interface RunLogLine extends LogLine {
+  readonly step: string;
+  /** Of a step that runs for each item of a list. */
+  readonly branch: number | undefined;
+  readonly jobId: string;
+}
+
+/**
+ * - `ignored`: failed, and optional.
+ * - `skipped`: its condition was false, or its case was not chosen.
+ * - `blocked`: did not run because a step before it failed.
+ */
+export type StepState =
+  | "pending"
+  | "running"
+  | "succeeded"
+  | "failed"
+  | "ignored"
+  | "skipped"
+  | "blocked"
+  | "cancelled";
+
+export interface RunStep extends Omit<
+  View<wire.RunStep, "block" | "case" | "compensates" | "task" | "jobId" | "childId">,
+  "error"
+> {
+  readonly state: StepState;
+  readonly error: JobError | undefined;
+}

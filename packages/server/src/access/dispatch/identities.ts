@@ -1,0 +1,292 @@
+/**
+ * Finds out who calls: from an API key, a session, a token or a client certificate. What was found is kept, so that a call
+ * costs one look into a map; passes every two seconds end what was revoked or has expired, with its open streams.
+ */
+import { setMaxListeners } from "node:events";
+
+import { AppError } from "../../base/errors.ts";
+import type { Caller } from "../../base/scope.ts";
+import type { Database } from "../../db/db.ts";
+import { withRetry } from "../../db/retry.ts";
+import {
+  permissionsNamed,
+  permissionsOf,
+  rolesByName,
+  type Grant,
+  type RoleView,
+} from "../domain/access.ts";
+import { isCredentialText, isSameSecret, readCredentialText } from "../domain/credential-text.ts";
+import { credentialEnded, credentialGet, credentialUsed } from "../store/credential.ts";
+import { roleList } from "../store/role.ts";
+
+/** What a connection tells of its caller. Doors gather it; {@link Identities.identify} decides. */
+export interface ConnectionFacts {
+  /** `Bearer` and an API key, a session or a token; or one of these alone. */
+  readonly authorization?: string | undefined;
+  /** Of a client certificate that was verified. Counts when there is no `authorization`. */
+  readonly certificate?: NamedGrant | undefined;
+  /** Address of the other side, without its port. */
+  readonly address?: string | undefined;
+  /** The same with its port, which names the connection. */
+  readonly peer?: string | undefined;
+  /** A read with at most a session cookie, by which a browser finds out that it has to sign in. */
+  readonly isBrowsing?: boolean | undefined;
+}
+
+/** An identity, and what it is given. */
+export interface NamedGrant extends Grant {
+  readonly name: string;
+}
+
+/** What a token says, once it is verified. */
+export interface TokenIdentity extends NamedGrant {
+  /** Unix time. */
+  readonly expiresAtMs: number | undefined;
+}
+
+export interface IdentitiesOptions {
+  readonly db: Database;
+  /** Checks tokens that other systems have signed. @throws AppError unauthenticated. Absent: none are accepted. */
+  readonly verifyToken?: ((token: string) => Promise<TokenIdentity>) | undefined;
+  /** API keys with all permissions that are not in the database. */
+  readonly administratorKeys?: readonly string[] | undefined;
+  /** Those of the policy file, as it is now. @default none */
+  readonly fileRoles?: (() => readonly RoleView[]) | undefined;
+  /** Told of callers that are refused, with the reason. */
+  readonly onStranger?: ((facts: ConnectionFacts, reason: string) => void) | undefined;
+}
+
+/** Of this process; the oldest one has to identify itself again. */
+const KNOWN_MAX = 10_000;
+/** Addresses of one identity. */
+const ADDRESSES_MAX = 1_000;
+/** Interval between writes of when a key was last used. */
+const USE_WRITE_MS = 60_000;
+
+/** Reasons for a refusal that no guessed credential can have. */
+const SIGNED_OUT: ReadonlySet<string> = new Set(["missing", "expired", "revoked"]);
+
+interface Known {
+  readonly identity: NamedGrant;
+  readonly credentialId: string | undefined;
+  readonly expiresAtMs: number | undefined;
+  readonly ending: AbortController;
+  /** By the address that they call from. */
+  readonly callers: Map<string, Caller>;
+  isUsed: boolean;
+}
+
+export class Identities {
+  readonly #options: IdentitiesOptions;
+  /** By what they show. */
+  readonly #known = new Map<string, Known>();
+  readonly #asked = new Map<string, Promise<Known>>();
+  #roles: ReadonlyMap<string, RoleView> = rolesByName([], []);
+  #rolesText = "";
+  #usesWrittenAtMs = 0;
+
+  constructor(options: IdentitiesOptions) {
+    this.#options = options;
+  }
+
+  /** All roles by name. */
+  get roles(): ReadonlyMap<string, RoleView> {
+    return this.#roles;
+  }
+
+  /**
+   * Who calls. At once when the same was asked before.
+   *
+   * @throws AppError unauthenticated, unavailable
+   */
+  identify(facts: ConnectionFacts): Caller | Promise<Caller> {
+    const shown = shownBy(facts);
+    const known = shown === undefined ? undefined : this.#known.get(shown);
+    if (known !== undefined) return this.#callerOf(known, facts.address);
+    return this.#introduce(shown, facts);
+  }
+
+  async #introduce(shown: string | undefined, facts: ConnectionFacts): Promise<Caller> {
+    try {
+      if (shown === undefined) throw missing();
+      return this.#callerOf(await this.#ask(shown, facts), facts.address);
+    } catch (error) {
+      if (error instanceof AppError && error.code === "unauthenticated") {
+        const reason = String(error.details["reason"]);
+        const isSignedOut = facts.isBrowsing === true && SIGNED_OUT.has(reason);
+        if (!isSignedOut) this.#options.onStranger?.(facts, reason);
+      }
+      throw error;
+    }
+  }
+
+  /** One look at what has changed: roles, and keys and tokens that have ended. */
+  async refreshOnce(): Promise<void> {
+    const { db } = this.#options;
+    await this.#refreshRoles();
+    const kept = [...this.#known.values()];
+    const ids = kept.flatMap(({ credentialId }) => credentialId ?? []);
+    if (ids.length > 0) {
+      for (const { id, isExpired } of await credentialEnded(db, ids)) {
+        this.end(id, isExpired ? expired("The API key") : revoked());
+      }
+    }
+    for (const one of kept) {
+      if (one.expiresAtMs !== undefined && one.expiresAtMs <= Date.now()) {
+        this.#forget(one, expired("The token"));
+      }
+    }
+    const nowMs = performance.now();
+    if (nowMs - this.#usesWrittenAtMs < USE_WRITE_MS) return;
+    this.#usesWrittenAtMs = nowMs;
+    await this.flushUses();
+  }
+
+  /** Writes when keys were last used. A server that stops has up to a minute of it. */
+  async flushUses(): Promise<void> {
+    const used = [...this.#known.values()].filter(({ isUsed }) => isUsed);
+    for (const known of used) known.isUsed = false;
+    const ids = [...new Set(used.flatMap(({ credentialId }) => credentialId ?? []))];
+    if (ids.length > 0) await credentialUsed(this.#options.db, ids);
+  }
+
+  /** Ends a credential here: calls with it are refused, open streams end. */
+  end(credentialId: string, reason: AppError = revoked()): void {
+    for (const known of this.#known.values()) {
+      if (known.credentialId === credentialId) this.#forget(known, reason);
+    }
+  }
+
+  async #refreshRoles(): Promise<void> {
+    const stored = await roleList(this.#options.db);
+    const fromFile = this.#options.fileRoles?.() ?? [];
+    const text = JSON.stringify([stored, fromFile]);
+    if (text === this.#rolesText) return;
+    this.#rolesText = text;
+    const own = stored.map(({ name, permissions, description }) => ({
+      name,
+      permissions: permissions.flatMap(permissionsNamed),
+      description: description ?? undefined,
+      isBuiltIn: false,
+    }));
+    this.#roles = rolesByName(own, fromFile);
+    // Connected callers keep their earlier permissions.
+    for (const known of this.#known.values()) this.#forget(known, changed());
+  }
+
+  /** Callers that come at the same time with the same credential wait for one answer. */
+  #ask(shown: string, facts: ConnectionFacts): Promise<Known> {
+    const asked = this.#asked.get(shown);
+    if (asked !== undefined) return asked;
+    const answer = this.#find(shown, facts)
+      .then((known) => this.#remember(shown, known))
+      .finally(() => this.#asked.delete(shown));
+    this.#asked.set(shown, answer);
+    return answer;
+  }
+
+  async #find(shown: string, { authorization, certificate }: ConnectionFacts): Promise<Known> {
+    if (authorization === undefined && certificate !== undefined) return knownAs(certificate);
+    const { administratorKeys = [], verifyToken } = this.#options;
+    if (administratorKeys.some((key) => isSameSecret(shown, key))) {
+      return knownAs({ name: "administrator", roles: ["admin"] });
+    }
+    if (isCredentialText(shown)) return this.#findCredential(shown);
+    if (verifyToken === undefined) throw unknown();
+    const { expiresAtMs, ...identity } = await verifyToken(shown);
+    return knownAs(identity, { expiresAtMs });
+  }
+
+  async #findCredential(text: string): Promise<Known> {
+    const { db } = this.#options;
+    const given = readCredentialText(text);
+    if (given === undefined) throw unknown();
+    const stored = await withRetry(db, () => credentialGet(db, given.id));
+    if (stored === undefined || !stored.secretHash.equals(given.secretHash)) throw unknown();
+    if (stored.state === "revoked") throw revoked();
+    if (stored.state === "expired") throw expired("The API key");
+    const { id, name, roles, namespaces, tasks } = stored;
+    return knownAs({ name, roles, namespaces, tasks }, { credentialId: id });
+  }
+
+  #remember(shown: string, known: Known): Known {
+    const [oldest] = this.#known.values();
+    if (this.#known.size >= KNOWN_MAX && oldest !== undefined) this.#forget(oldest, changed());
+    this.#known.set(shown, known);
+    return known;
+  }
+
+  #forget(known: Known, reason: AppError): void {
+    for (const [shown, one] of this.#known) if (one === known) this.#known.delete(shown);
+    known.ending.abort(reason);
+  }
+
+  #callerOf(known: Known, address = ""): Caller {
+    known.isUsed = true;
+    const kept = known.callers.get(address);
+    if (kept !== undefined) return kept;
+    const { name, roles, namespaces, tasks } = known.identity;
+    const caller: Caller = {
+      name,
+      roles,
+      permissions: permissionsOf(roles, this.#roles),
+      namespaces: namespaces && new Set(namespaces),
+      tasks: tasks && new Set(tasks),
+      credentialId: known.credentialId,
+      expiresAtMs: known.expiresAtMs,
+      address: address === "" ? undefined : address,
+      ended: known.ending.signal,
+    };
+    if (known.callers.size >= ADDRESSES_MAX) known.callers.clear();
+    known.callers.set(address, caller);
+    return caller;
+  }
+}
+
+/** What a caller shows, as text. Certificates and texts never look alike: no header holds a line feed. */
+function shownBy({ authorization, certificate }: ConnectionFacts): string | undefined {
+  const text = authorization?.replace(/^bearer +/i, "").trim();
+  if (text !== undefined && text !== "") return text;
+  return certificate === undefined ? undefined : `certificate\n${JSON.stringify(certificate)}`;
+}
+
+function missing(): AppError {
+  return new AppError(
+    "unauthenticated",
+    "Authentication required. Send an API key or a token as: Authorization: Bearer … " +
+      "The SDK and the CLI read it from BATON_API_KEY.",
+    { reason: "missing" },
+  );
+}
+
+function knownAs(
+  identity: NamedGrant,
+  { credentialId, expiresAtMs }: Partial<Pick<Known, "credentialId" | "expiresAtMs">> = {},
+): Known {
+  const ending = new AbortController();
+  // One for each open stream.
+  setMaxListeners(0, ending.signal);
+  return { identity, credentialId, expiresAtMs, ending, callers: new Map(), isUsed: true };
+}
+
+function unknown(): AppError {
+  return new AppError(
+    "unauthenticated",
+    "Unknown API key or token. Check that it is complete and was issued for this server.",
+    { reason: "unknown" },
+  );
+}
+
+function revoked(): AppError {
+  return new AppError("unauthenticated", "The API key or session was revoked.", {
+    reason: "revoked",
+  });
+}
+
+function expired(what: string): AppError {
+  return new AppError("unauthenticated", `${what} has expired.`, { reason: "expired" });
+}
+
+function changed(): AppError {
+  return new AppError("unavailable", "Access permissions have changed. Connect again.");
+}

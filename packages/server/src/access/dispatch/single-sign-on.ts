@@ -1,0 +1,182 @@
+/**
+ * Signs people in by an OpenID provider: authorization code with PKCE. What a sign-in needs to end is kept by the browser
+ * that began it, so that any server can end it.
+ */
+import {
+  allowInsecureRequests,
+  authorizationCodeGrant,
+  AuthorizationResponseError,
+  buildAuthorizationUrl,
+  calculatePKCECodeChallenge,
+  type ClientAuth,
+  ClientSecretBasic,
+  ClientSecretPost,
+  type Configuration,
+  discovery,
+  fetchUserInfo,
+  None,
+  randomNonce,
+  randomPKCECodeVerifier,
+  randomState,
+  ResponseBodyError,
+  WWWAuthenticateChallengeError,
+} from "openid-client";
+import { decodeJwt } from "jose";
+import { z } from "zod";
+
+import { cutText } from "../../base/cut-text.ts";
+import { AppError } from "../../base/errors.ts";
+import type { ClaimRules, SingleSignOnConfig } from "../domain/access.ts";
+import { identityOf } from "./claims.ts";
+import type { TokenIdentity } from "./identities.ts";
+
+/** What the browser keeps between the two halves. */
+const Begun = z.object({ state: z.string(), nonce: z.string(), verifier: z.string() });
+
+export interface BegunSignIn {
+  /** Where to send the browser. */
+  readonly url: URL;
+  /** To be given to {@link SingleSignOn.end}. */
+  readonly begun: string;
+}
+
+export class SingleSignOn {
+  readonly #config: SingleSignOnConfig;
+  readonly #rules: ClaimRules;
+  #provider: Promise<Configuration> | undefined;
+
+  constructor(config: SingleSignOnConfig, rules: ClaimRules) {
+    this.#config = config;
+    this.#rules = rules;
+  }
+
+  /** @throws AppError unavailable when the provider does not answer */
+  async begin(callback: URL): Promise<BegunSignIn> {
+    const provider = await this.#discover();
+    const kept = { state: randomState(), nonce: randomNonce(), verifier: randomPKCECodeVerifier() };
+    const url = buildAuthorizationUrl(provider, {
+      redirect_uri: callback.href,
+      scope: [...new Set(["openid", ...this.#config.scopes])].join(" "),
+      state: kept.state,
+      nonce: kept.nonce,
+      code_challenge: await calculatePKCECodeChallenge(kept.verifier),
+      code_challenge_method: "S256",
+    });
+    return { url, begun: Buffer.from(JSON.stringify(kept)).toString("base64url") };
+  }
+
+  /**
+   * @param answer the address to which the provider sent the browser back
+   * @throws AppError unauthenticated, unavailable
+   */
+  async end(answer: URL, begun: string | undefined): Promise<TokenIdentity> {
+    const provider = await this.#discover();
+    const { state, nonce, verifier } = read(begun);
+    try {
+      const tokens = await authorizationCodeGrant(provider, answer, {
+        expectedState: state,
+        expectedNonce: nonce,
+        pkceCodeVerifier: verifier,
+        idTokenExpected: true,
+      });
+      // Keycloak tells roles in the access token alone. Both came from the provider itself, over its own connection.
+      const claims = { ...claimsIn(tokens.access_token), ...tokens.claims() };
+      const identity = identityOf(claims, this.#rules);
+      if (provider.serverMetadata().userinfo_endpoint === undefined) return identity;
+      return await fetchUserInfo(provider, tokens.access_token, claims.sub ?? "").then(
+        (info) => identityOf({ ...info, ...claims }, this.#rules),
+        (error: unknown) => {
+          // Some providers issue access tokens that UserInfo never takes. An outage, though, could hide a claim that restricts.
+          const isRefused = [401, 403].includes(responseOf(error)?.status ?? 0);
+          if (isRefused && identity.roles.length > 0) return identity;
+          throw error;
+        },
+      );
+    } catch (error) {
+      throw failed("Authentication with the identity provider failed.", await reasonOf(error));
+    }
+  }
+
+  #discover(): Promise<Configuration> {
+    const { issuer, clientId } = this.#config;
+    const url = new URL(issuer);
+    // Only for a provider that was configured without TLS, as on a developer's machine.
+    // oxlint-disable-next-line typescript/no-deprecated -- It is only marked so to stand out.
+    const execute = url.protocol === "http:" ? [allowInsecureRequests] : [];
+    const auth = clientAuthOf(this.#config);
+    this.#provider ??= discovery(url, clientId, undefined, auth, { execute }).catch(
+      async (error: unknown) => {
+        this.#provider = undefined;
+        throw new AppError(
+          "unavailable",
+          `The identity provider ${issuer} does not answer. Try again, or check BATON_OIDC_ISSUER.`,
+          {},
+          { cause: await reasonOf(error) },
+        );
+      },
+    );
+    return this.#provider;
+  }
+}
+
+/** Without a list of methods, a provider takes `client_secret_basic` (OpenID Connect Discovery 1.0 §3). */
+function clientAuthOf({ clientSecret, clientAuth }: SingleSignOnConfig): ClientAuth {
+  if (clientSecret === undefined) return None();
+  return (server, ...request) => {
+    const methods = clientAuth ? [clientAuth] : server.token_endpoint_auth_methods_supported;
+    const method = methods?.includes("client_secret_post") ? ClientSecretPost : ClientSecretBasic;
+    method(clientSecret)(server, ...request);
+  };
+}
+
+function responseOf(error: unknown): Response | undefined {
+  if (error instanceof WWWAuthenticateChallengeError) return error.response;
+  return error instanceof Error && error.cause instanceof Response ? error.cause : undefined;
+}
+
+const REASON_CHARACTERS_MAX = 500;
+
+/** What went wrong, for the log. The library's errors must stay out of it: they can hold tokens. */
+async function reasonOf(fault: unknown): Promise<string> {
+  if (fault instanceof ResponseBodyError || fault instanceof AuthorizationResponseError) {
+    return cutText(`${fault.error} ${fault.error_description ?? ""}`, REASON_CHARACTERS_MAX);
+  }
+  const response = responseOf(fault);
+  if (response !== undefined && !response.ok) {
+    const { url, status, headers } = response;
+    const body = await response.text().catch(() => "");
+    const text = `${url} answered ${status} ${headers.get("www-authenticate") ?? ""} ${body}`;
+    return cutText(text, REASON_CHARACTERS_MAX);
+  }
+  const cause = fault instanceof Error && fault.cause instanceof Error ? fault.cause.message : "";
+  return `${String(fault)} ${cause}`;
+}
+
+function read(begun: string | undefined): z.infer<typeof Begun> {
+  try {
+    return Begun.parse(JSON.parse(Buffer.from(begun ?? "", "base64url").toString()));
+  } catch {
+    throw failed(
+      "This sign-in has expired or was started in another browser.",
+      "no sign-in cookie",
+    );
+  }
+}
+
+function failed(message: string, cause: string): AppError {
+  return new AppError(
+    "unauthenticated",
+    `${message} Sign in again.`,
+    { reason: "sign_in_failed" },
+    { cause },
+  );
+}
+
+/** An access token may be any text. */
+function claimsIn(token: string): object {
+  try {
+    return decodeJwt(token);
+  } catch {
+    return {};
+  }
+}

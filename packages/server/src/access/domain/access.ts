@@ -1,0 +1,180 @@
+/** Roles, and what an API key or a token may do with them. */
+import type { View } from "../../base/schema.ts";
+import { PERMISSIONS, type Caller, type Permission } from "../../base/scope.ts";
+import type { Identity, Key, Role } from "./access-view.ts";
+
+/** What an identity is given: by its API key, its token, or its certificate. */
+export interface Grant {
+  readonly roles: readonly string[];
+  /** Absent: all. */
+  readonly namespaces?: readonly string[] | undefined;
+  /** Absent: all. */
+  readonly tasks?: readonly string[] | undefined;
+}
+
+export interface RoleView extends View<typeof Role> {
+  /** Whether the policy file has it: then no call can change it. */
+  readonly isFromFile?: boolean | undefined;
+}
+
+export type KeyView = View<typeof Key>;
+
+export interface KeyRequest extends Grant {
+  readonly name: string;
+  /** Absent: it does not expire. */
+  readonly expiresInMs?: number | undefined;
+}
+
+export type IdentityView = View<typeof Identity>;
+
+/** What the claims of an identity provider give. */
+export interface ClaimRules {
+  /** Claims that name roles, such as `roles` or `realm_access.roles`. */
+  readonly rolesClaims: readonly string[];
+  readonly namespacesClaim: string;
+  /** Of identities without that claim. `*` stands for all. */
+  readonly namespaces: readonly string[];
+}
+
+/** An OpenID provider that signs people in to the dashboard. */
+export interface SingleSignOnConfig {
+  readonly issuer: string;
+  readonly clientId: string;
+  readonly clientSecret: string | undefined;
+  /** Absent: by the provider's discovery document. */
+  readonly clientAuth?: "client_secret_basic" | "client_secret_post" | undefined;
+  readonly scopes: readonly string[];
+}
+
+/** Which JSON Web Tokens are accepted, and what they give. */
+export interface TokenRules extends ClaimRules {
+  /** Shared with those who sign tokens by HS256, HS384 or HS512. */
+  readonly secret: string | undefined;
+  /** File with public keys: PEM, or a JSON Web Key Set. Read for every new token, so that keys can be exchanged. */
+  readonly keyFile: string | undefined;
+  /** Address of a JSON Web Key Set, which is asked again when a token names a new key. */
+  readonly keysUrl: string | undefined;
+  readonly issuer: string | undefined;
+  readonly audience: string;
+  /** By how much clocks may differ. */
+  readonly toleranceMs: number;
+}
+
+/** Only administrators may do these. */
+const ADMINISTRATIVE = new Set<Permission>([
+  "tasks:change",
+  "workers:connect",
+  "secrets:change",
+  "servers:change",
+  "namespaces:change",
+  "access:read",
+  "access:change",
+  "audit:read",
+]);
+
+/** Has every permission, whatever else says so: otherwise no caller might be left who can change the roles. */
+export const ADMINISTRATOR_ROLE = "admin";
+
+const BUILT_IN: readonly Omit<RoleView, "isBuiltIn">[] = [
+  {
+    name: ADMINISTRATOR_ROLE,
+    permissions: PERMISSIONS,
+    description: "Everything.",
+  },
+  {
+    name: "operator",
+    permissions: PERMISSIONS.filter((permission) => !ADMINISTRATIVE.has(permission)),
+    description: "Manages jobs, queues, schedules, workflows and notifications.",
+  },
+  {
+    name: "viewer",
+    permissions: PERMISSIONS.filter(
+      (permission) => permission.endsWith(":read") && !ADMINISTRATIVE.has(permission),
+    ),
+    description: "Reads everything except API keys, roles and the audit log.",
+  },
+  {
+    name: "worker",
+    permissions: ["workers:connect", "jobs:read", "payloads:read", "tasks:read", "runs:read"],
+    description: "Runs jobs.",
+  },
+  {
+    name: "submitter",
+    permissions: ["jobs:submit", "jobs:read", "payloads:read", "tasks:read"],
+    description: "Submits jobs and waits for their results.",
+  },
+];
+
+/** The roles that always exist. */
+export const BUILT_IN_ROLES: readonly RoleView[] = BUILT_IN.map((role) => ({
+  ...role,
+  isBuiltIn: true,
+}));
+
+/** Names in policy files of `proto.MasterService` servers, and what they are here. */
+const OTHER_NAMES: Readonly<Record<string, readonly Permission[]>> = {
+  "job:submit": ["jobs:submit"],
+  "job:view": ["jobs:read", "payloads:read"],
+  "job:list": ["jobs:read"],
+  "job:cancel": ["jobs:change"],
+  "job:update": ["workers:connect"],
+  "job:dlq:view": ["jobs:read"],
+  "job:dlq:retry": ["jobs:redrive"],
+  "worker:register": ["workers:connect"],
+  "worker:view": ["workers:read"],
+  "cluster:view": ["servers:read", "queues:read", "tasks:read", "namespaces:read"],
+  "cluster:manage": ["queues:change", "tasks:change", "namespaces:change"],
+  "metrics:view": ["servers:read"],
+  "admin:*": PERMISSIONS,
+  "*": PERMISSIONS,
+};
+
+/** All roles by name. A policy file goes before the API, and it can redefine built-in roles other than `admin`. */
+export function rolesByName(
+  stored: readonly RoleView[],
+  fromFile: readonly RoleView[],
+): ReadonlyMap<string, RoleView> {
+  const others = fromFile.filter(({ name }) => name !== ADMINISTRATOR_ROLE);
+  return new Map([...stored, ...BUILT_IN_ROLES, ...others].map((role) => [role.name, role]));
+}
+
+/** The permissions that a name stands for; none when it is unknown. */
+export function permissionsNamed(name: string): readonly Permission[] {
+  const own = PERMISSIONS.find((permission) => permission === name);
+  if (own !== undefined) return [own];
+  return Object.hasOwn(OTHER_NAMES, name) ? (OTHER_NAMES[name] ?? []) : [];
+}
+
+/** What a set of roles may do together. Unknown roles give nothing. */
+export function permissionsOf(
+  roles: readonly string[],
+  known: ReadonlyMap<string, RoleView>,
+): ReadonlySet<Permission> {
+  return new Set(roles.flatMap((role) => known.get(role)?.permissions ?? []));
+}
+
+/** What is in a grant beyond its giver's own rights. Callers can give only what they have. */
+export function excessOf(
+  giver: Caller,
+  grant: Grant,
+  permissions: Iterable<Permission>,
+): string | undefined {
+  const own = giver.permissions;
+  const permission = own === "all" ? undefined : [...permissions].find((one) => !own.has(one));
+  if (permission !== undefined) return `the permission ${permission}`;
+  return (
+    excessIn("namespace", giver.namespaces, grant.namespaces) ??
+    excessIn("task", giver.tasks, grant.tasks)
+  );
+}
+
+function excessIn(
+  what: string,
+  own: ReadonlySet<string> | undefined,
+  given: readonly string[] | undefined,
+): string | undefined {
+  if (own === undefined) return undefined;
+  if (given === undefined) return `all ${what}s`;
+  const other = given.find((name) => !own.has(name));
+  return other === undefined ? undefined : `the ${what} ${JSON.stringify(other)}`;
+}

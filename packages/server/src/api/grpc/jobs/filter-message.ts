@@ -1,0 +1,36 @@
+/** From JobFilter messages to the domain's filters. */
+import type { JobFilter as JobFilterMessage } from "@baton/sdk/contract";
+import { AppError } from "../../../base/errors.ts";
+import { Filter, type JobFilter } from "../../../engine/domain/views/job-filter.ts";
+import { fromMessage } from "../present.ts";
+
+/** Either one job or all that match. */
+export type Target =
+  | { readonly kind: "job"; readonly jobId: string }
+  | { readonly kind: "filter"; readonly filter: JobFilter };
+
+/** @throws AppError invalid_argument for an unknown state or an instant that is none */
+export function jobFilterFromMessage(message: JobFilterMessage | undefined): JobFilter {
+  return fromMessage(Filter, message ?? {}, "filter.");
+}
+
+/**
+ * What a request is about. An empty filter means every job and must be there: a request that names nothing is refused,
+ * since it is more often a mistake than a wish for all.
+ *
+ * @throws AppError invalid_argument
+ */
+export function targetFromMessage(message: {
+  readonly jobId: string;
+  readonly filter: JobFilterMessage | undefined;
+}): Target {
+  const { jobId, filter } = message;
+  if (jobId !== "" && filter === undefined) return { kind: "job", jobId };
+  if (jobId === "" && filter !== undefined) {
+    return { kind: "filter", filter: jobFilterFromMessage(filter) };
+  }
+  throw new AppError(
+    "invalid_argument",
+    `Expected either job_id or filter, got ${jobId === "" ? "neither" : "both"}.`,
+  );
+}

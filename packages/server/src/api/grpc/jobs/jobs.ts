@@ -1,0 +1,185 @@
+/** baton.v1.JobService. */
+import {
+  type CancelRequest,
+  type CancelResponse,
+  JobServiceDefinition,
+  JobServiceService,
+  JobSpec,
+  type RedriveRequest,
+  type RedriveResponse,
+  SubmitManyRequest,
+  type SubmitManyResponse,
+  WatchRequest,
+  type WatchResponse,
+} from "@baton/sdk/contract";
+import type { Operations } from "../../../app/operations.ts";
+import { AppError } from "../../../base/errors.ts";
+import type { JobSpec as DomainJobSpec, SubmitResult } from "../../../engine/domain/job-spec.ts";
+import type { ReadSpecs } from "../../read-each.ts";
+import { decodeMessage } from "../decode.ts";
+import { requestIdOf } from "../entrance-request.ts";
+import { refusedBulk } from "../error-bounds.ts";
+import { clientStream, type MethodContext, type Method, serverStream, unary } from "../methods.ts";
+import { presentText } from "../present.ts";
+import { serve } from "../serve.ts";
+import { jobFilterFromMessage, targetFromMessage } from "./filter-message.ts";
+import { jobEventMessage, jobMessage, logLineMessage } from "./job-message.ts";
+import { jobSpecFromMessage, jobSpecsFromMessages } from "./job-spec-message.ts";
+import { submitStream } from "./submit-stream.ts";
+
+/** @param payloadBytesMax largest input of a job, in bytes */
+export function jobMethods(context: MethodContext, payloadBytesMax: number): readonly Method[] {
+  const service = JobServiceService;
+  const custom = {
+    // Messages are translated before anything waits, so that they are garbage while it does.
+    submit: unary(context, service.submit, decodeMessage(JobSpec), (message, operations, call) =>
+      submitOne(operations, jobSpecFromMessage(message, payloadBytesMax), requestIdOf(call)),
+    ),
+    submitMany: unary(
+      context,
+      service.submitMany,
+      decodeMessage(SubmitManyRequest),
+      ({ jobs, reportRefused }, operations, call) =>
+        submitMany(operations, jobSpecsFromMessages(jobs, payloadBytesMax), {
+          reportsRefused: reportRefused === true,
+          requestId: requestIdOf(call),
+        }),
+    ),
+    submitStream: clientStream(
+      context,
+      service.submitStream,
+      decodeMessage(SubmitManyRequest),
+      (call, operations) =>
+        submitStream(call, {
+          operations,
+          payloadBytesMax,
+          path: service.submitStream.path,
+          logger: context.logger,
+        }),
+    ),
+    watch: serverStream(context, service.watch, decodeMessage(WatchRequest), watch),
+  };
+  return serve(
+    context,
+    JobServiceDefinition,
+    {
+      recover: async ({ requestId }, operations) => ({
+        jobs: await operations.submitRecover(requestId),
+      }),
+      get: async ({ jobId }, operations) =>
+        jobMessage(
+          ...(await Promise.all([operations.jobGet(jobId), operations.attemptList(jobId)])),
+        ),
+      list: async ({ filter, cursor, ...options }, operations) => {
+        const page = await operations.jobList({
+          ...options,
+          filter: filter && jobFilterFromMessage(filter),
+          cursor: presentText(cursor),
+        });
+        return { ...page, jobs: page.items.map((job) => jobMessage(job)) };
+      },
+      count: async ({ filter }, operations) => {
+        const { counts, isPartial } = await operations.jobCount(jobFilterFromMessage(filter));
+        const states = Object.entries(counts).map(([state, count]) => ({ state, count }));
+        return { counts: states.filter(({ count }) => count > 0), isPartial };
+      },
+      listErrors: ({ filter, limit }, operations) =>
+        operations.errorList(jobFilterFromMessage(filter), limit),
+      cancel,
+      redrive,
+      listLogs: async ({ attempt, cursor, ...options }, operations) => {
+        const page = await operations.logList({
+          ...options,
+          attempt: attempt || undefined,
+          cursor: presentText(cursor),
+        });
+        return { ...page, lines: page.items.map(logLineMessage) };
+      },
+    },
+    custom,
+  );
+}
+
+async function submitOne(
+  operations: Operations,
+  spec: DomainJobSpec,
+  requestId: string | undefined,
+): Promise<SubmitResult> {
+  const [result] = await operations.submit([spec], [], requestId);
+  if (result === undefined) throw new Error("submit answered nothing for one job");
+  return result;
+}
+
+async function submitMany(
+  operations: Operations,
+  { specs, unread }: ReadSpecs<DomainJobSpec>,
+  call: { readonly reportsRefused: boolean; readonly requestId: string | undefined },
+): Promise<SubmitManyResponse> {
+  try {
+    return { jobs: [...(await operations.submit(specs, unread, call.requestId))] };
+  } catch (error) {
+    const refused = call.reportsRefused ? refusedBulk(error) : undefined;
+    if (refused === undefined) throw error;
+    return { jobs: [], refused };
+  }
+}
+
+async function cancel(request: CancelRequest, operations: Operations): Promise<CancelResponse> {
+  const target = targetFromMessage(request);
+  const reason = presentText(request.reason);
+  switch (target.kind) {
+    case "job": {
+      const { state } = await operations.cancel(target.jobId, reason);
+      return {
+        cancelledCount: state === "cancelled" ? 1 : 0,
+        requestedCount: state === "running" ? 1 : 0,
+        hasMore: false,
+      };
+    }
+    case "filter":
+      return operations.cancelMany(target.filter, request.limit, reason);
+  }
+}
+
+async function redrive(request: RedriveRequest, operations: Operations): Promise<RedriveResponse> {
+  const target = targetFromMessage(request);
+  switch (target.kind) {
+    case "job":
+      await operations.redrive(target.jobId);
+      return { redrivenCount: 1, hasMore: false };
+    case "filter":
+      return operations.redriveMany(target.filter, request.limit);
+  }
+}
+
+async function* watch(
+  request: WatchRequest,
+  operations: Operations,
+  signal: AbortSignal,
+): AsyncIterable<WatchResponse> {
+  const target = targetFromMessage(request);
+  switch (target.kind) {
+    case "job":
+      if (request.afterSequence !== undefined) {
+        throw new AppError(
+          "invalid_argument",
+          "after_sequence requires a filter: watching one job always starts with its current state.",
+          { field: "afterSequence" },
+        );
+      }
+      for await (const job of operations.watchJob(target.jobId, signal)) {
+        yield { sequence: 0, at: undefined, job: jobMessage(job) };
+      }
+      return;
+    case "filter": {
+      const { filter } = target;
+      for await (const event of operations.watchEvents(filter, request.afterSequence, signal)) {
+        yield {
+          sequence: event.sequence,
+          at: event.at,
+          job: jobEventMessage(event),
+        };
+      }
+    }
+  }
+}

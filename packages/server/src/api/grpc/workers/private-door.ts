@@ -1,0 +1,77 @@
+/**
+ * A door for workers that this server starts itself: a socket in a folder that only its own account can open. So it needs no
+ * certificates and no key, whatever the public doors ask for.
+ */
+import { randomUUID } from "node:crypto";
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import path from "node:path";
+import { Server, ServerCredentials } from "@grpc/grpc-js";
+
+import type { Entrance } from "../../../app/entrance.ts";
+import { MESSAGE_BYTES_MAX } from "../../../base/limits.ts";
+import type { Caller } from "../../../base/scope.ts";
+import { CallTally } from "../../call-tally.ts";
+import { workerStream, type WorkerStreamOptions } from "./worker-stream.ts";
+import { workerMethods } from "./workers.ts";
+
+export interface PrivateDoor {
+  /** For the `address` of a worker. */
+  readonly address: string;
+  /** Cuts what is still connected. */
+  close(): Promise<void>;
+}
+
+const CALLER: Caller = { name: "system worker", permissions: "all" };
+
+/** Opens the door. */
+export async function openPrivateDoor(options: WorkerStreamOptions): Promise<PrivateDoor> {
+  const entrance = ownEntrance(options.entrance);
+  const { logger } = options;
+  const server = new Server({
+    "grpc.max_receive_message_length": MESSAGE_BYTES_MAX,
+    "grpc.max_send_message_length": -1,
+  });
+  const context = { entrance, logger, openStreams: new Set<never>(), calls: new CallTally() };
+  const methods = workerMethods(context, workerStream({ ...options, entrance }));
+  for (const method of Object.values(methods)) method(server);
+  const directory = await mkdtemp(path.join(tmpdir(), "baton-"));
+  const address = privateAddress(directory, process.platform);
+  const close = async (): Promise<void> => {
+    server.forceShutdown();
+    await rm(directory, { recursive: true, force: true });
+  };
+  try {
+    await new Promise<void>((resolve, reject) => {
+      server.bindAsync(address, ServerCredentials.createInsecure(), (error) =>
+        error === null ? resolve() : reject(error),
+      );
+    });
+  } catch (error) {
+    await close();
+    throw error;
+  }
+  return { address, close };
+}
+
+/** Node has no socket files on Windows. A named pipe is writable only by its creator and administrators. */
+export function privateAddress(directory: string, platform: NodeJS.Platform): string {
+  return platform === "win32"
+    ? `unix:\\\\.\\pipe\\baton-${randomUUID()}`
+    : `unix:${path.join(directory, "system")}`;
+}
+
+/** Everyone who comes in is the system worker. It leaves definitions of tasks as users have made them. */
+function ownEntrance(entrance: Entrance): Entrance {
+  return {
+    ...entrance,
+    enter: async ({ namespace }) => {
+      const operations = await entrance.enterAs(CALLER, namespace);
+      return {
+        ...operations,
+        workerConnect: (hello, ...rest) =>
+          operations.workerConnect({ ...hello, keepsDefinitions: true }, ...rest),
+      };
+    },
+  };
+}

@@ -1,0 +1,38 @@
+/** baton.v1.WorkerService: the list of workers here, the worker stream given by the dispatcher's side. */
+import type { handleBidiStreamingCall } from "@grpc/grpc-js";
+import {
+  type ServerMessage,
+  WorkerMessage,
+  WorkerServiceDefinition,
+  WorkerServiceService,
+} from "@baton/sdk/contract";
+import { type Decoded, decodeMessage } from "../decode.ts";
+import type { Method, MethodContext } from "../methods.ts";
+import { serve } from "../serve.ts";
+
+/** Takes the stream of one worker; it answers errors itself. */
+export type WorkerConnect = handleBidiStreamingCall<Decoded<WorkerMessage>, ServerMessage>;
+
+export function workerMethods(
+  context: MethodContext,
+  workerConnect: WorkerConnect,
+): readonly Method[] {
+  const { path, responseSerialize } = WorkerServiceService.connect;
+  const connect: Method = (server) => {
+    server.register<Decoded<WorkerMessage>, ServerMessage>(
+      path,
+      workerConnect,
+      responseSerialize,
+      decodeMessage(WorkerMessage),
+      "bidi",
+    );
+  };
+  return serve(
+    context,
+    WorkerServiceDefinition,
+    {
+      list: async (_request, operations) => ({ workers: await operations.workerList() }),
+    },
+    { connect },
+  );
+}

@@ -1,0 +1,66 @@
+/**
+ * Keeps web pages of strangers away. A page can make its visitor's browser call a server on the visitor's machine, and by
+ * DNS rebinding even read the answers. Browsers then send the page's own name as `Host` or `Origin`.
+ */
+import type { FastifyRequest } from "fastify";
+import { cutText } from "../../base/cut-text.ts";
+import { AppError } from "../../base/errors.ts";
+import { isLoopback } from "../../config/config.ts";
+
+/** Probes name a pod or a machine by its address, which no setting can know; the answers tell nothing but health. */
+const OPEN_ROUTES = new Set(["/health", "/ready"]);
+const READING_METHODS = new Set(["GET", "HEAD", "OPTIONS"]);
+const SHOWN_CHARACTERS_MAX = 200;
+
+/**
+ * Makes the check of a request's `Host`, and of its `Origin` when it may change something.
+ *
+ * @param allowedHosts names and addresses besides the loopback ones; `*` allows every `Host`, but not every `Origin`
+ * @returns a function that throws AppError host_not_allowed, origin_not_allowed
+ */
+export function createHostCheck(
+  allowedHosts: readonly string[],
+): (request: FastifyRequest) => void {
+  const names = new Set(allowedHosts.map((name) => name.toLowerCase()));
+  const isAllowed = (name: string): boolean => names.has(name) || isLoopback(name);
+
+  return ({ headers, method, routeOptions }) => {
+    const { host, origin } = headers;
+    if (OPEN_ROUTES.has(routeOptions.url ?? "")) return;
+    if (host !== undefined && !names.has("*") && !isAllowed(nameOf(host))) throw badHost(host);
+    if (origin === undefined || READING_METHODS.has(method)) return;
+    // Pages cannot set this header. It tells apart what a strict referrer policy makes "null".
+    if (headers["sec-fetch-site"] === "same-origin") return;
+    const from = URL.parse(origin)?.host;
+    if (from === undefined || from === "" || (from !== host && !isAllowed(nameOf(from)))) {
+      throw badOrigin(origin);
+    }
+  };
+}
+
+/** The name or address in a `Host`, without port and brackets. */
+function nameOf(host: string): string {
+  return host
+    .replace(/:\d*$/, "")
+    .replace(/^\[(.*)\]$/, "$1")
+    .toLowerCase();
+}
+
+function badHost(host: string): AppError {
+  const name = cutText(nameOf(host), SHOWN_CHARACTERS_MAX);
+  return new AppError(
+    "host_not_allowed",
+    `Host ${JSON.stringify(name)} is not allowed. To use this name for the server, add it to the setting BATON_ALLOWED_HOSTS.`,
+    { host: name },
+  );
+}
+
+function badOrigin(origin: string): AppError {
+  const shown = cutText(origin, SHOWN_CHARACTERS_MAX);
+  return new AppError(
+    "origin_not_allowed",
+    `Web pages of the origin ${JSON.stringify(shown)} cannot change anything on this server. ` +
+      "To allow them, add their host to the setting BATON_ALLOWED_HOSTS.",
+    { origin: shown },
+  );
+}

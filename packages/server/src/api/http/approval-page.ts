@@ -1,0 +1,106 @@
+/** The page behind an approval link: it shows what is asked, and takes the answer. The link is the key, unless the step names approvers. */
+import type { FastifyReply, FastifyRequest } from "fastify";
+import { Type } from "@fastify/type-provider-typebox";
+
+import type { Entrance } from "../../app/entrance.ts";
+import { AppError, ERRORS } from "../../base/errors.ts";
+import { LOCAL_ADMINISTRATOR, type Caller } from "../../base/scope.ts";
+import type { ApprovalView } from "../../workflows/domain/run-view.ts";
+import type { HttpApp } from "./app.ts";
+import { factsOf } from "./enter.ts";
+
+/** May do nothing but what the link allows. */
+const APPROVER: Caller = { ...LOCAL_ADMINISTRATOR, name: "approval link", permissions: new Set() };
+const FORM_BYTES_MAX = 16 * 1024;
+
+export function approvalPage(app: HttpApp, entrance: Entrance): void {
+  app.removeAllContentTypeParsers();
+  app.addContentTypeParser(
+    "application/x-www-form-urlencoded",
+    { parseAs: "string", bodyLimit: FORM_BYTES_MAX },
+    (_request, body, done) => done(null, String(body)),
+  );
+  const params = Type.Object({ token: Type.String() });
+
+  const options = { schema: { hide: true, params } };
+  const asLink = async ({ ip }: FastifyRequest) => entrance.enterAs({ ...APPROVER, address: ip });
+
+  app.get("/approvals/:token", options, (request, reply) =>
+    sendPage(reply, async () =>
+      askPage(await (await asLink(request)).approvalGet(request.params.token)),
+    ),
+  );
+
+  app.post("/approvals/:token", options, (request, reply) =>
+    sendPage(reply, async () => {
+      const form = new URLSearchParams(typeof request.body === "string" ? request.body : "");
+      const decision = form.get("decision");
+      if (decision !== "approve" && decision !== "reject") {
+        const problem = `decision must be approve or reject, got ${JSON.stringify(decision)}`;
+        throw new AppError("invalid_argument", problem);
+      }
+      const { token } = request.params;
+      const anonymous = await asLink(request);
+      // A link that does not work fails in the decision, where the audit log sees it.
+      const asked = await anonymous.approvalGet(token).catch(() => undefined);
+      const operations =
+        asked?.approvers === undefined
+          ? anonymous
+          : await entrance.enter({ namespace: undefined, from: factsOf(request) });
+      const isApproved = decision === "approve";
+      await operations.approvalDecide(token, { isApproved, comment: form.get("comment") ?? "" });
+      return pageOf("Thank you", `<p>The step was ${isApproved ? "approved" : "rejected"}.</p>`);
+    }),
+  );
+}
+
+const SIGN_IN =
+  '<p>Only its approvers can decide about this step. <a href="../ui/" target="_blank">Sign in</a> first, then decide on this page.</p>';
+
+function askPage({ workflow, step, approvers, isWaiting }: ApprovalView): string {
+  const what = `<p>Workflow <b>${escapeHtml(workflow)}</b>, step <b>${escapeHtml(step)}</b></p>`;
+  if (!isWaiting)
+    return pageOf("Nothing to decide", `${what}<p>This step is not awaiting approval.</p>`);
+  return pageOf(
+    "Approve this step?",
+    `${what}${approvers ? SIGN_IN : ""}<form method="post"><label>Comment<textarea name="comment" maxlength="1000"></textarea></label>` +
+      '<button name="decision" value="approve">Approve</button> ' +
+      '<button name="decision" value="reject" class="reject">Reject</button></form>',
+  );
+}
+
+function problemPage({ code, message }: AppError): string {
+  if (code === "unauthenticated") return pageOf("You are not signed in", SIGN_IN);
+  return pageOf("This link does not work", `<p>${escapeHtml(message)}</p>`);
+}
+
+const STYLE =
+  "body{font:16px/1.5 system-ui;max-width:30rem;margin:15vh auto;padding:0 1rem;color-scheme:light dark}" +
+  "label,textarea{display:block;width:100%;box-sizing:border-box;margin-bottom:1rem}textarea{min-height:5rem}" +
+  "button{font:inherit;padding:.5rem 1.25rem;border:0;border-radius:.5rem;background:#1a7f37;color:#fff}" +
+  ".reject{background:#b42318}";
+
+function pageOf(title: string, content: string): string {
+  return (
+    `<!doctype html><html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width">` +
+    `<title>${title}</title><style>${STYLE}</style><main><h1>${title}</h1>${content}</main></html>`
+  );
+}
+
+async function sendPage(reply: FastifyReply, make: () => Promise<string>): Promise<FastifyReply> {
+  const page = await make().catch((error: unknown) => {
+    if (!(error instanceof AppError)) throw error;
+    void reply.code(ERRORS[error.code].http);
+    return problemPage(error);
+  });
+  const policy =
+    "default-src 'none'; style-src 'unsafe-inline'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'";
+  return reply
+    .header("content-security-policy", policy)
+    .type("text/html; charset=utf-8")
+    .send(page);
+}
+
+function escapeHtml(text: string): string {
+  return text.replaceAll(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`);
+}

@@ -1,0 +1,254 @@
+/** The HTTP server: public pages, the native API and the compatibility APIs in their scopes. */
+import { randomUUID } from "node:crypto";
+import http, { type IncomingMessage, type RequestListener, type Server } from "node:http";
+import https from "node:https";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import type { TypeBoxTypeProvider } from "@fastify/type-provider-typebox";
+import fastify, { type FastifyBaseLogger, type FastifyInstance, LogController } from "fastify";
+import type { Entrance } from "../../app/entrance.ts";
+import {
+  EVENT_STREAM_HEARTBEAT_MS,
+  EVENT_STREAM_STALL_MS_MAX,
+  HTTP_CLOSE_MS_MAX,
+  PAYLOAD_BYTES_MAX_DEFAULT,
+  REQUEST_ENVELOPE_BYTES,
+  REQUEST_RECEIVE_MS_MAX,
+  WATCHERS_PER_SERVER_MAX,
+} from "../../base/limits.ts";
+import type { CallTally } from "../call-tally.ts";
+import type { CompatibilityApis } from "../compatibility.ts";
+import { accessRoutes } from "../rest/access.ts";
+import { auditRoutes } from "../rest/audit.ts";
+import { channelRoutes } from "../rest/channels.ts";
+import { explainRoutes } from "../rest/explain.ts";
+import { holdRoutes } from "../rest/holds.ts";
+import { bulkChangeRoutes } from "../rest/jobs/bulk-changes.ts";
+import { jobChangeRoutes } from "../rest/jobs/job-change.ts";
+import { jobCountRoutes } from "../rest/jobs/job-counts.ts";
+import { jobEventRoutes } from "../rest/jobs/job-events.ts";
+import { submitRoutes } from "../rest/jobs/job-submit.ts";
+import { jobRoutes } from "../rest/jobs/jobs.ts";
+import { limitRoutes } from "../rest/limits.ts";
+import { namespaceRoutes } from "../rest/namespaces.ts";
+import { queueRoutes } from "../rest/queues.ts";
+import { runRoutes } from "../rest/runs.ts";
+import { calendarRoutes, scheduleRoutes } from "../rest/schedules.ts";
+import { secretRoutes } from "../rest/secrets.ts";
+import { sessionRoutes, type SessionOptions } from "../rest/sessions.ts";
+import { settingsRoutes, type SettingsOptions } from "../rest/settings.ts";
+import { SHARED_SCHEMAS } from "../rest/shared-schemas.ts";
+import { summaryRoutes } from "../rest/summary.ts";
+import { taskRoutes } from "../rest/tasks.ts";
+import { workerRoutes } from "../rest/workers.ts";
+import { workflowRoutes } from "../rest/workflows.ts";
+import type { ServerTls } from "../server-tls.ts";
+import { createHostCheck } from "./allowed-hosts.ts";
+import type { HttpApp } from "./app.ts";
+import { approvalPage } from "./approval-page.ts";
+import { answerBrokenRequest, checkHost } from "./broken-request.ts";
+import { dashboard } from "./dashboard.ts";
+import { enterNamespaces } from "./enter.ts";
+import { frontPage } from "./front-page.ts";
+import { healthDoor } from "./health.ts";
+import { acceptJson } from "./json-body.ts";
+import { LongRequests } from "./long-requests.ts";
+import { serveOpenApi } from "./openapi.ts";
+import { answerError, answerRouteNotFound } from "./problem.ts";
+import { checkQueryText } from "./query-text.ts";
+import { refuseFirst } from "./refuse-first.ts";
+import type { RouteOptions } from "./routes.ts";
+import { validatorCompiler } from "./shape.ts";
+import { serializerCompiler } from "./view-json.ts";
+
+export interface HttpAppOptions extends SessionOptions, SettingsOptions {
+  readonly entrance: Entrance;
+  /** @default none */
+  readonly compat?: CompatibilityApis | undefined;
+  /** Of this server, as in `operations.serverList()`. @default none of them */
+  readonly serverId?: (() => string) | undefined;
+  /** Where calls are counted. @default nowhere */
+  readonly calls?: CallTally | undefined;
+  /** Absent: connections are not encrypted. */
+  readonly tls?: ServerTls | undefined;
+  /** Absent: nothing is logged. Requests are logged at debug, failures of the server at error. */
+  readonly logger?: FastifyBaseLogger | undefined;
+  /** Names that the server answers to besides the loopback ones. @default none */
+  readonly allowedHosts?: readonly string[] | undefined;
+  /** Event streams and waits for results at a time. @default WATCHERS_PER_SERVER_MAX */
+  readonly longRequestsMax?: number | undefined;
+  /** @default EVENT_STREAM_HEARTBEAT_MS */
+  readonly heartbeatMs?: number | undefined;
+  /** @default EVENT_STREAM_STALL_MS_MAX */
+  readonly stallMsMax?: number | undefined;
+  /** Time limit for a request to arrive completely. @default REQUEST_RECEIVE_MS_MAX */
+  readonly receiveMsMax?: number | undefined;
+  /** How long a closing server waits for running requests. @default HTTP_CLOSE_MS_MAX */
+  readonly closeMsMax?: number | undefined;
+}
+
+/**
+ * Longest name or id in a path, percent-encoded: enough for every valid one, so that a longer one gets the answer of
+ * the operation instead of a routing error.
+ */
+const PATH_PARAMETER_CHARACTERS_MAX = 4_096;
+const REQUEST_ID = /^[\w.:-]{1,128}$/;
+const SECURITY_HEADERS = {
+  "cache-control": "no-store",
+  "content-security-policy": "default-src 'none'; frame-ancestors 'none'",
+  "cross-origin-resource-policy": "same-origin",
+  "referrer-policy": "no-referrer",
+  "x-content-type-options": "nosniff",
+} as const;
+
+/**
+ * Makes the HTTP server; `listen` starts it. `close` ends event streams and waits at once, lets other
+ * requests finish for a while, and refuses new connections.
+ */
+export function createHttpApp(options: HttpAppOptions): FastifyInstance {
+  const { logger, compat, receiveMsMax = REQUEST_RECEIVE_MS_MAX } = options;
+  const app = fastify({
+    ...(logger === undefined ? { logger: false } : { loggerInstance: logger }),
+    logController: new LogController({
+      disableRequestLogging: true,
+      requestIdLogLabel: "requestId",
+    }),
+    bodyLimit: (options.payloadBytesMax ?? PAYLOAD_BYTES_MAX_DEFAULT) + REQUEST_ENVELOPE_BYTES,
+    serverFactory: (handler) => createServer(handler, options.tls, receiveMsMax),
+    exposeHeadRoutes: false,
+    // A machine that is busy is slow to add routes, and that is no reason to fail.
+    pluginTimeout: 0,
+    return503OnClosing: false,
+    genReqId: requestIdOf,
+    routerOptions: { maxParamLength: PATH_PARAMETER_CHARACTERS_MAX },
+    frameworkErrors: (error, request, reply) => {
+      void reply.headers(SECURITY_HEADERS).header("x-request-id", request.id);
+      answerError(error, request, reply);
+    },
+    clientErrorHandler: answerBrokenRequest,
+  }).withTypeProvider<TypeBoxTypeProvider>();
+
+  app.setValidatorCompiler(validatorCompiler);
+  app.setSerializerCompiler(serializerCompiler);
+  app.setErrorHandler(answerError);
+  app.setNotFoundHandler(answerRouteNotFound);
+  app.decorateRequest("bodyText", "");
+  // An input stands one level below its request's body.
+  acceptJson(app, 1);
+  for (const schema of [...SHARED_SCHEMAS, ...(compat?.schemas ?? [])]) app.addSchema(schema);
+  const checkAllowed = createHostCheck(options.allowedHosts ?? []);
+  app.addHook("onRequest", async (request, reply) => {
+    void reply.headers(SECURITY_HEADERS).header("x-request-id", request.id);
+    checkHost(request);
+    checkAllowed(request);
+    checkQueryText(request.url);
+  });
+  // HTTP lets a server ignore what it does not know; Node would refuse it without a word.
+  app.server.on("checkExpectation", (request, response) =>
+    app.server.emit("request", request, response),
+  );
+  app.addHook("onResponse", async (request, reply) => {
+    const { method } = request;
+    const pattern = request.routeOptions.url ?? "unknown";
+    // Queries can hold keys, and an approval link is one.
+    const path = pattern.includes(":token") ? pattern : request.url.split("?", 1)[0];
+    const durationMs = Math.round(reply.elapsedTime);
+    const status = reply.statusCode < 400 ? "OK" : String(reply.statusCode);
+    const route = `${method} ${pattern}`;
+    options.calls?.count(route, status, reply.elapsedTime);
+    request.log.debug({ method, path, status: reply.statusCode, durationMs }, "request");
+  });
+
+  const longRequests = new LongRequests(options.longRequestsMax ?? WATCHERS_PER_SERVER_MAX);
+  app.addHook("preClose", async () => {
+    longRequests.abortAll();
+    // A request whose body never comes must not hold a stop for ever.
+    const closeMsMax = options.closeMsMax ?? HTTP_CLOSE_MS_MAX;
+    setTimeout(() => app.server.closeAllConnections(), closeMsMax).unref();
+  });
+  serveOpenApi(app, options.version);
+  addPart(app, (scope) => frontPage(scope, options.version));
+  addPart(app, (scope) => healthDoor(scope, options.entrance));
+  addPart(app, dashboard);
+  addPart(app, (scope) => approvalPage(scope, options.entrance));
+  addPart(app, (scope) => compat?.ownRoutes(scope, { ...options, longRequests }), "/api");
+  addPart(app, (scope) => sessionRoutes(scope, options.entrance, options), "/api/v1");
+  addPart(app, (scope) => {
+    enterNamespaces(scope, options.entrance);
+    const routeOptions = {
+      longRequests,
+      heartbeatMs: options.heartbeatMs ?? EVENT_STREAM_HEARTBEAT_MS,
+      stallMsMax: options.stallMsMax ?? EVENT_STREAM_STALL_MS_MAX,
+    };
+    const native = (api: HttpApp): void => {
+      refuseFirst(api);
+      nativeApi(api, routeOptions);
+      settingsRoutes(api, options);
+    };
+    addPart(scope, native, "/api/v1");
+    addPart(scope, (part) => compat?.routes(part, options.serverId ?? (() => "")));
+  });
+  return app;
+}
+
+/**
+ * Adds routes in a turn of the event loop of their own. All at once take a second of a processor: on a busy machine the server would
+ * not renew its lease meanwhile, and be declared dead.
+ */
+function addPart(app: HttpApp, add: (scope: HttpApp) => void, prefix = ""): void {
+  void app.register(
+    async (scope: HttpApp) => {
+      await nextTurn();
+      add(scope);
+    },
+    { prefix },
+  );
+}
+
+/** @param receiveMsMax time limit for a request to arrive completely */
+function createServer(
+  handler: RequestListener,
+  tls: ServerTls | undefined,
+  receiveMsMax: number,
+): Server {
+  const options = {
+    requireHostHeader: false,
+    requestTimeout: receiveMsMax,
+    // Interval between checks for timeouts.
+    connectionsCheckingInterval: Math.min(receiveMsMax, 10_000),
+  };
+  if (tls === undefined) return http.createServer(options, handler);
+  const server = https.createServer({ ...options, ...tls.options }, handler);
+  tls.attach(server, "HTTP");
+  return server;
+}
+
+function nativeApi(app: HttpApp, options: RouteOptions): void {
+  submitRoutes(app);
+  jobRoutes(app, options);
+  jobCountRoutes(app);
+  jobChangeRoutes(app);
+  jobEventRoutes(app, options);
+  queueRoutes(app);
+  summaryRoutes(app, options);
+  taskRoutes(app);
+  scheduleRoutes(app);
+  workflowRoutes(app);
+  runRoutes(app, options);
+  calendarRoutes(app);
+  channelRoutes(app);
+  workerRoutes(app);
+  namespaceRoutes(app);
+  accessRoutes(app);
+  auditRoutes(app);
+  limitRoutes(app);
+  bulkChangeRoutes(app);
+  explainRoutes(app);
+  holdRoutes(app);
+  secretRoutes(app);
+}
+
+/** The caller's own request id if it is plain, so that logs of both sides can be joined. */
+function requestIdOf(request: IncomingMessage): string {
+  const given = request.headers["x-request-id"];
+  return typeof given === "string" && REQUEST_ID.test(given) ? given : randomUUID();
+}

@@ -1,0 +1,75 @@
+/** Request bodies: JSON only, checked once, the numbers of inputs kept as their author wrote them. */
+import type { FastifyInstance, FastifyRequest } from "fastify";
+import { AppError } from "../../base/errors.ts";
+import { parseJsonText } from "../../base/json/json-text.ts";
+
+declare module "fastify" {
+  interface FastifyRequest {
+    /** The text of a JSON body; "" without one. */
+    bodyText: string;
+  }
+}
+
+/**
+ * Makes a scope accept `application/json` and nothing else. Other types are refused even when their
+ * content is JSON: a page of a foreign origin can make a browser send text/plain or a form to a
+ * server on its user's machine, but not application/json.
+ *
+ * @param depthAround levels of a body around its input
+ */
+export function acceptJson(app: FastifyInstance, depthAround: number): void {
+  app.removeAllContentTypeParsers();
+  const parseAs = { parseAs: "buffer" } as const;
+  app.addContentTypeParser<Buffer>("application/json", parseAs, (request, bytes, done) => {
+    if (bytes.length === 0) return done(null, undefined);
+    const fault = encodingFault(request);
+    if (fault !== undefined) return done(fault);
+    const json = parseJsonText(bytes, { bytesMax: bytes.length, depthAround });
+    if (json.kind === "invalid") {
+      return done(new AppError(json.code, `the body must be valid JSON: ${json.message}`));
+    }
+    // Fastify shows a body that is not there as null too.
+    if (json.value === null) return done(NULL_BODY);
+    request.bodyText = json.text;
+    return done(null, json.value);
+  });
+}
+
+/**
+ * Makes a scope read bodies as JSON that have no content type, or that of a form, which `curl -d` sends: the examples of
+ * other systems are written so. Web pages can send these too; the check of their origin keeps them away.
+ */
+export function takeJsonOfAnyForm(app: FastifyInstance): void {
+  app.addHook("onRequest", async ({ raw }) => {
+    const type = raw.headers["content-type"] ?? FORM;
+    if (type.toLowerCase().startsWith(FORM)) raw.headers["content-type"] = "application/json";
+  });
+}
+
+const FORM = "application/x-www-form-urlencoded";
+
+const NULL_BODY = new AppError("invalid_argument", "the body must be an object, got null", {
+  field: "",
+});
+
+const CHARSET = /;\s*charset\s*=\s*"?([^";\s]*)/i;
+
+/** Bytes that are not JSON in UTF-8 by their own headers would only be called malformed. */
+function encodingFault({ headers }: FastifyRequest): AppError | undefined {
+  const coding = headers["content-encoding"] ?? "identity";
+  if (coding.toLowerCase() !== "identity") {
+    return new AppError(
+      "unsupported_media_type",
+      `expected a body without content-encoding, got ${coding}`,
+    );
+  }
+  const charset = CHARSET.exec(headers["content-type"] ?? "")?.[1] ?? "utf-8";
+  if (/^utf-?8$/i.test(charset)) return undefined;
+  return new AppError("unsupported_media_type", `expected a body in UTF-8, got charset ${charset}`);
+}
+
+/** A member of an object or array of unknown shape; `undefined` when there is none. */
+export function memberOf(value: unknown, key: string | number): unknown {
+  if (typeof value !== "object" || value === null) return undefined;
+  return Object.getOwnPropertyDescriptor(value, key)?.value;
+}

@@ -1,0 +1,75 @@
+/** Checks of the shape of requests by JSON Schema, and messages that name the field and what came. */
+import { Ajv, type ErrorObject, type ValidateFunction } from "ajv";
+import { AppError } from "../../base/errors.ts";
+import { faultPath, faultText } from "../../base/json/schema-fault.ts";
+
+const OPTIONS = {
+  // Known only from `verbose`: what was received, and which properties there are.
+  verbose: true,
+  // One mistake is enough, and a body cannot make the server collect a million of them.
+  allErrors: false,
+  removeAdditional: false,
+  useDefaults: false,
+  allowUnionTypes: true,
+  validateFormats: false,
+} as const;
+
+// A body says what it means: "5" is not a number. A query string can only hold text.
+const bodies = new Ajv({ ...OPTIONS, coerceTypes: false });
+const queries = new Ajv({ ...OPTIONS, coerceTypes: "array" });
+
+/** The part of a request that a schema is about, as Fastify names it. */
+export type RequestPart = "body" | "querystring" | "params" | "headers";
+
+/** Makes a check of one shape. It tells whether a value has it; `shapeError` says why not. */
+export function compileShape<Shape>(
+  schema: object,
+  part: RequestPart = "body",
+): ValidateFunction<Shape> {
+  return (part === "body" ? bodies : queries).compile<Shape>(schema);
+}
+
+/**
+ * Fastify's validator compiler: every shape mistake becomes `invalid_argument`. A shape is compiled for the first request that needs it:
+ * all of them took 0.7 s of a processor at each start of a server.
+ */
+export function validatorCompiler(route: {
+  readonly schema: object;
+  readonly httpPart?: string | undefined;
+}): (value: unknown) => true | { readonly error: AppError } {
+  const part = asPart(route.httpPart);
+  let check: ValidateFunction | undefined;
+  return (value) => {
+    check ??= compileShape(route.schema, part);
+    return check(value) || { error: shapeError(check.errors, part) };
+  };
+}
+
+/** The mistake that a check found. */
+export function shapeError(
+  errors: readonly ErrorObject[] | null | undefined,
+  part: RequestPart = "body",
+): AppError {
+  const error = errors?.[0];
+  if (error === undefined) return new AppError("invalid_argument", `the ${part} has a wrong shape`);
+  // Fastify shows a body that is not there as null.
+  if (part === "body" && error.instancePath === "" && error.data === null) {
+    return new AppError("invalid_argument", "the body must be an object, got none", { field: "" });
+  }
+  const path = faultPath(error);
+  if (part !== "querystring") {
+    const text = faultText(error, path === "" ? `the ${part}` : path);
+    return new AppError("invalid_argument", text, { field: path });
+  }
+  // A parameter that may be repeated is an array only after coercion.
+  const field = path.replace(/\[\d+\]$/, "");
+  const name = error.keyword === "additionalProperties" ? field : `query parameter ${field}`;
+  const text = faultText(error, name, "query parameter");
+  return new AppError("invalid_argument", text, { field });
+}
+
+const PARTS: readonly RequestPart[] = ["body", "querystring", "params", "headers"];
+
+function asPart(httpPart: string | undefined): RequestPart {
+  return PARTS.find((part) => part === httpPart) ?? "body";
+}

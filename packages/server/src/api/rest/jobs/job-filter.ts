@@ -1,0 +1,76 @@
+/** Filters of jobs, in query strings and in bodies. */
+import { type Static, Type } from "@fastify/type-provider-typebox";
+import { optional } from "../../../base/schema.ts";
+import { Filter, type JobFilter } from "../../../engine/domain/views/job-filter.ts";
+import { State } from "../../../engine/domain/views/job-view.ts";
+import { withoutNulls } from "../../http/view-json.ts";
+import { parseOptionalInstantOrAge } from "../instant.ts";
+
+const INSTANT = "RFC 3339 with an offset, or an age such as 15m, 24h or 7d.";
+const FINISHED = `Only finished jobs. ${INSTANT}`;
+const ERROR_CODE = "Code of the latest error.";
+
+/** Query parameters that filter jobs. All given conditions must hold. */
+export const filterQuery = {
+  state: Type.Optional(
+    Type.Array(State, { description: "Any of these; repeat the parameter for several." }),
+  ),
+  queue: Type.Optional(Type.String()),
+  task: Type.Optional(Type.String()),
+  tag: Type.Optional(Type.String()),
+  createdAfter: Type.Optional(Type.String({ description: INSTANT })),
+  createdBefore: Type.Optional(Type.String({ description: INSTANT })),
+  jobId: Type.Optional(
+    Type.Array(Type.String(), { description: "Any of these; repeat the parameter for several." }),
+  ),
+  idPrefix: Type.Optional(
+    Type.String({ description: "The first characters of the id, at least 8." }),
+  ),
+  errorCode: Type.Optional(Type.String({ description: ERROR_CODE })),
+  finishedAfter: Type.Optional(Type.String({ description: FINISHED })),
+  finishedBefore: Type.Optional(Type.String({ description: FINISHED })),
+};
+const FilterQuery = Type.Object(filterQuery);
+
+/** A filter whose times may be ages. */
+export const FilterBody = Type.Object(
+  {
+    ...Filter.properties,
+    createdAfter: optional(Type.String({ description: INSTANT })),
+    createdBefore: optional(Type.String({ description: INSTANT })),
+    finishedAfter: optional(Type.String({ description: FINISHED })),
+    finishedBefore: optional(Type.String({ description: FINISHED })),
+  },
+  {
+    additionalProperties: false,
+    description: "All given conditions must match. An empty object matches every job.",
+  },
+);
+
+/** @throws AppError invalid_argument: a time is not an instant */
+export function filterOfQuery(query: Static<typeof FilterQuery>): JobFilter {
+  return {
+    states: query.state,
+    queue: query.queue,
+    task: query.task,
+    tag: query.tag,
+    createdAfter: parseOptionalInstantOrAge("createdAfter", query.createdAfter),
+    createdBefore: parseOptionalInstantOrAge("createdBefore", query.createdBefore),
+    jobIds: query.jobId,
+    idPrefix: query.idPrefix,
+    errorCode: query.errorCode,
+    finishedAfter: parseOptionalInstantOrAge("finishedAfter", query.finishedAfter),
+    finishedBefore: parseOptionalInstantOrAge("finishedBefore", query.finishedBefore),
+  };
+}
+
+/** @throws AppError invalid_argument: a time is not an instant */
+export function filterOfBody(body: Static<typeof FilterBody>): JobFilter {
+  return {
+    ...withoutNulls(body),
+    createdAfter: parseOptionalInstantOrAge("filter.createdAfter", body.createdAfter),
+    createdBefore: parseOptionalInstantOrAge("filter.createdBefore", body.createdBefore),
+    finishedAfter: parseOptionalInstantOrAge("filter.finishedAfter", body.finishedAfter),
+    finishedBefore: parseOptionalInstantOrAge("filter.finishedBefore", body.finishedBefore),
+  };
+}

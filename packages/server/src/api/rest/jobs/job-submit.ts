@@ -1,0 +1,178 @@
+/** POST /jobs and POST /jobs/bulk. */
+import { type Static, Type } from "@fastify/type-provider-typebox";
+import type { FastifyRequest } from "fastify";
+import { AppError } from "../../../base/errors.ts";
+import { exactJson } from "../../../base/json/exact-json.ts";
+import { BULK_JOBS_MAX, MESSAGE_BYTES_MAX } from "../../../base/limits.ts";
+import { orNull, refTo } from "../../../base/schema.ts";
+import type { JobSpec, SubmitResult } from "../../../engine/domain/job-spec.ts";
+import { JOB_STATES } from "../../../engine/domain/job.ts";
+import type { HttpApp } from "../../http/app.ts";
+import { acceptJson, memberOf } from "../../http/json-body.ts";
+import { compileShape } from "../../http/shape.ts";
+import { refusals } from "../refusals.ts";
+import { listCompiler, readList } from "./bulk-items.ts";
+import { JobBody, jobSpecOf } from "./job-body.ts";
+
+export const Submitted = Type.Object(
+  {
+    id: Type.String({ format: "uuid" }),
+    state: Type.String({ enum: JOB_STATES, description: "State at acceptance." }),
+    isDuplicate: Type.Boolean({
+      description: "True if an idempotency key or a unique key matched an existing job.",
+    }),
+    warning: orNull(
+      Type.String({
+        description:
+          "Why the job will wait, when no connected worker serves it. Of several jobs with one queue and task " +
+          "only the first has it.",
+      }),
+    ),
+  },
+  { $id: "Submitted" },
+);
+
+/** Items are checked one by one in the handler, so that every bad one is reported with its index. */
+const BulkBody = Type.Object(
+  {
+    jobs: Type.Unsafe<readonly unknown[]>({
+      type: "array",
+      minItems: 1,
+      maxItems: BULK_JOBS_MAX,
+      items: refTo(JobBody),
+    }),
+  },
+  { additionalProperties: false },
+);
+
+export function submitRoutes(app: HttpApp): void {
+  app.post(
+    "/jobs",
+    {
+      schema: {
+        operationId: "submitJob",
+        summary: "Submits a job",
+        description:
+          "Responds after the commit: 201, or 200 if a key matched an existing job. The " +
+          "header Idempotency-Key does the same as the property idempotencyKey.",
+        tags: ["jobs"],
+        body: JobBody,
+        response: {
+          200: refTo(Submitted),
+          201: refTo(Submitted),
+          ...refusals(400, 409, 413, 415, 429),
+        },
+      },
+    },
+    async (request, reply) => {
+      const exact = exactJson(request.body, request.bodyText);
+      const body = withIdempotencyKey(request, request.body);
+      const spec = { ...jobSpecOf(body, memberOf(exact, "input")), ...traceOf(request) };
+      const [result] = await request.operations.submit([spec]);
+      if (result === undefined) throw new Error("submit answered one job with no result");
+      return reply
+        .code(result.isDuplicate ? 200 : 201)
+        .header("location", `/api/v1/jobs/${result.jobId}`)
+        .send(submittedOf(result));
+    },
+  );
+
+  void app.register(async (scope: HttpApp) => {
+    // The body, its array and each job stand around an input.
+    acceptJson(scope, 3);
+    scope.post(
+      "/jobs/bulk",
+      {
+        bodyLimit: MESSAGE_BYTES_MAX,
+        validatorCompiler: listCompiler("jobs", { minItems: 1, maxItems: BULK_JOBS_MAX }),
+        schema: {
+          operationId: "submitJobs",
+          summary: "Submits 1 to 10,000 jobs atomically",
+          description:
+            "Every invalid job is reported with its index in details.items of a bulk_rejected problem; " +
+            "then none is accepted. A single invalid job returns its own error.",
+          tags: ["jobs"],
+          body: BulkBody,
+          response: {
+            201: Type.Object({
+              jobs: Type.Array(refTo(Submitted), { description: "In the order of the request." }),
+            }),
+            ...refusals(400, 409, 413, 415, 429),
+          },
+        },
+      },
+      async (request, reply) => {
+        if (request.headers["idempotency-key"] !== undefined) {
+          throw new AppError(
+            "invalid_argument",
+            "the header Idempotency-Key is about one job; give each job of a bulk call its " +
+              "idempotencyKey instead",
+          );
+        }
+        const list = { name: "jobs", text: request.bodyText } as const;
+        const { specs, unread } = readList(request.body.jobs, list, isJobBody, (job, exact) =>
+          jobSpecOf(job, memberOf(exact, "input")),
+        );
+        const trace = traceOf(request);
+        const results = await request.operations.submit(
+          trace === undefined ? specs : specs.map((spec) => ({ ...spec, ...trace })),
+          unread,
+        );
+        return reply.code(201).send({ jobs: results.map(submittedOf) });
+      },
+    );
+  });
+}
+
+const isJobBody = compileShape<JobBody>(JobBody);
+
+/** The caller's span: its jobs belong to it. */
+export function traceOf({ headers }: FastifyRequest): Pick<JobSpec, "traceParent"> | undefined {
+  const { traceparent } = headers;
+  return typeof traceparent === "string" ? { traceParent: traceparent } : undefined;
+}
+
+function withIdempotencyKey(request: FastifyRequest, body: JobBody): JobBody {
+  const key = idempotencyHeader(request);
+  if (key === undefined) return body;
+  if (
+    body.idempotencyKey !== undefined &&
+    body.idempotencyKey !== null &&
+    body.idempotencyKey !== key
+  ) {
+    throw new AppError(
+      "invalid_argument",
+      "the header Idempotency-Key and the property idempotencyKey must be equal, got " +
+        `${JSON.stringify(key)} and ${JSON.stringify(body.idempotencyKey)}`,
+      { field: "idempotencyKey" },
+    );
+  }
+  return { ...body, idempotencyKey: key };
+}
+
+function idempotencyHeader({ headers, raw }: FastifyRequest): string | undefined {
+  const header = headers["idempotency-key"];
+  if (header === undefined) return undefined;
+  // Node joins headers of one name into one that nobody sent.
+  const count = raw.rawHeaders.filter((name) => name.toLowerCase() === "idempotency-key").length;
+  if (count > 1) {
+    throw new AppError("invalid_argument", `expected one header Idempotency-Key, got ${count}`, {
+      field: "idempotencyKey",
+    });
+  }
+  const key = String(header);
+  // Headers have no encoding: Node would read another key than the same one as a property.
+  if (/[^\u0000-\u007f]/.test(key)) {
+    throw new AppError(
+      "invalid_argument",
+      "the header Idempotency-Key must be ASCII; give other text in the property idempotencyKey",
+      { field: "idempotencyKey" },
+    );
+  }
+  return key;
+}
+
+function submittedOf(result: SubmitResult): Static<typeof Submitted> {
+  const { jobId: id, state, isDuplicate, warning } = result;
+  return { id, state, isDuplicate, warning: warning ?? null };
+}

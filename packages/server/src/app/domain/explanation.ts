@@ -1,0 +1,300 @@
+/** Says why a job, a run or a queue does not go on, and when it will. */
+import { Type } from "typebox";
+
+import { instant, optional, refTo, resource, type View } from "../../base/schema.ts";
+import {
+  forecastDrain,
+  forecastStart,
+  paceOf,
+  type Forecast,
+  type Moment,
+} from "../../engine/domain/forecast.ts";
+import {
+  HoldSchema,
+  holdsOf,
+  limitHold,
+  pauseHold,
+  type Hold,
+  type LaneFacts,
+  type LimitFacts,
+} from "../../engine/domain/holds.ts";
+import type { Pause } from "../../engine/domain/pause.ts";
+import type { JobView } from "../../engine/domain/views/job-view.ts";
+import type { RunView, StepView } from "../../workflows/domain/run-view.ts";
+
+export const EXPLAINED_KINDS = ["job", "run", "queue"] as const;
+
+/** A {@link Forecast} with instants. */
+export type ForecastView =
+  | {
+      readonly kind: "known";
+      readonly at: Date;
+      /** With 95 % probability, as long as nothing changes. */
+      readonly earliestAt: Date;
+      /** Absent: there is no telling. */
+      readonly latestAt: Date | undefined;
+    }
+  | { readonly kind: "unknown"; readonly reason: string };
+
+const rate = (description: string) => optional(Type.Number({ description }));
+export const ExplanationSchema = resource(
+  {
+    kind: Type.Enum(EXPLAINED_KINDS, { type: "string" }),
+    name: Type.String({ description: "Job id, run id or queue name." }),
+    summary: Type.String(),
+    holds: Type.Array(refTo(HoldSchema), { description: "All wait reasons." }),
+    waitingCount: optional(
+      Type.Integer({
+        description: "Jobs that wait in the queue, or that start before the job.",
+      }),
+    ),
+    forecast: optional(
+      resource(
+        {
+          at: optional(instant()),
+          earliestAt: optional(instant()),
+          latestAt: optional(instant()),
+          reason: optional(Type.String({ description: "Why there is no forecast." })),
+        },
+        {
+          description: "Estimated job start or queue drain time, with a 95 % confidence interval.",
+        },
+      ),
+    ),
+    startedPerSecond: rate("Recent start rate of the queue."),
+    arrivedPerSecond: rate("Recent arrival rate of the queue."),
+  },
+  { $id: "Explanation" },
+);
+
+export interface Explanation extends Omit<View<typeof ExplanationSchema>, "forecast"> {
+  /** Absent: it does not wait. */
+  readonly forecast?: ForecastView | undefined;
+}
+
+/** What a queue does, as far as a job in it depends on that. */
+export interface QueueFacts {
+  readonly aheadCount: number;
+  readonly moments: readonly Moment[];
+}
+
+/** @param lane absent: it could not be read, or the job does not wait */
+export function explainJob(
+  job: JobView,
+  lane: LaneFacts | undefined,
+  queue: QueueFacts,
+  nowMs: number,
+): Explanation {
+  const about = { kind: "job", name: job.id } as const;
+  if (job.state !== "queued" && job.state !== "scheduled" && job.state !== "waiting") {
+    return { ...about, summary: endText(job), holds: [] };
+  }
+  const holds = lane === undefined ? [] : allHolds(job, lane);
+  const waitingCount = job.state === "queued" ? queue.aheadCount : undefined;
+  const forecast = inTime(startOf(job, holds, queue, nowMs), nowMs);
+  const summary =
+    holds.length === 0
+      ? "The job is not blocked and is about to start."
+      : `The job waits, for ${holds.length === 1 ? "one reason" : `${holds.length} reasons`}.`;
+  return { ...about, summary, holds, waitingCount, forecast };
+}
+
+/** Also what will hold a scheduled job when its time has come. */
+function allHolds(job: JobView, lane: LaneFacts): readonly Hold[] {
+  const now = holdsOf(job, lane);
+  if (job.state !== "scheduled") return now;
+  const then = holdsOf({ ...job, state: "queued" }, lane);
+  return [...now, ...then.filter(({ kind }) => kind !== "slots_busy")];
+}
+
+function endText({ state, worker }: JobView): string {
+  switch (state) {
+    case "running":
+      return worker === undefined ? "The job runs." : `The job runs on the worker "${worker}".`;
+    case "succeeded":
+      return "The job has succeeded.";
+    case "cancelled":
+      return "The job was cancelled.";
+    case "dead":
+      return "The job is dead: it used all its attempts, or failed permanently. Run it again: baton dlq redrive";
+    case "waiting":
+    case "queued":
+    case "scheduled":
+      return "The job waits.";
+  }
+}
+
+function startOf(job: JobView, holds: readonly Hold[], queue: QueueFacts, nowMs: number): Forecast {
+  const blocking = holds.filter(({ kind }) => kind !== "slots_busy" && !TIMED.has(kind));
+  if (blocking.length > 0) return blockedForecast(blocking);
+  if (job.state === "scheduled") {
+    const inMs = Math.max(0, (job.runAt?.getTime() ?? nowMs) - nowMs);
+    return { kind: "known", inMs, earliestInMs: inMs, latestInMs: undefined };
+  }
+  if (holds.length === 0) return { kind: "known", inMs: 0, earliestInMs: 0, latestInMs: undefined };
+  return forecastStart(queue.moments, queue.aheadCount);
+}
+
+function inTime(forecast: Forecast, nowMs: number): ForecastView {
+  if (forecast.kind === "unknown") return forecast;
+  const at = (inMs: number): Date => new Date(nowMs + Math.min(inMs, FORECAST_MS_MAX));
+  const { inMs, earliestInMs, latestInMs } = forecast;
+  return {
+    kind: "known",
+    at: at(inMs),
+    earliestAt: at(earliestInMs),
+    latestAt: latestInMs === undefined ? undefined : at(latestInMs),
+  };
+}
+
+/** A hundred years: `Date` ends. */
+const FORECAST_MS_MAX = 100 * 365 * 86_400_000;
+
+const TIMED: ReadonlySet<string> = new Set(["scheduled", "retry_delayed"]);
+
+function blockedForecast(holds: readonly Hold[]): Forecast {
+  const ends = holds.map(({ until }) => until?.getTime());
+  const last = Math.max(...ends.map((end) => end ?? Number.POSITIVE_INFINITY));
+  const reason = Number.isFinite(last)
+    ? `Not before ${new Date(last).toISOString()}, when the last pause ends.`
+    : "Not known: it is blocked indefinitely.";
+  return { kind: "unknown", reason };
+}
+
+/** A task whose jobs wait in a queue. */
+export interface WaitingTask {
+  readonly task: string;
+  readonly count: number;
+  /** Absent: they could not be read. */
+  readonly lane: LaneFacts | undefined;
+}
+
+/** Of those that jobs of a queue wait for. */
+const KEYS_SHOWN_MAX = 5;
+
+export function explainQueue(
+  name: string,
+  { pauses, limits }: { readonly pauses: readonly Pause[]; readonly limits: readonly LimitFacts[] },
+  waiting: readonly WaitingTask[],
+  moments: readonly Moment[],
+  nowMs: number,
+): Explanation {
+  const waitingCount = waiting.reduce((sum, { count }) => sum + count, 0);
+  const holds = new Map<string, Hold>();
+  for (const hold of pauses.map(pauseHold)) holds.set(hold.message, hold);
+  for (const hold of limits.slice(0, KEYS_SHOWN_MAX).map(limitHold)) holds.set(hold.message, hold);
+  for (const { task, lane } of waiting) {
+    if (lane === undefined) continue;
+    const job = { task, queue: name, state: "queued", attempt: 0, createdAt: EVER } as const;
+    for (const hold of holdsOf(job, lane)) holds.set(hold.message, hold);
+  }
+  const all = [...holds.values()];
+  const blocking = all.filter(({ kind }) => kind !== "slots_busy");
+  const isBlocked = waiting.length > 0 && blocking.length > 0;
+  const summary =
+    waitingCount === 0
+      ? `Nothing waits in the queue "${name}".`
+      : `${waitingCount.toLocaleString("en-US")} ${waitingCount === 1 ? "job waits" : "jobs wait"} in the queue "${name}".`;
+  return {
+    kind: "queue",
+    name,
+    summary,
+    holds: all.map((hold) => ({ ...hold, since: hold.since === EVER ? undefined : hold.since })),
+    waitingCount,
+    forecast: inTime(
+      isBlocked ? blockedForecast(blocking) : forecastDrain(moments, waitingCount),
+      nowMs,
+    ),
+    ...paceOf(moments),
+  };
+}
+
+/** Since before all that holds a queue. */
+const EVER = new Date(0);
+
+/** What a run waits for besides its steps. */
+export interface RunFacts {
+  /** Of its workflow. */
+  readonly pauses: readonly Pause[];
+  /** Why the jobs of its steps wait, by the ids of the jobs. */
+  readonly jobHolds: ReadonlyMap<string, readonly Hold[]>;
+}
+
+export function explainRun(run: RunView, { pauses, jobHolds }: RunFacts): Explanation {
+  const about = { kind: "run", name: run.id } as const;
+  if (run.state !== "running") {
+    const error = run.error === undefined ? "" : `: ${run.error.message}`;
+    return { ...about, summary: `The run has ${RUN_ENDS[run.state]}${error}.`, holds: [] };
+  }
+  const holds: Hold[] = pauses.map(pauseHold);
+  if (run.pause !== undefined) holds.push(pauseHold({ kind: "run", name: run.id, ...run.pause }));
+  if (run.isWaiting) {
+    holds.push({
+      kind: "run_limit_reached",
+      message: `The run waits until another one with the limit key "${run.limitKey}" ends.`,
+      since: run.startedAt,
+    });
+  }
+  if (run.startsAt !== undefined) {
+    const message = `A delay holds the run until ${run.startsAt.toISOString()}.`;
+    holds.push({ kind: "time_awaited", message, since: run.startedAt, until: run.startsAt });
+  }
+  const active = run.steps.filter(({ state }) => state === "running");
+  holds.push(...active.flatMap((step) => stepHolds(run, step, jobHolds)));
+  const working = active.filter((step) => stepHolds(run, step, jobHolds).length === 0);
+  const names = working.slice(0, STEPS_SHOWN_MAX).map((step) => `"${step.name}"`);
+  const more = working.length > STEPS_SHOWN_MAX ? ", …" : "";
+  const summary =
+    working.length > 0
+      ? `The run is in progress: ${names.join(", ")}${more} ${working.length === 1 ? "runs" : "run"}.`
+      : holds.length > 0
+        ? "The run waits."
+        : "The run is not blocked; its next step is about to start.";
+  return { ...about, summary, holds };
+}
+
+const RUN_ENDS = { succeeded: "succeeded", failed: "failed", cancelled: "been cancelled" } as const;
+const STEPS_SHOWN_MAX = 5;
+
+function stepHolds(
+  run: RunView,
+  { name, kind, jobId, signal, dueAt, startedAt: since, childId }: StepView,
+  jobHolds: ReadonlyMap<string, readonly Hold[]>,
+): readonly Hold[] {
+  const step = `The step "${name}"`;
+  switch (kind) {
+    case "approval": {
+      const command = `baton runs approve ${run.id} ${name}`;
+      const message = `${step} is awaiting approval, in the dashboard or by its approval link. Approve it: ${command}`;
+      return [{ kind: "approval_awaited", message, since, until: dueAt, command }];
+    }
+    case "wait": {
+      if (signal === undefined) {
+        const end = dueAt === undefined ? "" : ` until ${dueAt.toISOString()}`;
+        return [{ kind: "time_awaited", message: `${step} waits${end}.`, since, until: dueAt }];
+      }
+      const command = `baton runs signal ${run.id} ${signal}`;
+      const message = `${step} waits for the signal "${signal}". Send it: ${command}`;
+      return [{ kind: "signal_awaited", message, since, until: dueAt, command }];
+    }
+    case "run": {
+      if (childId === undefined) return [];
+      const command = `baton explain ${childId}`;
+      const message = `${step} waits for its child run. For details: ${command}`;
+      return [{ kind: "run_awaited", message, since, command }];
+    }
+    case "job":
+      return (jobHolds.get(jobId ?? "") ?? []).map((hold) => ({
+        ...hold,
+        message: `${step} waits. ${hold.message}`,
+      }));
+    case "each":
+    case "group":
+    case "switch":
+    case "loop":
+    case "set":
+    case "end":
+    case "pass":
+      return [];
+  }
+}

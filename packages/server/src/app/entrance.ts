@@ -1,0 +1,108 @@
+/** The only way from the APIs to the operations. Binds them to a caller and a namespace. */
+import type { ConnectionFacts } from "../access/dispatch/identities.ts";
+import type { Access } from "../access/module.ts";
+import { checkName } from "../base/names.ts";
+import { refuse } from "../base/pages.ts";
+import { DEFAULT_NAMESPACE, type Caller, type Scope } from "../base/scope.ts";
+import type { Database } from "../db/db.ts";
+import { withRetry } from "../db/retry.ts";
+import type { Provided } from "../engine/server-module.ts";
+import { namespaceFind } from "../engine/store/namespace.ts";
+import { makeNamespace } from "../engine/transactions/make-namespace.ts";
+import type { Operations } from "./operations.ts";
+import { Pipeline, type AnyDeclaration, type Place } from "./pipeline.ts";
+
+export interface EntranceRequest {
+  /** As the caller named it. Absent: "default". */
+  readonly namespace: string | undefined;
+  /** What the connection tells of its caller. */
+  readonly from?: ConnectionFacts | undefined;
+}
+
+export interface Entrance {
+  /**
+   * The operations for one call. For a caller that entered before they are there at once.
+   *
+   * @throws AppError unauthenticated, invalid_argument (not a name), unavailable
+   */
+  enter(request: EntranceRequest): Operations | Promise<Operations>;
+  /** The same for a caller that is known, such as this server itself. */
+  enterAs(caller: Caller, namespace?: string): Operations | Promise<Operations>;
+}
+
+interface EntranceParts extends Pick<Access, "identify" | "audit"> {
+  readonly db: Database;
+  /** Of all modules. */
+  readonly provided: readonly Provided[];
+}
+
+/** The id of no namespace. */
+const NO_NAMESPACE_ID = 0;
+
+export function createEntrance({ db, provided, identify, audit }: EntranceParts): Entrance {
+  /** Namespaces are never deleted, and their number is bounded. */
+  const ids = new Map<string, number>([
+    [DEFAULT_NAMESPACE.namespace, DEFAULT_NAMESPACE.namespaceId],
+  ]);
+  const entered = new WeakMap<Caller, Map<string, Operations>>();
+
+  const bind = (scope: Scope, namespace: Place["namespace"]): Operations => {
+    const pipelines = provided.flatMap(({ declarations, parts }) => {
+      const create = async (): Promise<Scope> => {
+        const namespaceId = await withRetry(db, () => makeNamespace(db, scope.namespace));
+        return { ...parts, ...scope, namespaceId };
+      };
+      const place = { context: { ...parts, ...scope }, namespace, create, audit };
+      // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- `operation` and `provide` have checked the types
+      const named = Object.entries(declarations as Record<string, AnyDeclaration>);
+      return named.map(([name, declared]) => [name, new Pipeline(name, declared, place)] as const);
+    });
+    return operationsOf(new Map(pipelines));
+  };
+  const open = (caller: Caller, namespace: string, namespaceId: number): Operations => {
+    const own = entered.get(caller) ?? new Map<string, Operations>();
+    const operations = own.get(namespace) ?? bind({ namespaceId, namespace, caller }, "existing");
+    entered.set(caller, own.set(namespace, operations));
+    ids.set(namespace, namespaceId);
+    return operations;
+  };
+  const find = async (caller: Caller, namespace: string): Promise<Operations> => {
+    refuse(checkName("namespace", namespace));
+    const nowhere = { namespaceId: NO_NAMESPACE_ID, namespace, caller };
+    if (caller.namespaces?.has(namespace) === false) return bind(nowhere, "foreign");
+    const id = await withRetry(db, () => namespaceFind(db, namespace));
+    return id === undefined ? bind(nowhere, "absent") : open(caller, namespace, id);
+  };
+
+  const enterAs: Entrance["enterAs"] = (caller, namespace = DEFAULT_NAMESPACE.namespace) => {
+    const operations = entered.get(caller)?.get(namespace);
+    if (operations !== undefined) return operations;
+    const id = caller.namespaces?.has(namespace) === false ? undefined : ids.get(namespace);
+    return id === undefined ? find(caller, namespace) : open(caller, namespace, id);
+  };
+  return {
+    enterAs,
+    enter: ({ namespace, from = {} }) => {
+      const caller = identify(from);
+      return caller instanceof Promise
+        ? caller.then((found) => enterAs(found, namespace))
+        : enterAs(caller, namespace);
+    },
+  };
+}
+
+function operationsOf(pipelines: ReadonlyMap<string, Pipeline>): Operations {
+  const calls = [...pipelines].map(([name, pipeline]) => [
+    name,
+    (...given: unknown[]) => pipeline.call(given),
+  ]);
+  const refusalOf: Operations["refusalOf"] = (names, object) => {
+    const asked = names.map((name) => pipelines.get(name));
+    const refusal = asked[0]?.refusal;
+    if (refusal === undefined || !asked.every((pipeline) => pipeline?.refusal)) return undefined;
+    asked[0]?.record(refusal.code, { object });
+    return refusal;
+  };
+  // oxlint-disable-next-line typescript/no-unsafe-return -- the keys are those of DECLARATIONS, see `startApp`
+  return { ...Object.fromEntries(calls), refusalOf };
+}

@@ -1,0 +1,30 @@
+/** The one set of operations behind all APIs. An API translates names and shapes, and calls one of them. */
+import { ACCESS_OPERATIONS } from "../access/module.ts";
+import type { AppError } from "../base/errors.ts";
+import type { Bound } from "../base/operation.ts";
+import { ENGINE_OPERATIONS } from "../engine/module.ts";
+import { CHANNELS } from "../notifications/operations/channels.ts";
+import { SCHEDULE_OPERATIONS } from "../schedules/module.ts";
+import { WORKFLOW_OPERATIONS } from "../workflows/module.ts";
+import { APP_OPERATIONS } from "./module.ts";
+
+export const DECLARATIONS = {
+  ...ENGINE_OPERATIONS,
+  ...SCHEDULE_OPERATIONS,
+  ...WORKFLOW_OPERATIONS,
+  ...CHANNELS,
+  ...ACCESS_OPERATIONS,
+  ...APP_OPERATIONS,
+};
+
+export type OperationName = keyof typeof DECLARATIONS;
+
+/** Bound to a caller and a namespace. */
+export interface Operations extends Bound<typeof DECLARATIONS> {
+  /**
+   * Why the caller may call none of these, whatever the arguments are. The audit log records the refusal.
+   *
+   * @param object the name or id that the call is about
+   */
+  refusalOf(names: readonly OperationName[], object: string | undefined): AppError | undefined;
+}

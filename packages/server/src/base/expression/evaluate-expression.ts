@@ -1,0 +1,117 @@
+import {
+  compareNumbers,
+  isExactNumber,
+  isJsonNumber,
+  isNested,
+  isSameJson,
+} from "../json/exact-json.ts";
+import { ExpressionError, type Comparison, type Expression } from "./parse-expression.ts";
+
+/** What references can name: JSON values by name. */
+export type ExpressionContext = Readonly<Record<string, unknown>>;
+
+/**
+ * The value of an expression. A reference below a known name gives null for what does not exist; an unknown name is an error.
+ * Numbers are compared by value, with all digits. Values are compared with their types: `1 == "1"` is false, and `1 < "2"` an error. For `!`, `&&` and `||`, null is false.
+ *
+ * @throws ExpressionError
+ */
+export function evaluateExpression(expression: Expression, context: ExpressionContext): unknown {
+  switch (expression.kind) {
+    case "literal":
+      return expression.value;
+    case "reference":
+      return resolveReference(expression, context) ?? null;
+    case "not":
+      return !isTrue(expression.operand, context, expression.position);
+    case "and":
+    case "or": {
+      const left = isTrue(expression.left, context, expression.position);
+      if (left === (expression.kind === "or")) return left;
+      return isTrue(expression.right, context, expression.position);
+    }
+    case "==":
+    case "!=":
+    case "<":
+    case "<=":
+    case ">":
+    case ">=": {
+      const left = evaluateExpression(expression.left, context);
+      const right = evaluateExpression(expression.right, context);
+      return compare(expression.kind, left, right, expression.position);
+    }
+  }
+}
+
+/**
+ * The value of a reference; undefined at and below a field that its object or list lacks. Reads only the properties on the path.
+ *
+ * @throws ExpressionError
+ */
+export function resolveReference(
+  { name, path, position }: Extract<Expression, { kind: "reference" }>,
+  context: ExpressionContext,
+): unknown {
+  if (!Object.hasOwn(context, name)) {
+    const known = Object.keys(context).join(", ");
+    throw new ExpressionError(
+      position,
+      `expected one of the names ${known} at character ${position + 1}, got ${name}`,
+    );
+  }
+  let value: unknown = context[name] ?? null;
+  for (const key of path) {
+    if (!isNested(value)) return null;
+    value = Object.hasOwn(value, key) ? Reflect.get(value, key) : undefined;
+    if (value === undefined) break;
+  }
+  return value;
+}
+
+function isTrue(operand: Expression, context: ExpressionContext, position: number): boolean {
+  const value = evaluateExpression(operand, context);
+  if (typeof value === "boolean" || value === null) return value === true;
+  throw new ExpressionError(
+    position,
+    `expected true or false for the operator at character ${position + 1}, got ${typeOf(value)}`,
+  );
+}
+
+function compare(operator: Comparison, left: unknown, right: unknown, position: number): boolean {
+  if (operator === "==") return isSameJson(left, right);
+  if (operator === "!=") return !isSameJson(left, right);
+  if (isJsonNumber(left) && isJsonNumber(right))
+    return isOrdered(operator, compareNumbers(left, right), 0);
+  if (typeof left === "string" && typeof right === "string")
+    return isOrdered(operator, left, right);
+  throw new ExpressionError(
+    position,
+    `expected two numbers or two strings around ${operator} at character ${position + 1}, ` +
+      `got ${typeOf(left)} and ${typeOf(right)}`,
+  );
+}
+
+function isOrdered<T extends number | string>(
+  operator: "<" | "<=" | ">" | ">=",
+  left: T,
+  right: T,
+): boolean {
+  switch (operator) {
+    case "<":
+      return left < right;
+    case "<=":
+      return left <= right;
+    case ">":
+      return left > right;
+    case ">=":
+      return left >= right;
+  }
+}
+
+function typeOf(value: unknown): string {
+  if (value === null) return "null";
+  if (Array.isArray(value)) return "a list";
+  if (typeof value === "string") return "text";
+  if (isExactNumber(value)) return "a number";
+  return typeof value === "object" ? "an object" : `a ${typeof value}`;
+}

@@ -1,0 +1,105 @@
+/** References to secrets in a job's input, `${secret.name}`. */
+import { readJson } from "./json/exact-json.ts";
+import { SECRET_INPUT_CHARACTERS_MAX } from "./limits.ts";
+
+/** A value that an attempt was given. */
+export interface GivenSecret {
+  readonly name: string;
+  readonly value: string;
+}
+
+/** A decrypted secret. */
+export interface SecretValue {
+  readonly value: string;
+  /** Only jobs of these tasks get it. Empty: all tasks, and channels. */
+  readonly tasks: readonly string[];
+}
+
+/** How the placeholders begin that are stored instead of approval links. */
+export const LINK_PLACEHOLDER_BEGIN = "[approval-";
+
+export const SECRET_BEGIN = "${secret.";
+/** With a second dollar it is text, and loses that dollar. */
+const REFERENCE = /\$?\$\{secret\.([^{}"\\\s]+)\}/g;
+
+/** A JSON value from elsewhere as part of an input, in which it must not name secrets. @param text the value as JSON */
+export function withoutReferences(value: unknown, text: string): unknown {
+  if (!text.includes(SECRET_BEGIN)) return value;
+  return readJson(text.replaceAll(REFERENCE, (whole) => `$${whole}`));
+}
+
+/** Whether a text may name a secret. Costs next to nothing, as every input is asked. */
+export function mayNameSecrets(input: string): boolean {
+  return input.includes(SECRET_BEGIN);
+}
+
+/** Names of the secrets in a text, each once. */
+export function secretNames(input: string): readonly string[] {
+  const names = new Set<string>();
+  for (const [whole, name = ""] of input.matchAll(REFERENCE)) {
+    if (!whole.startsWith("$$")) names.add(name);
+  }
+  return [...names];
+}
+
+const REFERENCE_HERE = new RegExp(REFERENCE, "y");
+
+/** The reference that begins at an index of a text. */
+export function secretReferenceAt(text: string, index: number): string | undefined {
+  REFERENCE_HERE.lastIndex = index;
+  return REFERENCE_HERE.exec(text)?.[0];
+}
+
+export type FilledInput =
+  | { readonly kind: "filled"; readonly input: string; readonly given: readonly GivenSecret[] }
+  | {
+      readonly kind: "refused";
+      readonly error: { readonly code: string; readonly message: string };
+    };
+
+/**
+ * Puts values into a JSON text.
+ *
+ * @param secrets by name
+ * @param task    of the job whose input it is; undefined for a channel
+ */
+export function fillSecrets(
+  input: string,
+  secrets: ReadonlyMap<string, SecretValue>,
+  task: string | undefined,
+): FilledInput {
+  const given = new Map<string, string>();
+  for (const name of secretNames(input)) {
+    const secret = secrets.get(name);
+    const start = `The ${task === undefined ? "channel" : "input"} names the secret ${JSON.stringify(name)}`;
+    if (secret === undefined) return refused("secret_not_found", `${start}, which does not exist.`);
+    if (secret.tasks.length > 0 && !secret.tasks.some((one) => one === task)) {
+      return refused("permission_denied", `${start}, which is restricted to other tasks.`);
+    }
+    given.set(name, secret.value);
+  }
+  let characters = input.length;
+  for (const [whole, name = ""] of input.matchAll(REFERENCE)) {
+    characters += whole.startsWith("$$") ? 0 : inJson(given.get(name) ?? "").length;
+    // Before it is made: a small input can name a large value very often.
+    if (characters > SECRET_INPUT_CHARACTERS_MAX) {
+      return refused("payload_too_large", "The input is too large with the values of its secrets.");
+    }
+  }
+  return {
+    kind: "filled",
+    input: input.replaceAll(REFERENCE, (whole, name: string) =>
+      whole.startsWith("$$") ? whole.slice(1) : inJson(given.get(name) ?? ""),
+    ),
+    given: Array.from(given, ([name, value]) => ({ name, value })),
+  };
+}
+
+function refused(code: string, message: string): FilledInput {
+  return { kind: "refused", error: { code, message } };
+}
+
+/** As it stands between the quotes of a JSON string. */
+function inJson(value: string): string {
+  return JSON.stringify(value).slice(1, -1);
+}

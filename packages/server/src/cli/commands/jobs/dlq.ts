@@ -1,0 +1,107 @@
+import type { Client } from "@baton/sdk";
+import { Command } from "commander";
+
+import { changeMany, STEP_JOBS, withManyOptions, type ManyFlags } from "../../change-many.ts";
+import { useClient, withClientOptions, type ClientFlags } from "../../client.ts";
+import { usageError } from "../../failure.ts";
+import {
+  filterOf,
+  isFiltered,
+  withFilterOptions,
+  type FilterFlags,
+} from "../../input/filter-options.ts";
+import { parseInteger } from "../../input/option-values.ts";
+import { countText } from "../../output/count-text.ts";
+import { deadJobsText, errorGroupsText } from "../../output/job-text.ts";
+import { note, writeJson, writeLine } from "../../output/output.ts";
+import { commandName } from "../../output/terminal.ts";
+import { printJobs, withPageOptions, type PageFlags } from "./list.ts";
+
+/** `baton dlq` */
+export function createCommand(): Command {
+  return new Command("dlq")
+    .description("Lists and redrives jobs in the dead-letter queue.")
+    .addCommand(listCommand())
+    .addCommand(errorsCommand())
+    .addCommand(redriveCommand());
+}
+
+function listCommand(): Command {
+  const command = new Command("list").description("Lists dead jobs with their errors.");
+  withPageOptions(withClientOptions(withFilterOptions(command, [])));
+  return command.action(async (flags: ClientFlags & FilterFlags & PageFlags) => {
+    const filter = { ...filterOf(flags), states: ["dead"] } as const;
+    await useClient(flags, (client) => printJobs(client, filter, flags, deadJobsText));
+  });
+}
+
+function errorsCommand(): Command {
+  const command = new Command("errors")
+    .description("Counts dead jobs by task and error.")
+    .option(
+      "--limit <n>",
+      `maximum number of lines to show, 1 to ${GROUPS_MAX}`,
+      parseInteger(1, GROUPS_MAX),
+      GROUPS_DEFAULT,
+    );
+  withClientOptions(withFilterOptions(command, []));
+  return command.action(async (flags: ClientFlags & FilterFlags & { readonly limit: number }) => {
+    const { groups, isPartial } = await useClient(flags, (client) =>
+      client.errors(filterOf(flags), { limit: flags.limit }),
+    );
+    if (flags.json) return writeJson({ items: groups, isPartial });
+    if (groups.length === 0) return note("No dead jobs.");
+    await writeLine(errorGroupsText(groups));
+    if (isPartial) note("There are more dead jobs: only the latest 100,000 were counted.");
+    if (process.stderr.isTTY) {
+      note(`"${commandName()} dlq redrive --error <code>" requeues them.`);
+    }
+  });
+}
+
+const GROUPS_DEFAULT = 50;
+const GROUPS_MAX = 1_000;
+
+type RedriveFlags = ClientFlags & FilterFlags & ManyFlags;
+
+function redriveCommand(): Command {
+  const command = new Command("redrive")
+    .description("Requeues a dead job, or all dead jobs that match a filter, with new attempts.")
+    .argument("[job]", "id of the job");
+  withClientOptions(withManyOptions(withFilterOptions(command, [])));
+  return command.action(async (id: string | undefined, flags: RedriveFlags) => {
+    if (id !== undefined && (flags.all || isFiltered(flags))) {
+      throw usageError("Expected either the id of a job, or a filter or --all, got both.");
+    }
+    await useClient(flags, (client) =>
+      id === undefined ? redriveMany(client, flags) : redriveOne(client, id, flags),
+    );
+  });
+}
+
+async function redriveOne(client: Client, id: string, flags: RedriveFlags): Promise<void> {
+  await client.redrive(id);
+  await (flags.json
+    ? writeJson({ redrivenCount: 1, hasMore: false })
+    : writeLine(`Job ${id} is back in its queue.`));
+}
+
+async function redriveMany(client: Client, flags: RedriveFlags): Promise<void> {
+  const filter = { ...filterOf(flags), states: ["dead"] } as const;
+  const result = await changeMany(client, flags, {
+    verb: "redrive",
+    kind: "dead",
+    done: "redriven",
+    filter,
+    step: async (jobsMax) => {
+      const limit = Math.min(STEP_JOBS, jobsMax);
+      const { redrivenCount, hasMore } = await client.redriveMany(filter, { limit });
+      return { changedCount: redrivenCount, hasMore };
+    },
+  });
+  if (result === undefined) return;
+  const { changedCount: redrivenCount, hasMore } = result;
+  if (flags.json) return writeJson({ redrivenCount, hasMore });
+  await writeLine(`Redriven: ${countText(redrivenCount, "job")}.`);
+  if (hasMore) note("There are more that match: repeat the command, or set a higher --limit.");
+}

@@ -1,0 +1,33 @@
+import { BatonError, type Client, type Explanation } from "@baton/sdk";
+import { Command } from "commander";
+
+import { useClient, withClientOptions, type ClientFlags } from "../../client.ts";
+import { explanationText } from "../../output/explanation-text.ts";
+import { writeJson, writeLine } from "../../output/output.ts";
+
+const UUID = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i;
+
+/** `baton explain` */
+export function createCommand(): Command {
+  return withClientOptions(
+    new Command("explain")
+      .description(
+        "Shows why a job, run or queue is blocked, how to unblock it, and its estimated start.",
+      )
+      .argument("<id|queue>", "id of a job or a run, or name of a queue"),
+  ).action(async (name: string, flags: ClientFlags) => {
+    const explanation = await useClient(flags, (client) => explain(client, name));
+    await (flags.json ? writeJson(explanation) : writeLine(explanationText(explanation)));
+  });
+}
+
+async function explain(client: Client, name: string): Promise<Explanation> {
+  if (!UUID.test(name)) return client.explain("queue", name);
+  try {
+    return await client.explain("job", name);
+  } catch (error) {
+    if (!(error instanceof BatonError) || error.code !== "job_not_found") throw error;
+    // Ids of runs look the same.
+    return client.explain("run", name);
+  }
+}

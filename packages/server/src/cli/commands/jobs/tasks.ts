@@ -1,0 +1,73 @@
+import type { TaskDefinition } from "@baton/sdk";
+import { Command } from "commander";
+
+import { useClient, withClientOptions, type ClientFlags } from "../../client.ts";
+import { note, writeLine, writeView } from "../../output/output.ts";
+import { sheetText, tableText, type Column } from "../../output/table.ts";
+import { commandName, printable, printableLines } from "../../output/terminal.ts";
+import { durationText } from "../../output/time-text.ts";
+
+/** `baton tasks` */
+export function createCommand(): Command {
+  return withClientOptions(
+    new Command("tasks")
+      .description("Lists tasks, or shows one task with its input schema.")
+      .argument("[task]", "name of a task"),
+  ).action(async (name: string | undefined, flags: ClientFlags) => {
+    if (name !== undefined) return printTask(name, flags);
+    const tasks = await useClient(flags, (client) => client.tasks.list());
+    if (flags.json) return writeView({ items: tasks.map(taskJson) });
+    if (tasks.length === 0)
+      return note(`No tasks. "${commandName()} worker" starts a worker with some.`);
+    await writeLine(tableText(COLUMNS, tasks));
+  });
+}
+
+async function printTask(name: string, flags: ClientFlags): Promise<void> {
+  const task = await useClient(flags, (client) => client.tasks.get(name));
+  if (flags.json) return writeView(taskJson(task));
+  const { retry, inputSchema } = task;
+  await writeLine(
+    sheetText([
+      ["task", printable(task.name)],
+      ["description", task.description === undefined ? undefined : printable(task.description)],
+      ["max attempts", task.maxAttempts?.toString()],
+      ["retry", retry === undefined ? undefined : JSON.stringify(retry)],
+      ["attempt timeout", limitText(task.attemptTimeoutMs)],
+      ["queue timeout", limitText(task.queueTimeoutMs)],
+      ["deadline", limitText(task.deadlineMs)],
+      ["heartbeat timeout", limitText(task.heartbeatTimeoutMs)],
+      ["cancel grace", limitText(task.cancelGraceMs)],
+      ["requires", task.requires && printable(JSON.stringify(task.requires))],
+      ["prefers", task.prefers && printable(JSON.stringify(task.prefers))],
+      ["slots", task.slots?.toString()],
+      ["limits", task.limits && printable(JSON.stringify(task.limits))],
+      ["notify", task.notify?.join(", ")],
+      [
+        "input",
+        inputSchema === undefined
+          ? "any JSON"
+          : printableLines(JSON.stringify(inputSchema, undefined, 2)),
+      ],
+    ]),
+  );
+}
+
+const COLUMNS: readonly Column<TaskDefinition>[] = [
+  { head: "TASK", cell: ({ name }) => name },
+  {
+    head: "MAX ATTEMPTS",
+    cell: ({ maxAttempts }) => maxAttempts?.toString() ?? "default",
+    align: "right",
+  },
+  { head: "DESCRIPTION", cell: ({ description }) => description ?? "", isElastic: true },
+];
+
+function limitText(limitMs: number | undefined): string | undefined {
+  if (limitMs === undefined) return undefined;
+  return limitMs === 0 ? "none" : durationText(limitMs);
+}
+
+function taskJson({ notify = [], limits = [], ...task }: TaskDefinition): object {
+  return { ...task, notify, limits };
+}

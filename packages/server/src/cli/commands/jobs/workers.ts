@@ -1,0 +1,141 @@
+import { setTimeout as sleep } from "node:timers/promises";
+
+import type { Client, WorkerView } from "@baton/sdk";
+import { Command } from "commander";
+
+import { useClient, withClientOptions, type ClientFlags } from "../../client.ts";
+import { CliError } from "../../failure.ts";
+import { countText } from "../../output/count-text.ts";
+import { note, writeLine, writeView } from "../../output/output.ts";
+import { tableText, type Column } from "../../output/table.ts";
+import { commandName, printable, type Style } from "../../output/terminal.ts";
+import { agoText } from "../../output/time-text.ts";
+
+/** `baton workers` */
+export function createCommand(): Command {
+  return new Command("workers")
+    .description("Lists workers, and drains them.")
+    .addCommand(listCommand(), { isDefault: true })
+    .addCommand(drainCommand());
+}
+
+function listCommand(): Command {
+  return withClientOptions(
+    new Command("list").description("Lists workers with their tasks and running jobs."),
+  ).action(async (flags: ClientFlags) => {
+    const workers = await useClient(flags, (client) => client.workers());
+    if (flags.json) return writeView({ items: workers });
+    if (workers.length === 0) return note(`No workers. "${commandName()} worker" starts one.`);
+    await writeLine(tableText(COLUMNS, workers));
+  });
+}
+
+interface DrainFlags extends ClientFlags {
+  readonly stop?: true;
+  readonly reason?: string;
+  readonly wait: boolean;
+}
+
+function drainCommand(): Command {
+  return withClientOptions(
+    new Command("drain")
+      .description(
+        "Drains a worker: assigns it no new jobs and waits for its running jobs to finish.",
+      )
+      .argument("<worker>", "its name, or its id")
+      .option("--stop", "stop the worker when it is drained")
+      .option("--reason <text>", "shown with the worker's pause")
+      .option("--no-wait", "do not wait"),
+  ).action(async (name: string, flags: DrainFlags) => {
+    const { reason, stop: thenStops, wait } = flags;
+    await useClient(flags, async (client) => {
+      const workers = (await client.workers()).filter(
+        (worker) => worker.state !== "gone" && [worker.name, worker.id].includes(name),
+      );
+      if (workers.length === 0) {
+        throw new CliError("worker_not_found", `No connected worker has the name or id ${name}.`);
+      }
+      // A process that is started anew with the name must not end too.
+      const paused = thenStops === true ? workers.map(({ id }) => id) : [name];
+      const pauses = [];
+      for (const one of paused) {
+        pauses.push(await client.holds.pause("worker", one, { reason, thenStops }));
+      }
+      if (wait) await drained(client, new Set(workers.map(({ id }) => id)), thenStops === true);
+      if (flags.json) return writeView({ items: pauses });
+      await writeLine(drainedText(name, { wait, thenStops: thenStops === true }));
+    });
+  });
+}
+
+function drainedText(
+  name: string,
+  { wait, thenStops }: { readonly wait: boolean; readonly thenStops: boolean },
+): string {
+  const worker = `Worker ${printable(name)}`;
+  if (thenStops) {
+    return wait
+      ? `${worker} has finished its jobs and has ended.`
+      : `${worker} is given no new jobs, and ends when it has finished.`;
+  }
+  const state = wait ? "has finished its jobs, and is given no new ones" : "is given no new jobs";
+  return `${worker} ${state}. Resume it: ${commandName()} resume worker ${printable(name)}`;
+}
+
+const LOOK_MS = 500;
+
+/** Waits until these workers run nothing, or have left. */
+async function drained(
+  client: Client,
+  ids: ReadonlySet<string>,
+  thenStops: boolean,
+): Promise<void> {
+  let told = "";
+  for (;;) {
+    const busy = (await client.workers()).filter(
+      ({ id, state, runningCount }) =>
+        ids.has(id) && state !== "gone" && (thenStops || runningCount > 0),
+    );
+    if (busy.length === 0) return;
+    const count = busy.reduce((sum, { runningCount }) => sum + runningCount, 0);
+    const text = `Waiting for ${countText(count, "job")} …`;
+    if (text !== told && count > 0) note(text);
+    told = text;
+    await sleep(LOOK_MS);
+  }
+}
+
+const COLUMNS: readonly Column<WorkerView>[] = [
+  { head: "WORKER", cell: ({ name }) => name },
+  { head: "STATE", cell: stateText, style: ({ state }) => STYLE_OF_STATE[state] },
+  {
+    head: "SLOTS",
+    cell: ({ busySlots, slots }) => `${busySlots}/${slots}`,
+    align: "right",
+  },
+  { head: "QUEUES", cell: ({ queues }) => queues.join(", "), isElastic: true },
+  { head: "TASKS", cell: ({ tasks }) => tasks.join(", "), isElastic: true },
+  { head: "LABELS", cell: ({ labels }) => pairsText(labels), isElastic: true },
+  { head: "PID", cell: ({ pid }) => String(pid), align: "right" },
+  { head: "HOST", cell: ({ host }) => host },
+  { head: "SEEN", cell: ({ seenAt }) => (seenAt === undefined ? "" : agoText(seenAt)) },
+];
+
+/** With what became of it, where the state does not say so. */
+function stateText({ state, health }: WorkerView): string {
+  return health === "active" || health === "left" ? state : `${state} (${health})`;
+}
+
+const STYLE_OF_STATE: Readonly<Record<WorkerView["state"], Style>> = {
+  active: "green",
+  paused: "yellow",
+  draining: "yellow",
+  detached: "red",
+  gone: "dim",
+};
+
+function pairsText(labels: Readonly<Record<string, string>>): string {
+  return Object.entries(labels)
+    .map(([key, value]) => `${key}=${value}`)
+    .join(", ");
+}

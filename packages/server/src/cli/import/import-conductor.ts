@@ -1,0 +1,156 @@
+/** Brings definitions of Conductor to a server of Baton, through the API of Conductor that it serves. */
+
+import { isJsonNumber, isJsonObject, isSameJson, rounded } from "../../base/json/exact-json.ts";
+import type { ConductorApi } from "./conductor-api.ts";
+import { DEFINITION_KINDS, nameOf, PATHS, type Definition } from "./conductor-definitions.ts";
+
+export const IMPORT_RESULTS = ["create", "replace", "same", "keep", "refused"] as const;
+
+/** What becomes of a definition. */
+export interface Imported {
+  readonly kind: Definition["kind"];
+  readonly name: string;
+  readonly version: number | undefined;
+  /** `keep`: the server has another one, which stays. */
+  readonly result: (typeof IMPORT_RESULTS)[number];
+  /** Why it was refused. */
+  readonly reason: string | undefined;
+}
+
+export interface ImportOptions {
+  /** Checks everything and changes nothing. */
+  readonly isDryRun: boolean;
+  /** Replaces definitions that differ. */
+  readonly isReplacing: boolean;
+  /** Schedules fire at once. Otherwise they are paused: the old server may still fire them. */
+  readonly isRunningSchedules: boolean;
+}
+
+/** What a server adds by itself, and what the import changes. */
+const OWN_FIELDS: ReadonlySet<string> = new Set([
+  ...["createTime", "updateTime", "updatedTime", "createdBy", "updatedBy", "ownerApp"],
+  ...["nextRunTime", "paused", "pausedReason", "status"],
+]);
+const PAUSED = {
+  paused: true,
+  pausedReason: "Imported. Resume it when the old server has stopped.",
+};
+
+export async function importDefinitions(
+  target: ConductorApi,
+  definitions: readonly Definition[],
+  options: ImportOptions,
+): Promise<readonly Imported[]> {
+  const results: Imported[] = [];
+  for (const kind of DEFINITION_KINDS) {
+    const given = definitions.filter((definition) => definition.kind === kind);
+    if (given.length === 0) continue;
+    const { value } = await target.call("GET", PATHS[kind]);
+    const present = new Map(
+      (Array.isArray(value) ? value : []).filter(isJsonObject).map((body) => [keyOf(body), body]),
+    );
+    for (const definition of given) {
+      const there = present.get(keyOf(definition.body));
+      results.push(await importOne(target, definition, there, options));
+    }
+  }
+  return results;
+}
+
+/** Names of secrets that the old server has and Baton does not. Their values must be set by hand. */
+export async function missingSecrets(
+  from: ConductorApi,
+  target: ConductorApi,
+): Promise<readonly string[]> {
+  const [there, here] = await Promise.all(
+    [from, target].map(async (server) => (await server.call("GET", "/secrets")).value),
+  );
+  const known = new Set(Array.isArray(here) ? here : []);
+  return (Array.isArray(there) ? there : []).filter(
+    (name): name is string => typeof name === "string" && !known.has(name),
+  );
+}
+
+async function importOne(
+  target: ConductorApi,
+  definition: Definition,
+  there: Readonly<Record<string, unknown>> | undefined,
+  options: ImportOptions,
+): Promise<Imported> {
+  const { kind, name, body } = definition;
+  const version = versionOf(body);
+  const common = { kind, name, version, reason: undefined };
+  if (there !== undefined && isSame(body, there)) return { ...common, result: "same" };
+  if (there !== undefined && !options.isReplacing) return { ...common, result: "keep" };
+  const reason = options.isDryRun
+    ? await check(target, definition)
+    : await save(target, definition, there !== undefined, options);
+  if (reason !== undefined) return { ...common, result: "refused", reason };
+  return { ...common, result: there === undefined ? "create" : "replace" };
+}
+
+/** @returns why the server does not take it */
+async function save(
+  target: ConductorApi,
+  { kind, body }: Definition,
+  isThere: boolean,
+  { isRunningSchedules }: ImportOptions,
+): Promise<string | undefined> {
+  const pause = isRunningSchedules ? {} : PAUSED;
+  switch (kind) {
+    case "task":
+      return refusal(target.call("POST", PATHS[kind], [body]));
+    case "workflow":
+      return refusal(target.call("POST", `${PATHS[kind]}?overwrite=true`, body));
+    case "schedule":
+      return refusal(target.call("POST", PATHS[kind], { ...body, ...pause }));
+    case "scheduled workflow": {
+      const stopped = isRunningSchedules ? {} : { status: "SHUTDOWN" };
+      return refusal(target.call("POST", PATHS[kind], { ...body, ...stopped }));
+    }
+    case "event handler":
+      return refusal(target.call(isThere ? "PUT" : "POST", PATHS[kind], body));
+  }
+}
+
+/** What can be known without a change. */
+async function check(
+  target: ConductorApi,
+  { kind, body }: Definition,
+): Promise<string | undefined> {
+  switch (kind) {
+    case "workflow":
+      return refusal(target.call("POST", `${PATHS[kind]}/validate`, body));
+    case "schedule": {
+      const { cronExpression: line } = body;
+      if (typeof line !== "string") return undefined;
+      const query = `cronExpression=${encodeURIComponent(line)}`;
+      return refusal(target.call("GET", `/scheduler/nextFewSchedules?${query}`));
+    }
+    case "task":
+    case "scheduled workflow":
+    case "event handler":
+      return undefined;
+  }
+}
+
+async function refusal(answer: ReturnType<ConductorApi["call"]>): Promise<string | undefined> {
+  const { status, message } = await answer;
+  return status < 300 ? undefined : message || `the server answered ${status}`;
+}
+
+function versionOf({ version }: Definition["body"]): number | undefined {
+  return isJsonNumber(version) ? Number(rounded(version)) : undefined;
+}
+
+function keyOf(body: Definition["body"]): string {
+  return `${nameOf(body)} ${versionOf(body) ?? 1}`;
+}
+
+/** Whether all that a definition says is there already. What it leaves out has the same default on both sides. */
+function isSame(given: unknown, there: unknown): boolean {
+  if (!isJsonObject(given) || !isJsonObject(there)) return isSameJson(given, there);
+  return Object.entries(given).every(
+    ([field, value]) => OWN_FIELDS.has(field) || value === null || isSame(value, there[field]),
+  );
+}

@@ -1,0 +1,159 @@
+/** When a schedule ticks, and what it does when it is busy or late: options of `baton schedules`. */
+import type { SchedulePolicy, ScheduleRule } from "@baton/sdk";
+import { Option, type Command } from "commander";
+
+import { usageError } from "../failure.ts";
+import {
+  parseDuration,
+  parseInstant,
+  parseInteger,
+  parseList,
+  parseOneMore,
+} from "./option-values.ts";
+
+const DIALECTS = ["standard", "quartz", "spring"] as const;
+const SKIPPED_TIMES = ["run_at_jump", "shift", "skip"] as const;
+const DOUBLED_TIMES = ["first", "last", "both"] as const;
+const OVERLAPS = ["skip", "allow", "buffer_one", "buffer_all", "cancel_running"] as const;
+const CATCH_UPS = ["last", "none", "all"] as const;
+const COUNT_MAX = 1_000;
+
+/** Options of {@link withRuleOptions}. */
+export interface RuleFlags {
+  readonly cron?: readonly string[];
+  readonly dialect?: (typeof DIALECTS)[number];
+  readonly every?: number;
+  readonly anchorAt?: Date;
+  readonly at?: readonly Date[];
+  readonly timeZone?: string;
+  readonly skippedTimes?: (typeof SKIPPED_TIMES)[number];
+  readonly doubledTimes?: (typeof DOUBLED_TIMES)[number];
+  readonly leaveOut?: readonly string[];
+  readonly keep?: readonly string[];
+  readonly nextDay?: true;
+  readonly startAt?: Date;
+  readonly endAt?: Date;
+  readonly tickCount?: number;
+  readonly spreadMs?: number;
+}
+
+/** Options of {@link withPolicyOptions}. */
+export interface PolicyFlags {
+  readonly overlap?: (typeof OVERLAPS)[number];
+  readonly catchUp?: (typeof CATCH_UPS)[number];
+  readonly catchUpWindowMs?: number;
+  readonly pauseAfterFailures?: number;
+  readonly notify?: readonly string[];
+}
+
+const RULE_GROUP = "When (one of --cron, --every and --at):";
+
+export function withRuleOptions(command: Command): Command {
+  const options = [
+    new Option("--cron <line>", 'such as "0 9 * * 1-5"; can be given several times').argParser(
+      parseOneMore,
+    ),
+    new Option("--dialect <name>", "cron dialect (default: standard)").choices(DIALECTS),
+    new Option("--every <duration>", "a fixed interval, such as 90s").argParser(parseDuration),
+    new Option("--anchor-at <instant>", "a time at which --every ticks").argParser(parseInstant),
+    new Option("--at <instant>", "a time; can be given several times").argParser(
+      (text: string, before: readonly Date[] | undefined) => [
+        ...(before ?? []),
+        parseInstant(text),
+      ],
+    ),
+    new Option("--time-zone <name>", "such as Europe/Lisbon (default: UTC)"),
+    new Option(
+      "--skipped-times <what>",
+      "what to do with a local time that a clock change skips (default: run_at_jump)",
+    ).choices(SKIPPED_TIMES),
+    new Option(
+      "--doubled-times <which>",
+      "when to run if a clock change repeats a local time (default: first)",
+    ).choices(DOUBLED_TIMES),
+    new Option("--leave-out <calendars>", "skip the days and hours of these calendars").argParser(
+      parseList,
+    ),
+    new Option(
+      "--keep <calendars>",
+      "tick only on the days and hours of these calendars",
+    ).argParser(parseList),
+    new Option("--next-day", "run a skipped tick on the next allowed day"),
+    new Option("--start-at <instant>", "earliest time of a tick").argParser(parseInstant),
+    new Option("--end-at <instant>", "no ticks at or after this time").argParser(parseInstant),
+    new Option(
+      "--tick-count <n>",
+      "end the schedule after this number of ticks, counted from --start-at",
+    ).argParser(parseInteger(1, COUNT_MAX)),
+    new Option(
+      "--spread-ms <duration>",
+      "delay the schedule by a fixed offset between 0 and this value",
+    ).argParser(parseDuration),
+  ];
+  for (const option of options) command.addOption(option.helpGroup(RULE_GROUP));
+  return command;
+}
+
+const POLICY_GROUP = "Overlap and catch-up:";
+
+export function withPolicyOptions(command: Command): Command {
+  const options = [
+    new Option(
+      "--overlap <what>",
+      "what to do if the previous job has not ended (default: skip)",
+    ).choices(OVERLAPS),
+    new Option(
+      "--catch-up <which>",
+      "which missed ticks to run after an outage (default: last)",
+    ).choices(CATCH_UPS),
+    new Option(
+      "--catch-up-window-ms <duration>",
+      "maximum age of the ticks that --catch-up all runs (default: 1d)",
+    ).argParser(parseDuration),
+    new Option(
+      "--pause-after-failures <n>",
+      "pause the schedule after this number of failed ticks in a row",
+    ).argParser(parseInteger(1, COUNT_MAX)),
+    new Option(
+      "--notify <names>",
+      "channels to notify of dead jobs and failed runs, separated by commas",
+    ).argParser(parseList),
+  ];
+  for (const option of options) command.addOption(option.helpGroup(POLICY_GROUP));
+  return command;
+}
+
+export function isRuleGiven({ cron, every, at }: RuleFlags): boolean {
+  return (cron ?? every ?? at) !== undefined;
+}
+
+/** The rule that the command line says. @throws CliError invalid_usage: it says none */
+export function ruleOf(flags: RuleFlags): ScheduleRule {
+  if (!isRuleGiven(flags)) {
+    throw usageError(
+      'Expected when it ticks: --cron "0 9 * * 1-5", --every 15m or --at, got none.',
+    );
+  }
+  const { skippedTimes, doubledTimes, leaveOut, keep, nextDay } = flags;
+  const hasPolicy = (skippedTimes ?? doubledTimes) !== undefined;
+  return {
+    cron: flags.cron,
+    dialect: flags.dialect,
+    every:
+      flags.every === undefined ? undefined : { intervalMs: flags.every, anchorAt: flags.anchorAt },
+    at: flags.at,
+    timeZone: flags.timeZone,
+    clockChange: hasPolicy ? { skipped: skippedTimes, doubled: doubledTimes } : undefined,
+    calendars:
+      (leaveOut ?? keep) === undefined ? undefined : { leaveOut, keep, isMovedToNextDay: nextDay },
+    startAt: flags.startAt,
+    endAt: flags.endAt,
+    tickCount: flags.tickCount,
+    spreadMs: flags.spreadMs,
+  };
+}
+
+export function policyOf(flags: PolicyFlags): SchedulePolicy {
+  const { overlap, catchUp, catchUpWindowMs, pauseAfterFailures, notify } = flags;
+  return { overlap, catchUp, catchUpWindowMs, pauseAfterFailures, notify };
+}

@@ -1,0 +1,102 @@
+/**
+ * How a process that runs until it is told to stop gets told: Ctrl-C, SIGTERM, a closed terminal, or the loss of the
+ * process that started it. The first time it stops in good order; the second time it must end at once.
+ */
+import { closeSync, openSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+
+import { outliveReader } from "../output/output.ts";
+import { onParentExit } from "./parent.ts";
+
+const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
+/**
+ * One request can come several times at once: from the terminal, and passed on by npm or a service manager. What comes
+ * within so long is the same request.
+ */
+const SAME_REQUEST_MS = 500;
+
+/** Why to stop, when the process that started this one is gone. */
+export const PARENT_GONE = "the parent process exited";
+
+export interface Lifetime {
+  /** Aborted by the first request to stop; the reason is a sentence. */
+  readonly stopping: AbortSignal;
+  /** Resolves with the first request. */
+  readonly stopRequested: Promise<string>;
+  /** Stops to listen: signals do again what they do by default. */
+  release(): void;
+}
+
+/**
+ * Listens from now on.
+ *
+ * @param onHard called for the second request: must end the process without waiting for anybody
+ * @param onReload called for SIGHUP, unless it says that the terminal was closed. Absent: SIGHUP is a request to stop
+ */
+export function openLifetime(onHard: () => void, onReload?: () => void): Lifetime {
+  outliveReader();
+  const controller = new AbortController();
+  const requested = Promise.withResolvers<string>();
+  let requestedAtMs = 0;
+  const request = (reason: string) => {
+    if (controller.signal.aborted) {
+      if (performance.now() - requestedAtMs > SAME_REQUEST_MS) onHard();
+      return;
+    }
+    requestedAtMs = performance.now();
+    controller.abort(reason);
+    requested.resolve(reason);
+  };
+  const hadTerminal = hasTerminal();
+  const onSignal = (signal: NodeJS.Signals) => {
+    const isClosed = hadTerminal && !hasTerminal();
+    if (signal === "SIGHUP" && onReload !== undefined && !isClosed) return onReload();
+    request(signal === "SIGINT" ? "Ctrl-C" : signal);
+  };
+  for (const signal of SIGNALS) process.on(signal, onSignal);
+  const stopWaiting = onParentExit(() => {
+    // Never a second request: who stops the parent has asked before.
+    if (!controller.signal.aborted) request(PARENT_GONE);
+  });
+  return {
+    stopping: controller.signal,
+    stopRequested: requested.promise,
+    release: () => {
+      for (const signal of SIGNALS) process.off(signal, onSignal);
+      stopWaiting();
+    },
+  };
+}
+
+/** Whether the process belongs to a terminal that is still there. */
+function hasTerminal(): boolean {
+  try {
+    closeSync(openSync("/dev/tty", "r"));
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Waits for `work`, but no longer than this. @returns whether it ended in time */
+export async function endsWithin(timeoutMs: number, work: Promise<unknown>): Promise<boolean> {
+  const late = new AbortController();
+  const timer = sleepLong(timeoutMs, late.signal).then(
+    () => false,
+    () => false,
+  );
+  try {
+    return await Promise.race([work.then(() => true), timer]);
+  } finally {
+    late.abort();
+  }
+}
+
+/** A timer that is set beyond this fires at once. */
+const TIMER_MS_MAX = 2 ** 31 - 1;
+
+async function sleepLong(delayMs: number, signal: AbortSignal): Promise<void> {
+  for (let leftMs = delayMs; leftMs >= 0; leftMs -= TIMER_MS_MAX) {
+    await sleep(Math.min(leftMs, TIMER_MS_MAX), undefined, { signal });
+  }
+}

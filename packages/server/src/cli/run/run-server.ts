@@ -1,0 +1,130 @@
+/** A server in this process, from its start to its end. */
+import path from "node:path";
+
+import type { Logger } from "pino";
+
+import { keyOf, settingDocs } from "../../config/config.ts";
+import type { LoadedConfig } from "../../config/load-config.ts";
+import { runningPostmaster } from "../../db/embedded/postmaster.ts";
+import { startServer, type RunningServer } from "../../main.ts";
+import { explainingDatabaseErrors } from "../database-error.ts";
+import { EXIT, type ExitCode } from "../exit-codes.ts";
+import { note } from "../output/output.ts";
+import { boundHeap } from "./bound-heap.ts";
+import { firstKeyText } from "./first-key-text.ts";
+import { endsWithin, openLifetime } from "./lifetime.ts";
+import { outliveRejections } from "./stray-errors.ts";
+import { startSystemWorker, type SystemWorker } from "./system-worker.ts";
+
+/** Above all deadlines inside of the server; what is still running then hangs. */
+export const SERVER_STOP_MS_MAX = 60_000;
+
+/**
+ * Starts a server, runs it until it is told to stop, and stops it. The second request ends the process at once. SIGHUP
+ * reads the settings again.
+ *
+ * @param load reads the settings
+ * @returns the exit code
+ * @throws AppError when it cannot start
+ */
+export async function runServer(
+  load: () => LoadedConfig,
+  makeLogger: (level: string) => Logger,
+): Promise<ExitCode> {
+  let loaded = load();
+  const { config } = loaded;
+  const logger = makeLogger(config.logLevel);
+  for (const warning of loaded.warnings) logger.warn(warning);
+  boundHeap();
+  const ignoreRejections = outliveRejections(logger);
+  const running: { server?: RunningServer; systemWorker?: SystemWorker | undefined } = {};
+  const lifetime = openLifetime(
+    () => {
+      logger.warn("stopping hard");
+      running.systemWorker?.kill();
+      void endHard(running.server?.dataDirectory);
+    },
+    () => {
+      loaded = reload(load, loaded, logger);
+      running.server?.apply(loaded.config);
+      void running.server?.reloadCertificates();
+      running.server?.reloadRoles(loaded.config.access?.policyFile).catch((error: unknown) => {
+        logger.error({ err: error }, "the roles of the policy file were not reloaded");
+      });
+    },
+  );
+  const server = await explainingDatabaseErrors(() =>
+    startServer({ config, logger, onStep: (step) => logger.debug(step) }),
+  );
+  running.server = server;
+  if (config.hasSystemWorker) running.systemWorker = startSystemWorker(server, logger);
+  if (server.firstKey !== undefined) note(firstKeyText(server.firstKey));
+  const { httpPort, grpcPort, metricsPort } = server;
+  // Who started this process by fork() learns the ports, which may have been chosen by the system.
+  process.send?.({ kind: "ready", httpPort, grpcPort, metricsPort });
+  const failure = await Promise.race([
+    server.failed,
+    lifetime.stopRequested.then((reason) => {
+      logger.info({ reason }, "stopping");
+    }),
+  ]);
+  if (failure !== undefined) logger.fatal({ err: failure }, "the server cannot continue");
+  await running.systemWorker?.stop();
+  const hasStopped = await stopServer(server, (step) => logger.debug(step));
+  if (!hasStopped.withinMs) {
+    logger.error({ step: hasStopped.step }, "shutdown timed out");
+    await endHard(server.dataDirectory);
+  }
+  logger.info("stopped");
+  lifetime.release();
+  ignoreRejections();
+  return failure === undefined ? EXIT.ok : EXIT.failed;
+}
+
+/** Applies new values where that is possible. With a wrong one everything stays as it was. */
+function reload(load: () => LoadedConfig, before: LoadedConfig, logger: Logger): LoadedConfig {
+  let loaded;
+  try {
+    loaded = load();
+  } catch (error) {
+    logger.error({ err: error }, "the settings were not reloaded");
+    return before;
+  }
+  const changed = settingDocs().filter(
+    ({ name }) => loaded.given.get(name)?.value !== before.given.get(name)?.value,
+  );
+  logger.level = loaded.config.logLevel;
+  const keysOf = (isReloadable: boolean) =>
+    changed.filter((doc) => doc.isReloadable === isReloadable).map(({ name }) => keyOf(name));
+  logger.info({ changed: keysOf(true) }, "reloaded the settings");
+  const late = keysOf(false);
+  if (late.length > 0)
+    logger.warn({ settings: late }, "these settings change with the next restart");
+  return loaded;
+}
+
+/** Stops a server and names what it was at when the time was over. */
+export async function stopServer(
+  server: RunningServer,
+  onStep: (step: string) => void,
+): Promise<{ readonly withinMs: boolean; readonly step: string }> {
+  let current = "";
+  const stopped = server.stop((step) => {
+    current = step;
+    onStep(step);
+  });
+  return { withinMs: await endsWithin(SERVER_STOP_MS_MAX, stopped), step: current };
+}
+
+/**
+ * Ends the process at once. PostgreSQL is told to shut down without waiting for anybody, which costs it a recovery at
+ * the next start and nothing else.
+ */
+export async function endHard(dataDirectory: string | undefined): Promise<never> {
+  const pid =
+    dataDirectory === undefined
+      ? undefined
+      : await runningPostmaster(path.join(dataDirectory, "postgres")).catch(() => undefined);
+  if (pid !== undefined) process.kill(pid, "SIGQUIT");
+  process.exit(EXIT.interrupted);
+}

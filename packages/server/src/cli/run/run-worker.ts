@@ -1,0 +1,243 @@
+/** A worker in this process, from its start to its end. */
+import {
+  createWorker,
+  type Task,
+  type Worker,
+  type Workflow,
+  type TlsOptions,
+  type WorkerLogger,
+} from "@baton/sdk";
+import { serveMetrics, type MetricsServer } from "@baton/sdk/metrics";
+import type { Logger } from "pino";
+
+import { startTracing } from "../../telemetry/tracing.ts";
+import { EXIT, type ExitCode } from "../exit-codes.ts";
+import { CliError, usageError } from "../failure.ts";
+import { withCommandName } from "../output/terminal.ts";
+import { apiKeyFor } from "../saved-keys.ts";
+import { endsWithin, openLifetime, PARENT_GONE } from "./lifetime.ts";
+import { createLogger } from "./log.ts";
+import { watchStrayErrors } from "./stray-errors.ts";
+import type { WorkerSettings } from "./worker-settings.ts";
+
+export interface RunWorkerOptions {
+  readonly address: string;
+  readonly tls?: TlsOptions | undefined;
+  readonly namespace: string;
+  /** Modules that export tasks. */
+  readonly taskFiles: readonly string[];
+  readonly withBuiltIn: boolean;
+  readonly queues: readonly string[] | undefined;
+  readonly prefetch: number | undefined;
+  readonly name: string | undefined;
+  readonly labels: Readonly<Record<string, string>> | undefined;
+  readonly leaseMs: number | undefined;
+  /** The program that owns the schedules of the tasks. */
+  readonly source?: string | undefined;
+  readonly version?: string | undefined;
+  readonly metrics: {
+    /** Absent: the usual one, or a free one. */
+    readonly port: number | "off" | undefined;
+    readonly host: string;
+    readonly prefix: string;
+  };
+  /** Called for each SIGHUP, too. @throws AppError invalid_config */
+  readonly readSettings: () => WorkerSettings;
+}
+
+const METRICS_PORT_DEFAULT = 9_091;
+/** That of the SDK. */
+const SLOTS_DEFAULT = 10;
+
+/** Nobody waits any more for a worker whose parent is gone. */
+const ORPHAN_DRAIN_MS_MAX = 10_000;
+/** After an uncaught exception jobs run in a process whose state is unknown: no longer than most take. */
+const STRAY_DRAIN_MS_MAX = 30_000;
+const STRAY_EXCEPTION = "an uncaught exception";
+/** Above what the worker needs to abort its handlers and to tell the server. */
+const STOP_MS_MAX = 5_000;
+
+/**
+ * Runs a worker until it is told to stop: it takes no more jobs and finishes those that run. The second request, and
+ * the end of `drainTimeoutMs`, abort them; they start elsewhere. An uncaught exception is a request to stop, too.
+ *
+ * @returns the exit code: failed after an uncaught exception
+ * @throws CliError invalid_usage; TasksNotLoaded; BatonError what the server says when it refuses the worker
+ */
+export async function runWorker(options: RunWorkerOptions): Promise<ExitCode> {
+  let settings = options.readSettings();
+  const logger = createLogger(settings.logLevel);
+  const tracing = await startTracing({
+    environment: process.env,
+    service: "baton-worker",
+    onWarning: (message) => logger.warn(message),
+  });
+  const tasks = await tasksOf(options, logger);
+  const worker = createWorker({
+    address: options.address,
+    tls: options.tls,
+    namespace: options.namespace,
+    apiKey: await apiKeyFor(options.address),
+    tasks,
+    workflows: await workflowsOf(options.taskFiles),
+    queues: options.queues,
+    slots: settings.slots,
+    prefetch: options.prefetch,
+    name: options.name,
+    labels: options.labels,
+    leaseMs: options.leaseMs,
+    source: options.source,
+    version: options.version,
+    logger: workerLogger(logger),
+  });
+  const metrics = await startMetrics(worker, options.metrics, logger);
+  const lifetime = openLifetime(
+    () => void stopHard(worker, logger),
+    () => {
+      settings = reload(options, settings, logger);
+      worker.setSlots(settings.slots ?? SLOTS_DEFAULT);
+    },
+  );
+  let isBroken = false;
+  const ignoreStrayErrors = watchStrayErrors(logger, () => {
+    isBroken = true;
+    void drain(worker, logger, settings, STRAY_EXCEPTION);
+  });
+  void lifetime.stopRequested.then((reason) => drain(worker, logger, settings, reason));
+  logger.info({ tasks: tasks.map(({ name }) => name).join(",") }, "starting");
+  await worker.start().catch((error: unknown) => {
+    // A stop before the first contact is no failure.
+    if (!lifetime.stopping.aborted && !isBroken) throw error;
+  });
+  if (!lifetime.stopping.aborted && !isBroken) process.send?.({ kind: "ready" });
+  await worker.closed;
+  await metrics?.close();
+  await tracing?.stop();
+  lifetime.release();
+  ignoreStrayErrors();
+  logger.info("stopped");
+  // Nothing else ends a worker that was connected but a request, from here or from the server.
+  return isBroken ? EXIT.failed : EXIT.ok;
+}
+
+/** With a wrong value everything stays as it was. */
+function reload(
+  { readSettings }: RunWorkerOptions,
+  before: WorkerSettings,
+  logger: Logger,
+): WorkerSettings {
+  try {
+    const settings = readSettings();
+    logger.level = settings.logLevel;
+    logger.info({ ...settings }, "reloaded the settings");
+    return settings;
+  } catch (error) {
+    logger.error({ err: error }, "the settings were not reloaded");
+    return before;
+  }
+}
+
+async function startMetrics(
+  worker: Worker,
+  { port, host, prefix }: RunWorkerOptions["metrics"],
+  logger: Logger,
+): Promise<MetricsServer | undefined> {
+  if (port === "off") return undefined;
+  const server = await serveMetrics({
+    host,
+    port: port ?? METRICS_PORT_DEFAULT,
+    isPortOptional: port === undefined,
+    collect: () => worker.metrics(prefix),
+    onError: (error) => logger.warn({ err: error }, "metrics could not be read"),
+  }).catch((error: unknown) => {
+    const reason = error instanceof Error ? error.message : String(error);
+    const advice = "Choose another --metrics-port or --metrics-host.";
+    throw new CliError("invalid_config", `Metrics: ${reason}. ${advice}`, {}, { cause: error });
+  });
+  logger.info({ metricsPort: server.port }, "serving metrics");
+  return server;
+}
+
+async function tasksOf(options: RunWorkerOptions, logger: Logger): Promise<readonly Task[]> {
+  if (!options.withBuiltIn && options.taskFiles.length === 0) {
+    throw usageError("A worker needs tasks: --no-built-in requires --tasks.");
+  }
+  const { builtInTasks, loadTasks, optionsFromEnvironment } = await import("@baton/tasks");
+  const tasks: Task[] = [];
+  if (options.withBuiltIn) tasks.push(...builtInTasks(builtInOptions(optionsFromEnvironment)));
+  for (const file of options.taskFiles) {
+    for (const task of await loadTasks(file, { onSlow: (message) => logger.warn(message) })) {
+      if (tasks.some(({ name }) => name === task.name)) {
+        throw usageError(
+          `The task "${task.name}" of ${file} is there already. Rename it, or leave the built-in tasks out ` +
+            "with --no-built-in.",
+        );
+      }
+      tasks.push(task);
+    }
+  }
+  return tasks;
+}
+
+/** Those that the files with tasks export too. */
+async function workflowsOf(files: readonly string[]): Promise<readonly Workflow[]> {
+  if (files.length === 0) return [];
+  const { loadWorkflows } = await import("@baton/tasks");
+  return (await Promise.all(files.map(loadWorkflows))).flat();
+}
+
+/** A wrong variable is a wrong setting, not a fault of this program. */
+function builtInOptions<Options>(
+  read: (environment: Readonly<Record<string, string | undefined>>) => Options,
+): Options {
+  try {
+    return read(process.env);
+  } catch (error) {
+    const message = error instanceof Error ? error.message : String(error);
+    throw new CliError("invalid_config", message, {}, { cause: error });
+  }
+}
+
+/** Where nobody has said how long: for other reasons there is no limit. */
+const DRAIN_MS_BY_REASON: ReadonlyMap<string, number> = new Map([
+  [PARENT_GONE, ORPHAN_DRAIN_MS_MAX],
+  [STRAY_EXCEPTION, STRAY_DRAIN_MS_MAX],
+]);
+
+async function drain(
+  worker: Worker,
+  logger: Logger,
+  settings: WorkerSettings,
+  reason: string,
+): Promise<void> {
+  logger.info({ reason }, "finishing running jobs");
+  const drained = worker.drain();
+  const timeoutMs = settings.drainTimeoutMs ?? DRAIN_MS_BY_REASON.get(reason);
+  if (timeoutMs === undefined || (await endsWithin(timeoutMs, drained))) return;
+  logger.warn({ timeoutMs }, "drain timed out; running jobs restart elsewhere");
+  await worker.stop();
+}
+
+/** A handler that blocks the process for good must not keep it. */
+async function stopHard(worker: Worker, logger: Logger): Promise<void> {
+  logger.warn("stopping hard: running jobs start elsewhere");
+  await endsWithin(STOP_MS_MAX, worker.stop());
+  process.exit(EXIT.interrupted);
+}
+
+function workerLogger(logger: Logger): WorkerLogger {
+  return {
+    debug: (message, fields) => logger.debug(shownFields(fields), message),
+    info: (message, fields) => logger.info(shownFields(fields), message),
+    warn: (message, fields) => logger.warn(shownFields(fields), withCommandName(message)),
+    error: (message, fields) => logger.error(shownFields(fields), withCommandName(message)),
+  };
+}
+
+/** With the command that shows more as it is typed here. */
+function shownFields(fields: Readonly<Record<string, unknown>> = {}): object {
+  const { show } = fields;
+  return typeof show === "string"
+    ? { ...fields, show: withCommandName(`${show} `).trim() }
+    : fields;
+}

@@ -1,0 +1,59 @@
+/** The process of `system-worker.ts`: a worker for each namespace that it is told of. */
+import { createWorker, type Worker } from "@baton/sdk";
+import { builtInTasks, optionsFromEnvironment } from "@baton/tasks";
+
+import { startTracing } from "../../telemetry/tracing.ts";
+import { EXIT } from "../exit-codes.ts";
+import { endsWithin, openLifetime } from "./lifetime.ts";
+import { createLogger } from "./log.ts";
+import type { NamespaceMessage } from "./system-worker.ts";
+
+/** Jobs of one namespace at the same time. Most of them wait for an answer; scripts take turns in a few threads. */
+const SLOTS = 100;
+const ORPHAN_DRAIN_MS_MAX = 10_000;
+
+const logger = createLogger(process.env["BATON_LOG_LEVEL"] ?? "warn");
+const tracing = await startTracing({
+  environment: process.env,
+  service: "baton-worker",
+  onWarning: (message) => logger.warn(message),
+});
+const builtIn = builtInTasks(optionsFromEnvironment(process.env));
+const workers: Worker[] = [];
+const lifetime = openLifetime(() => process.exit(EXIT.interrupted));
+
+// It has nothing else to wait for until it is told of a namespace.
+process.channel?.ref();
+process.on("message", ({ namespace, address, queue, tasks }: NamespaceMessage) => {
+  const worker = createWorker({
+    address,
+    namespace,
+    tls: false,
+    tasks: builtIn.filter(({ name }) => tasks.includes(name)),
+    queues: [queue],
+    slots: SLOTS,
+    name: `system (${process.pid})`,
+    logger: {
+      debug: (message, fields = {}) => logger.debug(fields, message),
+      info: (message, fields = {}) => logger.debug(fields, message),
+      warn: (message, fields = {}) => logger.warn(fields, message),
+      error: (message, fields = {}) => logger.error(fields, message),
+    },
+  });
+  workers.push(worker);
+  worker.start().then(
+    () => process.send?.({ kind: "ready" }),
+    (error: unknown) => {
+      // The next process tries again.
+      if (!lifetime.stopping.aborted) throw error;
+    },
+  );
+});
+
+await lifetime.stopRequested;
+const drained = Promise.all(workers.map((worker) => worker.drain()));
+if (!(await endsWithin(ORPHAN_DRAIN_MS_MAX, drained))) {
+  await Promise.all(workers.map((worker) => worker.stop()));
+}
+await tracing?.stop();
+process.exit(EXIT.ok);

@@ -1,0 +1,83 @@
+/**
+ * Runs the steps of workflows that need no code of users: `script`, `jq` and `http`. Their jobs are in the queue `system`. A
+ * server that has none starts no process for them.
+ */
+import type { ChildProcess } from "node:child_process";
+import path from "node:path";
+
+import type { Logger } from "pino";
+
+import type { RunningServer, SystemWork } from "../../main.ts";
+import { superviseWorker, type SupervisedWorker } from "./supervised-worker.ts";
+
+export interface SystemWorker {
+  /** Lets running jobs end, for a while. Call it before the server stops. */
+  stop(): Promise<void>;
+  /** Ends it at once. */
+  kill(): void;
+}
+
+/** What the process is told: to take jobs of one more namespace. */
+export interface NamespaceMessage extends SystemWork {
+  readonly namespace: string;
+}
+
+const DRAIN_MS_MAX = 10_000;
+const PROGRAM = `system-worker-program${path.extname(import.meta.filename)}`;
+
+/** Starts a worker process as soon as a namespace uses the queue `system`. */
+export function startSystemWorker(server: RunningServer, logger: Logger): SystemWorker {
+  const namespaces = new Set<string>();
+  let opening: Promise<SystemWork> | undefined;
+  let worker: SupervisedWorker | undefined;
+  let child: ChildProcess | undefined;
+  let isStopping = false;
+
+  const supervise = (work: SystemWork): SupervisedWorker => {
+    const supervised = superviseWorker({
+      program: path.join(import.meta.dirname, PROGRAM),
+      arguments: [],
+      environment: { ...process.env, BATON_LOG_LEVEL: logger.level },
+      onStarted: (started) => {
+        child = started;
+        for (const namespace of namespaces) tell({ namespace, ...work });
+      },
+      onReady: (pid) => logger.debug({ workerPid: pid }, "the system worker is ready"),
+      onDied: (how, restartMs) =>
+        logger.warn(`The system worker ended ${how}; starting it again in ${restartMs} ms.`),
+    });
+    void supervised.failed.then((how) =>
+      logger.error(`The system worker ended ${how}. Steps with script, jq or http wait.`),
+    );
+    return supervised;
+  };
+  const tell = (message: NamespaceMessage): void => {
+    // A process that has just died is told when it is back.
+    if (child?.connected === true) child.send(message, () => undefined);
+  };
+  const take = async (namespace: string): Promise<void> => {
+    opening ??= server.openPrivateDoor();
+    const work = await opening;
+    if (isStopping || namespaces.has(namespace)) return;
+    namespaces.add(namespace);
+    if (worker === undefined) worker = supervise(work);
+    else tell({ namespace, ...work });
+  };
+
+  server.onSystemQueue((namespace) => {
+    if (isStopping) return;
+    take(namespace).catch((error: unknown) =>
+      logger.error({ err: error }, "the system worker cannot start"),
+    );
+  });
+  return {
+    stop: async () => {
+      isStopping = true;
+      await worker?.stop(DRAIN_MS_MAX);
+    },
+    kill: () => {
+      isStopping = true;
+      worker?.kill();
+    },
+  };
+}

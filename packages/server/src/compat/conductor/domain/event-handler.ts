@@ -1,0 +1,80 @@
+/** What Conductor does when an event comes: conditions, and actions whose texts refer to the event's payload. */
+import { z } from "zod";
+
+import { templateInput } from "../../../base/expression/template-input.ts";
+import { canonicalJson, isJsonNumber } from "../../../base/json/exact-json.ts";
+import { option, Payload } from "./json-schemas.ts";
+import { translate, UnknownReference } from "./references.ts";
+
+/** What a payload fills in may be a number. */
+const text = z.union([z.string(), z.custom(isJsonNumber).transform(canonicalJson)]).nullish();
+const values = Payload.nullish();
+
+const TaskEnd = z.object({
+  workflowId: text,
+  taskRefName: text,
+  taskId: text,
+  output: values,
+  reasonForIncompletion: text,
+});
+
+export const EventAction = z
+  .object({
+    action: z.enum([
+      ...["start_workflow", "complete_task", "fail_task", "terminate_workflow"],
+    ] as const),
+    start_workflow: z
+      .object({
+        name: z.string().min(1),
+        version: option(z.int32()).nullish(),
+        correlationId: text,
+        input: values,
+      })
+      .nullish(),
+    complete_task: TaskEnd.nullish(),
+    fail_task: TaskEnd.nullish(),
+    terminate_workflow: z.object({ workflowId: text, terminationReason: text }).nullish(),
+    expandInlineJSON: z.boolean().default(false),
+  })
+  .refine((action) => action[action.action], "needs the object that its action names");
+export type EventAction = z.infer<typeof EventAction>;
+
+export const EventHandler = z.looseObject({
+  name: z.string().min(1, "Missing event handler name"),
+  event: z
+    .string()
+    .regex(/^(?:conductor|kafka):./, "must begin with conductor: or kafka:, the sources of events"),
+  condition: text,
+  evaluatorType: text,
+  actions: z
+    .array(EventAction)
+    .min(1, "No actions specified. Please specify at-least one action")
+    .max(100),
+  active: z.boolean().default(false),
+});
+export type EventHandler = z.infer<typeof EventHandler>;
+
+export type FilledAction =
+  | { readonly kind: "action"; readonly action: EventAction }
+  | { readonly kind: "problem"; readonly problem: string };
+
+/** An action with what its texts name in the payload. What is missing there is null. */
+export function fillAction(action: EventAction, payload: object): FilledAction {
+  try {
+    const template = translate(action, {
+      root: (name, path) => ["${payload}", [name, ...path]],
+      search: (_template, jsonPath) => {
+        throw new UnknownReference(`${jsonPath} may contain only property names and indexes`);
+      },
+    });
+    const filled = templateInput(template, { payload }, { isPlainData: true, isAbsentNull: true });
+    if (filled.kind === "problem") return { kind: "problem", problem: filled.problem.message };
+    const parsed = EventAction.safeParse(filled.input);
+    if (parsed.success) return { kind: "action", action: parsed.data };
+    const [issue] = parsed.error.issues;
+    return { kind: "problem", problem: `${issue?.path.join(".")}: ${issue?.message}` };
+  } catch (error) {
+    if (error instanceof UnknownReference) return { kind: "problem", problem: error.message };
+    throw error;
+  }
+}

@@ -1,0 +1,12 @@
+/** Schemas for JSON that was read with all its digits. */
+import { z } from "zod";
+
+import { rounded } from "../../../base/json/exact-json.ts";
+
+/** A number that configures something: `3.0` is 3. */
+export function option(schema: z.ZodType<number>): z.ZodType<number> {
+  return z.preprocess(rounded, schema);
+}
+
+/** An input or an output. An exact number is no object. */
+export const Payload = z.preprocess(rounded, z.record(z.string(), z.unknown()));

@@ -1,0 +1,75 @@
+/** References of Conductor, followed in an execution as it is: for what people see. Running workflows use Baton's templates. */
+import { isNested } from "../../../base/json/exact-json.ts";
+import { findByPath, parseJsonPath } from "./json-path.ts";
+import { memberOf, splitPath } from "./references.ts";
+
+/** `workflow` and the tasks by their reference names. */
+export type Scope = ReadonlyMap<string, unknown>;
+
+/** A value with its references filled in; null for what does not exist. */
+export function resolveParameters(value: unknown, scope: Scope): unknown {
+  return mapTexts(value, (text) => resolveText(text, scope));
+}
+
+/** A value with those references filled in that begin with a name in `scope`. The others stay. */
+export function resolveKnown(value: unknown, scope: Scope): unknown {
+  const isKnown = (reference: string): boolean => scope.has(rootOf(reference));
+  return mapTexts(value, (text) => {
+    const whole = WHOLE.exec(text)?.[1];
+    if (whole !== undefined) return isKnown(whole) ? literal(follow(whole, scope)) : text;
+    return text.replaceAll(REFERENCE, (found, reference: string) => {
+      if (found.startsWith("$$") || !isKnown(reference)) return found;
+      return String(literal(asText(follow(reference, scope))));
+    });
+  });
+}
+
+/** A value that stays as it is when its references are filled in. */
+export function literal(value: unknown): unknown {
+  return mapTexts(value, (text) => text.replaceAll("${", () => "$${"));
+}
+
+/** The names with which the references in a value begin. */
+export function rootsIn(value: unknown): ReadonlySet<string> {
+  const roots = new Set<string>();
+  mapTexts(value, (text) => {
+    for (const [, reference = ""] of text.matchAll(REFERENCE)) roots.add(rootOf(reference));
+  });
+  return roots;
+}
+
+function rootOf(reference: string): string {
+  return String(splitPath(reference).path[0]);
+}
+
+function mapTexts(value: unknown, map: (text: string) => unknown): unknown {
+  if (typeof value === "string") return map(value);
+  if (!isNested(value)) return value;
+  if (Array.isArray(value)) return value.map((item: unknown) => mapTexts(item, map));
+  return Object.fromEntries(
+    Object.entries(value).map(([name, item]) => [name, mapTexts(item, map)]),
+  );
+}
+
+const REFERENCE = /\$?\$\{([^}]*)\}/g;
+const WHOLE = /^\$\{([^}]*)\}$/;
+
+function resolveText(text: string, scope: Scope): unknown {
+  const whole = WHOLE.exec(text)?.[1];
+  if (whole !== undefined) return follow(whole, scope);
+  return text.replaceAll(REFERENCE, (found, reference: string) => {
+    if (found.startsWith("$$")) return found.slice(1);
+    return asText(follow(reference, scope));
+  });
+}
+
+function asText(value: unknown): string {
+  return typeof value === "string" ? value : JSON.stringify(value);
+}
+
+function follow(reference: string, scope: Scope): unknown {
+  const { path, rest } = splitPath(reference);
+  const [name, ...inner] = path;
+  const found = memberOf(scope.get(String(name)), inner) ?? null;
+  return rest === "" ? found : findByPath(found, parseJsonPath(rest) ?? []);
+}

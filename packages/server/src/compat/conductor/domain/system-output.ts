@@ -1,0 +1,79 @@
+/** What tasks that Conductor runs itself give, made of what Baton's own tasks gave in their place. */
+import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
+import { SYSTEM_TYPES, type SystemType } from "../../../workflows/domain/program.ts";
+import type { ConductorTask } from "./definition.ts";
+import { memberOf } from "./references.ts";
+
+export function isSystemType(type: string): type is SystemType {
+  return (SYSTEM_TYPES as readonly string[]).includes(type);
+}
+
+/** @param result undefined: there is none @param reason why there is none */
+export function systemOutput(type: SystemType, result: unknown, reason?: string): object {
+  if (result === undefined) {
+    if (reason === undefined) return {};
+    return type === "HTTP" ? { response: reason } : { error: reason };
+  }
+  switch (type) {
+    case "HTTP":
+      return {
+        response: {
+          statusCode: memberOf(result, ["status"]),
+          reasonPhrase: memberOf(result, ["statusText"]),
+          headers: memberOf(result, ["headers"]),
+          body: memberOf(result, ["body"]),
+        },
+      };
+    case "INLINE":
+    case "LAMBDA":
+      return { result };
+    case "JSON_JQ_TRANSFORM":
+      return { result: memberOf(result, [0]), resultList: result };
+    case "EXCLUSIVE_JOIN":
+    case "EVENT":
+      return asObject(result);
+  }
+}
+
+/** Of a SWITCH or a DECISION. @param selectedCase also as a template */
+export function caseOutput({ type }: ConductorTask, selectedCase: unknown): object {
+  if (type === "DECISION") return { caseOutput: [selectedCase] };
+  return { evaluationResult: [selectedCase], selectedCase };
+}
+
+/** Of an EVENT: its payload, and where it came from. @param input also as a template @param facts also as templates */
+export function eventOutput(
+  { taskReferenceName, sink, asyncComplete }: ConductorTask,
+  input: object,
+  facts: Readonly<Record<"name" | "version" | "workflowId" | "correlationId", unknown>>,
+): object {
+  const [provider, topic = taskReferenceName] = (sink ?? "").split(":");
+  const isOwn = provider === "conductor";
+  return {
+    ...input,
+    event_produced: isOwn ? `conductor:${String(facts.name)}:${topic}` : sink,
+    asyncComplete: asyncComplete === true,
+    sink,
+    workflowType: facts.name,
+    workflowVersion: facts.version,
+    workflowInstanceId: facts.workflowId,
+    correlationId: facts.correlationId,
+    taskToDomain: {},
+  };
+}
+
+/** Inputs and outputs are objects in Conductor. */
+export function asObject(value: unknown): object {
+  if (isJsonObject(value)) return value;
+  return value === null || value === undefined ? {} : { result: value };
+}
+
+/** Beside their errors, other workers keep the places in their code where these arose. */
+export function parseJson(text: string | undefined): unknown {
+  if (text === undefined) return undefined;
+  try {
+    return readJson(text);
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,72 @@
+/** A job as the task that a worker polls. */
+import { readJson } from "../../base/json/exact-json.ts";
+import type { JobDelivery } from "../../engine/dispatch/workers/worker-session.ts";
+import type { StepPlace } from "../../workflows/domain/run-view.ts";
+import { knownDefinition } from "./domain/known-definition.ts";
+import { shownWorkflowTask } from "./domain/shown-definition.ts";
+import { asObject } from "./domain/system-output.ts";
+import { withTemplate } from "./domain/task-definition.ts";
+import { jobTaskId } from "./domain/task-id.ts";
+import type { PolledDefinition } from "./polled-definitions.ts";
+
+/** What Conductor says of every task that is given out for the first time. */
+const SAME = {
+  status: "IN_PROGRESS",
+  outputData: {},
+  pollCount: 1,
+  endTime: 0,
+  startDelayInSeconds: 0,
+  retried: false,
+  executed: false,
+  callbackFromWorker: true,
+  callbackAfterSeconds: 0,
+  subworkflowChanged: false,
+  firstStartTime: 0,
+  executionMetadata: { additionalContext: {}, additionalContextMap: {}, empty: true },
+} as const;
+
+/** @param place of the job in a workflow; undefined when no workflow started it */
+export function polledTask(
+  job: JobDelivery,
+  place: StepPlace | undefined,
+  { silenceMs, shown, inputTemplate }: PolledDefinition,
+  workerId: string | undefined,
+): object {
+  const { id: jobId, attempt, lane, failureCount, options } = job;
+  const nowMs = Date.now();
+  const createdMs = job.createdAt.getTime();
+  const iteration = place?.iteration ?? 0;
+  const task = knownDefinition(place?.origin)?.tasks.get(place?.step ?? "");
+  const isBranch = task?.type === "FORK_JOIN_DYNAMIC";
+  const own = isBranch ? job.tags[0] : task?.taskReferenceName;
+  const reference = own ?? place?.step ?? lane.task;
+  return {
+    ...SAME,
+    taskType: lane.task,
+    taskDefName: isBranch ? lane.task : (task?.name ?? lane.task),
+    inputData: withTemplate(asObject(readJson(job.input)), inputTemplate),
+    referenceTaskName: iteration > 0 ? `${reference}__${iteration}` : reference,
+    taskId: jobTaskId({ jobId, attempt }),
+    // A job that no workflow started stands for itself.
+    workflowInstanceId: place?.runId ?? jobId,
+    workflowType: place?.workflow ?? lane.task,
+    correlationId: place?.correlationId,
+    retryCount: failureCount,
+    seq: 1,
+    scheduledTime: createdMs,
+    startTime: nowMs,
+    updateTime: nowMs,
+    queueWaitTime: Math.max(0, nowMs - createdMs),
+    responseTimeoutSeconds: Math.ceil((options?.heartbeatTimeoutMs ?? silenceMs) / 1_000),
+    iteration,
+    loopOverTask: iteration > 0,
+    workflowPriority: job.priority,
+    rateLimitPerFrequency: 0,
+    rateLimitFrequencyInSeconds: 1,
+    taskDefinition: shown,
+    ...(task &&
+      !isBranch && { workflowTask: { ...shownWorkflowTask(task), taskDefinition: shown } }),
+    ...(workerId !== undefined && { workerId }),
+    ...(lane.queue !== "default" && { domain: lane.queue }),
+  };
+}

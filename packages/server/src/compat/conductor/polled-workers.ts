@@ -1,0 +1,156 @@
+/** The workers that stand for polling clients: one for each caller, namespace, type of task, domain and name. */
+import type { Operations } from "../../app/operations.ts";
+import type { WorkerConnection } from "../../engine/dispatch/workers/worker-connection.ts";
+import type { JobDelivery } from "../../engine/dispatch/workers/worker-session.ts";
+import { fenceOf, type AttemptRef } from "../../engine/domain/job.ts";
+import { PolledWorker, type PolledOptions, type PolledTask } from "./polled-worker.ts";
+
+export interface PollRequest extends PolledTask {
+  readonly count: number;
+  readonly waitMs: number;
+}
+
+/** How long the end of an attempt is waited for. */
+const END_MS_MAX = 60_000;
+/** With jobs in its queue, the next one comes with the answer to an update if it is there within this time. */
+const NEXT_MS_MAX = 50;
+
+/** Workers of one caller that keep the names that their clients give them. */
+const NAMED_MAX = 1_000;
+
+export class PolledWorkers {
+  /** The entrance gives a caller the same operations each time. */
+  readonly #workers = new WeakMap<Operations, Map<string, Promise<PolledWorker>>>();
+  /** Who has which attempt, by its fence. */
+  readonly #holders = new Map<string, PolledWorker>();
+  readonly #options: PolledOptions;
+
+  constructor(options: PolledOptions = {}) {
+    this.#options = options;
+  }
+
+  /** @param signal aborted when the client is gone */
+  async poll(
+    operations: Operations,
+    request: PollRequest,
+    signal: AbortSignal,
+  ): Promise<readonly JobDelivery[]> {
+    const worker = await this.#worker(operations, request);
+    if (signal.aborted) return [];
+    const poll = worker.poll(request.count, request.waitMs);
+    const leave = (): void => poll.endIn(0);
+    signal.addEventListener("abort", leave);
+    const jobs = await poll.jobs;
+    signal.removeEventListener("abort", leave);
+    if (!signal.aborted) return jobs;
+    this.giveBack(jobs);
+    return [];
+  }
+
+  /**
+   * Waits for the next job of the worker that runs this attempt, already while `end` ends it: what follows can come with the
+   * same commit. Other callers end the attempt and get no job.
+   */
+  async pollWhile(
+    operations: Operations,
+    ref: AttemptRef,
+    end: () => Promise<void>,
+  ): Promise<readonly JobDelivery[]> {
+    const worker = this.#holderOf(ref);
+    if (worker?.operations !== operations) {
+      await end();
+      return [];
+    }
+    const next = worker.poll(1, END_MS_MAX);
+    try {
+      await end();
+    } catch (error) {
+      next.endIn(0);
+      this.giveBack(await next.jobs);
+      throw error;
+    }
+    next.endIn(worker.hasBacklog ? NEXT_MS_MAX : 0);
+    return next.jobs;
+  }
+
+  /** Puts jobs back to their queue at once, whose client will not hear of them. */
+  giveBack(jobs: readonly JobDelivery[]): void {
+    for (const { id: jobId, attempt } of jobs) {
+      this.#holderOf({ jobId, attempt })?.giveBack([{ jobId, attempt }]);
+    }
+  }
+
+  /** Ends the attempt of a job whose time is up before its client gets it. */
+  timeOut({ id: jobId, attempt }: JobDelivery): void {
+    const ref = { jobId, attempt };
+    this.#holderOf(ref)?.end([ref], "timed_out", "The task took longer than its timeout.");
+  }
+
+  /**
+   * A connection that can say something of an attempt, also of one that another caller or another server has.
+   *
+   * @throws AppError job_not_found, permission_denied: the caller could not be a worker of the job
+   */
+  async connectionFor(operations: Operations, ref: AttemptRef): Promise<WorkerConnection> {
+    const holder = this.#holderOf(ref);
+    const isHeld = holder !== undefined && !holder.isOver;
+    if (isHeld && holder.operations === operations) return holder.connection;
+    const { task } = await operations.jobGet(ref.jobId);
+    const place = { task, queue: undefined, name: undefined };
+    // Connects with the caller's own rights, also where the holder's connection is used then.
+    const own = await this.#worker(operations, place);
+    return isHeld && !holder.isOver ? holder.connection : own.connection;
+  }
+
+  /**
+   * The attempt that a task's id names now. A task that was put off keeps its id, and its job goes on with the
+   * next attempt; one that no worker has is taken.
+   *
+   * @returns the same attempt when it is over
+   * @throws AppError job_not_found
+   */
+  async follow(operations: Operations, ref: AttemptRef): Promise<AttemptRef> {
+    const { jobId } = ref;
+    const job = await operations.jobGet(jobId);
+    if (job.attempt === ref.attempt && job.state === "running") return ref;
+    const isWaiting = ["waiting", "scheduled", "queued"].includes(job.state);
+    if ((job.state !== "running" && !isWaiting) || ref.attempt > job.attempt + 1) return ref;
+    const since = (await operations.attemptList(jobId)).filter(
+      ({ attempt, outcome }) => attempt >= ref.attempt && outcome !== undefined,
+    );
+    if (since.some(({ outcome }) => outcome !== "snoozed")) return ref;
+    if (!isWaiting) return { jobId, attempt: job.attempt };
+    const attempt = await (await this.connectionFor(operations, ref)).take(jobId);
+    return attempt === undefined ? ref : { jobId, attempt };
+  }
+
+  /** Whether an attempt was given out here, and is not over. */
+  isHere(ref: AttemptRef): boolean {
+    return this.#holderOf(ref) !== undefined;
+  }
+
+  /** An attempt is over. */
+  forget(ref: AttemptRef): void {
+    this.#holderOf(ref)?.forget(ref);
+  }
+
+  #holderOf({ jobId, attempt }: AttemptRef): PolledWorker | undefined {
+    return this.#holders.get(fenceOf(jobId, attempt));
+  }
+
+  #worker(operations: Operations, { task, queue, name }: PolledTask): Promise<PolledWorker> {
+    const workers = this.#workers.get(operations) ?? new Map<string, Promise<PolledWorker>>();
+    this.#workers.set(operations, workers);
+    // Of clients with a new name for each poll, the later ones share a worker.
+    const isKept = workers.size < NAMED_MAX || workers.has(JSON.stringify([task, queue, name]));
+    const place = { ...this.#options, task, queue, name: isKept ? name : undefined };
+    const key = JSON.stringify([task, queue, place.name]);
+    const known = workers.get(key);
+    if (known !== undefined) return known;
+    const forget = (): void => void workers.delete(key);
+    const worker = PolledWorker.connect(operations, place, this.#holders, forget);
+    workers.set(key, worker);
+    worker.catch(forget);
+    return worker;
+  }
+}

@@ -1,0 +1,348 @@
+/** `/api/workflow`: executions of workflows. */
+import type { FastifyRequest } from "fastify";
+import { z } from "zod";
+
+import type { HttpApp } from "../../../api/http/app.ts";
+import type { Operations } from "../../../app/operations.ts";
+import { AppError } from "../../../base/errors.ts";
+import { isUuid } from "../../../base/job-id.ts";
+import { checkName } from "../../../base/names.ts";
+import { refuse } from "../../../base/pages.ts";
+import { checkRunOptions } from "../../../engine/domain/check-spec.ts";
+import { DEFAULT_QUEUE } from "../../../engine/domain/new-job.ts";
+import type { RunRequest, RunTarget } from "../../../workflows/domain/run-request.ts";
+import type { RunSummary, RunView } from "../../../workflows/domain/run-view.ts";
+import { ConductorWorkflow } from "../domain/definition.ts";
+import { queueOf } from "../domain/domains.ts";
+import { outputOf, workflowStatus } from "../domain/execution.ts";
+import { option, Payload } from "../domain/json-schemas.ts";
+import { knownDefinition } from "../domain/known-definition.ts";
+import { parseTaskId } from "../domain/task-id.ts";
+import { invalid, read } from "./conductor-error.ts";
+import { translated } from "./metadata.ts";
+import { readExecution } from "./read-execution.ts";
+
+const hide = { schema: { hide: true } } as const;
+
+/** How long the answer to a termination waits for what runs. */
+const END_MS_MAX = 2_000;
+
+const flag = z.enum(["true", "false"]).optional();
+const Priority = option(z.coerce.number().pipe(z.int().min(0).max(99)));
+export const StartRequest = z.object({
+  name: z.string().nullish(),
+  version: option(z.int32()).nullish(),
+  correlationId: z.string().nullish(),
+  input: Payload.nullish(),
+  taskToDomain: z.record(z.string(), z.string()).nullish(),
+  priority: Priority.nullish(),
+  workflowDef: z.unknown().optional(),
+  idempotencyKey: z.string().nullish(),
+  idempotencyStrategy: z.enum(["FAIL", "RETURN_EXISTING", "FAIL_ON_RUNNING"]).nullish(),
+});
+export type StartRequest = z.infer<typeof StartRequest>;
+const StartQuery = z.object({
+  version: z.coerce.number().pipe(z.int32()).optional(),
+  correlationId: z.string().optional(),
+  priority: Priority.optional(),
+});
+const RestartQuery = z.object({ useLatestDefinitions: flag });
+const RerunRequest = z.object({
+  workflowInput: Payload.nullish(),
+  reRunFromTaskId: z.string().nullish(),
+  taskInput: Payload.nullish(),
+  correlationId: z.string().nullish(),
+});
+const Id = z.object({ id: z.string() });
+const Named = z.object({ name: z.string() });
+const Skipped = z.object({ id: z.string(), reference: z.string() });
+const GetQuery = z.object({ includeTasks: flag });
+const StatusQuery = z.object({ includeOutput: flag, includeVariables: flag });
+const Reason = z.object({ reason: z.string().optional() });
+
+export function executionRoutes(app: HttpApp): void {
+  const runOf = ({ params }: FastifyRequest): string => read(Id, params).id;
+
+  app.post("/workflow", hide, async ({ operations, body }, reply) =>
+    reply.type("text/plain").send(await startExecution(operations, read(StartRequest, body))),
+  );
+  app.post("/workflow/:name", hide, async ({ operations, params, query, body }, reply) => {
+    const { name } = read(Named, params);
+    const input = read(Payload, body ?? {});
+    const runId = await startExecution(operations, { ...read(StartQuery, query), name, input });
+    return reply.type("text/plain").send(runId);
+  });
+  app.get("/workflow/:id", hide, async (request) => {
+    const hasTasks = read(GetQuery, request.query).includeTasks !== "false";
+    return readExecution(request.operations, runOf(request), hasTasks);
+  });
+  app.get("/workflow/:id/status", hide, async (request) => {
+    const { includeOutput, includeVariables } = read(StatusQuery, request.query);
+    // Clients ask for this again and again while they wait.
+    const run = await readStatus(request.operations, runOf(request), includeVariables === "true");
+    return {
+      workflowId: run.id,
+      correlationId: run.correlationId,
+      status: workflowStatus(run),
+      ...(includeOutput === "true" && { output: outputOf(run) }),
+      ...(includeVariables === "true" && { variables: run.variables }),
+    };
+  });
+  app.delete("/workflow/:id", hide, async (request, reply) => {
+    await terminate(request.operations, runOf(request), read(Reason, request.query).reason);
+    return reply.send();
+  });
+  app.put("/workflow/:id/pause", hide, async (request, reply) => {
+    await request.operations.runPause(runOf(request), undefined);
+    return reply.send();
+  });
+  app.put("/workflow/:id/resume", hide, async (request, reply) => {
+    await resume(request.operations, runOf(request));
+    return reply.send();
+  });
+  app.put("/workflow/decide/:id", hide, async (request, reply) => {
+    // Every change is followed by its decision at once.
+    await request.operations.runGet(runOf(request));
+    return reply.send();
+  });
+  app.put("/workflow/:id/skiptask/:reference", hide, async ({ operations, params }, reply) => {
+    const { id, reference } = read(Skipped, params);
+    await operations.runSkip(id, stepOf(await operations.runGet(id), reference));
+    return reply.send();
+  });
+  app.post("/workflow/:id/retry", hide, async (request, reply) => {
+    await retry(request.operations, runOf(request));
+    return reply.code(204).send();
+  });
+  app.post("/workflow/:id/resetcallbacks", hide, async (request, reply) => {
+    const id = runOf(request);
+    const { state } = await request.operations.runGet(id);
+    if (state !== "running") throw new AppError("run_finished", `Workflow ${id} has ended.`);
+    // Tasks that were put off come back when their time has passed.
+    return reply.code(204).send();
+  });
+  app.post("/workflow/:id/restart", hide, async (request, reply) => {
+    const isLatest = read(RestartQuery, request.query).useLatestDefinitions === "true";
+    await restart(request.operations, runOf(request), isLatest);
+    return reply.code(204).send();
+  });
+  app.post("/workflow/:id/rerun", hide, async (request, reply) => {
+    const { operations, body } = request;
+    const id = runOf(request);
+    const { workflowInput, reRunFromTaskId, taskInput, ...more } = read(RerunRequest, body ?? {});
+    await requireEnded(operations, id);
+    if (typeof reRunFromTaskId === "string" && reRunFromTaskId !== "") {
+      const step = await stepOfTask(operations, id, reRunFromTaskId);
+      const input = taskInput ? JSON.stringify(taskInput) : undefined;
+      await operations.runRerun(id, step, input);
+    } else {
+      const input = workflowInput ? JSON.stringify(workflowInput) : undefined;
+      const options = { correlationId: more.correlationId ?? undefined };
+      refuse(checkRunOptions(options));
+      await operations.runRestart(id, input, options);
+    }
+    return reply.type("text/plain").send(id);
+  });
+}
+
+/** @returns the id of the execution */
+export async function startExecution(
+  operations: Operations,
+  request: StartRequest & Pick<RunRequest, "depth">,
+): Promise<string> {
+  const { correlationId, taskToDomain, idempotencyKey, idempotencyStrategy } = request;
+  const priority = request.priority ?? 0;
+  const queues = await queuesOf(operations, taskToDomain ?? {});
+  const jobDefaults = {
+    ...(priority > 0 && { priority }),
+    ...(queues.length > 0 && { queues: Object.fromEntries(queues) }),
+  };
+  const { target, inputTemplate } = await targetOf(operations, request);
+  const { runId, isDuplicate } = await operations.runStart({
+    ...target,
+    input: JSON.stringify({ ...inputTemplate, ...request.input }),
+    ...(typeof correlationId === "string" && { correlationId }),
+    depth: request.depth,
+    ...(Object.keys(jobDefaults).length > 0 && { jobDefaults }),
+    ...(typeof idempotencyKey === "string" && idempotencyKey !== "" && { idempotencyKey }),
+  });
+  if (!isDuplicate || idempotencyStrategy === "RETURN_EXISTING") return runId;
+  if (idempotencyStrategy === "FAIL_ON_RUNNING") {
+    const { state } = await operations.runGet(runId);
+    if (state !== "running") return runId;
+  }
+  const message = `Workflow ${runId} was started with the idempotency key ${idempotencyKey}.`;
+  throw new AppError("idempotency_conflict", message, { runId });
+}
+
+/** Of several domains the first one counts for which workers poll, else the last one. @throws AppError invalid_argument */
+async function queuesOf(
+  operations: Operations,
+  taskToDomain: Readonly<Record<string, string>>,
+): Promise<readonly (readonly [task: string, queue: string])[]> {
+  const wanted = Object.entries(taskToDomain).map(
+    ([task, domains]) => [task, domains.split(",").map(queueOf)] as const,
+  );
+  const hasChoice = wanted.some(([, queues]) => queues.length > 1);
+  const polled = new Set(
+    hasChoice ? (await operations.workerList()).flatMap(({ queues }) => queues) : [],
+  );
+  return wanted.map(([task, queues]) => {
+    const queue = queues.find((one) => polled.has(one)) ?? queues.at(-1) ?? DEFAULT_QUEUE;
+    const problem = checkName("taskToDomain", queue);
+    if (problem !== undefined) throw invalid([problem]);
+    return [task, queue];
+  });
+}
+
+/** @throws AppError run_not_found */
+async function readStatus(
+  operations: Operations,
+  id: string,
+  hasVariables: boolean,
+): Promise<RunSummary & Partial<Pick<RunView, "variables">>> {
+  if (!hasVariables && isUuid(id)) {
+    const options = { filter: { runIds: [id] }, includePayloads: true, limit: 1 };
+    const [found] = (await operations.runList(options)).items;
+    if (found !== undefined) return found;
+  }
+  return operations.runGet(id);
+}
+
+interface Target {
+  readonly target: RunTarget;
+  readonly inputTemplate: Readonly<Record<string, unknown>>;
+}
+
+/** @throws AppError workflow_not_found, invalid_argument */
+export async function definitionToStart(
+  operations: Operations,
+  { name, version, workflowDef }: StartRequest,
+): Promise<ConductorWorkflow> {
+  if (workflowDef !== undefined && workflowDef !== null)
+    return read(ConductorWorkflow, workflowDef);
+  const wanted = (version ?? 0) > 0 ? Number(version) : undefined;
+  const { definition } = await operations.workflowGet(name ?? "", wanted);
+  return read(ConductorWorkflow, definition.origin);
+}
+
+async function targetOf(operations: Operations, request: StartRequest): Promise<Target> {
+  const { workflowDef } = request;
+  if (workflowDef !== undefined && workflowDef !== null) {
+    const definition = await translated(operations, workflowDef);
+    return { target: { definition }, inputTemplate: templateOf(workflowDef) };
+  }
+  if (typeof request.name !== "string") {
+    throw invalid([{ field: "name", message: "name must be that of a workflow, got none" }]);
+  }
+  const wanted = (request.version ?? 0) > 0 ? Number(request.version) : undefined;
+  const { name, version, definition } = await operations.workflowGet(request.name, wanted);
+  return { target: { workflow: name, version }, inputTemplate: templateOf(definition.origin) };
+}
+
+/** What the definition gives for input that is missing; nothing when there is no such workflow. */
+export async function inputTemplateOf(
+  operations: Operations,
+  { name, version }: { readonly name: string; readonly version?: number | null | undefined },
+): Promise<Readonly<Record<string, unknown>>> {
+  try {
+    const wanted = (version ?? 0) > 0 ? Number(version) : undefined;
+    return templateOf((await operations.workflowGet(name, wanted)).definition.origin);
+  } catch (error) {
+    if (error instanceof AppError && error.code === "workflow_not_found") return {};
+    throw error;
+  }
+}
+
+function templateOf(origin: unknown): Readonly<Record<string, unknown>> {
+  return knownDefinition(origin)?.workflow.inputTemplate ?? {};
+}
+
+const NOT_RETRYABLE =
+  "There are no retryable tasks! Use restart if you want to attempt entire workflow execution again.";
+
+/** @throws AppError run_not_found (also while it runs, as in Conductor), change_refused */
+export async function retry(operations: Operations, id: string): Promise<void> {
+  const status = workflowStatus(await operations.runGet(id));
+  if (status === "RUNNING" || status === "PAUSED") {
+    throw new AppError("run_not_found", `Workflow is still running.  status=${status}`);
+  }
+  if (status === "COMPLETED") {
+    throw new AppError("change_refused", NOT_RETRYABLE);
+  }
+  await operations.runRetry(id);
+}
+
+/** @throws AppError run_not_found, change_refused */
+export async function resume(operations: Operations, id: string): Promise<void> {
+  const status = workflowStatus(await operations.runGet(id));
+  if (status !== "PAUSED") {
+    const message = `The workflow ${id} is not PAUSED so cannot resume. Current status is ${status}`;
+    throw new AppError("change_refused", message, { runId: id });
+  }
+  await operations.runResume(id);
+}
+
+/** @param isLatest with the latest version of its workflow */
+export async function restart(
+  operations: Operations,
+  id: string,
+  isLatest: boolean,
+): Promise<void> {
+  const { state, origin } = await requireEnded(operations, id);
+  if (state === "succeeded" && knownDefinition(origin)?.workflow.restartable === false) {
+    // Conductor answers 404, too.
+    throw new AppError("run_not_found", `Workflow ${id} has completed and is non-restartable.`, {
+      runId: id,
+    });
+  }
+  await operations.runRestart(id, undefined, { isLatest });
+}
+
+export async function terminate(
+  operations: Operations,
+  id: string,
+  reason: string | undefined,
+): Promise<void> {
+  try {
+    await operations.runCancel(id, reason);
+    await untilEnded(operations, id);
+  } catch (error) {
+    if (!(error instanceof AppError) || error.code !== "run_finished") throw error;
+    const { state } = await operations.runGet(id);
+    if (state !== "succeeded") return;
+    throw new AppError("run_finished", "Cannot terminate a COMPLETED workflow.", { runId: id });
+  }
+}
+
+/** Clients look at once whether it is over; what runs elsewhere may take longer to stop. */
+async function untilEnded(operations: Operations, id: string): Promise<void> {
+  const late = AbortSignal.timeout(END_MS_MAX);
+  try {
+    for await (const { state } of operations.watchRun(id, late)) if (state !== "running") return;
+  } catch (error) {
+    if (!late.aborted) throw error;
+  }
+}
+
+async function requireEnded(operations: Operations, id: string): Promise<RunView> {
+  const run = await operations.runGet(id);
+  if (run.state !== "running") return run;
+  const message = `Workflow ${id} is ${workflowStatus(run)}: it must have ended first.`;
+  throw new AppError("change_refused", message, { runId: id });
+}
+
+/** The step of a reference name. */
+export function stepOf({ origin }: RunView, reference: string): string {
+  return knownDefinition(origin)?.names.get(reference) ?? reference;
+}
+
+/** @throws AppError invalid_argument */
+async function stepOfTask(operations: Operations, runId: string, taskId: string): Promise<string> {
+  const place = parseTaskId(taskId);
+  if (place?.kind === "step") return stepOf(await operations.runGet(runId), place.reference);
+  const work = await operations.runWorkList(runId);
+  const found = work.find(({ id }) => id === place?.jobId);
+  if (found !== undefined) return found.step;
+  throw new AppError("invalid_argument", `Task ${taskId} not found`, { taskId });
+}

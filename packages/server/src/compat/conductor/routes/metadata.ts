@@ -1,0 +1,277 @@
+/** `/api/metadata`: definitions of workflows and tasks. */
+import { z } from "zod";
+
+import type { HttpApp } from "../../../api/http/app.ts";
+import type { Operations } from "../../../app/operations.ts";
+import { AppError } from "../../../base/errors.ts";
+import { LIST_LIMIT_MAX } from "../../../base/limits.ts";
+import type { TaskDefinition } from "../../../engine/domain/views/task-view.ts";
+import type { WorkflowDefinition } from "../../../workflows/domain/definition.ts";
+import type { WorkflowView } from "../../../workflows/domain/run-view.ts";
+import {
+  allTasks,
+  ConductorTaskDef,
+  ConductorWorkflow,
+  SchemaRef,
+  typeOf,
+} from "../domain/definition.ts";
+import { knownDefinition } from "../domain/known-definition.ts";
+import { shownTaskDef, shownWorkflow } from "../domain/shown-definition.ts";
+import { jobOptionsOf, limitsOf, WITHOUT_DEFINITION } from "../domain/task-definition.ts";
+import { translateWorkflow } from "../domain/translate-workflow.ts";
+import { invalid, read } from "./conductor-error.ts";
+
+const hide = { schema: { hide: true } } as const;
+const Version = z.object({ version: z.coerce.number().pipe(z.int32()).optional() });
+const Overwrite = z.object({ overwrite: z.string().optional() });
+const Named = z.object({ name: z.string() });
+const NamedVersion = z.object({ name: z.string(), version: z.coerce.number().pipe(z.int32()) });
+
+export function metadataRoutes(app: HttpApp): void {
+  app.post("/metadata/workflow", hide, async (request, reply) => {
+    const { operations, body, query } = request;
+    const definition = await translated(operations, body);
+    const version = versionOf(body);
+    const isThere = await exists(() => operations.workflowGet(definition.name, version));
+    if (isThere && read(Overwrite, query).overwrite !== "true") {
+      const message = `Workflow with ${definition.name}.${version} already exists!`;
+      throw new AppError("unique_conflict", message);
+    }
+    await operations.workflowPut(definition, { version });
+    return reply.send();
+  });
+  app.post("/metadata/workflow/validate", hide, async (request, reply) => {
+    translate(request.body);
+    return reply.send();
+  });
+  app.put("/metadata/workflow", hide, async ({ operations, body }) => {
+    const errors: Record<string, string> = {};
+    const done: string[] = [];
+    for (const one of read(z.array(z.unknown()), body)) {
+      const { name } = read(Named, one);
+      try {
+        await operations.workflowPut(await translated(operations, one), {
+          version: versionOf(one),
+        });
+        done.push(name);
+      } catch (error) {
+        if (!(error instanceof AppError)) throw error;
+        errors[name] = error.message;
+      }
+    }
+    return bulkResponse(done, errors);
+  });
+  app.get("/metadata/workflow", hide, async ({ operations }) =>
+    (await allVersions(operations)).map(workflowDef),
+  );
+  app.get("/metadata/workflow/latest-versions", hide, async ({ operations }) => [
+    ...latest(await allVersions(operations)).values(),
+  ]);
+  app.get("/metadata/workflow/names", hide, async ({ operations }) => [
+    ...latest(await allVersions(operations)).keys(),
+  ]);
+  app.get("/metadata/workflow/names-and-versions", hide, async ({ operations }) =>
+    Object.fromEntries(
+      [...Map.groupBy(await allVersions(operations), ({ name }) => name)].map(([name, all]) => [
+        name,
+        all.map(nameAndVersion),
+      ]),
+    ),
+  );
+  app.get("/metadata/workflow/:name/versions", hide, async ({ operations, params }) =>
+    (await allVersions(operations, read(Named, params).name)).map(nameAndVersion),
+  );
+  app.get("/metadata/workflow/:name", hide, async ({ operations, params, query }) => {
+    const { version } = read(Version, query);
+    const workflow = await operations.workflowGet(read(Named, params).name, version);
+    return workflowDef(workflow);
+  });
+  app.delete("/metadata/workflow/:name/:version", hide, async ({ operations, params }, reply) => {
+    const { name, version } = read(NamedVersion, params);
+    await operations.workflowDelete(name, version);
+    return reply.send();
+  });
+
+  app.post("/metadata/taskdefs", hide, async ({ operations, body }, reply) => {
+    const audit = { createTime: Date.now(), updateTime: 0, createdBy: "" };
+    const tasks = read(z.array(z.unknown()), body).map((one) => toTask(one, audit));
+    await putTasks(operations, tasks);
+    return reply.send();
+  });
+  app.put("/metadata/taskdefs", hide, async ({ operations, body }, reply) => {
+    const before = await requireOrigin(operations, read(Named, body).name);
+    const createTime = "createTime" in before ? before.createTime : 0;
+    const audit = { createTime, updateTime: Date.now(), createdBy: "", updatedBy: "" };
+    await putTasks(operations, [toTask(body, audit)]);
+    return reply.send();
+  });
+  app.get("/metadata/taskdefs", hide, async ({ operations }) =>
+    (await operations.taskList()).flatMap(({ origin }) => origin ?? []),
+  );
+  app.get("/metadata/taskdefs/:name", hide, async ({ operations, params }) =>
+    requireOrigin(operations, read(Named, params).name),
+  );
+  app.delete("/metadata/taskdefs/:name", hide, async ({ operations, params }, reply) => {
+    const { name } = read(Named, params);
+    await requireOrigin(operations, name);
+    // Jobs name their task as long as they are kept.
+    await putTasks(operations, [{ name, ...WITHOUT_DEFINITION }]);
+    return reply.send();
+  });
+}
+
+/** Keeps definitions of tasks. Workflows contain parts of them, so those that name them are translated again. */
+async function putTasks(operations: Operations, tasks: readonly TaskDefinition[]): Promise<void> {
+  for (const task of tasks) await operations.taskPut(task);
+  const members = tasks.map(({ name }) => `"name":${JSON.stringify(name)}`);
+  for (const { version, definition } of (await unlessRefused(() => allVersions(operations))) ??
+    []) {
+    if (definition.dialect !== "conductor") continue;
+    // The text also has the tasks of workflows inside of this one. A false match changes nothing.
+    const text = JSON.stringify(definition.origin ?? null);
+    if (!members.some((member) => text.includes(member))) continue;
+    await unlessRefused(async () =>
+      operations.workflowPut(await translated(operations, definition.origin), {
+        version,
+        isSameOriginOnly: true,
+      }),
+    );
+  }
+}
+
+/** A workflow stays as it is when the caller may not change it, another call just did, or it would not be valid. */
+async function unlessRefused<Result>(call: () => Promise<Result>): Promise<Result | undefined> {
+  try {
+    return await call();
+  } catch (error) {
+    const refusals = [
+      "permission_denied",
+      "change_refused",
+      "invalid_argument",
+      "invalid_workflow",
+    ];
+    if (error instanceof AppError && refusals.includes(error.code)) return undefined;
+    throw error;
+  }
+}
+
+/** The workflow that a definition of Conductor is here. @throws AppError invalid_argument */
+function translate(
+  body: unknown,
+  taskDefs?: ReadonlyMap<string, ConductorTaskDef>,
+): WorkflowDefinition {
+  const given = read(ConductorWorkflow, body);
+  const result = translateWorkflow(given, body, taskDefs);
+  if (result.kind === "problems") throw invalid(result.problems);
+  return result.definition;
+}
+
+/** The same, with the tasks that it names: those without a definition get Conductor's defaults. */
+export async function translated(
+  operations: Operations,
+  body: unknown,
+): Promise<WorkflowDefinition> {
+  const known = await operations.taskList();
+  const taskDefs = known.flatMap(({ name, origin }) => {
+    const { data } = ConductorTaskDef.safeParse(origin);
+    return data === undefined ? [] : [[name, data] as const];
+  });
+  const definition = translate(body, new Map(taskDefs));
+  const tasks = allTasks(read(ConductorWorkflow, body).tasks);
+  const names = new Set(
+    tasks.filter((task) => typeOf(task) === "SIMPLE").map((task) => task.name ?? ""),
+  );
+  const knownNames = new Set(known.map(({ name }) => name));
+  for (const name of names) {
+    if (name !== "" && !knownNames.has(name))
+      await operations.taskPut({ name, ...WITHOUT_DEFINITION });
+  }
+  const { enforceSchema, inputSchema } = read(ConductorWorkflow, body);
+  if (enforceSchema !== true || !inputSchema) return definition;
+  return { ...definition, inputSchema: await schemaOf(operations, inputSchema) };
+}
+
+/** The JSON Schema that a definition names or has. @throws AppError invalid_argument */
+async function schemaOf(
+  operations: Operations,
+  { data, name, version }: SchemaRef,
+): Promise<object> {
+  if (data) return data;
+  const kept = (await operations.recordList("schema")).filter((record) => record.name === name);
+  const found = version ? kept.find((record) => record.version === version) : kept.at(-1);
+  const value = SchemaRef.safeParse(found?.value).data?.data;
+  if (value) return value;
+  const message = `inputSchema must have data or name a schema that has, got ${name} ${version ?? ""}`;
+  throw invalid([{ field: "inputSchema", message }]);
+}
+
+export function bulkResponse(
+  done: readonly (string | object)[],
+  errors: Readonly<Record<string, string>>,
+): object {
+  return { bulkErrorResults: errors, bulkSuccessfulResults: done };
+}
+
+function versionOf(body: unknown): number {
+  return read(ConductorWorkflow, body).version ?? 1;
+}
+
+async function exists(find: () => Promise<unknown>): Promise<boolean> {
+  try {
+    await find();
+    return true;
+  } catch (error) {
+    if (error instanceof AppError && error.code === "workflow_not_found") return false;
+    throw error;
+  }
+}
+
+async function allVersions(
+  operations: Operations,
+  name?: string,
+): Promise<readonly WorkflowView[]> {
+  const found: WorkflowView[] = [];
+  let cursor: string | undefined = undefined;
+  do {
+    const page = await operations.workflowVersionList({ name, limit: LIST_LIMIT_MAX, cursor });
+    found.push(...page.items);
+    cursor = page.nextCursor;
+  } while (cursor !== undefined);
+  return found;
+}
+
+function latest(workflows: readonly WorkflowView[]): ReadonlyMap<string, object> {
+  return new Map(workflows.map((workflow) => [workflow.name, workflowDef(workflow)]));
+}
+
+function nameAndVersion({ name, version, createdAt }: WorkflowView): object {
+  return { name, version, createTime: createdAt.getTime() };
+}
+
+/** As it was sent, with what Conductor adds. A workflow that Baton's own doors took has no tasks to show. */
+function workflowDef({ name, version, createdAt, definition }: WorkflowView): object {
+  const { description, origin } = definition;
+  const known = knownDefinition(origin)?.workflow ?? { name, tasks: [], description };
+  const createTime = createdAt.getTime();
+  return { ...shownWorkflow(known), name, version, createTime, updateTime: 0 };
+}
+
+/** @param audit when it was made and changed */
+function toTask(body: unknown, audit: object): TaskDefinition {
+  const given = read(ConductorTaskDef, body);
+  const { name, description } = given;
+  return {
+    ...jobOptionsOf(given),
+    limits: limitsOf(given),
+    name,
+    ...(typeof description === "string" && { description }),
+    origin: shownTaskDef({ ...given, ...audit }),
+  };
+}
+
+/** The definition as it was sent. @throws AppError task_not_found: Conductor does not know a task that only workers named */
+async function requireOrigin(operations: Operations, name: string): Promise<object> {
+  const { origin } = await operations.taskGet(name);
+  if (origin !== undefined) return origin;
+  throw new AppError("task_not_found", `No such taskType found by name: ${name}`, { name });
+}

@@ -1,0 +1,79 @@
+/** `/api/tasks/queue`: how many tasks of each type wait, and who polls for them. */
+import { z } from "zod";
+
+import type { HttpApp } from "../../../api/http/app.ts";
+import type { Operations } from "../../../app/operations.ts";
+import { read } from "./conductor-error.ts";
+
+const hide = { schema: { hide: true } } as const;
+const TYPES_MAX = 100;
+
+const OneType = z.object({ taskType: z.string() });
+const Types = z.object({
+  taskType: z.union([z.string(), z.array(z.string()).max(TYPES_MAX)]).default([]),
+});
+
+export function queueRoutes(app: HttpApp): void {
+  app.get("/tasks/queue/size", hide, async ({ operations, query }) =>
+    sizeOf(operations, read(OneType, query).taskType),
+  );
+  app.get("/tasks/queue/sizes", hide, async ({ operations, query }) =>
+    sizes(operations, [read(Types, query).taskType].flat()),
+  );
+  app.get("/tasks/queue/all", hide, async ({ operations }) => {
+    const tasks = await operations.taskList();
+    return sizes(
+      operations,
+      tasks.slice(0, TYPES_MAX).map(({ name }) => name),
+    );
+  });
+  app.get("/tasks/queue/all/verbose", hide, async ({ operations }) => {
+    const tasks = await operations.taskList();
+    const found = await Promise.all(
+      tasks.slice(0, TYPES_MAX).map(async ({ name: task }) => {
+        const wanted = { task, states: ["queued", "running"] } as const;
+        const { counts } = await operations.jobCount(wanted, { isQuick: true });
+        return [task, { a: { size: counts.queued, uacked: counts.running } }] as const;
+      }),
+    );
+    return Object.fromEntries(found);
+  });
+  app.post("/tasks/queue/requeue/:type", hide, async (_request, reply) =>
+    // A task and its place in the queue are one row: there is nothing to repair.
+    reply.type("text/plain").send("0"),
+  );
+  app.get("/tasks/queue/polldata", hide, async ({ operations, query }) =>
+    pollers(operations, read(OneType, query).taskType),
+  );
+  app.get("/tasks/queue/polldata/all", hide, async ({ operations }) => pollers(operations));
+}
+
+/** Counts up to 10,000. */
+async function sizeOf(operations: Operations, task: string): Promise<number> {
+  const { counts } = await operations.jobCount({ task, states: ["queued"] }, { isQuick: true });
+  return counts.queued;
+}
+
+async function sizes(
+  operations: Operations,
+  tasks: readonly string[],
+): Promise<Readonly<Record<string, number>>> {
+  const found = await Promise.all(
+    tasks.map(async (task) => [task, await sizeOf(operations, task)] as const),
+  );
+  return Object.fromEntries(found);
+}
+
+async function pollers(operations: Operations, task?: string): Promise<readonly object[]> {
+  const workers = await operations.workerList();
+  return workers.flatMap((worker) =>
+    worker.tasks
+      .filter((name) => task === undefined || name === task)
+      .map((queueName) => ({
+        queueName,
+        domain: worker.queues.find((queue) => queue !== "default"),
+        workerId: worker.name,
+        lastPollTime: worker.seenAt.getTime(),
+      })),
+  );
+}

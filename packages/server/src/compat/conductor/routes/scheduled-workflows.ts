@@ -1,0 +1,282 @@
+/**
+ * `/api/scheduling` and `/api/scheduler/scheduled`: the API of scheduledwf, an extension of Conductor. Its definitions are schedules
+ * that have the name of the workflow that they start. All servers fire all schedules together, so SHUTDOWN and DELETE stop them
+ * everywhere.
+ */
+import { z } from "zod";
+
+import type { HttpApp } from "../../../api/http/app.ts";
+import type { Operations } from "../../../app/operations.ts";
+import { AppError } from "../../../base/errors.ts";
+import { readJson } from "../../../base/json/exact-json.ts";
+import { workflowOf } from "../../../engine/domain/job-target.ts";
+import type { ServerView } from "../../../engine/domain/views/server-view.ts";
+import type { ScheduleTarget } from "../../../schedules/domain/schedule-spec.ts";
+import type { ScheduleView, StartView } from "../../../schedules/domain/schedule-view.ts";
+import { option, Payload } from "../domain/json-schemas.ts";
+import { withoutTemplates } from "../domain/schedule.ts";
+import { asObject } from "../domain/system-output.ts";
+import { invalid, read } from "./conductor-error.ts";
+import { inputTemplateOf } from "./executions.ts";
+import { callerOf, deleteSchedule, startsOf, workflowSchedules } from "./scheduler.ts";
+import { PageQuery } from "./search-query.ts";
+
+const hide = { schema: { hide: true } } as const;
+
+const Status = z.enum(["RUN", "SHUTDOWN", "DELETE"]);
+type Status = z.infer<typeof Status>;
+
+const Definition = z.object({
+  wfName: z.string().regex(/^[^:]+$/, "must be the name of a workflow, without a colon"),
+  wfVersion: option(z.int32().min(1)).nullish(),
+  status: Status,
+  cronExpression: z.string(),
+  wfInput: Payload.nullish(),
+  createdBy: z.string().nullish(),
+  updatedBy: z.string().nullish(),
+  ownerApp: z.string().nullish(),
+});
+const Named = z.object({ name: z.string() });
+const StatusQuery = z.object({ status: Status });
+const ManagerQuery = z.object({ nodeAddress: z.string().optional() });
+const ScheduledQuery = PageQuery.extend({
+  name: z.string().optional(),
+  managerId: z.string().optional(),
+  nodeAddress: z.string().optional(),
+  schedulerId: z.string().optional(),
+});
+type ScheduledQuery = z.infer<typeof ScheduledQuery>;
+
+export function scheduledWorkflowRoutes(app: HttpApp): void {
+  const path = "/scheduling/metadata/scheduleWf";
+  app.post(path, hide, async ({ operations, body }, reply) => {
+    await register(operations, body);
+    return reply.send();
+  });
+  app.put(`${path}/:name`, hide, async ({ operations, params, query }, reply) => {
+    const { name } = read(Named, params);
+    const { status } = read(StatusQuery, query);
+    if ((await findDefinition(operations, name)) === undefined) {
+      const message = `Cannot find the ScheduleWfDef definition with name=${name} . Create ScheduleWfDef first.`;
+      throw new AppError("invalid_argument", message, { name });
+    }
+    await setStatus(operations, name, status);
+    return reply.send();
+  });
+  app.get(`${path}/:name`, hide, async ({ operations, params }) => {
+    const { name } = read(Named, params);
+    const found = await findDefinition(operations, name);
+    if (found !== undefined) return definitionJson(found);
+    const message = `Cannot find the ScheduleWfDef definition with name=${name}`;
+    throw new AppError("schedule_not_found", message, { name });
+  });
+  app.get(path, hide, async ({ operations }) =>
+    (await workflowSchedules(operations)).filter(isDefinition).map(definitionJson),
+  );
+
+  app.get("/scheduler/managers", hide, async ({ operations, query }) => {
+    const { nodeAddress } = read(ManagerQuery, query);
+    const servers = await operations.serverList();
+    return servers
+      .filter(({ name }) => nodeAddress === undefined || name === nodeAddress)
+      .map(({ id, name, isAlive }) => ({
+        id,
+        name: "DefaultSchedulerManager",
+        nodeAddress: name,
+        status: isAlive ? "RUNNING" : "SHUTDOWN",
+      }));
+  });
+  for (const end of ["", "/"]) {
+    app.get(`/scheduler/scheduled/workflows${end}`, hide, async ({ operations, query }) => {
+      const wanted = read(ScheduledQuery, query);
+      const manager = await managerOf(operations, wanted);
+      const found = manager ? (await workflowSchedules(operations)).filter(isWanted(wanted)) : [];
+      return pageOf(wanted, found, (schedule) => scheduledWorkflow(schedule, manager));
+    });
+    app.get(`/scheduler/scheduled/workflows/executions${end}`, hide, async (request) => {
+      const wanted = read(ScheduledQuery, request.query);
+      const manager = await managerOf(request.operations, wanted);
+      const all = manager ? await startsOf(request.operations) : [];
+      const found = all.filter(([, schedule]) => isWanted(wanted)(schedule));
+      return pageOf(wanted, found, ([start, schedule]) => execution(start, schedule, manager));
+    });
+  }
+}
+
+async function register(operations: Operations, body: unknown): Promise<void> {
+  const definition = read(Definition, body);
+  const { wfName: name, wfVersion, status, cronExpression, wfInput } = definition;
+  const version = wfVersion ?? 1;
+  await requireWorkflow(operations, name, version);
+  const old = await findDefinition(operations, name);
+  if (old !== undefined && old.pause === undefined) {
+    const message =
+      "ScheduleWfDef already running. Cannot accept register. First SHUTDOWN or DELETE scheduler.";
+    throw new AppError("invalid_argument", message, { name });
+  }
+  const caller = await callerOf(operations);
+  const inputTemplate = await inputTemplateOf(operations, { name, version });
+  const { ownerApp, createdBy, updatedBy } = definition;
+  await operations.schedulePut({
+    name,
+    rule: { cron: [cronExpression], dialect: "quartz" },
+    policy: { overlap: "allow", catchUp: "none" },
+    job: {
+      task: `workflow:${name}`,
+      input: JSON.stringify(withoutTemplates({ ...inputTemplate, ...wfInput })),
+    },
+    run: { version, correlationId: name },
+    origin: {
+      wfInput: wfInput ?? {},
+      ownerApp,
+      createdBy: createdBy ?? caller,
+      updatedBy: updatedBy ?? caller,
+    },
+  });
+  await setStatus(operations, name, status);
+}
+
+async function requireWorkflow(
+  operations: Operations,
+  name: string,
+  version: number,
+): Promise<void> {
+  try {
+    await operations.workflowGet(name, version);
+  } catch (error) {
+    if (!(error instanceof AppError) || error.code !== "workflow_not_found") throw error;
+    const message = `Cannot find the workflow definition with name=${name} and version=${version}`;
+    throw new AppError("invalid_argument", message, { name, version });
+  }
+}
+
+async function setStatus(operations: Operations, name: string, status: Status): Promise<void> {
+  switch (status) {
+    case "RUN":
+      await operations.scheduleResume(name);
+      return;
+    case "SHUTDOWN":
+      await operations.schedulePause(name, { reason: "SHUTDOWN", until: undefined });
+      return;
+    case "DELETE":
+      await deleteSchedule(operations, name);
+  }
+}
+
+function isDefinition({ name, target }: ScheduleView): boolean {
+  return workflowOf(target.job) === name;
+}
+
+async function findDefinition(
+  operations: Operations,
+  name: string,
+): Promise<ScheduleView | undefined> {
+  return (await workflowSchedules(operations, name)).find(isDefinition);
+}
+
+const Origin = z.object({
+  wfInput: Payload,
+  ownerApp: z.string().nullish(),
+  createdBy: z.string(),
+  updatedBy: z.string(),
+});
+
+function inputOf({ origin, job }: ScheduleTarget): object {
+  return Origin.safeParse(origin).data?.wfInput ?? asObject(readJson(job.input));
+}
+
+function definitionJson({ name, target, rule, pause, ...view }: ScheduleView): object {
+  const origin = Origin.safeParse(target.origin).data;
+  return {
+    wfName: name,
+    wfVersion: target.run?.version ?? 1,
+    status: pause === undefined ? "RUN" : "SHUTDOWN",
+    wfInput: inputOf(target),
+    cronExpression: rule.cron?.[0],
+    createTime: view.createdAt.getTime(),
+    updateTime: view.updatedAt.getTime(),
+    createdBy: origin?.createdBy,
+    updatedBy: origin?.updatedBy,
+    ownerApp: origin?.ownerApp ?? undefined,
+  };
+}
+
+/**
+ * The server that a request names, or the first one.
+ *
+ * @throws AppError invalid_argument
+ */
+async function managerOf(
+  operations: Operations,
+  { name, managerId, nodeAddress, schedulerId }: ScheduledQuery,
+): Promise<ServerView | undefined> {
+  if ([name, managerId, nodeAddress, schedulerId].every((value) => value === undefined)) {
+    const message = "At least one of name, managerId, nodeAddress and schedulerId must be given";
+    throw invalid([{ field: "name", message }]);
+  }
+  const servers = await operations.serverList();
+  return servers.find(
+    (server) =>
+      (managerId === undefined || server.id === managerId) &&
+      (nodeAddress === undefined || server.name === nodeAddress),
+  );
+}
+
+function isWanted({ name, schedulerId }: ScheduledQuery): (schedule: ScheduleView) => boolean {
+  return (schedule) =>
+    (name === undefined || schedule.name === name || workflowOf(schedule.target.job) === name) &&
+    (schedulerId === undefined || schedule.name === schedulerId);
+}
+
+function pageOf<Found>(
+  { start, size }: ScheduledQuery,
+  found: readonly Found[],
+  toJson: (one: Found) => object,
+): object {
+  return { totalHits: found.length, results: found.slice(start, start + size).map(toJson) };
+}
+
+function scheduledWorkflow(schedule: ScheduleView, manager: ServerView | undefined): object {
+  const { name, target, rule, pause } = schedule;
+  return {
+    id: name,
+    name,
+    nodeAddress: manager?.name,
+    managerRefId: manager?.id,
+    wfName: workflowOf(target.job),
+    wfVersion: target.run?.version ?? 1,
+    wfInput: inputOf(target),
+    cronExpression: rule.cron?.[0],
+    state: pause === undefined ? "RUNNING" : "SHUTDOWN",
+    reSchedulingEnabled: true,
+  };
+}
+
+function execution(
+  { jobId, reason, at }: StartView,
+  schedule: ScheduleView,
+  manager: ServerView | undefined,
+): object {
+  const { name, target, nextAt } = schedule;
+  return {
+    schedulerId: name,
+    name,
+    wfName: workflowOf(target.job),
+    wfVersion: target.run?.version ?? 1,
+    nodeAddress: manager?.name,
+    managerRefId: manager?.id,
+    executedAt: dayFirst(at),
+    nextRunAt: nextAt && dayFirst(nextAt),
+    triggerId: jobId,
+    executionStatus: jobId === undefined ? "FAILURE" : "SUCCESS",
+    executionFailureReason: reason,
+    input: inputOf(target),
+  };
+}
+
+/** In UTC. @example `21-12-2026 23:59:00:000` */
+function dayFirst(instant: Date): string {
+  const [, year, month, day, time, ms] =
+    /^(\d+)-(\d+)-(\d+)T([\d:]+)\.(\d+)Z$/.exec(instant.toISOString()) ?? [];
+  return `${day}-${month}-${year} ${time}:${ms}`;
+}

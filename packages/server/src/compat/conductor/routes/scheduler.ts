@@ -1,0 +1,235 @@
+/** `/api/scheduler/schedules`: schedules that start workflows. */
+import { z } from "zod";
+
+import type { HttpApp } from "../../../api/http/app.ts";
+import type { Operations } from "../../../app/operations.ts";
+import { AppError } from "../../../base/errors.ts";
+import { LIST_LIMIT_MAX } from "../../../base/limits.ts";
+import { LOCAL_ADMINISTRATOR } from "../../../base/scope.ts";
+import { workflowOf } from "../../../engine/domain/job-target.ts";
+import type { ScheduleView, StartView } from "../../../schedules/domain/schedule-view.ts";
+import {
+  ConductorSchedule,
+  scheduledExecution,
+  scheduleJson,
+  translateSchedule,
+} from "../domain/schedule.ts";
+import { inBulk } from "./bulk.ts";
+import { invalid, read } from "./conductor-error.ts";
+import { inputTemplateOf } from "./executions.ts";
+import { comparing, conditionsOf, fulfils, PageQuery } from "./search-query.ts";
+
+const hide = { schema: { hide: true } } as const;
+/** As in Conductor. */
+const PREVIEW_MAX = 5;
+
+const Named = z.object({ name: z.string() });
+const Reason = z.object({ reason: z.string().optional() });
+const ListQuery = z.object({ workflowName: z.string().optional() });
+const SearchQuery = PageQuery.extend({
+  workflowName: z.string().optional(),
+  scheduleName: z.string().optional(),
+  name: z.string().optional(),
+  paused: z.enum(["true", "false"]).optional(),
+});
+const optionalMs = z.coerce.number().int().min(0).max(8.64e15).optional();
+const NextQuery = z.object({
+  cronExpression: z.string(),
+  scheduleStartTime: optionalMs,
+  scheduleEndTime: optionalMs,
+  limit: z.coerce.number().int().min(1).default(PREVIEW_MAX),
+});
+const NextOfOne = z.object({ count: z.coerce.number().int().min(1).default(PREVIEW_MAX) });
+const HistoryQuery = z.object({ limit: z.coerce.number().int().min(1).default(10) });
+
+export function schedulerRoutes(app: HttpApp): void {
+  app.post("/scheduler/schedules", hide, async ({ operations, body }) =>
+    saveSchedule(operations, body),
+  );
+  app.get("/scheduler/schedules", hide, async ({ operations, query }) => {
+    const { workflowName } = read(ListQuery, query);
+    return (await workflowSchedules(operations, workflowName)).flatMap(
+      (view) => scheduleJson(view) ?? [],
+    );
+  });
+  app.get("/scheduler/schedules/search", hide, async ({ operations, query }) => {
+    const wanted = read(SearchQuery, query);
+    const { start, size, workflowName, scheduleName = wanted.name, paused, freeText } = wanted;
+    const found = (await workflowSchedules(operations, workflowName))
+      .filter(({ name }) => scheduleName === undefined || name.includes(scheduleName))
+      .filter(({ name }) => freeText === "*" || name.includes(freeText))
+      .filter(({ pause }) => paused === undefined || String(pause !== undefined) === paused)
+      .flatMap((view) => scheduleJson(view) ?? [])
+      .toSorted(comparing(wanted.sort));
+    return { totalHits: found.length, results: found.slice(start, start + size) };
+  });
+  app.get("/scheduler/schedules/:name", hide, async ({ operations, params }) => {
+    const { name } = read(Named, params);
+    const found = scheduleJson(await operations.scheduleGet(name));
+    if (found !== undefined) return found;
+    throw notFound(name);
+  });
+  app.delete("/scheduler/schedules/:name", hide, async ({ operations, params }, reply) => {
+    await deleteSchedule(operations, read(Named, params).name);
+    return reply.send();
+  });
+  for (const method of ["PUT", "GET"] as const) {
+    app.route({
+      ...{ method, url: "/scheduler/schedules/:name/pause", ...hide },
+      handler: async ({ operations, params, query }, reply) => {
+        const { reason } = read(Reason, query);
+        await operations.schedulePause(read(Named, params).name, { reason, until: undefined });
+        return reply.send();
+      },
+    });
+    app.route({
+      ...{ method, url: "/scheduler/schedules/:name/resume", ...hide },
+      handler: async ({ operations, params }, reply) => {
+        await resume(operations, read(Named, params).name);
+        return reply.send();
+      },
+    });
+  }
+  app.put("/scheduler/bulk/pause", hide, async ({ operations, body }) =>
+    inBulk(body, async (name) => {
+      await operations.schedulePause(name, { reason: undefined, until: undefined });
+    }),
+  );
+  app.put("/scheduler/bulk/resume", hide, async ({ operations, body }) =>
+    inBulk(body, (name) => resume(operations, name)),
+  );
+  app.get("/scheduler/nextFewSchedules", hide, async ({ operations, query }) => {
+    const wanted = read(NextQuery, query);
+    const { cronExpression, scheduleStartTime: start, scheduleEndTime: end } = wanted;
+    const rule = {
+      ...{ cron: [cronExpression], dialect: "spring" },
+      ...(start && { startAt: new Date(start).toISOString() }),
+      ...(end && { endAt: new Date(end).toISOString() }),
+    };
+    return nextTimes(operations, { rule }, wanted.limit);
+  });
+  app.get("/scheduler/schedules/:name/next-execution-times", hide, async (request) => {
+    const { name } = read(Named, request.params);
+    return nextTimes(request.operations, { name }, read(NextOfOne, request.query).count);
+  });
+  app.get("/scheduler/schedules/:name/executions", hide, async ({ operations, params, query }) => {
+    const schedule = await operations.scheduleGet(read(Named, params).name);
+    const starts = await operations.tickStarts([schedule.name]);
+    return starts
+      .slice(0, read(HistoryQuery, query).limit)
+      .map((start) => scheduledExecution(start, schedule));
+  });
+  app.get("/scheduler/search/executions", hide, async ({ operations, query }) => {
+    const { start, size, query: text, sort } = read(PageQuery, query);
+    const conditions = conditionsOf(text);
+    const found = (await startsOf(operations))
+      .map(([one, schedule]) => scheduledExecution(one, schedule))
+      .filter((execution) => fulfils(execution, conditions))
+      .toSorted(comparing(sort));
+    return { totalHits: found.length, results: found.slice(start, start + size) };
+  });
+}
+
+async function saveSchedule(operations: Operations, body: unknown): Promise<object | undefined> {
+  const schedule = read(ConductorSchedule, body);
+  const { name, startWorkflowRequest: start } = schedule;
+  const old = await find(operations, name);
+  const sent = ConductorSchedule.safeParse(old?.target.origin).data;
+  const by = await callerOf(operations);
+  const inputTemplate = await inputTemplateOf(operations, start);
+  const translated = translateSchedule(schedule, inputTemplate);
+  if (translated.kind === "problem") {
+    throw invalid([{ field: translated.field, message: translated.problem }]);
+  }
+  const origin = {
+    ...(typeof body === "object" && body),
+    createdBy: sent?.createdBy ?? schedule.createdBy ?? by,
+    updatedBy: schedule.updatedBy ?? by,
+  };
+  const view = await operations.schedulePut({ ...translated.request, origin });
+  if (schedule.paused === true && view.pause === undefined) {
+    const reason = schedule.pausedReason ?? undefined;
+    return scheduleJson(await operations.schedulePause(name, { reason, until: undefined }));
+  }
+  // A schedule that is sent without its pause goes on.
+  if (schedule.paused !== true && view.pause !== undefined) {
+    return scheduleJson(await operations.scheduleResume(name));
+  }
+  return scheduleJson(view);
+}
+
+/** Who changes something. Empty, as in Conductor, where everybody may. */
+export async function callerOf(operations: Operations): Promise<string> {
+  const { name } = await operations.whoAmI();
+  return name === LOCAL_ADMINISTRATOR.name ? "" : name;
+}
+
+async function find(operations: Operations, name: string): Promise<ScheduleView | undefined> {
+  try {
+    return await operations.scheduleGet(name);
+  } catch (error) {
+    if (error instanceof AppError && error.code === "schedule_not_found") return undefined;
+    throw error;
+  }
+}
+
+/** Deleting what is not there is no error in Conductor. */
+export async function deleteSchedule(operations: Operations, name: string): Promise<void> {
+  try {
+    await operations.scheduleDelete(name);
+  } catch (error) {
+    if (!(error instanceof AppError) || error.code !== "schedule_not_found") throw error;
+  }
+}
+
+async function resume(operations: Operations, name: string): Promise<void> {
+  // As in Conductor, which looks among the paused ones.
+  if ((await operations.scheduleGet(name)).pause === undefined) throw notFound(name);
+  await operations.scheduleResume(name);
+}
+
+async function nextTimes(
+  operations: Operations,
+  of: { readonly name: string } | { readonly rule: unknown },
+  count: number,
+): Promise<readonly number[]> {
+  const { ticks } = await operations.schedulePreview({ of, limit: Math.min(count, PREVIEW_MAX) });
+  return ticks.map(({ nominalMs }) => nominalMs);
+}
+
+/** All schedules that start a workflow, or a certain one, by name. */
+export async function workflowSchedules(
+  operations: Operations,
+  workflow?: string,
+): Promise<readonly ScheduleView[]> {
+  const found: ScheduleView[] = [];
+  let cursor: string | undefined = undefined;
+  do {
+    const page = await operations.scheduleList({ limit: LIST_LIMIT_MAX, cursor });
+    found.push(...page.items);
+    cursor = page.nextCursor;
+  } while (cursor !== undefined);
+  return found.filter(({ target }) => {
+    const name = workflowOf(target.job);
+    return name !== undefined && (workflow === undefined || workflow === "" || name === workflow);
+  });
+}
+
+/** What schedules started lately, newest first, with each one's schedule. */
+export async function startsOf(
+  operations: Operations,
+): Promise<readonly (readonly [StartView, ScheduleView])[]> {
+  const [schedules, starts] = await Promise.all([
+    workflowSchedules(operations),
+    operations.tickStarts(),
+  ]);
+  const byName = new Map(schedules.map((schedule) => [schedule.name, schedule]));
+  return starts.flatMap((start) => {
+    const schedule = byName.get(start.schedule);
+    return schedule === undefined ? [] : [[start, schedule] as const];
+  });
+}
+
+function notFound(name: string): AppError {
+  return new AppError("schedule_not_found", `Schedule ${name} not found.`, { name });
+}

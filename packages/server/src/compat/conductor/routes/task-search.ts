@@ -1,0 +1,143 @@
+/** `/api/tasks/search` and `/api/workflow/search-by-tasks`: what workers run, found by its task, state or workflow. */
+import type { HttpApp } from "../../../api/http/app.ts";
+import type { Operations } from "../../../app/operations.ts";
+import { isUuid } from "../../../base/job-id.ts";
+import { LIST_LIMIT_MAX } from "../../../base/limits.ts";
+import { JOB_STATES } from "../../../engine/domain/job.ts";
+import { SYSTEM_QUEUE } from "../../../engine/domain/new-job.ts";
+import type { JobView } from "../../../engine/domain/views/job-view.ts";
+import { taskOfJob, type ExecutedTask } from "../domain/execution.ts";
+import { parseTaskId } from "../domain/task-id.ts";
+import { read } from "./conductor-error.ts";
+import { readExecution, readTask } from "./read-execution.ts";
+import { comparing, conditionsOf, fulfils, onlyValue, PageQuery } from "./search-query.ts";
+import { findExecutions, HITS_MAX, runsById, SHOWN_MAX, summaries } from "./search.ts";
+import { summaryText } from "./summary-text.ts";
+
+const hide = { schema: { hide: true } } as const;
+
+interface FoundTask {
+  readonly job: JobView;
+  readonly workflowId: string;
+  readonly task: ExecutedTask;
+}
+
+export function taskSearchRoutes(app: HttpApp): void {
+  for (const path of ["/tasks/search", "/tasks/search-v2"] as const) {
+    app.get(path, hide, async ({ operations, query }) => {
+      const { start, size, ...search } = read(PageQuery, query);
+      const found = await findTasks(operations, search);
+      const page = found.slice(start, start + Math.min(size, SHOWN_MAX));
+      const results =
+        path === "/tasks/search"
+          ? await taskSummaries(operations, page)
+          : await readTasksOf(operations, page);
+      return { totalHits: found.length, results };
+    });
+  }
+  for (const path of ["/workflow/search-by-tasks", "/workflow/search-by-tasks-v2"] as const) {
+    app.get(path, hide, async ({ operations, query }) => {
+      const { start, size, ...search } = read(PageQuery, query);
+      const found = await findTasks(operations, search);
+      const ids = [...new Set(found.map(({ workflowId }) => workflowId))];
+      const page = ids.slice(start, start + Math.min(size, SHOWN_MAX));
+      const results = path.endsWith("v2")
+        ? await Promise.all(page.map((id) => readExecution(operations, id, true)))
+        : await summaries(operations, page);
+      return { totalHits: ids.length, results };
+    });
+  }
+}
+
+export async function findTasks(
+  operations: Operations,
+  { query, sort }: Pick<PageQuery, "query" | "sort">,
+): Promise<readonly FoundTask[]> {
+  const conditions = conditionsOf(query);
+  const only = (name: string): string | undefined => onlyValue(conditions, name);
+  const taskId = only("taskId");
+  const workflowId = only("workflowId");
+  const workflowType = only("workflowType");
+  const work =
+    workflowId !== undefined && isUuid(workflowId) ? await operations.runWorkList(workflowId) : [];
+  const place = taskId === undefined ? undefined : parseTaskId(taskId);
+  if (
+    (taskId !== undefined && place?.kind !== "job") ||
+    (workflowId !== undefined && work.length === 0)
+  ) {
+    return [];
+  }
+  const jobIds =
+    place?.kind === "job"
+      ? [place.jobId]
+      : workflowId === undefined
+        ? undefined
+        : work.map(({ id }) => id);
+  const runs =
+    workflowType === undefined
+      ? undefined
+      : new Set(
+          (await findExecutions(operations, `workflowType=${workflowType}`)).map(({ id }) => id),
+        );
+  const filter = {
+    task: only("taskDefName") ?? only("taskType"),
+    jobIds: jobIds?.slice(0, LIST_LIMIT_MAX),
+  };
+  const found: FoundTask[] = [];
+  let cursor: string | undefined;
+  do {
+    const options = { filter: { ...filter, states: JOB_STATES }, includePayloads: true };
+    const page = await operations.jobList({ ...options, limit: LIST_LIMIT_MAX, cursor });
+    for (const job of page.items) {
+      const { runId: id, queue } = job;
+      if (id === undefined || queue === SYSTEM_QUEUE || runs?.has(id) === false) continue;
+      const task = taskOfJob(job);
+      if (fulfils({ ...task, workflowId: id }, conditions))
+        found.push({ job, workflowId: id, task });
+    }
+    cursor = page.nextCursor;
+  } while (cursor !== undefined && found.length < HITS_MAX);
+  const order = comparing(sort);
+  return found.toSorted((left, right) => order(left.task, right.task));
+}
+
+/** The same tasks whole. */
+export function readTasksOf(
+  operations: Operations,
+  found: readonly FoundTask[],
+): Promise<readonly object[]> {
+  return Promise.all(found.map(({ task }) => readTask(operations, task.taskId)));
+}
+
+async function taskSummaries(
+  operations: Operations,
+  found: readonly FoundTask[],
+): Promise<readonly object[]> {
+  const runs = await runsById(operations, [...new Set(found.map(({ workflowId }) => workflowId))]);
+  return found.map(({ task, workflowId, job }) => {
+    const { startTime, endTime, scheduledTime, updateTime, domain } = task;
+    const run = runs.get(workflowId);
+    const instant = (ms: number): string | undefined =>
+      ms > 0 ? new Date(ms).toISOString() : undefined;
+    return {
+      workflowId,
+      workflowType: run?.workflow,
+      correlationId: run?.correlationId,
+      scheduledTime: instant(scheduledTime),
+      startTime: instant(startTime),
+      updateTime: instant(updateTime || scheduledTime),
+      endTime: instant(endTime),
+      status: task.status,
+      reasonForIncompletion: task.reasonForIncompletion,
+      executionTime: endTime > 0 ? endTime - startTime : 0,
+      queueWaitTime: startTime > 0 ? startTime - scheduledTime : 0,
+      taskDefName: task.taskDefName,
+      taskType: task.taskType,
+      input: summaryText(task.inputData),
+      output: summaryText(task.outputData),
+      taskId: task.taskId,
+      workflowPriority: Math.max(0, job.priority),
+      domain,
+    };
+  });
+}

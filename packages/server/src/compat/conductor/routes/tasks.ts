@@ -1,0 +1,184 @@
+/** `/api/tasks`: workers that poll, and what they say of their tasks. */
+import type { FastifyReply, FastifyRequest } from "fastify";
+import { z } from "zod";
+
+import type { HttpApp } from "../../../api/http/app.ts";
+import type { LongRequests } from "../../../api/http/long-requests.ts";
+import type { Operations } from "../../../app/operations.ts";
+import { AppError } from "../../../base/errors.ts";
+import { readJson } from "../../../base/json/exact-json.ts";
+import type { JobDelivery } from "../../../engine/dispatch/workers/worker-session.ts";
+import { asObject } from "../domain/system-output.ts";
+import { parseTaskId } from "../domain/task-id.ts";
+import { PolledDefinitions } from "../polled-definitions.ts";
+import { polledTask } from "../polled-task.ts";
+import type { PolledWorkers } from "../polled-workers.ts";
+import { read } from "./conductor-error.ts";
+import { readExecution, readTask } from "./read-execution.ts";
+import {
+  ByReference,
+  keepLogs,
+  placeOf,
+  TaskResult,
+  update,
+  updateByReference,
+} from "./task-updates.ts";
+
+export interface TaskRoutesOptions {
+  readonly longRequests: LongRequests;
+  readonly workers: PolledWorkers;
+}
+
+const hide = { schema: { hide: true } } as const;
+const POLL_MS_MAX = 5_000;
+const POLL_MS_DEFAULT = 100;
+const POLL_COUNT_MAX = 1_000;
+
+const Type = z.object({ type: z.string() });
+const PollQuery = z.object({ workerid: z.string().optional(), domain: z.string().optional() });
+const BatchQuery = PollQuery.extend({
+  count: z.coerce.number().int().min(1).max(POLL_COUNT_MAX).default(1),
+  timeout: z.coerce.number().int().min(0).max(POLL_MS_MAX).default(POLL_MS_DEFAULT),
+});
+const TaskId = z.object({ taskId: z.string() });
+
+export function taskRoutes(app: HttpApp, { longRequests, workers }: TaskRoutesOptions): void {
+  const definitions = new PolledDefinitions();
+  /** Jobs as the tasks that a worker polls. Those that cannot be told go back to their queue. */
+  const polledTasks = async (
+    operations: Operations,
+    jobs: readonly JobDelivery[],
+    workerId: string | undefined,
+  ): Promise<readonly object[]> => {
+    const [first] = jobs;
+    if (first === undefined) return [];
+    try {
+      const owned = jobs.flatMap(({ owner }) => (owner?.kind === "run" ? [owner] : []));
+      const [places, definition] = await Promise.all([
+        operations.stepPlaces(owned.map(({ id: runId, step }) => ({ runId, step }))),
+        // All are of the type that was polled.
+        definitions.find(operations, first.lane.task),
+      ]);
+      const placeOfOwner = new Map(owned.map((owner, index) => [owner, places[index]]));
+      const tasks: object[] = [];
+      for (const job of jobs) {
+        const { owner } = job;
+        const place = owner?.kind === "run" ? placeOfOwner.get(owner) : undefined;
+        const task = polledTask(job, place, definition, workerId);
+        const wasPutOff = job.attempt - 1 > job.failureCount + job.lostCount;
+        const timeoutMs = job.options?.attemptTimeoutMs ?? definition.timeoutMs;
+        if (wasPutOff && timeoutMs > 0 && (await timeSoFarMs(operations, job)) >= timeoutMs) {
+          workers.timeOut(job);
+          continue;
+        }
+        tasks.push(wasPutOff ? { ...task, ...(await outputSoFar(operations, job)) } : task);
+      }
+      return tasks;
+    } catch (error) {
+      workers.giveBack(jobs);
+      throw error;
+    }
+  };
+  const poll = async (
+    { operations }: FastifyRequest,
+    reply: FastifyReply,
+    type: string,
+    query: z.infer<typeof BatchQuery>,
+  ): Promise<readonly object[]> => {
+    using open = longRequests.open(reply.raw);
+    const wanted = {
+      task: type,
+      queue: query.domain,
+      name: query.workerid,
+      count: query.count,
+      waitMs: query.timeout,
+    };
+    const jobs = await workers.poll(operations, wanted, open.signal);
+    return await polledTasks(operations, jobs, query.workerid);
+  };
+
+  app.get("/tasks/poll/:type", hide, async (request, reply) => {
+    const query = { ...read(PollQuery, request.query), count: 1, timeout: POLL_MS_DEFAULT };
+    const [task] = await poll(request, reply, read(Type, request.params).type, query);
+    return task === undefined ? reply.code(204).send() : task;
+  });
+  app.get("/tasks/poll/batch/:type", hide, async (request, reply) =>
+    poll(request, reply, read(Type, request.params).type, read(BatchQuery, request.query)),
+  );
+
+  app.post("/tasks", hide, async ({ operations, body }, reply) => {
+    const result = read(TaskResult, body);
+    await update(operations, workers, result);
+    return reply.type("text/plain").send(result.taskId);
+  });
+  app.post("/tasks/update-v2", hide, async (request, reply) => {
+    const { operations, body } = request;
+    const result = read(TaskResult, body);
+    const place = placeOf(result.taskId);
+    if (place.kind === "step" || result.extendLease === true || result.status === "IN_PROGRESS") {
+      await update(operations, workers, result);
+      return reply.code(204).send();
+    }
+    const jobs = await workers.pollWhile(operations, place, () =>
+      update(operations, workers, result),
+    );
+    const [task] = await polledTasks(operations, jobs, result.workerId ?? undefined);
+    return task ?? (await reply.code(204).send());
+  });
+
+  app.post("/tasks/:workflowId/:reference/:status", hide, async (request, reply) => {
+    const { operations, params, body } = request;
+    const taskId = await updateByReference(operations, workers, read(ByReference, params), body);
+    return taskId === undefined ? reply.send() : reply.type("text/plain").send(taskId);
+  });
+  app.post("/tasks/:workflowId/:reference/:status/sync", hide, async (request) => {
+    const { operations, params, body } = request;
+    const place = read(ByReference, params);
+    const taskId = await updateByReference(operations, workers, place, body);
+    if (taskId !== undefined) return readExecution(operations, place.workflowId, true);
+    const { workflowId, reference } = place;
+    const message = `Found no running task ${reference} of workflow ${workflowId} to update`;
+    throw new AppError("step_not_found", message);
+  });
+
+  app.get("/tasks/:taskId", hide, async ({ operations, params }) =>
+    readTask(operations, read(TaskId, params).taskId),
+  );
+  app.post("/tasks/:taskId/log", hide, async ({ operations, params, body }, reply) => {
+    const { taskId } = read(TaskId, params);
+    const log = typeof body === "string" ? body : JSON.stringify(body);
+    await keepLogs(operations, workers, placeOf(taskId), [{ log }]);
+    return reply.send();
+  });
+  app.get("/tasks/:taskId/log", hide, async ({ operations, params }, reply) => {
+    const { taskId } = read(TaskId, params);
+    const place = parseTaskId(taskId);
+    if (place?.kind !== "job") return reply.code(204).send();
+    const { items } = await operations.logList({ jobId: place.jobId, attempt: place.attempt });
+    if (items.length === 0) return reply.code(204).send();
+    return items.map(({ at, message }) => ({ log: message, taskId, createdTime: at.getTime() }));
+  });
+}
+
+/** From the first poll of a task that its worker put off until this one, by the clock of the database. */
+async function timeSoFarMs(operations: Operations, { id }: JobDelivery): Promise<number> {
+  const attempts = await operations.attemptList(id);
+  const failed = attempts.findLastIndex(
+    ({ outcome }) => outcome !== undefined && outcome !== "snoozed",
+  );
+  const from = attempts
+    .slice(failed + 1)
+    .find(({ error }) => error?.code === "IN_PROGRESS")?.leasedAt;
+  const to = attempts.at(-1)?.leasedAt;
+  return from === undefined || to === undefined ? 0 : to.getTime() - from.getTime();
+}
+
+/** What the worker gave when it put the task off. */
+async function outputSoFar(
+  operations: Operations,
+  { id, attempt }: JobDelivery,
+): Promise<{ readonly outputData: object; readonly pollCount: number }> {
+  const { error } = await operations.jobGet(id);
+  const output: unknown = error?.code === "IN_PROGRESS" ? readJson(error.stack ?? "{}") : {};
+  return { outputData: asObject(output), pollCount: attempt };
+}

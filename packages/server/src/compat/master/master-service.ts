@@ -1,0 +1,269 @@
+/**
+ * proto.MasterService: the client surface of the Raft-backed scheduler that Baton replaces, wire-compatible with it. Its
+ * words are translated here; docs/compatibility.md says what differs.
+ */
+import { BinaryReader } from "@bufbuild/protobuf/wire";
+import { strictDecoder } from "../../api/grpc/decode.ts";
+import { publicError } from "../../api/grpc/error-status.ts";
+import { type MethodContext, type Methods, unary } from "../../api/grpc/methods.ts";
+import type { Operations } from "../../app/operations.ts";
+import { cutText } from "../../base/cut-text.ts";
+import { AppError } from "../../base/errors.ts";
+import type { ServerView } from "../../engine/domain/views/server-view.ts";
+import {
+  CancelJobRequest,
+  type CancelJobResponse,
+  GetClusterHealthRequest,
+  type GetClusterHealthResponse,
+  GetJobStatusRequest,
+  ListDLQRequest,
+  ListJobsRequest,
+  HeartbeatRequest,
+  JoinClusterRequest,
+  type JoinClusterResponse,
+  ListWorkersRequest,
+  MasterServiceService,
+  RegisterWorkerRequest,
+  ReportResultRequest,
+  RetryFromDLQRequest,
+  type RetryFromDLQResponse,
+  SubmitJobRequest,
+  type SubmitJobResponse,
+} from "../../gen/conductor/master.ts";
+import { createCapacity } from "./master-capacity.ts";
+import { masterJobMessage, masterJobSpec, statesOf } from "./master-job.ts";
+import { createJobTotal, jobsAtOffset } from "./master-pages.ts";
+import { masterWorkerMessage, workerStatusFilter } from "./master-worker.ts";
+import { PushedWorkers } from "./pushed-workers.ts";
+
+export interface MasterOptions {
+  readonly context: MethodContext;
+  /** Id of this server as in `operations.serverList()`. */
+  readonly serverId: () => string;
+  /** Largest payload of a job, in bytes. */
+  readonly payloadBytesMax: number;
+}
+
+/** Jobs of one answer where the caller names no number. */
+const JOBS_LIMIT_DEFAULT = 10_000;
+const DLQ_LIMIT_DEFAULT = 100;
+
+const decode = strictDecoder(BinaryReader);
+
+export function masterMethods(options: MasterOptions): Methods<typeof MasterServiceService> {
+  const { context } = options;
+  const service = MasterServiceService;
+  const submitJob = submitter(options);
+  const workers = new PushedWorkers(context, options.payloadBytesMax);
+  const jobTotalIn = perNamespace((operations) => createJobTotal(operations));
+  return {
+    submitJob: unary(context, service.submitJob, decode(SubmitJobRequest), submitJob),
+    getJobStatus: unary(
+      context,
+      service.getJobStatus,
+      decode(GetJobStatusRequest),
+      async ({ jobId }, operations) => ({ job: masterJobMessage(await operations.jobGet(jobId)) }),
+    ),
+    listJobs: unary(
+      context,
+      service.listJobs,
+      decode(ListJobsRequest),
+      async (request, operations) => {
+        const states = statesOf(request.statusFilter);
+        const page = await jobsAtOffset(operations, states, request, JOBS_LIMIT_DEFAULT);
+        const total = await jobTotalIn(operations)(request.statusFilter, page);
+        return { jobs: [...page.jobs], total };
+      },
+    ),
+    cancelJob: unary(context, service.cancelJob, decode(CancelJobRequest), (request, operations) =>
+      cancelJob(operations, request),
+    ),
+    listDlq: unary(
+      context,
+      service.listDlq,
+      decode(ListDLQRequest),
+      async (request, operations) => {
+        const page = await jobsAtOffset(operations, ["dead"], request, DLQ_LIMIT_DEFAULT);
+        const total = await jobTotalIn(operations)("failed", page);
+        return { jobs: [...page.jobs], total };
+      },
+    ),
+    retryFromDlq: unary(
+      context,
+      service.retryFromDlq,
+      decode(RetryFromDLQRequest),
+      (request, operations) => retryFromDlq(operations, request),
+    ),
+    getClusterHealth: unary(
+      context,
+      service.getClusterHealth,
+      decode(GetClusterHealthRequest),
+      (_request, operations) => clusterHealth(operations, options),
+    ),
+    listWorkers: unary(
+      context,
+      service.listWorkers,
+      decode(ListWorkersRequest),
+      async (request, operations) => {
+        const matches = workerStatusFilter(request.statusFilter);
+        const found = (await operations.workerList()).filter(matches).map(masterWorkerMessage);
+        return { workers: found, total: found.length };
+      },
+    ),
+    joinCluster: unary(
+      context,
+      service.joinCluster,
+      decode(JoinClusterRequest),
+      (request, operations) => joinCluster(operations, request),
+    ),
+    registerWorker: unary(
+      context,
+      service.registerWorker,
+      decode(RegisterWorkerRequest),
+      (...given) => workers.register(...given),
+    ),
+    heartbeat: unary(context, service.heartbeat, decode(HeartbeatRequest), (...given) =>
+      workers.heartbeat(...given),
+    ),
+    reportResult: unary(context, service.reportResult, decode(ReportResultRequest), (...given) =>
+      workers.report(...given),
+    ),
+  };
+}
+
+/** Keeps one value for each namespace, whose operations are always the same object. */
+function perNamespace<Value>(
+  create: (operations: Operations) => Value,
+): (operations: Operations) => Value {
+  const values = new WeakMap<Operations, Value>();
+  return (operations) => {
+    const value = values.get(operations) ?? create(operations);
+    values.set(operations, value);
+    return value;
+  };
+}
+
+/** Submits one job; what goes wrong is told by `status` and `message`, as callers of this service expect. */
+function submitter({
+  context,
+  payloadBytesMax,
+}: MasterOptions): (
+  request: SubmitJobRequest,
+  operations: Operations,
+) => Promise<SubmitJobResponse> {
+  const capacityIn = perNamespace((operations) => createCapacity(operations));
+  return async (request, operations) => {
+    const capacity = capacityIn(operations);
+    try {
+      const verdict = await capacity.check();
+      if (verdict.kind !== "open") {
+        await requireSubmit(operations);
+        return refusal(verdict.kind, verdict.message);
+      }
+      const [result] = await operations.submit([masterJobSpec(request, payloadBytesMax)]);
+      if (result === undefined) throw new Error("submit answered nothing for one job");
+      capacity.countAccepted();
+      return { jobId: result.jobId, status: "success", message: "Job submitted successfully" };
+    } catch (error) {
+      const { path } = MasterServiceService.submitJob;
+      const { code, message } = publicError(error, path, context.logger);
+      if (code === "permission_denied" || code === "unauthenticated") throw error;
+      if (code === "resource_exhausted") return refusal("overloaded", message);
+      return refusal(code === "unavailable" ? "unavailable" : "error", message);
+    }
+  };
+}
+
+/** Submits nothing, so that callers who may not submit learn this, and not how busy the server is. */
+async function requireSubmit(operations: Operations): Promise<void> {
+  try {
+    await operations.submit([]);
+  } catch (error) {
+    if (error instanceof AppError && error.code === "permission_denied") throw error;
+  }
+}
+
+function refusal(
+  status: "error" | "unavailable" | "overloaded",
+  message: string,
+): SubmitJobResponse {
+  return { jobId: "", status, message: message.toWellFormed() };
+}
+
+async function cancelJob(
+  operations: Operations,
+  request: CancelJobRequest,
+): Promise<CancelJobResponse> {
+  try {
+    const { state } = await operations.cancel(request.jobId, "cancelled by user");
+    const message = state === "cancelled" ? "Job cancelled successfully" : "Job is being cancelled";
+    return { success: true, message };
+  } catch (error) {
+    return refusedChange(error, "job_finished");
+  }
+}
+
+async function retryFromDlq(
+  operations: Operations,
+  request: RetryFromDLQRequest,
+): Promise<RetryFromDLQResponse> {
+  try {
+    await operations.redrive(request.jobId);
+    return { success: true, message: "Job moved back to its queue" };
+  } catch (error) {
+    return refusedChange(error, "job_not_dead");
+  }
+}
+
+/** A job in the wrong state is an answer; everything else stays an error. */
+function refusedChange(
+  error: unknown,
+  expected: "job_finished" | "job_not_dead",
+): { success: boolean; message: string } {
+  if (error instanceof AppError && error.code === expected) {
+    return { success: false, message: error.message };
+  }
+  throw error;
+}
+
+/** Servers join through the database. This only tells whether one has. */
+async function joinCluster(
+  operations: Operations,
+  { nodeId }: JoinClusterRequest,
+): Promise<JoinClusterResponse> {
+  const servers = await operations.serverList();
+  const success = servers.some(({ id, name, isAlive }) => isAlive && [id, name].includes(nodeId));
+  const shown = JSON.stringify(cutText(nodeId, 80));
+  const message = success
+    ? `The server ${shown} is a member of the cluster.`
+    : `Cannot add ${shown}: servers join through the database. Start it with this BATON_SERVER_NAME and the cluster's DATABASE_URL.`;
+  return { success, message, leader: leaderOf(servers)?.name ?? "" };
+}
+
+async function clusterHealth(
+  operations: Operations,
+  { serverId }: MasterOptions,
+): Promise<GetClusterHealthResponse> {
+  const [servers, workers, counts] = await Promise.all([
+    operations.serverList(),
+    operations.workerList(),
+    operations.jobCounts(),
+  ]);
+  const leader = leaderOf(servers);
+  const isLeader = leader?.id === serverId();
+  return {
+    leaderId: leader?.id ?? "",
+    leaderAddress: leader?.grpcAddress ?? leader?.name ?? "",
+    isLeader,
+    workerCount: workers.filter((worker) => worker.state !== "gone").length,
+    activeWorkerCount: workers.filter((worker) => worker.state === "active").length,
+    pendingJobs: counts.pending,
+    runningJobs: counts.running,
+    dlqJobs: counts.dead,
+    raftState: isLeader ? "Leader" : "Follower",
+  };
+}
+
+function leaderOf(servers: readonly ServerView[]): ServerView | undefined {
+  return servers.find((server) => server.isAlive && server.term !== undefined);
+}

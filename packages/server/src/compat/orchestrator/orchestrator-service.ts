@@ -1,0 +1,217 @@
+/**
+ * `orchestrator.Orchestrator`: the gRPC service of the orchestrator. Jobs of a task that no worker of Baton has wait in the queue
+ * `orchestrator` for its workers, which pull them.
+ */
+import { BinaryReader } from "@bufbuild/protobuf/wire";
+import type { ServerDuplexStream } from "@grpc/grpc-js";
+
+import { strictDecoder, type Decoded } from "../../api/grpc/decode.ts";
+import { requestOf } from "../../api/grpc/entrance-request.ts";
+import { errorStatus } from "../../api/grpc/error-status.ts";
+import { messageOf, unary, type MethodContext, type Methods } from "../../api/grpc/methods.ts";
+import type { Operations } from "../../app/operations.ts";
+import { AppError } from "../../base/errors.ts";
+import { isUuid } from "../../base/job-id.ts";
+import { readJson } from "../../base/json/exact-json.ts";
+import { NAME_CHARACTERS_MAX } from "../../base/limits.ts";
+import type { JobView } from "../../engine/domain/views/job-view.ts";
+import {
+  CompleteJobRequest,
+  GetTaskStatusRequest,
+  HeartbeatRequest,
+  JobRequest,
+  JobStatusRequest,
+  ListJobsRequest,
+  LogEntry,
+  OrchestratorService,
+  PullJobRequest,
+  RegisterWorkerRequest,
+  SubmitTaskRequest,
+} from "../../gen/orchestrator/orchestrator.ts";
+import { jobIdOf, plainJobId, PulledJobs } from "../master/pulled-jobs.ts";
+import {
+  jobOrUndefined,
+  ORCHESTRATOR_QUEUE,
+  statusOf,
+  submitOrchestratorJob,
+} from "./http-orchestrator.ts";
+
+/** Workers pull every few seconds: a job that comes meanwhile is there at once the next time. */
+const PULL_MS = 200;
+const LIST_MAX = 1_000;
+const TASK_STATUSES = {
+  queued: "pending",
+  in_progress: "running",
+  completed: "complete",
+  failed: "failed",
+  not_found: "not_found",
+} as const;
+
+const decode = strictDecoder(BinaryReader);
+
+export function orchestratorMethods(context: MethodContext): Methods<typeof OrchestratorService> {
+  const service = OrchestratorService;
+  const jobs = new PulledJobs();
+  return {
+    submitJob: unary(
+      context,
+      service.submitJob,
+      decode(JobRequest),
+      async (request, operations) => ({
+        jobId: await submitOrchestratorJob(operations, request.task, JSON.stringify(request.args)),
+      }),
+    ),
+    getJobStatus: unary(
+      context,
+      service.getJobStatus,
+      decode(JobStatusRequest),
+      async ({ jobId }, operations) => statusMessage(await find(operations, jobId)),
+    ),
+    registerWorker: unary(
+      context,
+      service.registerWorker,
+      decode(RegisterWorkerRequest),
+      async ({ workerId }, operations, call) => {
+        // Its first pull makes it known.
+        requireName(workerId);
+        await jobs.restarted(operations, {
+          namespace: requestOf(call).namespace,
+          worker: workerId,
+        });
+        return { success: true };
+      },
+    ),
+    sendHeartbeat: unary(
+      context,
+      service.sendHeartbeat,
+      decode(HeartbeatRequest),
+      async ({ workerId }, operations, call) => {
+        requireName(workerId);
+        await jobs.heartbeat(operations, {
+          namespace: requestOf(call).namespace,
+          worker: workerId,
+        });
+        return { alive: true };
+      },
+    ),
+    pullJob: unary(
+      context,
+      service.pullJob,
+      decode(PullJobRequest),
+      async ({ workerId: worker }, operations, call) => {
+        requireName(worker);
+        const queue = ORCHESTRATOR_QUEUE;
+        const tasks = (await operations.taskList())
+          .filter((task) => task.queue === queue)
+          .map(({ name }) => name);
+        const { namespace } = requestOf(call);
+        const options = { namespace, worker, tasks, queue, count: 1, waitMs: PULL_MS };
+        const [job, ...others] = await jobs.pull(operations, options, new AbortController().signal);
+        jobs.giveBack(others);
+        if (job === undefined) return { jobId: "", task: "", args: [], found: false };
+        return { jobId: jobIdOf(job), task: job.lane.task, args: argsOf(job.input), found: true };
+      },
+    ),
+    completeJob: unary(
+      context,
+      service.completeJob,
+      decode(CompleteJobRequest),
+      async ({ jobId, result }, operations) => {
+        const outcome = { kind: "succeeded", result: JSON.stringify(result) } as const;
+        return { success: await jobs.finish(operations, jobId, outcome) };
+      },
+    ),
+    listJobs: unary(context, service.listJobs, decode(ListJobsRequest), async (_, operations) => {
+      const { items } = await operations.jobList({ includePayloads: true, limit: LIST_MAX });
+      return { jobs: items.map((job) => ({ jobId: job.id, ...statusMessage(job) })) };
+    }),
+    streamLogs: (server) => {
+      const { path, responseSerialize } = service.streamLogs;
+      server.register(
+        path,
+        (call: ServerDuplexStream<Decoded<LogEntry>, { readonly received: boolean }>) =>
+          void keepLogs(context, jobs, call),
+        responseSerialize,
+        decode(LogEntry),
+        "bidi",
+      );
+    },
+    submitTask: unary(
+      context,
+      service.submitTask,
+      decode(SubmitTaskRequest),
+      async ({ taskType, args }, operations) => ({
+        taskId: await submitOrchestratorJob(operations, taskType, JSON.stringify(args)),
+      }),
+    ),
+    getTaskStatus: unary(
+      context,
+      service.getTaskStatus,
+      decode(GetTaskStatusRequest),
+      async ({ taskId }, operations) => {
+        const job = await find(operations, taskId);
+        return { taskId, status: TASK_STATUSES[statusOf(job)], error: job?.error?.message ?? "" };
+      },
+    ),
+  };
+}
+
+/** Answers each line; what is wrong with one ends the stream. */
+async function keepLogs(
+  context: MethodContext,
+  jobs: PulledJobs,
+  call: ServerDuplexStream<Decoded<LogEntry>, { readonly received: boolean }>,
+): Promise<void> {
+  const { path } = OrchestratorService.streamLogs;
+  const stop = new AbortController();
+  context.openStreams.add(stop);
+  stop.signal.addEventListener("abort", () => call.destroy(), { once: true });
+  try {
+    const operations = await context.entrance.enter(requestOf(call));
+    const entries: AsyncIterable<Decoded<LogEntry>> = call;
+    for await (const entry of entries) {
+      const { jobId, message } = messageOf(entry, path);
+      await jobs.log(operations, jobId, message);
+      call.write({ received: true });
+    }
+    call.end();
+  } catch (error) {
+    if (!call.cancelled) call.emit("error", errorStatus(error, path, context.logger));
+  } finally {
+    context.openStreams.delete(stop);
+  }
+}
+
+/** To clients, what is no id is an unknown one. */
+async function find(operations: Operations, jobId: string): Promise<JobView | undefined> {
+  const id = plainJobId(jobId);
+  return isUuid(id) ? jobOrUndefined(operations, id) : undefined;
+}
+
+function statusMessage(job: JobView | undefined): {
+  readonly status: string;
+  readonly result: string;
+} {
+  return { status: statusOf(job), result: textOf(job?.result ?? job?.error?.message) };
+}
+
+/** A text without its quotes, as the clients print it. */
+function textOf(json: string | undefined): string {
+  if (json === undefined) return "";
+  if (!json.startsWith('"')) return json;
+  const value: unknown = readJson(json);
+  return typeof value === "string" ? value : json;
+}
+
+function argsOf(input: string): string[] {
+  const value: unknown = readJson(input);
+  if (!Array.isArray(value)) return [input];
+  return value.map((arg: unknown) => (typeof arg === "string" ? arg : JSON.stringify(arg)));
+}
+
+/** @throws AppError invalid_argument */
+function requireName(workerId: string): void {
+  if (workerId !== "" && workerId.length <= NAME_CHARACTERS_MAX) return;
+  const message = `worker_id must have 1 to ${NAME_CHARACTERS_MAX} characters, got ${workerId.length}`;
+  throw new AppError("invalid_argument", message, { field: "worker_id" });
+}

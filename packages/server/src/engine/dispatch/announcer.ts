@@ -1,0 +1,104 @@
+/** Acts on what writes caused: the one place that knows who must hear of what. */
+import type { Effects, StopNotice, TaskNames } from "../transactions/effects.ts";
+import { JobTally } from "./job-tally.ts";
+import type { Lane } from "./lane.ts";
+import type { Lanes } from "./lanes.ts";
+
+/** Who hears of effects. */
+export interface Listeners {
+  /** Leases ready jobs for workers with free slots. */
+  readonly leaser: { wakeLanes(lanes: Iterable<Lane>): void; pollHolds(): Promise<void> };
+  /** Tells workers that are connected here to stop attempts. */
+  readonly stops: { cancel(stop: StopNotice): boolean };
+  /** Handles jobs and schedules when they are due. */
+  readonly dueService: { wake(dueInMs: number, only?: "timers"): void };
+  readonly watchers: { hint(jobIds: readonly string[]): void; hintEvents(): void };
+  readonly otherServers: {
+    lanes(laneIds: Iterable<number>): void;
+    stop(jobId: string, attempt: number, workerId: number, message: string): void;
+    tasks(namespaceId: number, names: readonly string[]): void;
+    limitChanged(): void;
+    holdChanged(): void;
+  };
+}
+
+export class Announcer {
+  /** Of what this server wrote. */
+  readonly tally: JobTally;
+  readonly #lanes: Lanes;
+  readonly #onError: (error: unknown) => void;
+  #listeners: Listeners | undefined;
+
+  constructor(lanes: Lanes, onError: (error: unknown) => void) {
+    this.#lanes = lanes;
+    this.tally = new JobTally(lanes);
+    this.#onError = onError;
+  }
+
+  /** Names the listeners, who may announce effects of their own. Before that nothing can be announced. */
+  connect(listeners: Listeners): void {
+    this.#listeners = listeners;
+  }
+
+  /** Acts on the effects of a write that is committed, here and on the other servers. */
+  readonly announce = (effects: Effects): void => {
+    const { otherServers } = this.#connected();
+    const { queuedLaneIds = NONE, requeuedLaneIds = NONE, changedTasks = NO_TASKS } = effects;
+    this.tally.count(effects.arrivals ?? NO_ONES, effects.endings ?? NO_ONES);
+    if (queuedLaneIds.length > 0) otherServers.lanes(queuedLaneIds);
+    if (requeuedLaneIds.length > 0) otherServers.lanes(requeuedLaneIds);
+    for (const { namespaceId, names } of changedTasks) otherServers.tasks(namespaceId, names);
+    if (effects.isLimitChanged === true) otherServers.limitChanged();
+    if (effects.isHoldChanged === true) otherServers.holdChanged();
+    for (const stop of this.#announceHere(effects)) {
+      otherServers.stop(stop.jobId, stop.attempt, stop.workerId, stop.message);
+    }
+  };
+
+  /** Acts on effects that another server announced. */
+  hear(effects: Effects): void {
+    const { changedTasks = NO_TASKS } = effects;
+    for (const { namespaceId, names } of changedTasks) {
+      this.#lanes.refreshTasks(namespaceId, names).catch(this.#onError);
+    }
+    if (effects.isLimitChanged === true) this.#lanes.limits.load().catch(this.#onError);
+    this.#announceHere(effects);
+    // Whatever that server did, it wrote events.
+    this.#connected().watchers.hintEvents();
+  }
+
+  /** @returns stops of workers that are not connected here */
+  #announceHere(effects: Effects): readonly StopNotice[] {
+    const { leaser, dueService, watchers, stops } = this.#connected();
+    const { queuedLaneIds = NONE, requeuedLaneIds = NONE, dueInMs, changedJobIds } = effects;
+    if (queuedLaneIds.length > 0)
+      this.#withLanes(queuedLaneIds, (lanes) => leaser.wakeLanes(lanes));
+    if (requeuedLaneIds.length > 0) {
+      this.#withLanes(requeuedLaneIds, (lanes) => {
+        for (const lane of lanes) lane.leaseStart.lookFromHead();
+        leaser.wakeLanes(lanes);
+      });
+    }
+    if (effects.isHoldChanged === true) leaser.pollHolds().catch(this.#onError);
+    if (dueInMs !== undefined) dueService.wake(dueInMs);
+    if (effects.timerInMs !== undefined) dueService.wake(effects.timerInMs, "timers");
+    if (changedJobIds !== undefined && changedJobIds.length > 0) watchers.hint(changedJobIds);
+    return (effects.stops ?? []).filter((stop) => !stops.cancel(stop));
+  }
+
+  /** Lanes that another server made are read first. */
+  #withLanes(laneIds: readonly number[], act: (lanes: readonly Lane[]) => void): void {
+    const known = laneIds.flatMap((id) => this.#lanes.byId(id) ?? []);
+    if (known.length === laneIds.length) act(known);
+    else this.#lanes.resolve(laneIds).then(act).catch(this.#onError);
+  }
+
+  #connected(): Listeners {
+    if (this.#listeners === undefined) throw new Error("nobody listens to effects yet");
+    return this.#listeners;
+  }
+}
+
+const NONE: readonly number[] = [];
+const NO_ONES: readonly never[] = [];
+const NO_TASKS: readonly TaskNames[] = [];

@@ -1,0 +1,223 @@
+/** Says why jobs do not run: reads the facts, a short while at most old, and lets engine/domain/holds.ts decide. */
+import type { Database } from "../../db/db.ts";
+import { holdsOf, type Hold, type LaneFacts, type LimitFacts } from "../domain/holds.ts";
+import type { JobSpec, SubmitResult } from "../domain/job-spec.ts";
+import { queueOf } from "../domain/new-job.ts";
+import type { JobView } from "../domain/views/job-view.ts";
+import { ANYWHERE, hasLabels, readWants, wantsText } from "../domain/wants.ts";
+import { laneFacts, limitFacts, workerOffers, type LaneFactsRow } from "../store/hold.ts";
+import type { LaneName } from "../store/lane.ts";
+import { laneKey } from "../transactions/make-lanes.ts";
+import type { Lane } from "./lane.ts";
+import type { Lanes } from "./lanes.ts";
+import type { Workers } from "./workers/workers.ts";
+
+export interface HoldReaderOptions {
+  /** For reads: with a bound on how long a statement takes. */
+  readonly db: Database;
+  readonly lanes: Lanes;
+  readonly workers: Workers;
+  readonly now: () => number;
+  readonly onError: (error: unknown) => void;
+}
+
+/** Jobs of one list that are explained. */
+const HOLD_LIST_MAX = 100;
+/** Thousands may ask about jobs of one lane at once: they share an answer that is this old at most. */
+const FACTS_MS_MAX = 1_000;
+/** A producer that submits to a lane without workers is warned by facts that are this old at most. */
+const WARNING_FACTS_MS_MAX = 10_000;
+/** Lanes whose facts are kept. */
+const LANES_KEPT_MAX = 1_000;
+
+interface KnownFacts {
+  readonly readAtMs: number;
+  readonly facts: LaneFacts;
+}
+
+export class HoldReader {
+  readonly #options: HoldReaderOptions;
+  readonly #known = new Map<string, KnownFacts>();
+  #isWarningRead = false;
+
+  constructor(options: HoldReaderOptions) {
+    this.#options = options;
+  }
+
+  /** The jobs with every reason why they do not run. An explanation that cannot be read is left out. */
+  async explain(namespaceId: number, jobs: readonly JobView[]): Promise<readonly JobView[]> {
+    const waiting = jobs.filter(isWaiting);
+    if (waiting.length === 0 || jobs.length > HOLD_LIST_MAX) return jobs;
+    const [facts, limits] = await Promise.all([
+      this.#factsOf(namespaceId, waiting, FACTS_MS_MAX),
+      this.limits(waiting),
+    ]);
+    return jobs.map((job) => {
+      const lane = facts.get(laneKey(job));
+      if (lane === undefined || !isWaiting(job)) return job;
+      return { ...job, holds: holdsOf(job, { ...lane, limits: limits.get(job.id) }) };
+    });
+  }
+
+  /** What decides whether jobs of these lanes can start, by {@link laneKey}. What cannot be read is left out. */
+  facts(namespaceId: number, names: readonly LaneName[]): Promise<ReadonlyMap<string, LaneFacts>> {
+    return this.#factsOf(namespaceId, names, FACTS_MS_MAX);
+  }
+
+  /** The same for one job. */
+  async explainOne(namespaceId: number, job: JobView): Promise<JobView> {
+    const [explained] = await this.explain(namespaceId, [job]);
+    return explained ?? job;
+  }
+
+  /**
+   * Adds a warning to the first result of each lane that no worker serves. Costs nothing where a worker of this server does,
+   * and reads for one call at a time: others meanwhile go without.
+   */
+  warn(
+    namespaceId: number,
+    specs: readonly JobSpec[],
+    results: readonly SubmitResult[],
+  ): readonly SubmitResult[] | Promise<readonly SubmitResult[]> {
+    const unserved = this.#unservedHere(namespaceId, specs, results);
+    if (unserved.size === 0 || this.#isWarningRead) return results;
+    return this.#warnOf(namespaceId, unserved, results);
+  }
+
+  /** Lanes of queued jobs that no worker of this server can run, by the place of their first job. */
+  #unservedHere(
+    namespaceId: number,
+    specs: readonly JobSpec[],
+    results: readonly SubmitResult[],
+  ): ReadonlyMap<number, LaneName> {
+    const { lanes, workers } = this.#options;
+    const unserved = new Map<number, LaneName>();
+    const seen = new Set<Lane>();
+    let before: JobSpec | undefined;
+    for (const [index, spec] of specs.entries()) {
+      // Bulks are mostly of one kind.
+      if (spec.task === before?.task && spec.queue === before.queue) continue;
+      before = spec;
+      if (results[index]?.state !== "queued") continue;
+      const task = lanes.task(namespaceId, spec.task);
+      const [queue, wants] = [queueOf(spec, task), wantsText(spec, task)];
+      const lane = lanes.find(namespaceId, queue, spec.task, false, wants);
+      if (lane === undefined || seen.has(lane) || workers.groupsOf(lane).length > 0) continue;
+      if (seen.size === HOLD_LIST_MAX) break;
+      seen.add(lane);
+      unserved.set(index, { queue, task: spec.task, wants });
+    }
+    return unserved;
+  }
+
+  async #warnOf(
+    namespaceId: number,
+    unserved: ReadonlyMap<number, LaneName>,
+    results: readonly SubmitResult[],
+  ): Promise<readonly SubmitResult[]> {
+    this.#isWarningRead = true;
+    try {
+      const names = [...unserved.values()];
+      const facts = await this.#factsOf(namespaceId, names, WARNING_FACTS_MS_MAX);
+      const now = new Date();
+      const warned = [...results];
+      for (const [index, name] of unserved) {
+        const lane = facts.get(laneKey(name));
+        const result = results[index];
+        if (lane === undefined || result === undefined) continue;
+        const job = { ...name, state: "queued", attempt: 0, createdAt: now } as const;
+        const hold = holdsOf(job, lane).find(isWithoutWorker);
+        if (hold !== undefined) warned[index] = { ...result, warning: hold.message };
+      }
+      return warned;
+    } finally {
+      this.#isWarningRead = false;
+    }
+  }
+
+  /** The limits that keep jobs waiting, by their ids. What cannot be read is left out. */
+  async limits(
+    jobs: readonly Pick<JobView, "id" | "state">[],
+  ): Promise<ReadonlyMap<string, readonly LimitFacts[]>> {
+    const ids = jobs.filter(isWaiting).map(({ id }) => id);
+    if (ids.length === 0) return new Map();
+    return limitFacts(this.#options.db, ids).catch((error: unknown) => {
+      this.#options.onError(error);
+      return new Map<string, readonly LimitFacts[]>();
+    });
+  }
+
+  async #factsOf(
+    namespaceId: number,
+    names: readonly LaneName[],
+    ageMsMax: number,
+  ): Promise<ReadonlyMap<string, LaneFacts>> {
+    const { now, onError } = this.#options;
+    const found = new Map<string, LaneFacts>();
+    const missing = new Map<string, LaneName>();
+    for (const { queue, task, wants } of names) {
+      const key = laneKey({ queue, task, wants });
+      const known = this.#known.get(`${namespaceId} ${key}`);
+      if (known !== undefined && now() - known.readAtMs <= ageMsMax) found.set(key, known.facts);
+      else missing.set(key, { queue, task, wants });
+    }
+    if (missing.size === 0) return found;
+    // A job is worth more than its explanation: who asks for one gets it without the other.
+    const rows = await this.#readFacts(namespaceId, [...missing.values()]).catch(
+      (error: unknown) => {
+        onError(error);
+        return [];
+      },
+    );
+    if (this.#known.size + rows.length > LANES_KEPT_MAX) this.#known.clear();
+    for (const row of rows) {
+      const key = laneKey(row);
+      found.set(key, row.facts);
+      this.#known.set(`${namespaceId} ${key}`, { readAtMs: now(), facts: row.facts });
+    }
+    return found;
+  }
+
+  async #readFacts(
+    namespaceId: number,
+    names: readonly LaneName[],
+  ): Promise<readonly LaneFactsRow[]> {
+    const { db, lanes } = this.#options;
+    const hasLargeJobs = [...lanes.all()].some(
+      (lane) => lane.namespaceId === namespaceId && lane.slots > 1,
+    );
+    if (names.every(({ wants = ANYWHERE }) => wants === ANYWHERE)) {
+      return laneFacts(db, namespaceId, names, hasLargeJobs);
+    }
+    const workers = await workerOffers(db, namespaceId);
+    const wanting = names.map((name) => {
+      const { requires, slots = 1 } = readWants(name.wants ?? ANYWHERE);
+      if (requires === undefined && slots === 1) return name;
+      const able = workers.filter(
+        (worker) => worker.slots >= slots && hasLabels(worker.labels, requires),
+      );
+      return { ...name, workerIds: able.map(({ id }) => id) };
+    });
+    return laneFacts(db, namespaceId, wanting, hasLargeJobs);
+  }
+}
+
+/** What a watcher is told the changes of. */
+export function holdsText(holds: readonly Hold[] | undefined): string {
+  return (holds ?? []).map((hold) => hold.kind).join(" ");
+}
+
+export function isWaiting({ state }: Pick<JobView, "state">): boolean {
+  return state === "queued" || state === "scheduled" || state === "waiting";
+}
+
+const WITHOUT_WORKER: ReadonlySet<Hold["kind"]> = new Set([
+  "no_worker",
+  "queue_not_served",
+  "labels_missing",
+  "slots_missing",
+]);
+
+function isWithoutWorker({ kind }: Hold): boolean {
+  return WITHOUT_WORKER.has(kind);
+}

@@ -1,0 +1,140 @@
+/** What this server knows of limits of jobs: a cache that submits read. */
+import { AppError } from "../../base/errors.ts";
+import { JOB_LIMIT_MAX, JOB_LIMITS_MAX } from "../../base/limits.ts";
+import type { Database, Db } from "../../db/db.ts";
+import { checkTaskLimits, LimitedJobs, type StoredLimit } from "../domain/job-limit.ts";
+import type { JobLimit } from "../domain/views/limit-view.ts";
+import type { TaskDefinition } from "../domain/views/task-view.ts";
+import { limitList, taskLimitPut } from "../store/limits/job-limit.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../transactions/effects.ts";
+import { wakeWaitingJobs } from "../transactions/permits.ts";
+
+/** Pairs of queue and task whose limits are kept at hand. */
+const LANES_KEPT_MAX = 10_000;
+
+const UNLIMITED = new LimitedJobs([]);
+
+export class JobLimits {
+  readonly #db: Database;
+  #limits: ReadonlyMap<number, readonly StoredLimit[]> = new Map();
+  readonly #found = new Map<string, LimitedJobs>();
+  #hasShares = false;
+  #readCount = 0;
+  /** The number of the read that gave the limits. */
+  #knownRead = 0;
+
+  constructor(db: Database) {
+    this.#db = db;
+  }
+
+  /**
+   * Reads them, and again later to learn what other servers changed.
+   *
+   * @param db the caller's transaction, if it has one: the pool may have no second connection for it
+   */
+  async load(db: Db = this.#db): Promise<void> {
+    this.#readCount += 1;
+    const read = this.#readCount;
+    const limits = await limitList(db);
+    // An answer that was overtaken may lack a limit that is known by now.
+    if (read < this.#knownRead) return;
+    this.#knownRead = read;
+    this.#limits = Map.groupBy(limits, ({ namespaceId }) => namespaceId);
+    this.#hasShares = limits.some(({ weight }) => weight !== undefined);
+    this.#found.clear();
+  }
+
+  /**
+   * Makes the limits that definitions of tasks bring what they are now. Costs nothing when they are so already.
+   *
+   * @returns what to announce
+   * @throws AppError invalid_argument, resource_exhausted
+   */
+  async define(namespaceId: number, tasks: readonly TaskDefinition[]): Promise<Effects> {
+    const wanted = tasks.flatMap(limitsOfTask);
+    const names = new Set(tasks.map(({ name }) => name));
+    const known = (this.#limits.get(namespaceId) ?? []).filter(
+      ({ ofTask }) => ofTask !== undefined && names.has(ofTask),
+    );
+    if (signOf(known) === signOf(wanted)) return NO_EFFECTS;
+    requireRoom(await limitList(this.#db, namespaceId), names, wanted);
+    const ids = await taskLimitPut(this.#db, namespaceId, [...names], wanted);
+    const effects: Effects[] = [];
+    for (const id of ids) effects.push(await this.changed(id, JOB_LIMIT_MAX));
+    return mergeEffects(effects);
+  }
+
+  /**
+   * Learns that a limit was defined or deleted, and lets the jobs go on that it held up.
+   *
+   * @param most jobs of each key that can go on now
+   * @returns what to announce
+   */
+  async changed(limitId: number, most: number): Promise<Effects> {
+    await this.load();
+    const woken = await wakeWaitingJobs(this.#db, limitId, most);
+    return mergeEffects([{ isLimitChanged: true }, woken]);
+  }
+
+  /** Whether keys share a line, in any namespace. */
+  get hasShares(): boolean {
+    return this.#hasShares;
+  }
+
+  /** Whether a namespace has any. */
+  has(namespaceId: number): boolean {
+    return this.#limits.has(namespaceId);
+  }
+
+  /** The limits of jobs of a queue and a task. */
+  of(namespaceId: number, queue: string, task: string): LimitedJobs {
+    const limits = this.#limits.get(namespaceId);
+    if (limits === undefined) return UNLIMITED;
+    const key = `${namespaceId}\n${queue}\n${task}`;
+    const known = this.#found.get(key);
+    if (known !== undefined) return known;
+    const own = limits.filter(
+      (limit) => (limit.queue ?? queue) === queue && (limit.task ?? task) === task,
+    );
+    const found = own.length === 0 ? UNLIMITED : new LimitedJobs(own);
+    if (this.#found.size >= LANES_KEPT_MAX) this.#found.clear();
+    this.#found.set(key, found);
+    return found;
+  }
+}
+
+/** The limits that a definition brings, under names that differ in their namespace. */
+function limitsOfTask({ name: task, limits = [] }: TaskDefinition) {
+  const problem = checkTaskLimits(limits);
+  if (problem !== undefined) {
+    throw new AppError(
+      "invalid_argument",
+      `limits of task ${JSON.stringify(task)}: ${problem.message}`,
+    );
+  }
+  return limits.map((limit) => ({ ...limit, task, name: `${task}/${limit.name}` }));
+}
+
+/** @param wanted replace the limits of `tasks` @throws AppError resource_exhausted */
+function requireRoom(
+  stored: readonly StoredLimit[],
+  tasks: ReadonlySet<string>,
+  wanted: readonly JobLimit[],
+): void {
+  const kept = stored.filter(({ ofTask }) => ofTask === undefined || !tasks.has(ofTask));
+  const count = new Set([...kept, ...wanted].map(({ name }) => name)).size;
+  if (count <= Math.max(JOB_LIMITS_MAX, stored.length)) return;
+  throw new AppError(
+    "resource_exhausted",
+    `Cannot create ${wanted.length} limits of tasks beside the existing ${kept.length}: the limit is ${JOB_LIMITS_MAX} limits in a namespace.`,
+  );
+}
+
+/** Tells whether limits are the same, whatever their order. */
+function signOf(limits: readonly JobLimit[]): string {
+  const rows = limits.map(({ name, queue, task, key, count, rate, permits, weight, whenFull }) => {
+    const pace = rate && [rate.count, rate.perMs, rate.burst, rate.isWindowed === true];
+    return JSON.stringify([name, queue, task, key, count, pace, permits, weight, whenFull]);
+  });
+  return rows.sort().join();
+}

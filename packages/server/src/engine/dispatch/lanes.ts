@@ -1,0 +1,285 @@
+/** What this server knows of lanes, queues, tasks and limits. The database decides; this is a cache that the hot path reads. */
+import { Batcher } from "../../base/batcher.ts";
+import { AppError } from "../../base/errors.ts";
+import { BULK_JOBS_MAX, INTAKE_PENDING_MAX, LANES_MAX, TASKS_MAX } from "../../base/limits.ts";
+import { checkName } from "../../base/names.ts";
+import type { Database } from "../../db/db.ts";
+import { withRetry } from "../../db/retry.ts";
+import type { TaskDefinition } from "../domain/views/task-view.ts";
+import { ANYWHERE } from "../domain/wants.ts";
+import * as store from "../store/lane.ts";
+import {
+  laneKey,
+  laneRefusals,
+  makeLanes,
+  makeQueue,
+  type LaneRefusals,
+} from "../transactions/make-lanes.ts";
+import { JobLimits } from "./job-limits.ts";
+import { Lane } from "./lane.ts";
+
+/** A call that waits for new lanes. */
+interface MakeCall {
+  readonly namespaceId: number;
+  readonly names: readonly store.LaneName[];
+  readonly resolve: (refusals: LaneRefusals) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** What this server knows of one namespace. */
+interface KnownNames {
+  /** By queue and task, and by what its jobs want of workers behind that. */
+  readonly lanes: Map<string, Map<string, Lane>>;
+  /** Those of jobs with limits. */
+  readonly limited: Map<string, Map<string, Lane>>;
+  readonly tasks: Map<string, TaskDefinition>;
+}
+
+export class Lanes {
+  readonly limits: JobLimits;
+  readonly #db: Database;
+  /** Makes lanes: transactions wait for these, and may hold all connections of the other one meanwhile. */
+  readonly #dbToMake: Database;
+  readonly #byId = new Map<number, Lane>();
+  readonly #namespaces = new Map<number, KnownNames>();
+  /** One transaction at a time: those who ask for the same new lanes in one moment make them once. */
+  readonly #making: Batcher<MakeCall>;
+  readonly #laneListeners: ((lane: Lane) => void)[] = [];
+
+  /** @param dbToMake where new lanes are made, on connections that no waiting transaction holds */
+  constructor(db: Database, dbToMake = db) {
+    this.#db = db;
+    this.limits = new JobLimits(db);
+    this.#dbToMake = dbToMake;
+    this.#making = new Batcher({
+      batchRowsMax: BULK_JOBS_MAX,
+      batchBytesMax: Number.POSITIVE_INFINITY,
+      pendingRowsMax: INTAKE_PENDING_MAX,
+      pendingBytesMax: Number.POSITIVE_INFINITY,
+      what: "calls with new queues or tasks",
+      writesMax: 1,
+      write: (calls) => this.#make(calls),
+      // Each call is told itself.
+      onError: () => undefined,
+    });
+  }
+
+  /**
+   * Reads lanes, tasks and limits; again later to learn what other servers changed. What does not fit is read when it is first used.
+   */
+  async load(): Promise<void> {
+    const [lanes, held, tasks] = await Promise.all([
+      store.laneList(this.#db, LANES_MAX),
+      store.laneHeld(this.#db),
+      store.taskRecent(this.#db, TASKS_MAX),
+      this.limits.load(),
+    ]);
+    for (const row of lanes) this.#know(row);
+    this.#setHeld(held);
+    for (const { namespaceId, task } of tasks) this.#names(namespaceId).tasks.set(task.name, task);
+  }
+
+  /** Reads which lanes are held. Jobs of those that no longer are can be leased from now on. */
+  async loadHeld(): Promise<void> {
+    this.#setHeld(await store.laneHeld(this.#db));
+  }
+
+  /** Calls `listener` for each lane that becomes known from now on. */
+  onLane(listener: (lane: Lane) => void): void {
+    this.#laneListeners.push(listener);
+  }
+
+  all(): IterableIterator<Lane> {
+    return this.#byId.values();
+  }
+
+  byId(id: number): Lane | undefined {
+    return this.#byId.get(id);
+  }
+
+  /** A lane that is known already; the hot path's way. */
+  find(
+    namespaceId: number,
+    queue: string,
+    task: string,
+    isLimited = false,
+    wants = ANYWHERE,
+  ): Lane | undefined {
+    const { lanes, limited } = this.#namespaces.get(namespaceId) ?? NOTHING_KNOWN;
+    return (isLimited ? limited : lanes).get(queue)?.get(withWants(task, wants));
+  }
+
+  /** The lanes of these ids, read when they are new here. */
+  async resolve(ids: readonly number[]): Promise<readonly Lane[]> {
+    const unknown = ids.filter((id) => !this.#byId.has(id));
+    if (unknown.length > 0) {
+      for (const row of await store.laneGet(this.#db, unknown)) this.#know(row);
+    }
+    return ids.flatMap((id) => this.#byId.get(id) ?? []);
+  }
+
+  /**
+   * The lane of a queue and a task, made when it is new.
+   *
+   * @throws AppError resource_exhausted, unavailable
+   */
+  async ensure(
+    namespaceId: number,
+    queue: string,
+    task: string,
+    isLimited = false,
+    wants = ANYWHERE,
+  ): Promise<Lane> {
+    const [refusal] = await this.ensureAll(namespaceId, [{ queue, task, isLimited, wants }]);
+    if (refusal !== undefined) throw refusal;
+    const lane = this.find(namespaceId, queue, task, isLimited, wants);
+    if (lane === undefined) throw new Error(`lane ${queue}/${task} vanished after it was made`);
+    return lane;
+  }
+
+  /**
+   * Makes those of these lanes that are new: all of them, or none when one of them has no room.
+   *
+   * @returns for each name, in order, why it has no room; when none has a reason, all lanes are known here
+   * @throws AppError resource_exhausted when too many calls wait, unavailable
+   */
+  async ensureAll(
+    namespaceId: number,
+    names: readonly store.LaneName[],
+  ): Promise<readonly (AppError | undefined)[]> {
+    const unknown = this.#unknown(namespaceId, names);
+    if (unknown.length === 0) return [];
+    const refusals = await new Promise<LaneRefusals>((resolve, reject) => {
+      this.#making.add({ namespaceId, names: unknown, resolve, reject }, unknown.length);
+    });
+    return names.map((name) => refusals.get(laneKey(name)));
+  }
+
+  /** The same, without making any. @throws AppError unavailable */
+  async refusals(
+    namespaceId: number,
+    names: readonly store.LaneName[],
+  ): Promise<readonly (AppError | undefined)[]> {
+    const unknown = this.#unknown(namespaceId, names);
+    if (unknown.length === 0) return [];
+    const refusals = await withRetry(this.#db, () => laneRefusals(this.#db, namespaceId, unknown));
+    return names.map((name) => refusals.get(laneKey(name)));
+  }
+
+  /** Makes a queue, if it is new. @throws AppError invalid_argument, resource_exhausted, unavailable */
+  async ensureQueue(namespaceId: number, name: string): Promise<void> {
+    const problem = checkName("queue", name);
+    if (problem !== undefined) {
+      throw new AppError("invalid_argument", problem.message, { field: problem.field });
+    }
+    await withRetry(this.#db, () => makeQueue(this.#db, namespaceId, name));
+  }
+
+  /** A task's definition as known here. */
+  task(namespaceId: number, name: string): TaskDefinition | undefined {
+    return this.#namespaces.get(namespaceId)?.tasks.get(name);
+  }
+
+  /**
+   * Reads the definitions of those tasks that are not known here; {@link task} gives them.
+   *
+   * @returns why tasks are not to be had, by name
+   * @throws AppError unavailable
+   */
+  async requireTasks(
+    namespaceId: number,
+    names: ReadonlySet<string>,
+  ): Promise<ReadonlyMap<string, AppError>> {
+    const { tasks } = this.#names(namespaceId);
+    const unknown = [...names].filter((name) => !tasks.has(name));
+    if (unknown.length > 0) {
+      await withRetry(this.#db, () => this.refreshTasks(namespaceId, unknown));
+    }
+    return new Map(
+      unknown.filter((name) => !tasks.has(name)).map((name) => [name, unknownTask(name)]),
+    );
+  }
+
+  /** Reads these definitions anew. */
+  async refreshTasks(namespaceId: number, names: readonly string[]): Promise<void> {
+    const rows = await store.taskList(this.#db, namespaceId, TASKS_MAX, names);
+    const { tasks } = this.#names(namespaceId);
+    for (const row of rows) tasks.set(row.name, row);
+  }
+
+  async #make(calls: readonly MakeCall[]): Promise<void> {
+    for (const [namespaceId, own] of Map.groupBy(calls, (call) => call.namespaceId)) {
+      await this.#makeIn(namespaceId, own);
+    }
+  }
+
+  async #makeIn(namespaceId: number, calls: readonly MakeCall[]): Promise<void> {
+    try {
+      const { rows, refusals } = await withRetry(this.#dbToMake, () =>
+        makeLanes(
+          this.#dbToMake,
+          namespaceId,
+          calls.map((call) => call.names),
+        ),
+      );
+      for (const row of rows) this.#know(row);
+      calls.forEach((call, index) => call.resolve(refusals[index] ?? new Map()));
+    } catch (error) {
+      for (const call of calls) call.reject(error);
+    }
+  }
+
+  #unknown(namespaceId: number, names: readonly store.LaneName[]): readonly store.LaneName[] {
+    const unknown = names.filter(
+      ({ queue, task, isLimited, wants }) =>
+        this.find(namespaceId, queue, task, isLimited, wants) === undefined,
+    );
+    return [...new Map(unknown.map((name) => [laneKey(name), name])).values()];
+  }
+
+  #know(row: store.LaneRow): Lane {
+    const former = this.#byId.get(row.id);
+    if (former !== undefined) return former;
+    const lane = new Lane(row);
+    const known = this.#names(lane.namespaceId);
+    lane.setHeld(row.isHeld);
+    this.#byId.set(lane.id, lane);
+    const lanes = lane.isLimited ? known.limited : known.lanes;
+    const tasks = lanes.get(lane.queue) ?? new Map<string, Lane>();
+    lanes.set(lane.queue, tasks.set(withWants(lane.task, row.wants), lane));
+    for (const listener of this.#laneListeners) listener(lane);
+    return lane;
+  }
+
+  #setHeld(rows: Awaited<ReturnType<typeof store.laneHeld>>): void {
+    const held = new Set(rows.map(({ id }) => id));
+    for (const lane of this.#byId.values()) lane.setHeld(held.has(lane.id));
+  }
+
+  #names(namespaceId: number): KnownNames {
+    let known = this.#namespaces.get(namespaceId);
+    if (known === undefined) {
+      known = { lanes: new Map(), limited: new Map(), tasks: new Map() };
+      this.#namespaces.set(namespaceId, known);
+    }
+    return known;
+  }
+}
+
+/** Names have no line breaks. */
+function withWants(task: string, wants = ANYWHERE): string {
+  return wants === ANYWHERE ? task : `${task}\n${wants}`;
+}
+const NOTHING_KNOWN: Pick<KnownNames, "lanes" | "limited"> = {
+  lanes: new Map(),
+  limited: new Map(),
+};
+
+function unknownTask(name: string): AppError {
+  return new AppError(
+    "task_not_found",
+    `Task ${JSON.stringify(name)} not found. Start a worker that has it, ` +
+      "define it with PUT /api/v1/tasks/{name}, or check its spelling.",
+    { task: name },
+  );
+}

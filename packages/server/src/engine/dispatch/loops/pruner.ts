@@ -1,0 +1,37 @@
+/** Keeps history bounded: partitions are made ahead and dropped when their retention is over, never emptied row by row. */
+import { SWEEP_BATCH_MAX } from "../../../base/limits.ts";
+import type { Database } from "../../../db/db.ts";
+import { partitionDrop, type Partitioned } from "../../store/event.ts";
+
+export interface Retention {
+  /** Succeeded and cancelled jobs, in days. */
+  readonly finishedDays: number;
+  /** Dead jobs, attempts and logs, in days. */
+  readonly deadDays: number;
+  /** The audit log, in days. @default AUDIT_DAYS_DEFAULT */
+  readonly auditDays?: number | undefined;
+}
+
+/** One pass over the tables of a module. @returns the names of the dropped partitions */
+export type Prune = (db: Database, retention: Retention) => Promise<readonly string[]>;
+
+/** How long anything is kept that belongs to a job which may still be shown. */
+export function historyDays({ finishedDays, deadDays }: Retention): number {
+  return Math.max(finishedDays, deadDays);
+}
+
+/** @returns their names */
+export async function dropPartitions(
+  db: Database,
+  daysKept: number,
+  ...tables: readonly Partitioned[]
+): Promise<readonly string[]> {
+  const dropped: string[] = [];
+  for (const table of tables) dropped.push(...(await partitionDrop(db, table, daysKept)));
+  return dropped;
+}
+
+/** For rows without a partition of their own: they are few, and deleted in small steps. */
+export async function untilDone(prune: (limit: number) => Promise<number>): Promise<void> {
+  while ((await prune(SWEEP_BATCH_MAX)) === SWEEP_BATCH_MAX);
+}

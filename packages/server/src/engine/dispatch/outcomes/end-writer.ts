@@ -1,0 +1,221 @@
+/** Writes the ends of attempts in batches, and tells which of them were refused. */
+import { BatchMeasure } from "../../../base/batch-measure.ts";
+import { Batcher } from "../../../base/batcher.ts";
+import {
+  BATCH_BYTES_MAX,
+  OUTCOME_BATCH_MAX,
+  OUTCOME_PENDING_BYTES_MAX,
+  OUTCOME_PENDING_MAX,
+} from "../../../base/limits.ts";
+import { partsOf } from "../../../base/parts.ts";
+import { isDataError, type Database } from "../../../db/db.ts";
+import { withEndlessRetry } from "../../../db/retry.ts";
+import { fenceOf, type AttemptRef, type Outcome } from "../../domain/job.ts";
+import { attemptRecorded } from "../../store/jobs/job-read.ts";
+import type { Effects } from "../../transactions/effects.ts";
+import { endAttempts, type AttemptEnd } from "../../transactions/end-jobs.ts";
+import type { JobOwners } from "../../transactions/job-owner.ts";
+
+export interface EndWriterOptions {
+  readonly db: Database;
+  readonly owners: JobOwners;
+  readonly announce: (effects: Effects) => void;
+  readonly onError: (error: unknown) => void;
+}
+
+/** Ends that are written together, and the call that waits for them. */
+interface EndCall {
+  readonly ends: readonly AttemptEnd[];
+  /** Called with those that were refused. */
+  readonly resolve: (stale: readonly AttemptRef[]) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+export class EndWriter {
+  readonly batches = new BatchMeasure();
+  readonly #options: EndWriterOptions;
+  readonly #plain: Batcher<EndCall>;
+  /** Jobs with owners or limits, apart: their ends take longer, and must not hold up plain jobs when they have to be repeated. */
+  readonly #owned: Batcher<EndCall>;
+
+  constructor(options: EndWriterOptions) {
+    this.#options = options;
+    const bounds = {
+      write: (calls: readonly EndCall[]) => this.#writeBatch(calls),
+      writesMax: 2,
+      batchRowsMax: OUTCOME_BATCH_MAX,
+      batchBytesMax: BATCH_BYTES_MAX,
+      // What was reported is accepted. Workers wait for room before they report more.
+      pendingRowsMax: Number.POSITIVE_INFINITY,
+      pendingBytesMax: Number.POSITIVE_INFINITY,
+      what: "outcomes",
+      measure: this.batches,
+      onError: options.onError,
+    };
+    this.#plain = new Batcher(bounds);
+    this.#owned = new Batcher(bounds);
+  }
+
+  /**
+   * Ends attempts with the next batch. Of several outcomes of one attempt the first counts.
+   *
+   * @returns the refused ones: no job ran under the fence, and another outcome is recorded
+   */
+  async write(ends: readonly AttemptEnd[]): Promise<readonly AttemptRef[]> {
+    if (ends.length === 0) return NONE;
+    const hasOwned = ends.some(isAttended);
+    const stale = await Promise.all([
+      ...this.#add(this.#plain, hasOwned ? ends.filter((end) => !isAttended(end)) : ends),
+      ...this.#add(this.#owned, hasOwned ? ends.filter(isAttended) : []),
+    ]);
+    return stale.flat();
+  }
+
+  /** Returns those outcomes that are not recorded: the attempt never ran, or it has another outcome. */
+  async unrecorded<Told extends AttemptRef>(
+    told: readonly Told[],
+    outcomeOf: (one: Told) => Outcome,
+  ): Promise<readonly Told[]> {
+    if (told.length === 0) return told;
+    const { db, onError } = this.#options;
+    const asked = told.map((one) => ({
+      id: one.jobId,
+      attempt: one.attempt,
+      outcome: outcomeOf(one),
+    }));
+    const rows = await withEndlessRetry(db, () => attemptRecorded(db, asked), onError);
+    const recorded = new Set(rows.map((row) => `${fenceOf(row.id, row.attempt)} ${row.outcome}`));
+    return told.filter(
+      (one) => !recorded.has(`${fenceOf(one.jobId, one.attempt)} ${outcomeOf(one)}`),
+    );
+  }
+
+  /** Resolves when there is room for more outcomes; `undefined` when there is now. */
+  room(): Promise<void> | undefined {
+    const full = [this.#plain, this.#owned].find(
+      ({ pendingRows, pendingBytes }) =>
+        pendingRows > OUTCOME_PENDING_MAX || pendingBytes > OUTCOME_PENDING_BYTES_MAX,
+    );
+    return full?.idle();
+  }
+
+  /** Waits until everything reported is written. */
+  async idle(): Promise<void> {
+    await Promise.all([this.#plain.idle(), this.#owned.idle()]);
+  }
+
+  #add(
+    batcher: Batcher<EndCall>,
+    ends: readonly AttemptEnd[],
+  ): readonly Promise<readonly AttemptRef[]>[] {
+    const parts = ends.length === 1 ? [ends] : partsOf(ends, OUTCOME_BATCH_MAX, resultBytes);
+    return parts.map((part) => {
+      const bytes = part.reduce((sum, end) => sum + resultBytes(end), 0);
+      return new Promise((resolve, reject) => {
+        batcher.add({ ends: part, resolve, reject }, part.length, bytes);
+      });
+    });
+  }
+
+  async #writeBatch(calls: readonly EndCall[]): Promise<void> {
+    try {
+      const stale = new Set(await this.#endAll(calls.flatMap((call) => call.ends)));
+      for (const { ends, resolve } of calls) {
+        resolve(stale.size === 0 ? NONE : ends.filter((end) => stale.has(end)).map(refOf));
+      }
+    } catch (error) {
+      for (const call of calls) call.reject(error);
+    }
+  }
+
+  /** Ends attempts; of several outcomes of one attempt the first counts. @returns the refused ones */
+  async #endAll(ends: readonly AttemptEnd[]): Promise<readonly AttemptEnd[]> {
+    const { first, later } = firstOfEachFence(ends);
+    const unmatched = new Set<string>();
+    // One statement each, so that one that must be repeated does not repeat the others.
+    for (const group of Map.groupBy(first, kindOf).values()) {
+      for (const fence of await this.#endGroup(group)) unmatched.add(fence);
+    }
+    if (unmatched.size === 0 && later.length === 0) return [];
+    const told = first.filter(({ jobId, attempt }) => unmatched.has(fenceOf(jobId, attempt)));
+    return this.unrecorded([...told, ...later], (end) => end.outcome);
+  }
+
+  /**
+   * @param isReplacement of an outcome that could not be stored
+   * @returns the fences that matched no running job
+   */
+  async #endGroup(ends: readonly AttemptEnd[], isReplacement = false): Promise<readonly string[]> {
+    const { db, owners, announce, onError } = this.#options;
+    try {
+      // An outcome that was reported is never given up: the worker has done the work.
+      const ended = await withEndlessRetry(db, () => endAttempts(db, owners, ends), onError);
+      announce(ended.effects);
+      return ended.unmatched.map(({ id, attempt }) => fenceOf(id, attempt));
+    } catch (error) {
+      if (!isDataError(error) || isReplacement) throw error;
+      // One of them does not fit into the database. Written alone, it ends with an error that does.
+      const [only] = ends;
+      if (only !== undefined && ends.length === 1)
+        return this.#endGroup([unstorable(only, error)], true);
+      const fences: string[] = [];
+      for (const end of ends) fences.push(...(await this.#endGroup([end])));
+      return fences;
+    }
+  }
+}
+
+const NONE: readonly AttemptRef[] = [];
+
+function refOf({ jobId, attempt }: AttemptRef): AttemptRef {
+  return { jobId, attempt };
+}
+
+function isAttended({ owner, permits }: AttemptEnd): boolean {
+  return (owner ?? permits) !== undefined;
+}
+
+function kindOf(end: AttemptEnd): string {
+  return end.kind === "finish" && end.state === "succeeded" ? "succeed" : end.kind;
+}
+
+function resultBytes(end: AttemptEnd): number {
+  return end.kind === "finish" ? (end.result?.length ?? 0) : 0;
+}
+
+/** Splits ends: a worker that reconnects may repeat an outcome, or contradict it. */
+function firstOfEachFence(
+  ends: readonly AttemptEnd[],
+): Record<"first" | "later", readonly AttemptEnd[]> {
+  if (ends.length === 1) return { first: ends, later: [] };
+  const fences = new Set<string>();
+  const first: AttemptEnd[] = [];
+  const later: AttemptEnd[] = [];
+  for (const end of ends) {
+    const fence = fenceOf(end.jobId, end.attempt);
+    (fences.has(fence) ? later : first).push(end);
+    fences.add(fence);
+  }
+  return { first, later };
+}
+
+/** The end of an attempt whose own outcome the database cannot keep. */
+function unstorable(end: AttemptEnd, cause: unknown): AttemptEnd {
+  const reason = cause instanceof Error ? cause.message : "data error";
+  const hasSucceeded = end.outcome === "succeeded";
+  return {
+    kind: "finish",
+    owner: end.owner,
+    permits: end.permits,
+    laneId: end.laneId,
+    jobId: end.jobId,
+    attempt: end.attempt,
+    durationMs: end.durationMs,
+    // Of an attempt that did not succeed the failure is counted already.
+    failureCount: hasSucceeded ? end.failureCount + 1 : end.failureCount,
+    lostCount: end.lostCount,
+    state: "dead",
+    outcome: "failed",
+    error: { code: "invalid_result", message: `The outcome could not be stored: ${reason}` },
+  };
+}

@@ -1,0 +1,218 @@
+/** Decides what follows from the outcomes of attempts. */
+import type { BatchMeasure } from "../../../base/batch-measure.ts";
+import { withRetry } from "../../../db/retry.ts";
+import type { JobOptions } from "../../domain/check-spec.ts";
+import { fenceOf, type AttemptRef } from "../../domain/job.ts";
+import { decideOutcome, type EndedAttempt, type ReportedOutcome } from "../../domain/outcome.ts";
+import type { RetryPolicy } from "../../domain/retry.ts";
+import { jobRunning } from "../../store/jobs/job-lease.ts";
+import { ownerOf } from "../../store/jobs/owner.ts";
+import type { StopNotice } from "../../transactions/effects.ts";
+import { endedAttempt, type AttemptEnd } from "../../transactions/end-jobs.ts";
+import type { JobSpans } from "../job-spans.ts";
+import type { Lane } from "../lane.ts";
+import type { Lanes } from "../lanes.ts";
+import type { HeldAttempt, WorkerSession } from "../workers/worker-session.ts";
+import type { Workers } from "../workers/workers.ts";
+import { EndWriter, type EndWriterOptions } from "./end-writer.ts";
+
+/** An outcome as it came from a worker, or from the server in its place. */
+export interface AttemptOutcome extends AttemptRef, ReportedOutcome {
+  /** JSON text; only of succeeded attempts. */
+  readonly result?: string | undefined;
+  /** Of snoozed ones: the keys of its limits let no other job start meanwhile. */
+  readonly closesLimits?: boolean | undefined;
+  /** From the handler's start to its end; absent when it never started. */
+  readonly durationMs?: number | undefined;
+}
+
+export interface OutcomesOptions extends EndWriterOptions {
+  readonly lanes: Lanes;
+  readonly workers: Workers;
+  readonly now: () => number;
+  /** Uniform in [0, 1). */
+  readonly random: () => number;
+  /** Absent: nothing is traced. */
+  readonly spans?: JobSpans | undefined;
+}
+
+export class Outcomes {
+  readonly #options: OutcomesOptions;
+  readonly #writer: EndWriter;
+  /** Outcomes that were refused since the start of this server. */
+  refusedCount = 0;
+
+  constructor(options: OutcomesOptions) {
+    this.#options = options;
+    this.#writer = new EndWriter(options);
+  }
+
+  get batches(): BatchMeasure {
+    return this.#writer.batches;
+  }
+
+  /**
+   * Records outcomes that a worker reported. Resolves when all of them are durable or refused.
+   *
+   * @returns the refused ones: the lease was another's, or the attempt had ended otherwise
+   * @throws AppError unavailable when the server stops without its database
+   */
+  async report(
+    session: WorkerSession,
+    outcomes: readonly AttemptOutcome[],
+  ): Promise<readonly AttemptRef[]> {
+    const nowMs = this.#options.now();
+    const unknown: AttemptOutcome[] = [];
+    const ended: HeldAttempt[] = [];
+    const ends: AttemptEnd[] = [];
+    for (const outcome of outcomes) {
+      const held = session.find(outcome.jobId, outcome.attempt);
+      if (held === undefined) {
+        unknown.push(outcome);
+        continue;
+      }
+      this.#options.workers.letGo(session, held, nowMs);
+      ended.push(held);
+      ends.push(this.#decide(held, outcome, held.lane.id));
+    }
+    const stale = await this.#writer.write(ends).finally(() => session.ending.deleteAll(ended));
+    const { spans, now } = this.#options;
+    ended.forEach((held, index) => {
+      const end = spans === undefined ? undefined : ends[index];
+      if (end !== undefined) spans?.ended(held, end.outcome, now() - nowMs);
+    });
+    // Behind the others: what contradicts one of them is compared with the recorded outcome.
+    const refused = await this.#reportUnknown(session, unknown);
+    this.refusedCount += stale.length + refused.length;
+    return refused.length === 0 ? stale : [...stale, ...refused];
+  }
+
+  /** Ends an attempt in its worker's place. */
+  end(session: WorkerSession, held: HeldAttempt, reported: ReportedOutcome): void {
+    this.#options.workers.letGo(session, held, this.#options.now());
+    const { jobId, attempt } = held;
+    this.#writer
+      .write([this.#decide(held, { jobId, attempt, ...reported }, held.lane.id)])
+      .finally(() => session.ending.deleteAll([held]))
+      .catch(this.#options.onError);
+  }
+
+  /** Resolves when there is room for more outcomes; `undefined` when there is now. */
+  room(): Promise<void> | undefined {
+    return this.#writer.room();
+  }
+
+  /** Waits until everything reported is written. */
+  idle(): Promise<void> {
+    return this.#writer.idle();
+  }
+
+  /** Outcomes of attempts that this session does not hold: repeats, late ones, or made up. */
+  async #reportUnknown(
+    session: WorkerSession,
+    outcomes: readonly AttemptOutcome[],
+  ): Promise<readonly AttemptRef[]> {
+    if (outcomes.length === 0) return NONE;
+    const { db, lanes } = this.#options;
+    const fences = outcomes.map(({ jobId, attempt }) => ({ id: jobId, attempt }));
+    const rows = await withRetry(db, () => jobRunning(db, fences));
+    await withRetry(db, () => lanes.resolve([...new Set(rows.map((row) => row.lane_id))]));
+    const running = new Map(rows.map((row) => [fenceOf(row.id, row.attempt), row]));
+    const foreign: AttemptOutcome[] = [];
+    const over: AttemptOutcome[] = [];
+    const ends: AttemptEnd[] = [];
+    const elsewhere: StopNotice[] = [];
+    for (const outcome of outcomes) {
+      const row = running.get(fenceOf(outcome.jobId, outcome.attempt));
+      if (row === undefined) {
+        over.push(outcome);
+      } else if (row.worker_id !== session.id && !this.#isShared(session, row.lane_id)) {
+        foreign.push(outcome);
+      } else {
+        if (row.worker_id !== session.id) {
+          const { jobId, attempt } = outcome;
+          const message = "The outcome was reported to another server.";
+          elsewhere.push({ jobId, attempt, workerId: row.worker_id, message });
+        }
+        const known = endedAttempt(row, retryOf(row.options, lanes.byId(row.lane_id), lanes));
+        ends.push(
+          this.#decide(
+            { ...known, owner: ownerOf(row.owner), permits: row.permits ?? undefined },
+            outcome,
+            row.lane_id,
+          ),
+        );
+      }
+    }
+    const stale = await this.#writer.write(ends);
+    // The server that gave them out still counts them as running.
+    if (elsewhere.length > 0) this.#options.announce({ stops: elsewhere });
+    const refused = await this.#writer.unrecorded(over, (outcome) => outcome.kind);
+    return [...stale, ...[...foreign, ...refused].map(refOf)];
+  }
+
+  /** Workers that poll may report to any server: the fence alone says what they mean. */
+  #isShared(session: WorkerSession, laneId: number): boolean {
+    const lane = this.#options.lanes.byId(laneId);
+    return session.isPolling && lane?.namespaceId === session.namespaceId;
+  }
+
+  /** What follows from an outcome. @param known of the attempt, as its session holds it or as its row says */
+  #decide(
+    known: HeldAttempt | (EndedAttempt & Pick<HeldAttempt, "owner" | "permits">),
+    outcome: AttemptOutcome,
+    laneId: number,
+  ): AttemptEnd {
+    const { jobId, attempt, result, durationMs } = outcome;
+    const { owner, permits, failureCount, lostCount } = known;
+    if (outcome.kind === "succeeded") {
+      // Nothing depends on what came before: whatever succeeds is over.
+      return {
+        kind: "finish",
+        state: "succeeded",
+        outcome: "succeeded",
+        owner,
+        permits,
+        laneId,
+        jobId,
+        attempt,
+        result,
+        durationMs,
+        failureCount,
+        lostCount,
+        error: undefined,
+      };
+    }
+    const ended = "heardAtMs" in known ? endedOf(known, this.#options) : known;
+    const decision = decideOutcome(ended, outcome, this.#options.random());
+    const closesLimitsMs = outcome.closesLimits === true ? outcome.delayMs : undefined;
+    return { owner, permits, closesLimitsMs, laneId, jobId, attempt, durationMs, ...decision };
+  }
+}
+
+const NONE: readonly AttemptRef[] = [];
+
+function refOf({ jobId, attempt }: AttemptRef): AttemptRef {
+  return { jobId, attempt };
+}
+
+function endedOf(held: HeldAttempt, { lanes, now }: OutcomesOptions): EndedAttempt {
+  return {
+    attempt: held.attempt,
+    failureCount: held.failureCount,
+    lostCount: held.lostCount,
+    maxAttempts: held.maxAttempts,
+    isCancelRequested: held.isCancelRequested,
+    deadlineInMs: held.deadlineAtMs === undefined ? undefined : held.deadlineAtMs - now(),
+    retry: retryOf(held.options, held.lane, lanes),
+  };
+}
+
+/** The job's own policy, else its task's, else the defaults. */
+function retryOf(
+  options: JobOptions | null | undefined,
+  lane: Lane | undefined,
+  lanes: Lanes,
+): RetryPolicy {
+  return options?.retry ?? (lane && lanes.task(lane.namespaceId, lane.task)?.retry) ?? {};
+}

@@ -1,0 +1,37 @@
+/** The program of a thread that checks inputs: answers the inputs of one call with their verdicts, within the call's time limit. */
+import { parentPort } from "node:worker_threads";
+
+import { INPUT_CHECK_MS_MAX, INPUT_CHECKS_MS_MAX } from "../../../base/limits.ts";
+import type { SchemaInput, Verdict } from "./input-schema.ts";
+import { InputSchemas } from "./input-schemas.ts";
+
+/** Compiling a schema counts for the time limit only beyond this: a call may have 1,000 ordinary ones. */
+const FREE_COMPILE_MS = 25;
+/** Inputs whose schemas are compiled together; so many of the largest can be kept. */
+const COMPILED_MAX = 50;
+
+const schemas = new InputSchemas();
+
+parentPort?.on("message", (inputs: readonly SchemaInput[]) =>
+  // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread, not a window
+  parentPort?.postMessage(check(inputs)),
+);
+
+function check(inputs: readonly SchemaInput[]): readonly Verdict[] {
+  let endMs = performance.now() + INPUT_CHECKS_MS_MAX;
+  const leftMs = (): number => endMs - performance.now();
+  const verdicts: Verdict[] = [];
+  for (let next = inputs[0]; next !== undefined; next = inputs[verdicts.length]) {
+    const left = inputs.slice(verdicts.length);
+    const texts = left.slice(0, COMPILED_MAX).map(({ schema }) => schema);
+    const startMs = performance.now();
+    const compiledCount = schemas.compileWithin(leftMs(), texts);
+    endMs += Math.min(performance.now() - startMs, FREE_COMPILE_MS * compiledCount);
+    if (leftMs() < INPUT_CHECK_MS_MAX) break;
+    // An input that was interrupted is the first of the next round, and so has the whole time.
+    const round = schemas.checkWithin(INPUT_CHECK_MS_MAX, left);
+    if (round.length === 0 && schemas.known(next.schema)) verdicts.push({ kind: "slow" });
+    verdicts.push(...round);
+  }
+  return inputs.map((_, index) => verdicts[index] ?? { kind: "call_slow" });
+}

@@ -1,0 +1,194 @@
+/**
+ * Checks inputs against the JSON Schemas of their tasks and workflows. Schemas and inputs come from users, and some checks take
+ * exponentially long: patterns that backtrack, references that multiply, comparisons of all items with each other. So:
+ *
+ * - Checks that are certainly short run at once.
+ * - Others, and compiling, get one short turn on the main thread. A namespace that has used up its credit gets a minimal one.
+ * - What is left goes to a thread, with a time limit for each input and one for the call. An input beyond it is refused.
+ */
+import { AppError, invalidWorkflow } from "../../../base/errors.ts";
+import { INPUT_CHECK_MS_MAX, INPUT_CHECKS_MS_MAX } from "../../../base/limits.ts";
+import type { JobSpec } from "../../domain/job-spec.ts";
+import type { RunInput } from "../../domain/job-target.ts";
+import type { TaskDefinition } from "../../domain/views/task-view.ts";
+import { checkInThread } from "./input-check-threads.ts";
+import type { SchemaInput, Verdict } from "./input-schema.ts";
+import { InputSchemas } from "./input-schemas.ts";
+
+/** Steps of the checks of one call that need no time limit: some milliseconds at worst. */
+const UNTIMED_COST_MAX = 2_000_000;
+const TURN = { compileMs: 100, checkMs: 20 };
+/** Enough for ordinary inputs, which so do not wait behind the slow ones of their namespace. */
+const MINIMAL_TURN = { compileMs: 0, checkMs: 3 };
+/** A namespace earns this share of the main thread's time, and saves up to `CREDIT_MS_MAX`. One turn may overdraw it. */
+const CREDIT_SHARE = 0.2;
+const CREDIT_MS_MAX = 60;
+/** A longer schema would not compile in one turn. */
+const TURN_SCHEMA_CHARACTERS_MAX = 8 * 1024;
+const TOLD_MAX = 1_000;
+
+export interface InputCheckOptions {
+  readonly payloadBytesMax: number;
+  /** Told of schemas that cannot be used, once each. */
+  readonly onError: (error: unknown) => void;
+}
+
+type TaskOf = (name: string) => TaskDefinition | undefined;
+
+export class InputCheck {
+  readonly #options: InputCheckOptions;
+  readonly #schemas = new InputSchemas();
+  /** By namespace: when its credit is full again. */
+  readonly #fullAtMs = new Map<number, number>();
+  readonly #told = new Set<string>();
+
+  constructor(options: InputCheckOptions) {
+    this.#options = options;
+  }
+
+  /** Whether all jobs are known to fit without a wait. */
+  jobsFitNow(namespaceId: number, specs: readonly JobSpec[], taskOf: TaskOf): boolean {
+    const inputs = jobInputs(specs, taskOf);
+    const verdicts = this.#checkHere(namespaceId, inputs);
+    return inputs.every(({ spec }, index) => {
+      const verdict = verdicts[index];
+      return verdict !== undefined && !this.#refusal(namespaceId, spec.task, verdict);
+    });
+  }
+
+  /** The jobs of a call that are refused, and why. A schema that cannot be used refuses none: the worker checks them. */
+  async checkJobs(
+    namespaceId: number,
+    specs: readonly JobSpec[],
+    taskOf: TaskOf,
+  ): Promise<ReadonlyMap<JobSpec, AppError>> {
+    const problems = new Map<JobSpec, AppError>();
+    for (const [{ spec }, verdict] of await this.#check(namespaceId, jobInputs(specs, taskOf))) {
+      const error = this.#refusal(namespaceId, spec.task, verdict);
+      if (error !== undefined) problems.set(spec, error);
+    }
+    return problems;
+  }
+
+  /** See `RunParts.checkInputs`. @throws AppError resource_exhausted */
+  async checkRuns(
+    namespaceId: number,
+    runs: readonly RunInput[],
+  ): Promise<readonly (string | AppError)[]> {
+    const results: (string | AppError)[] = runs.map(({ input }) => input);
+    const texts = new Map<unknown, string>();
+    const filledBytesMax = this.#options.payloadBytesMax;
+    const inputs = runs.flatMap((run, index) => {
+      if (run.schema === undefined) return [];
+      const schema = texts.get(run.schema) ?? JSON.stringify(run.schema);
+      texts.set(run.schema, schema);
+      return [{ ...run, index, schema, filledBytesMax }];
+    });
+    for (const [run, verdict] of await this.#check(namespaceId, inputs)) {
+      const filled = verdict.kind === "fits" ? verdict.filled : undefined;
+      results[run.index] =
+        verdict.kind === "unusable" && run.isNew === true
+          ? unusableSchema(verdict.reason)
+          : (this.#refusal(namespaceId, run.workflow, verdict) ?? filled ?? run.input);
+    }
+    return results;
+  }
+
+  /** @throws AppError invalid_workflow, resource_exhausted */
+  async requireUsable(namespaceId: number, schema: unknown): Promise<void> {
+    if (schema === undefined) return;
+    const probe = { schema: JSON.stringify(schema), input: "null" };
+    for (const [, verdict] of await this.#check(namespaceId, [probe])) {
+      if (verdict.kind === "unusable") throw unusableSchema(verdict.reason);
+      if (verdict.kind === "call_slow") throw unusableSchema("compiling it takes too long");
+    }
+  }
+
+  async #check<Given extends SchemaInput>(
+    namespaceId: number,
+    inputs: readonly Given[],
+  ): Promise<readonly (readonly [Given, Verdict])[]> {
+    const verdicts = this.#checkHere(namespaceId, inputs);
+    const left = inputs
+      .slice(verdicts.length)
+      .map(({ schema, input, filledBytesMax }) => ({ schema, input, filledBytesMax }));
+    if (left.length > 0) verdicts.push(...(await checkInThread(namespaceId, left)));
+    return inputs.map((given, index) => [given, verdicts[index] ?? { kind: "call_slow" }]);
+  }
+
+  /** The verdicts of as many of the first inputs as the main thread has time for. */
+  #checkHere(namespaceId: number, inputs: readonly SchemaInput[]): Verdict[] {
+    const schemas = this.#schemas;
+    let cost = 0;
+    for (const { schema, input } of inputs) {
+      cost += (schemas.known(schema)?.cost ?? Infinity) * input.length;
+    }
+    if (cost <= UNTIMED_COST_MAX) {
+      return inputs.flatMap((given) => schemas.known(given.schema)?.check(given) ?? []);
+    }
+    const startMs = performance.now();
+    const fullAtMs = Math.max(this.#fullAtMs.get(namespaceId) ?? 0, startMs);
+    const hasCredit = (fullAtMs - startMs) * CREDIT_SHARE < CREDIT_MS_MAX;
+    const { compileMs, checkMs } = hasCredit ? TURN : MINIMAL_TURN;
+    const texts = inputs.map(({ schema }) => schema);
+    schemas.compileWithin(
+      compileMs,
+      texts.filter((text) => text.length <= TURN_SCHEMA_CHARACTERS_MAX),
+    );
+    const verdicts = schemas.checkWithin(checkMs, inputs);
+    const usedMs = hasCredit ? performance.now() - startMs : 0;
+    this.#fullAtMs.set(namespaceId, fullAtMs + usedMs / CREDIT_SHARE);
+    return verdicts;
+  }
+
+  /** @param task the name of a task or a workflow */
+  #refusal(namespaceId: number, task: string, verdict: Verdict): AppError | undefined {
+    const details = { field: "input", task };
+    switch (verdict.kind) {
+      case "fits":
+        return undefined;
+      case "unfit":
+        return new AppError("invalid_input", verdict.message, { field: verdict.field, task });
+      case "too_large": {
+        const bytesMax = this.#options.payloadBytesMax;
+        const message = `input must be at most ${bytesMax} bytes with the defaults of its schema, got more`;
+        return new AppError("payload_too_large", message, { ...details, bytesMax });
+      }
+      case "slow": {
+        const message = `Checking the input against the schema of ${task} took more than ${INPUT_CHECK_MS_MAX} ms. Simplify the schema's patterns, or send a smaller input.`;
+        return new AppError("input_check_timed_out", message, details);
+      }
+      case "call_slow": {
+        const message = `Checking the inputs of this call took more than ${INPUT_CHECKS_MS_MAX} ms. Simplify the schemas, or send fewer inputs.`;
+        return new AppError("input_check_timed_out", message, details);
+      }
+      case "unusable":
+        this.#tell(namespaceId, task, verdict.reason);
+        return undefined;
+    }
+  }
+
+  #tell(namespaceId: number, task: string, reason: string): void {
+    const key = `${namespaceId} ${task} ${reason}`;
+    if (this.#told.has(key)) return;
+    if (this.#told.size === TOLD_MAX) this.#told.clear();
+    this.#told.add(key);
+    const message = `Inputs of ${task} are accepted unchecked, because its schema cannot be used: ${reason}`;
+    this.#options.onError(new Error(message));
+  }
+}
+
+function jobInputs(specs: readonly JobSpec[], taskOf: TaskOf) {
+  return specs.flatMap((spec) => {
+    const schema = taskOf(spec.task)?.inputSchema;
+    // A schema says nothing of bytes.
+    if (schema === undefined || spec.inputContentType !== undefined) return [];
+    return [{ spec, schema, input: spec.input }];
+  });
+}
+
+function unusableSchema(reason: string): AppError {
+  return invalidWorkflow([
+    { field: "inputSchema", message: `inputSchema cannot be used: ${reason}` },
+  ]);
+}

@@ -1,0 +1,67 @@
+/** Inserts the jobs that the engine starts by itself: ticks of schedules. Their specs were checked when their owner was made. */
+import type { Transaction } from "../../../db/transaction.ts";
+import type { PermitsOfJob } from "../../domain/job-limit.ts";
+import { isWithoutDefinition, queueOf } from "../../domain/new-job.ts";
+import { wantsText } from "../../domain/wants.ts";
+import type { Effects } from "../../transactions/effects.ts";
+import type { OwnedJob } from "../../transactions/job-owner.ts";
+import type { Lane } from "../lane.ts";
+import type { Lanes } from "../lanes.ts";
+import type { Placement } from "./place.ts";
+import { admitted, type CheckedJob } from "./submit-check.ts";
+
+/** Its lane is decided once: the task's definition may change while its lane is made. */
+interface PlacedJob extends OwnedJob {
+  readonly queue: string;
+  readonly wants: string;
+  readonly limits: PermitsOfJob;
+}
+
+export class OwnedJobs {
+  readonly #lanes: Lanes;
+  readonly #placement: Placement;
+
+  constructor(lanes: Lanes, placement: Placement) {
+    this.#lanes = lanes;
+    this.#placement = placement;
+  }
+
+  /** @throws AppError resource_exhausted when a queue is new and has no room */
+  readonly insert = async (tx: Transaction, jobs: readonly OwnedJob[]): Promise<Effects> => {
+    const placed = jobs.map((job) => this.#placed(job));
+    // Where all are known, the insert travels with the transaction's other statements.
+    const unknown = placed.filter((job) => this.#laneOf(job) === undefined);
+    if (unknown.length > 0) await Promise.all(unknown.map((job) => this.#makeLane(job)));
+    const all = placed.map((job) => this.#admit(job));
+    return this.#placement.insert(tx, all);
+  };
+
+  #placed(job: OwnedJob): PlacedJob {
+    const { namespaceId, spec } = job;
+    const task = this.#lanes.task(namespaceId, spec.task);
+    const queue = queueOf(spec, task);
+    // Nobody is there to be told of a problem: such a job takes the permits that come closest.
+    const limits = this.#lanes.limits.of(namespaceId, queue, spec.task).permitsOf(spec, queue);
+    return { ...job, queue, limits, wants: wantsText(spec, task) };
+  }
+
+  #laneOf({ namespaceId, queue, spec, limits, wants }: PlacedJob): Lane | undefined {
+    return this.#lanes.find(namespaceId, queue, spec.task, limits.permits !== undefined, wants);
+  }
+
+  #makeLane({ namespaceId, queue, spec, limits, wants }: PlacedJob): Promise<Lane> {
+    return this.#lanes.ensure(namespaceId, queue, spec.task, limits.permits !== undefined, wants);
+  }
+
+  #admit(owned: PlacedJob): CheckedJob {
+    const { id, namespaceId, owner, spec } = owned;
+    const lane = this.#laneOf(owned);
+    if (lane === undefined) throw new Error(`the lane of job ${id} was not looked up`);
+    // A task that no worker has registered yet has the defaults.
+    const known = this.#lanes.task(namespaceId, spec.task);
+    const isDefined = known !== undefined && !isWithoutDefinition(known);
+    const task = isDefined ? known : { name: spec.task, ...known, ...owned.taskDefaults };
+    const job = admitted(spec, lane, task, owned.limits, id);
+    return { ...job, extra: { ...job.extra, owner } };
+  }
+}

@@ -1,0 +1,258 @@
+/** Checks the jobs of a call, and finds their tasks and lanes. */
+import { AppError, refuseBadJobs, type BadJob } from "../../../base/errors.ts";
+import { newJobId } from "../../../base/job-id.ts";
+import { BULK_JOBS_MAX } from "../../../base/limits.ts";
+import type { SpecProblem } from "../../../base/names.ts";
+import { checkSpec, maxAttemptsOf } from "../../domain/check-spec.ts";
+import type { PermitsOfJob } from "../../domain/job-limit.ts";
+import type { JobSpec, SubmitResult } from "../../domain/job-spec.ts";
+import {
+  DEFAULT_QUEUE,
+  hasKey,
+  newJobExtra,
+  numberedSpecs,
+  queueOf,
+  repeatedKey,
+} from "../../domain/new-job.ts";
+import type { TaskDefinition } from "../../domain/views/task-view.ts";
+import { wantsText } from "../../domain/wants.ts";
+import type { NewJob } from "../../store/jobs/job-enqueue.ts";
+import type { Receipt, ReceiptItem } from "../../store/jobs/receipt.ts";
+import type { LaneName } from "../../store/lane.ts";
+import type { Lane } from "../lane.ts";
+import type { Lanes } from "../lanes.ts";
+import { InputCheck } from "./input-check.ts";
+
+export interface SubmitCheckOptions {
+  readonly lanes: Lanes;
+  readonly payloadBytesMax: number;
+  readonly onError: (error: unknown) => void;
+}
+
+/** A checked job, which can be inserted as it is. */
+export interface CheckedJob extends NewJob {
+  readonly lane: Lane;
+  /** All that was asked for, of a job that has keys. */
+  readonly keyed: JobSpec | undefined;
+}
+
+/** Who waits for the answer. */
+export interface Caller {
+  /** It was told `unavailable`: what is not written yet must not be written any more. */
+  readonly hasLeft: boolean;
+}
+
+/** The jobs of one call on their way into the table, and who waits for what becomes of them. */
+export interface SubmitCall {
+  readonly jobs: readonly CheckedJob[];
+  readonly caller?: Caller;
+  /** The tasks that the caller is restricted to. Absent: all. */
+  readonly callerTasks?: ReadonlySet<string> | undefined;
+  readonly requestId?: string | undefined;
+  readonly resolve: (results: readonly SubmitResult[]) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** The receipt of a call, if it has a request id. */
+export function receiptsOf(
+  { requestId, jobs }: SubmitCall,
+  items: readonly ReceiptItem[] = jobs,
+): readonly Receipt[] {
+  const [first] = jobs;
+  if (requestId === undefined || first === undefined) return [];
+  return [{ namespaceId: first.lane.namespaceId, requestId, items }];
+}
+
+export class SubmitCheck {
+  readonly #options: SubmitCheckOptions;
+  readonly #inputs: InputCheck;
+
+  constructor(options: SubmitCheckOptions) {
+    this.#options = options;
+    this.#inputs = new InputCheck(options);
+  }
+
+  /**
+   * Checks 1 to BULK_JOBS_MAX specs, all or none.
+   *
+   * @param unread jobs of the same call that its door could not read
+   * @throws AppError of the one job, or bulk_rejected with every bad one; unavailable
+   */
+  async admit(
+    namespaceId: number,
+    specs: readonly JobSpec[],
+    unread: readonly BadJob[],
+  ): Promise<readonly CheckedJob[]> {
+    const count = specs.length + unread.length;
+    if (count === 0 || count > BULK_JOBS_MAX) {
+      throw new AppError(
+        "invalid_argument",
+        `One call takes 1 to ${BULK_JOBS_MAX} jobs, got ${count}.`,
+      );
+    }
+    const known = unread.length === 0 ? this.#admitNow(namespaceId, specs) : undefined;
+    return known ?? this.#admitSlowly(namespaceId, specs, unread);
+  }
+
+  /** The hot path: everything is known here already, and no two jobs of the call can be in each other's way. */
+  #admitNow(namespaceId: number, specs: readonly JobSpec[]): CheckedJob[] | undefined {
+    const { lanes } = this.#options;
+    if (specs.length > 1 && specs.some(hasKey)) return undefined;
+    const jobs: CheckedJob[] = [];
+    let hasSchema = false;
+    for (const spec of specs) {
+      const task = lanes.task(namespaceId, spec.task);
+      const queue = queueOf(spec, task);
+      const limits = this.#permitsOf(namespaceId, spec, queue);
+      const { permits, problem } = limits;
+      const wants = wantsText(spec, task);
+      const lane = lanes.find(namespaceId, queue, spec.task, permits !== undefined, wants);
+      if (lane === undefined || task === undefined || (problem ?? this.#problem(spec))) {
+        return undefined;
+      }
+      jobs.push(admitted(spec, lane, task, limits));
+      hasSchema ||= task.inputSchema !== undefined;
+    }
+    if (!hasSchema) return jobs;
+    const taskOf = (name: string) => lanes.task(namespaceId, name);
+    return this.#inputs.jobsFitNow(namespaceId, specs, taskOf) ? jobs : undefined;
+  }
+
+  async #admitSlowly(
+    namespaceId: number,
+    specs: readonly JobSpec[],
+    unread: readonly BadJob[],
+  ): Promise<CheckedJob[]> {
+    const { lanes } = this.#options;
+    const problems: BadJob[] = [...unread];
+    const keys = new Map<string, number>();
+    const sound = numberedSpecs(specs, unread).filter(({ spec, index }) => {
+      // Always looked at: a job that is bad itself must not hide that another one has its key.
+      const repeated = repeatedKey(keys, spec, index);
+      const error = this.#problem(spec) ?? (repeated && refusalOf(repeated));
+      if (error !== undefined) problems.push({ index, error });
+      return error === undefined;
+    });
+
+    const unknownTasks = await lanes.requireTasks(
+      namespaceId,
+      new Set(sound.map(({ spec }) => spec.task)),
+    );
+    const unfitInputs = await this.#unfitInputs(
+      namespaceId,
+      sound.map(({ spec }) => spec),
+    );
+    const runnable = sound.filter(({ spec, index }) => {
+      const error = unknownTasks.get(spec.task) ?? unfitInputs.get(spec);
+      if (error !== undefined) problems.push({ index, error });
+      return error === undefined;
+    });
+
+    const permits = runnable.map(({ spec, index }) => {
+      const task = lanes.task(namespaceId, spec.task);
+      const queue = queueOf(spec, task);
+      const found = this.#permitsOf(namespaceId, spec, queue);
+      if (found.problem !== undefined) problems.push({ index, error: refusalOf(found.problem) });
+      return { queue, wants: wantsText(spec, task), ...found };
+    });
+    const names = runnable.map(({ spec }, place) => ({
+      queue: permits[place]?.queue ?? DEFAULT_QUEUE,
+      task: spec.task,
+      isLimited: permits[place]?.permits !== undefined,
+      wants: permits[place]?.wants,
+    }));
+    // A call that is refused leaves no queue behind.
+    const roomless = await (problems.length === 0
+      ? lanes.ensureAll(namespaceId, names)
+      : lanes.refusals(namespaceId, names));
+    runnable.forEach(({ index }, place) => {
+      const error = roomless[place];
+      if (error !== undefined) problems.push({ index, error });
+    });
+    refuseBadJobs(problems, specs.length + unread.length);
+    return runnable.map(({ spec }, place) =>
+      this.#admitted(namespaceId, spec, permits[place], names[place]),
+    );
+  }
+
+  /** By the latest schemas, which another server may have been told of. */
+  async #unfitInputs(
+    namespaceId: number,
+    specs: readonly JobSpec[],
+  ): Promise<ReadonlyMap<JobSpec, AppError>> {
+    const { lanes } = this.#options;
+    const taskOf = (name: string) => lanes.task(namespaceId, name);
+    const used = new Map(specs.map(({ task }) => [task, taskOf(task)?.inputSchema]));
+    const unfit = await this.#inputs.checkJobs(namespaceId, specs, taskOf);
+    if (unfit.size === 0) return unfit;
+    const names = [...new Set([...unfit.keys()].map(({ task }) => task))];
+    // Without the database those that are known here count.
+    await lanes.refreshTasks(namespaceId, names).catch(() => undefined);
+    const isSame = names.every((name) => taskOf(name)?.inputSchema === used.get(name));
+    return isSame ? unfit : this.#inputs.checkJobs(namespaceId, specs, taskOf);
+  }
+
+  /** @param name of the lane that was made: the task's definition may have changed since */
+  #admitted(
+    namespaceId: number,
+    spec: JobSpec,
+    limits: PermitsOfJob | undefined,
+    name: LaneName | undefined,
+  ): CheckedJob {
+    const { lanes } = this.#options;
+    const task = lanes.task(namespaceId, spec.task);
+    const isLimited = limits?.permits !== undefined;
+    const lane = name && lanes.find(namespaceId, name.queue, name.task, isLimited, name.wants);
+    if (lane === undefined || task === undefined) throw new Error(`${spec.task} was not looked up`);
+    return admitted(spec, lane, task, limits);
+  }
+
+  #permitsOf(namespaceId: number, spec: JobSpec, queue: string): PermitsOfJob {
+    return this.#options.lanes.limits.of(namespaceId, queue, spec.task).permitsOf(spec, queue);
+  }
+
+  #problem(spec: JobSpec): AppError | undefined {
+    const problem = checkSpec(spec);
+    if (problem !== undefined) return refusalOf(problem);
+    const bytes = spec.input.length;
+    const { payloadBytesMax } = this.#options;
+    if (bytes <= payloadBytesMax / 4) return undefined;
+    const exact = Buffer.byteLength(spec.input);
+    if (exact <= payloadBytesMax) return undefined;
+    return new AppError(
+      "payload_too_large",
+      `input must be at most ${payloadBytesMax} bytes, got ${exact}`,
+      { field: "input", bytes: exact, bytesMax: payloadBytesMax },
+    );
+  }
+}
+
+function refusalOf({ field, message }: SpecProblem): AppError {
+  return new AppError("invalid_argument", message, { field });
+}
+
+/** Whether a job may have to be scheduled. */
+export function isDelayed({ extra }: CheckedJob): boolean {
+  return extra !== undefined && (extra.delayMs ?? extra.runAt) !== undefined;
+}
+
+/** A checked job, filled in with what its task's definition says. */
+export function admitted(
+  spec: JobSpec,
+  lane: Lane,
+  task: TaskDefinition,
+  limits: PermitsOfJob | undefined,
+  id = newJobId(Date.now()),
+): CheckedJob {
+  return {
+    id,
+    lane,
+    laneId: lane.id,
+    workerId: undefined,
+    priority: spec.priority ?? 0,
+    input: spec.input,
+    maxAttempts: maxAttemptsOf(spec, task),
+    extra: newJobExtra(spec, task, lane.namespaceId, limits),
+    keyed: hasKey(spec) ? spec : undefined,
+  };
+}

@@ -1,0 +1,378 @@
+/**
+ * Tells watchers what changed. One job is watched by looking at it again after each hint; hints come from this server's
+ * own writes and, for those of others, from the event table. A filter is watched by following the event table.
+ */
+import { AppError, jobNotFound } from "../../base/errors.ts";
+import { WATCHERS_PER_SERVER_MAX } from "../../base/limits.ts";
+import type { Scope } from "../../base/scope.ts";
+import type { Database } from "../../db/db.ts";
+import { withRetry } from "../../db/retry.ts";
+import { isFinal } from "../domain/job.ts";
+import type { JobFilter } from "../domain/views/job-filter.ts";
+import type { JobEventView, JobView } from "../domain/views/job-view.ts";
+import {
+  eventFloor,
+  eventHorizon,
+  eventList,
+  eventPosition,
+  type EventRow,
+} from "../store/event.ts";
+import { jobGet, jobGlance, jobMatching, type JobGlance } from "../store/jobs/job-read.ts";
+import { holdsText, isWaiting, type HoldReader } from "./hold-reader.ts";
+import type { Lanes } from "./lanes.ts";
+
+/** Least time between two views of one thing. */
+const WATCH_PAUSE_MS = 100;
+/** Events read by one statement. */
+const PAGE_EVENTS = 200;
+
+export interface WatchersOptions {
+  readonly db: Database;
+  readonly lanes: Lanes;
+  readonly holds: Pick<HoldReader, "explainOne">;
+  /** A watched job is looked at again after so long, hint or not. */
+  readonly pollMs: number;
+  /** Whether other servers write events, too. */
+  readonly hasOthers: () => boolean;
+  readonly onError: (error: unknown) => void;
+}
+
+export class Watchers {
+  readonly #options: WatchersOptions;
+  readonly #jobs = new Map<string, Set<() => void>>();
+  readonly #events = new Set<() => void>();
+  #tail: Promise<void> | undefined;
+  #wakeTail: (() => void) | undefined;
+  #count = 0;
+  #isStopped = false;
+
+  constructor(options: WatchersOptions) {
+    this.#options = options;
+  }
+
+  /** Hints that these jobs changed. */
+  hint(jobIds: readonly string[]): void {
+    if (this.#jobs.size > 0) {
+      for (const jobId of jobIds) {
+        for (const wake of this.#jobs.get(jobId) ?? []) wake();
+      }
+    }
+    if (this.#events.size > 0) this.hintEvents();
+  }
+
+  /** Hints that there are new events. */
+  hintEvents(): void {
+    this.#wakeTail?.();
+  }
+
+  /** @see Operations.watchJob */
+  async *watchJob(
+    { namespaceId }: Scope,
+    jobId: string,
+    signal: AbortSignal,
+  ): AsyncGenerator<JobView> {
+    const { db, holds, pollMs } = this.#options;
+    const { hint, end } = this.#listen(jobId);
+    try {
+      let shown = "";
+      let waiting: JobView | undefined;
+      let shownHolds = "";
+      while (!signal.aborted && !this.#isStopped) {
+        const glance = await withRetry(db, () => jobGlance(db, jobId));
+        // Its payloads are read only when there is news; the first look finds out whether the job is of this namespace.
+        if (glance === undefined || glanceText(glance) !== shown) {
+          const job = await withRetry(db, () => jobGet(db, namespaceId, jobId));
+          if (job === undefined) throw jobNotFound(jobId);
+          shown = glanceText(job);
+          shownHolds = "";
+          yield job;
+          if (isFinal(job.state)) return;
+          waiting = isWaiting(job) ? { ...job, input: undefined } : undefined;
+        } else if (waiting !== undefined) {
+          // Nothing has happened for a while: say why, and again when the reason changes.
+          const explained = await holds.explainOne(namespaceId, waiting);
+          const text = holdsText(explained.holds);
+          if (text !== shownHolds) {
+            shownHolds = text;
+            const job = await withRetry(db, () => jobGet(db, namespaceId, jobId));
+            if (job !== undefined && glanceText(job) === shown) {
+              yield { ...job, holds: explained.holds };
+            }
+          }
+        }
+        await hint.wait(pollMs, signal);
+      }
+      if (this.#isStopped) throw shuttingDown();
+    } finally {
+      end();
+    }
+  }
+
+  /**
+   * Looks at something again whenever it may have changed: first as it is, then after each change, up to its last shape.
+   *
+   * @param glance cheap: a mark that changes with it, or undefined when there is no such thing any more
+   */
+  async *watch<View>(
+    id: string,
+    glance: () => Promise<string | undefined>,
+    look: () => Promise<{ readonly view: View; readonly isLast: boolean }>,
+    signal: AbortSignal,
+  ): AsyncGenerator<View> {
+    const { hint, end } = this.#listen(id);
+    try {
+      let shown: string | undefined;
+      while (!signal.aborted && !this.#isStopped) {
+        const mark = await withRetry(this.#options.db, glance);
+        if (mark === undefined || mark !== shown) {
+          shown = mark;
+          const { view, isLast } = await look();
+          yield view;
+          if (isLast) return;
+          // Many steps may end at once: a watcher needs no view of each.
+          await new Hint().wait(WATCH_PAUSE_MS, signal);
+        }
+        await hint.wait(this.#options.pollMs, signal);
+      }
+      if (this.#isStopped) throw shuttingDown();
+    } finally {
+      end();
+    }
+  }
+
+  /** @see Operations.watchEvents */
+  async *watchEvents(
+    { namespaceId }: Scope,
+    filter: JobFilter,
+    afterSequence: number | undefined,
+    signal: AbortSignal,
+  ): AsyncGenerator<JobEventView> {
+    this.#enter();
+    const hint = new Hint();
+    try {
+      let position = await this.#start(afterSequence);
+      this.#events.add(hint.wake);
+      void this.#follow();
+      while (!signal.aborted && !this.#isStopped) {
+        const { events, lastSequence } = await this.#read(position);
+        position = lastSequence;
+        // Pulled page by page at the watcher's pace: nothing piles up for a slow one.
+        yield* await this.#matching(events, namespaceId, filter);
+        if (events.length === 0) await hint.wait(this.#options.pollMs, signal);
+      }
+      if (this.#isStopped) throw shuttingDown();
+    } finally {
+      this.#events.delete(hint.wake);
+      this.#leave();
+    }
+  }
+
+  /** Ends all watches; their callers reconnect elsewhere. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#wakeTail?.();
+    for (const wakes of this.#jobs.values()) for (const wake of wakes) wake();
+    for (const wake of this.#events) wake();
+    await this.#tail;
+  }
+
+  /** Hints that something changed, until `end` is called. */
+  #listen(id: string): { readonly hint: Hint; readonly end: () => void } {
+    this.#enter();
+    const hint = new Hint();
+    const wakes = this.#jobs.get(id) ?? new Set();
+    this.#jobs.set(id, wakes.add(hint.wake));
+    void this.#follow();
+    const end = (): void => {
+      wakes.delete(hint.wake);
+      if (wakes.size === 0) this.#jobs.delete(id);
+      this.#leave();
+    };
+    return { hint, end };
+  }
+
+  #enter(): void {
+    if (this.#isStopped) throw shuttingDown();
+    if (this.#count >= WATCHERS_PER_SERVER_MAX) {
+      throw new AppError(
+        "resource_exhausted",
+        `This server has reached its limit of ${WATCHERS_PER_SERVER_MAX} watches. Close some, or use another server.`,
+      );
+    }
+    this.#count += 1;
+  }
+
+  #leave(): void {
+    this.#count -= 1;
+    if (this.#count === 0) this.#wakeTail?.();
+  }
+
+  /** Where a watch begins. @throws AppError sequence_expired */
+  async #start(afterSequence: number | undefined): Promise<number> {
+    const { db } = this.#options;
+    if (afterSequence === undefined) return withRetry(db, () => eventHorizon(db));
+    const position = await withRetry(db, () => eventPosition(db, afterSequence));
+    const floor = await withRetry(db, () => eventFloor(db));
+    // 0 asks for everything that is kept.
+    if (position === 0 || position >= floor) return position;
+    throw new AppError(
+      "sequence_expired",
+      `Cannot continue after event ${afterSequence}: events up to ${floor} have been deleted. ` +
+        "List the jobs to see their current state, then watch without a sequence.",
+      { afterSequence, floor },
+    );
+  }
+
+  /** Follows the event table while anybody watches. */
+  #follow(): Promise<void> {
+    this.#tail ??= this.#followUntilIdle().finally(() => {
+      this.#tail = undefined;
+      this.#wakeTail = undefined;
+    });
+    return this.#tail;
+  }
+
+  async #followUntilIdle(): Promise<void> {
+    const hint = new Hint();
+    this.#wakeTail = hint.wake;
+    let position = await this.#skipAhead();
+    while (this.#count > 0 && !this.#isStopped) {
+      if (this.#events.size === 0 && !this.#options.hasOthers()) {
+        // Hints of this server are all there is. What is passed over here, a watched job's own poll finds.
+        await hint.wait(TAIL_POLL_MS);
+        position = await this.#skipAhead();
+        continue;
+      }
+      const { events, lastSequence } = await this.#read(position).catch((error: unknown) => {
+        this.#options.onError(error);
+        return { events: [], lastSequence: position };
+      });
+      position = lastSequence;
+      if (events.length > 0) {
+        for (const row of events) {
+          for (const jobId of row.job_ids) for (const wake of this.#jobs.get(jobId) ?? []) wake();
+        }
+        for (const wake of this.#events) wake();
+      } else {
+        await hint.wait(TAIL_POLL_MS);
+      }
+    }
+  }
+
+  /** Skips all events so far, which watchers of events that have just begun may still have to read for themselves. */
+  async #skipAhead(): Promise<number> {
+    const { db } = this.#options;
+    const horizon = await withRetry(db, () => eventHorizon(db), Number.POSITIVE_INFINITY);
+    for (const wake of this.#events) wake();
+    return horizon;
+  }
+
+  async #read(
+    position: number,
+  ): Promise<{ readonly events: readonly EventRow[]; readonly lastSequence: number }> {
+    const { db } = this.#options;
+    const rows = await withRetry(
+      db,
+      () => eventList(db, position, PAGE_EVENTS),
+      Number.POSITIVE_INFINITY,
+    );
+    const last = rows.at(-1)?.sequence ?? position;
+    if (rows.length < PAGE_EVENTS) return { events: rows, lastSequence: last };
+    // Rows of one sequence stay together: the last ones may go on behind the page.
+    const whole = rows.filter((row) => row.sequence < last);
+    const events = whole.length > 0 ? whole : rows;
+    return { events, lastSequence: events.at(-1)?.sequence ?? last };
+  }
+
+  async #matching(
+    rows: readonly EventRow[],
+    namespaceId: number,
+    filter: JobFilter,
+  ): Promise<readonly JobEventView[]> {
+    const wanted = rows.filter(
+      (row) => !filter.states?.length || filter.states.includes(row.state),
+    );
+    const laneIds = [...new Set(wanted.flatMap((row) => row.lane_ids))];
+    const { db } = this.#options;
+    const resolved = await withRetry(db, () => this.#options.lanes.resolve(laneIds));
+    const lanes = new Map(resolved.map((lane) => [lane.id, lane]));
+    const events = wanted.flatMap((row) =>
+      row.job_ids.flatMap((jobId, index): JobEventView[] => {
+        const lane = lanes.get(row.lane_ids[index] ?? -1);
+        if (lane?.namespaceId !== namespaceId) return [];
+        if (filter.queue !== undefined && filter.queue !== lane.queue) return [];
+        if (filter.task !== undefined && filter.task !== lane.task) return [];
+        return [
+          {
+            sequence: row.sequence,
+            at: row.at,
+            jobId,
+            task: lane.task,
+            queue: lane.queue,
+            state: row.state,
+            attempt: row.attempts[index] ?? 0,
+          },
+        ];
+      }),
+    );
+    const { states: _states, queue: _queue, task: _task, ...others } = filter;
+    if (Object.values(others).every((condition) => condition === undefined)) {
+      return resumable(events);
+    }
+    const ids = [...new Set(events.map((event) => event.jobId))];
+    const matching = new Set(await withRetry(db, () => jobMatching(db, namespaceId, ids, filter)));
+    return resumable(events.filter((event) => matching.has(event.jobId)));
+  }
+}
+
+/**
+ * One batch has one sequence. A watcher that is cut off in its middle must get all of it again, so only its last event carries
+ * the sequence itself; those before carry the position just below.
+ */
+function resumable(events: readonly JobEventView[]): readonly JobEventView[] {
+  return events.map((event, index) =>
+    events[index + 1]?.sequence === event.sequence
+      ? { ...event, sequence: event.sequence - 1 }
+      : event,
+  );
+}
+
+/** Behind the hints of other servers. */
+const TAIL_POLL_MS = 500;
+
+/** Something to wait for that may have happened already. */
+class Hint {
+  #isWoken = false;
+  #resolve: (() => void) | undefined;
+
+  readonly wake = (): void => {
+    this.#isWoken = true;
+    this.#resolve?.();
+  };
+
+  async wait(timeoutMs: number, signal?: AbortSignal): Promise<void> {
+    if (!this.#isWoken && signal?.aborted !== true) {
+      await new Promise<void>((resolve) => {
+        const timer = setTimeout(done, timeoutMs);
+        function done(): void {
+          clearTimeout(timer);
+          signal?.removeEventListener("abort", done);
+          resolve();
+        }
+        this.#resolve = done;
+        signal?.addEventListener("abort", done, { once: true });
+      });
+      this.#resolve = undefined;
+    }
+    this.#isWoken = false;
+  }
+}
+
+/** What a watcher of a job is told the changes of. */
+function glanceText({ state, attempt, progress, cancelRequestedAt }: JobGlance): string {
+  return JSON.stringify([state, attempt, progress, cancelRequestedAt]);
+}
+
+function shuttingDown(): AppError {
+  return new AppError("unavailable", "The server is shutting down. Connect again.");
+}

@@ -1,0 +1,200 @@
+/** What a connected worker reports: outcomes, progress, logs and heartbeats. */
+import { LOG_LINES_PER_ATTEMPT_MAX } from "../../../base/limits.ts";
+import type { Database } from "../../../db/db.ts";
+import { withRetry } from "../../../db/retry.ts";
+import { fenceOf, type AttemptRef, type NewLogLine } from "../../domain/job.ts";
+import { remainingLeaseMs } from "../../domain/worker-hello.ts";
+import { jobHear, logCount, type ProgressReport } from "../../store/jobs/job-notes.ts";
+import { secretInputs } from "../../store/secret.ts";
+import type { AttemptOutcome, Outcomes } from "../outcomes/outcomes.ts";
+import type { Reports } from "../outcomes/reports.ts";
+import type { WorkerSecrets } from "./worker-secrets.ts";
+import type { WorkerSession } from "./worker-session.ts";
+
+export interface ConnectionParts {
+  readonly db: Database;
+  readonly session: WorkerSession;
+  readonly secrets: WorkerSecrets;
+  readonly outcomes: Outcomes;
+  readonly reports: Reports;
+  readonly now: () => number;
+  /** How long ago this server last renewed its own lease, in milliseconds. */
+  readonly renewedAgoMs: () => number;
+  readonly take: (jobId: string) => Promise<number | undefined>;
+  readonly onDrain: () => void;
+  readonly onClosed: (inOrder: boolean) => Promise<void>;
+}
+
+/** One worker's open stream. */
+export class WorkerConnection {
+  readonly #parts: ConnectionParts;
+
+  constructor(parts: ConnectionParts) {
+    this.#parts = parts;
+  }
+
+  get name(): string {
+    return this.#parts.session.name;
+  }
+
+  /**
+   * Books outcomes; resolves when they are durable or refused, with the refused ones. Log lines that came before are
+   * written first: a client that sees a job's end sees all it said.
+   */
+  async outcomes(outcomes: readonly AttemptOutcome[]): Promise<readonly AttemptRef[]> {
+    this.#heard();
+    const logsWritten = this.#parts.reports.logsWritten();
+    if (logsWritten !== undefined) await logsWritten;
+    return this.#parts.outcomes.report(this.#parts.session, this.#parts.secrets.outcomes(outcomes));
+  }
+
+  /** Keeps progress and handlers' heartbeats. Those of attempts that are not this worker's are answered by a stop. */
+  progress(reports: readonly (AttemptRef & { readonly value: string | undefined })[]): void {
+    this.#heard();
+    const kept: ProgressReport[] = [];
+    const foreign: AttemptRef[] = [];
+    for (const { jobId, attempt, value } of this.#parts.secrets.progress(reports)) {
+      const held = this.#parts.session.find(jobId, attempt);
+      if (held === undefined) {
+        foreign.push({ jobId, attempt });
+        continue;
+      }
+      held.heardAtMs = this.#parts.now();
+      if (value !== undefined) kept.push({ jobId, attempt, value });
+    }
+    this.#disown(foreign);
+    this.#parts.reports.progress(kept);
+  }
+
+  /** Keeps log lines. Resolves at once, or, when many wait, after they are written. */
+  async logs(lines: readonly NewLogLine[]): Promise<void> {
+    this.#heard();
+    const kept: NewLogLine[] = [];
+    const foreign: AttemptRef[] = [];
+    for (const line of this.#parts.secrets.logs(lines)) {
+      const { jobId, attempt } = line;
+      const held = this.#parts.session.find(jobId, attempt);
+      if (held === undefined) {
+        foreign.push({ jobId, attempt });
+      } else if (held.logLineCount <= LOG_LINES_PER_ATTEMPT_MAX) {
+        held.logLineCount += 1;
+        kept.push(held.logLineCount > LOG_LINES_PER_ATTEMPT_MAX ? lastLine(line) : line);
+      }
+    }
+    this.#disown(foreign);
+    await this.#parts.reports.logs(kept);
+  }
+
+  // Workers that poll report to any server. The next three methods also take attempts that this session does not hold.
+
+  /** Books one outcome. @returns false when it was refused */
+  async polledOutcome(outcome: AttemptOutcome): Promise<boolean> {
+    const redacted = this.#holds(outcome)
+      ? [outcome]
+      : (await this.#secretsOf(outcome)).outcomes([outcome]);
+    return (await this.outcomes(redacted)).length === 0;
+  }
+
+  /** Starts the heartbeat timeout of an attempt anew. */
+  async polledHeartbeat(ref: AttemptRef): Promise<void> {
+    if (this.#holds(ref)) return this.progress([{ ...ref, value: undefined }]);
+    const { db, session } = this.#parts;
+    await withRetry(db, () => jobHear(db, session.namespaceId, { ...ref, id: ref.jobId }));
+  }
+
+  /** Keeps log lines of one attempt, unless it is over. */
+  async polledLogs(ref: AttemptRef, lines: readonly NewLogLine[]): Promise<void> {
+    if (this.#holds(ref)) return this.logs(lines);
+    const { db, session, reports } = this.#parts;
+    // Before the count: an attempt that ends between the two has no input that names its secrets.
+    const secrets = await this.#secretsOf(ref);
+    const count = await withRetry(db, () =>
+      logCount(db, session.namespaceId, { ...ref, id: ref.jobId }),
+    );
+    if (count === undefined || count > LOG_LINES_PER_ATTEMPT_MAX) return;
+    const room = LOG_LINES_PER_ATTEMPT_MAX - count;
+    const kept = secrets.logs(lines.slice(0, room + 1));
+    await reports.logs(kept.map((line, index) => (index < room ? line : lastLine(line))));
+    await reports.logsWritten();
+  }
+
+  /** Prolongs the worker's lease. @returns how long it lasts, in milliseconds, counted from when the worker sent this */
+  heartbeat(): number {
+    this.#heard();
+    const { figures, isLost } = this.#parts.session;
+    if (figures !== undefined) figures[isLost ? "lateHeartbeats" : "heartbeats"] += 1;
+    if (isLost) return 0;
+    return remainingLeaseMs(this.#parts.session.leaseMs, this.#parts.renewedAgoMs());
+  }
+
+  /** Resolves when there is room for what the worker says next; `undefined` when there is now. */
+  room(): Promise<void> | undefined {
+    return this.#parts.outcomes.room();
+  }
+
+  /** Its sink was full and is not any more. */
+  relieved(): void {
+    this.#parts.session.group?.recount();
+  }
+
+  /** Of a worker that polls: it takes so many jobs more, or, with a negative number, less. */
+  openSlots(by: number): void {
+    this.#heard();
+    this.#parts.session.openSlots(by);
+  }
+
+  /** Makes a job that waits this worker's, without a delivery. @returns its attempt; undefined when it does not wait */
+  take(jobId: string): Promise<number | undefined> {
+    this.#heard();
+    return this.#parts.take(jobId);
+  }
+
+  /** Whether jobs may be ready that the worker can run. */
+  get hasBacklog(): boolean {
+    return (this.#parts.session.group?.backlogCount ?? 0) > 0;
+  }
+
+  /** The worker wants no more jobs. */
+  drain(): void {
+    this.#heard();
+    this.#parts.onDrain();
+  }
+
+  /** The stream is over. @param inOrder the worker closed it, and all its outcomes are booked */
+  closed(inOrder: boolean): Promise<void> {
+    return this.#parts.onClosed(inOrder);
+  }
+
+  #holds({ jobId, attempt }: AttemptRef): boolean {
+    return this.#parts.session.find(jobId, attempt) !== undefined;
+  }
+
+  async #secretsOf(ref: AttemptRef): Promise<WorkerSecrets> {
+    const { db, session, secrets } = this.#parts;
+    return secrets.of(await withRetry(db, () => secretInputs(db, session.namespaceId, [ref])));
+  }
+
+  #heard(): void {
+    this.#parts.session.heard(this.#parts.now());
+  }
+
+  #disown(refs: readonly AttemptRef[]): void {
+    if (refs.length === 0) return;
+    const distinct = new Map(refs.map((ref) => [fenceOf(ref.jobId, ref.attempt), ref]));
+    this.#parts.session.sink.stop(
+      [...distinct.values()],
+      "stale_lease",
+      0,
+      "This worker does not own the attempt.",
+    );
+  }
+}
+
+function lastLine(line: NewLogLine): NewLogLine {
+  return {
+    ...line,
+    level: "warn",
+    message: `This attempt wrote more than ${LOG_LINES_PER_ATTEMPT_MAX} lines; the rest is not kept.`,
+    fields: undefined,
+  };
+}

@@ -1,0 +1,354 @@
+/** Connected workers that can run the same lanes: the unit for which jobs are leased. */
+import { URGENT_PRIORITY_MIN, type SchedulingPolicy } from "../../domain/scheduling-policy.ts";
+import { hasLabels, type Labels } from "../../domain/wants.ts";
+import type { BacklogCounter, Lane } from "../lane.ts";
+import type { SlotCounter, WorkerSession } from "./worker-session.ts";
+
+/** Candidates looked at for one job: enough to spread the load, independent of the number of workers. */
+const CANDIDATES_MAX = 8;
+/** What "lately" means for {@link WorkerGroup.endedLately}. */
+const LATELY_MS = 250;
+
+/** Free slots, and lanes with jobs that fit into them. */
+export interface LeaseTurn {
+  readonly lanes: readonly Lane[];
+  /** Slots that each job of these lanes takes. */
+  readonly slots: number;
+  /** For each job that can be leased the worker that has promised these slots. */
+  readonly workers: readonly WorkerSession[];
+}
+
+/** A call that waits until its workers have got so far. */
+interface Waiter {
+  readonly isOver: () => boolean;
+  readonly resolve: () => void;
+}
+
+export class WorkerGroup implements BacklogCounter, SlotCounter {
+  readonly key: string;
+  readonly namespaceId: number;
+  readonly tasks: ReadonlySet<string>;
+  readonly queues: ReadonlySet<string>;
+  /** Those labels of its workers that some lane wants. */
+  readonly labels: Labels;
+  /** Of each of its workers; infinite as long as no lane needs to know. */
+  readonly slots: number;
+  readonly lanes: Lane[] = [];
+  readonly workers: WorkerSession[] = [];
+  /** Whether a lease statement for it is under way. */
+  isLeasing = false;
+  #backlogCount = 0;
+  #freeCount = 0;
+  readonly #ended = new RecentCount(LATELY_MS);
+  #endedCount = 0;
+  readonly #waiters = new Set<Waiter>();
+  #nextWorker = 0;
+  #nextLane = 0;
+  /** How many slots jobs take, of all its lanes. */
+  readonly #sizes: number[] = [];
+  #nextSize = 0;
+  /** A worker that keeps slots for a job of this size: it starts other jobs only beside them. */
+  #keeper: { readonly worker: WorkerSession; readonly slots: number } | undefined;
+  /** No ready job fits into the free slots, as far as is known. */
+  #isStuck = false;
+  readonly #onFree: (group: WorkerGroup) => void;
+  readonly #policy: SchedulingPolicy;
+
+  constructor(
+    key: string,
+    namespaceId: number,
+    tasks: readonly string[],
+    queues: readonly string[],
+    labels: Labels,
+    onFree: (group: WorkerGroup) => void,
+    policy: SchedulingPolicy = "least-loaded",
+    slots = Number.POSITIVE_INFINITY,
+  ) {
+    this.#policy = policy;
+    this.slots = slots;
+    this.key = key;
+    this.namespaceId = namespaceId;
+    this.tasks = new Set(tasks);
+    this.queues = new Set(queues);
+    this.labels = labels;
+    this.#onFree = onFree;
+  }
+
+  canRun(lane: Lane): boolean {
+    return (
+      this.namespaceId === lane.namespaceId &&
+      this.tasks.has(lane.task) &&
+      this.queues.has(lane.queue) &&
+      lane.slots <= this.slots &&
+      hasLabels(this.labels, lane.wants.requires)
+    );
+  }
+
+  addLane(lane: Lane): void {
+    this.lanes.push(lane);
+    if (!this.#sizes.includes(lane.slots)) this.#sizes.push(lane.slots);
+    lane.counters.add(this);
+    if (lane.hasBacklog) this.#backlogCount += 1;
+  }
+
+  /** How many of its lanes may have ready jobs. */
+  get backlogCount(): number {
+    return this.#backlogCount;
+  }
+
+  /** Whether a lease for it may find jobs that can start. */
+  get canLease(): boolean {
+    return this.#backlogCount > 0 && this.#freeCount > 0 && !this.#isStuck;
+  }
+
+  backlogChanged(by: 1 | -1): void {
+    this.#backlogCount += by;
+    this.#isStuck = false;
+    if (by < 0) this.#checkKeeper();
+    if (this.#backlogCount === 0) this.#tellWaiters();
+  }
+
+  /** Slots that are free, as kept by the sessions' changes. */
+  get freeCount(): number {
+    return this.#freeCount;
+  }
+
+  /** Counts anew, after a worker joined, left, became ready or drains. */
+  recount(): void {
+    this.#freeCount = this.workers.reduce((sum, worker) => sum + worker.freeCount, 0);
+    this.#isStuck = false;
+    this.#checkKeeper();
+    if (this.#freeCount > 0 && this.#backlogCount > 0) this.#onFree(this);
+    this.#tellWaiters();
+  }
+
+  /** Books that a ready worker's free slots changed. */
+  freeChanged(by: number): void {
+    this.#freeCount += by;
+    if (by <= 0) return;
+    this.#isStuck = false;
+    if (this.#backlogCount > 0) this.#onFree(this);
+    else this.#tellWaiters();
+  }
+
+  ended(nowMs: number): void {
+    this.#endedCount += 1;
+    this.#ended.add(nowMs);
+    this.#tellWaiters();
+  }
+
+  /** Attempts that ended so far. */
+  get endedCount(): number {
+    return this.#endedCount;
+  }
+
+  /** Attempts that ended in the last moment: about as many will end in the next one. */
+  endedLately(nowMs: number): number {
+    return this.#ended.count(nowMs);
+  }
+
+  /** Jobs that its workers can hold together. */
+  get capacity(): number {
+    return this.workers.reduce((sum, worker) => sum + worker.capacity, 0);
+  }
+
+  /** Ready jobs in its lanes, as far as this server knows; infinite when it does not. */
+  get readyCount(): number {
+    return this.lanes.reduce((sum, lane) => sum + (lane.hasBacklog ? lane.readyCount : 0), 0);
+  }
+
+  /** Whether so many new jobs would be leased with the statement that inserts them. */
+  hasRoom(slots: number): boolean {
+    return this.#backlogCount === 0 && this.#freeCount >= slots;
+  }
+
+  /** Resolves when `isOver`, which is asked at each change of slots, backlog and ended attempts, or after `waitMs`. */
+  until(isOver: () => boolean, waitMs: number): Promise<void> {
+    return new Promise((resolve) => {
+      const waiter: Waiter = {
+        isOver,
+        resolve: () => {
+          clearTimeout(timer);
+          this.#waiters.delete(waiter);
+          resolve();
+        },
+      };
+      const timer = setTimeout(waiter.resolve, waitMs);
+      this.#waiters.add(waiter);
+      this.#tellWaiters();
+    });
+  }
+
+  #tellWaiters(): void {
+    for (const waiter of this.#waiters) {
+      if (waiter.isOver()) waiter.resolve();
+    }
+  }
+
+  /**
+   * A worker with enough free slots for a job, as the policy chooses.
+   *
+   * @param priority of the job; absent where many jobs are leased at once, which then count as urgent
+   * @param slots that the job takes
+   */
+  pick(priority = URGENT_PRIORITY_MIN, slots = 1): WorkerSession | undefined {
+    if (this.#freeCount <= 0) return undefined;
+    switch (this.#policy) {
+      case "least-loaded":
+        return this.#pickBest(slots, (worker, best) => worker.loadCount < best.loadCount);
+      case "capacity-aware":
+        return this.#pickBest(slots, (worker, best) => worker.freeCount > best.freeCount);
+      case "round-robin":
+        return this.#pickNext(slots, this.#nextWorker);
+      case "random":
+        return this.#pickNext(slots, Math.floor(Math.random() * this.workers.length));
+      case "priority":
+        return priority >= URGENT_PRIORITY_MIN
+          ? this.#pickBest(slots, (worker, best) => worker.loadCount < best.loadCount)
+          : this.#pickNext(slots, Math.floor(Math.random() * this.workers.length));
+    }
+  }
+
+  #hasFree(worker: WorkerSession, slots: number): boolean {
+    if (!worker.hasFree(slots)) return false;
+    const keeper = this.#keeper;
+    if (keeper?.worker !== worker || keeper.slots === slots) return true;
+    return slots === 1 && worker.smallLoadCount < worker.capacity - keeper.slots;
+  }
+
+  /** The first worker with enough free slots from an index on. The one behind it is next. */
+  #pickNext(slots: number, start: number): WorkerSession | undefined {
+    const { workers } = this;
+    for (let step = 0; step < workers.length; step += 1) {
+      const index = (start + step) % workers.length;
+      const worker = workers[index];
+      if (worker === undefined || !this.#hasFree(worker, slots)) continue;
+      this.#nextWorker = (index + 1) % workers.length;
+      return worker;
+    }
+    return undefined;
+  }
+
+  /**
+   * The best of the next few in turn, so that work spreads evenly.
+   *
+   * @see Mitzenmacher, "The Power of Two Choices in Randomized Load Balancing", 2001
+   */
+  #pickBest(
+    slots: number,
+    isBetter: (worker: WorkerSession, best: WorkerSession) => boolean,
+  ): WorkerSession | undefined {
+    const { workers } = this;
+    let best: WorkerSession | undefined;
+    let candidates = 0;
+    for (let step = 0; step < workers.length && candidates < CANDIDATES_MAX; step += 1) {
+      const worker = workers[(this.#nextWorker + step) % workers.length];
+      if (worker === undefined || !this.#hasFree(worker, slots)) continue;
+      candidates += 1;
+      if (best === undefined || isBetter(worker, best)) best = worker;
+    }
+    this.#nextWorker = (this.#nextWorker + 1) % Math.max(1, workers.length);
+    return best;
+  }
+
+  /**
+   * Reserves slots for ready jobs. Jobs that take equally many slots have a turn together. Where no worker has enough free
+   * slots for large ones, a worker keeps its own for them: small jobs would take each of them as soon as it is free.
+   *
+   * @returns undefined when no job fits into the free slots, or none is ready
+   */
+  nextLease(lanesMax: number, jobsMax: number): LeaseTurn | undefined {
+    for (let step = 0; step < this.#sizes.length; step += 1) {
+      const index = (this.#nextSize + step) % this.#sizes.length;
+      const slots = this.#sizes[index] ?? 1;
+      const lanes = this.lanesWithBacklog(lanesMax, slots);
+      if (lanes.length === 0) continue;
+      const workers = this.reserve(jobsMax, slots);
+      if (workers.length === 0) {
+        if (slots > 1) this.#keepSlots(slots);
+        continue;
+      }
+      this.#nextSize = (index + 1) % this.#sizes.length;
+      if (this.#keeper?.slots === slots) this.#keeper = undefined;
+      return { lanes, slots, workers };
+    }
+    this.#isStuck = true;
+    return undefined;
+  }
+
+  #keepSlots(slots: number): void {
+    if (this.#keeper !== undefined) return;
+    const [worker] = this.workers
+      .filter(({ takesJobs }) => takesJobs)
+      .toSorted((a, b) => b.freeCount - a.freeCount);
+    if (worker !== undefined) this.#keeper = { worker, slots };
+  }
+
+  /** Releases the kept slots when the jobs are gone that they were kept for, or when their worker takes no jobs. */
+  #checkKeeper(): void {
+    if (this.#keeper === undefined) return;
+    const { worker, slots } = this.#keeper;
+    const isNeeded = this.lanes.some((lane) => lane.hasBacklog && lane.slots === slots);
+    if (isNeeded && worker.takesJobs && this.workers.includes(worker)) return;
+    this.#keeper = undefined;
+    if (this.#backlogCount > 0) this.#onFree(this);
+  }
+
+  /** Reserves the slots of up to `most` jobs, best workers first. */
+  reserve(most: number, slots = 1): WorkerSession[] {
+    const workers: WorkerSession[] = [];
+    while (workers.length < most) {
+      const worker = this.pick(undefined, slots);
+      if (worker === undefined) {
+        // No worker has what the count says: it drifted.
+        if (workers.length === 0 && slots === 1 && this.#keeper === undefined) this.#freeCount = 0;
+        break;
+      }
+      worker.reserve(slots);
+      workers.push(worker);
+    }
+    return workers;
+  }
+
+  /** Up to `most` of its lanes that may have ready jobs which take so many slots, taking turns. */
+  lanesWithBacklog(most: number, slots = 1): Lane[] {
+    const { lanes } = this;
+    const found: Lane[] = [];
+    let step = 0;
+    for (; step < lanes.length && found.length < most; step += 1) {
+      const lane = lanes[(this.#nextLane + step) % lanes.length];
+      if (lane !== undefined && lane.hasBacklog && lane.slots === slots) found.push(lane);
+    }
+    this.#nextLane = (this.#nextLane + step) % Math.max(1, lanes.length);
+    return found;
+  }
+}
+
+/** Counts what happened in the last window, roughly: from one to two windows back. */
+export class RecentCount {
+  readonly #windowMs: number;
+  #windowEndMs = 0;
+  #before = 0;
+  #now = 0;
+
+  constructor(windowMs: number) {
+    this.#windowMs = windowMs;
+  }
+
+  add(nowMs: number): void {
+    this.#turn(nowMs);
+    this.#now += 1;
+  }
+
+  count(nowMs: number): number {
+    this.#turn(nowMs);
+    return this.#before + this.#now;
+  }
+
+  #turn(nowMs: number): void {
+    if (nowMs < this.#windowEndMs) return;
+    this.#before = nowMs < this.#windowEndMs + this.#windowMs ? this.#now : 0;
+    this.#now = 0;
+    this.#windowEndMs = nowMs + this.#windowMs;
+  }
+}

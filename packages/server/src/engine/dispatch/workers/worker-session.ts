@@ -1,0 +1,481 @@
+/**
+ * One connected worker as this server sees it: its slots and the attempts it holds. Jobs reach the worker through it;
+ * what the worker says comes in by its `WorkerConnection`.
+ */
+import type { GivenSecret } from "../../../base/secret-text.ts";
+import type { JobOptions } from "../../domain/check-spec.ts";
+import { idleSilenceMsMax } from "../../domain/heartbeat.ts";
+import type { Permits } from "../../domain/job-limit.ts";
+import { fenceOf, type AttemptRef, type Owner } from "../../domain/job.ts";
+import type { Labels } from "../../domain/wants.ts";
+import type { HeldJob, LeasedJob } from "../../store/jobs/job-lease.ts";
+import { ownerOf } from "../../store/jobs/owner.ts";
+import type { WorkerKey } from "../../store/worker.ts";
+import type { Lane } from "../lane.ts";
+import type { WorkerFigures } from "./worker-tally.ts";
+
+export const STOP_REASONS = [
+  "cancelled",
+  "timed_out",
+  "heartbeat_timed_out",
+  "deadline_exceeded",
+  "stale_lease",
+] as const;
+export type StopReason = (typeof STOP_REASONS)[number];
+
+/** A job that a worker holds or is to hold. */
+export interface Assignment {
+  readonly id: string;
+  readonly attempt: number;
+  readonly lane: Lane;
+  readonly inputContentType: string | undefined;
+  readonly priority: number;
+  readonly maxAttempts: number;
+  readonly failureCount: number;
+  readonly lostCount: number;
+  readonly createdAt: Date;
+  readonly tags: readonly string[];
+  readonly options: JobOptions | undefined;
+  readonly deadlineInMs: number | undefined;
+  readonly owner: Owner | undefined;
+  /** What it takes of limits. */
+  readonly permits?: Permits | undefined;
+  readonly isCancelRequested: boolean;
+  /** How long its handler has run; more than 0 for a worker that came back with it. */
+  readonly runningMs: number;
+}
+
+/** A job on its way down to a worker. */
+export interface JobDelivery extends Assignment {
+  readonly input: string;
+  /** Values in the input that must not be logged. */
+  readonly secrets?: readonly GivenSecret[] | undefined;
+}
+
+/** What goes down to a worker. */
+export interface WorkerSink {
+  /** Whether the worker has not read what it was given, so that more would pile up here. */
+  readonly isFull: boolean;
+  /** Whether the stream has ended: nothing reaches the worker any more. */
+  readonly isOver: boolean;
+  jobs(jobs: readonly JobDelivery[]): void;
+  stop(refs: readonly AttemptRef[], reason: StopReason, graceMs: number, message: string): void;
+  /** Tells the worker to finish what it runs, and to end. Absent: it cannot be told. */
+  drain?(): void;
+  /** Ends the stream; the worker keeps its jobs and reconnects. */
+  goodbye(reason: string): void;
+}
+
+/** An attempt that a worker holds. Instants are of this process's monotonic clock. */
+export interface HeldAttempt {
+  readonly jobId: string;
+  readonly attempt: number;
+  readonly lane: Lane;
+  readonly maxAttempts: number;
+  readonly failureCount: number;
+  readonly lostCount: number;
+  readonly options: JobOptions | undefined;
+  readonly owner: Owner | undefined;
+  readonly permits: Permits | undefined;
+  /** When the job's total deadline passes. */
+  readonly deadlineAtMs: number | undefined;
+  /** When its handler can have started: at delivery, or when a slot became free. */
+  startedAtMs: number | undefined;
+  /** When its handler was last heard of. */
+  heardAtMs: number;
+  isCancelRequested: boolean;
+  /** Told to stop, and when the server ends the attempt itself. */
+  stop: { readonly reason: StopReason; readonly endsAtMs: number } | undefined;
+  logLineCount: number;
+  /** It was on its way when the worker had said that it drains: a worker that closes its stream has not seen it. */
+  readonly isAfterDrain: boolean;
+}
+
+/** Counts the free slots of several workers. */
+export interface SlotCounter {
+  /** Lanes with ready jobs that these workers can run. */
+  readonly backlogCount: number;
+  freeChanged(by: number): void;
+  /** An attempt is over. */
+  ended(nowMs: number): void;
+  recount(): void;
+}
+
+export interface WorkerSessionOptions {
+  /** Of its row, and of its connection. */
+  readonly key: WorkerKey;
+  readonly namespaceId: number;
+  readonly instance: string;
+  readonly name: string;
+  readonly labels?: Labels | undefined;
+  readonly slots: number;
+  readonly prefetch: number;
+  readonly leaseMs: number;
+  /** It asks for jobs: it has as many free slots as it opens, see {@link WorkerSession.openSlots}. */
+  readonly isPolling?: boolean | undefined;
+  readonly sink: WorkerSink;
+  /** Aborted when the worker may not be connected any more. */
+  readonly accessEnded?: AbortSignal | undefined;
+  readonly nowMs: number;
+}
+
+export class WorkerSession {
+  readonly id: number;
+  readonly key: WorkerKey;
+  readonly namespaceId: number;
+  readonly instance: string;
+  readonly name: string;
+  readonly labels: Labels;
+  readonly slots: number;
+  readonly leaseMs: number;
+  readonly sink: WorkerSink;
+  readonly accessEnded: AbortSignal | undefined;
+  readonly held = new Map<string, HeldAttempt>();
+  /** Attempts that are over but may still stand as running in the table. */
+  readonly ending = new EndingAttempts();
+  group: SlotCounter | undefined;
+  figures: WorkerFigures | undefined;
+  isDraining = false;
+  /** By an operator: it gets no new jobs. */
+  isPaused = false;
+  /** Reconciled with the table and allowed to get jobs. */
+  isReady = false;
+  isClosed = false;
+  readonly isPolling: boolean;
+  /** Jobs that it holds at most. */
+  #capacity: number;
+  /** Found silent and being booked out: whatever it says now prolongs nothing. */
+  isLost = false;
+  #heardAtMs: number;
+  /** When it was given something while it held nothing: it answers that within its lease. */
+  #owesAnswerSinceMs = Number.NEGATIVE_INFINITY;
+  /** Grows with each reconciliation: what was leased before it is delivered by the next one. */
+  reconcileCount = 0;
+  /** Slots that its jobs take. */
+  #heldSlots = 0;
+  /** Slots promised to statements under way. */
+  #reservedSlots = 0;
+  /** Those of both that belong to jobs which take several. */
+  #largeSlots = 0;
+  /** Slots of jobs whose handlers can have started. */
+  #startedSlots = 0;
+  /** Held behind the slots, in the order the worker will start them. */
+  readonly #waiting = new StartQueue<HeldAttempt>(
+    (held) => this.held.get(held.jobId) === held && held.startedAtMs === undefined,
+  );
+
+  constructor(options: WorkerSessionOptions) {
+    this.id = options.key.id;
+    this.key = options.key;
+    this.namespaceId = options.namespaceId;
+    this.instance = options.instance;
+    this.name = options.name;
+    this.labels = options.labels ?? {};
+    this.slots = options.slots;
+    this.leaseMs = options.leaseMs;
+    this.sink = options.sink;
+    this.accessEnded = options.accessEnded;
+    this.#heardAtMs = options.nowMs;
+    this.isPolling = options.isPolling ?? false;
+    this.#capacity = this.isPolling ? 0 : options.slots + options.prefetch;
+  }
+
+  /** Jobs that it holds at most. */
+  get capacity(): number {
+    return this.#capacity;
+  }
+
+  /** Of a worker that polls: takes so many jobs more, or, with a negative number, less. What is on its way still comes. */
+  openSlots(by: number): void {
+    this.#capacity += by;
+    this.group?.recount();
+  }
+
+  /** Takes note of a sign of life. */
+  heard(nowMs: number): void {
+    this.#heardAtMs = nowMs;
+  }
+
+  /** How long it owes a sign of life: since the last one, or since it was given something after it. */
+  silentMs(nowMs: number): number {
+    return nowMs - Math.max(this.#heardAtMs, this.#owesAnswerSinceMs);
+  }
+
+  /** Whether it was silent for longer than it may: its lease, or, while nothing depends on it, more. */
+  isSilent(nowMs: number): boolean {
+    const isOwing = this.held.size > 0 || this.#owesAnswerSinceMs > this.#heardAtMs;
+    return this.silentMs(nowMs) > (isOwing ? this.leaseMs : idleSilenceMsMax(this.leaseMs));
+  }
+
+  /** Slots that are free for new jobs. */
+  get freeCount(): number {
+    if (!this.takesJobs) return 0;
+    return Math.max(0, this.#capacity - this.loadCount);
+  }
+
+  /** Whether a job that takes so many slots finds them now. */
+  hasFree(slots: number): boolean {
+    return this.freeCount >= this.#taken(slots);
+  }
+
+  /** Who polls counts jobs, whatever they take. */
+  #taken(slots: number): number {
+    return this.isPolling ? 1 : slots;
+  }
+
+  get takesJobs(): boolean {
+    return (
+      this.isReady &&
+      !this.isDraining &&
+      !this.isPaused &&
+      !this.isLost &&
+      !this.isClosed &&
+      !this.sink.isFull
+    );
+  }
+
+  /** Slots that are not free. */
+  get loadCount(): number {
+    return this.#heldSlots + this.#reservedSlots;
+  }
+
+  /** Slots of jobs that take one each. */
+  get smallLoadCount(): number {
+    return this.loadCount - this.#largeSlots;
+  }
+
+  /** Promises the slots of one job to a statement under way. */
+  reserve(slots = 1): void {
+    const taken = this.#taken(slots);
+    this.#reservedSlots += taken;
+    if (taken > 1) this.#largeSlots += taken;
+    this.#freeChanged(-taken);
+  }
+
+  /** Takes such a promise back. */
+  release(slots = 1): void {
+    const taken = this.#taken(slots);
+    this.#reservedSlots -= taken;
+    if (taken > 1) this.#largeSlots -= taken;
+    this.#freeChanged(taken);
+  }
+
+  /** Books a job as held. The caller has delivered it, or the worker said that it has it. */
+  hold(job: Assignment, nowMs: number): HeldAttempt {
+    const startedAtMs = nowMs - job.runningMs;
+    const held: HeldAttempt = {
+      jobId: job.id,
+      attempt: job.attempt,
+      lane: job.lane,
+      maxAttempts: job.maxAttempts,
+      failureCount: job.failureCount,
+      lostCount: job.lostCount,
+      options: job.options,
+      owner: job.owner,
+      permits: job.permits,
+      deadlineAtMs: job.deadlineInMs === undefined ? undefined : nowMs + job.deadlineInMs,
+      startedAtMs: undefined,
+      heardAtMs: nowMs,
+      isCancelRequested: job.isCancelRequested,
+      stop: undefined,
+      logLineCount: 0,
+      isAfterDrain: this.isDraining,
+    };
+    // Given one job after the other, a worker that never answers must not seem to have just begun.
+    if (this.held.size === 0 && this.#heardAtMs >= this.#owesAnswerSinceMs) {
+      this.#owesAnswerSinceMs = nowMs;
+    }
+    this.held.set(job.id, held);
+    const slots = this.#taken(held.lane.slots);
+    this.#heldSlots += slots;
+    if (slots > 1) this.#largeSlots += slots;
+    this.#freeChanged(-slots);
+    if (this.#waiting.first() === undefined && this.#canStart(held)) this.#start(held, startedAtMs);
+    else this.#waiting.push(held);
+    return held;
+  }
+
+  /** The attempt of this fence, if the worker holds it. */
+  find(jobId: string, attempt: number): HeldAttempt | undefined {
+    const held = this.held.get(jobId);
+    return held?.attempt === attempt ? held : undefined;
+  }
+
+  /** All attempts that it holds, or whose outcomes are being written. */
+  fences(): ReadonlySet<string> {
+    const fences = new Set(this.ending.fences());
+    for (const { jobId, attempt } of this.held.values()) fences.add(fenceOf(jobId, attempt));
+    return fences;
+  }
+
+  /** Frees the slots of an attempt that is over. @returns attempts that can have started in its place */
+  letGo(held: HeldAttempt, nowMs: number): readonly HeldAttempt[] {
+    if (!this.held.delete(held.jobId)) return NO_ATTEMPTS;
+    const slots = this.#taken(held.lane.slots);
+    this.#heldSlots -= slots;
+    if (slots > 1) this.#largeSlots -= slots;
+    // Who polls says when it takes the next one.
+    if (this.isPolling) this.#capacity -= 1;
+    else this.#freeChanged(slots);
+    this.group?.ended(nowMs);
+    if (held.startedAtMs !== undefined) this.#startedSlots -= slots;
+    return this.#startWaiting(nowMs);
+  }
+
+  /** In the order in which they came, as the worker does: a small job does not overtake a large one. */
+  #startWaiting(nowMs: number): readonly HeldAttempt[] {
+    let next = this.#waiting.first();
+    if (next === undefined || !this.#canStart(next)) return NO_ATTEMPTS;
+    const started: HeldAttempt[] = [];
+    while (next !== undefined && this.#canStart(next)) {
+      this.#waiting.shift();
+      this.#start(next, nowMs);
+      started.push(next);
+      next = this.#waiting.first();
+    }
+    return started;
+  }
+
+  /** One that takes more slots than there are starts when nothing else runs: the worker had more when it was given the job. */
+  #canStart({ lane }: HeldAttempt): boolean {
+    if (this.#startedSlots === 0) return true;
+    return this.#startedSlots + this.#taken(lane.slots) <= this.slots;
+  }
+
+  #freeChanged(by: number): void {
+    if (this.takesJobs) this.group?.freeChanged(by);
+  }
+
+  #start(held: HeldAttempt, startedAtMs: number): void {
+    this.#startedSlots += this.#taken(held.lane.slots);
+    held.startedAtMs = startedAtMs;
+    // A handler has its whole heartbeat timeout from when this server began to listen.
+    held.heardAtMs = Math.max(held.heardAtMs, startedAtMs);
+  }
+}
+
+const NO_ATTEMPTS: readonly HeldAttempt[] = [];
+
+/** Attempts of one worker whose outcomes are being written. Identified by their objects, which is cheap. */
+export class EndingAttempts {
+  readonly #attempts = new Set<AttemptRef>();
+  /** Written while the table was being read: the result may be older than they are. */
+  #arrived: Set<AttemptRef> | undefined;
+
+  add(attempt: AttemptRef): void {
+    this.#attempts.add(attempt);
+  }
+
+  /** Their outcomes are in the table. */
+  deleteAll(attempts: readonly AttemptRef[]): void {
+    for (const attempt of attempts) {
+      this.#attempts.delete(attempt);
+      this.#arrived?.add(attempt);
+    }
+  }
+
+  /** Call before the table is read: outcomes that are written meanwhile still count as being written. */
+  beginReading(): void {
+    this.#arrived = new Set();
+  }
+
+  endReading(): void {
+    this.#arrived = undefined;
+  }
+
+  /** Of all these attempts. */
+  fences(): ReadonlySet<string> {
+    const attempts = [...this.#attempts, ...(this.#arrived ?? [])];
+    return new Set(attempts.map(({ jobId, attempt }) => fenceOf(jobId, attempt)));
+  }
+}
+
+/** The queue is cleaned when it has at least this many more members than after the last cleaning. */
+const LEFT_MIN = 1_024;
+
+/**
+ * Attempts in the order in which their worker starts them; any may end before. A `Set` would do, but finding its first member
+ * costs a step for each member that was removed from its start since it last grew.
+ */
+export class StartQueue<Member> {
+  readonly #stillWaits: (member: Member) => boolean;
+  #members: Member[] = [];
+  #head = 0;
+  #cleanAt = LEFT_MIN;
+
+  /** @param stillWaits false for members that ended before their start */
+  constructor(stillWaits: (member: Member) => boolean) {
+    this.#stillWaits = stillWaits;
+  }
+
+  push(member: Member): void {
+    this.#members.push(member);
+    if (this.#members.length < this.#cleanAt) return;
+    this.#clean();
+    this.#cleanAt = 2 * this.#members.length + LEFT_MIN;
+  }
+
+  /** The first member that still waits. */
+  first(): Member | undefined {
+    while (this.#head < this.#members.length) {
+      const member = this.#members[this.#head];
+      if (member !== undefined && this.#stillWaits(member)) return member;
+      this.#head += 1;
+      this.#tidy();
+    }
+    if (this.#head > 0) {
+      this.#members = [];
+      this.#head = 0;
+    }
+    return undefined;
+  }
+
+  /** Removes and returns the first member that still waits. */
+  shift(): Member | undefined {
+    const member = this.first();
+    if (member === undefined) return undefined;
+    this.#head += 1;
+    this.#tidy();
+    return member;
+  }
+
+  #tidy(): void {
+    if (this.#head > LEFT_MIN && 2 * this.#head > this.#members.length) this.#clean();
+  }
+
+  #clean(): void {
+    this.#members = this.#members.slice(this.#head).filter(this.#stillWaits);
+    this.#head = 0;
+  }
+}
+
+/** A leased row as a delivery. */
+export function toDelivery(row: LeasedJob, lane: Lane): JobDelivery {
+  return {
+    id: row.id,
+    attempt: row.attempt,
+    lane,
+    input: row.input,
+    inputContentType: row.input_content_type ?? undefined,
+    priority: row.priority,
+    maxAttempts: row.max_attempts,
+    failureCount: row.failure_count,
+    lostCount: row.lost_count,
+    createdAt: new Date(row.created_ms),
+    tags: row.tags ?? [],
+    options: row.options ?? undefined,
+    deadlineInMs: row.deadline_in_ms ?? undefined,
+    owner: ownerOf(row.owner),
+    permits: row.permits ?? undefined,
+    isCancelRequested: false,
+    runningMs: 0,
+  };
+}
+
+/** A running row as what its worker holds. */
+export function toAssignment(row: HeldJob, lane: Lane): Assignment {
+  return {
+    ...toDelivery({ ...row, input: "" }, lane),
+    isCancelRequested: row.is_cancel_requested,
+  };
+}

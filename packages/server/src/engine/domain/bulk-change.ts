@@ -1,0 +1,73 @@
+/** Changes of many jobs at once, which the engine carries out in steps. */
+import { Type } from "typebox";
+
+import { BULK_CHANGE_IDS_MAX } from "../../base/limits.ts";
+import { instant, optional, resource, type View, withDefault } from "../../base/schema.ts";
+import { Filter, type JobFilter } from "./views/job-filter.ts";
+
+export const BULK_CHANGE_KINDS = ["cancel", "redrive"] as const;
+export type BulkChangeKind = (typeof BULK_CHANGE_KINDS)[number];
+
+export const BULK_CHANGE_STATES = ["running", "done", "stopped", "failed"] as const;
+export type BulkChangeState = (typeof BULK_CHANGE_STATES)[number];
+
+/** Why a job that matched was left as it is. */
+export const SKIP_REASONS = ["changed_meanwhile", "step_of_run", "unique_key_in_use"] as const;
+export type SkipReason = (typeof SKIP_REASONS)[number];
+
+export const BulkChange = resource(
+  {
+    id: Type.String(),
+    kind: Type.Enum(BULK_CHANGE_KINDS, { type: "string" }),
+    filter: Filter,
+    reason: optional(Type.String()),
+    by: Type.String({ description: "The caller that started it." }),
+    state: Type.Enum(BULK_CHANGE_STATES, { type: "string" }),
+    createdAt: instant(),
+    finishedAt: optional(instant()),
+    error: optional(Type.String({ description: "Why it failed." })),
+    matchedCount: Type.Integer({ description: "Jobs that matched when it began." }),
+    isPartial: Type.Boolean({ description: "More than matchedCount may match." }),
+    changedCount: Type.Integer({
+      description: "Jobs changed so far, including running jobs whose cancellation was requested.",
+    }),
+    skippedCount: Type.Integer({ description: "Jobs that matched and could not be changed." }),
+  },
+  { $id: "BulkChange", description: "A change of all jobs that match a filter." },
+);
+export const BulkChangeWithJobs = resource(
+  {
+    ...BulkChange.properties,
+    changedIds: withDefault(
+      Type.Array(Type.String(), {
+        description: `The first ${BULK_CHANGE_IDS_MAX} changed jobs.`,
+      }),
+      [],
+    ),
+    skipped: withDefault(
+      Type.Array(
+        resource({
+          jobId: Type.String(),
+          reason: Type.Enum(SKIP_REASONS, { type: "string" }),
+        }),
+        { description: `The first ${BULK_CHANGE_IDS_MAX} skipped jobs.` },
+      ),
+      [],
+    ),
+  },
+  { $id: "BulkChangeWithJobs" },
+);
+/** Lists have no jobs. */
+export type BulkChangeView = View<typeof BulkChangeWithJobs>;
+export type SkippedJob = NonNullable<BulkChangeView["skipped"]>[number];
+
+/**
+ * A filter that leaves out jobs that came, or died again, after the change was asked for.
+ *
+ * @param at when it was asked for, by the database's clock
+ */
+export function frozenFilter(kind: BulkChangeKind, filter: JobFilter, at: Date): JobFilter {
+  const end = kind === "redrive" ? "finishedBefore" : "createdBefore";
+  const given = filter[end];
+  return { ...filter, [end]: given === undefined || given > at ? at : given };
+}

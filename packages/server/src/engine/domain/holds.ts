@@ -1,0 +1,301 @@
+/**
+ * Why a job does not run. `engine/dispatch/hold-reader.ts` collects the facts, this file decides what follows from them. A new kind
+ * of hold is a member of HOLD_KINDS, a fact, and a line here.
+ */
+import { Type } from "typebox";
+
+import { cutText } from "../../base/cut-text.ts";
+import { instant, optional, resource, type View } from "../../base/schema.ts";
+import type { JobError, JobState } from "./job.ts";
+import type { Pausable, Pause } from "./pause.ts";
+import { RUNNING_QUOTA } from "./running-quota.ts";
+import { labelsText, type Labels } from "./wants.ts";
+
+export const HOLD_KINDS = [
+  "scheduled",
+  "retry_delayed",
+  "namespace_paused",
+  "queue_paused",
+  "task_paused",
+  "workers_paused",
+  "key_paused",
+  "no_worker",
+  "queue_not_served",
+  "labels_missing",
+  "slots_missing",
+  "slots_busy",
+  "limit_reached",
+  "rate_limited",
+  // Of runs.
+  "run_paused",
+  "workflow_paused",
+  "schedule_paused",
+  "run_limit_reached",
+  "run_awaited",
+  "signal_awaited",
+  "approval_awaited",
+  "time_awaited",
+] as const;
+export type HoldKind = (typeof HOLD_KINDS)[number];
+
+export const HoldSchema = resource(
+  {
+    kind: Type.Enum(HOLD_KINDS, { type: "string" }),
+    message: Type.String({ description: "The cause and how to resolve it." }),
+    since: optional(instant()),
+    by: optional(Type.String({ description: "Who caused it." })),
+    until: optional(instant()),
+    command: optional(
+      Type.String({ description: "The command that resolves it; also included in the message." }),
+    ),
+  },
+  { $id: "Hold", description: "A wait reason." },
+);
+export type Hold = View<typeof HoldSchema>;
+
+/** What decides whether jobs of one task in one queue can start. Workers count while they are connected and take jobs. */
+export interface LaneFacts {
+  /** Of its queue, its task and its namespace. */
+  readonly pauses: readonly Pause[];
+  /** Workers that have the task and take jobs from the queue. */
+  readonly workerCount: number;
+  readonly slotCount: number;
+  /** Free slots of the worker that has the most. */
+  readonly freeSlotsMax: number;
+  /** Queues of all workers that have the task. Empty: no worker has it. */
+  readonly taskQueues: readonly string[];
+  /** Labels that workers need for these jobs. Only those that have them count above. */
+  readonly requires?: Labels | undefined;
+  /** Slots that each of these jobs takes. Only workers that have them count above. Absent: 1. */
+  readonly slots?: number | undefined;
+  /** Slots that a job takes for which a worker may keep its free slots. Absent: no such job waits. */
+  readonly slotsKept?: number | undefined;
+  /** Names of workers that would run these jobs, if they were not paused. */
+  readonly pausedWorkers: readonly string[];
+  /** When the last worker for these jobs was seen, if there was one lately. */
+  readonly workerSeenAt: Date | undefined;
+  /** The limits that keep this job waiting. */
+  readonly limits?: readonly LimitFacts[] | undefined;
+}
+
+/** A limit that is reached, or whose key is paused. */
+export interface LimitFacts {
+  readonly limit: string;
+  /** "" when all jobs share the permits. */
+  readonly key: string;
+  /** Absent: only its rate counts. */
+  readonly count: number | null;
+  readonly inUse: number;
+  /** When more jobs can start. Absent: when others end. */
+  readonly opensAt: Date | null;
+  /** Of its key. */
+  readonly pause?: Pause | undefined;
+}
+
+/** What a hold depends on in the job itself. */
+export interface HeldJob {
+  readonly task: string;
+  readonly queue: string;
+  readonly state: JobState;
+  readonly attempt: number;
+  readonly createdAt: Date;
+  readonly runAt?: Date | undefined;
+  readonly error?: JobError | undefined;
+}
+
+const ERROR_CHARACTERS_MAX = 200;
+const KEY_SHOWN_MAX = 100;
+const QUEUES_SHOWN_MAX = 5;
+
+/** Every reason why a job does not run; none when it runs, has ended, or is about to start. */
+export function holdsOf(job: HeldJob, lane: LaneFacts): readonly Hold[] {
+  if (job.state === "scheduled") return [timeHold(job)];
+  if (job.state !== "queued" && job.state !== "waiting") return [];
+  const pauses = lane.pauses.map((pause) => {
+    const hold = pauseHold(pause);
+    return { ...hold, since: later(hold.since, job.createdAt) };
+  });
+  const holds = [...(lane.limits ?? []).map(limitHold), ...pauses, workerHold(job, lane)];
+  return holds.filter((hold) => hold !== undefined);
+}
+
+function timeHold({ attempt, runAt, createdAt, error }: HeldJob): Hold {
+  const at = runAt === undefined ? "later" : `at ${runAt.toISOString()}`;
+  if (attempt === 0) {
+    return {
+      kind: "scheduled",
+      message: `The job is scheduled to start ${at}.`,
+      since: createdAt,
+    };
+  }
+  const why =
+    error === undefined
+      ? ""
+      : ` The latest error was ${cutText(`${error.code}: ${error.message}`, ERROR_CHARACTERS_MAX)}`;
+  return { kind: "retry_delayed", message: `Attempt ${attempt + 1} starts ${at}.${why}` };
+}
+
+export function limitHold({ limit, key, count, inUse, opensAt, pause }: LimitFacts): Hold {
+  if (pause !== undefined) return pauseHold(pause);
+  if (limit === RUNNING_QUOTA) {
+    return {
+      kind: "limit_reached",
+      message:
+        `The namespace's quota of running jobs is reached: ${inUse} of ${count} in use. ` +
+        "The job starts when others end. An administrator of all namespaces can raise runningMax with PUT /api/v1/quota.",
+    };
+  }
+  const ofKey = key === "" ? "" : ` for ${JSON.stringify(cutText(key, KEY_SHOWN_MAX))}`;
+  if (opensAt !== null) {
+    return {
+      kind: "rate_limited",
+      message: `The limit "${limit}" lets no more jobs start${ofKey} until ${opensAt.toISOString()}.`,
+      until: opensAt,
+    };
+  }
+  const command = `baton limits set ${limit} <count>`;
+  return {
+    kind: "limit_reached",
+    message:
+      `The limit "${limit}" is reached${ofKey}: ${inUse} of ${count} in use. ` +
+      `The job starts when others end. To raise the limit: ${command}`,
+    command,
+  };
+}
+
+/** The hold that a pause is. */
+export function pauseHold(pause: Pause): Hold {
+  const { at, by, until } = pause;
+  const command = resumeCommand(pause);
+  return {
+    kind: KIND_OF_PAUSE[pause.kind],
+    message: `${pauseText(pause)} Resume it: ${command}`,
+    since: at,
+    by: by === "" ? undefined : by,
+    until,
+    command,
+  };
+}
+
+const KIND_OF_PAUSE = {
+  namespace: "namespace_paused",
+  queue: "queue_paused",
+  task: "task_paused",
+  worker: "workers_paused",
+  key: "key_paused",
+  workflow: "workflow_paused",
+  run: "run_paused",
+  schedule: "schedule_paused",
+} as const satisfies Readonly<Record<Pausable["kind"], HoldKind>>;
+
+/** One sentence. Example: `The queue "mails" is paused by ada until 2026-11-22T18:00:00.000Z (relay down).` */
+function pauseText({ kind, name, by, reason, until }: Pause): string {
+  const who = by === "" ? "" : ` by ${by}`;
+  const end = until === undefined ? "" : ` until ${until.toISOString()}`;
+  const why = reason === undefined ? "" : ` (${reason})`;
+  return `The ${kind} "${name}" is paused${who}${end}${why}.`;
+}
+
+function resumeCommand({ kind, name }: Pausable): string {
+  return kind === "namespace" ? "baton resume namespace" : `baton resume ${kind} ${quoted(name)}`;
+}
+
+/** A name as a shell takes it. */
+function quoted(name: string): string {
+  return /^[\w.:/=-]+$/.test(name) ? name : `'${name.replaceAll("'", String.raw`'\''`)}'`;
+}
+
+function workerHold(job: HeldJob, lane: LaneFacts): Hold | undefined {
+  const { task, queue, createdAt } = job;
+  const { slots = 1, slotsKept } = lane;
+  const since = later(lane.workerSeenAt, createdAt);
+  const start = `baton worker --tasks <file>${queueOption(queue)}`;
+  const [paused] = lane.pausedWorkers;
+  if (lane.workerCount === 0 && paused !== undefined) {
+    const command = resumeCommand({ kind: "worker", name: paused });
+    const workers =
+      lane.pausedWorkers.length === 1
+        ? `The worker "${paused}" for this task is`
+        : `All ${lane.pausedWorkers.length} workers for this task are`;
+    return { kind: "workers_paused", message: `${workers} paused. Resume: ${command}`, command };
+  }
+  if (lane.taskQueues.length === 0) {
+    return {
+      kind: "no_worker",
+      message: `No connected worker has the task "${task}". Start one: ${start}`,
+      since,
+      command: start,
+    };
+  }
+  if (lane.workerCount === 0 && lane.requires !== undefined && lane.taskQueues.includes(queue)) {
+    const labels = Object.entries(lane.requires)
+      .map(([name, value]) => ` --label ${name}=${value.replace(/^>=\s*/, "")}`)
+      .join("");
+    const command = `${start}${labels}${slots === 1 ? "" : ` --slots ${slots}`}`;
+    const wanted = `the labels ${labelsText(lane.requires)}${slots === 1 ? "" : ` and ${slots} slots`}`;
+    return {
+      kind: "labels_missing",
+      message: `No connected worker with the task "${task}" has ${wanted}. Start one: ${command}`,
+      since,
+      command,
+    };
+  }
+  if (lane.workerCount === 0 && slots > 1 && lane.taskQueues.includes(queue)) {
+    const command = `${start} --slots ${slots}`;
+    return {
+      kind: "slots_missing",
+      message: `The job takes ${slots} slots of a worker, and no connected worker with the task "${task}" has them. Start one: ${command}`,
+      since,
+      command,
+    };
+  }
+  if (lane.workerCount === 0) {
+    const queues = lane.taskQueues.slice(0, QUEUES_SHOWN_MAX).join(", ");
+    const more = lane.taskQueues.length > QUEUES_SHOWN_MAX ? ", …" : "";
+    return {
+      kind: "queue_not_served",
+      message:
+        `Workers with the task "${task}" take no jobs from the queue "${queue}", only from ${queues}${more}. ` +
+        `Start one that does: ${start}`,
+      since,
+      command: start,
+    };
+  }
+  if (lane.freeSlotsMax >= slots) {
+    // The job is on its way to them.
+    if (slotsKept === undefined) return undefined;
+    return {
+      kind: "slots_busy",
+      message:
+        `A job that takes ${slotsKept} slots waits too, and a worker keeps its free slots for that one. ` +
+        "Start more workers, or give them more slots: baton worker --slots <n>",
+      command: "baton worker --slots <n>",
+    };
+  }
+  if (slots > 1) {
+    return {
+      kind: "slots_busy",
+      message:
+        `The job takes ${slots} slots of a worker, and no worker for this task has ${slots} free ones. ` +
+        "Start more workers, or give them more slots: baton worker --slots <n>",
+      command: "baton worker --slots <n>",
+    };
+  }
+  const all = lane.slotCount === 1 ? "The only slot" : `All ${lane.slotCount} slots`;
+  const workers = lane.workerCount === 1 ? "the worker" : `the ${lane.workerCount} workers`;
+  return {
+    kind: "slots_busy",
+    message:
+      `${all} of ${workers} for this task ${lane.slotCount === 1 ? "is" : "are"} busy. ` +
+      "Start more workers, or give them more slots: baton worker --slots <n>",
+    command: "baton worker --slots <n>",
+  };
+}
+
+function queueOption(queue: string): string {
+  return queue === "default" ? "" : ` --queues ${queue}`;
+}
+
+function later(one: Date | undefined, other: Date): Date {
+  return one !== undefined && one > other ? one : other;
+}

@@ -1,0 +1,291 @@
+/**
+ * Limits of jobs: at most so many with one key run at the same time. A limit says for which jobs it is and how their keys are made;
+ * a job takes permits of the keys of all limits that are for it.
+ */
+import {
+  evaluateExpression,
+  type ExpressionContext,
+} from "../../base/expression/evaluate-expression.ts";
+import { ExpressionError, type Expression } from "../../base/expression/parse-expression.ts";
+import { checkTemplate, fillText, namesIn } from "../../base/expression/template-input.ts";
+import { canonicalJson, readJson } from "../../base/json/exact-json.ts";
+import {
+  EXPRESSION_CHARACTERS_MAX,
+  JOB_LIMIT_MAX,
+  KEY_CHARACTERS_MAX,
+  LIMITS_PER_JOB_MAX,
+  RATE_MS_MAX,
+  UNFINISHED_MAX,
+  WEIGHT_MAX,
+} from "../../base/limits.ts";
+import { checkName, checkWorkName, type SpecProblem } from "../../base/names.ts";
+import type { Share } from "./fair-share.ts";
+import type { JobSpec } from "./job-spec.ts";
+import { RUNNING_QUOTA } from "./running-quota.ts";
+import type { JobLimit, JobRate } from "./views/limit-view.ts";
+import type { Cap } from "./when-full.ts";
+
+/** A limit as the tables know it. */
+export interface StoredLimit extends JobLimit {
+  readonly id: number;
+  readonly namespaceId: number;
+  /** The task whose definition brought it. */
+  readonly ofTask?: string | undefined;
+}
+
+/** What a job takes while it runs: numbers of permits by key. */
+export type Permits = Readonly<Record<string, number>>;
+
+/** Keys begin with the id of their limit: `7:customer-42`. */
+export function limitIdOf(key: string): number {
+  return Number.parseInt(key, 10);
+}
+
+/** What keys and numbers can be made of. */
+const NAMES = ["input", "tags", "queue", "task"] as const;
+
+/** The first problem of a definition, or undefined. */
+export function checkJobLimit(limit: JobLimit): SpecProblem | undefined {
+  const { name, queue, task, key, count, rate, permits, weight } = limit;
+  const whole = Number(permits ?? 1);
+  return (
+    checkName("name", name) ??
+    (queue === undefined ? undefined : checkName("queue", queue)) ??
+    (task === undefined ? undefined : checkWorkName("task", task)) ??
+    checkCounts(count, rate, weight) ??
+    checkWhenFull(limit) ??
+    checkText("key", key) ??
+    checkText("permits", permits) ??
+    checkText("weight", weight) ??
+    checkWeight(Number(weight ?? 1)) ??
+    (Number.isNaN(whole) ? undefined : checkPermits(whole, permitsMax(limit)))
+  );
+}
+
+/** How many permits one job can take. */
+function permitsMax({ count, rate }: JobLimit): number {
+  if (rate?.isWindowed === true) return Math.min(rate.count, count ?? rate.count);
+  return count ?? rate?.burst ?? 1;
+}
+
+function checkCounts(
+  count: number | undefined,
+  rate: JobRate | undefined,
+  weight: string | undefined,
+): SpecProblem | undefined {
+  if (count === undefined && rate === undefined && weight === undefined) {
+    return { field: "count", message: "a limit needs a count, a rate or a weight, got none" };
+  }
+  return (
+    checkWhole("count", count, JOB_LIMIT_MAX, ". To stop jobs, pause their queue") ??
+    (rate &&
+      (checkWindow(rate) ??
+        checkWhole("rate.count", rate.count, JOB_LIMIT_MAX) ??
+        checkWhole("rate.perMs", rate.perMs, RATE_MS_MAX) ??
+        checkWhole("rate.burst", rate.burst, JOB_LIMIT_MAX)))
+  );
+}
+
+function checkWindow({ isWindowed = false, burst }: JobRate): SpecProblem | undefined {
+  if (!isWindowed || burst === undefined) return undefined;
+  return {
+    field: "rate.burst",
+    message:
+      "rate.burst cannot be given with rate.isWindowed, which lets all jobs of a window start at once",
+  };
+}
+
+function checkWhenFull({ whenFull = "wait", count }: JobLimit): SpecProblem | undefined {
+  if (whenFull === "wait") return undefined;
+  if (count === undefined) {
+    return {
+      field: "whenFull",
+      message: `whenFull can be ${JSON.stringify(whenFull)} only for a limit with a count`,
+    };
+  }
+  return checkWhole("count", count, UNFINISHED_MAX, `, as whenFull is ${JSON.stringify(whenFull)}`);
+}
+
+/** NaN: it is a template. */
+function checkWeight(weight: number): SpecProblem | undefined {
+  if (Number.isNaN(weight)) return undefined;
+  return checkWhole("weight", weight, WEIGHT_MAX);
+}
+
+function checkWhole(
+  field: string,
+  value: number | undefined,
+  most: number,
+  hint = "",
+): SpecProblem | undefined {
+  if (value === undefined) return undefined;
+  if (Number.isInteger(value) && value >= 1 && value <= most) return undefined;
+  return {
+    field,
+    message: `${field} must be a whole number from 1 to ${most}, got ${value}${hint}`,
+  };
+}
+
+function checkText(field: string, template: string | undefined): SpecProblem | undefined {
+  if (template === undefined) return undefined;
+  if (template.length === 0 || template.length > EXPRESSION_CHARACTERS_MAX) {
+    return {
+      field,
+      message: `${field} must be 1 to ${EXPRESSION_CHARACTERS_MAX} characters, got ${template.length}`,
+    };
+  }
+  const problem = checkTemplate(template, NAMES);
+  return problem && { field, message: `${field}${problem.message.slice("input".length)}` };
+}
+
+function checkPermits(permits: number, count: number): SpecProblem | undefined {
+  if (Number.isInteger(permits) && permits >= 1 && permits <= count) return undefined;
+  return {
+    field: "permits",
+    message: `permits must be a whole number from 1 to ${count}, the limit's count, got ${permits}`,
+  };
+}
+
+/** What a job takes, and what is wrong with that. */
+export interface PermitsOfJob {
+  /** Undefined: no limit is for it. */
+  readonly permits: Permits | undefined;
+  readonly share?: Share | undefined;
+  /** Of limits that do not let it wait. */
+  readonly caps?: readonly Cap[] | undefined;
+  /** The permits are those of the closest job without the problem. */
+  readonly problem?: SpecProblem | undefined;
+}
+
+const NO_PERMITS: PermitsOfJob = { permits: undefined };
+/** Of all jobs that other limits bring into a shared line: with ordinary places, they would go ahead of all keys. */
+const SHARE_WITHOUT_KEY: Share = { key: "", weight: 1 };
+
+/** Finds out what jobs of one queue and task take. */
+export class LimitedJobs {
+  readonly #limits: readonly StoredLimit[];
+  /** Whether what jobs take depends on their inputs. */
+  readonly readsInput: boolean;
+  /** Whether keys share the line. */
+  readonly isShared: boolean;
+
+  /** @param limits that are for them, in any order */
+  constructor(limits: readonly StoredLimit[]) {
+    this.#limits = limits;
+    this.isShared = limits.some(({ weight }) => weight !== undefined);
+    this.readsInput = limits.some((limit) =>
+      namesIn([limit.key ?? "", limit.permits ?? "", limit.weight ?? ""]).has("input"),
+    );
+  }
+
+  permitsOf(
+    spec: Pick<JobSpec, "task" | "input" | "inputContentType" | "tags">,
+    queue: string,
+  ): PermitsOfJob {
+    if (this.#limits.length === 0) return NO_PERMITS;
+    const context = {
+      input: this.readsInput && spec.inputContentType === undefined ? jsonOf(spec.input) : null,
+      tags: valuesOf(spec.tags ?? []),
+      queue,
+      task: spec.task,
+    };
+    const permits: Record<string, number> = {};
+    let problem: SpecProblem | undefined;
+    let share: Share | undefined;
+    let keyCount = 0;
+    const caps: Cap[] = [];
+    for (const limit of this.#limits) {
+      const value = textOf(limit.key ?? "", context);
+      if (value === undefined) continue;
+      const isCounted = (limit.count ?? limit.rate) !== undefined;
+      const taken = Number(textOf(limit.permits ?? "1", context) ?? 1);
+      const key = value.slice(0, KEY_CHARACTERS_MAX).replaceAll("\0", "").toWellFormed();
+      const fault = key === value ? checkPermits(taken, permitsMax(limit)) : badKey(value);
+      problem ??= fault && {
+        ...fault,
+        message: `limit ${JSON.stringify(limit.name)}: ${fault.message}`,
+      };
+      const most = Number.isNaN(taken) ? 1 : Math.max(1, Math.floor(taken));
+      if (limit.weight !== undefined) {
+        const weight = Math.round(Number(textOf(limit.weight, context) ?? 1));
+        share ??= {
+          key: `${limit.id}:${key}`,
+          weight: Math.min(WEIGHT_MAX, Math.max(1, weight || 1)),
+        };
+      }
+      if (!isCounted) continue;
+      const ofKey = `${limit.id}:${key}`;
+      const own = Math.min(permitsMax(limit), most);
+      permits[ofKey] = own;
+      if (limit.name !== RUNNING_QUOTA) keyCount += 1;
+      const { name, whenFull = "wait" } = limit;
+      if (whenFull !== "wait") caps.push({ key: ofKey, limit: name, permits: own, whenFull });
+    }
+    if (share === undefined && Object.keys(permits).length === 0) return NO_PERMITS;
+    problem ??= checkLimitCount(keyCount);
+    if (this.isShared) share ??= SHARE_WITHOUT_KEY;
+    return { permits, share, caps: caps.length === 0 ? undefined : caps, problem };
+  }
+}
+
+/** The first problem of the limits that a task brings, or undefined. */
+export function checkTaskLimits(limits: readonly JobLimit[]): SpecProblem | undefined {
+  const problem = checkLimitCount(limits.length) ?? limits.map(checkJobLimit).find(Boolean);
+  if (problem !== undefined) return problem;
+  const names = limits.map(({ name }) => name);
+  const twin = names.find((name, index) => names.indexOf(name) !== index);
+  if (twin === undefined) return undefined;
+  return { field: "name", message: `names must differ, got ${JSON.stringify(twin)} twice` };
+}
+
+function checkLimitCount(count: number): SpecProblem | undefined {
+  if (count <= LIMITS_PER_JOB_MAX) return undefined;
+  return {
+    field: "limits",
+    message: `a job can have at most ${LIMITS_PER_JOB_MAX} limits, got ${count}`,
+  };
+}
+
+function badKey(value: string): SpecProblem {
+  return {
+    field: "key",
+    message: `the key must be at most ${KEY_CHARACTERS_MAX} characters without NUL, got ${value.length}`,
+  };
+}
+
+/** A template filled in; undefined when one of its references has no value. Equal numbers give the same text. */
+export function textOf(template: string, context: ExpressionContext): string | undefined {
+  if (!template.includes("${")) return template;
+  let isWhole = true;
+  const evaluate = (expression: Expression): string => {
+    const found = evaluateExpression(expression, context);
+    isWhole &&= found !== null;
+    return typeof found === "string" ? found : canonicalJson(found);
+  };
+  try {
+    const text = fillText(template, evaluate, true);
+    return isWhole ? text : undefined;
+  } catch (error) {
+    // A comparison of values that cannot be compared.
+    if (error instanceof ExpressionError) return undefined;
+    throw error;
+  }
+}
+
+function jsonOf(text: string): unknown {
+  try {
+    return readJson(text);
+  } catch {
+    return null;
+  }
+}
+
+/** Tags such as `customer:42` by their names. */
+function valuesOf(tags: readonly string[]): Readonly<Record<string, string>> {
+  return Object.fromEntries(
+    tags.map((tag) => {
+      const colon = tag.indexOf(":");
+      return colon === -1 ? [tag, ""] : [tag.slice(0, colon), tag.slice(colon + 1)];
+    }),
+  );
+}

@@ -1,0 +1,101 @@
+/**
+ * States and outcomes of jobs, and the one table of transitions. The diagram in docs/concepts.md is generated from it. Tests
+ * hold the rest to it: engine/store/jobs/job-state.test.ts the checks of the tables, test/engine/jobs.test.ts each change that a random sequence of
+ * commands makes to them, and engine/domain/outcome.test.ts each decision about an attempt.
+ */
+
+export const JOB_STATES = [
+  "waiting",
+  "scheduled",
+  "queued",
+  "running",
+  "succeeded",
+  "dead",
+  "cancelled",
+] as const;
+export type JobState = (typeof JOB_STATES)[number];
+
+/** States of jobs that are not over: their rows stand in `baton.job`. */
+export const LIVE_STATES = [
+  "waiting",
+  "scheduled",
+  "queued",
+  "running",
+] as const satisfies readonly JobState[];
+/** States that a job never leaves by itself: their rows stand in `baton.job_finished`. */
+export const FINAL_STATES = [
+  "succeeded",
+  "dead",
+  "cancelled",
+] as const satisfies readonly JobState[];
+export type FinalState = (typeof FINAL_STATES)[number];
+
+/** How an attempt ended. */
+export const OUTCOMES = [
+  "succeeded",
+  "retry",
+  "failed",
+  "snoozed",
+  "cancelled",
+  "timed_out",
+  "lost",
+] as const;
+export type Outcome = (typeof OUTCOMES)[number];
+
+/** Which states may follow which. */
+export const TRANSITIONS = {
+  waiting: ["queued", "dead", "cancelled"],
+  scheduled: ["queued", "dead", "cancelled"],
+  queued: ["running", "waiting", "dead", "cancelled"],
+  running: ["succeeded", "queued", "scheduled", "dead", "cancelled"],
+  succeeded: [],
+  dead: ["queued"],
+  cancelled: [],
+} as const satisfies Record<JobState, readonly JobState[]>;
+
+/** Tells whether a job may go from one state to another in one step. */
+export function canTransition(from: JobState, to: JobState): boolean {
+  return (TRANSITIONS[from] as readonly JobState[]).includes(to);
+}
+
+/** Tells whether a state is final. */
+export function isFinal(state: JobState): state is FinalState {
+  return (FINAL_STATES as readonly JobState[]).includes(state);
+}
+
+/** An error as kept with a job or an attempt. */
+export interface JobError {
+  /** A code of docs/errors.md or the name of the handler's error class. */
+  readonly code: string;
+  readonly message: string;
+  readonly stack?: string | undefined;
+}
+
+/** Whose job it is: a step of a workflow run, or what a schedule fired. Its owner reacts when it ends. */
+export type Owner =
+  | {
+      readonly kind: "run";
+      readonly id: string;
+      readonly step: number;
+      /** Of a step that forks. */
+      readonly branch: number | undefined;
+    }
+  | { readonly kind: "schedule"; readonly id: string };
+
+/** The fence: a write about a running job is valid only for this pair. */
+export interface AttemptRef {
+  readonly jobId: string;
+  readonly attempt: number;
+}
+
+/** A fence as one string, for sets and maps. */
+export function fenceOf(jobId: string, attempt: number): string {
+  return `${jobId} ${attempt}`;
+}
+
+export interface NewLogLine extends Readonly<Record<"jobId" | "level" | "message", string>> {
+  readonly attempt: number;
+  readonly at: Date;
+  /** JSON object as text. */
+  readonly fields: string | undefined;
+}

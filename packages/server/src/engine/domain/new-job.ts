@@ -1,0 +1,145 @@
+/** What follows from a job's spec alone, before anything is looked up or written. */
+import { createHash } from "node:crypto";
+
+import { withCanonicalNumbers } from "../../base/json/exact-json.ts";
+import type { SpecProblem } from "../../base/names.ts";
+import { jobOptions, type JobOptions } from "./check-spec.ts";
+import type { Share } from "./fair-share.ts";
+import type { Permits } from "./job-limit.ts";
+import type { JobSpec } from "./job-spec.ts";
+import type { Owner } from "./job.ts";
+import type { TaskDefinition } from "./views/task-view.ts";
+import type { Cap } from "./when-full.ts";
+
+/** Where jobs go that name no queue. */
+export const DEFAULT_QUEUE = "default";
+/** Where steps of workflows wait that need no code of users. Each server runs a worker for it. */
+export const SYSTEM_QUEUE = "system";
+/** Jobs of that queue that a server runs itself: events that workflows publish. */
+export const EVENT_TASK = "conductor-event";
+/** The built-in tasks of that worker. */
+export const SYSTEM_TASKS: ReadonlySet<string> = new Set(["script", "jq", "http"]);
+
+/** Where a job goes: where it says, else where its task says. */
+export function queueOf(spec: Pick<JobSpec, "queue">, task: TaskDefinition | undefined): string {
+  return spec.queue ?? task?.queue ?? DEFAULT_QUEUE;
+}
+
+/** What few jobs have. */
+export interface NewJobExtra {
+  readonly delayMs?: number | undefined;
+  readonly runAt?: Date | undefined;
+  readonly queueTimeoutMs?: number | undefined;
+  readonly deadlineMs?: number | undefined;
+  readonly inputContentType?: string | undefined;
+  readonly uniqueKey?: string | undefined;
+  readonly tags?: readonly string[] | undefined;
+  readonly options?: JobOptions | undefined;
+  readonly owner?: Owner | undefined;
+  /** What it takes while it runs. Its lane is a limited one. */
+  readonly permits?: Permits | undefined;
+  /** Its part of a line that keys share. */
+  readonly share?: Share | undefined;
+  /** Limits that do not let it wait. */
+  readonly caps?: readonly Cap[] | undefined;
+}
+
+/** Whether a job may conflict with another one. */
+export function hasKey(spec: JobSpec): boolean {
+  return spec.idempotencyKey !== undefined || spec.uniqueKey !== undefined;
+}
+
+/** The jobs or runs of a call with their places in it; those between them could not be read. */
+export function numberedSpecs<Spec>(
+  specs: readonly Spec[],
+  unread: readonly { readonly index: number }[],
+): readonly { readonly spec: Spec; readonly index: number }[] {
+  const unreadIndexes = new Set(unread.map(({ index }) => index));
+  let index = -1;
+  return specs.map((spec) => {
+    do index += 1;
+    while (unreadIndexes.has(index));
+    return { spec, index };
+  });
+}
+
+/** A key that an earlier job or run of the same call has, if there is one. @param keys of those before, by field and key */
+export function repeatedKey(
+  keys: Map<string, number>,
+  spec: Pick<JobSpec, "idempotencyKey" | "uniqueKey">,
+  index: number,
+): SpecProblem | undefined {
+  let twin: SpecProblem | undefined;
+  for (const [field, key] of [
+    ["idempotencyKey", spec.idempotencyKey],
+    ["uniqueKey", spec.uniqueKey],
+  ] as const) {
+    if (key === undefined) continue;
+    const before = keys.get(`${field} ${key}`);
+    if (before === undefined) {
+      keys.set(`${field} ${key}`, index);
+      continue;
+    }
+    twin ??= {
+      field,
+      message: `${field} ${JSON.stringify(key)} is already used at index ${before}; keys must differ within one call`,
+    };
+  }
+  return twin;
+}
+
+/** What a job has beyond the plain, with its task's definition filled in; undefined when it has nothing. */
+export function newJobExtra(
+  spec: JobSpec,
+  task: TaskDefinition,
+  namespaceId: number,
+  { permits, share, caps }: Pick<NewJobExtra, "permits" | "share" | "caps"> = {},
+): NewJobExtra | undefined {
+  const { runAt, inputContentType, uniqueKey } = spec;
+  const delayMs = spec.delayMs || undefined;
+  const queueTimeoutMs = (spec.queueTimeoutMs ?? task.queueTimeoutMs) || undefined;
+  const deadlineMs = (spec.deadlineMs ?? task.deadlineMs) || undefined;
+  const tags = spec.tags?.length ? spec.tags : undefined;
+  // The statement that ends a job at its queue timeout sees only the job's row.
+  const needsPolicy = queueTimeoutMs !== undefined && task.retry?.isTimeoutFatal === true;
+  const options = jobOptions(needsPolicy ? { ...spec, retry: spec.retry ?? task.retry } : spec);
+  const isPlain =
+    (delayMs ?? runAt ?? queueTimeoutMs ?? deadlineMs ?? inputContentType) === undefined &&
+    (uniqueKey ?? tags ?? options ?? permits) === undefined;
+  if (isPlain) return undefined;
+  return {
+    delayMs,
+    runAt,
+    queueTimeoutMs,
+    deadlineMs,
+    inputContentType,
+    uniqueKey: uniqueKey === undefined ? undefined : `${namespaceId}:${uniqueKey}`,
+    tags,
+    options,
+    permits,
+    share,
+    caps,
+  };
+}
+
+/** Tells whether two jobs with one idempotency key ask for the same. */
+export function fingerprintOf(spec: JobSpec): string {
+  const { idempotencyKey: _key, traceParent: _trace, retry, ...rest } = spec;
+  // What is left away means the same as its default.
+  const filled = {
+    ...rest,
+    input: spec.inputContentType === undefined ? withCanonicalNumbers(spec.input) : spec.input,
+    queue: spec.queue ?? DEFAULT_QUEUE,
+    priority: spec.priority ?? 0,
+    retry: retry && [retry.strategy, retry.baseMs, retry.maxMs, retry.jitter],
+  };
+  const sorted = Object.entries(filled)
+    .filter(([, value]) => value !== undefined)
+    .sort(([a], [b]) => (a < b ? -1 : 1));
+  return createHash("sha256").update(JSON.stringify(sorted)).digest("base64url");
+}
+
+/** Whether a task has only the options that a compatibility API gives to one that nobody has defined. */
+export function isWithoutDefinition({ origin, retry }: TaskDefinition): boolean {
+  return origin === undefined && retry?.isTimeoutFatal === true;
+}

@@ -1,0 +1,48 @@
+/** What people can pause: while it is paused, it starts nothing new. What runs goes on. */
+import { Type } from "typebox";
+
+import { instant, optional, resource, type View, withDefault } from "../../base/schema.ts";
+
+export const PAUSABLE_KINDS = [
+  "namespace",
+  "queue",
+  "task",
+  "workflow",
+  "run",
+  "schedule",
+  "worker",
+  "key",
+] as const;
+export type PausableKind = (typeof PAUSABLE_KINDS)[number];
+
+export const PauseSchema = resource(
+  {
+    kind: Type.Enum(PAUSABLE_KINDS, { type: "string" }),
+    name: Type.String({
+      description:
+        "Resource name, run id, worker id or name, or `<limit>=<value>` for a limit key.",
+    }),
+    at: instant(),
+    by: Type.String({ description: "Who paused it; empty if unknown." }),
+    reason: optional(Type.String()),
+    until: optional(instant("When it resumes automatically.")),
+    thenStops: withDefault(
+      Type.Boolean({
+        description: "Workers only: the worker exits after its running jobs finish.",
+      }),
+      false,
+    ),
+  },
+  { $id: "Pause", description: "A paused resource. It starts no new work until it is resumed." },
+);
+export type Pause = View<typeof PauseSchema>;
+export type Pausable = Pick<Pause, "kind" | "name">;
+export type PauseRequest = Pick<Pause, "reason" | "until" | "thenStops">;
+
+/** The limit and the value in the name of a paused key. Names of limits have no equals sign. */
+export function splitKeyName(name: string): { readonly limit: string; readonly value: string } {
+  const at = name.indexOf("=");
+  return at === -1
+    ? { limit: name, value: "" }
+    : { limit: name.slice(0, at), value: name.slice(at + 1) };
+}

@@ -1,0 +1,28 @@
+import { Type } from "typebox";
+
+import { BULK_JOBS_MAX } from "../../../base/limits.ts";
+import { instant, optional, type View } from "../../../base/schema.ts";
+import { State } from "./job-view.ts";
+
+export const Filter = Type.Object(
+  {
+    states: optional(Type.Array(State, { description: "Any of these." })),
+    queue: optional(Type.String()),
+    task: optional(Type.String()),
+    tag: optional(Type.String()),
+    createdAfter: optional(instant()),
+    createdBefore: optional(instant()),
+    jobIds: optional(
+      Type.Array(Type.String(), { description: `Any of these, at most ${BULK_JOBS_MAX}.` }),
+    ),
+    idPrefix: optional(Type.String({ description: "The first characters of the id, at least 8." })),
+    errorCode: optional(Type.String({ description: "Code of the latest error." })),
+    finishedAfter: optional(instant()),
+    finishedBefore: optional(instant()),
+  },
+  {
+    additionalProperties: false,
+    description: "All given conditions must match. An empty object matches every job.",
+  },
+);
+export type JobFilter = View<typeof Filter>;

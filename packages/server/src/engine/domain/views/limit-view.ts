@@ -1,0 +1,80 @@
+/** Limits of jobs. job-limit.ts checks and applies them. */
+import { Type } from "typebox";
+
+import { instant, optional, resource, type View } from "../../../base/schema.ts";
+import { WHEN_FULL } from "../when-full.ts";
+
+const Rate = Type.Object(
+  {
+    count: Type.Integer(),
+    perMs: Type.Integer(),
+    burst: optional(Type.Integer({ description: "Burst size. Default 1." })),
+    isWindowed: optional(
+      Type.Boolean({
+        default: false,
+        description:
+          "Uses fixed windows of `perMs`, aligned to UTC, instead of evenly spaced starts.",
+      }),
+    ),
+  },
+  {
+    additionalProperties: false,
+    description: "Rate limit per key. Starts are evenly spaced, except for a burst.",
+  },
+);
+export type JobRate = View<typeof Rate>;
+
+/** What a caller sets. */
+export const limitOptions = {
+  queue: optional(Type.String({ description: "Only for jobs of this queue." })),
+  task: optional(Type.String({ description: "Only for jobs of this task." })),
+  key: optional(
+    Type.String({
+      description:
+        "A template such as `${input.customerId}`. Jobs with one value share the permits; those without a value are not " +
+        "limited. Absent: all jobs share them.",
+    }),
+  ),
+  count: optional(Type.Integer({ description: "Permits per key. Absent: no concurrency limit." })),
+  rate: optional(Rate),
+  permits: optional(
+    Type.String({
+      description:
+        "How many permits a job takes: a number, or a template that gives one. Default 1.",
+    }),
+  ),
+  weight: optional(
+    Type.String({
+      description:
+        "Keys share their queue by weight: a number, or a template that gives one. Absent: first come, first served.",
+    }),
+  ),
+  whenFull: optional(
+    Type.Enum(WHEN_FULL, {
+      type: "string",
+      default: "wait",
+      description:
+        "What happens to a new job when the unfinished ones with its key take all permits. `refuse`: the submit fails with " +
+        "`job_limit_reached`. `drop`: the job ends at once as cancelled. `replace`: the oldest one is cancelled. Default `wait`.",
+    }),
+  ),
+};
+
+export const LimitDefinition = Type.Object(
+  { name: Type.String(), ...limitOptions },
+  { additionalProperties: false },
+);
+export type JobLimit = View<typeof LimitDefinition> & { readonly updatedAt?: Date | undefined };
+
+export const Limit = resource(
+  {
+    ...LimitDefinition.properties,
+    rate: optional(resource(Rate.properties)),
+    updatedAt: Type.Optional(Type.Unsafe<Date | undefined>(instant())),
+    keys: Type.Array(resource({ key: Type.String(), inUse: Type.Integer() }), {
+      description: "The keys with the most permits in use.",
+    }),
+  },
+  { $id: "Limit", description: "A concurrency limit, rate limit or fair share." },
+);
+export type JobLimitView = View<typeof Limit>;

@@ -1,0 +1,22 @@
+import { Type } from "typebox";
+
+import { instant, type View } from "../../../base/schema.ts";
+
+export const SECRET_TASKS =
+  "Only jobs of these tasks get the value. Empty: all tasks, and channels.";
+
+export const Secret = Type.Object(
+  {
+    name: Type.String(),
+    tasks: Type.Array(Type.String(), { description: SECRET_TASKS }),
+    updatedAt: instant(),
+    updatedBy: Type.String(),
+    warning: Type.Optional(
+      Type.Unsafe<string | undefined>(
+        Type.String({ description: "When a value is set: why it is risky." }),
+      ),
+    ),
+  },
+  { $id: "Secret", description: "Secret metadata. The value is never returned." },
+);
+export type SecretView = View<typeof Secret>;

@@ -1,0 +1,52 @@
+import { Type } from "typebox";
+
+import {
+  instant,
+  jsonText,
+  optional,
+  resource,
+  type View,
+  withDefault,
+} from "../../../base/schema.ts";
+import { RetryBody, sharedOptions, wantsOptions } from "../job-options.ts";
+import type { RetryPolicy } from "../retry.ts";
+import { LimitDefinition } from "./limit-view.ts";
+
+const notify = Type.Array(Type.String(), {
+  description: "Channels to notify of dead jobs, or notification rules to apply.",
+});
+const limits = Type.Array(LimitDefinition, {
+  description: "Limits of its jobs. Their names must differ within the task.",
+});
+
+/** What a caller sets, except for the input schema, which is a payload. */
+export const TaskOptions = Type.Object({
+  description: optional(Type.String()),
+  queue: optional(
+    Type.String({ description: "Queue for jobs that do not set one. Default: default." }),
+  ),
+  ...sharedOptions,
+  notify: optional(notify),
+  ...wantsOptions,
+  limits: optional(limits),
+});
+
+export const Task = resource(
+  {
+    name: Type.String(),
+    ...TaskOptions.properties,
+    retry: optional(resource(RetryBody.properties)),
+    notify: withDefault(notify, []),
+    limits: withDefault(limits, []),
+    updatedAt: optional(instant()),
+    inputSchema: jsonText("JSON Schema, or null.", { default: null }),
+  },
+  { $id: "Task", description: "A task definition. null: the server's default." },
+);
+
+/** What a task is to the server. Absent values are the defaults of limits.ts. */
+export interface TaskDefinition extends View<typeof Task> {
+  readonly retry?: RetryPolicy | undefined;
+  /** The definition that this one was translated from, as a compatibility adapter took it. */
+  readonly origin?: object | undefined;
+}

@@ -1,0 +1,145 @@
+/** How a worker introduces itself, and what of that is refused. */
+import { cutText } from "../../base/cut-text.ts";
+import { isUuid } from "../../base/job-id.ts";
+import {
+  NAME_CHARACTERS_MAX,
+  SERVER_DEAD_MS,
+  WORKER_LABELS_MAX,
+  WORKER_LEASE_MS_DEFAULT,
+  WORKER_LEASE_MS_MAX,
+  WORKER_LEASE_MS_MIN,
+  WORKER_QUEUES_MAX,
+  WORKER_SLOTS_MAX,
+  WORKER_TASKS_MAX,
+} from "../../base/limits.ts";
+import { checkName, checkWorkName, isPlain, type SpecProblem } from "../../base/names.ts";
+import { checkDefinition } from "./check-spec.ts";
+import type { AttemptRef } from "./job.ts";
+import type { TaskDefinition } from "./views/task-view.ts";
+
+/** An attempt that a worker has when it connects. */
+export interface PresentedAttempt extends AttemptRef {
+  /** How long its handler has run, by the worker's clock. Absent while it waits for a slot. */
+  readonly runningMs?: number | undefined;
+  /** Its worker is too old to report `runningMs`. The age of the lease is used, or each reconnect would restart the timeout. */
+  readonly isTimedFromLease?: boolean | undefined;
+}
+
+export interface WorkerHello {
+  readonly instance: string;
+  /** Number of this connection, from 1, as the worker counts them. 0: an older worker, which does not count. */
+  readonly connection: number;
+  readonly name: string;
+  readonly tasks: readonly TaskDefinition[];
+  /** None means "default". */
+  readonly queues: readonly string[];
+  readonly slots: number;
+  readonly prefetch: number;
+  readonly labels: Readonly<Record<string, string>>;
+  readonly host: string;
+  readonly pid: number;
+  readonly sdk: string;
+  /** 0: the default. */
+  readonly leaseMs: number;
+  readonly held: readonly PresentedAttempt[];
+  /** It asks for each job: it has as many free slots as it opens, and knows no more of tasks than their names. */
+  readonly isPolling?: boolean | undefined;
+  /**
+   * Another server takes over its attempts when this one is gone. Not for jobs that a server runs or watches itself: nothing would
+   * end them.
+   */
+  readonly outlivesServer?: boolean | undefined;
+  /** It cannot be sent to another server. */
+  readonly isPinned?: boolean | undefined;
+  /** It leaves definitions of tasks that exist as they are. */
+  readonly keepsDefinitions?: boolean | undefined;
+}
+
+/** The first problem of a hello, or undefined. */
+export function checkHello(hello: WorkerHello): SpecProblem | undefined {
+  return (
+    (isUuid(hello.instance) ? undefined : fault("worker_id", "must be a UUID", hello.instance)) ??
+    checkRange("connection", hello.connection, 0, CONNECTION_NUMBER_MAX) ??
+    checkRange("slots", hello.slots, 1, WORKER_SLOTS_MAX) ??
+    checkRange("prefetch", hello.prefetch, 0, WORKER_SLOTS_MAX) ??
+    checkRange("tasks", hello.tasks.length, 1, WORKER_TASKS_MAX) ??
+    checkRange("queues", hello.queues.length, 0, WORKER_QUEUES_MAX) ??
+    checkRange("labels", Object.keys(hello.labels).length, 0, WORKER_LABELS_MAX) ??
+    checkRange("held", hello.held.length, 0, 2 * WORKER_SLOTS_MAX + HELD_SLACK) ??
+    (hello.leaseMs === 0
+      ? undefined
+      : checkRange("lease_ms", hello.leaseMs, WORKER_LEASE_MS_MIN, WORKER_LEASE_MS_MAX)) ??
+    [hello.name, hello.host, hello.sdk, ...Object.entries(hello.labels).flat()]
+      .filter((text) => text.length > NAME_CHARACTERS_MAX || !isPlain(text))
+      .map((text) =>
+        fault(
+          "name, host, sdk and labels",
+          `must be at most ${NAME_CHARACTERS_MAX} plain characters`,
+          text,
+        ),
+      )
+      .at(0) ??
+    hello.queues.map((queue) => checkName("queue", queue)).find(Boolean) ??
+    hello.held.map(checkHeld).find(Boolean) ??
+    checkDistinct(
+      "tasks",
+      hello.tasks.map((task) => task.name),
+    ) ??
+    hello.tasks
+      .map((task) => checkWorkName("task", task.name) ?? checkDefinition(task))
+      .find(Boolean)
+  );
+}
+
+function checkHeld({ jobId, attempt, runningMs = 0 }: PresentedAttempt): SpecProblem | undefined {
+  if (!isUuid(jobId)) return fault("held", "must name jobs by UUID", jobId);
+  if (runningMs < 0) return fault("held", "must have a running_ms from 0 on", String(runningMs));
+  if (attempt >= 1) return undefined;
+  return {
+    field: "held",
+    message: `held must name attempts from 1 on, got ${jobId}, attempt ${attempt}`,
+  };
+}
+
+function checkDistinct(field: string, names: readonly string[]): SpecProblem | undefined {
+  if (new Set(names).size === names.length) return undefined;
+  const twin = names.find((name, index) => names.indexOf(name) < index) ?? "";
+  return { field, message: `${field} must differ, got ${shown(twin)} twice` };
+}
+
+/** What the wire and PostgreSQL can count: at one connection a second, 68 years. */
+const CONNECTION_NUMBER_MAX = 2 ** 31 - 1;
+/** Outcomes that wait for their acknowledgement come on top of what is held. */
+const HELD_SLACK = 10_000;
+
+function checkRange(
+  field: string,
+  value: number,
+  least: number,
+  most: number,
+): SpecProblem | undefined {
+  if (Number.isInteger(value) && value >= least && value <= most) return undefined;
+  return { field, message: `${field} must be from ${least} to ${most}, got ${value}` };
+}
+
+function fault(field: string, rule: string, received: string): SpecProblem {
+  return { field, message: `${field} ${rule}, got ${shown(received)}` };
+}
+
+function shown(received: string): string {
+  return JSON.stringify(cutText(received, 80));
+}
+
+/** The lease that a worker asked for, or the default, in milliseconds. */
+export function leaseMsOf(hello: WorkerHello): number {
+  return hello.leaseMs === 0 ? WORKER_LEASE_MS_DEFAULT : hello.leaseMs;
+}
+
+/**
+ * How long a worker keeps its jobs from now on, in whole milliseconds. When its server stops renewing its own lease, the jobs
+ * are taken back when the server counts as dead and the worker's lease has passed since the last renewal.
+ */
+export function remainingLeaseMs(leaseMs: number, renewedAgoMs: number): number {
+  const serverMs = Math.max(leaseMs, SERVER_DEAD_MS) - renewedAgoMs;
+  return Math.max(0, Math.floor(Math.min(leaseMs, serverMs)));
+}

@@ -1,0 +1,223 @@
+/** What decides whether queued jobs can start, as far as the tables know. */
+import { textArray } from "../../db/array-parameter.ts";
+import type { Db } from "../../db/db.ts";
+import { sql } from "../../db/sql.ts";
+import type { LaneFacts, LimitFacts } from "../domain/holds.ts";
+import type { Pause } from "../domain/pause.ts";
+import { ANYWHERE, readWants, type Labels } from "../domain/wants.ts";
+import { runsWith } from "./jobs/lease-batch.ts";
+import { slotsTaken, type LaneName } from "./lane.ts";
+import { isWorkerPaused } from "./pause.ts";
+
+/** Facts about jobs of one task in one queue. */
+export interface LaneFactsRow extends LaneName {
+  readonly facts: LaneFacts;
+}
+
+/** The condition that a worker is connected and wants jobs. */
+const isOpen = sql`(worker.gone_at is null and worker.detached_at is null and not worker.is_draining)`;
+/** The condition that a worker is given jobs. */
+const takesJobs = sql`(${isOpen} and not ${isWorkerPaused})`;
+
+/** A lane, and the workers that have the labels and slots which its jobs want. */
+export interface WantingLane extends LaneName {
+  /** Absent: all. */
+  readonly workerIds?: readonly number[] | undefined;
+}
+
+/** What lanes can want of connected workers. */
+export function workerOffers(
+  db: Db,
+  namespaceId: number,
+): Promise<readonly { readonly id: number; readonly labels: Labels; readonly slots: number }[]> {
+  return db.query(sql`
+    select id, labels, slots from baton.worker where namespace_id = ${namespaceId} and gone_at is null and detached_at is null`);
+}
+
+/** A row of pauses as JSON. */
+type PauseJson = Omit<Pause, "at" | "until"> & {
+  readonly at: string;
+  readonly until: string | null;
+};
+
+function toPause({ kind, name, at, by, reason, until }: PauseJson): Pause {
+  return {
+    kind,
+    name,
+    at: new Date(at),
+    by,
+    reason: reason ?? undefined,
+    until: until === null ? undefined : new Date(until),
+  };
+}
+
+/**
+ * Reads the facts about some lanes, of all servers. Looks at each job that their workers hold.
+ *
+ * @param hasLargeJobs whether jobs of the namespace may take several slots
+ */
+export async function laneFacts(
+  db: Db,
+  namespaceId: number,
+  names: readonly WantingLane[],
+  hasLargeJobs: boolean,
+): Promise<readonly LaneFactsRow[]> {
+  const rows = await db.query<{
+    queue: string;
+    task: string;
+    wants: string;
+    pauses: readonly PauseJson[] | null;
+    worker_count: number;
+    slot_count: number;
+    free_slots_max: number;
+    slots_kept: number | null;
+    task_queues: readonly string[];
+    paused_workers: readonly string[];
+    worker_seen_at: Date | null;
+  }>(
+    sql`
+    with serving as materialized (
+      select name.queue, name.task, name.wants,
+             count(*) filter (where worker.takes_jobs and worker.listens) as worker_count,
+             coalesce(sum(worker.slots) filter (where worker.takes_jobs and worker.listens), 0) as slot_count,
+             coalesce(array_agg(worker.id) filter (where worker.takes_jobs and worker.listens), '{}') as worker_ids,
+             max(worker.seen_at) filter (where worker.listens) as worker_seen_at,
+             coalesce(array_agg(worker.name order by worker.name) filter (where worker.is_paused and worker.listens), '{}')
+               as paused_workers
+        from unnest(
+               ${names.map((name) => name.queue)}::text[],
+               ${names.map((name) => name.task)}::text[],
+               ${names.map((name) => name.wants ?? ANYWHERE)}::text[],
+               ${textArray(names.map(({ workerIds }) => workerIds && `{${workerIds.join(",")}}`))}::text[]
+             ) as name(queue, task, wants, worker_ids)
+        left join lateral (
+               select worker.id, worker.name, worker.slots, coalesce(detached_at, gone_at) as seen_at, (name.queue = any(queues) and (name.worker_ids is null or worker.id = any(name.worker_ids::bigint[]))) as listens,
+                      ${takesJobs} as takes_jobs, (${isOpen} and ${isWorkerPaused}) as is_paused
+                 from baton.worker
+                where worker.namespace_id = ${namespaceId} and name.task = any(worker.tasks)
+             ) as worker on true
+       group by name.queue, name.task, name.wants
+    ),
+    -- Once for all lanes: one worker may serve many of them, and hold thousands of jobs.
+    running as materialized (
+      select held.worker_id, sum(held.count * ${slotsTaken}) as slots
+        from (select job.worker_id, job.lane_id, count(*) as count
+                from baton.job
+               where ${runsWith(sql`array(select unnest(worker_ids) from serving)`)}
+               group by job.worker_id, job.lane_id) as held
+        join baton.lane on lane.id = held.lane_id
+       group by held.worker_id
+    ),
+    -- Lanes of jobs that take several slots, and wait.
+    large as materialized (
+      select lane.task, lane.queue, ${slotsTaken} as slots
+        from baton.lane
+       where ${hasLargeJobs} and lane.namespace_id = ${namespaceId} and lane.wants like '%"slots"%'
+         and exists (select from baton.job where job.lane_id = lane.id and job.is_in_line and job.state = 'queued')
+    )
+    select serving.queue, serving.task, serving.wants, serving.worker_count, serving.slot_count, serving.worker_seen_at, serving.paused_workers,
+           (select json_agg(pause order by pause.at)
+              from baton.pause
+             where pause.namespace_id = ${namespaceId}
+               and (pause.kind = 'namespace'
+                    or (pause.kind = 'queue' and pause.name = serving.queue)
+                    or (pause.kind = 'task' and pause.name = serving.task))) as pauses,
+           coalesce((select max(worker.slots - coalesce(running.slots, 0))
+                       from baton.worker
+                       left join running on running.worker_id = worker.id
+                      where worker.id = any(serving.worker_ids)), 0)::int as free_slots_max,
+           (select max(large.slots)
+              from large
+             where (large.task, large.queue) <> (serving.task, serving.queue)
+               and exists (select
+                             from baton.worker
+                            where worker.id = any(serving.worker_ids) and worker.slots >= large.slots
+                              and large.task = any(worker.tasks) and large.queue = any(worker.queues))) as slots_kept,
+           array(select distinct unnest(worker.queues) as queue
+                   from baton.worker
+                  where worker.namespace_id = ${namespaceId} and serving.task = any(worker.tasks) and ${takesJobs}
+                  order by queue) as task_queues
+      from serving`,
+    "lane_facts",
+  );
+  return rows.map((row) => ({
+    queue: row.queue,
+    task: row.task,
+    wants: row.wants,
+    facts: {
+      requires: readWants(row.wants).requires,
+      slots: readWants(row.wants).slots,
+      slotsKept: row.slots_kept ?? undefined,
+      pauses: (row.pauses ?? []).map(toPause),
+      workerCount: row.worker_count,
+      slotCount: row.slot_count,
+      freeSlotsMax: row.free_slots_max,
+      taskQueues: row.task_queues,
+      pausedWorkers: row.paused_workers,
+      workerSeenAt: row.worker_seen_at ?? undefined,
+    },
+  }));
+}
+
+/** The limits that keep these jobs waiting, by the ids of the jobs. */
+export async function limitFacts(
+  db: Db,
+  jobIds: readonly string[],
+): Promise<ReadonlyMap<string, readonly LimitFacts[]>> {
+  const rows = await db.query<
+    Omit<LimitFacts, "pause"> & { readonly id: string; readonly pause: PauseJson | null }
+  >(
+    sql`
+    select job.id, job_limit.name as limit, substr(limit_key.key, strpos(limit_key.key, ':') + 1) as key,
+           job_limit.count, limit_key.in_use as "inUse", limit_key.opens_at as "opensAt", row_to_json(pause) as pause
+      from baton.job
+     cross join lateral json_object_keys(job.permits) as taken(key)
+      join baton.limit_key on limit_key.key = taken.key and (limit_key.key = job.waits_for or limit_key.is_held)
+      join baton.job_limit on job_limit.id = limit_key.limit_id
+      left join baton.pause
+        on limit_key.is_held
+       and pause.namespace_id = job_limit.namespace_id and pause.kind = 'key'
+       and pause.name in (job_limit.name || '=' || substr(limit_key.key, strpos(limit_key.key, ':') + 1),
+                          case when limit_key.key like '%:' then job_limit.name end)
+     where job.id = any(${jobIds}::uuid[])
+     order by job.id, job_limit.name`,
+    "limit_facts",
+  );
+  const facts = rows.map(({ pause, ...row }) => ({
+    ...row,
+    pause: pause ? toPause(pause) : undefined,
+  }));
+  return Map.groupBy(facts, ({ id }) => id);
+}
+
+/** For each key that jobs of a queue wait for, one of these jobs. @param most keys that are looked at */
+export async function queueLimited(
+  db: Db,
+  namespaceId: number,
+  queue: string,
+  most: number,
+): Promise<readonly string[]> {
+  const rows = await db.query<{ readonly id: string }>(
+    sql`
+    with recursive waiting as (
+      (select waits_for as key, 1 as n from baton.job where waits_for is not null order by waits_for limit 1)
+      union all
+      select (select job.waits_for from baton.job where job.waits_for > waiting.key order by job.waits_for limit 1),
+             waiting.n + 1
+        from waiting
+       where waiting.key is not null and waiting.n < ${most}
+    )
+    select job.id
+      from waiting
+     cross join lateral (
+             select job.id
+               from baton.job
+              where job.waits_for = waiting.key
+                and job.lane_id in (select lane.id from baton.lane
+                                     where lane.namespace_id = ${namespaceId} and lane.queue = ${queue} and lane.is_limited)
+              limit 1
+           ) as job`,
+    "queue_limited",
+  );
+  return rows.map(({ id }) => id);
+}

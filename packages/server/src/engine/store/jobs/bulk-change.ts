@@ -1,0 +1,259 @@
+/** Statements about changes of many jobs at once. */
+import { textArray, uuidArray } from "../../../db/array-parameter.ts";
+import type { Db } from "../../../db/db.ts";
+import { sql } from "../../../db/sql.ts";
+import {
+  frozenFilter,
+  type BulkChangeKind,
+  type BulkChangeState,
+  type BulkChangeView,
+  type SkippedJob,
+  type SkipReason,
+} from "../../domain/bulk-change.ts";
+import type { JobFilter } from "../../domain/views/job-filter.ts";
+import { filterConditions } from "./job-change.ts";
+
+const INSTANTS = ["createdAfter", "createdBefore", "finishedAfter", "finishedBefore"] as const;
+
+/** A filter as JSON: with texts for its instants. */
+type StoredFilter = Omit<JobFilter, (typeof INSTANTS)[number]> & {
+  readonly [Name in (typeof INSTANTS)[number]]?: string;
+};
+
+interface Row {
+  readonly id: string;
+  readonly namespace_id: number;
+  readonly kind: BulkChangeKind;
+  readonly filter: StoredFilter;
+  readonly reason: string | null;
+  readonly by: string;
+  readonly created_at: Date;
+  readonly state: BulkChangeState;
+  readonly finished_at: Date | null;
+  readonly error: string | null;
+  readonly matched_count: number;
+  readonly is_partial: boolean;
+  readonly changed_count: number;
+  readonly skipped_count: number;
+}
+interface WholeRow extends Row {
+  readonly changed_ids: readonly string[];
+  readonly skipped_ids: readonly string[];
+  readonly skip_reasons: readonly SkipReason[];
+}
+
+const COLUMNS = sql`
+         id, namespace_id, kind, reason, by, created_at, state, finished_at, error, is_partial,
+         matched_count::float8 as matched_count, changed_count::float8 as changed_count,
+         skipped_count::float8 as skipped_count`;
+
+export interface NewBulkChange extends Pick<
+  BulkChangeView,
+  "id" | "kind" | "filter" | "reason" | "by" | "matchedCount" | "isPartial"
+> {
+  readonly namespaceId: number;
+}
+
+/** @returns false when this many changes run in the namespace already */
+export async function bulkChangeInsert(
+  db: Db,
+  change: NewBulkChange,
+  runningMax: number,
+): Promise<boolean> {
+  const { id, namespaceId, kind, filter, reason, by, matchedCount, isPartial } = change;
+  const rows = await db.query(sql`
+    insert into baton.bulk_change (id, namespace_id, kind, filter, reason, by, matched_count, is_partial)
+    select ${id}, ${namespaceId}, ${kind}, ${JSON.stringify(filter)}::jsonb, ${reason ?? null}, ${by},
+           ${matchedCount}, ${isPartial}
+     where (select count(*) from baton.bulk_change where namespace_id = ${namespaceId} and state = 'running') < ${runningMax}
+    -- A try whose answer was lost may have written it.
+    on conflict (id) do update set id = excluded.id
+    returning id`);
+  return rows.length > 0;
+}
+
+/** The latest, newest first. Of many ids in a filter the first are shown. */
+export async function bulkChangeList(
+  db: Db,
+  namespaceId: number,
+  limit: number,
+): Promise<readonly BulkChangeView[]> {
+  const rows = await db.query<Row>(sql`
+    select ${COLUMNS},
+           case when filter ? 'jobIds'
+                then jsonb_set(filter, '{jobIds}', jsonb_path_query_array(filter, '$.jobIds[0 to 9]'))
+                else filter
+           end as filter
+      from baton.bulk_change
+     where namespace_id = ${namespaceId}
+     order by id desc
+     limit ${limit}`);
+  return rows.map(toView);
+}
+
+export async function bulkChangeGet(
+  db: Db,
+  namespaceId: number,
+  id: string,
+): Promise<BulkChangeView | undefined> {
+  const [row] = await db.query<WholeRow>(sql`
+    select ${COLUMNS}, filter, changed_ids, skipped_ids, skip_reasons
+      from baton.bulk_change
+     where id = ${id} and namespace_id = ${namespaceId}`);
+  if (row === undefined) return undefined;
+  const skipped = row.skipped_ids.map((jobId, index): SkippedJob => ({
+    jobId,
+    reason: row.skip_reasons[index] ?? "changed_meanwhile",
+  }));
+  return { ...toView(row), changedIds: row.changed_ids, skipped };
+}
+
+/** A change that is carried out. */
+export interface RunningChange {
+  readonly id: string;
+  readonly namespaceId: number;
+  readonly kind: BulkChangeKind;
+  readonly filter: JobFilter;
+  readonly reason: string | undefined;
+  /** Jobs up to this one were looked at. */
+  readonly after: string;
+}
+
+/** The running change whose last step is the longest ago. Locks nothing. */
+export async function bulkChangeNext(db: Db): Promise<string | undefined> {
+  const [row] = await db.query<{ readonly id: string }>(
+    sql`select id from baton.bulk_change where state = 'running' order by stepped_at limit 1`,
+    "bulk_change_next",
+  );
+  return row?.id;
+}
+
+/** Locks a running change, unless another server works on it. */
+export async function bulkChangeLock(tx: Db, id: string): Promise<RunningChange | undefined> {
+  const [row] = await tx.query<Row & { readonly after: string }>(
+    sql`
+    select ${COLUMNS}, filter, after
+      from baton.bulk_change
+     where id = ${id} and state = 'running'
+       for update skip locked`,
+    "bulk_change_lock",
+  );
+  if (row === undefined) return undefined;
+  const { filter, reason } = toView(row);
+  const { namespace_id: namespaceId, kind, after } = row;
+  return { id, namespaceId, kind, filter, reason: reason ?? undefined, after };
+}
+
+export interface BulkStep {
+  /** The last job that was looked at. */
+  readonly after: string;
+  readonly changedIds: readonly string[];
+  readonly skipped: readonly SkippedJob[];
+  readonly isLast: boolean;
+}
+
+/** Notes how far a locked change has come. @param keptMax ids of each kind that are kept */
+export async function bulkChangeAdvance(
+  tx: Db,
+  id: string,
+  { after, changedIds, skipped, isLast }: BulkStep,
+  keptMax: number,
+): Promise<void> {
+  await tx.query(
+    sql`
+    update baton.bulk_change
+       set after = ${after},
+           stepped_at = baton.clock(),
+           changed_count = changed_count + ${changedIds.length}::integer,
+           skipped_count = skipped_count + ${skipped.length}::integer,
+           changed_ids = (changed_ids || ${uuidArray(changedIds)}::uuid[])[:${keptMax}::integer],
+           skipped_ids = (skipped_ids || ${uuidArray(skipped.map(({ jobId }) => jobId))}::uuid[])[:${keptMax}::integer],
+           skip_reasons = (skip_reasons || ${textArray(skipped.map(({ reason }) => reason))}::text[])[:${keptMax}::integer],
+           state = case when ${isLast} then 'done' else state end,
+           finished_at = case when ${isLast} then baton.clock() end
+     where id = ${id}`,
+    "bulk_change_advance",
+  );
+}
+
+/** Lets all other running changes go first. */
+export async function bulkChangeDefer(db: Db, id: string): Promise<void> {
+  await db.query(sql`
+    update baton.bulk_change set stepped_at = baton.clock() where id = ${id} and state = 'running'`);
+}
+
+/** Ends a change before its last job. Waits for the step that runs. @returns false when it is over already */
+export async function bulkChangeEnd(
+  db: Db,
+  id: string,
+  state: "stopped" | "failed",
+  error?: string,
+): Promise<boolean> {
+  const rows = await db.query(sql`
+    update baton.bulk_change
+       set state = ${state}, finished_at = baton.clock(), error = ${error ?? null}
+     where id = ${id} and state = 'running'
+    returning id`);
+  return rows.length > 0;
+}
+
+export async function bulkChangePrune(db: Db, daysKept: number, limit: number): Promise<number> {
+  const rows = await db.query(sql`
+    delete from baton.bulk_change
+     where id in (select id
+                    from baton.bulk_change
+                   where finished_at < baton.clock() - ${daysKept}::integer * interval '1 day'
+                   order by finished_at
+                   limit ${limit})
+    returning id`);
+  return rows.length;
+}
+
+/** Dead jobs that match, oldest first. Locks nothing. */
+export function deadFind(
+  tx: Db,
+  change: Pick<RunningChange, "namespaceId" | "filter" | "after">,
+  limit: number,
+): Promise<
+  readonly {
+    readonly id: string;
+    readonly run_id: string | null;
+    readonly unique_key: string | null;
+  }[]
+> {
+  return tx.query(sql`
+    select job.id, job.run_id, job.unique_key
+      from baton.job_dead as job
+     where ${filterConditions(change.namespaceId, change.filter, false)} and job.id > ${change.after}
+     order by job.id
+     limit ${limit}`);
+}
+
+function toView(row: Row): BulkChangeView {
+  const given: JobFilter = {
+    ...row.filter,
+    createdAfter: dateOf(row.filter.createdAfter),
+    createdBefore: dateOf(row.filter.createdBefore),
+    finishedAfter: dateOf(row.filter.finishedAfter),
+    finishedBefore: dateOf(row.filter.finishedBefore),
+  };
+  return {
+    id: row.id,
+    kind: row.kind,
+    filter: frozenFilter(row.kind, given, row.created_at),
+    reason: row.reason ?? undefined,
+    by: row.by,
+    state: row.state,
+    createdAt: row.created_at,
+    finishedAt: row.finished_at ?? undefined,
+    error: row.error ?? undefined,
+    matchedCount: row.matched_count,
+    isPartial: row.is_partial,
+    changedCount: row.changed_count,
+    skippedCount: row.skipped_count,
+  };
+}
+
+function dateOf(text: string | undefined): Date | undefined {
+  return text === undefined ? undefined : new Date(text);
+}

@@ -1,0 +1,342 @@
+/**
+ * Statements that end jobs and attempts. Only engine/transactions/end-jobs.ts may use them, so that no job ends without its owner.
+ * Those about running jobs are fenced by (job id, attempt): what matches no running row changes nothing.
+ */
+import { integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
+import type { Db } from "../../../db/db.ts";
+import { sql, type Statement } from "../../../db/sql.ts";
+import type { Permits } from "../../domain/job-limit.ts";
+import type { FinalState, JobError, Outcome } from "../../domain/job.ts";
+import { FATAL_TIMEOUT } from "../../domain/retry.ts";
+import { insertJobEvents } from "../event.ts";
+import { fenceRows, runsUnder, type AttemptKey } from "./fence.ts";
+import { hasNoOwner, isPlain, ownerColumns, type OwnerColumns } from "./owner.ts";
+
+export interface SucceededAttempt {
+  readonly jobId: string;
+  readonly attempt: number;
+  /** JSON text. */
+  readonly result?: string | undefined;
+  /** Absent when the handler never started. */
+  readonly durationMs: number | undefined;
+}
+
+export interface FinishedAttempt extends SucceededAttempt {
+  readonly state: FinalState;
+  readonly outcome: Outcome;
+  readonly failureCount: number;
+  readonly lostCount: number;
+  readonly error: JobError | undefined;
+}
+
+export interface RescheduledAttempt extends Omit<FinishedAttempt, "state" | "result"> {
+  /** 0: queued at once. */
+  readonly delayMs: number;
+}
+
+/**
+ * Which jobs a statement may end. Plain ones have no owner and no permits. Limited ones end in a transaction that gives their permits
+ * back, and owned ones, which may have limits too, in one in which their owner reacts. Those without limits are unlimited.
+ */
+export type Ownership = "plain" | "limited" | "owned" | "unlimited";
+
+/** What differs between the two: a condition, and the columns to keep, which are null in plain jobs. */
+const OWNERSHIP = {
+  plain: { condition: sql`and ${isPlain}`, returned: sql``, kept: sql`` },
+  limited: {
+    condition: sql`and ${hasNoOwner}`,
+    returned: sql`, job.permits`,
+    kept: sql`, permits`,
+  },
+  unlimited: {
+    condition: sql`and job.permits is null`,
+    returned: sql`, ${ownerColumns}`,
+    kept: sql`, run_id, step, branch, schedule_id`,
+  },
+  owned: {
+    condition: sql``,
+    returned: sql`, ${ownerColumns}, job.permits`,
+    kept: sql`, run_id, step, branch, schedule_id, permits`,
+  },
+} as const satisfies Record<Ownership, unknown>;
+
+/** The fences that matched nothing; they are looked for only when there are some. */
+const unmatched = sql`
+    select ended.id, ended.attempt
+      from ended
+     where (select count(*) from gone) < (select count(*) from ended)
+       and not exists (select from gone where gone.id = ended.id and gone.attempt = ended.attempt)`;
+
+/**
+ * Moves jobs whose attempt succeeded to the finished ones.
+ *
+ * @param attempts distinct fences
+ * @returns the fences that matched nothing
+ */
+export function jobSucceed(
+  db: Db,
+  attempts: readonly SucceededAttempt[],
+  ownership: Ownership = "plain",
+): Promise<readonly AttemptKey[]> {
+  const { condition, returned, kept } = OWNERSHIP[ownership];
+  return db.query<AttemptKey>(
+    sql`
+    with ended as (
+      -- Several sets in one list advance together; unlike those of a FROM they are not stored first.
+      select unnest(${uuidArray(attempts.map((attempt) => attempt.jobId))}::uuid[]) as id,
+             unnest(${integerArray(attempts.map((attempt) => attempt.attempt))}::integer[]) as attempt,
+             unnest(${textArray(attempts.map((attempt) => attempt.result))}::text[]) as result,
+             unnest(${integerArray(attempts.map((attempt) => attempt.durationMs ?? 0))}::integer[]) as duration_ms
+    ),
+    gone as (
+      delete from baton.job
+       using ended
+       where ${runsUnder(sql`ended`)} ${condition}
+      -- First what is read more than once: to get at a column costs a step for each before it.
+      returning job.id, job.lane_id, job.attempt, job.created_at, job.leased_at, job.finish_by, job.cancel_requested_at,
+                job.worker_id, job.max_attempts, job.failure_count, job.lost_count, job.priority, job.input,
+                job.input_content_type, job.unique_key, job.cancel_reason, job.tags, job.options, job.progress, job.error,
+                ended.result, ended.duration_ms ${returned}
+    ),
+    moved as (
+      insert into baton.job_ended
+        (id, created_at, leased_at, started_at, finish_by, cancel_requested_at, worker_id, lane_id,
+         attempt, max_attempts, failure_count, lost_count, priority, input,
+         input_content_type, unique_key, cancel_reason, tags, options, progress, error,
+         state, outcome, result ${kept})
+      select id, created_at, leased_at, greatest(leased_at, baton.clock() - duration_ms * interval '1 ms'),
+             finish_by, cancel_requested_at, worker_id, lane_id,
+             attempt, max_attempts, failure_count, lost_count, priority, input,
+             input_content_type, unique_key, cancel_reason, tags, options, progress, error,
+             'succeeded', 'succeeded', result ${kept}
+        from gone
+    ),
+    told as (${insertJobEvents(sql`gone`, "succeeded")}
+    )
+    ${unmatched}`,
+    ownership === "plain" ? "job_succeed" : `job_succeed_${ownership}`,
+  );
+}
+
+/**
+ * Moves jobs that end otherwise (dead, cancelled) to the finished ones.
+ *
+ * @param attempts distinct fences
+ * @returns the fences that matched nothing
+ */
+export function jobFinish(
+  db: Db,
+  attempts: readonly FinishedAttempt[],
+  ownership: Ownership = "plain",
+): Promise<readonly AttemptKey[]> {
+  const { condition, returned, kept } = OWNERSHIP[ownership];
+  return db.query<AttemptKey>(sql`
+    with ended as (
+      select * from unnest(
+        ${attempts.map((attempt) => attempt.jobId)}::uuid[],
+        ${attempts.map((attempt) => attempt.attempt)}::integer[],
+        ${attempts.map((attempt) => attempt.state)}::baton.job_state[],
+        ${attempts.map((attempt) => attempt.outcome)}::baton.outcome[],
+        ${attempts.map((attempt) => attempt.failureCount)}::integer[],
+        ${attempts.map((attempt) => attempt.lostCount)}::integer[],
+        ${attempts.map((attempt) => attempt.durationMs ?? null)}::integer[],
+        ${attempts.map((attempt) => errorJson(attempt.error))}::json[]
+      ) as ended(id, attempt, state, outcome, failure_count, lost_count, duration_ms, error)
+    ),
+    gone as (
+      delete from baton.job
+       using ended
+       where ${runsUnder(sql`ended`)} ${condition}
+      returning job.id, job.created_at, job.leased_at, job.finish_by, job.cancel_requested_at, job.worker_id, job.lane_id,
+                job.attempt, job.max_attempts, job.priority, job.input,
+                job.input_content_type, job.unique_key, job.cancel_reason, job.tags, job.options, job.progress,
+                ended.state, ended.outcome, ended.failure_count, ended.lost_count, ended.duration_ms,
+                coalesce(ended.error, job.error) as error ${returned}
+    ),
+    moved as (
+      insert into baton.job_finished
+        (id, created_at, leased_at, started_at, finish_by, cancel_requested_at, worker_id, lane_id,
+         attempt, max_attempts, priority, input,
+         input_content_type, unique_key, cancel_reason, tags, options, progress,
+         state, outcome, failure_count, lost_count, error ${kept})
+      select id, created_at, leased_at, greatest(leased_at, baton.clock() - duration_ms * interval '1 ms'),
+             finish_by, cancel_requested_at, worker_id, lane_id,
+             attempt, max_attempts, priority, input,
+             input_content_type, unique_key, cancel_reason, tags, options, progress,
+             state, outcome, failure_count, lost_count, error ${kept}
+        from gone
+    ),
+    told as (${insertJobEvents(sql`gone`)}
+    )
+    ${unmatched}`);
+}
+
+/** A job that ended without an attempt. */
+export interface EndedRow extends AttemptKey, OwnerColumns {
+  readonly permits: Permits | null;
+  readonly lane_id: number;
+  readonly error: JobError | null;
+}
+
+/**
+ * Ends live jobs that no worker holds: cancelled, or dead with an error.
+ *
+ * @param jobIds locked by this transaction, and the owners of these jobs before them
+ */
+export function jobEnd(
+  tx: Db,
+  jobIds: readonly string[],
+  state: "cancelled" | "dead",
+  reason: string | undefined,
+): Promise<readonly EndedRow[]> {
+  return tx.query(sql`
+    with gone as (
+      delete from baton.job
+       where id = any(${jobIds}::uuid[])
+         and state in ('waiting', 'scheduled', 'queued')
+      returning *
+    ),
+    moved as (
+      insert into baton.job_finished
+        (id, created_at, finish_by, cancel_requested_at, lane_id, attempt, max_attempts, failure_count, lost_count,
+         state, priority, input, input_content_type, unique_key, cancel_reason, tags, options, progress, error,
+         run_id, step, branch, schedule_id, permits)
+      select id, created_at, finish_by,
+             case when ${state} = 'cancelled' then baton.clock() end,
+             lane_id, attempt, max_attempts, failure_count, lost_count,
+             ${state}::baton.job_state, priority, input, input_content_type, unique_key,
+             coalesce(${reason ?? null}::text, cancel_reason), tags, options, progress,
+             case when ${state} = 'dead' and finish_by <= baton.clock()
+                    then json_build_object('code', 'deadline_exceeded',
+                           'message', 'The job''s total deadline passed before it ended.')
+                  when ${state} = 'dead'
+                    then json_build_object('code',
+                           case when options->'retry'->>'isTimeoutFatal' = 'true' then ${FATAL_TIMEOUT}::text
+                                else 'queue_timed_out' end,
+                           'message', 'No worker started the job within its queue timeout.')
+                  else error end,
+             run_id, step, branch, schedule_id, permits
+        from gone
+      returning id, lane_id, attempt, error, run_id, step, branch, schedule_id, permits
+    ),
+    told as (${insertJobEvents(sql`moved`, state)}
+    )
+    select id, lane_id, attempt, error, run_id, step, branch, schedule_id, permits from moved`);
+}
+
+/**
+ * Locks the jobs that run under these fences.
+ *
+ * @param fences of jobs whose owners are locked by this transaction
+ * @returns those that do, with the permits that they have
+ */
+export function jobLockRunning(
+  tx: Db,
+  fences: readonly AttemptKey[],
+): Promise<readonly (AttemptKey & { readonly permits: Permits | null })[]> {
+  return tx.query(
+    sql`
+    with told as (${fenceRows(fences)})
+    select job.id, job.attempt, job.permits
+      from told
+     cross join baton.job
+     where ${runsUnder(sql`told`)}
+     order by job.id
+       for update of job`,
+    "job_lock_running",
+  );
+}
+
+/** Of these fences, those of running jobs that are not plain. Locks nothing. */
+export function attemptOwned(
+  db: Db,
+  fences: readonly AttemptKey[],
+): Promise<readonly (AttemptKey & OwnerColumns)[]> {
+  return db.query(sql`
+    with told as (${fenceRows(fences)})
+    select job.id, job.attempt, ${ownerColumns}
+      from told
+     cross join baton.job
+     where ${runsUnder(sql`told`)} and not (${isPlain})`);
+}
+
+export interface RescheduleResult extends AttemptKey {
+  /** True when the fence matched nothing. */
+  readonly is_stale: boolean;
+  /** True when the job was left as it is because its cancellation was requested. */
+  readonly is_cancelled: boolean;
+  readonly lane_id: number | null;
+}
+
+/**
+ * Ends attempts whose jobs will be tried again, and keeps the attempts. Jobs whose cancellation was requested meanwhile are
+ * left alone.
+ *
+ * @param attempts distinct fences
+ * @param takesPermits whether those of jobs with permits are ended too: the transaction gives these back
+ * @returns every attempt given, with its lane when the job was moved
+ */
+export function jobReschedule(
+  db: Db,
+  attempts: readonly RescheduledAttempt[],
+  takesPermits = false,
+): Promise<readonly RescheduleResult[]> {
+  const condition = takesPermits ? sql`` : sql`and job.permits is null`;
+  return db.query<RescheduleResult>(sql`
+    with ended as (
+      select * from unnest(
+        ${attempts.map((attempt) => attempt.jobId)}::uuid[],
+        ${attempts.map((attempt) => attempt.attempt)}::integer[],
+        ${attempts.map((attempt) => attempt.outcome)}::baton.outcome[],
+        ${attempts.map((attempt) => attempt.delayMs)}::bigint[],
+        ${attempts.map((attempt) => attempt.failureCount)}::integer[],
+        ${attempts.map((attempt) => attempt.lostCount)}::integer[],
+        ${attempts.map((attempt) => attempt.durationMs ?? null)}::integer[],
+        ${attempts.map((attempt) => errorJson(attempt.error))}::json[]
+      ) as ended(id, attempt, outcome, delay_ms, failure_count, lost_count, duration_ms, error)
+    ),
+    -- The old row, read under its lock: RETURNING of an update shows only the new one before PostgreSQL 18. It carries the
+    -- outcome of its own fence, as a later join by job id would also find outcomes of the job's earlier attempts.
+    held as (
+      select job.id, job.attempt, job.worker_id, job.leased_at, job.cancel_requested_at,
+             ended.outcome, ended.delay_ms, ended.failure_count, ended.lost_count, ended.duration_ms, ended.error
+        from baton.job
+        cross join ended
+       where ${runsUnder(sql`ended`)} ${condition}
+       order by job.id
+         for update of job
+    ),
+    moved as (${moveBack}),
+    kept as (
+      insert into baton.attempt (job_id, attempt, outcome, worker_id, leased_at, started_at, error)
+      select held.id, held.attempt, held.outcome, held.worker_id, held.leased_at,
+             greatest(held.leased_at, baton.clock() - held.duration_ms * interval '1 ms'), held.error
+        from held
+        join moved using (id)
+    ),
+    told as (${insertJobEvents(sql`moved`)}
+    )
+    select ended.id, ended.attempt, moved.lane_id,
+           held.id is null as is_stale, held.id is not null and moved.id is null as is_cancelled
+      from ended
+      left join held using (id, attempt)
+      left join moved using (id, attempt)`);
+}
+
+const moveBack: Statement = sql`
+      update baton.job
+         set state = case when held.delay_ms > 0 then 'scheduled' else 'queued' end::baton.job_state,
+             is_in_line = held.delay_ms = 0,
+             run_at = case when held.delay_ms > 0 then baton.clock() + held.delay_ms * interval '1 ms' end,
+             worker_id = null, leased_at = null, progress = null,
+             failure_count = held.failure_count, lost_count = held.lost_count,
+             error = coalesce(held.error, job.error)
+        from held
+       where job.id = held.id
+         and job.id = any(array(select id from held))
+         and held.cancel_requested_at is null
+      returning job.id, job.state, job.lane_id, job.attempt`;
+
+function errorJson(error: JobError | undefined): string | null {
+  return error === undefined ? null : JSON.stringify(error);
+}

@@ -1,0 +1,120 @@
+/**
+ * Receipts tell a client whose answer was lost whether its call was committed.
+ *
+ * A call with a request id inserts its receipt in the transaction of its jobs or runs. Recovery inserts a tombstone under the
+ * same primary key. Exactly one of the two inserts succeeds: either the client gets the receipt, or the call can never
+ * commit, however late it arrives, and is safe to send again under a new id.
+ */
+import { RECEIPT_KEPT_MS, TOMBSTONE_KEPT_MS } from "../../../base/limits.ts";
+import { integerArray, uuidArray } from "../../../db/array-parameter.ts";
+import { isDuplicateError, type Db } from "../../../db/db.ts";
+import { sql, type Statement } from "../../../db/sql.ts";
+
+/** A job or run in the answer to a call. */
+export interface ReceiptItem {
+  readonly id: string;
+  readonly isDuplicate?: boolean;
+}
+
+export interface Receipt {
+  readonly namespaceId: number;
+  readonly requestId: string;
+  readonly items: readonly ReceiptItem[];
+}
+
+/** The insert of receipts as part of another statement; a `where` may follow. */
+export function insertReceipts(receipts: readonly Receipt[]): Statement {
+  const items = receipts.flatMap((receipt) => receipt.items);
+  const isDuplicates = items.map(({ isDuplicate }) => isDuplicate === true);
+  let count = 0;
+  const lasts = receipts.map((receipt) => (count += receipt.items.length));
+  return sql`
+    insert into baton.receipt (namespace_id, request_id, ids, is_duplicates, expires_at)
+    select namespace_id, request_id, ids, is_duplicates, baton.clock() + ${RECEIPT_KEPT_MS}::integer * interval '1 ms'
+      from (select namespace_id, request_id,
+                   (${uuidArray(items.map(({ id }) => id))}::uuid[])[last - count + 1:last] as ids,
+                   (${isDuplicates.includes(true) ? isDuplicates : null}::boolean[])[last - count + 1:last] as is_duplicates
+              from unnest(
+                     ${integerArray(receipts.map(({ namespaceId }) => namespaceId))}::integer[],
+                     ${uuidArray(receipts.map(({ requestId }) => requestId))}::uuid[],
+                     ${integerArray(receipts.map((receipt) => receipt.items.length))}::integer[],
+                     ${integerArray(lasts)}::integer[]
+                   ) as call(namespace_id, request_id, count, last)) as answer`;
+}
+
+/**
+ * Inserts receipts in the transaction of their jobs or runs. Fails when a request id is taken.
+ *
+ * @param isRepeat whether an earlier try of this server may have committed the same receipts
+ */
+export async function receiptInsert(
+  tx: Db,
+  receipts: readonly Receipt[],
+  isRepeat: boolean,
+): Promise<void> {
+  if (receipts.length === 0) return;
+  await (isRepeat
+    ? tx.query(sql`${insertReceipts(receipts)}
+        where ids is distinct from (select own.ids from baton.receipt as own
+                                     where own.namespace_id = answer.namespace_id and own.request_id = answer.request_id)`)
+    : tx.query(insertReceipts(receipts), "receipt_insert"));
+}
+
+/** Whether a write failed because its request id has a receipt or a tombstone. */
+export function isReceiptConflict(error: unknown): boolean {
+  return isDuplicateError(error) && Reflect.get(Object(error), "constraint") === "receipt_pkey";
+}
+
+/** Whether a request id has a receipt or a tombstone. */
+export async function receiptExists(
+  db: Db,
+  namespaceId: number,
+  requestId: string,
+): Promise<boolean> {
+  const rows = await db.query(sql`
+    select from baton.receipt where namespace_id = ${namespaceId} and request_id = ${requestId}`);
+  return rows.length > 0;
+}
+
+/**
+ * Reads the receipt of a request, or leaves a tombstone. Waits for a transaction that is inserting the receipt.
+ *
+ * @returns no items for a tombstone; undefined when a server without receipts may have taken the request
+ */
+export async function receiptSettle(
+  db: Db,
+  namespaceId: number,
+  requestId: string,
+): Promise<readonly Required<ReceiptItem>[] | undefined> {
+  const [row] = await db.query<{
+    ids: readonly string[];
+    is_duplicates: readonly boolean[] | null;
+    is_known: boolean;
+  }>(sql`
+    insert into baton.receipt (namespace_id, request_id, ids, expires_at)
+    values (${namespaceId}, ${requestId}, '{}', baton.clock() + ${TOMBSTONE_KEPT_MS}::integer * interval '1 ms')
+    -- An update, so that the commit waits until synchronous standbys have what the receipt confirms.
+    on conflict (namespace_id, request_id) do update set expires_at = receipt.expires_at
+    returning ids, is_duplicates,
+              ids <> '{}' or not exists (
+                select from baton.server
+                 where not writes_receipts
+                   and coalesce(stopped_at, 'infinity') > baton.clock() - ${RECEIPT_KEPT_MS}::integer * interval '1 ms'
+              ) as is_known`);
+  if (row?.is_known !== true) return undefined;
+  return row.ids.map((id, index) => ({ id, isDuplicate: row.is_duplicates?.[index] === true }));
+}
+
+/** Deletes expired receipts and tombstones. @returns how many of at most `limit` */
+export async function receiptPrune(db: Db, limit: number): Promise<number> {
+  const rows = await db.query(sql`
+    delete from baton.receipt
+     where ctid = any(array(
+             select ctid from baton.receipt
+              where expires_at <= baton.clock()
+              order by expires_at
+              limit ${limit}
+                for update skip locked))
+    returning namespace_id`);
+  return rows.length;
+}

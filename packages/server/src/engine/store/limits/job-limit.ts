@@ -1,0 +1,193 @@
+/** Statements about limits of jobs. Those about their permits: permit.ts. */
+import { integerArray } from "../../../db/array-parameter.ts";
+import type { Db } from "../../../db/db.ts";
+import { sql, type Statement } from "../../../db/sql.ts";
+import type { StoredLimit } from "../../domain/job-limit.ts";
+import { RUNNING_QUOTA } from "../../domain/running-quota.ts";
+import type { JobLimit, JobRate } from "../../domain/views/limit-view.ts";
+import { noteLimitChange } from "./limit-change.ts";
+
+interface LimitRow {
+  readonly id: number;
+  readonly namespace_id: number;
+  readonly name: string;
+  readonly count: number | null;
+  readonly rate: JobRate | null;
+  readonly definition: Pick<JobLimit, "queue" | "task" | "key" | "permits" | "weight" | "whenFull">;
+  readonly of_task: string | null;
+  readonly updated_at: Date;
+}
+
+const columns = sql`id, namespace_id, name, count, rate, definition, of_task, updated_at`;
+
+function toLimit(row: LimitRow): StoredLimit {
+  const { id, name } = row;
+  const count = row.count ?? undefined;
+  const rate = row.rate ?? undefined;
+  const { namespace_id: namespaceId, updated_at: updatedAt } = row;
+  const ofTask = row.of_task ?? undefined;
+  return { id, namespaceId, name, count, rate, ...row.definition, ofTask, updatedAt };
+}
+
+function rateText({ rate }: JobLimit): string | null {
+  return rate === undefined ? null : JSON.stringify(rate);
+}
+
+function definitionOf({ whenFull, ...limit }: JobLimit): string {
+  const { queue, task, key, permits, weight } = limit;
+  const choice = whenFull === "wait" ? undefined : whenFull;
+  return JSON.stringify({ queue, task, key, permits, weight, whenFull: choice });
+}
+
+/** Ends the pauses of keys of the limits in `gone`. */
+function resumeKeys(namespaceId: number): Statement {
+  return sql`
+      delete from baton.pause
+       where namespace_id = ${namespaceId} and kind = 'key'
+         and split_part(name, '=', 1) in (select name from gone)`;
+}
+
+/** By name. @param namespaceId gives those that its users defined; absent: those of all namespaces, and their quotas */
+export async function limitList(db: Db, namespaceId?: number): Promise<readonly StoredLimit[]> {
+  const rows = await db.query<LimitRow>(sql`
+    select ${columns}
+      from baton.job_limit
+     where ${namespaceId ?? null}::integer is null or (namespace_id = ${namespaceId ?? null} and name <> ${RUNNING_QUOTA})
+     order by namespace_id, name`);
+  return rows.map(toLimit);
+}
+
+/**
+ * Creates or replaces a limit. Its keys keep the permits in use.
+ *
+ * @param countMax limits of a namespace, besides its quota
+ * @returns undefined when there is no room for another one
+ */
+export async function limitPut(
+  db: Db,
+  namespaceId: number,
+  limit: JobLimit,
+  countMax: number,
+): Promise<StoredLimit | undefined> {
+  const { name } = limit;
+  const isCounted = (limit.count ?? limit.rate) !== undefined;
+  const rows = await db.query<LimitRow>(sql`
+    with changed as (${noteLimitChange(
+      namespaceId,
+      sql`not exists (select from baton.job_limit
+                       where namespace_id = ${namespaceId} and name = ${name}
+                         and definition::text = ${definitionOf(limit)}
+                         and (count is not null or rate is not null) = ${isCounted})`,
+    )}
+    )
+    insert into baton.job_limit (namespace_id, name, count, rate, definition)
+    select ${namespaceId}, ${name}, ${limit.count ?? null}::integer, ${rateText(limit)}::json, ${definitionOf(limit)}::json
+     where ${name === RUNNING_QUOTA}
+        or (select count(*) from baton.job_limit where namespace_id = ${namespaceId} and name not in (${name}, ${RUNNING_QUOTA})) < ${countMax}
+    on conflict (namespace_id, name) do update
+       set count = excluded.count, rate = excluded.rate, definition = excluded.definition, of_task = null, updated_at = baton.clock()
+    returning ${columns}`);
+  return rows.map(toLimit)[0];
+}
+
+/**
+ * Makes the limits that definitions of tasks bring what they are now.
+ *
+ * @param tasks whose definitions were written
+ * @param limits of them all, with distinct names
+ * @returns the ids of those that changed or went
+ */
+export async function taskLimitPut(
+  db: Db,
+  namespaceId: number,
+  tasks: readonly string[],
+  limits: readonly (JobLimit & { readonly task: string })[],
+): Promise<readonly number[]> {
+  const rows = await db.query<{ id: number }>(sql`
+    with wanted as (
+      select * from unnest(
+        ${limits.map(({ name }) => name)}::text[],
+        ${limits.map(({ count }) => count ?? null)}::integer[],
+        ${limits.map(rateText)}::json[],
+        ${limits.map(definitionOf)}::json[],
+        ${limits.map(({ task }) => task)}::text[]
+      ) as wanted(name, count, rate, definition, task)
+    ),
+    gone as (
+      delete from baton.job_limit
+       where namespace_id = ${namespaceId}
+         and of_task = any(${tasks}::text[])
+         and name not in (select name from wanted)
+      returning id, name
+    ),
+    resumed as (${resumeKeys(namespaceId)}
+    ),
+    written as (
+      insert into baton.job_limit (namespace_id, name, count, rate, definition, of_task)
+      select ${namespaceId}, name, count, rate, definition, task from wanted order by name
+      on conflict (namespace_id, name) do update
+         set count = excluded.count, rate = excluded.rate, definition = excluded.definition, of_task = excluded.of_task, updated_at = baton.clock()
+       where job_limit.count is distinct from excluded.count or job_limit.rate::text is distinct from excluded.rate::text
+          or job_limit.definition::text <> excluded.definition::text
+      returning id
+    ),
+    changed as (${noteLimitChange(namespaceId, sql`exists (select from written)`)}
+    )
+    select id from gone union all select id from written`);
+  return rows.map(({ id }) => id);
+}
+
+/** @returns the id of the limit that there was */
+export async function limitDelete(
+  db: Db,
+  namespaceId: number,
+  name: string,
+): Promise<number | undefined> {
+  const rows = await db.query<{ id: number }>(sql`
+    with gone as (
+      delete from baton.job_limit where namespace_id = ${namespaceId} and name = ${name} returning id, name
+    ),
+    resumed as (${resumeKeys(namespaceId)}
+    )
+    select id from gone`);
+  return rows[0]?.id;
+}
+
+/** Keys shown of each limit. */
+const KEYS_SHOWN_MAX = 10;
+
+/** The keys of each limit that use the most permits, without those that use none. */
+export function limitUse(
+  db: Db,
+  namespaceId: number,
+): Promise<readonly { readonly limitId: number; readonly key: string; readonly inUse: number }[]> {
+  return db.query(sql`
+    select job_limit.id as "limitId", used.key, used.in_use as "inUse"
+      from baton.job_limit
+     cross join lateral (
+             select substr(limit_key.key, strpos(limit_key.key, ':') + 1) as key, limit_key.in_use
+               from baton.limit_key
+              where limit_key.limit_id = job_limit.id and limit_key.in_use > 0
+              order by limit_key.in_use desc, limit_key.key
+              limit ${KEYS_SHOWN_MAX}
+           ) as used
+     where job_limit.namespace_id = ${namespaceId}
+     order by job_limit.id, used.in_use desc, used.key`);
+}
+
+/** What limits say of their keys. */
+export async function limitGet(db: Db, ids: readonly number[]): Promise<readonly ClockedLimit[]> {
+  const rows = await db.query<LimitRow & { readonly clock_ms: number }>(
+    sql`
+    select ${columns}, date_part('epoch', baton.clock()) * 1000 as clock_ms
+      from baton.job_limit
+     where id = any(${integerArray(ids)}::integer[])`,
+    "limit_get",
+  );
+  return rows.map((row) => ({ ...toLimit(row), clockMs: row.clock_ms }));
+}
+
+export interface ClockedLimit extends StoredLimit {
+  /** The database's clock when it was read, in milliseconds since 1970. */
+  readonly clockMs: number;
+}

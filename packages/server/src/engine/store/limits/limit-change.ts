@@ -1,0 +1,197 @@
+/** Statements that apply changed limits to jobs that do not run yet. */
+import { integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
+import type { Db } from "../../../db/db.ts";
+import { sql, type Statement } from "../../../db/sql.ts";
+import type { Permits } from "../../domain/job-limit.ts";
+import { insertJobEvents } from "../event.ts";
+import { isIndexedFor } from "../namespace.ts";
+import { KEY_LOCK } from "./permit.ts";
+
+/** Notes that limits of a namespace changed. For a `with`. @param isChanged a condition */
+export function noteLimitChange(namespaceId: number, isChanged: Statement): Statement {
+  return sql`
+      insert into baton.limit_change (namespace_id)
+      select ${namespaceId} where ${isChanged}
+      on conflict (namespace_id) do update
+         set at = excluded.at, after = excluded.after, is_again = false`;
+}
+
+export interface LimitChange {
+  readonly namespace_id: number;
+  readonly after: string;
+  readonly is_again: boolean;
+  /** Milliseconds since 1970. */
+  readonly at_ms: number;
+}
+
+const columns = sql`namespace_id, after, is_again, date_part('epoch', at) * 1000 as at_ms`;
+
+/** Locks the change of a namespace, unless all its jobs were looked at. Waits for who has locked it. */
+export async function limitChangeLockOf(
+  tx: Db,
+  namespaceId: number,
+): Promise<LimitChange | undefined> {
+  const [row] = await tx.query<LimitChange>(sql`
+    select ${columns} from baton.limit_change where namespace_id = ${namespaceId} and not is_again for update`);
+  return row;
+}
+
+/** Locks the oldest change that is due. @param againMs the second look begins so long after the change */
+export async function limitChangeLock(tx: Db, againMs: number): Promise<LimitChange | undefined> {
+  const [row] = await tx.query<LimitChange>(
+    sql`
+    select ${columns}
+      from baton.limit_change
+     where not is_again or at <= baton.clock() - ${againMs}::integer * interval '1 ms'
+     order by at
+     limit 1
+       for update skip locked`,
+    "limit_change_lock",
+  );
+  return row;
+}
+
+/** Makes redrives and searches for the jobs of a namespace take turns: a search cannot see a redrive before its commit. */
+export async function limitSearchLock(
+  tx: Db,
+  namespaceId: number,
+  by: "search" | "redrive",
+): Promise<void> {
+  const lock = by === "search" ? sql`pg_advisory_xact_lock` : sql`pg_advisory_xact_lock_shared`;
+  await tx.query(sql`select ${lock}(${KEY_LOCK + 4}, ${namespaceId})`);
+}
+
+/** Notes how far a locked change has come. */
+export async function limitChangeAdvance(
+  tx: Db,
+  { namespace_id: namespaceId, after, is_again: isAgain }: Omit<LimitChange, "at_ms">,
+): Promise<void> {
+  await tx.query(sql`
+    update baton.limit_change set after = ${after}, is_again = ${isAgain} where namespace_id = ${namespaceId}`);
+}
+
+export async function limitChangeDelete(tx: Db, namespaceId: number): Promise<void> {
+  await tx.query(sql`delete from baton.limit_change where namespace_id = ${namespaceId}`);
+}
+
+/** A job that did not end, with what its limits depend on but its input. */
+export interface LiveJob {
+  readonly id: string;
+  readonly namespace_id: number;
+  readonly lane_id: number;
+  readonly queue: string;
+  readonly task: string;
+  readonly wants: string;
+  readonly is_running: boolean;
+  readonly tags: readonly string[] | null;
+  readonly input_content_type: string | null;
+  readonly input_bytes: number;
+  readonly permits: Permits | null;
+}
+
+/** A job of another namespace. */
+type OtherJob = Pick<LiveJob, "id" | "input_bytes"> & { readonly queue: null };
+
+const liveColumns = sql`job.id, lane.namespace_id, job.lane_id, lane.queue, lane.task, lane.wants,
+           job.state = 'running' as is_running, job.tags, job.input_content_type,
+           case when lane.id is null then 0 else octet_length(job.input) end as input_bytes, job.permits`;
+
+/**
+ * Jobs that did not end, the oldest first. Locks nothing.
+ *
+ * Among them are some of other namespaces where no index tells them apart: so one look never reads more than `limit` jobs.
+ */
+export function jobsLive(
+  db: Db,
+  namespaceId: number,
+  after: string,
+  limit: number,
+): Promise<readonly (LiveJob | OtherJob)[]> {
+  return db.query(
+    sql`
+    select ${liveColumns}
+      from baton.job
+      left join baton.lane on lane.id = job.lane_id and lane.namespace_id = ${namespaceId}
+     where job.id > ${after}::uuid
+       and ${isIndexedFor(namespaceId)}
+     order by job.id
+     limit ${limit}`,
+    "jobs_live",
+  );
+}
+
+/** These jobs, in the order of their places. */
+export function jobsLiveById(db: Db, ids: readonly string[]): Promise<readonly LiveJob[]> {
+  return db.query(sql`
+    select ${liveColumns}
+      from baton.job
+      join baton.lane on lane.id = job.lane_id
+     where job.id = any(${uuidArray(ids)}::uuid[])
+     order by job.queue_position`);
+}
+
+export function jobInputOf(
+  db: Db,
+  ids: readonly string[],
+): Promise<readonly { readonly id: string; readonly input: string }[]> {
+  return db.query(sql`select id, input from baton.job where id = any(${uuidArray(ids)}::uuid[])`);
+}
+
+/** A job that was given other permits. */
+export interface ChangedPermits {
+  readonly lane_id: number;
+  readonly is_running: boolean;
+  readonly before: Permits | null;
+  readonly permits: Permits | null;
+}
+
+/**
+ * Gives jobs other permits, and the lanes that belong to them. Those that waited stand in line again; those that run keep
+ * what they have taken, too.
+ */
+export function jobPermitsPut(
+  tx: Db,
+  jobs: readonly {
+    readonly id: string;
+    readonly laneId: number;
+    readonly permits: Permits | undefined;
+  }[],
+): Promise<readonly ChangedPermits[]> {
+  return tx.query<ChangedPermits>(
+    sql`
+    with given as materialized (
+      select unnest(${uuidArray(jobs.map(({ id }) => id))}::uuid[]) as id,
+             unnest(${integerArray(jobs.map(({ laneId }) => laneId))}::integer[]) as lane_id,
+             unnest(${textArray(jobs.map(({ permits }) => permits && JSON.stringify(permits)))}::text[]) as permits
+    ),
+    held as materialized (
+      select job.id, job.permits as before, given.lane_id, given.permits
+        from baton.job
+        join given on given.id = job.id
+       where job.id = any(array(select id from given))
+       order by job.id
+         for no key update of job
+    ),
+    moved as (
+      update baton.job
+         set lane_id = held.lane_id, waits_for = null,
+             permits = case when job.state = 'running' then (coalesce(job.permits::jsonb, '{}') || held.permits::jsonb)::json
+                            else held.permits::json end,
+             -- What the row says now: the job may have started since it was looked at.
+             state = case when job.state = 'waiting' then 'queued' else job.state end,
+             is_in_line = case when job.state = 'running' then job.is_in_line else job.state <> 'scheduled' end
+        from held
+       where job.id = any(array(select id from held))
+         and job.id = held.id
+         and (job.state <> 'running' or held.permits is not null)
+      returning job.id, job.lane_id, job.attempt, job.state, held.before, job.permits
+    ),
+    ready as (
+      select id, lane_id, attempt from moved where state = 'queued'
+    ),
+    told as (${insertJobEvents(sql`ready`, "queued")}
+    )
+    select lane_id, state = 'running' as is_running, before, permits from moved where state in ('queued', 'running')`,
+    "job_permits_put",
+  );
+}

@@ -1,0 +1,57 @@
+/** Looks at whether the clock has brought anything about that a reaper must act on. */
+import type { Db } from "../../db/db.ts";
+import { sql } from "../../db/sql.ts";
+import { expiredJob } from "./jobs/job-change.ts";
+import { detachedWorker } from "./worker.ts";
+
+/** A lease that runs out unless its row changes: that of another server, or of a worker without a connection. */
+export interface RunningLease {
+  readonly kind: "server" | "worker";
+  readonly id: number;
+  /** Changes with each renewal of a server and each connection of a worker. */
+  readonly version: number;
+  /** Milliseconds between the last change of the row and the end of the lease. */
+  readonly lease_ms: number;
+  /** Milliseconds since that change by the database's clock, which may have been set forward or back meanwhile. */
+  readonly clock_ms: number;
+}
+
+/** Leases read by one look, the shortest first. The others are read when those are over. */
+const LEASES_MAX = 10_000;
+
+/**
+ * Returns the leases that may run out.
+ *
+ * @param ownId the caller's own server, which is left out
+ * @param serverLeaseMs how long a server may stay without renewal
+ */
+export function leaseFind(
+  db: Db,
+  ownId: number,
+  serverLeaseMs: number,
+): Promise<readonly RunningLease[]> {
+  return db.query(
+    sql`
+    select kind, id, version, lease_ms, date_part('epoch', baton.clock() - changed_at) * 1000 as clock_ms
+      from (select 'server' as kind, id, xmin::text::bigint as version, ${serverLeaseMs}::integer as lease_ms,
+                   renewed_at as changed_at
+              from baton.server
+             where stopped_at is null and id <> ${ownId}
+             union all
+            select 'worker', id, connection, lease_ms, detached_at
+              from baton.worker
+             where ${detachedWorker}) as lease
+     order by lease_ms
+     limit ${LEASES_MAX}`,
+    "lease_find",
+  );
+}
+
+/** Whether there is something for `jobLockExpired`. @returns one row */
+export function jobOverdue(db: Db): Promise<readonly { readonly has_expired: boolean }[]> {
+  return db.query(
+    sql`
+    select exists (select from baton.job where ${expiredJob}) as has_expired`,
+    "job_overdue",
+  );
+}

@@ -1,0 +1,193 @@
+/** Statements about pauses. Those that change one hold the lock of its namespace, see engine/transactions/change-pauses.ts. */
+import type { Db } from "../../db/db.ts";
+import { sql, type Statement } from "../../db/sql.ts";
+import type { Pausable, PausableKind, Pause } from "../domain/pause.ts";
+
+/** The condition that a pause keeps the jobs of a row called `lane` from starting. */
+export const isLaneHeld: Statement = sql`exists (
+             select from baton.pause
+              where pause.namespace_id = lane.namespace_id
+                and (pause.kind = 'namespace'
+                     or (pause.kind = 'queue' and pause.name = lane.queue)
+                     or (pause.kind = 'task' and pause.name = lane.task)))`;
+
+/** The condition that a row called `worker` is of a paused one. */
+export const isWorkerPaused: Statement = sql`exists (
+                        select from baton.pause
+                         where pause.namespace_id = worker.namespace_id and pause.kind = 'worker'
+                           and pause.name in (worker.name, worker.instance::text))`;
+
+interface PauseRow {
+  readonly kind: PausableKind;
+  readonly name: string;
+  readonly at: Date;
+  readonly by: string;
+  readonly reason: string | null;
+  readonly until: Date | null;
+  readonly then_stops: boolean;
+}
+
+/** Of a worker that had to end, and has. */
+const isLeft: Statement = sql`(then_stops and not exists (
+           select from baton.worker
+            where worker.namespace_id = pause.namespace_id and worker.gone_at is null
+              and pause.name in (worker.name, worker.instance::text)))`;
+
+/** Everything that is paused in a namespace, the latest first. */
+export async function pauseList(
+  db: Db,
+  namespaceId: number,
+  limit: number,
+): Promise<readonly Pause[]> {
+  const rows = await db.query<PauseRow>(sql`
+    select kind, name, at, by, reason, until, then_stops
+      from baton.pause
+     where namespace_id = ${namespaceId} and not ${isLeft}
+    union all
+    select 'schedule', name, paused_at, paused_by, pause_reason, paused_until, false
+      from baton.schedule
+     where namespace_id = ${namespaceId} and paused_at is not null
+    union all
+    select 'run', id::text, paused_at, paused_by, pause_reason, null, false
+      from baton.run
+     where namespace_id = ${namespaceId} and paused_at is not null
+     order by at desc, kind, name
+     limit ${limit}`);
+  return rows.map(toPause);
+}
+
+/** The pause of one thing, if it is paused. */
+export async function pauseFind(
+  db: Db,
+  namespaceId: number,
+  kind: PausableKind,
+  name: string,
+): Promise<readonly Pause[]> {
+  const rows = await db.query<PauseRow>(sql`
+    select kind, name, at, by, reason, until, then_stops
+      from baton.pause
+     where namespace_id = ${namespaceId} and kind = ${kind} and name = ${name}`);
+  return rows.map(toPause);
+}
+
+export async function pauseCount(db: Db, namespaceId: number): Promise<number> {
+  const rows = await db.query<{ readonly count: number }>(sql`
+    select count(*) as count from baton.pause where namespace_id = ${namespaceId}`);
+  return rows[0]?.count ?? 0;
+}
+
+/** Begins a pause; of what is paused, it changes who, why and until when. */
+export async function pausePut(
+  tx: Db,
+  namespaceId: number,
+  { kind, name, by, reason, until, thenStops = false }: Omit<Pause, "at">,
+): Promise<Pause> {
+  const [row] = await tx.query<PauseRow>(sql`
+    insert into baton.pause (namespace_id, kind, name, by, reason, until, then_stops)
+    values (${namespaceId}, ${kind}, ${name}, ${by}, ${reason ?? null}, ${until ?? null}, ${thenStops})
+    on conflict (namespace_id, kind, name) do update
+       set by = excluded.by, reason = excluded.reason, until = excluded.until, then_stops = excluded.then_stops
+    returning kind, name, at, by, reason, until, then_stops`);
+  if (row === undefined) throw new Error("insert … returning gave no row");
+  return toPause(row);
+}
+
+/** @returns what was paused */
+export function pauseDelete(
+  tx: Db,
+  namespaceId: number,
+  { kind, name }: Pausable,
+): Promise<readonly Pausable[]> {
+  return tx.query<Pausable>(sql`
+    delete from baton.pause
+     where namespace_id = ${namespaceId} and kind = ${kind} and name = ${name}
+    returning kind, name`);
+}
+
+/** Deletes the pauses of a namespace that are over. */
+export function pauseDeleteOver(tx: Db, namespaceId: number): Promise<readonly Pausable[]> {
+  return tx.query<Pausable>(sql`
+    delete from baton.pause
+     where namespace_id = ${namespaceId} and until <= baton.clock()
+    returning kind, name`);
+}
+
+/** Milliseconds until the next pause ends by itself, and where; no row when none does. */
+export function pauseNextOver(
+  db: Db,
+): Promise<readonly { readonly namespace_id: number; readonly due_in_ms: number }[]> {
+  return db.query(
+    sql`
+    select namespace_id, (extract(epoch from until - baton.clock()) * 1000)::float8 as due_in_ms
+      from baton.pause
+     where until is not null
+     order by until
+     limit 1`,
+    "pause_next_over",
+  );
+}
+
+/** Notes in the lanes of a namespace which of them are held now. */
+export async function laneHoldsRefresh(tx: Db, namespaceId: number): Promise<void> {
+  await tx.query(sql`
+    update baton.lane
+       set is_held = not is_held
+     where namespace_id = ${namespaceId} and is_held <> ${isLaneHeld}`);
+}
+
+/** Wakes the live runs of a workflow that was paused. */
+export async function pausedRunsWake(tx: Db, namespaceId: number, workflow: string): Promise<void> {
+  await tx.query(sql`
+    insert into baton.timer (due_at, run_id, step, what, namespace_id)
+    select baton.clock(), id, 0, 'resume', namespace_id
+      from baton.run
+     where namespace_id = ${namespaceId} and workflow = ${workflow}`);
+}
+
+/** Writes the events of pauses that began or ended. */
+export async function pauseEventInsert(
+  tx: Db,
+  namespaceId: number,
+  kind: "hold_set" | "hold_lifted",
+  pauses: readonly (Pausable & Partial<Pause>)[],
+): Promise<void> {
+  await tx.query(sql`
+    insert into baton.event (sequence, kind, namespace_id, subject, data)
+    select baton.event_sequence(${kind}::baton.event_kind), ${kind}::baton.event_kind, ${namespaceId}::integer, 'holds',
+           ${JSON.stringify({ holds: pauses })}::json`);
+}
+
+/** The names and ids of paused workers, of all namespaces. */
+export function workerPaused(db: Db): Promise<
+  readonly {
+    readonly namespaceId: number;
+    readonly name: string;
+    readonly thenStops: boolean;
+  }[]
+> {
+  return db.query(
+    sql`
+    select namespace_id as "namespaceId", name, then_stops as "thenStops" from baton.pause where kind = 'worker'`,
+    "worker_paused",
+  );
+}
+
+/** Deletes the pauses of workers that are no longer known. */
+export async function workerPausePrune(db: Db): Promise<void> {
+  await db.query(sql`
+    delete from baton.pause
+     where kind = 'worker'
+       and (${isLeft}
+            or not exists (select from baton.worker
+                            where worker.namespace_id = pause.namespace_id
+                              and pause.name in (worker.name, worker.instance::text)))`);
+}
+
+function toPause({ reason, until, then_stops: thenStops, ...row }: PauseRow): Pause {
+  return {
+    ...row,
+    reason: reason ?? undefined,
+    until: until ?? undefined,
+    ...(thenStops && { thenStops }),
+  };
+}

@@ -1,0 +1,51 @@
+/** Statements about servers and workers that were not let into the cluster. */
+import { REFUSALS_MAX } from "../../base/limits.ts";
+import type { Db } from "../../db/db.ts";
+import { sql } from "../../db/sql.ts";
+import type { NewRefusal, RefusalView } from "../domain/views/server-view.ts";
+
+/** Notes one, or counts it once more. The oldest one of its namespace makes room. @param namespaceId of a worker; absent: a server */
+export async function refusalNote(
+  db: Db,
+  namespaceId: number | undefined,
+  { name, code, message }: NewRefusal,
+): Promise<void> {
+  await db.query(sql`
+    with full_up as (
+      delete from baton.refusal
+       where ctid in (select ctid from baton.refusal
+                       where namespace_id is not distinct from ${namespaceId ?? null}
+                       order by last_at desc
+                      offset ${REFUSALS_MAX - 1})
+    )
+    insert into baton.refusal (namespace_id, name, code, message)
+    values (${namespaceId ?? null}, left(${name}, 255), ${code}, left(${message}, 1000))
+    on conflict on constraint one_row_for_each_reason do update
+       set message = excluded.message, count = refusal.count + 1, last_at = baton.clock()`);
+}
+
+/** Those of the last day, the latest first. Servers are shared by all namespaces. */
+export async function refusalList(db: Db, namespaceId: number): Promise<readonly RefusalView[]> {
+  const rows = await db.query<{
+    is_server: boolean;
+    name: string;
+    code: string;
+    message: string;
+    count: number;
+    last_at: Date;
+  }>(sql`
+    select namespace_id is null as is_server, name, code, message, count, last_at
+      from baton.refusal
+     where (namespace_id is null or namespace_id = ${namespaceId})
+       and last_at > baton.clock() - interval '1 day'
+     order by last_at desc
+     limit ${2 * REFUSALS_MAX}`);
+  return rows.map((row) => ({
+    kind: row.is_server ? "server" : "worker",
+    name: row.name,
+    code: row.code,
+    message: row.message,
+    count: row.count,
+    lastAt: row.last_at,
+  }));
+}

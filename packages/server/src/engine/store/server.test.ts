@@ -1,0 +1,33 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+
+import { aDatabase } from "../../../test/database.ts";
+import { until } from "../../../test/until.ts";
+import { sql } from "../../db/sql.ts";
+import { leadershipHolder } from "./leadership.ts";
+import { serverRenew, serverStart, serverStop } from "./server.ts";
+
+describe("a server that stops", () => {
+  it("waits for its own late renewal without a deadlock", async (t) => {
+    const db = await aDatabase(t);
+    const serverId = await serverStart(db, "one", "1");
+    const facts = { grpcAddress: undefined, httpAddress: undefined, nowMs: 0 };
+    await serverRenew(db, serverId, facts);
+
+    const stopped = await db.transaction(async (tx) => {
+      // In the order of a renewal.
+      await tx.query(sql`select from baton.server where id = ${serverId} for update`);
+      const stopping = serverStop(db, serverId);
+      await until(async () => {
+        const waiting = await db.query(sql`
+          select from pg_stat_activity where datname = current_database() and wait_event_type = 'Lock'`);
+        return waiting.length > 0;
+      });
+      assert.equal(await leadershipHolder(tx), serverId);
+      return { stopping };
+    });
+
+    await stopped.stopping;
+    assert.equal(await db.transaction(leadershipHolder), undefined);
+  });
+});

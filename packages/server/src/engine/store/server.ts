@@ -1,0 +1,230 @@
+/** Statements about servers, which lease their workers. The lease protocol stands in job-lease.ts. */
+import type { Db } from "../../db/db.ts";
+import { sql } from "../../db/sql.ts";
+import type { ServerView } from "../domain/views/server-view.ts";
+import { leadershipPassed } from "./leadership.ts";
+import { detached } from "./worker.ts";
+
+/** Where a server listens, and how it is. */
+export interface ServerFacts {
+  /** `host:port` */
+  readonly grpcAddress: string | undefined;
+  /** `http://host:port` */
+  readonly httpAddress: string | undefined;
+  /** Its clock, Unix time. */
+  readonly nowMs: number;
+}
+
+/** What a server hears when it says that it is alive. */
+export interface Renewal {
+  /** How many others are alive. */
+  readonly other_count: number;
+  /** Of its leadership; null when another one leads. */
+  readonly term: number | null;
+  readonly is_draining: boolean;
+  /** Whether another server of the same name was there first and is alive. */
+  readonly has_namesake: boolean;
+}
+
+/**
+ * Books a new start of a server.
+ *
+ * @param formerId of the same process before it was declared dead: a drained server stays drained
+ * @returns its id
+ */
+export async function serverStart(
+  db: Db,
+  name: string,
+  version: string,
+  formerId?: number,
+): Promise<number> {
+  const rows = await db.query<{ id: number }>(sql`
+    insert into baton.server (name, version, writes_receipts, is_draining)
+    values (${name}, ${version}, true, exists (select from baton.server where id = ${formerId ?? null} and is_draining))
+    returning id`);
+  const id = rows[0]?.id;
+  if (id === undefined) throw new Error("insert … returning gave no row");
+  return id;
+}
+
+/** Says that a server is alive, and takes the leadership when there is no leader. @returns no row when it was declared dead */
+export function serverRenew(
+  db: Db,
+  serverId: number,
+  { grpcAddress, httpAddress, nowMs }: ServerFacts,
+): Promise<readonly Renewal[]> {
+  return db.query(
+    sql`
+    with renewed as (
+      update baton.server
+         set renewed_at = baton.clock(),
+             grpc_address = ${grpcAddress ?? null}::text,
+             http_address = ${httpAddress ?? null}::text,
+             clock_ahead_ms = ${nowMs}::bigint - (extract(epoch from clock_timestamp()) * 1000)::bigint
+       where id = ${serverId} and stopped_at is null
+      returning id, name, started_at, is_draining
+    ),
+    taken as (
+      update baton.leadership
+         set server_id = renewed.id, term = term + 1, taken_at = baton.clock()
+        from renewed
+       where not renewed.is_draining
+         and not exists (select from baton.server as leader
+                          where leader.id = leadership.server_id and leader.stopped_at is null)
+      returning term
+    )
+    select (select count(*) from baton.server as other
+             where other.stopped_at is null and other.id <> renewed.id) as other_count,
+           coalesce((select term from taken),
+                    (select term from baton.leadership where server_id = renewed.id)) as term,
+           is_draining,
+           -- One that was killed does not renew any more.
+           exists (select from baton.server as other
+                    where other.stopped_at is null
+                      and other.name = renewed.name
+                      and other.id < renewed.id
+                      and other.renewed_at > renewed.started_at + interval '100 ms') as has_namesake
+      from renewed`,
+    "server_renew",
+  );
+}
+
+/** Takes a server's workers and leadership away from it, or lets it have some again. @returns whether it is alive */
+export async function serverDrain(db: Db, serverId: number, isDraining: boolean): Promise<boolean> {
+  const rows = await db.query(sql`
+    update baton.server set is_draining = ${isDraining} where id = ${serverId} and stopped_at is null returning id`);
+  return rows.length > 0;
+}
+
+/**
+ * How many workers each other server has that takes some, of those that choose their server: the one that a server starts itself
+ * for the queue `system` does not.
+ */
+export async function serverLoads(
+  db: Db,
+  serverId: number,
+  systemQueue: string,
+): Promise<readonly number[]> {
+  const rows = await db.query<{ count: number }>(
+    sql`
+    select count(worker.id) as count
+      from baton.server
+      left join baton.worker on worker.server_id = server.id
+                            and worker.detached_at is null
+                            and worker.gone_at is null
+                            and worker.queues <> array[${systemQueue}::text]
+     where server.stopped_at is null and not server.is_draining and server.id <> ${serverId}
+     group by server.id`,
+    "server_loads",
+  );
+  return rows.map(({ count }) => count);
+}
+
+/** Ends a server's time in order: its workers count as detached from now on. */
+export async function serverStop(db: Db, serverId: number): Promise<void> {
+  await db.query(sql`
+    with stopped as (
+      update baton.server set stopped_at = baton.clock() where id = ${serverId} and stopped_at is null returning id
+    ),
+    -- After the server's row, which a late renewal locks first, too.
+    passed as (${leadershipPassed(serverId)} and exists (select from stopped))
+    update baton.worker
+       set detached_at = baton.clock()
+      from stopped
+     where worker.server_id = stopped.id and worker.detached_at is null and worker.gone_at is null`);
+}
+
+/**
+ * Declares a server dead, unless it has renewed since the caller read its row. Its workers keep what is left of their leases.
+ *
+ * @param version of its row, as `leaseFind` returned it
+ * @param silentMs how long it had not renewed
+ * @returns whether it is dead
+ */
+export async function serverBury(
+  db: Db,
+  serverId: number,
+  version: number,
+  silentMs: number,
+): Promise<boolean> {
+  const rows = await db.query(
+    sql`
+    with buried as (
+      update baton.server
+         set stopped_at = baton.clock()
+       where id = ${serverId} and xmin::text::bigint = ${version} and stopped_at is null
+      returning id
+    ),
+    detached as (
+      update baton.worker
+         set ${detached(silentMs)}
+        from buried
+       where worker.server_id = buried.id and worker.detached_at is null and worker.gone_at is null
+    )
+    select id from buried`,
+    "server_bury",
+  );
+  return rows.length > 0;
+}
+
+/** Fails unless the database accepts writes; a demoted primary still answers reads. Changes nothing. */
+export async function writeCheck(db: Db): Promise<void> {
+  await db.query(sql`update baton.server set renewed_at = renewed_at where false`);
+}
+
+/** Forgets servers that stopped long ago and that no worker names. */
+export async function serverPrune(db: Db, daysKept: number, limit: number): Promise<number> {
+  const rows = await db.query(sql`
+    delete from baton.server
+     where id in (
+             select id from baton.server
+              where stopped_at < baton.clock() - ${daysKept}::integer * interval '1 day'
+                and not exists (select from baton.worker where worker.server_id = server.id)
+              order by id
+              limit ${limit}
+                for update skip locked)
+    returning id`);
+  return rows.length;
+}
+
+/** @param namespaceId whose workers are counted */
+export async function serverList(db: Db, namespaceId: number): Promise<readonly ServerView[]> {
+  const rows = await db.query<{
+    id: number;
+    name: string;
+    version: string;
+    started_at: Date;
+    renewed_at: Date;
+    is_alive: boolean;
+    worker_count: number;
+    term: number | null;
+    is_draining: boolean;
+    grpc_address: string | null;
+    http_address: string | null;
+    clock_ahead_ms: number;
+  }>(sql`
+    select id, name, version, started_at, renewed_at, stopped_at is null as is_alive,
+           is_draining, grpc_address, http_address, clock_ahead_ms,
+           (select term from baton.leadership where leadership.server_id = server.id) as term,
+           (select count(*) from baton.worker
+             where worker.server_id = server.id and worker.namespace_id = ${namespaceId}
+               and gone_at is null and detached_at is null) as worker_count
+      from baton.server
+     where stopped_at is null or stopped_at > baton.clock() - interval '1 hour'
+     order by stopped_at is not null, id
+     limit 1000`);
+  return rows.map((row) => ({
+    id: String(row.id),
+    name: row.name,
+    version: row.version,
+    startedAt: row.started_at,
+    renewedAt: row.renewed_at,
+    isAlive: row.is_alive,
+    workerCount: row.worker_count,
+    term: row.term ?? undefined,
+    isDraining: row.is_draining,
+    grpcAddress: row.grpc_address ?? undefined,
+    httpAddress: row.http_address ?? undefined,
+    clockAheadMs: row.clock_ahead_ms,
+  }));
+}

@@ -1,0 +1,328 @@
+/** Statements about workers. The lease protocol stands in job-lease.ts. */
+import { bigintArray, integerArray } from "../../db/array-parameter.ts";
+import type { Db } from "../../db/db.ts";
+import { sql, type Statement } from "../../db/sql.ts";
+import type { WorkerHealth, WorkerState, WorkerView } from "../domain/views/worker-view.ts";
+import { runsWith } from "./jobs/lease-batch.ts";
+import { slotsTaken } from "./lane.ts";
+import { isWorkerPaused } from "./pause.ts";
+
+/** A worker as it introduces itself. */
+export interface NewWorker {
+  readonly namespaceId: number;
+  readonly instance: string;
+  /** Number of its connection, from 1, as the worker counts them. 0: an older worker, which does not count. */
+  readonly connection: number;
+  readonly serverId: number;
+  readonly name: string;
+  readonly host: string;
+  readonly pid: number;
+  readonly sdk: string;
+  readonly slots: number;
+  readonly tasks: readonly string[];
+  readonly queues: readonly string[];
+  readonly labels: Readonly<Record<string, string>>;
+  readonly leaseMs: number;
+  /** Kept as `is_polling` by its first connection: see {@link workerDetachedPolling}. */
+  readonly outlivesServer?: boolean | undefined;
+}
+
+/** One connection of a worker. */
+export interface WorkerKey {
+  readonly id: number;
+  readonly connection: number;
+}
+
+/**
+ * Attaches a worker to a server, unless the worker has a newer connection. The statements of two servers can arrive in any
+ * order, so only the worker's own numbers tell which connection is newer. When a worker is gone, every number is accepted:
+ * a restarted process may use the same id and count from 1.
+ *
+ * A connection without a number takes the next one. A late statement can then displace a newer connection, whose server finds
+ * that by {@link workerReplaced} and makes the worker reconnect within its lease.
+ *
+ * @param isRepeat the answer to an earlier run was lost: the row may have this very connection already
+ * @returns undefined when the row has the same or a higher number
+ */
+export async function workerAttach(
+  db: Db,
+  worker: NewWorker,
+  isRepeat = false,
+): Promise<WorkerKey | undefined> {
+  const [key] = await db.query<WorkerKey>(
+    sql`
+    insert into baton.worker (namespace_id, instance, connection, server_id, name, host, pid, sdk, slots, tasks, queues,
+                              labels, lease_ms, is_polling)
+    values (${worker.namespaceId}, ${worker.instance}, ${worker.connection}, ${worker.serverId}, ${worker.name}, ${worker.host}, ${worker.pid},
+            ${worker.sdk}, ${worker.slots}, ${worker.tasks}, ${worker.queues}, ${JSON.stringify(worker.labels)},
+            ${worker.leaseMs}, ${worker.outlivesServer === true})
+    on conflict (namespace_id, instance) do update
+       set server_id = excluded.server_id, name = excluded.name, host = excluded.host, pid = excluded.pid,
+           sdk = excluded.sdk, slots = excluded.slots, tasks = excluded.tasks, queues = excluded.queues,
+           labels = excluded.labels, lease_ms = excluded.lease_ms, is_draining = false,
+           connection = coalesce(nullif(excluded.connection, 0), worker.connection + 1),
+           connected_at = baton.clock(), detached_at = null, gone_at = null
+     where worker.connection < excluded.connection
+        or excluded.connection = 0
+        or worker.gone_at is not null
+        or (${isRepeat}::boolean
+            and worker.connection = excluded.connection
+            and worker.server_id = excluded.server_id)
+    returning id, connection`,
+    "worker_attach",
+  );
+  return key;
+}
+
+/**
+ * Returns those of a server's connections that are no longer attached to it: replaced, detached or gone. Each server runs
+ * this once a second for all of its workers; for 1,000 workers it takes PostgreSQL 0.7 ms.
+ */
+export function workerReplaced(
+  db: Db,
+  serverId: number,
+  keys: readonly WorkerKey[],
+): Promise<readonly WorkerKey[]> {
+  const ids = bigintArray(keys.map((key) => key.id));
+  const connections = integerArray(keys.map((key) => key.connection));
+  return db.query(
+    sql`
+    select id, connection
+      from unnest(${ids}::bigint[], ${connections}::integer[]) as session (id, connection)
+    except
+    select id, connection
+      from baton.worker
+     where server_id = ${serverId} and detached_at is null and gone_at is null`,
+    "worker_replaced",
+  );
+}
+
+/**
+ * Columns of a worker that has no connection from now on. `lease_ms` becomes what is left of its lease.
+ *
+ * @param silentMs how long nothing had been heard of it
+ */
+export function detached(silentMs: number): Statement {
+  return sql`detached_at = baton.clock(), lease_ms = greatest(0, lease_ms - ${Math.round(silentMs)}::bigint)`;
+}
+
+/** Books that a connection of a worker is gone. @param silentMs how long nothing was heard of it */
+export async function workerDetach(
+  db: Db,
+  { id, connection }: WorkerKey,
+  silentMs: number,
+): Promise<void> {
+  await db.query(sql`
+    update baton.worker
+       set ${detached(silentMs)}
+     where id = ${id} and connection = ${connection} and detached_at is null and gone_at is null`);
+}
+
+/** Workers that count as connected to this server but are not among its sessions, or that count as connected to a stopped one. */
+export function workerAbsent(
+  db: Db,
+  serverId: number,
+  presentIds: readonly number[],
+): Promise<readonly (WorkerKey & Pick<NewWorker, "instance">)[]> {
+  return db.query(
+    sql`
+    select worker.id, worker.connection, worker.instance
+      from baton.worker
+      join baton.server on server.id = worker.server_id
+     where worker.gone_at is null
+       and worker.detached_at is null
+       and (server.stopped_at is not null
+            or (server.id = ${serverId} and worker.id <> all(${bigintArray(presentIds)}::bigint[])))`,
+    "worker_absent",
+  );
+}
+
+export async function workerDrain(db: Db, workerId: number): Promise<void> {
+  await db.query(sql`update baton.worker set is_draining = true where id = ${workerId}`);
+}
+
+/** Marks a worker gone that said good-bye, and locks it. @returns none when another connection of it was booked since */
+export function workerLeave(
+  tx: Db,
+  { id, connection }: WorkerKey,
+): Promise<readonly { readonly id: number; readonly name: string }[]> {
+  return tx.query(sql`
+    update baton.worker
+       set gone_at = baton.clock()
+     where id = ${id} and connection = ${connection} and gone_at is null
+    returning id, name`);
+}
+
+/** Writes the event that workers are gone. */
+export async function workerEventInsert(
+  tx: Db,
+  kind: "worker_lost" | "worker_left",
+  workerIds: readonly number[],
+): Promise<void> {
+  await tx.query(
+    sql`
+    insert into baton.event (sequence, kind, namespace_id, subject, data)
+    select baton.event_sequence(${kind}::baton.event_kind), ${kind}::baton.event_kind, namespace_id, 'workers',
+           json_build_object('workers', json_agg(name))
+      from baton.worker
+     where id = any(${bigintArray(workerIds)}::bigint[])
+     group by namespace_id`,
+    "worker_event_insert",
+  );
+}
+
+/** A worker without connection that nobody has marked gone. */
+export const detachedWorker = sql`gone_at is null and detached_at is not null`;
+
+export type DetachedWorker = WorkerKey & Omit<NewWorker, "serverId" | "leaseMs">;
+
+/** Workers that poll and have lost their server. */
+export function workerDetachedPolling(db: Db, limit: number): Promise<readonly DetachedWorker[]> {
+  return db.query(
+    sql`
+    select id, connection, namespace_id as "namespaceId", instance, name, host, pid, sdk, slots, tasks, queues, labels
+      from baton.worker
+     where ${detachedWorker} and is_polling
+     order by detached_at
+     limit ${limit}`,
+    "worker_detached_polling",
+  );
+}
+
+/** Keeps servers from taking a worker over: its jobs go back at the end of its lease. */
+export async function workerEndPolling(db: Db, workerId: number): Promise<void> {
+  await db.query(sql`update baton.worker set is_polling = false where id = ${workerId}`);
+}
+
+/** Marks a worker gone whose lease is over, and locks it. @returns none when it came back, or when another server takes it */
+export function workerTakeLost(
+  tx: Db,
+  { id, connection }: WorkerKey,
+): Promise<readonly { readonly id: number; readonly name: string }[]> {
+  return tx.query(
+    sql`
+    update baton.worker
+       set gone_at = baton.clock()
+     where id in (
+             select id from baton.worker
+              where id = ${id} and connection = ${connection} and ${detachedWorker}
+                for update skip locked)
+    returning id, name`,
+    "worker_take_lost",
+  );
+}
+
+/** Whether there is a worker with this name or id; those count that left lately. */
+export async function workerIsKnown(db: Db, namespaceId: number, name: string): Promise<boolean> {
+  const rows = await db.query(sql`
+    select from baton.worker
+     where namespace_id = ${namespaceId} and (name = ${name} or instance::text = lower(${name}))
+     limit 1`);
+  return rows.length > 0;
+}
+
+/** Workers, of all servers, that may hold running jobs. */
+export function workerHolding(db: Db): Promise<readonly { readonly worker_id: number }[]> {
+  return db.query(sql`select distinct worker_id from baton.lease_batch`, "worker_holding");
+}
+
+/**
+ * Workers that are gone and may hold jobs all the same, locked: a statement that was under way when they went gave them
+ * these.
+ */
+export function workerGoneHolding(
+  tx: Db,
+  limit: number,
+): Promise<readonly { readonly id: number; readonly name: string }[]> {
+  return tx.query(
+    sql`
+    select worker.id, worker.name
+      from baton.worker
+     where worker.gone_at is not null
+       and worker.id = any(array(select distinct worker_id from baton.lease_batch))
+     order by worker.id
+     limit ${limit}
+       for update of worker skip locked`,
+    "worker_gone_holding",
+  );
+}
+
+/** Forgets workers that are gone for longer than attempts are kept. */
+export async function workerPrune(db: Db, daysKept: number, limit: number): Promise<number> {
+  const rows = await db.query(sql`
+    delete from baton.worker
+     where id in (
+             select id from baton.worker
+              where gone_at < baton.clock() - ${daysKept}::integer * interval '1 day'
+                and id <> all(array(select worker_id from baton.lease_batch))
+              order by gone_at
+              limit ${limit}
+                for update skip locked)
+    returning id`);
+  return rows.length;
+}
+
+/** Connected workers of a namespace first, then detached ones, then those gone in the last hour; at most 10,000. */
+export async function workerList(db: Db, namespaceId: number): Promise<readonly WorkerView[]> {
+  const rows = await db.query<{
+    instance: string;
+    name: string;
+    state: WorkerState;
+    health: WorkerHealth;
+    server: string;
+    host: string;
+    pid: number;
+    sdk: string;
+    slots: number;
+    running_count: number;
+    busy_slots: number;
+    tasks: readonly string[];
+    queues: readonly string[];
+    labels: Readonly<Record<string, string>>;
+    connected_at: Date;
+    seen_at: Date;
+  }>(sql`
+    select worker.instance, worker.name, server.name as server, worker.host, worker.pid, worker.sdk, worker.slots,
+           worker.tasks, worker.queues, worker.labels, worker.connected_at,
+           case when worker.gone_at is not null then 'gone'
+                when worker.detached_at is not null then 'detached'
+                when worker.is_draining then 'draining'
+                when ${isWorkerPaused} then 'paused'
+                else 'active' end as state,
+           case when worker.gone_at is not null then case when worker.detached_at is null then 'left' else 'failed' end
+                when worker.detached_at is not null then 'suspected'
+                when worker.connection > 1 and worker.connected_at > baton.clock() - interval '1 minute' then 'recovered'
+                else 'active' end as health,
+           coalesce(worker.detached_at, server.renewed_at) as seen_at,
+           running.count as running_count, running.slots as busy_slots
+      from baton.worker
+     cross join lateral (
+             select count(*)::int as count, coalesce(sum(${slotsTaken}), 0)::int as slots
+               from baton.job
+               join baton.lane on lane.id = job.lane_id
+              where ${runsWith(sql`array[worker.id]`)}
+           ) as running
+      join baton.server on server.id = worker.server_id
+     where worker.namespace_id = ${namespaceId}
+       and (worker.gone_at is null or worker.gone_at > baton.clock() - interval '1 hour')
+     order by worker.gone_at is not null, worker.detached_at is not null, worker.id
+     limit 10000`);
+  return rows.map((row) => ({
+    id: row.instance,
+    name: row.name,
+    state: row.state,
+    health: row.health,
+    server: row.server,
+    host: row.host,
+    pid: row.pid,
+    sdk: row.sdk,
+    slots: row.slots,
+    runningCount: row.running_count,
+    busySlots: row.busy_slots,
+    tasks: row.tasks,
+    queues: row.queues,
+    labels: row.labels,
+    connectedAt: row.connected_at,
+    seenAt: row.seen_at,
+  }));
+}

@@ -1,0 +1,93 @@
+/** Lets jobs in whose limits do not let them wait: some are refused, some end at once, and some take the place of others. */
+import type { Transaction } from "../../db/transaction.ts";
+import { limitIdOf } from "../domain/job-limit.ts";
+import { LIVE_STATES } from "../domain/job.ts";
+import {
+  decideCaps,
+  reachedText,
+  type CapDecision,
+  type CapKey,
+  type ReachedCap,
+  type Submitter,
+} from "../domain/when-full.ts";
+import { jobLockMany } from "../store/jobs/job-change.ts";
+import type { NewJob } from "../store/jobs/job-enqueue.ts";
+import { limitGet } from "../store/limits/job-limit.ts";
+import * as store from "../store/limits/limit-member.ts";
+import { cancelJobsIn } from "./change-jobs.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
+import { NO_OWNERS } from "./job-owner.ts";
+import { locksOf } from "./key-locks.ts";
+
+/** Reasons that jobs of one call end with. Each takes statements of its own, and a bulk may bring thousands of keys. */
+const REASONS_MAX = 20;
+
+const NOTHING: CapDecision = { refused: new Map(), dropped: new Map(), replaced: new Map() };
+
+/** Decides about jobs that this transaction is about to insert. Others with the same keys wait until it ends. */
+export async function decideCapped(
+  tx: Transaction,
+  items: readonly (Submitter & { readonly job: NewJob })[],
+): Promise<CapDecision> {
+  const capped = items.flatMap(({ job: { id, extra }, task, callerTasks }) =>
+    extra?.caps ? [{ id, caps: extra.caps, task, callerTasks }] : [],
+  );
+  if (capped.length === 0) return NOTHING;
+  const keys = [...new Set(capped.flatMap(({ caps }) => caps.map(({ key }) => key)))];
+  // Sent behind the locks: it sees what was written under them.
+  const [, members, limits] = await Promise.all([
+    store.memberLock(tx, locksOf(keys)),
+    store.memberGet(tx, keys),
+    limitGet(tx, [...new Set(keys.map(limitIdOf))]),
+  ]);
+  const counts = new Map(limits.map(({ id, count }) => [id, count]));
+  const byKey = Map.groupBy(members, ({ key }) => key);
+  const known = new Map<string, CapKey>();
+  for (const key of keys) {
+    const count = counts.get(limitIdOf(key));
+    if (count) known.set(key, { count, members: byKey.get(key) ?? [] });
+  }
+  return decideCaps(capped, known);
+}
+
+/**
+ * Does what was decided, when the jobs are inserted.
+ *
+ * @param accepted ids of those that were
+ * @returns the ids of new jobs that have ended, too
+ */
+export async function settleCapped(
+  tx: Transaction,
+  { dropped, replaced }: CapDecision,
+  accepted: ReadonlySet<string>,
+): Promise<{ readonly endedIds: ReadonlySet<string>; readonly effects: Effects }> {
+  const caps = new Map<string, EndingCap>();
+  for (const [id, cap] of dropped) if (accepted.has(id)) caps.set(id, cap);
+  for (const [id, cap] of replaced) if (accepted.has(cap.byJobId)) caps.set(id, cap);
+  const ending = [...caps.keys()];
+  const staying = [...accepted].filter((id) => !dropped.has(id));
+  if (staying.length > 0) await store.memberAdd(tx, staying);
+  if (ending.length === 0) return { endedIds: new Set(), effects: NO_EFFECTS };
+  // All at once, in the order of their ids.
+  await jobLockMany(tx, ending, LIVE_STATES);
+  const effects: Effects[] = [];
+  const exact = Map.groupBy(caps, ([, cap]) => reasonOf(cap, reachedText(cap)));
+  const reasons =
+    exact.size <= REASONS_MAX
+      ? exact
+      : Map.groupBy(caps, ([, cap]) => reasonOf(cap, `The limit "${cap.limit}" is reached.`));
+  for (const [reason, jobs] of reasons) {
+    const ids = jobs.map(([id]) => id);
+    effects.push(await cancelJobsIn(tx, NO_OWNERS, ids, reason));
+  }
+  return {
+    endedIds: new Set(ending.filter((id) => accepted.has(id))),
+    effects: mergeEffects(effects),
+  };
+}
+
+type EndingCap = ReachedCap & { readonly byJobId?: string };
+
+function reasonOf({ byJobId }: EndingCap, text: string): string {
+  return byJobId === undefined ? text : `Replaced by a newer job. ${text}`;
+}

@@ -1,0 +1,286 @@
+/** Cancel and redrive, of one job or by filter. */
+import { AppError, jobNotFound } from "../../base/errors.ts";
+import { FILTER_CHANGE_LIMIT_DEFAULT, FILTER_CHANGE_LIMIT_MAX } from "../../base/limits.ts";
+import { isDuplicateError, type Database, type Db } from "../../db/db.ts";
+import type { Transaction } from "../../db/transaction.ts";
+import { LIVE_STATES, type JobState } from "../domain/job.ts";
+import type { JobFilter } from "../domain/views/job-filter.ts";
+import * as store from "../store/jobs/job-change.ts";
+import { jobIsThere } from "../store/jobs/job-read.ts";
+import { ownerOf } from "../store/jobs/owner.ts";
+import { mergeEffects, type Effects } from "./effects.ts";
+import { endIdleJobs } from "./end-jobs.ts";
+import { lockOwners, type JobOwners } from "./job-owner.ts";
+
+export interface CancelJobsResult {
+  readonly cancelledIds: readonly string[];
+  /** Running jobs whose workers are told to stop them. */
+  readonly requestedIds: readonly string[];
+  readonly hasMore: boolean;
+  readonly effects: Effects;
+}
+
+/**
+ * Ends a job that does not run, or notes on a running one that it should stop.
+ *
+ * @param isRepeat it follows a try whose answer was lost, which may have cancelled the job
+ * @throws AppError job_not_found, job_finished
+ */
+export function cancelJob(
+  database: Database,
+  owners: JobOwners,
+  namespaceId: number,
+  jobId: string,
+  reason: string | undefined,
+  isRepeat = false,
+): Promise<CancelJobsResult> {
+  return database.transaction(async (tx) => {
+    await lockOwners(tx, owners, (await store.jobOwner(tx, jobId)).map(ownerOf));
+    const job = await lockMoving(tx, namespaceId, jobId, [store.jobLock, store.finishedLock]);
+    if ("worker_id" in job) return cancelLocked(tx, owners, [job], reason);
+    if (isRepeat && job.state === "cancelled") {
+      const effects = { changedJobIds: [jobId] };
+      return { cancelledIds: [jobId], requestedIds: [], hasMore: false, effects };
+    }
+    throw new AppError(
+      "job_finished",
+      `Cannot cancel job ${jobId}: it ${job.state === "succeeded" ? "has" : "is"} already ${job.state}.`,
+      { jobId, state: job.state },
+    );
+  });
+}
+
+/** The same for up to `limit` live jobs that match, oldest first. @throws AppError invalid_argument */
+export function cancelJobs(
+  database: Database,
+  owners: JobOwners,
+  namespaceId: number,
+  filter: JobFilter,
+  limit: number | undefined,
+  reason: string | undefined,
+): Promise<CancelJobsResult> {
+  const most = checkLimit(limit);
+  const states = statesWithin(filter, LIVE_STATES, "cancel");
+  return database.transaction(async (tx) => {
+    const found = await store.jobFind(tx, namespaceId, states, filter, most + 1);
+    const result = await cancelFound(tx, owners, found.slice(0, most), states, reason);
+    return { ...result, hasMore: found.length > most };
+  });
+}
+
+/** Cancels those of the found jobs that are still in these states. */
+export async function cancelFound(
+  tx: Transaction,
+  owners: JobOwners,
+  found: Awaited<ReturnType<typeof store.jobFind>>,
+  states: readonly JobState[],
+  reason: string | undefined,
+): Promise<CancelJobsResult> {
+  await lockOwners(tx, owners, found.map(ownerOf));
+  const locked = await store.jobLockMany(
+    tx,
+    found.map((row) => row.id),
+    states,
+  );
+  return cancelLocked(tx, owners, locked, reason);
+}
+
+/** Cancels those of these jobs that live. @param jobIds whose owners this transaction has locked */
+export async function cancelJobsIn(
+  tx: Transaction,
+  owners: JobOwners,
+  jobIds: readonly string[],
+  reason: string,
+): Promise<Effects> {
+  const locked = await store.jobLockMany(tx, jobIds, LIVE_STATES);
+  const { effects } = await cancelLocked(tx, owners, locked, reason);
+  return effects;
+}
+
+/** Gives jobs that this transaction has redriven the present limits. @returns them with the lanes that they have then */
+export type LimitRedriven = (tx: Db, namespaceId: number, jobs: MovedJobs) => Promise<MovedJobs>;
+
+/**
+ * Puts a dead job back to its queue.
+ *
+ * @param callerTasks of a restricted caller, who is not told the ids of other tasks' jobs
+ * @throws AppError job_not_found, job_not_dead, unique_conflict
+ */
+export function redriveJob(
+  database: Database,
+  limitRedriven: LimitRedriven,
+  namespaceId: number,
+  jobId: string,
+  callerTasks?: ReadonlySet<string>,
+): Promise<readonly number[]> {
+  return database.transaction(async (tx) => {
+    const job = await lockMoving(tx, namespaceId, jobId, [store.finishedLock, store.jobLock]);
+    if (!("unique_key" in job) || job.state !== "dead") {
+      throw new AppError(
+        "job_not_dead",
+        `Cannot redrive job ${jobId}: it is ${job.state}, not dead.`,
+        { jobId, state: job.state },
+      );
+    }
+    for (;;) {
+      await refuseHeldKey(tx, jobId, job.unique_key, callerTasks);
+      const moved = await limitRedriven(tx, namespaceId, await redriveLocked(tx, [jobId]));
+      if (moved.length > 0) return moved.map((row) => row.lane_id);
+      // Another job has just taken the key: the next look finds it, unless it has ended.
+    }
+  });
+}
+
+/**
+ * The same for up to `limit` dead jobs that match, oldest first. Jobs whose unique key another live job holds stay dead.
+ *
+ * @returns their lanes, one for each job
+ * @throws AppError invalid_argument
+ */
+export function redriveJobs(
+  database: Database,
+  limitRedriven: LimitRedriven,
+  namespaceId: number,
+  filter: JobFilter,
+  limit: number | undefined,
+): Promise<{ readonly laneIds: readonly number[]; readonly hasMore: boolean }> {
+  const most = checkLimit(limit);
+  statesWithin(filter, ["dead"], "redrive");
+  return database.transaction(async (tx) => {
+    const { moved, hasMore } = await redriveFound(tx, limitRedriven, namespaceId, filter, most);
+    return { laneIds: moved.map((row) => row.lane_id), hasMore };
+  });
+}
+
+/** Redrives up to `most` dead jobs that match and can be redriven; of several with one unique key the oldest. */
+export async function redriveFound(
+  tx: Transaction,
+  limitRedriven: LimitRedriven,
+  namespaceId: number,
+  filter: JobFilter,
+  most: number,
+): Promise<{
+  readonly moved: MovedJobs;
+  readonly hasMore: boolean;
+}> {
+  const locked = await store.deadLockMany(tx, namespaceId, filter, most + 1);
+  const keys = new Set<string>();
+  const chosen = locked.slice(0, most).filter(({ unique_key: key }) => {
+    if (key === null) return true;
+    const isFirst = !keys.has(key);
+    keys.add(key);
+    return isFirst;
+  });
+  const moved = await redriveLocked(
+    tx,
+    chosen.map((row) => row.id),
+  );
+  return { moved: await limitRedriven(tx, namespaceId, moved), hasMore: locked.length > most };
+}
+
+type MovedJobs = Awaited<ReturnType<typeof store.jobRedrive>>;
+
+/** Redrives locked dead jobs, except those whose unique key another job has taken since the look. */
+async function redriveLocked(tx: Transaction, jobIds: readonly string[]): Promise<MovedJobs> {
+  if (jobIds.length === 0) return [];
+  try {
+    return await tx.savepoint((part) => store.jobRedrive(part, jobIds));
+  } catch (error) {
+    if (!isDuplicateError(error)) throw error;
+    if (jobIds.length === 1) return [];
+    // Halves, so that few such jobs among many cost few further statements.
+    const half = Math.ceil(jobIds.length / 2);
+    const first = await redriveLocked(tx, jobIds.slice(0, half));
+    return [...first, ...(await redriveLocked(tx, jobIds.slice(half)))];
+  }
+}
+
+type LockStatement<Row> = (tx: Db, namespaceId: number, jobId: string) => Promise<readonly Row[]>;
+
+/**
+ * Locks a live or finished job. A job can move from one table to the other between the two statements, so it is missing
+ * only when a single statement, which sees both tables at one instant, does not find it.
+ *
+ * @param locks one statement for each table, the likelier first
+ * @throws AppError job_not_found
+ */
+async function lockMoving<One, Other>(
+  tx: Db,
+  namespaceId: number,
+  jobId: string,
+  [first, second]: readonly [LockStatement<One>, LockStatement<Other>],
+): Promise<One | Other> {
+  for (;;) {
+    const job =
+      (await first(tx, namespaceId, jobId))[0] ?? (await second(tx, namespaceId, jobId))[0];
+    if (job !== undefined) return job;
+    if (!(await jobIsThere(tx, namespaceId, jobId))) throw jobNotFound(jobId);
+  }
+}
+
+async function cancelLocked(
+  tx: Transaction,
+  owners: JobOwners,
+  jobs: readonly store.LockedJob[],
+  reason: string | undefined,
+): Promise<CancelJobsResult> {
+  const idle = jobs.filter((job) => job.state !== "running").map((job) => job.id);
+  const running = jobs.filter((job) => job.state === "running").map((job) => job.id);
+  const requested = running.length > 0 ? await store.jobRequestCancel(tx, running, reason) : [];
+  const ended = await endIdleJobs(tx, owners, idle, "cancelled", reason);
+  const message = reason ?? "The job was cancelled.";
+  const stops = requested.map((row) => ({
+    jobId: row.id,
+    attempt: row.attempt,
+    workerId: row.worker_id,
+    message,
+  }));
+  const requestedIds = requested.map((row) => row.id);
+  return {
+    cancelledIds: ended.endedIds,
+    requestedIds,
+    hasMore: false,
+    effects: mergeEffects([ended.effects, { stops, changedJobIds: requestedIds }]),
+  };
+}
+
+async function refuseHeldKey(
+  tx: Db,
+  jobId: string,
+  uniqueKey: string | null,
+  callerTasks: ReadonlySet<string> | undefined,
+): Promise<void> {
+  if (uniqueKey === null) return;
+  const [holder] = await store.jobHoldingKey(tx, uniqueKey);
+  if (holder === undefined) return;
+  const isShown = callerTasks?.has(holder.task) ?? true;
+  throw new AppError(
+    "unique_conflict",
+    `Cannot redrive job ${jobId}: ${isShown ? `unfinished job ${holder.id}` : "another job"} has the same unique key.`,
+    { jobId, ...(isShown && { holderId: holder.id }) },
+  );
+}
+
+function checkLimit(limit: number | undefined): number {
+  const most = limit ?? FILTER_CHANGE_LIMIT_DEFAULT;
+  if (Number.isInteger(most) && most >= 1 && most <= FILTER_CHANGE_LIMIT_MAX) return most;
+  throw new AppError(
+    "invalid_argument",
+    `limit must be a whole number from 1 to ${FILTER_CHANGE_LIMIT_MAX}, got ${most}.`,
+  );
+}
+
+/** @throws AppError invalid_argument: the filter names a state in which jobs cannot be changed so */
+export function statesWithin(
+  filter: JobFilter,
+  possible: readonly JobState[],
+  verb: string,
+): readonly JobState[] {
+  if (filter.states === undefined || filter.states.length === 0) return possible;
+  const bad = filter.states.find((state) => !possible.includes(state));
+  if (bad === undefined) return filter.states;
+  throw new AppError(
+    "invalid_argument",
+    `Cannot ${verb} jobs in state ${bad}. Possible states: ${possible.join(", ")}.`,
+  );
+}

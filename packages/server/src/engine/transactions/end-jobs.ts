@@ -1,0 +1,354 @@
+/**
+ * The one way out: everything that ends a job or an attempt goes through here. Plain jobs end by a single statement, on
+ * the pool or in a transaction. Jobs with an owner end in a transaction in which their owner reacts, and jobs with limits in
+ * one that gives their permits to the next jobs; the statements for plain jobs leave both alone.
+ */
+import { isDatabaseTrouble, type Database, type Db } from "../../db/db.ts";
+import type { Transaction } from "../../db/transaction.ts";
+import type { Permits } from "../domain/job-limit.ts";
+import { fenceOf, type AttemptRef, type Owner } from "../domain/job.ts";
+import type { EndedAttempt } from "../domain/outcome.ts";
+import type { RetryPolicy } from "../domain/retry.ts";
+import type { AttemptKey } from "../store/jobs/fence.ts";
+import {
+  attemptOwned,
+  jobEnd,
+  jobFinish,
+  jobLockRunning,
+  jobReschedule,
+  jobSucceed,
+  type FinishedAttempt,
+  type Ownership,
+  type RescheduledAttempt,
+} from "../store/jobs/job-finish.ts";
+import type { HeldJob } from "../store/jobs/job-lease.ts";
+import { ownerOf } from "../store/jobs/owner.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
+import {
+  lockOwners,
+  lockToReact,
+  reactToEnds,
+  type EndedJob,
+  type JobOwners,
+} from "./job-owner.ts";
+import { closeKeys, givePermitsBack, replaceInLine } from "./permits.ts";
+
+/** How an attempt ends, as it was decided. */
+export type AttemptEnd = {
+  readonly owner?: Owner | undefined;
+  /** What it takes of limits. Where that is missing, the table tells it. */
+  readonly permits?: Permits | undefined;
+  /** The keys of its limits let no other job start for so long: an API said "try again later". */
+  readonly closesLimitsMs?: number | undefined;
+  /** Of its job. */
+  readonly laneId: number;
+} & (
+  | ({ readonly kind: "finish" } & FinishedAttempt)
+  | ({ readonly kind: "reschedule" } & RescheduledAttempt)
+);
+
+type Finish = Extract<AttemptEnd, { readonly kind: "finish" }>;
+type OwnedFinish = Finish & { readonly owner: Owner };
+type Reschedule = Extract<AttemptEnd, { readonly kind: "reschedule" }>;
+
+export interface EndedAttempts {
+  /** Fences under which no job ran: these attempts had ended before. */
+  readonly unmatched: readonly AttemptKey[];
+  readonly effects: Effects;
+}
+
+/** What a decision needs to know of a running row. @param retry unless the job brings its own */
+export function endedAttempt(row: HeldJob, retry: RetryPolicy): EndedAttempt {
+  return {
+    attempt: row.attempt,
+    failureCount: row.failure_count,
+    lostCount: row.lost_count,
+    maxAttempts: row.max_attempts,
+    isCancelRequested: row.is_cancel_requested,
+    deadlineInMs: row.deadline_in_ms ?? undefined,
+    retry,
+  };
+}
+
+/**
+ * Ends attempts, and those jobs that are not tried again. May be repeated when its answer was lost: the fences of what was
+ * committed match nothing any more.
+ *
+ * @param attempts distinct fences. Where the owner of a job is missing, the table tells it
+ */
+export function endAttempts(
+  database: Database,
+  owners: JobOwners,
+  attempts: readonly AttemptEnd[],
+): Promise<EndedAttempts> {
+  return endEach(database, attempts, async (attended) => {
+    if (attended.every(isOwnedAlone)) {
+      try {
+        return await database.transaction((tx) => endOwnedAtOnce(tx, owners, attended));
+      } catch (error) {
+        if (isDatabaseTrouble(error)) throw error;
+      }
+    }
+    return database.transaction((tx) =>
+      endAttended(tx, owners, attended, lockOwners(tx, owners, ownersOf(attended))),
+    );
+  });
+}
+
+/**
+ * The same within a transaction that has locked no jobs yet.
+ *
+ * @param attempts with the owners that their rows name
+ */
+export async function endAttemptsIn(
+  tx: Transaction,
+  owners: JobOwners,
+  attempts: readonly AttemptEnd[],
+): Promise<EndedAttempts> {
+  await lockOwners(tx, owners, ownersOf(attempts));
+  return endEach(tx, attempts, (attended) => endAttended(tx, owners, attended));
+}
+
+/**
+ * Ends jobs that no worker holds.
+ *
+ * @param jobIds locked by this transaction, after the owners of these jobs
+ * @returns the ids of those that ended
+ */
+export async function endIdleJobs(
+  tx: Transaction,
+  owners: JobOwners,
+  jobIds: readonly string[],
+  state: "cancelled" | "dead",
+  reason?: string,
+): Promise<{ readonly endedIds: readonly string[]; readonly effects: Effects }> {
+  if (jobIds.length === 0) return { endedIds: [], effects: NO_EFFECTS };
+  const rows = await jobEnd(tx, jobIds, state, reason);
+  const owned = rows.flatMap((row): EndedJob[] => {
+    const owner = ownerOf(row);
+    const error = row.error ?? undefined;
+    if (owner === undefined) return [];
+    return [{ jobId: row.id, attempt: row.attempt, state, owner, result: undefined, error }];
+  });
+  const endedIds = rows.map((row) => row.id);
+  const reaction = await reactToEnds(tx, owners, owned);
+  const returning = await replaceInLine(tx, rows);
+  const endings = rows.map((row) => ({ laneId: row.lane_id, state }));
+  const effects = [{ changedJobIds: endedIds, endings }, reaction, returning];
+  return { endedIds, effects: mergeEffects(effects) };
+}
+
+async function endEach(
+  db: Db,
+  attempts: readonly AttemptEnd[],
+  endAttendedOnes: (attended: readonly AttemptEnd[]) => Promise<EndedAttempts>,
+): Promise<EndedAttempts> {
+  const changedJobIds = attempts.map((end) => end.jobId);
+  const reschedules = attempts.filter(isReschedule).filter((end) => end.permits === undefined);
+  const moved = reschedules.length === 0 ? NOTHING_MOVED : await reschedule(db, reschedules);
+  const plain: Finish[] = [];
+  const attended: AttemptEnd[] = [];
+  for (const end of moved.cancelled.length === 0 ? attempts : [...attempts, ...moved.cancelled]) {
+    if (end.permits !== undefined) attended.push(end);
+    else if (end.kind === "reschedule") continue;
+    else if (hasOwner(end)) attended.push(end);
+    else plain.push(end);
+  }
+  const unfinished = await finish(db, plain, "plain");
+  const endings = [...moved.endings, ...matching(plain, unfinished)];
+  const unmatched = moved.unmatched.length === 0 ? unfinished : [...moved.unmatched, ...unfinished];
+  if (unmatched.length === 0 && attended.length === 0) {
+    return { unmatched, effects: { ...moved.effects, changedJobIds, endings } };
+  }
+  const found =
+    unmatched.length === 0 ? [] : await findAttended(db, [...reschedules, ...plain], unmatched);
+  attended.push(...found);
+  const ended = attended.length === 0 ? undefined : await endAttendedOnes(attended);
+  const effects = { ...moved.effects, changedJobIds, endings };
+  return {
+    unmatched: [...without(unmatched, found), ...(ended?.unmatched ?? [])],
+    effects: mergeEffects([effects, ended?.effects ?? NO_EFFECTS]),
+  };
+}
+
+/** Ends jobs that have limits and no owner. */
+async function endLimited(tx: Transaction, ends: readonly Finish[]): Promise<EndedAttempts> {
+  const [running, unmatched] = await Promise.all([
+    // They may take more than when they started: their limits can change.
+    jobLockRunning(tx, ends.map(keyOf)),
+    finish(tx, ends, "limited"),
+  ]);
+  const returning = await givePermitsBack(tx, running);
+  return {
+    unmatched,
+    effects: mergeEffects([{ endings: matching(ends, unmatched) }, returning]),
+  };
+}
+
+/**
+ * Ends jobs that have an owner and no limits, in three round trips: locks and ends, what the owners write, and the commit.
+ *
+ * @throws when an owner fails, or when one of the attempts had ended: then {@link endAttended} does it in parts
+ */
+async function endOwnedAtOnce(
+  tx: Transaction,
+  owners: JobOwners,
+  ends: readonly OwnedFinish[],
+): Promise<EndedAttempts> {
+  // Everyone locks jobs in the order of their ids.
+  const inOrder = ends.toSorted((a, b) => (a.jobId < b.jobId ? -1 : 1));
+  const [reactions, unmatched] = await Promise.all([
+    lockToReact(tx, owners, ownersOf(ends)),
+    finish(tx, inOrder, "unlimited"),
+  ]);
+  if (unmatched.length > 0) throw new Error("not all of these attempts run");
+  const effects: Effects[] = [{ endings: ends }];
+  for (const [kind, jobs] of Map.groupBy(ends, ({ owner }) => owner.kind)) {
+    const react = reactions.get(kind);
+    if (react !== undefined) effects.push(await react(tx, jobs));
+  }
+  return { unmatched, effects: mergeEffects(effects) };
+}
+
+/**
+ * Ends attempts together with the reaction of the owners of their jobs, and gives their permits back.
+ *
+ * @param locking the owners, unless they are locked
+ */
+async function endAttended(
+  tx: Transaction,
+  owners: JobOwners,
+  ends: readonly AttemptEnd[],
+  locking?: Promise<void>,
+): Promise<EndedAttempts> {
+  if (ends.every(isLimitedFinish)) return endLimited(tx, ends);
+  const [running] = await Promise.all([jobLockRunning(tx, ends.map(keyOf)), locking]);
+  const fences = new Set(running.map(({ id, attempt }) => fenceOf(id, attempt)));
+  const matched = ends.filter(({ jobId, attempt }) => fences.has(fenceOf(jobId, attempt)));
+  const reschedules = matched.filter(isReschedule);
+  const moved = reschedules.length === 0 ? NOTHING_MOVED : await reschedule(tx, reschedules, true);
+  const finished = [...matched.filter(isFinish), ...moved.cancelled];
+  const [, reaction] = await Promise.all([
+    // Sent first: what the owners write can be rolled back without it.
+    finish(tx, finished, "owned"),
+    reactToEnds(tx, owners, finished.filter(hasOwner)),
+  ]);
+  const returning = await givePermitsBack(tx, running);
+  const closing = await closeKeys(tx, matched);
+  const endings = [...moved.endings, ...finished];
+  return {
+    unmatched: without(ends.map(keyOf), matched),
+    effects: mergeEffects([reaction, moved.effects, returning, closing, { endings }]),
+  };
+}
+
+/** One statement for jobs that succeeded, and one for others. @returns the fences that matched nothing */
+async function finish(
+  db: Db,
+  ends: readonly Finish[],
+  ownership: Ownership,
+): Promise<readonly AttemptKey[]> {
+  const succeeded = ends.filter((end) => end.state === "succeeded");
+  const others = ends.filter((end) => end.state !== "succeeded");
+  const unmatched = await Promise.all([
+    succeeded.length === 0 ? [] : jobSucceed(db, succeeded, ownership),
+    others.length === 0 ? [] : jobFinish(db, others, ownership),
+  ]);
+  return unmatched.flat();
+}
+
+interface Moved {
+  readonly unmatched: readonly AttemptKey[];
+  /** A cancellation of these jobs was requested after it was decided to try them again: they end. */
+  readonly cancelled: readonly Finish[];
+  /** The others. */
+  readonly endings: readonly Reschedule[];
+  readonly effects: Effects;
+}
+
+const NOTHING_MOVED: Moved = { unmatched: [], cancelled: [], endings: [], effects: NO_EFFECTS };
+
+async function reschedule(
+  db: Db,
+  ends: readonly Reschedule[],
+  takesPermits = false,
+): Promise<Moved> {
+  const rows = await jobReschedule(db, ends, takesPermits);
+  const cancelled = new Set(
+    rows.filter((row) => row.is_cancelled).map((row) => fenceOf(row.id, row.attempt)),
+  );
+  const delays = ends.map((end) => end.delayMs).filter((delayMs) => delayMs > 0);
+  const unmatched = rows.filter((row) => row.is_stale);
+  return {
+    unmatched,
+    endings: matching(ends, unmatched).filter(
+      ({ jobId, attempt }) => !cancelled.has(fenceOf(jobId, attempt)),
+    ),
+    cancelled: ends
+      .filter(({ jobId, attempt }) => cancelled.has(fenceOf(jobId, attempt)))
+      .map((end) => ({ ...end, kind: "finish", state: "cancelled" })),
+    effects: {
+      queuedLaneIds:
+        delays.length === ends.length ? [] : [...new Set(rows.flatMap((row) => row.lane_id ?? []))],
+      dueInMs: delays.length === 0 ? undefined : Math.min(...delays),
+    },
+  };
+}
+
+/** Of ends that matched nothing, those of running jobs that are not plain. */
+async function findAttended(
+  db: Db,
+  ends: readonly AttemptEnd[],
+  unmatched: readonly AttemptKey[],
+): Promise<readonly AttemptEnd[]> {
+  const rows = await attemptOwned(db, unmatched);
+  const byFence = new Map(rows.map((row) => [fenceOf(row.id, row.attempt), row]));
+  return ends.flatMap((end) => {
+    const row = byFence.get(fenceOf(end.jobId, end.attempt));
+    return row === undefined ? [] : [{ ...end, owner: ownerOf(row) }];
+  });
+}
+
+function isLimitedFinish(end: AttemptEnd): end is Finish {
+  return isFinish(end) && end.permits !== undefined && end.owner === undefined;
+}
+
+function isOwnedAlone(end: AttemptEnd): end is OwnedFinish {
+  return isFinish(end) && end.permits === undefined && hasOwner(end);
+}
+
+function isFinish(end: AttemptEnd): end is Finish {
+  return end.kind === "finish";
+}
+
+function isReschedule(end: AttemptEnd): end is Reschedule {
+  return end.kind === "reschedule";
+}
+
+function hasOwner(end: Finish): end is OwnedFinish {
+  return end.owner !== undefined;
+}
+
+function ownersOf(ends: readonly AttemptEnd[]): readonly (Owner | undefined)[] {
+  return ends.map((end) => end.owner);
+}
+
+function keyOf({ jobId, attempt }: AttemptRef): AttemptKey {
+  return { id: jobId, attempt };
+}
+
+/** Those of these ends whose fences are not among the unmatched ones. */
+function matching<End extends AttemptRef>(
+  ends: readonly End[],
+  unmatched: readonly AttemptKey[],
+): readonly End[] {
+  if (unmatched.length === 0) return ends;
+  const fences = new Set(unmatched.map(({ id, attempt }) => fenceOf(id, attempt)));
+  return ends.filter(({ jobId, attempt }) => !fences.has(fenceOf(jobId, attempt)));
+}
+
+function without(keys: readonly AttemptKey[], refs: readonly AttemptRef[]): readonly AttemptKey[] {
+  if (refs.length === 0) return keys;
+  const fences = new Set(refs.map(({ jobId, attempt }) => fenceOf(jobId, attempt)));
+  return keys.filter(({ id, attempt }) => !fences.has(fenceOf(id, attempt)));
+}

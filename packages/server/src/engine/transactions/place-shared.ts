@@ -1,0 +1,69 @@
+/** Gives jobs their places when they join lines that keys share, see engine/domain/fair-share.ts. */
+import type { Db } from "../../db/db.ts";
+import { placesOf } from "../domain/fair-share.ts";
+import type { NewJob } from "../store/jobs/job-enqueue.ts";
+import * as store from "../store/limits/permit.ts";
+import { locksOf } from "./key-locks.ts";
+
+type JoiningJob = Pick<NewJob, "id" | "laneId" | "extra">;
+
+/** By the ids of lanes: where the line is, and the next places of keys in it. */
+export interface Places {
+  readonly lines: ReadonlyMap<number, number>;
+  readonly next: ReadonlyMap<number, readonly store.SharePlace[]>;
+}
+
+/** Locks and reads the next places, before this transaction locks permits. @returns undefined when no job has a share */
+export async function findPlaces(tx: Db, jobs: readonly JoiningJob[]): Promise<Places | undefined> {
+  const shared = jobs.flatMap(({ laneId, extra }) =>
+    extra?.share === undefined ? [] : [{ laneId, key: extra.share.key }],
+  );
+  if (shared.length === 0) return undefined;
+  const keys = [...new Set(shared.map(({ key }) => key))];
+  const laneIds = [...new Set(shared.map(({ laneId }) => laneId))];
+  // Sent behind the locks: it sees what was written under them.
+  const [, next, lines] = await Promise.all([
+    store.shareLock(tx, locksOf(keys)),
+    store.shareGet(tx, laneIds, keys),
+    store.sharedLaneGet(tx, laneIds),
+  ]);
+  return { lines, next: Map.groupBy(next, ({ laneId }) => laneId) };
+}
+
+/**
+ * Gives jobs their places that this transaction has queued. One that runs already moves the line on; one that is scheduled
+ * takes its place when it is due.
+ *
+ * @param states in the order of the jobs; undefined for one that was not inserted
+ */
+export async function takePlaces(
+  tx: Db,
+  jobs: readonly JoiningJob[],
+  states: readonly (string | undefined)[],
+  places: Places | undefined,
+): Promise<void> {
+  if (places === undefined) return;
+  const joining = jobs.flatMap(({ id, laneId, extra }, index) => {
+    const isRunning = states[index] === "running";
+    if (extra?.share === undefined || !(isRunning || states[index] === "queued")) return [];
+    return [{ id, laneId, isRunning, ...extra.share }];
+  });
+  const waiting = new Map<string, number>();
+  const lines = new Map<number, number>();
+  const next: store.SharePlace[] = [];
+  for (const [laneId, own] of Map.groupBy(joining, (job) => job.laneId)) {
+    const nextOf = new Map(places.next.get(laneId)?.map(({ key, position }) => [key, position]));
+    const found = placesOf(own, places.lines.get(laneId) ?? 0, nextOf);
+    own.forEach(({ id, isRunning }, index) => {
+      const place = found[index] ?? 0;
+      if (isRunning) lines.set(laneId, Math.max(place, lines.get(laneId) ?? 0));
+      else waiting.set(id, place);
+    });
+    for (const [key, position] of nextOf) next.push({ laneId, key, position });
+  }
+  await Promise.all([
+    next.length === 0 ? undefined : store.sharePut(tx, next),
+    waiting.size === 0 ? undefined : store.jobPlace(tx, waiting),
+    lines.size === 0 ? undefined : store.sharedLaneMove(tx, lines),
+  ]);
+}

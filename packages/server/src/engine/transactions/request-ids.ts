@@ -1,0 +1,76 @@
+/** Recovers the lost answer of a call that had a request id. The protocol is in receipt.ts. */
+import { AppError } from "../../base/errors.ts";
+import { isUuid } from "../../base/job-id.ts";
+import type { Database } from "../../db/db.ts";
+import { withRetry } from "../../db/retry.ts";
+import {
+  isReceiptConflict,
+  receiptExists,
+  receiptSettle,
+  type ReceiptItem,
+} from "../store/jobs/receipt.ts";
+
+/**
+ * What a request has created. An empty answer means that it was not committed and never will be.
+ *
+ * @throws AppError invalid_argument, outcome_unknown, unavailable
+ */
+export async function settleRequest(
+  db: Database,
+  namespaceId: number,
+  requestId: string,
+): Promise<readonly Required<ReceiptItem>[]> {
+  checkRequestId(requestId);
+  const items = await withRetry(db, () => receiptSettle(db, namespaceId, requestId));
+  if (items !== undefined) return items;
+  throw new AppError(
+    "outcome_unknown",
+    `Cannot tell whether request ${requestId} was committed: a server of an older release may have received it.`,
+    { requestId },
+  );
+}
+
+/** Refusals that a call can owe to itself, when a proxy has delivered it twice. */
+const CONFLICTS: ReadonlySet<string> = new Set([
+  "unique_conflict",
+  "job_limit_reached",
+  "run_limit_reached",
+  "bulk_rejected",
+] satisfies AppError["code"][]);
+
+/** Runs a write that inserts the receipt of a request. @throws AppError invalid_argument, request_id_used */
+export async function withRequestId<Result>(
+  db: Database,
+  {
+    namespaceId,
+    requestId,
+  }: { readonly namespaceId: number; readonly requestId: string | undefined },
+  write: () => Promise<Result>,
+): Promise<Result> {
+  if (requestId === undefined) return write();
+  checkRequestId(requestId);
+  try {
+    return await write();
+  } catch (error) {
+    const isUsed =
+      error instanceof AppError && (CONFLICTS.has(error.code) || "quota" in error.details)
+        ? await withRetry(db, () => receiptExists(db, namespaceId, requestId))
+        : isReceiptConflict(error);
+    if (!isUsed) throw error;
+    throw new AppError(
+      "request_id_used",
+      `Request id ${requestId} has already been used. Recover its answer, or send a new id.`,
+      { requestId },
+      { cause: error },
+    );
+  }
+}
+
+function checkRequestId(requestId: string): void {
+  if (isUuid(requestId)) return;
+  throw new AppError(
+    "invalid_argument",
+    `requestId must be a UUID, got ${JSON.stringify(requestId.slice(0, 100))}`,
+    { field: "requestId" },
+  );
+}

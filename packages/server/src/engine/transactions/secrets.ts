@@ -1,0 +1,130 @@
+/** Reads and writes secrets with the keys that this server has now. */
+import { randomBytes } from "node:crypto";
+
+import { AppError } from "../../base/errors.ts";
+import {
+  SECRET_CHARACTERS_MAX,
+  SECRET_CHARACTERS_MIN,
+  SECRETS_MAX,
+  TASKS_MAX,
+} from "../../base/limits.ts";
+import { checkName, checkWorkName } from "../../base/names.ts";
+import type { Scope } from "../../base/scope.ts";
+import type { SecretValue } from "../../base/secret-text.ts";
+import type { Db } from "../../db/db.ts";
+import { resealChannels } from "../../notifications/transactions/seal-channels.ts";
+import { NONCE_BYTES, openSecret, sealSecret, type SecretKey } from "../domain/sealed-secret.ts";
+import type { SecretView } from "../domain/views/secret-view.ts";
+import { secretGet, secretPut, secretReseal, secretWithOtherKey } from "../store/secret.ts";
+
+/** The keys, read anew for each use, so that a changed file counts at once. The first one encrypts. */
+export type SecretKeys = () => Promise<readonly SecretKey[]>;
+
+/** Of a server without secrets. */
+export const NO_SECRET_KEYS: SecretKeys = () => Promise.resolve([]);
+
+const RESEAL_BATCH = 100;
+
+/** Values by name; those that do not exist are absent. @throws AppError secret_key_missing */
+export async function readSecrets(
+  db: Db,
+  readKeys: SecretKeys,
+  namespaceId: number,
+  names: readonly string[],
+): Promise<ReadonlyMap<string, SecretValue>> {
+  if (names.length === 0) return new Map();
+  const [keys, stored] = await Promise.all([readKeys(), secretGet(db, namespaceId, names)]);
+  return new Map(
+    stored.map((secret) => {
+      const value = openSecret(keys, secret, secret);
+      if (value === undefined) throw keyMissing(secret.name, secret.keyId);
+      return [secret.name, { value, tasks: secret.tasks }];
+    }),
+  );
+}
+
+export interface NewSecret {
+  readonly name: string;
+  readonly value: string;
+  /** Empty: all. Absent: an existing secret keeps its tasks, so that a new value does not lift the restriction. */
+  readonly tasks?: readonly string[] | undefined;
+}
+
+/** Creates or replaces a secret. @throws AppError invalid_argument, secret_key_missing, resource_exhausted */
+export async function writeSecret(
+  db: Db,
+  readKeys: SecretKeys,
+  { namespaceId, caller }: Scope,
+  secret: NewSecret,
+): Promise<SecretView> {
+  checkSecret(secret);
+  const { name, value, tasks } = secret;
+  const key = await newestKey(readKeys);
+  const place = { namespaceId, name };
+  const sealed = sealSecret(key, place, value, randomBytes(NONCE_BYTES));
+  const written = await secretPut(db, { ...place, ...sealed, tasks }, caller.name, SECRETS_MAX);
+  if (written !== undefined) return written;
+  throw new AppError(
+    "resource_exhausted",
+    `Cannot create secret ${JSON.stringify(name)}: the limit is ${SECRETS_MAX} secrets in a namespace.`,
+  );
+}
+
+/**
+ * Encrypts the secrets and channels of all namespaces with the newest key, so that older keys can be removed.
+ *
+ * @throws AppError secret_key_missing
+ */
+export async function resealSecrets(db: Db, readKeys: SecretKeys): Promise<void> {
+  const newest = await newestKey(readKeys);
+  const keys = await readKeys();
+  for (;;) {
+    const batch = await secretWithOtherKey(db, newest.id, RESEAL_BATCH);
+    if (batch.length === 0) return resealChannels(db, keys, true);
+    for (const secret of batch) {
+      const value = openSecret(keys, secret, secret);
+      if (value === undefined) throw keyMissing(secret.name, secret.keyId);
+      const nonce = randomBytes(NONCE_BYTES);
+      await secretReseal(db, secret, sealSecret(newest, secret, value, nonce));
+    }
+  }
+}
+
+/** The messages must not show the value. */
+function checkSecret({ name, value, tasks = [] }: NewSecret): void {
+  const [problem] = [
+    checkName("name", name),
+    ...tasks.map((task, index) => checkWorkName(`tasks[${index}]`, task)),
+  ].filter((one) => one !== undefined);
+  if (problem !== undefined) {
+    throw new AppError("invalid_argument", problem.message, { field: problem.field });
+  }
+  if (tasks.length > TASKS_MAX) {
+    const message = `tasks must have at most ${TASKS_MAX} entries, got ${tasks.length}`;
+    throw new AppError("invalid_argument", message, { field: "tasks" });
+  }
+  if (value.length >= SECRET_CHARACTERS_MIN && value.length <= SECRET_CHARACTERS_MAX) return;
+  throw new AppError(
+    "invalid_argument",
+    `value must have ${SECRET_CHARACTERS_MIN} to ${SECRET_CHARACTERS_MAX} characters, got ${value.length}`,
+    { field: "value" },
+  );
+}
+
+async function newestKey(readKeys: SecretKeys): Promise<SecretKey> {
+  const [newest] = await readKeys();
+  if (newest !== undefined) return newest;
+  throw new AppError(
+    "secret_key_missing",
+    "This server has no key to encrypt secrets. Set BATON_SECRETS_KEY to the output of `openssl rand -hex 32`, on all servers.",
+  );
+}
+
+function keyMissing(name: string, keyId: string): AppError {
+  return new AppError(
+    "secret_key_missing",
+    `Cannot decrypt secret ${JSON.stringify(name)}: this server does not have the key ${keyId}. ` +
+      "Add it to BATON_SECRETS_KEY, or set the secret again.",
+    { name, keyId },
+  );
+}

@@ -1,0 +1,141 @@
+/** What the clock brings about: due jobs, expired jobs, lost workers. Safe to run on every server at the same time. */
+import type { Database } from "../../db/db.ts";
+import type { Transaction } from "../../db/transaction.ts";
+import { decideOutcome, GIVEN_BACK, type ReportedOutcome } from "../domain/outcome.ts";
+import type { RetryPolicy } from "../domain/retry.ts";
+import { jobExpired, jobLockExpired } from "../store/jobs/job-change.ts";
+import { jobHeldAmong, type HeldJob } from "../store/jobs/job-lease.ts";
+import { leaseBatchTake } from "../store/jobs/lease-batch.ts";
+import { ownerOf } from "../store/jobs/owner.ts";
+import {
+  workerEventInsert,
+  workerGoneHolding,
+  workerLeave,
+  workerTakeLost,
+  type WorkerKey,
+} from "../store/worker.ts";
+import { NO_EFFECTS, type Effects } from "./effects.ts";
+import { endAttemptsIn, endedAttempt, endIdleJobs } from "./end-jobs.ts";
+import { lockOwners, type JobOwners } from "./job-owner.ts";
+
+/** An attempt that ended without a word of its handler. */
+const LOST: ReportedOutcome = {
+  kind: "lost",
+  error: { code: "worker_lost", message: "The worker's lease expired without a heartbeat." },
+};
+
+/** Ends up to `limit` jobs that wait past their queue timeout or deadline. */
+export function expireJobs(
+  database: Database,
+  owners: JobOwners,
+  limit: number,
+): Promise<{ readonly endedIds: readonly string[]; readonly effects: Effects }> {
+  return database.transaction(async (tx) => {
+    const expired = await jobExpired(tx, limit);
+    if (expired.length === 0) return { endedIds: [], effects: NO_EFFECTS };
+    await lockOwners(tx, owners, expired.map(ownerOf));
+    const locked = await jobLockExpired(
+      tx,
+      expired.map((row) => row.id),
+    );
+    return endIdleJobs(
+      tx,
+      owners,
+      locked.map((row) => row.id),
+      "dead",
+    );
+  });
+}
+
+/** What was taken back, and from whom. */
+export interface ReapReport {
+  readonly workers: readonly { readonly id: number; readonly name: string }[];
+  readonly jobIds: readonly string[];
+  readonly effects: Effects;
+}
+
+/**
+ * Takes back the jobs of a worker whose lease is over: they are queued at once, or end when they were cancelled, are
+ * past their deadline or were lost too often. Changes nothing when the worker has connected again.
+ */
+export function reapWorker(
+  database: Database,
+  owners: JobOwners,
+  key: WorkerKey,
+): Promise<ReapReport> {
+  return database.transaction(async (tx) => {
+    const lost = await workerTakeLost(tx, key);
+    await noteGone(tx, "worker_lost", lost);
+    return takeBack(tx, owners, lost, LOST);
+  });
+}
+
+/**
+ * Takes back the jobs of one worker that is gone and was leased some all the same, by a statement that was under way
+ * when it went. Nobody can have started them. They may be over by now: then only what is left of their leases goes.
+ */
+export function reapGoneWorker(database: Database, owners: JobOwners): Promise<ReapReport> {
+  return database.transaction(async (tx) =>
+    takeBack(tx, owners, await workerGoneHolding(tx, 1), GIVEN_BACK),
+  );
+}
+
+/**
+ * Marks a worker gone that took its leave in good order, and takes back at once what the table says it holds: it was on
+ * its way when the worker closed its stream, so nobody has started it.
+ */
+export function releaseWorker(
+  database: Database,
+  owners: JobOwners,
+  key: WorkerKey,
+): Promise<ReapReport> {
+  return database.transaction(async (tx) => {
+    const left = await workerLeave(tx, key);
+    await noteGone(tx, "worker_left", left);
+    return takeBack(tx, owners, left, GIVEN_BACK);
+  });
+}
+
+async function noteGone(
+  tx: Transaction,
+  kind: Parameters<typeof workerEventInsert>[1],
+  workers: ReapReport["workers"],
+): Promise<void> {
+  if (workers.length === 0) return;
+  await workerEventInsert(
+    tx,
+    kind,
+    workers.map(({ id }) => id),
+  );
+}
+
+async function takeBack(
+  tx: Transaction,
+  owners: JobOwners,
+  workers: ReapReport["workers"],
+  outcome: ReportedOutcome,
+): Promise<ReapReport> {
+  const rows: HeldJob[] = [];
+  for (const { id } of workers) {
+    rows.push(...(await jobHeldAmong(tx, id, await leaseBatchTake(tx, id))));
+  }
+  const ends = rows.map((row) => ({
+    jobId: row.id,
+    attempt: row.attempt,
+    laneId: row.lane_id,
+    owner: ownerOf(row.owner),
+    permits: row.permits ?? undefined,
+    durationMs: undefined,
+    ...decideOutcome(endedAttempt(row, AT_ONCE), outcome, 0),
+  }));
+  const { effects } = await endAttemptsIn(tx, owners, ends);
+  const { queuedLaneIds: requeuedLaneIds, ...others } = effects;
+  return {
+    workers,
+    jobIds: rows.map((row) => row.id),
+    // They keep their places, which may lie before those where this server leases.
+    effects: { ...others, requeuedLaneIds },
+  };
+}
+
+const AT_ONCE: RetryPolicy = { strategy: "fixed", baseMs: 0, jitter: "none" };

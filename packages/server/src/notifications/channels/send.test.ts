@@ -1,0 +1,147 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { text } from "node:stream/consumers";
+import { describe, it, type TestContext } from "node:test";
+import { SMTPServer } from "smtp-server";
+
+import { aReceiver } from "../../../test/notifications/a-receiver.ts";
+import type { EmailChannel } from "../domain/channel.ts";
+import { testMessage } from "../domain/notification.ts";
+import { createSend } from "./send.ts";
+
+const ID = "0190a6b2-7c3e-7000-8000-000000000001";
+const MESSAGE = {
+  ...testMessage("default", new Date()),
+  title: "3 jobs of send-mail are dead",
+  text: "3 jobs of send-mail are dead\nmailbox full",
+};
+const { signal } = new AbortController();
+
+interface Mail {
+  readonly from: string;
+  readonly to: readonly string[];
+  readonly content: string;
+}
+
+/** An SMTP server that takes one mail. */
+async function aMailServer(
+  t: TestContext,
+): Promise<{ readonly port: number; readonly mail: Promise<Mail> }> {
+  const received = Promise.withResolvers<Mail>();
+  const server = new SMTPServer({
+    authOptional: true,
+    allowInsecureAuth: true,
+    logger: false,
+    onAuth: ({ username, password }, _session, callback) =>
+      callback(username === "baton" && password === "right" ? null : new Error("wrong password"), {
+        user: username,
+      }),
+    onData: (stream, { envelope }, callback) => {
+      const from = envelope.mailFrom === false ? "" : envelope.mailFrom.address;
+      const to = envelope.rcptTo.map(({ address }) => address);
+      stream.once("end", callback);
+      void text(stream).then((content) => received.resolve({ from, to, content }));
+    },
+  });
+  server.on("error", () => undefined);
+  const listener = server.listen(0, "127.0.0.1");
+  await once(listener, "listening");
+  t.after(() => new Promise<void>((resolve) => server.close(() => resolve())));
+  const address = listener.address();
+  assert(address !== null && typeof address === "object");
+  return { port: address.port, mail: received.promise };
+}
+
+function anEmailChannel(port: number, different: Partial<EmailChannel> = {}): EmailChannel {
+  return {
+    name: "mail",
+    kind: "email",
+    host: "127.0.0.1",
+    port,
+    security: "none",
+    username: "baton",
+    password: "right",
+    from: "Baton <baton@example.com>",
+    to: ["ops@example.com", "boss@example.com"],
+    ...different,
+  };
+}
+
+describe("createSend", () => {
+  it("sends e-mail through an SMTP server", async (t) => {
+    const { port, mail } = await aMailServer(t);
+
+    const result = await createSend("local")(anEmailChannel(port), ID, MESSAGE, signal);
+
+    assert.deepEqual(result, { kind: "delivered" });
+    const { from, to, content } = await mail;
+    assert.deepEqual([from, to], ["baton@example.com", ["ops@example.com", "boss@example.com"]]);
+    assert.match(content, /^Subject: 3 jobs of send-mail are dead\r$/m);
+    assert.match(content, new RegExp(`^Message-ID: <${ID}@baton>\r$`, "m"));
+    assert.match(content, /mailbox full/);
+  });
+
+  it("tries again when an SMTP server refuses the password", async (t) => {
+    const { port } = await aMailServer(t);
+    const channel = anEmailChannel(port, { password: "wrong" });
+
+    const result = await createSend("local")(channel, ID, MESSAGE, signal);
+
+    assert.partialDeepStrictEqual(result, { kind: "failed", isRetryable: true });
+  });
+
+  it("posts the text to a Slack-compatible webhook", async (t) => {
+    const receiver = await aReceiver(t);
+    const channel = { name: "chat", kind: "slack", url: receiver.url } as const;
+
+    await createSend("local")(channel, ID, MESSAGE, signal);
+
+    const { body } = await receiver.next();
+    assert.deepEqual(JSON.parse(body), { text: MESSAGE.text });
+  });
+
+  it("posts one request for each number to an SMS gateway", async (t) => {
+    const receiver = await aReceiver(t);
+    const channel = {
+      name: "phone",
+      kind: "sms",
+      url: receiver.url,
+      format: "form",
+      fields: { To: "${to}", From: "+1555", Body: "Baton: ${text}" },
+      to: ["+351210000000", "+351210000001"],
+      username: "account",
+      password: "token",
+    } as const;
+
+    await createSend("local")(channel, ID, MESSAGE, signal);
+
+    const [first, second] = [await receiver.next(), await receiver.next()];
+    assert.equal(
+      first.body,
+      "To=%2B351210000000&From=%2B1555&Body=Baton%3A+3+jobs+of+send-mail+are+dead",
+    );
+    assert.match(second.body, /^To=%2B351210000001&/);
+    assert.equal(first.headers["authorization"], `Basic ${btoa("account:token")}`);
+  });
+
+  for (const [host, kind] of [
+    ["127.0.0.1", "loopback"],
+    ["169.254.169.254", "metadata"],
+  ] as const) {
+    it(`connects to no ${kind} address unless that is allowed`, async () => {
+      const channels = [
+        { name: "chat", kind: "slack", url: `http://${host}:1/` },
+        anEmailChannel(1, { host }),
+      ] as const;
+
+      const results = await Promise.all(
+        channels.map((channel) => createSend("private")(channel, ID, MESSAGE, signal)),
+      );
+
+      for (const result of results) {
+        assert.partialDeepStrictEqual(result, { kind: "failed", isRetryable: false });
+        assert.match(JSON.stringify(result), new RegExp(`a ${kind} address`));
+      }
+    });
+  }
+});

@@ -1,0 +1,60 @@
+import { Redactor } from "@baton/sdk/contract";
+
+import { AppError } from "../../base/errors.ts";
+import { fillSecrets, secretNames } from "../../base/secret-text.ts";
+import type { Database } from "../../db/db.ts";
+import { withRetry } from "../../db/retry.ts";
+import { readSecrets, type SecretKeys } from "../../engine/transactions/secrets.ts";
+import { channelCredentials, checkChannel } from "../domain/channel.ts";
+import type { NotificationMessage, Send, SendResult } from "../domain/notification.ts";
+import type { StoredChannel } from "../domain/sealed-channel.ts";
+import { requireChannel } from "../transactions/seal-channels.ts";
+
+export interface SendParts {
+  readonly db: Database;
+  readonly send: Send;
+  readonly secretKeys: SecretKeys;
+}
+
+export interface Sending {
+  readonly namespace_id: number;
+  readonly definition: StoredChannel;
+  readonly id: string;
+  readonly message: NotificationMessage;
+}
+
+/** Decrypts a channel, fills in its secrets, and sends a message. The error has no credentials, even if the receiver quotes them. */
+export async function sendStored(
+  { db, send, secretKeys }: SendParts,
+  { namespace_id: namespaceId, definition, id, message }: Sending,
+  signal: AbortSignal,
+): Promise<SendResult> {
+  try {
+    const text = JSON.stringify(requireChannel(await secretKeys(), namespaceId, definition));
+    const names = secretNames(text);
+    const secrets = await withRetry(db, () => readSecrets(db, secretKeys, namespaceId, names));
+    const filled = fillSecrets(text, secrets, undefined);
+    if (filled.kind === "refused") return failed(filled.error.message);
+    const checked = checkChannel(JSON.parse(filled.input), "channel", new Map());
+    if (checked.kind === "problems") {
+      const fields = checked.problems.map(({ field }) => field).join(", ");
+      return failed(`With the values of the channel's secrets, ${fields} is invalid.`);
+    }
+    const result = await send(checked.channel, id, message, signal);
+    if (result.kind === "delivered") return result;
+    const own = channelCredentials(checked.channel).map((value) => ({
+      name: "",
+      value,
+      reference: "[redacted]",
+    }));
+    return { ...result, error: new Redactor([...filled.given, ...own]).message(result.error) };
+  } catch (error) {
+    if (error instanceof AppError) return failed(error.message);
+    throw error;
+  }
+}
+
+/** Retryable: the key or the secret can be added meanwhile. */
+function failed(error: string): SendResult {
+  return { kind: "failed", error, isRetryable: true };
+}

@@ -1,0 +1,157 @@
+/** Statements about channels and the rules that use them. */
+import type { Db } from "../../db/db.ts";
+import { sql } from "../../db/sql.ts";
+import { NOTIFY_EVENTS, NOTIFY_RULE, type NotificationRule } from "../domain/notification-rule.ts";
+import type { StoredChannel } from "../domain/sealed-channel.ts";
+
+/** The channels of a namespace with their secrets, by name. */
+export async function channelList(db: Db, namespaceId: number): Promise<readonly StoredChannel[]> {
+  const rows = await db.query<{ definition: StoredChannel }>(sql`
+    select definition from baton.channel where namespace_id = ${namespaceId} order by name`);
+  return rows.map((row) => row.definition);
+}
+
+/** The release that added receipts also added the encryption of channels. */
+const plainChannelServer = sql`exists (select from baton.server where stopped_at is null and not writes_receipts)`;
+
+/** Whether a server runs that cannot decrypt channels. */
+export async function hasPlainChannelServer(db: Db): Promise<boolean> {
+  return (await db.query(sql`select where ${plainChannelServer}`)).length > 0;
+}
+
+export interface ChannelRow {
+  readonly namespaceId: number;
+  readonly definition: StoredChannel;
+  /** `definition` as it is stored. */
+  readonly text: string;
+}
+
+/** Channels of all namespaces that are encrypted although such a server runs, or the reverse, or have another key than `keyId`. */
+export function channelListUnfit(
+  db: Db,
+  keyId: string | undefined,
+): Promise<readonly ChannelRow[]> {
+  return db.query(sql`
+    select namespace_id as "namespaceId", definition, definition::text as text
+      from baton.channel
+     where (definition->'sealed' is not null) = ${plainChannelServer}
+        or definition->'sealed'->>'keyId' <> ${keyId ?? null}::text`);
+}
+
+/** Stores a channel in another form, unless it was changed meanwhile. */
+export async function channelReseal(
+  db: Db,
+  before: ChannelRow,
+  after: StoredChannel,
+): Promise<void> {
+  await db.query(sql`
+    update baton.channel set definition = ${JSON.stringify(after)}::json
+     where namespace_id = ${before.namespaceId} and name = ${after.name} and definition::text = ${before.text}`);
+}
+
+/** The rules of a namespace, by name. */
+export async function notificationRuleList(
+  db: Db,
+  namespaceId: number,
+): Promise<readonly NotificationRule[]> {
+  const rows = await db.query<{ definition: NotificationRule }>(sql`
+    select definition from baton.notification_rule where namespace_id = ${namespaceId} order by name`);
+  return rows.map((row) => row.definition);
+}
+
+/** Lets one transaction at a time change the channels of a namespace. */
+export async function channelLock(tx: Db, namespaceId: number): Promise<void> {
+  await tx.query(sql`select from baton.namespace where id = ${namespaceId} for no key update`);
+}
+
+/** Makes these the channels of a namespace. */
+export async function channelReplace(
+  tx: Db,
+  namespaceId: number,
+  channels: readonly StoredChannel[],
+): Promise<void> {
+  const names = channels.map(({ name }) => name);
+  await tx.query(sql`
+    delete from baton.channel where namespace_id = ${namespaceId} and name <> all(${names}::text[])`);
+  await tx.query(sql`
+    insert into baton.channel (namespace_id, name, definition)
+    select ${namespaceId}::integer, name, definition
+      from unnest(${names}::text[], ${channels.map((one) => JSON.stringify(one))}::json[]) as one(name, definition)
+    on conflict (namespace_id, name) do update
+       set definition = excluded.definition, updated_at = baton.clock()
+     where channel.definition::text <> excluded.definition::text`);
+}
+
+/** Makes these the rules of a namespace. */
+export async function notificationRuleReplace(
+  tx: Db,
+  namespaceId: number,
+  rules: readonly NotificationRule[],
+): Promise<void> {
+  const names = rules.map(({ name }) => name);
+  await tx.query(sql`
+    delete from baton.notification_rule where namespace_id = ${namespaceId} and name <> all(${names}::text[])`);
+  await tx.query(sql`
+    insert into baton.notification_rule (namespace_id, name, definition)
+    select ${namespaceId}::integer, name, definition
+      from unnest(${names}::text[], ${rules.map((one) => JSON.stringify(one))}::json[]) as one(name, definition)
+    on conflict (namespace_id, name) do update
+       set definition = excluded.definition, updated_at = baton.clock()
+     where notification_rule.definition::text <> excluded.definition::text`);
+}
+
+export interface RuleRow {
+  readonly namespace_id: number;
+  readonly created_at: Date;
+  readonly definition: NotificationRule;
+}
+
+/** The rules of all namespaces, and NOTIFY_RULE for those where a definition has `notify`. */
+export function notificationRuleAll(db: Db): Promise<readonly RuleRow[]> {
+  return db.query<RuleRow>(
+    sql`
+    select namespace_id, created_at, definition from baton.notification_rule
+     union all
+    select id, to_timestamp(0), ${JSON.stringify({ name: NOTIFY_RULE, events: NOTIFY_EVENTS, channels: [] })}::json
+      from baton.namespace
+     where exists (select from baton.task     where namespace_id = namespace.id and definition->>'notify' is not null)
+        or exists (select from baton.schedule where namespace_id = namespace.id and policy->>'notify' is not null)
+        or exists (select from baton.workflow where namespace_id = namespace.id and definition->>'notify' is not null)`,
+    "notification_rule_all",
+  );
+}
+
+/** Something whose definition can have `notify`. */
+export interface Notifying {
+  readonly namespaceId: number;
+  readonly kind: "task" | "schedule" | "workflow";
+  readonly name: string;
+}
+
+/** What their definitions have in `notify`. Those without are left out; of a workflow the latest version counts. */
+export function notifyGet(
+  db: Db,
+  asked: readonly Notifying[],
+): Promise<readonly (Notifying & { readonly notify: readonly string[] })[]> {
+  return db.query(
+    sql`
+    select *
+      from (select asked."namespaceId", asked.kind, asked.name,
+                   case asked.kind
+                     when 'task' then
+                       (select definition->'notify' from baton.task
+                         where namespace_id = asked."namespaceId" and name = asked.name)
+                     when 'schedule' then
+                       (select policy->'notify' from baton.schedule
+                         where namespace_id = asked."namespaceId" and name = asked.name)
+                     else
+                       (select definition->'notify' from baton.workflow
+                         where namespace_id = asked."namespaceId" and name = asked.name
+                         order by version desc limit 1)
+                   end as notify
+              from json_to_recordset(${JSON.stringify(asked)}::json)
+                     as asked("namespaceId" integer, kind text, name text)) as found
+     where notify is not null`,
+    "notify_get",
+  );
+}

@@ -1,0 +1,163 @@
+/** Statements that find out what did not happen in time. */
+import { PRIORITY_MAX, PRIORITY_MIN } from "../../base/limits.ts";
+import { integerArray } from "../../db/array-parameter.ts";
+import type { Db } from "../../db/db.ts";
+import { sql, type Statement } from "../../db/sql.ts";
+
+/** Durations in milliseconds; absent: not expected. */
+export interface Expected {
+  readonly startWithinMs?: number | undefined;
+  readonly finishWithinMs?: number | undefined;
+  readonly runEveryMs?: number | undefined;
+}
+
+/** A task or a schedule that is late. */
+export interface LateRow {
+  readonly name: string;
+  readonly start_late: number;
+  readonly finish_late: number;
+  readonly is_silent: boolean;
+}
+
+/** Jobs that one look counts for each lane and priority. */
+const COUNT_MAX = 100;
+/** Live jobs that one look reads, the oldest first. */
+const OLDEST_MAX = 10_000;
+/** An expectation that is absent: nothing is so old. */
+const NEVER_MS = 100 * 365 * 86_400_000;
+
+const before = (ms: number | undefined): Statement =>
+  sql`baton.clock() - ${ms ?? NEVER_MS}::bigint * interval '1 ms'`;
+
+/** Names as patterns of `like`: a star behind the beginning of names. */
+function patterns(names: readonly string[]): readonly string[] {
+  return names.map((name) => name.replace(/[\\%_]/g, "\\$&").replace(/\*$/, "%"));
+}
+
+/** Notes which place in the queue is given now, and forgets marks that no rule needs. */
+export async function queueMark(tx: Db, keptMs: number): Promise<void> {
+  await tx.query(sql`
+    with gone as (
+      delete from baton.queue_mark
+       where at < (select max(at) from baton.queue_mark where at < ${before(keptMs)})
+    )
+    insert into baton.queue_mark (at, position)
+    select baton.clock(), last_value from baton.job_queue_position_seq
+    on conflict do nothing`);
+}
+
+/**
+ * Schedules that are late. Their ledger shows it, whether or not a server ran when a tick was due: a tick that was missed, or
+ * decided about too late, counts until the next one is in time.
+ */
+export function scheduleLate(
+  tx: Db,
+  namespaceId: number,
+  names: readonly string[],
+  { startWithinMs, finishWithinMs, runEveryMs }: Expected,
+): Promise<readonly LateRow[]> {
+  return tx.query<LateRow>(sql`
+    select late.name, late.start_late + late.missed as start_late, late.finish_late, late.is_silent
+      from (select schedule.name,
+                   coalesce(job.start_late, 0)  as start_late,
+                   coalesce(job.finish_late, 0) as finish_late,
+                   coalesce((select case when tick.reason = 'missed' then tick.tick_count
+                                         when tick.at > tick.nominal_at + schedule.spread_ms * interval '1 ms'
+                                                        + ${startWithinMs ?? NEVER_MS}::bigint * interval '1 ms' then 1
+                                         else 0 end
+                               from baton.tick
+                              where tick.schedule_id = schedule.id and tick.cause = 'rule'
+                              order by tick.number desc
+                              limit 1), 0) * ${startWithinMs === undefined ? 0 : 1}::integer as missed,
+                   schedule.paused_at is null
+                     and greatest(due.succeeded_at, schedule.created_at) < ${before(runEveryMs)} as is_silent
+              from baton.schedule
+              join baton.schedule_due as due on due.schedule_id = schedule.id
+              left join lateral (
+                     select count(*) filter (where job.attempt = 0 and job.created_at < ${before(startWithinMs)}) as start_late,
+                            count(*) filter (where job.created_at < ${before(finishWithinMs)}) as finish_late
+                       from json_array_elements(due.activity->'running') as running
+                       join baton.job on job.id = (running->>'jobId')::uuid
+                   ) as job on due.activity is not null
+             where schedule.namespace_id = ${namespaceId}
+               and schedule.name like any(${patterns(names)}::text[])) as late
+     where late.start_late + late.missed > 0 or late.finish_late > 0 or late.is_silent
+     order by late.name`);
+}
+
+/**
+ * Tasks whose jobs are late. A delay of a job does not count as waiting.
+ *
+ * @param since when the rule was made: no task is silent before it had its time
+ */
+export function taskLate(
+  tx: Db,
+  namespaceId: number,
+  names: readonly string[],
+  { startWithinMs, finishWithinMs, runEveryMs }: Expected,
+  since: Date,
+): Promise<readonly LateRow[]> {
+  return tx.query<LateRow>(sql`
+    with task as materialized (
+      select name, array(select id from baton.lane where namespace_id = ${namespaceId} and task = name) as lane_ids
+        from (select name from baton.task where namespace_id = ${namespaceId}
+               union
+              select task from baton.lane where namespace_id = ${namespaceId}) as known(name)
+       where name like any(${patterns(names)}::text[])
+    ),
+    mark as materialized (
+      select coalesce(max(position), -1) as position from baton.queue_mark where at < ${before(startWithinMs)}
+    ),
+    waiting as materialized (
+      select lane.task as name, count(*) as count
+        from (select distinct unnest(lane_ids) as id from task) as wanted
+        join baton.lane on lane.id = wanted.id
+       cross join generate_series(${PRIORITY_MIN}::integer, ${PRIORITY_MAX}::integer) as level(n)
+       cross join lateral (
+               select from baton.job
+                where job.lane_id = lane.id and job.is_in_line and (- job.priority) = level.n
+                  and job.queue_position <= (select position from mark)
+                  and job.state = 'queued' and job.attempt = 0
+                order by job.queue_position
+                limit ${COUNT_MAX}
+             ) as late
+       where ${startWithinMs !== undefined}::boolean
+       group by lane.task
+    ),
+    unfinished as materialized (
+      select lane.task as name, count(*) as count
+        from (select lane_id, created_at
+                from baton.job
+               where not (state = 'scheduled' and attempt = 0)
+               order by id
+               limit ${finishWithinMs === undefined ? 0 : OLDEST_MAX}) as job
+        join baton.lane on lane.id = job.lane_id
+       where job.created_at < ${before(finishWithinMs)} and lane.namespace_id = ${namespaceId}
+       group by lane.task
+    )
+    select *
+      from (select task.name, coalesce(waiting.count, 0) as start_late, coalesce(unfinished.count, 0) as finish_late,
+                   greatest(success.at, ${since}::timestamptz) < ${before(runEveryMs)} as is_silent
+              from task
+              left join waiting    on waiting.name = task.name
+              left join unfinished on unfinished.name = task.name
+              left join baton.task_success as success on success.namespace_id = ${namespaceId} and success.task = task.name
+           ) as late
+     where start_late > 0 or finish_late > 0 or is_silent
+     order by name`);
+}
+
+/** Notes when jobs of tasks succeeded. */
+export async function taskSuccessPut(
+  tx: Db,
+  successes: readonly { readonly namespaceId: number; readonly task: string; readonly at: Date }[],
+): Promise<void> {
+  await tx.query(sql`
+    insert into baton.task_success as known (namespace_id, task, at)
+    select namespace_id, task, at
+      from unnest(${integerArray(successes.map((one) => one.namespaceId))}::integer[],
+                  ${successes.map((one) => one.task)}::text[],
+                  ${successes.map((one) => one.at)}::timestamptz[]) as success(namespace_id, task, at)
+     order by namespace_id, task
+    on conflict (namespace_id, task) do update set at = greatest(known.at, excluded.at)`);
+}

@@ -1,0 +1,84 @@
+import { AppError } from "../../base/errors.ts";
+import { CHANNELS_MAX, NOTIFICATION_RULES_MAX } from "../../base/limits.ts";
+import type { SpecProblem } from "../../base/names.ts";
+import type { Database } from "../../db/db.ts";
+import type { SecretKey } from "../../engine/domain/sealed-secret.ts";
+import { checkChannel, memberOf, type Channel } from "../domain/channel.ts";
+import { checkNotificationRule, type NotificationRule } from "../domain/notification-rule.ts";
+import {
+  channelList,
+  channelLock,
+  channelReplace,
+  notificationRuleReplace,
+} from "../store/channel.ts";
+import { requireChannel, storedForm } from "./seal-channels.ts";
+
+/** Makes these the channels and rules of a namespace. @throws AppError invalid_argument, secret_key_missing */
+export function applyChannels(
+  db: Database,
+  namespaceId: number,
+  wanted: { readonly channels: readonly unknown[]; readonly rules: readonly unknown[] },
+  keys: readonly SecretKey[],
+): Promise<void> {
+  return db.transaction(async (tx) => {
+    await channelLock(tx, namespaceId);
+    // A channel whose key is lost can be deleted, but not replaced: the password that it keeps would be dropped silently.
+    const names = new Set(wanted.channels.map((channel) => memberOf(channel, "name")));
+    const known = (await channelList(tx, namespaceId))
+      .filter(({ name }) => names.has(name))
+      .map((stored) => requireChannel(keys, namespaceId, stored));
+    const { channels, rules } = readWanted(wanted, known);
+    const toStored = await storedForm(tx, keys);
+    await channelReplace(
+      tx,
+      namespaceId,
+      channels.map((channel) => toStored(namespaceId, channel)),
+    );
+    await notificationRuleReplace(tx, namespaceId, rules);
+  });
+}
+
+function readWanted(
+  wanted: { readonly channels: readonly unknown[]; readonly rules: readonly unknown[] },
+  known: readonly Channel[],
+): { readonly channels: readonly Channel[]; readonly rules: readonly NotificationRule[] } {
+  refuseMany("channels", wanted.channels, CHANNELS_MAX);
+  refuseMany("rules", wanted.rules, NOTIFICATION_RULES_MAX);
+  const byName = new Map(known.map((channel) => [channel.name, channel]));
+  const checkedChannels = wanted.channels.map((channel, index) =>
+    checkChannel(channel, `channels[${index}]`, byName),
+  );
+  const channels = checkedChannels.flatMap((one) => (one.kind === "channel" ? one.channel : []));
+  const names = new Set(channels.map(({ name }) => name));
+  const checkedRules = wanted.rules.map((rule, index) =>
+    checkNotificationRule(rule, `rules[${index}]`, names),
+  );
+  const rules = checkedRules.flatMap((one) => (one.kind === "rule" ? one.rule : []));
+  const problems = [
+    ...checkedChannels.flatMap((one) => (one.kind === "problems" ? one.problems : [])),
+    ...doubles("channels", channels),
+    ...checkedRules.flatMap((one) => (one.kind === "problems" ? one.problems : [])),
+    ...doubles("rules", rules),
+  ];
+  const [first] = problems;
+  if (first === undefined) return { channels, rules };
+  throw new AppError("invalid_argument", problems.map(({ message }) => message).join(". "), {
+    field: first.field,
+  });
+}
+
+function refuseMany(field: string, items: readonly unknown[], most: number): void {
+  if (items.length <= most) return;
+  const message = `${field} must have at most ${most} entries, got ${items.length}`;
+  throw new AppError("invalid_argument", message, { field });
+}
+
+function doubles(
+  field: string,
+  items: readonly { readonly name: string }[],
+): readonly SpecProblem[] {
+  const names = items.map(({ name }) => name);
+  return names
+    .filter((name, index) => names.indexOf(name) !== index)
+    .map((name) => ({ field, message: `${field} must have one ${name}, got several` }));
+}

@@ -1,0 +1,91 @@
+/**
+ * Finds what did not happen in time. Everything it judges by is in the database, so an outage of all servers is noticed by the first
+ * one that is back.
+ */
+import { NOTIFICATION_REPEAT_MS_DEFAULT } from "../../base/limits.ts";
+import type { Database, Db } from "../../db/db.ts";
+import { readerAdvance, readerGet, readerLock } from "../../engine/store/event-reader.ts";
+import type { LateEvent } from "../domain/notification-rule.ts";
+import { notificationRuleAll, type RuleRow } from "../store/channel.ts";
+import { queueMark, scheduleLate, taskLate, type LateRow } from "../store/expectation.ts";
+import { groupAdd, groupLate, groupRecoverLate, type LateGroup } from "../store/notification.ts";
+
+const READER = "expectations";
+/** Interval between two looks of all servers together. */
+const LOOK_INTERVAL_S = 5;
+
+/** One transaction, or none when another server has just looked. */
+export async function judgeExpectations(db: Database): Promise<void> {
+  const expecting = (rules: readonly RuleRow[]): readonly RuleRow[] =>
+    rules.filter(({ definition }) => definition.expect !== undefined);
+  const [[reader], rules] = await Promise.all([readerGet(db, READER), notificationRuleAll(db)]);
+  if (reader === undefined || reader.seconds_since < LOOK_INTERVAL_S) return;
+  if (expecting(rules).length === 0) return;
+  await db.transaction(async (tx) => {
+    const [locked] = await readerLock(tx, READER);
+    if (locked === undefined || locked.seconds_since < LOOK_INTERVAL_S) return;
+    await readerAdvance(tx, READER, 0);
+    const present = expecting(await notificationRuleAll(tx));
+    await queueMark(
+      tx,
+      Math.max(0, ...present.map(({ definition }) => definition.expect?.startWithinMs ?? 0)),
+    );
+    const late: LateGroup[] = [];
+    for (const rule of present) late.push(...(await lateOf(tx, rule)));
+    await tell(tx, present, late);
+  });
+}
+
+/** What is late now by one rule, once for each of its channels. */
+async function lateOf(tx: Db, row: RuleRow): Promise<readonly LateGroup[]> {
+  const { namespace_id: namespaceId, created_at: createdAt, definition: rule } = row;
+  const { expect = {}, tasks, schedules } = rule;
+  const rows = [
+    ...(schedules === undefined ? [] : await scheduleLate(tx, namespaceId, schedules, expect)),
+    ...(tasks === undefined ? [] : await taskLate(tx, namespaceId, tasks, expect, createdAt)),
+  ];
+  return rows.flatMap((late) =>
+    eventsOf(late).flatMap(([event, count]) =>
+      rule.channels.map((channel) => ({
+        namespaceId,
+        rule: rule.name,
+        channel,
+        event,
+        subject: late.name,
+        count,
+      })),
+    ),
+  );
+}
+
+function eventsOf(late: LateRow): readonly (readonly [LateEvent, number])[] {
+  const counts = [
+    ["start_late", late.start_late],
+    ["finish_late", late.finish_late],
+    ["run_missing", late.is_silent ? 1 : 0],
+  ] as const;
+  return counts.filter(([, count]) => count > 0);
+}
+
+/** Opens groups for what has become late, and ends those of what is late no more. */
+async function tell(tx: Db, rules: readonly RuleRow[], late: readonly LateGroup[]): Promise<void> {
+  const keyOf = (group: Omit<LateGroup, "count">): string =>
+    JSON.stringify([group.namespaceId, group.rule, group.channel, group.event, group.subject]);
+  const open = await groupLate(tx);
+  const known = new Set(open.map(keyOf));
+  const still = new Set(late.map(keyOf));
+  const at = new Date();
+  const additions = late
+    .filter((group) => !known.has(keyOf(group)))
+    .toSorted((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1))
+    .map((group) => {
+      const rule = rules.find(
+        (row) => row.namespace_id === group.namespaceId && row.definition.name === group.rule,
+      );
+      const repeatMs = rule?.definition.repeatMs ?? NOTIFICATION_REPEAT_MS_DEFAULT;
+      return { ...group, firstAt: at, lastAt: at, jobIds: [], groupMs: 0, repeatMs };
+    });
+  if (additions.length > 0) await groupAdd(tx, additions);
+  const over = open.filter((group) => !still.has(keyOf(group)));
+  if (over.length > 0) await groupRecoverLate(tx, over);
+}

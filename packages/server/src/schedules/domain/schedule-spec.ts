@@ -1,0 +1,88 @@
+/** What a schedule consists of, and the check of one that comes from outside. */
+import { checkTemplate } from "../../base/expression/template-input.ts";
+import { DESCRIPTION_CHARACTERS_MAX } from "../../base/limits.ts";
+import { checkName, type SpecProblem } from "../../base/names.ts";
+import { checkRunOptions, checkSpec } from "../../engine/domain/check-spec.ts";
+import type { JobTarget, RunOptions } from "../../engine/domain/job-target.ts";
+import { checkPolicy, checkRule } from "./check-rule.ts";
+import type { SchedulePolicy } from "./decide-ticks.ts";
+import type { Calendar, ScheduleRule } from "./rule.ts";
+import { TICK_PROPERTIES } from "./tick-context.ts";
+
+export interface ScheduleTarget {
+  readonly job: JobTarget;
+  /** Only where the task names a workflow. */
+  readonly run?: RunOptions | undefined;
+  /** The schedule that this one was translated from, as a compatibility door took it. */
+  readonly origin?: unknown;
+}
+
+export interface ScheduleSpec {
+  readonly name: string;
+  readonly description?: string | undefined;
+  readonly rule: ScheduleRule;
+  readonly policy: SchedulePolicy;
+  readonly target: ScheduleTarget;
+}
+
+/** A schedule as it comes from a door: JSON values of unknown shape, and a job whose names are translated. */
+export interface ScheduleRequest {
+  readonly name: string;
+  readonly description?: string | undefined;
+  readonly rule: unknown;
+  /** Absent: the defaults. */
+  readonly policy?: unknown;
+  readonly job: JobTarget;
+  readonly run?: RunOptions | undefined;
+  readonly origin?: unknown;
+}
+
+export type CheckedSchedule =
+  | { readonly kind: "schedule"; readonly spec: ScheduleSpec }
+  | { readonly kind: "problems"; readonly problems: readonly SpecProblem[] };
+
+/** The schedule of a request, or everything that is wrong with it. @param calendars all that its rule may name */
+export function checkSchedule(
+  request: ScheduleRequest,
+  calendars: readonly Calendar[],
+): CheckedSchedule {
+  const { name, description, job, run, origin } = request;
+  const rule = checkRule(withLists(request.rule), { calendars });
+  const policy = checkPolicy(request.policy ?? {});
+  const problems = [
+    checkName("name", name),
+    description === undefined || description.length <= DESCRIPTION_CHARACTERS_MAX
+      ? undefined
+      : {
+          field: "description",
+          message: `description must be at most ${DESCRIPTION_CHARACTERS_MAX} characters, got ${description.length}`,
+        },
+    ...(rule.kind === "problems" ? rule.problems : []),
+    ...(policy.kind === "problems" ? policy.problems : []),
+    inJob(checkSpec(job)),
+    checkRunOptions(run ?? {}),
+    inJob(checkTemplate(JSON.parse(job.input), ["tick"], { tick: TICK_PROPERTIES })),
+  ].filter((problem) => problem !== undefined);
+  if (rule.kind === "problems" || policy.kind === "problems" || problems.length > 0) {
+    return { kind: "problems", problems };
+  }
+  const target = { job, run, origin };
+  return {
+    kind: "schedule",
+    spec: { name, description, rule: rule.rule, policy: policy.policy, target },
+  };
+}
+
+/** One cron line or instant may stand without its list. */
+export function withLists(rule: unknown): unknown {
+  if (typeof rule !== "object" || rule === null || Array.isArray(rule)) return rule;
+  const lists = Object.entries(rule)
+    .filter(([name, value]) => (name === "cron" || name === "at") && typeof value === "string")
+    .map(([name, value]) => [name, [value]]);
+  return lists.length === 0 ? rule : { ...rule, ...Object.fromEntries(lists) };
+}
+
+/** Names the field as the request does. */
+function inJob(problem: SpecProblem | undefined): SpecProblem | undefined {
+  return problem && { field: `job.${problem.field}`, message: `job.${problem.message}` };
+}

@@ -1,0 +1,458 @@
+/**
+ * Statements about schedules. A statement that changes a schedule, or decides about its ticks, first locks its row in
+ * `baton.schedule_due`.
+ */
+import { bigintArray, integerArray, textArray, uuidArray } from "../../db/array-parameter.ts";
+import type { Db } from "../../db/db.ts";
+import { sql, type Statement } from "../../db/sql.ts";
+import type { ScheduleState } from "../domain/advance-schedule.ts";
+import type { SchedulePolicy } from "../domain/decide-ticks.ts";
+import type { Calendar, ScheduleRule } from "../domain/rule.ts";
+import type { ScheduleSpec, ScheduleTarget } from "../domain/schedule-spec.ts";
+
+/** What a decision about the ticks of a schedule needs. Instants are milliseconds since 1970. */
+export interface DueSchedule {
+  readonly id: string;
+  readonly namespace_id: number;
+  readonly revision: number;
+  /** Another number when the two tables were read on both sides of a change. */
+  readonly due_revision: number;
+  /** As JSON text: most rules are compiled already. */
+  readonly rule_text: string;
+  readonly policy: SchedulePolicy;
+  readonly target: ScheduleTarget;
+  readonly paused_ms: number | null;
+  readonly paused_until_ms: number | null;
+  readonly failure_count: number;
+  readonly handled_ms: number;
+  readonly due_ms: number | null;
+  readonly fired_ms: number | null;
+  readonly succeeded_ms: number | null;
+  readonly activity: Activity | null;
+  readonly now_ms: number;
+}
+
+/** A whole schedule. */
+export interface ScheduleRow extends DueSchedule {
+  readonly name: string;
+  readonly rule: ScheduleRule;
+  readonly description: string | null;
+  readonly source: string | null;
+  readonly source_version: string | null;
+  readonly source_hash: string | null;
+  readonly created_at: Date;
+  readonly updated_at: Date;
+  readonly paused_by: string | null;
+  readonly pause_reason: string | null;
+}
+
+// By floating-point numbers: PostgreSQL's exact ones take 1 µs for each value. All instants here are whole milliseconds, which
+// come out of these as they went in.
+const ms = (column: Statement): Statement => sql`(date_part('epoch', ${column}) * 1000)::bigint`;
+const instant = (column: Statement): Statement => sql`to_timestamp(${column} / 1000.0::float8)`;
+const instants = (values: readonly (number | undefined)[]): Statement =>
+  sql`unnest(${bigintArray(values)}::bigint[])`;
+/** The clock has microseconds: what is due at a millisecond is not due before. */
+const nowMs = sql`floor(date_part('epoch', baton.clock()) * 1000 + 0.0005)::bigint`;
+
+const stateColumns = sql`due.schedule_id, due.revision as due_revision, due.failure_count, due.activity,
+           ${ms(sql`due.handled_at`)} as handled_ms, ${ms(sql`due.due_at`)} as due_ms,
+           ${ms(sql`due.fired_at`)} as fired_ms, ${ms(sql`due.succeeded_at`)} as succeeded_ms`;
+const dueColumns = sql`schedule.id, schedule.namespace_id, schedule.revision, schedule.rule::text as rule_text, schedule.policy, schedule.target,
+         ${ms(sql`schedule.paused_at`)} as paused_ms, ${ms(sql`schedule.paused_until`)} as paused_until_ms,
+         ${nowMs} as now_ms`;
+const allColumns = sql`${dueColumns}, schedule.rule, schedule.name, schedule.description, schedule.source, schedule.source_version,
+         schedule.source_hash, schedule.created_at, schedule.updated_at, schedule.paused_by, schedule.pause_reason`;
+
+/** Schedules whose rows in `schedule_due` are locked. The wide rows are looked up one by one, not by reading the table. */
+const withLocked = (columns: Statement, locked: Statement): Statement => sql`
+    with due as materialized (${locked})
+    select due.*, ${columns}
+      from due
+      join baton.schedule on schedule.id = due.schedule_id
+     where schedule.id = any(array(select schedule_id from due))`;
+
+/** Locks up to `limit` schedules that are due, the earliest first. Passes over those that another server decides about. */
+export function scheduleLockDue(tx: Db, limit: number): Promise<readonly DueSchedule[]> {
+  return tx.query<DueSchedule>(
+    withLocked(
+      dueColumns,
+      sql`
+      select ${stateColumns}
+        from baton.schedule_due as due
+       where due.due_at <= baton.clock()
+       order by due.due_at
+       limit ${limit}
+         for no key update skip locked`,
+    ),
+    "schedule_lock_due",
+  );
+}
+
+/** Locks schedules in the order of their ids, without reading them. */
+export async function scheduleLock(tx: Db, ids: readonly string[]): Promise<void> {
+  await tx.query(
+    sql`
+    select from baton.schedule_due as due
+     where due.schedule_id = any(${uuidArray(ids)}::uuid[])
+     order by due.schedule_id
+       for no key update`,
+    "schedule_lock",
+  );
+}
+
+/** Schedules by id. Those that the transaction has locked are as they are now. */
+export function scheduleRead(db: Db, ids: readonly string[]): Promise<readonly ScheduleRow[]> {
+  return db.query<ScheduleRow>(
+    withLocked(
+      allColumns,
+      sql`
+      select ${stateColumns}
+        from baton.schedule_due as due
+       where due.schedule_id = any(${uuidArray(ids)}::uuid[])`,
+    ),
+    "schedule_read",
+  );
+}
+
+/** The ids of these schedules. */
+export function scheduleFind(
+  db: Db,
+  namespaceId: number,
+  names: readonly string[],
+): Promise<readonly { readonly id: string; readonly name: string }[]> {
+  return db.query(sql`
+    select id, name
+      from baton.schedule
+     where namespace_id = ${namespaceId} and name = any(${names}::text[])`);
+}
+
+export interface ScheduleFilter {
+  readonly namePrefix?: string | undefined;
+  readonly source?: string | undefined;
+  readonly isPaused?: boolean | undefined;
+}
+
+/** By name. */
+export function scheduleList(
+  db: Db,
+  namespaceId: number,
+  { namePrefix, source, isPaused }: ScheduleFilter,
+  page: { readonly afterName: string; readonly limit: number },
+): Promise<readonly { readonly id: string; readonly name: string }[]> {
+  return db.query(sql`
+    select id, name
+      from baton.schedule
+     where namespace_id = ${namespaceId}
+       and name > ${page.afterName}
+       ${namePrefix === undefined ? sql`` : sql`and starts_with(name, ${namePrefix})`}
+       ${source === undefined ? sql`` : sql`and source = ${source}`}
+       ${isPaused === undefined ? sql`` : sql`and (paused_at is not null) = ${isPaused}`}
+     order by name
+     limit ${page.limit}`);
+}
+
+/** The program that keeps a schedule. */
+export interface ScheduleSource {
+  readonly name: string;
+  readonly version: string;
+  /** Of what it sent for this schedule. */
+  readonly hash: string;
+}
+
+export interface NewSchedule {
+  readonly id: string;
+  readonly namespaceId: number;
+  readonly spec: ScheduleSpec;
+  readonly spreadMs: number;
+  readonly source: ScheduleSource | undefined;
+}
+
+/** Inserts a schedule that is due at once, so that its first tick is found. @returns false when its name is taken */
+export async function scheduleInsert(tx: Db, schedule: NewSchedule): Promise<boolean> {
+  const { id, namespaceId, spec, spreadMs, source } = schedule;
+  const rows = await tx.query(sql`
+    with made as (
+      insert into baton.schedule
+        (id, namespace_id, spread_ms, name, rule, policy, target, description, source, source_version, source_hash)
+      values (${id}, ${namespaceId}, ${spreadMs}, ${spec.name}, ${JSON.stringify(spec.rule)},
+              ${JSON.stringify(spec.policy)}, ${JSON.stringify(spec.target)}, ${spec.description ?? null},
+              ${source?.name ?? null}, ${source?.version ?? null}, ${source?.hash ?? null})
+      on conflict do nothing
+      returning id
+    )
+    insert into baton.schedule_due (schedule_id, handled_at, due_at)
+    select id, date_trunc('milliseconds', baton.clock()), baton.clock() from made
+    returning schedule_id`);
+  return rows.length > 0;
+}
+
+export interface ScheduleEdit {
+  readonly id: string;
+  readonly spec: ScheduleSpec;
+  readonly spreadMs: number;
+  /** Absent: it stays as it is. */
+  readonly source: ScheduleSource | undefined;
+}
+
+/** Replaces what a locked schedule says, and keeps a rule that changes. Its row in `schedule_due` follows by {@link scheduleAdvance}. */
+export async function scheduleReplace(tx: Db, edit: ScheduleEdit): Promise<void> {
+  const { id, spec, spreadMs, source } = edit;
+  const rule = JSON.stringify(spec.rule);
+  await tx.query(sql`
+    with past as (
+      insert into baton.schedule_past_rule (schedule_id, until, rule)
+      select id, baton.clock(), rule
+        from baton.schedule
+       where id = ${id} and rule::jsonb <> ${rule}::jsonb
+      on conflict do nothing
+    )
+    update baton.schedule
+       set revision = revision + 1, updated_at = baton.clock(),
+           rule = ${rule}, policy = ${JSON.stringify(spec.policy)}, target = ${JSON.stringify(spec.target)},
+           description = ${spec.description ?? null}, spread_ms = ${spreadMs},
+           source = coalesce(${source?.name ?? null}, source),
+           source_version = coalesce(${source?.version ?? null}, source_version),
+           source_hash = coalesce(${source?.hash ?? null}, source_hash)
+     where id = ${id}`);
+}
+
+export interface SchedulePause {
+  readonly id: string;
+  readonly by: string;
+  readonly reason: string | undefined;
+  readonly untilMs: number | undefined;
+}
+
+/** Notes on locked schedules that they are paused. One that is paused gets the new reason. */
+export async function schedulePause(tx: Db, pauses: readonly SchedulePause[]): Promise<void> {
+  await tx.query(sql`
+    update baton.schedule
+       set revision = revision + 1, paused_at = coalesce(paused_at, baton.clock()),
+           paused_by = pause.by, pause_reason = pause.reason, paused_until = ${instant(sql`pause.until_ms`)}
+      from unnest(
+             ${uuidArray(pauses.map((pause) => pause.id))}::uuid[],
+             ${textArray(pauses.map((pause) => pause.by))}::text[],
+             ${textArray(pauses.map((pause) => pause.reason))}::text[],
+             ${bigintArray(pauses.map((pause) => pause.untilMs))}::bigint[]
+           ) as pause(id, by, reason, until_ms)
+     where schedule.id = pause.id
+       and schedule.id = any(${uuidArray(pauses.map((pause) => pause.id))}::uuid[])`);
+}
+
+/** Notes on locked schedules that they are not paused any more. */
+export async function scheduleResume(tx: Db, ids: readonly string[]): Promise<void> {
+  await tx.query(sql`
+    update baton.schedule
+       set revision = revision + 1, paused_at = null, paused_by = null, pause_reason = null, paused_until = null
+     where id = any(${uuidArray(ids)}::uuid[])`);
+}
+
+export interface AdvancedSchedule {
+  readonly id: string;
+  /** Of the wide row after this transaction. */
+  readonly revision: number;
+  readonly state: ScheduleState;
+  readonly dueMs: number | undefined;
+}
+
+/** Writes what was decided about locked schedules. */
+export async function scheduleAdvance(
+  tx: Db,
+  schedules: readonly AdvancedSchedule[],
+): Promise<void> {
+  const states = schedules.map((schedule) => schedule.state);
+  const ids = uuidArray(schedules.map((schedule) => schedule.id));
+  await tx.query(
+    sql`
+    update baton.schedule_due as due
+       set revision = new.revision, failure_count = new.failure_count, activity = new.activity::json,
+           handled_at = ${instant(sql`new.handled_ms`)}, due_at = ${instant(sql`new.due_ms`)},
+           fired_at = ${instant(sql`new.fired_ms`)}, succeeded_at = ${instant(sql`new.succeeded_ms`)}
+      from (select unnest(${ids}::uuid[]) as id,
+                   unnest(${integerArray(schedules.map((schedule) => schedule.revision))}::integer[]) as revision,
+                   unnest(${integerArray(states.map((state) => state.failureCount))}::integer[]) as failure_count,
+                   unnest(${textArray(states.map(activityOf))}::text[]) as activity,
+                   ${instants(states.map((state) => state.handledMs))} as handled_ms,
+                   ${instants(schedules.map((schedule) => schedule.dueMs))} as due_ms,
+                   ${instants(states.map((state) => state.firedMs))} as fired_ms,
+                   ${instants(states.map((state) => state.succeededMs))} as succeeded_ms) as new
+     where due.schedule_id = new.id
+       and due.schedule_id = any(${ids}::uuid[])`,
+    "schedule_advance",
+  );
+}
+
+/** Deletes a locked schedule. Jobs of its ticks go on, and its ledger stays for its time. */
+export async function scheduleDelete(tx: Db, ids: readonly string[]): Promise<void> {
+  await tx.query(sql`delete from baton.schedule where id = any(${uuidArray(ids)}::uuid[])`);
+}
+
+/** Milliseconds until the next schedule is due: negative when it is late, no row when none ever is. */
+export function scheduleNextDue(db: Db): Promise<readonly { readonly due_in_ms: number }[]> {
+  return db.query(
+    sql`
+    select (extract(epoch from due_at - baton.clock()) * 1000)::float8 as due_in_ms
+      from baton.schedule_due
+     where due_at is not null
+     order by due_at
+     limit 1`,
+    "schedule_next_due",
+  );
+}
+
+/** The state that a row holds. */
+export function stateOf(row: DueSchedule): ScheduleState {
+  const { running = [], buffered = [] } = row.activity ?? {};
+  return {
+    handledMs: row.handled_ms,
+    firedMs: row.fired_ms ?? undefined,
+    succeededMs: row.succeeded_ms ?? undefined,
+    failureCount: row.failure_count,
+    running,
+    buffered,
+  };
+}
+
+type Activity = Partial<Pick<ScheduleState, "running" | "buffered">>;
+
+function activityOf({ running, buffered }: ScheduleState): string | undefined {
+  if (running.length === 0 && buffered.length === 0) return undefined;
+  const activity: Activity = {
+    ...(running.length > 0 && { running }),
+    ...(buffered.length > 0 && { buffered }),
+  };
+  return JSON.stringify(activity);
+}
+
+/** Rules that were in force before the present one, the oldest first. */
+export function schedulePastRules(
+  db: Db,
+  id: string,
+): Promise<readonly { readonly until_ms: number; readonly rule: ScheduleRule }[]> {
+  return db.query(sql`
+    select ${ms(sql`until`)} as until_ms, rule
+      from baton.schedule_past_rule
+     where schedule_id = ${id}
+     order by until`);
+}
+
+/** Calendars of a namespace, by name. */
+export async function calendarList(
+  db: Db,
+  namespaceId: number,
+  names?: readonly string[],
+): Promise<readonly Calendar[]> {
+  const rows = await db.query<{ definition: Calendar }>(
+    sql`
+    select definition
+      from baton.calendar
+     where namespace_id = ${namespaceId}
+       and (${names ?? null}::text[] is null or name = any(${names ?? null}::text[]))
+     order by name`,
+  );
+  return rows.map((row) => row.definition);
+}
+
+export interface BackfillRow {
+  readonly id: string;
+  readonly schedule_id: string;
+  readonly from_ms: number;
+  readonly to_ms: number;
+}
+
+export async function backfillInsert(
+  tx: Db,
+  {
+    id,
+    scheduleId,
+    fromMs,
+    toMs,
+  }: { id: string; scheduleId: string; fromMs: number; toMs: number },
+): Promise<void> {
+  await tx.query(sql`
+    insert into baton.schedule_backfill (id, schedule_id, from_at, to_at)
+    values (${id}, ${scheduleId}, ${instant(sql`${fromMs}::bigint`)}, ${instant(sql`${toMs}::bigint`)})`);
+}
+
+/** Locks a backfill that no other server works on. */
+export function backfillLock(tx: Db): Promise<readonly BackfillRow[]> {
+  return tx.query<BackfillRow>(
+    sql`
+    select id, schedule_id, ${ms(sql`from_at`)} as from_ms, ${ms(sql`to_at`)} as to_ms
+      from baton.schedule_backfill
+     order by id
+     limit 1
+       for update skip locked`,
+    "backfill_lock",
+  );
+}
+
+/** Notes how far a locked backfill has come. @param fromMs where it goes on; undefined when it is done */
+export async function backfillAdvance(
+  tx: Db,
+  id: string,
+  fromMs: number | undefined,
+): Promise<void> {
+  await tx.query(
+    fromMs === undefined
+      ? sql`delete from baton.schedule_backfill where id = ${id}`
+      : sql`update baton.schedule_backfill set from_at = ${instant(sql`${fromMs}::bigint`)} where id = ${id}`,
+  );
+}
+
+export async function calendarPut(tx: Db, namespaceId: number, calendar: Calendar): Promise<void> {
+  await tx.query(sql`
+    insert into baton.calendar (namespace_id, name, definition)
+    values (${namespaceId}, ${calendar.name}, ${JSON.stringify(calendar)})
+    on conflict (namespace_id, name) do update set definition = excluded.definition, updated_at = baton.clock()`);
+}
+
+/** @returns the calendar's name when there was one */
+export function calendarDelete(
+  tx: Db,
+  namespaceId: number,
+  name: string,
+): Promise<readonly { readonly name: string }[]> {
+  return tx.query(sql`
+    delete from baton.calendar where namespace_id = ${namespaceId} and name = ${name} returning name`);
+}
+
+/** Schedules whose rules name a calendar, in the order of their ids. */
+export function scheduleOfCalendar(
+  db: Db,
+  namespaceId: number,
+  name: string,
+): Promise<readonly { readonly id: string; readonly name: string }[]> {
+  return db.query(sql`
+    select id, name
+      from baton.schedule
+     where namespace_id = ${namespaceId}
+       and (rule::jsonb->'calendars'->'leaveOut' ? ${name} or rule::jsonb->'calendars'->'keep' ? ${name})
+     order by id`);
+}
+
+/**
+ * Makes schedules that name a calendar due now, so that their next tick is found anew. They begin anew as well: a day that
+ * the calendar no longer leaves out is no missed tick. Those that are due anyway are left to their tick.
+ */
+export async function scheduleRecheck(tx: Db, ids: readonly string[]): Promise<void> {
+  await tx.query(sql`
+    with locked as materialized (
+      select due.schedule_id
+        from baton.schedule_due as due
+       where due.schedule_id = any(${uuidArray(ids)}::uuid[])
+       order by due.schedule_id
+         for no key update
+    )
+    update baton.schedule_due as due
+       set due_at = baton.clock(),
+           handled_at = greatest(due.handled_at,
+                                date_trunc('milliseconds', baton.clock()) - schedule.spread_ms * interval '1 ms')
+      from baton.schedule
+     where due.schedule_id = any(array(select schedule_id from locked))
+       and schedule.id = due.schedule_id
+       and schedule.id = any(array(select schedule_id from locked))
+       and schedule.paused_at is null
+       and (due.due_at is null or due.due_at > baton.clock())`);
+}

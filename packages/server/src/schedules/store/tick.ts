@@ -1,0 +1,135 @@
+/** Statements about the ledger of ticks. */
+import { bigintArray, integerArray, textArray, uuidArray } from "../../db/array-parameter.ts";
+import type { Db } from "../../db/db.ts";
+import { sql } from "../../db/sql.ts";
+import type { JobState } from "../../engine/domain/job.ts";
+import type { TickCause } from "../domain/advance-schedule.ts";
+import type { TickOutcome } from "../domain/schedule-view.ts";
+
+/** One entry: a tick, or a range of skipped ones. */
+export interface NewTick {
+  readonly scheduleId: string;
+  readonly namespaceId: number;
+  readonly outcome: TickOutcome;
+  readonly cause: TickCause;
+  readonly nominalMs: number;
+  readonly lastNominalMs: number;
+  readonly count: number;
+  readonly isCountExact: boolean;
+  readonly jobId: string | undefined;
+  readonly reason: string | undefined;
+}
+
+/**
+ * Writes entries, in order, and one event for each outcome and namespace. The event names the schedules; its instant is that of
+ * the entries.
+ */
+export async function tickInsert(tx: Db, ticks: readonly NewTick[]): Promise<void> {
+  const events = [...Map.groupBy(ticks, (tick) => `tick_${tick.outcome} ${tick.namespaceId}`)];
+  const kinds = events.map(([key]) => key.split(" ")[0]);
+  const namespaceIds = events.map(([, [first]]) => first?.namespaceId ?? 0);
+  const data = events.map(([, those]) =>
+    JSON.stringify({ scheduleIds: those.map((tick) => tick.scheduleId) }),
+  );
+  await tx.query(
+    sql`
+    with told as (
+      insert into baton.event (sequence, kind, namespace_id, subject, data)
+      select baton.event_sequence(kind::baton.event_kind), kind::baton.event_kind, namespace_id, 'schedules', data::json
+        from unnest(${textArray(kinds)}::text[], ${integerArray(namespaceIds)}::integer[], ${textArray(data)}::text[])
+             as event(kind, namespace_id, data)
+    )
+    insert into baton.tick
+      (schedule_id, nominal_at, last_nominal_at, tick_count, is_count_exact, outcome, cause, job_id, reason)
+    select schedule_id, to_timestamp(nominal_ms / 1000.0::float8), to_timestamp(last_nominal_ms / 1000.0::float8), count,
+           is_inexact is null, outcome::baton.tick_outcome, cause::baton.tick_cause, job_id::uuid, reason
+      from (select unnest(${uuidArray(ticks.map((tick) => tick.scheduleId))}::uuid[]) as schedule_id,
+                   unnest(${bigintArray(ticks.map((tick) => tick.nominalMs))}::bigint[]) as nominal_ms,
+                   unnest(${bigintArray(ticks.map((tick) => tick.lastNominalMs))}::bigint[]) as last_nominal_ms,
+                   unnest(${bigintArray(ticks.map((tick) => tick.count))}::bigint[]) as count,
+                   unnest(${textArray(ticks.map((tick) => (tick.isCountExact ? undefined : "t")))}::text[]) as is_inexact,
+                   unnest(${textArray(ticks.map((tick) => tick.outcome))}::text[]) as outcome,
+                   unnest(${textArray(ticks.map((tick) => tick.cause))}::text[]) as cause,
+                   unnest(${textArray(ticks.map((tick) => tick.jobId))}::text[]) as job_id,
+                   unnest(${textArray(ticks.map((tick) => tick.reason))}::text[]) as reason) as given`,
+    "tick_insert",
+  );
+}
+
+export interface TickRow {
+  readonly number: number;
+  readonly at: Date;
+  readonly nominal_at: Date;
+  readonly last_nominal_at: Date;
+  readonly tick_count: number;
+  readonly is_count_exact: boolean;
+  readonly outcome: TickOutcome;
+  readonly cause: TickCause;
+  readonly job_id: string | null;
+  readonly reason: string | null;
+  /** Null when the job's retention is over. */
+  readonly job_state: JobState | null;
+}
+
+/** The entries of a schedule, newest first. */
+export function tickList(
+  db: Db,
+  scheduleId: string,
+  beforeNumber: number,
+  limit: number,
+): Promise<readonly TickRow[]> {
+  return db.query<TickRow>(sql`
+    select tick.number, tick.at, tick.nominal_at, tick.last_nominal_at, tick.tick_count, tick.is_count_exact,
+           tick.outcome, tick.cause, tick.job_id, tick.reason,
+           coalesce((select state from baton.job where id = tick.job_id),
+                    (select state from baton.job_finished where id = tick.job_id limit 1),
+                    -- Of a schedule that starts runs.
+                    (select 'running'::baton.job_state from baton.run where id = tick.job_id),
+                    (select case outcome when 'succeeded' then 'succeeded' when 'failed' then 'dead' else 'cancelled' end::baton.job_state
+                       from baton.run_finished where id = tick.job_id limit 1)) as job_state
+      from baton.tick
+     where tick.schedule_id = ${scheduleId} and tick.number < ${beforeNumber}::bigint
+     order by tick.number desc
+     limit ${limit}`);
+}
+
+/** A tick that started something, or that could not. */
+export interface StartRow {
+  readonly schedule: string;
+  readonly at: Date;
+  readonly nominal_at: Date;
+  readonly job_id: string | null;
+  readonly reason: string | null;
+}
+
+export interface StartPage {
+  /** Names; absent: all schedules that start runs. */
+  readonly schedules: readonly string[] | undefined;
+  /** Of skipped ticks that did not try to start anything. */
+  readonly reasonsLeftOut: readonly string[];
+  /** Of each schedule, the latest ones. */
+  readonly limitEach: number;
+  readonly limit: number;
+}
+
+/** What schedules started lately, newest first. */
+export function tickStarts(
+  db: Db,
+  namespaceId: number,
+  { schedules, reasonsLeftOut, limitEach, limit }: StartPage,
+): Promise<readonly StartRow[]> {
+  return db.query<StartRow>(sql`
+    select schedule.name as schedule, tick.at, tick.nominal_at, tick.job_id, tick.reason
+      from baton.schedule
+     cross join lateral
+           (select at, number, nominal_at, job_id, reason
+              from baton.tick
+             where schedule_id = schedule.id
+               and (outcome = 'fired' or (outcome = 'skipped' and reason <> all(${reasonsLeftOut}::text[])))
+             order by number desc
+             limit ${limitEach}) as tick
+     where schedule.namespace_id = ${namespaceId}
+       and ${schedules === undefined ? sql`starts_with(schedule.target #>> '{job,task}', 'workflow:')` : sql`schedule.name = any(${schedules}::text[])`}
+     order by tick.at desc, tick.number desc
+     limit ${limit}`);
+}

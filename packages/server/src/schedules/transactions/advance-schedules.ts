@@ -1,0 +1,354 @@
+/**
+ * Fires schedules: a tick, its job, and the schedule's new state are written in one transaction that holds the schedule's
+ * lock. A server that dies before the commit leaves the tick to the next one, and no other can decide about it meanwhile:
+ * no tick is missed, and none runs twice.
+ *
+ * Three round trips for up to 1,000 schedules: `begin` and the lock, all writes, `commit`.
+ */
+import { templateInput } from "../../base/expression/template-input.ts";
+import { newJobId } from "../../base/job-id.ts";
+import { readJson } from "../../base/json/exact-json.ts";
+import { isDatabaseTrouble, type Database } from "../../db/db.ts";
+import type { Transaction } from "../../db/transaction.ts";
+import { workflowOf } from "../../engine/domain/job-target.ts";
+import { cancelJobsIn } from "../../engine/transactions/change-jobs.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
+import type { JobOwners, OwnedJob, OwnedWork } from "../../engine/transactions/job-owner.ts";
+import {
+  advanceSchedule,
+  settleTicks,
+  skippedTick,
+  type Advance,
+  type AdvancingSchedule,
+  type LedgerEntry,
+  type ScheduleState,
+  type StartedTick,
+} from "../domain/advance-schedule.ts";
+import type { CompiledRule } from "../domain/compile-rule.ts";
+import type { Calendar } from "../domain/rule.ts";
+import { SharedRules } from "../domain/shared-rules.ts";
+import { tickContext } from "../domain/tick-context.ts";
+import * as store from "../store/schedule.ts";
+import { tickInsert, type NewTick } from "../store/tick.ts";
+
+/** What firing needs from the rest of the engine. */
+export interface ScheduleParts extends OwnedWork {
+  readonly owners: JobOwners;
+  readonly payloadBytesMax: number;
+}
+
+/** A locked schedule with what follows from its rule. */
+export interface LockedSchedule<Row extends store.DueSchedule = store.DueSchedule> {
+  readonly row: Row;
+  readonly compiled: CompiledRule;
+}
+
+/** What a transaction does to one locked schedule. */
+export interface ScheduleChange extends LockedSchedule {
+  readonly advance: Advance;
+  /** Its pause is over. */
+  readonly isResumed?: boolean;
+}
+
+export interface FiredSchedules {
+  /** How many schedules were due and not locked by another server. */
+  readonly count: number;
+  readonly effects: Effects;
+  /** Milliseconds from the start of the transaction until the next schedule is due; Infinity when none ever is. */
+  readonly dueInMs: number;
+}
+
+/** Fires up to `limit` schedules that are due. */
+export async function fireDueSchedules(
+  database: Database,
+  parts: ScheduleParts,
+  limit: number,
+): Promise<FiredSchedules> {
+  let ids: readonly string[] = [];
+  try {
+    return await database.transaction(async (tx) => {
+      const rows = await store.scheduleLockDue(tx, limit);
+      ids = rows.map((row) => row.id);
+      return { count: rows.length, ...(await advanceRows(tx, parts, rows)) };
+    });
+  } catch (error) {
+    if (ids.length === 0 || isDatabaseTrouble(error)) throw error;
+    // One of them cannot be fired. Alone, it does not hold up the others.
+    const effects: Effects[] = [];
+    for (const id of ids) effects.push(await fireAlone(database, parts, id));
+    return { count: ids.length, effects: mergeEffects(effects), dueInMs: 0 };
+  }
+}
+
+/** Fires one schedule. If that fails, the ledger says why the tick was skipped. */
+async function fireAlone(database: Database, parts: ScheduleParts, id: string): Promise<Effects> {
+  const fire = (failure?: string): Promise<Effects> =>
+    database.transaction(async (tx) => {
+      const [locked] = await lockSchedules(tx, [id]);
+      const isDue = locked !== undefined && (locked.row.due_ms ?? Infinity) <= locked.row.now_ms;
+      return isDue ? writeSchedules(tx, parts, [advanceLocked(locked)], failure) : NO_EFFECTS;
+    });
+  try {
+    return await fire();
+  } catch (error) {
+    if (isDatabaseTrouble(error)) throw error;
+    return fire(error instanceof Error ? error.message : String(error));
+  }
+}
+
+async function advanceRows(
+  tx: Transaction,
+  parts: ScheduleParts,
+  rows: readonly store.DueSchedule[],
+): Promise<Omit<FiredSchedules, "count">> {
+  // A change that was committed between the look and the lock shows in one of the two tables only: the next pass sees both.
+  const whole = rows.filter((row) => row.revision === row.due_revision);
+  const locked = await withRules(tx, whole);
+  const [effects, [next]] = await Promise.all([
+    locked.length === 0 ? NO_EFFECTS : writeSchedules(tx, parts, locked.map(advanceLocked)),
+    // Travels behind the writes, and so costs no round trip.
+    store.scheduleNextDue(tx),
+  ]);
+  return { effects, dueInMs: next?.due_in_ms ?? Infinity };
+}
+
+/** Locks schedules and reads them as they are now; those that are gone are missing. */
+export async function lockSchedules(
+  tx: Transaction,
+  ids: readonly string[],
+): Promise<readonly LockedSchedule<store.ScheduleRow>[]> {
+  const [, rows] = await Promise.all([store.scheduleLock(tx, ids), store.scheduleRead(tx, ids)]);
+  return withRules(tx, rows);
+}
+
+const rules = new SharedRules();
+
+/** Compiles the rules of schedules; only those that name calendars cost a statement. */
+export async function withRules<Row extends store.DueSchedule>(
+  tx: Transaction,
+  rows: readonly Row[],
+): Promise<readonly LockedSchedule<Row>[]> {
+  const calendars = new Map<number, readonly Calendar[]>();
+  for (const { rule_text: text, namespace_id: namespaceId } of rows) {
+    if (text.includes('"calendars"') && !calendars.has(namespaceId)) {
+      calendars.set(namespaceId, await store.calendarList(tx, namespaceId));
+    }
+  }
+  return rows.map((row) => ({
+    row,
+    compiled: rules.compile(row.rule_text, () => calendars.get(row.namespace_id) ?? [], row.id),
+  }));
+}
+
+/** Decides about everything that is due for a schedule, the end of its pause included. */
+export function advanceLocked({ row, compiled }: LockedSchedule): ScheduleChange {
+  const schedule = advancing({ row, compiled });
+  const untilMs = row.paused_until_ms ?? Infinity;
+  if (!schedule.isPaused) return { row, compiled, advance: advanceSchedule(schedule) };
+  if (untilMs > row.now_ms) {
+    return {
+      row,
+      compiled,
+      advance: { ...still(schedule.state), dueMs: row.paused_until_ms ?? undefined },
+    };
+  }
+  const paused = advanceSchedule({ ...schedule, nowMs: untilMs });
+  const next = advanceSchedule({ ...schedule, isPaused: false, state: paused.state });
+  const advance = { ...next, entries: [...paused.entries, ...next.entries] };
+  return { row, compiled, advance, isResumed: true };
+}
+
+/** A schedule as decisions want it. */
+export function advancing({ row, compiled }: LockedSchedule): AdvancingSchedule {
+  return {
+    compiled,
+    policy: row.policy,
+    isPaused: row.paused_ms !== null,
+    state: store.stateOf(row),
+    nowMs: row.now_ms,
+    newJobId: () => newJobId(row.now_ms),
+  };
+}
+
+/** Wakes the ticker, which finds out when the next schedule is due. */
+export const DUE_NOW: Effects = { dueInMs: 0 };
+
+/** Nothing happens. */
+export function still(state: ScheduleState): Advance {
+  return {
+    state,
+    dueMs: undefined,
+    started: [],
+    entries: [],
+    cancelledIds: [],
+    pauseReason: undefined,
+  };
+}
+
+/**
+ * Writes what was decided about locked schedules: their states, the ledger, and the jobs of the ticks that start. Code that
+ * makes a schedule due earlier returns {@link DUE_NOW} as well; the ticker asks by itself when the next one is due.
+ *
+ * @param failure why no job can start; the ledger says so
+ */
+export async function writeSchedules(
+  tx: Transaction,
+  parts: ScheduleParts,
+  changes: readonly ScheduleChange[],
+  failure?: string,
+): Promise<Effects> {
+  const written = changes.map((change) => withJobs(parts, change, failure));
+  const ticks = written.flatMap((change) => change.ticks);
+  const jobs = written.flatMap((change) => change.jobs);
+  const pauses = written.flatMap(({ row, advance }) =>
+    advance.pauseReason === undefined
+      ? []
+      : [{ id: row.id, by: "baton", reason: advance.pauseReason, untilMs: undefined }],
+  );
+  const resumedIds = written.flatMap(({ row, isResumed }) => (isResumed === true ? [row.id] : []));
+  const [inserted] = await Promise.all([
+    jobs.length === 0 ? NO_EFFECTS : parts.insertJobs(tx, jobs),
+    store.scheduleAdvance(tx, written.map(advancedRow)),
+    ticks.length === 0 ? undefined : tickInsert(tx, ticks),
+    resumedIds.length === 0 ? undefined : store.scheduleResume(tx, resumedIds),
+    pauses.length === 0 ? undefined : store.schedulePause(tx, pauses),
+  ]);
+  // Last: the end of a job that did not run yet starts the tick that waits for it, from the state as written.
+  const replacedIds = written.flatMap(({ advance }) => advance.cancelledIds);
+  if (replacedIds.length === 0) return inserted;
+  const reason = "A newer tick of its schedule is due.";
+  const cancelled = await cancelJobsIn(tx, parts.owners, replacedIds, reason);
+  // Those of them that are runs hear of it by a timer: they are locked before schedules.
+  const runIds = written.flatMap(({ row, advance }) =>
+    workflowOf(row.target.job) === undefined ? [] : advance.cancelledIds,
+  );
+  if (runIds.length === 0) return mergeEffects([inserted, cancelled]);
+  await parts.cancelRuns?.(tx, runIds);
+  return mergeEffects([inserted, cancelled, DUE_NOW]);
+}
+
+function advancedRow({ row, advance, isResumed }: ScheduleChange): store.AdvancedSchedule {
+  const isPaused = advance.pauseReason !== undefined;
+  return {
+    id: row.id,
+    revision: row.revision + (isPaused || isResumed === true ? 1 : 0),
+    state: advance.state,
+    dueMs: isPaused ? undefined : advance.dueMs,
+  };
+}
+
+interface Written extends ScheduleChange {
+  readonly jobs: readonly OwnedJob[];
+  readonly ticks: readonly NewTick[];
+}
+
+/** Makes the jobs of started ticks. One whose input cannot be made counts as failed, and the next one may start. */
+function withJobs(parts: ScheduleParts, change: ScheduleChange, failure?: string): Written {
+  const { row, compiled } = change;
+  const { advance } = change;
+  const jobs: OwnedJob[] = [];
+  const entries: LedgerEntry[] = [...advance.entries];
+  const fired: StartedTick[] = [];
+  let { state, pauseReason } = advance;
+  const waiting = [...advance.started];
+  for (let tick = waiting.shift(); tick !== undefined; tick = waiting.shift()) {
+    const made = makeJob(parts, row, tick, () => compiled.previous(tick.nominalMs)?.nominalMs);
+    const problem = failure ?? (made.kind === "problem" ? made.problem : undefined);
+    if (made.kind === "job" && problem === undefined) {
+      jobs.push(made.job);
+      fired.push(tick);
+      continue;
+    }
+    entries.push(skippedTick(tick.nominalMs, problem ?? "failed"));
+    const settled = settleTicks({ ...advancing(change), state }, [
+      { jobId: tick.jobId, state: "dead" },
+    ]);
+    state = settled.state;
+    pauseReason ??= settled.pauseReason;
+    waiting.push(...settled.started);
+  }
+  return {
+    ...change,
+    advance: { ...advance, state, pauseReason },
+    jobs,
+    ticks: [
+      ...entries.map((entry) => skippedRow(row, entry)),
+      ...fired.map((tick) => firedRow(row, tick)),
+    ],
+  };
+}
+
+type MadeJob =
+  | { readonly kind: "job"; readonly job: OwnedJob }
+  | { readonly kind: "problem"; readonly problem: string };
+
+/** The job of a tick, its input filled in. */
+export function makeJob(
+  { payloadBytesMax }: Pick<ScheduleParts, "payloadBytesMax">,
+  {
+    id: scheduleId,
+    namespace_id: namespaceId,
+    now_ms: nowMs,
+    target,
+    rule_text: ruleText,
+  }: store.DueSchedule,
+  tick: StartedTick,
+  intervalStart: () => number | undefined,
+): MadeJob {
+  const { job: spec, run } = target;
+  const made = (input: string): MadeJob => ({
+    kind: "job",
+    job: {
+      id: tick.jobId,
+      namespaceId,
+      owner: { kind: "schedule", id: scheduleId },
+      spec: { ...spec, input },
+      run,
+    },
+  });
+  // Most inputs refer to nothing, and stay exactly as they came.
+  if (!spec.input.includes("${")) return made(spec.input);
+  const filled = templateInput(
+    readJson(spec.input),
+    { ...tickContext({ ...tick, ruleText }, nowMs, intervalStart) },
+    { charactersMax: payloadBytesMax, isPlainData: workflowOf(spec) !== undefined },
+  );
+  if (filled.kind === "problem") return { kind: "problem", problem: filled.problem.message };
+  const input = JSON.stringify(filled.input);
+  if (Buffer.byteLength(input) <= payloadBytesMax) return made(input);
+  return { kind: "problem", problem: `input must be at most ${payloadBytesMax} bytes` };
+}
+
+/** What the ledger needs of a schedule. */
+type Ledger = Pick<store.DueSchedule, "id" | "namespace_id">;
+
+export function firedRow(
+  { id: scheduleId, namespace_id: namespaceId }: Ledger,
+  { nominalMs, jobId, cause }: StartedTick,
+): NewTick {
+  const range = { lastNominalMs: nominalMs, count: 1, isCountExact: true };
+  const common = { scheduleId, namespaceId, cause, reason: undefined };
+  return { ...common, outcome: "fired", nominalMs, ...range, jobId };
+}
+
+function skippedRow(
+  { id: scheduleId, namespace_id: namespaceId }: Ledger,
+  entry: LedgerEntry,
+): NewTick {
+  const common = { scheduleId, namespaceId, cause: "rule", jobId: undefined } as const;
+  if (entry.outcome === "buffered") {
+    const { outcome, nominalMs } = entry;
+    const range = { lastNominalMs: nominalMs, count: 1, isCountExact: true };
+    return { ...common, outcome, nominalMs, ...range, reason: undefined };
+  }
+  const { outcome, firstMs, lastMs, count, isCountExact, reason } = entry;
+  return {
+    ...common,
+    outcome,
+    nominalMs: firstMs,
+    lastNominalMs: lastMs,
+    count,
+    isCountExact,
+    reason,
+  };
+}

@@ -1,0 +1,488 @@
+/** What people and programs do to schedules. Each is one transaction that holds the schedule's lock. */
+import { createHash } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
+
+import { compareVersions } from "../../base/compare-versions.ts";
+import { AppError } from "../../base/errors.ts";
+import { newJobId } from "../../base/job-id.ts";
+import { BACKFILL_TICKS_MAX, BACKFILL_UNCONFIRMED_TICKS_MAX } from "../../base/limits.ts";
+import type { SpecProblem } from "../../base/names.ts";
+import type { Database, Db } from "../../db/db.ts";
+import type { Transaction } from "../../db/transaction.ts";
+import { namespaceLock } from "../../engine/store/namespace.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
+import { advanceSchedule, runTickNow } from "../domain/advance-schedule.ts";
+import { compileRule } from "../domain/compile-rule.ts";
+import type { Calendar } from "../domain/rule.ts";
+import { checkSchedule, type ScheduleRequest, type ScheduleSpec } from "../domain/schedule-spec.ts";
+import type { AppliedSchedule, ApplyResult } from "../domain/schedule-view.ts";
+import * as store from "../store/schedule.ts";
+import {
+  advanceLocked,
+  advancing,
+  DUE_NOW,
+  lockSchedules,
+  still,
+  writeSchedules,
+  type LockedSchedule,
+  type ScheduleChange,
+  type ScheduleParts,
+} from "./advance-schedules.ts";
+import { rulesInForce } from "./backfill.ts";
+
+type Locked = LockedSchedule<store.ScheduleRow>;
+
+export interface ChangedSchedule {
+  readonly id: string;
+  readonly effects: Effects;
+}
+
+/**
+ * Creates a schedule, or gives it a new rule, policy and target.
+ *
+ * @param options keepsInput: the stored input stays, unless the task changes
+ * @throws AppError invalid_argument
+ */
+export function putSchedule(
+  database: Database,
+  parts: ScheduleParts,
+  namespaceId: number,
+  request: ScheduleRequest,
+  { keepsInput = false }: { readonly keepsInput?: boolean } = {},
+): Promise<ChangedSchedule & { readonly isNew: boolean }> {
+  return database.transaction(async (tx) => {
+    const checked = await checkIn(tx, namespaceId, request);
+    const made = await insert(tx, parts, namespaceId, checked);
+    const replaceStored = async (): Promise<ChangedSchedule> => {
+      const stored = await requireLocked(tx, namespaceId, request.name);
+      const { task, input } = stored.row.target.job;
+      if (!keepsInput || task !== request.job.task) return replace(tx, parts, stored, checked);
+      const kept = await checkIn(tx, namespaceId, { ...request, job: { ...request.job, input } });
+      return replace(tx, parts, stored, kept);
+    };
+    const changed = made ?? (await replaceStored());
+    await keepCalendars(tx, namespaceId, request, checked);
+    return { ...changed, isNew: made !== undefined };
+  });
+}
+
+export interface ScheduleProgram {
+  readonly name: string;
+  readonly version: string;
+}
+
+/**
+ * Brings the schedules of a program up to what it says. What it said before and a user has edited since stays edited,
+ * until the program says something new. Pauses stay. May be repeated.
+ *
+ * @param isPruning whether schedules of this program that are not among the given ones are deleted
+ * @throws AppError invalid_argument: then nothing was changed
+ */
+export async function applySchedules(
+  database: Database,
+  parts: ScheduleParts,
+  namespaceId: number,
+  program: ScheduleProgram,
+  requests: readonly ScheduleRequest[],
+  isPruning: boolean,
+): Promise<{ readonly applied: readonly AppliedSchedule[]; readonly effects: Effects }> {
+  const sent = requests.map((request) => {
+    const hash = createHash("sha256").update(JSON.stringify(request)).digest("base64url");
+    return { request, source: { ...program, hash } };
+  });
+  // Most programs say the same as the last time they started: that takes two statements, and no lock.
+  const found = await store.scheduleFind(
+    database,
+    namespaceId,
+    requests.map(({ name }) => name),
+  );
+  const rows = await store.scheduleRead(
+    database,
+    found.map(({ id }) => id),
+  );
+  const present = new Map(rows.map((row) => [row.name, row]));
+  const isKnown = ({ request, source }: (typeof sent)[number]): boolean => {
+    const row = present.get(request.name);
+    return (
+      row?.source === source.name &&
+      row.source_hash === source.hash &&
+      row.source_version === source.version
+    );
+  };
+  const news = sent.filter((one) => !isKnown(one));
+  const checked = await checkAll(
+    database,
+    namespaceId,
+    news.map(({ request }) => request),
+  );
+
+  const results = new Map<string, ApplyResult>();
+  const effects: Effects[] = [];
+  // Each in a transaction of its own: none waits for a lock while it holds another one.
+  for (const [index, { request, source }] of news.entries()) {
+    const spec = checked[index];
+    if (spec === undefined) continue;
+    const one = await database.transaction(async (tx) => {
+      const written = await applyOne(tx, parts, namespaceId, { ...spec, source });
+      await keepCalendars(tx, namespaceId, request, spec);
+      return written;
+    });
+    results.set(request.name, one.result);
+    effects.push(one.effects);
+  }
+  const applied: AppliedSchedule[] = requests.map(({ name }) => ({
+    name,
+    result: results.get(name) ?? "unchanged",
+  }));
+  if (isPruning) applied.push(...(await prune(database, namespaceId, program, requests)));
+  return { applied, effects: mergeEffects(effects) };
+}
+
+/**
+ * Refuses a schedule of which a calendar was deleted meanwhile: it would keep all others from firing. Comes last in its
+ * transaction: a job that starts now may need a new queue, which is made under the same lock on another connection.
+ *
+ * @throws AppError invalid_argument
+ */
+async function keepCalendars(
+  tx: Transaction,
+  namespaceId: number,
+  request: ScheduleRequest,
+  { calendars }: CheckedSpec,
+): Promise<void> {
+  if (calendars.length === 0) return;
+  await namespaceLock(tx, namespaceId);
+  await checkIn(tx, namespaceId, request);
+}
+
+async function applyOne(
+  tx: Transaction,
+  parts: ScheduleParts,
+  namespaceId: number,
+  written: SpecToWrite & { readonly source: store.ScheduleSource },
+): Promise<{ readonly result: ApplyResult; readonly effects: Effects }> {
+  const { spec, source } = written;
+  const made = await insert(tx, parts, namespaceId, written);
+  if (made !== undefined) return { result: "created", effects: made.effects };
+  const locked = await requireLocked(tx, namespaceId, spec.name);
+  const { row } = locked;
+  if (row.source !== source.name) return { result: "foreign", effects: NO_EFFECTS };
+  if (compareVersions(source.version, row.source_version ?? "") < 0) {
+    return { result: "newer", effects: NO_EFFECTS };
+  }
+  const isSame = row.source_hash === source.hash;
+  const kept = isSame ? { ...written, spec: specOf(row) } : written;
+  const { effects } = await replace(tx, parts, locked, kept);
+  return { result: isSame ? "unchanged" : "updated", effects };
+}
+
+/** Deletes what a program does not say any more, unless a newer version of it did. */
+function prune(
+  database: Database,
+  namespaceId: number,
+  program: ScheduleProgram,
+  requests: readonly ScheduleRequest[],
+): Promise<readonly AppliedSchedule[]> {
+  return database.transaction(async (tx) => {
+    const names = new Set(requests.map(({ name }) => name));
+    const page = { afterName: "", limit: Number.MAX_SAFE_INTEGER };
+    const own = await store.scheduleList(tx, namespaceId, { source: program.name }, page);
+    const left = own.filter(({ name }) => !names.has(name)).map(({ id }) => id);
+    const locked = await lockSchedules(tx, left);
+    const older = locked
+      .map(({ row }) => row)
+      .filter((row) => compareVersions(row.source_version ?? "", program.version) <= 0);
+    await store.scheduleDelete(
+      tx,
+      older.map((row) => row.id),
+    );
+    return older.map(({ name }) => ({ name, result: "removed" }));
+  });
+}
+
+/** Deletes a schedule. Jobs of its ticks go on. @throws AppError schedule_not_found */
+export function deleteSchedule(
+  database: Database,
+  namespaceId: number,
+  name: string,
+): Promise<void> {
+  return database.transaction(async (tx) => {
+    const { row } = await requireLocked(tx, namespaceId, name);
+    await store.scheduleDelete(tx, [row.id]);
+  });
+}
+
+export interface PauseRequest {
+  readonly by: string;
+  readonly reason: string | undefined;
+  readonly until: Date | undefined;
+}
+
+/** Stops a schedule from starting jobs; running ones go on. @throws AppError schedule_not_found, invalid_argument */
+export function pauseSchedule(
+  database: Database,
+  parts: ScheduleParts,
+  namespaceId: number,
+  name: string,
+  { by, reason, until }: PauseRequest,
+): Promise<ChangedSchedule> {
+  return database.transaction(async (tx) => {
+    const locked = await requireLocked(tx, namespaceId, name);
+    const { id, now_ms: nowMs } = locked.row;
+    const untilMs = until?.getTime();
+    if (untilMs !== undefined && untilMs <= nowMs) {
+      throw new AppError(
+        "invalid_argument",
+        `until must be in the future, got ${until?.toISOString()}.`,
+        { field: "until" },
+      );
+    }
+    const { row, effects } = await fireLate(tx, parts, locked);
+    await store.schedulePause(tx, [{ id, by, reason, untilMs }]);
+    const advance = { ...still(store.stateOf(row)), dueMs: untilMs };
+    const changed = { ...locked, row: { ...row, revision: row.revision + 1 }, advance };
+    return {
+      id,
+      effects: mergeEffects([effects, await writeSchedules(tx, parts, [changed]), DUE_NOW]),
+    };
+  });
+}
+
+/** Lets a paused schedule start jobs again. What it missed is skipped. @throws AppError schedule_not_found */
+export function resumeSchedule(
+  database: Database,
+  parts: ScheduleParts,
+  namespaceId: number,
+  name: string,
+): Promise<ChangedSchedule> {
+  return database.transaction(async (tx) => {
+    const { row, compiled } = await requireLocked(tx, namespaceId, name);
+    if (row.paused_ms === null) return { id: row.id, effects: NO_EFFECTS };
+    const over = { ...row, paused_until_ms: row.now_ms };
+    const effects = await writeSchedules(tx, parts, [advanceLocked({ row: over, compiled })]);
+    return { id: row.id, effects: mergeEffects([effects, DUE_NOW]) };
+  });
+}
+
+/** Starts a job of a schedule now, whatever its rule and policies say. @throws AppError schedule_not_found */
+export function runSchedule(
+  database: Database,
+  parts: ScheduleParts,
+  namespaceId: number,
+  name: string,
+): Promise<ChangedSchedule & { readonly jobId: string }> {
+  return database.transaction(async (tx) => {
+    const locked = await requireLocked(tx, namespaceId, name);
+    const { row } = locked;
+    const { state, started } = runTickNow(advancing(locked));
+    const advance = { ...still(state), started, dueMs: row.due_ms ?? undefined };
+    const effects = await writeSchedules(tx, parts, [{ ...locked, advance }]);
+    return { id: row.id, jobId: started[0]?.jobId ?? "", effects };
+  });
+}
+
+export interface BackfillRequest {
+  readonly from: Date;
+  readonly to: Date;
+  /** Whether more than BACKFILL_UNCONFIRMED_TICKS_MAX ticks are meant. */
+  readonly isConfirmed: boolean;
+}
+
+/**
+ * Runs the ticks of a past range, each by the rule that was in force then.
+ *
+ * @returns how many there are
+ * @throws AppError schedule_not_found, invalid_argument
+ */
+export function backfillSchedule(
+  database: Database,
+  namespaceId: number,
+  name: string,
+  { from, to, isConfirmed }: BackfillRequest,
+): Promise<ChangedSchedule & { readonly tickCount: number; readonly isCountExact: boolean }> {
+  return database.transaction(async (tx) => {
+    const { row } = await requireLocked(tx, namespaceId, name);
+    const [fromMs, toMs] = [from.getTime(), to.getTime()];
+    if (fromMs >= toMs) throw badRange("to", `after from (${from.toISOString()})`, to);
+    if (toMs > row.now_ms) throw badRange("to", "in the past", to);
+    const { count, isExact } = (await rulesInForce(tx, row)).count(fromMs, toMs);
+    const most = isConfirmed ? BACKFILL_TICKS_MAX : BACKFILL_UNCONFIRMED_TICKS_MAX;
+    if (count > most || (!isExact && !isConfirmed)) {
+      throw new AppError(
+        "invalid_argument",
+        `The range has ${isExact ? "" : "more than "}${count} ticks; ` +
+          (isConfirmed
+            ? `one backfill runs at most ${most}. Choose a shorter range.`
+            : `more than ${most} must be confirmed: isConfirmed in the API, --yes in the CLI.`),
+        { field: "isConfirmed", tickCount: count },
+      );
+    }
+    const id = newJobId(row.now_ms);
+    if (count > 0) await store.backfillInsert(tx, { id, scheduleId: row.id, fromMs, toMs });
+    return { id: row.id, tickCount: count, isCountExact: isExact, effects: DUE_NOW };
+  });
+}
+
+function badRange(field: string, expected: string, value: Date): AppError {
+  return new AppError(
+    "invalid_argument",
+    `${field} must be ${expected}, got ${value.toISOString()}.`,
+    { field },
+  );
+}
+
+interface CheckedSpec {
+  readonly spec: ScheduleSpec;
+  /** Those that the rule may name. */
+  readonly calendars: readonly Calendar[];
+}
+
+interface SpecToWrite extends CheckedSpec {
+  readonly source?: store.ScheduleSource;
+}
+
+/** @throws AppError invalid_argument, with every problem */
+async function checkIn(
+  db: Db,
+  namespaceId: number,
+  request: ScheduleRequest,
+): Promise<CheckedSpec> {
+  const calendars = await calendarsFor(db, namespaceId, request.rule);
+  const checked = checkSchedule(request, calendars);
+  if (checked.kind === "problems") throw badSchedule(checked.problems);
+  return { spec: checked.spec, calendars };
+}
+
+/** @throws AppError invalid_argument, with every problem and the names of the schedules that have them */
+async function checkAll(
+  db: Db,
+  namespaceId: number,
+  requests: readonly ScheduleRequest[],
+): Promise<readonly CheckedSpec[]> {
+  const problems: SpecProblem[] = [];
+  const specs: CheckedSpec[] = [];
+  for (const request of requests) {
+    const calendars = await calendarsFor(db, namespaceId, request.rule);
+    const checked = checkSchedule(request, calendars);
+    if (checked.kind === "schedule") specs.push({ spec: checked.spec, calendars });
+    else {
+      const named = checked.problems.map(({ field, message }) => ({
+        field,
+        message: `schedule ${JSON.stringify(request.name)}: ${message}`,
+      }));
+      problems.push(...named);
+    }
+  }
+  if (problems.length > 0) throw badSchedule(problems);
+  return specs;
+}
+
+/** All calendars of a namespace, if a rule names any: an unknown one is answered with the nearest name. */
+export async function calendarsFor(
+  db: Db,
+  namespaceId: number,
+  rule: unknown,
+): Promise<readonly Calendar[]> {
+  const namesAny = typeof rule === "object" && rule !== null && "calendars" in rule;
+  return namesAny ? store.calendarList(db, namespaceId) : [];
+}
+
+/** One error for all that is wrong with a schedule, a rule or a calendar. */
+export function badSchedule(problems: readonly SpecProblem[]): AppError {
+  const message = problems.map((problem) => problem.message).join("; ");
+  return new AppError("invalid_argument", message, { field: problems[0]?.field, problems });
+}
+
+/** @returns undefined when there is a schedule of this name */
+async function insert(
+  tx: Transaction,
+  parts: ScheduleParts,
+  namespaceId: number,
+  { spec, calendars, source }: SpecToWrite,
+): Promise<ChangedSchedule | undefined> {
+  const id = newJobId(Date.now());
+  const compiled = compileRule(spec.rule, calendars, id);
+  const { spreadOffsetMs: spreadMs } = compiled;
+  const isNew = await store.scheduleInsert(tx, { id, namespaceId, spec, spreadMs, source });
+  if (!isNew) return undefined;
+  const [row] = await store.scheduleRead(tx, [id]);
+  if (row === undefined) throw new Error(`schedule ${id} vanished after it was made`);
+  const effects = await writeSchedules(tx, parts, [advanceLocked({ row, compiled })]);
+  return { id, effects: mergeEffects([effects, DUE_NOW]) };
+}
+
+async function replace(
+  tx: Transaction,
+  parts: ScheduleParts,
+  locked: Locked,
+  { spec, calendars, source }: SpecToWrite,
+): Promise<ChangedSchedule> {
+  const late = await fireLate(tx, parts, locked);
+  const { id, now_ms: nowMs } = late.row;
+  const compiled = compileRule(spec.rule, calendars, id);
+  const { spreadOffsetMs: spreadMs } = compiled;
+  await store.scheduleReplace(tx, { id, spec, spreadMs, source });
+
+  const { rule, policy, target } = spec;
+  const changed = { rule, rule_text: JSON.stringify(rule), policy, target };
+  const row = { ...late.row, ...changed, revision: late.row.revision + 1 };
+  let change: ScheduleChange;
+  if (isDeepStrictEqual(rule, late.row.rule)) {
+    change = advanceLocked({ row, compiled });
+  } else {
+    // The new rule begins now: what it would have done before is no missed tick, and what the old one still had to do is.
+    const left = advanceSchedule({ ...advancing({ ...locked, row: late.row }), isPaused: true });
+    const handledMs = Math.max(left.state.handledMs, nowMs - spreadMs);
+    const begun = advanceLocked({ row: { ...row, handled_ms: handledMs }, compiled });
+    const reason = row.paused_ms === null ? "edited" : "paused";
+    const missed = left.entries.map((entry) =>
+      entry.outcome === "skipped" ? { ...entry, reason } : entry,
+    );
+    const entries = [...missed, ...begun.advance.entries];
+    change = { ...begun, row, advance: { ...begun.advance, entries } };
+  }
+  const effects = await writeSchedules(tx, parts, [change]);
+  return { id, effects: mergeEffects([late.effects, effects, DUE_NOW]) };
+}
+
+/** Fires what is due already by the schedule as it is: a change must not swallow it. @returns the row as written */
+async function fireLate(
+  tx: Transaction,
+  parts: ScheduleParts,
+  locked: Locked,
+): Promise<{ readonly row: store.ScheduleRow; readonly effects: Effects }> {
+  const { row } = locked;
+  if ((row.due_ms ?? Infinity) > row.now_ms) return { row, effects: NO_EFFECTS };
+  const effects = await writeSchedules(tx, parts, [advanceLocked(locked)]);
+  const [written] = await store.scheduleRead(tx, [row.id]);
+  return { row: written ?? row, effects };
+}
+
+/** The schedule of a name, locked and as it is now. */
+async function findLocked(
+  tx: Transaction,
+  namespaceId: number,
+  name: string,
+): Promise<Locked | undefined> {
+  const [found] = await store.scheduleFind(tx, namespaceId, [name]);
+  if (found === undefined) return undefined;
+  const [locked] = await lockSchedules(tx, [found.id]);
+  return locked;
+}
+
+async function requireLocked(tx: Transaction, namespaceId: number, name: string): Promise<Locked> {
+  const locked = await findLocked(tx, namespaceId, name);
+  if (locked === undefined) throw scheduleNotFound(name);
+  return locked;
+}
+
+export function scheduleNotFound(name: string): AppError {
+  return new AppError("schedule_not_found", `Schedule ${JSON.stringify(name)} not found.`, {
+    schedule: name,
+  });
+}
+
+function specOf(row: store.ScheduleRow): ScheduleSpec {
+  const { name, rule, policy, target } = row;
+  return { name, rule, policy, target, description: row.description ?? undefined };
+}

@@ -1,0 +1,38 @@
+/** What a schedule does when jobs of its ticks end: ticks that waited for them start, in the same transaction. */
+import type { Transaction } from "../../db/transaction.ts";
+import { NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
+import type { EndedJob, JobOwner } from "../../engine/transactions/job-owner.ts";
+import { settleTicks } from "../domain/advance-schedule.ts";
+import * as store from "../store/schedule.ts";
+import { scheduleLock } from "../store/schedule.ts";
+import { advancing, withRules, writeSchedules, type ScheduleParts } from "./advance-schedules.ts";
+
+export function scheduleOwner(parts: ScheduleParts): JobOwner {
+  return {
+    lock: scheduleLock,
+    react: (tx, ended) => settle(tx, parts, ended, undefined),
+    fail: (tx, ended, failure) => settle(tx, parts, ended, failure.message),
+  };
+}
+
+/** @param failure why no tick can start now */
+async function settle(
+  tx: Transaction,
+  parts: ScheduleParts,
+  ended: readonly EndedJob[],
+  failure: string | undefined,
+): Promise<Effects> {
+  const bySchedule = Map.groupBy(ended, ({ owner }) => owner.id);
+  const rows = await store.scheduleRead(tx, [...bySchedule.keys()]);
+  // Jobs of backfills, and those that were tried again by hand, concern no other tick.
+  const endedIds = new Set(ended.map(({ jobId }) => jobId));
+  const concerned = rows.filter((row) =>
+    row.activity?.running?.some(({ jobId }) => endedIds.has(jobId)),
+  );
+  if (concerned.length === 0) return NO_EFFECTS;
+  const changes = (await withRules(tx, concerned)).map((locked) => {
+    const settled = settleTicks(advancing(locked), bySchedule.get(locked.row.id) ?? []);
+    return { ...locked, advance: { ...settled, dueMs: locked.row.due_ms ?? undefined } };
+  });
+  return writeSchedules(tx, parts, changes, failure);
+}

@@ -1,0 +1,117 @@
+/**
+ * Figures of the whole cluster, which one server answers for. However many scrape them, the database is asked at most every
+ * few seconds, and less often when it takes long to answer.
+ */
+import { setTimeout as sleep } from "node:timers/promises";
+
+import {
+  FIGURES_COST_FACTOR,
+  FIGURES_MS,
+  FIGURES_WAIT_MS_MAX,
+  OTHER,
+  QUEUES_COUNTED_MAX,
+} from "../base/limits.ts";
+import type { Database } from "../db/db.ts";
+import { LineClock } from "../engine/dispatch/loops/line-clock.ts";
+import {
+  clusterCounts,
+  databaseHealth,
+  queueFigures,
+  type ClusterCounts,
+  type DatabaseHealth,
+  type QueueFigures,
+} from "../engine/store/figures.ts";
+
+/** Jobs counted of one queue and task, and of each state. */
+const JOBS_COUNTED_MAX = 100_000;
+const QUEUES_READ_MAX = 10_000;
+
+/** Queues that come when there are too many have the same name. */
+export interface QueueReading extends QueueFigures {
+  /** How long its first job has been in line, in seconds; 0 without one. */
+  readonly waitSeconds: number;
+}
+
+export interface ClusterReading {
+  readonly queues: readonly QueueReading[];
+  readonly counts: ClusterCounts;
+  readonly database: DatabaseHealth;
+  /** When it was read, by the clock of this process. */
+  readonly atMs: number;
+}
+
+export interface ClusterFiguresOptions {
+  /** For reads of users, so that a slow one costs no job its connection. */
+  readonly reads: Database;
+  readonly now: () => number;
+  readonly onError: (error: unknown) => void;
+}
+
+export class ClusterFigures {
+  readonly #options: ClusterFiguresOptions;
+  readonly #line = new LineClock();
+  readonly #named = new Set<string>();
+  #latest: ClusterReading | undefined;
+  #reading: Promise<void> | undefined;
+  #freshUntilMs = Number.NEGATIVE_INFINITY;
+
+  constructor(options: ClusterFiguresOptions) {
+    this.#options = options;
+  }
+
+  /** The latest figures. Waits for new ones for a moment; a database that is slow or away leaves the old ones. */
+  async read(): Promise<ClusterReading | undefined> {
+    if (this.#reading === undefined && this.#options.now() >= this.#freshUntilMs) {
+      this.#reading = this.#readOnce();
+    }
+    if (this.#reading !== undefined) {
+      const done = new AbortController();
+      const late = sleep(FIGURES_WAIT_MS_MAX, undefined, { signal: done.signal });
+      await Promise.race([this.#reading, late]).finally(() => done.abort());
+      late.catch(() => undefined);
+    }
+    return this.#latest;
+  }
+
+  async #readOnce(): Promise<void> {
+    const { reads, now, onError } = this.#options;
+    const startMs = now();
+    try {
+      const [[counts], queues, [database]] = await Promise.all([
+        clusterCounts(reads, JOBS_COUNTED_MAX),
+        queueFigures(reads, { most: JOBS_COUNTED_MAX, queuesMax: QUEUES_READ_MAX }),
+        databaseHealth(reads),
+      ]);
+      if (counts === undefined || database === undefined) return;
+      const atMs = now();
+      this.#latest = {
+        counts,
+        database,
+        atMs,
+        queues: queues.map((row) => ({
+          ...row,
+          ...this.#nameOf(row),
+          waitSeconds: this.#waitSeconds(row, atMs),
+        })),
+      };
+      this.#line.note(counts.last_position, startMs);
+    } catch (error) {
+      onError(error);
+    } finally {
+      const endMs = now();
+      this.#freshUntilMs = endMs + Math.max(FIGURES_MS, (endMs - startMs) * FIGURES_COST_FACTOR);
+      this.#reading = undefined;
+    }
+  }
+
+  #nameOf({ namespace, queue }: QueueFigures): Pick<QueueFigures, "namespace" | "queue"> {
+    const key = `${namespace} ${queue}`;
+    if (this.#named.size < QUEUES_COUNTED_MAX) this.#named.add(key);
+    return this.#named.has(key) ? { namespace, queue } : { namespace: OTHER, queue: OTHER };
+  }
+
+  #waitSeconds({ oldest_age: age, first_position: position }: QueueFigures, nowMs: number): number {
+    if (age === null || position === null) return 0;
+    return Math.min(age, this.#line.mostAgoMs(position, nowMs) / 1_000);
+  }
+}

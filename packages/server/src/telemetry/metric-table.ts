@@ -1,0 +1,554 @@
+/**
+ * The metrics of a server, one row each: docs/metrics.md has the same table. Names and labels include those of the scheduler
+ * that Baton replaces, so that its dashboards go on working.
+ */
+import type { Histogram, MetricFamily, Sample } from "@baton/sdk/metrics";
+
+import type { CallTally } from "../api/call-tally.ts";
+import type { BatchMeasure } from "../base/batch-measure.ts";
+import { OTHER } from "../base/limits.ts";
+import { endedCount, type JobTally } from "../engine/dispatch/job-tally.ts";
+import type { Leaser } from "../engine/dispatch/lease/leaser.ts";
+import type { Outcomes } from "../engine/dispatch/outcomes/outcomes.ts";
+import type { Submissions } from "../engine/dispatch/submit/submit.ts";
+import type { Workers } from "../engine/dispatch/workers/workers.ts";
+import { FINAL_STATES, type FinalState } from "../engine/domain/job.ts";
+import type { ClusterReading, QueueReading } from "./cluster-figures.ts";
+import type { DatabaseMeasure } from "./database-measure.ts";
+import type { ProcessMeasure } from "./process-measure.ts";
+
+/** The parts of a server that count. */
+export interface MetricSources {
+  readonly tally: JobTally;
+  readonly submissions: Pick<Submissions, "batches">;
+  readonly outcomes: Pick<Outcomes, "batches" | "refusedCount">;
+  readonly leaser: Pick<Leaser, "batches" | "emptyCount" | "failedCount">;
+  readonly workers: Pick<Workers, "all" | "tally">;
+  readonly lease: {
+    readonly isLeader: boolean;
+    readonly isValid: boolean;
+  };
+  /** Workers whose leases ran out, and vacuum passes. */
+  readonly counts: { readonly lostWorkers: number; readonly vacuums: number };
+  readonly databases: Readonly<Record<string, DatabaseMeasure>>;
+  readonly calls: CallTally;
+  readonly process: ProcessMeasure;
+  /** Absent: HTTP and gRPC are not encrypted. */
+  readonly certificate: { readonly expiresAt: Date } | undefined;
+  readonly version: string;
+}
+
+/** What a scrape reads. */
+export interface MetricReading extends MetricSources {
+  /** Only on the server that answers for the cluster, once the database has answered. */
+  readonly cluster: ClusterReading | undefined;
+  readonly nowMs: number;
+  /** Names of final states, which dashboards of other systems expect otherwise. */
+  readonly stateName: (state: FinalState) => string;
+}
+
+export interface Metric extends Omit<MetricFamily, "samples"> {
+  /** cluster: of all servers together, told by one of them. */
+  readonly scope: "server" | "cluster";
+  readonly read: (reading: MetricReading) => Iterable<Sample>;
+}
+
+type Read<From> = (from: From) => Iterable<Sample> | number;
+
+export const METRICS: readonly Metric[] = [
+  // Jobs
+  counter(
+    "jobs_total",
+    ["type", "status"],
+    "Jobs by task: submitted, succeeded, dead, cancelled.",
+    jobs,
+  ),
+  histogram(
+    "job_duration_seconds",
+    ["type", "status"],
+    "Attempt duration, by task and status: succeeded or dead (any failure).",
+    ({ tally, stateName }) =>
+      [...tally.byTask].flatMap(([task, { succeededSeconds, failedSeconds }]) => [
+        { labels: [task, stateName("succeeded")], value: succeededSeconds },
+        { labels: [task, stateName("dead")], value: failedSeconds },
+      ]),
+  ),
+  gauge("jobs_active", [], "Jobs leased to this server's workers.", ({ workers }) =>
+    sum(workers.all(), (session) => session.held.size),
+  ),
+  counter("job_retries_total", ["type"], "Retried attempts.", ({ tally }) =>
+    [...tally.byTask].map(([task, { retried }]) => ({ labels: [task], value: retried })),
+  ),
+  cluster(
+    "job_queue_size",
+    [],
+    "Queued jobs, counted up to 100,000 for each queue and task.",
+    ({ queues }) => sum(queues, (queue) => queue.queued_count),
+  ),
+  cluster(
+    "jobs_scheduled",
+    [],
+    "Jobs scheduled for later, up to 100,000.",
+    ({ counts }) => counts.scheduled_count,
+  ),
+  cluster(
+    "jobs_waiting",
+    [],
+    "Jobs blocked by a concurrency or rate limit, up to 100,000.",
+    ({ counts }) => counts.waiting_count,
+  ),
+  cluster(
+    "jobs_dlq_total",
+    [],
+    "Jobs in the dead-letter queue, up to 100,000.",
+    ({ counts }) => counts.dead_count,
+  ),
+  counter("dlq_movements_total", [], "Jobs moved to the dead-letter queue.", ({ tally }) =>
+    endedCount(tally, "dead"),
+  ),
+
+  // Queues
+  cluster(
+    "queue_jobs",
+    ["namespace", "queue", "state"],
+    "Jobs by queue: queued, running. Counted like job_queue_size.",
+    ({ queues }) => [
+      ...byQueue(queues, (queue) => queue.queued_count, add, "queued"),
+      ...byQueue(queues, (queue) => queue.running_count, add, "running"),
+    ],
+  ),
+  cluster(
+    "queue_oldest_age_seconds",
+    ["namespace", "queue"],
+    "Wait time of the job at the head of a queue; 0 if empty. Jobs of paused tasks count only if there are no others.",
+    ({ queues }) => byQueue(queues, (queue) => queue.waitSeconds, Math.max),
+  ),
+  cluster(
+    "queue_is_paused",
+    ["namespace", "queue"],
+    "1 while a queue, its namespace or the tasks of all its queued jobs are paused.",
+    ({ queues }) => byQueue(queues, (queue) => Number(queue.is_paused), Math.min),
+  ),
+
+  cluster(
+    "pauses",
+    ["kind"],
+    "Active pauses, by kind: queues, tasks, workers, workflows, namespaces.",
+    ({ counts }) =>
+      (["queue", "task", "worker", "workflow", "namespace"] as const).map((kind) => ({
+        labels: [kind],
+        value: counts.pauses[kind] ?? 0,
+      })),
+  ),
+
+  // Schedules
+  cluster(
+    "schedule_lateness_seconds",
+    [],
+    "How long the most overdue schedule has been waiting for its tick.",
+    ({ counts }) => counts.schedule_lateness,
+  ),
+
+  // Workflows
+  cluster(
+    "runs",
+    ["state"],
+    "Workflow runs by state: running, paused, succeeded, failed, cancelled. Counts retained finished runs up to 100,000.",
+    ({ counts }) => [
+      { labels: ["running"], value: counts.running_run_count },
+      { labels: ["paused"], value: counts.paused_run_count },
+      { labels: ["succeeded"], value: counts.succeeded_run_count },
+      { labels: ["failed"], value: counts.failed_run_count },
+      { labels: ["cancelled"], value: counts.cancelled_run_count },
+    ],
+  ),
+
+  // Workers
+  cluster(
+    "workers_registered",
+    [],
+    "Workers that are connected or can still reconnect.",
+    ({ counts }) => counts.worker_count,
+  ),
+  cluster("workers_active", [], "Connected workers.", ({ counts }) => counts.connected_count),
+  cluster(
+    "workers_failed",
+    [],
+    "Disconnected workers whose leases have not expired yet.",
+    ({ counts }) => counts.detached_count,
+  ),
+  counter(
+    "worker_heartbeats_total",
+    ["worker_id", "status"],
+    "Heartbeats by worker name: ok, or late if the lease had expired.",
+    ({ workers }) =>
+      [...workers.tally.all()].flatMap(({ name, heartbeats, lateHeartbeats }) => [
+        { labels: [name, "ok"], value: heartbeats },
+        { labels: [name, "late"], value: lateHeartbeats },
+      ]),
+  ),
+  gauge(
+    "worker_job_capacity",
+    ["worker_id", "metric"],
+    "Slots by worker name: max, active, available.",
+    ({ workers }) =>
+      [...workers.tally.all()].flatMap(({ name, sessions }) => {
+        const max = sum(sessions, (session) => session.capacity);
+        const active = sum(sessions, (session) => session.held.size);
+        return [
+          { labels: [name, "max"], value: max },
+          { labels: [name, "active"], value: active },
+          { labels: [name, "available"], value: Math.max(0, max - active) },
+        ];
+      }),
+  ),
+
+  // Leases
+  counter(
+    "scheduling_attempts_total",
+    ["policy", "result"],
+    "Lease queries, by result: assigned, empty, failed.",
+    ({ leaser }) => [
+      { labels: [POLICY, "assigned"], value: leaser.batches.rows.count },
+      { labels: [POLICY, "empty"], value: leaser.emptyCount },
+      { labels: [POLICY, "failed"], value: leaser.failedCount },
+    ],
+  ),
+  histogram(
+    "scheduling_latency_seconds",
+    [],
+    "Duration of lease queries that returned jobs.",
+    ({ leaser }) => [{ value: leaser.batches.seconds }],
+  ),
+  counter("assignment_failures_total", ["reason"], "Failed lease queries.", ({ leaser }) => [
+    { labels: ["database"], value: leaser.failedCount },
+  ]),
+  counter("lease_expiries_total", [], "Expired worker leases.", ({ counts }) => counts.lostWorkers),
+  counter(
+    "stale_writes_total",
+    [],
+    "Outcomes rejected because the worker no longer owned the job.",
+    ({ outcomes }) => outcomes.refusedCount,
+  ),
+  counter(
+    "recovery_attempts_total",
+    ["reason"],
+    "Attempts that were lost with their worker.",
+    ({ tally }) => [{ labels: ["worker_lost"], value: tally.lostAndRetried + tally.lostAndEnded }],
+  ),
+  counter(
+    "recovery_successes_total",
+    [],
+    "Lost attempts whose job was requeued.",
+    ({ tally }) => tally.lostAndRetried,
+  ),
+  counter(
+    "recovery_failures_total",
+    [],
+    "Lost attempts whose job reached a final state.",
+    ({ tally }) => tally.lostAndEnded,
+  ),
+
+  // Batches
+  histogram(
+    "batch_jobs",
+    ["kind"],
+    "Batch size in jobs, by statement: submit, lease, end.",
+    (reading) => batches(reading, ({ rows }) => rows),
+  ),
+  counter(
+    "raft_applies_total",
+    ["command", "status"],
+    "Batches that changed jobs. Baton has no Raft log: PostgreSQL commits them.",
+    (reading) =>
+      batches(reading, ({ rows }) => rows).map(({ labels: [kind], value }) => ({
+        labels: [COMMANDS[kind], "success"],
+        value: value.count,
+      })),
+  ),
+  histogram(
+    "raft_apply_latency_seconds",
+    [],
+    "Commit latency of outcome batches.",
+    ({ outcomes }) => [{ value: outcomes.batches.seconds }],
+  ),
+  counter(
+    "raft_snapshots_total",
+    [],
+    "Vacuum passes of the table of live jobs.",
+    ({ counts }) => counts.vacuums,
+  ),
+  gauge("raft_is_leader", [], "1 on the cluster leader.", ({ lease }) => Number(lease.isLeader)),
+
+  // Calls
+  counter(
+    "rpc_requests_total",
+    ["method", "status"],
+    "Calls by gRPC method or HTTP route.",
+    ({ calls }) =>
+      [...calls.byMethod].flatMap(([method, { byStatus }]) =>
+        Array.from(byStatus, ([status, value]) => ({ labels: [method, status], value })),
+      ),
+  ),
+  histogram("rpc_latency_seconds", ["method"], "Request latency, excluding streams.", ({ calls }) =>
+    [...calls.byMethod].flatMap(([method, { seconds }]) =>
+      seconds.count === 0 ? [] : [{ labels: [method], value: seconds }],
+    ),
+  ),
+  counter(
+    "rpc_errors_total",
+    ["method", "error_type"],
+    "Failed requests, by error code.",
+    ({ calls }) =>
+      [...calls.byMethod].flatMap(([method, { byStatus }]) =>
+        Array.from(byStatus, ([status, value]) => ({ labels: [method, status], value })).filter(
+          ({ labels: [, status] }) => status !== "OK",
+        ),
+      ),
+  ),
+
+  counter(
+    "auth_attempts_total",
+    ["result"],
+    "Authentication results: success, failure (unauthenticated), denied (missing permission).",
+    ({ calls }) => {
+      const failure = calls.countOf("UNAUTHENTICATED", "401");
+      const denied = calls.countOf("PERMISSION_DENIED", "403");
+      return [
+        { labels: ["success"], value: calls.countOf() - failure - denied },
+        { labels: ["failure"], value: failure },
+        { labels: ["denied"], value: denied },
+      ];
+    },
+  ),
+  counter(
+    "rate_limit_hits_total",
+    ["client"],
+    "Requests rejected at a limit, for all clients together.",
+    ({ calls }) => [{ labels: [OTHER], value: calls.countOf("RESOURCE_EXHAUSTED", "429") }],
+  ),
+
+  // Database
+  gauge(
+    "database_is_available",
+    [],
+    "1 while this server renews its lease in the database.",
+    ({ lease }) => Number(lease.isValid),
+  ),
+  histogram(
+    "database_query_seconds",
+    ["pool"],
+    "PostgreSQL query latency, by pool: engine or API reads.",
+    ({ databases }) =>
+      Object.entries(databases).map(([pool, { seconds }]) => ({ labels: [pool], value: seconds })),
+  ),
+  counter(
+    "database_errors_total",
+    ["pool"],
+    "Calls that failed because PostgreSQL was unavailable.",
+    ({ databases }) =>
+      Object.entries(databases).map(([pool, { unavailableCount }]) => ({
+        labels: [pool],
+        value: unavailableCount,
+      })),
+  ),
+  gauge(
+    "database_connections",
+    ["pool", "state"],
+    "Pool connections (used, idle) and requests waiting for one (waiting).",
+    ({ databases }) =>
+      Object.entries(databases).flatMap(([name, measure]) => {
+        const { open, idle, waiting } = measure.pool();
+        return [
+          { labels: [name, "used"], value: open - idle },
+          { labels: [name, "idle"], value: idle },
+          { labels: [name, "waiting"], value: waiting },
+        ];
+      }),
+  ),
+  cluster(
+    "database_size_bytes",
+    [],
+    "Size of the database.",
+    ({ database }) => database.database_bytes,
+  ),
+  cluster(
+    "database_dead_rows",
+    [],
+    "Estimated dead tuples in the live jobs table.",
+    ({ database }) => database.dead_rows,
+  ),
+  cluster(
+    "database_oldest_snapshot_seconds",
+    [],
+    "Age of the oldest open snapshot: vacuum removes nothing that is newer.",
+    ({ database }) => database.snapshot_age,
+  ),
+  cluster(
+    "database_backends",
+    ["state"],
+    "PostgreSQL connections of all clients: used, max.",
+    ({ database }) => [
+      { labels: ["used"], value: database.connection_count },
+      { labels: ["max"], value: database.connections_max },
+    ],
+  ),
+  cluster(
+    "database_transaction_age",
+    [],
+    "Transaction ID age. PostgreSQL stops writes near 2,000,000,000 to prevent wraparound.",
+    ({ database }) => database.transaction_age,
+  ),
+
+  // Processes
+  cluster("servers", [], "Running servers.", ({ counts }) => counts.server_count),
+  clusterAge(),
+  gauge(
+    "certificate_expires_at_seconds",
+    [],
+    "TLS certificate expiry as a Unix timestamp. Absent without TLS.",
+    ({ certificate }) =>
+      certificate === undefined ? [] : [{ value: certificate.expiresAt.getTime() / 1_000 }],
+  ),
+  gauge("build_info", ["version"], "Always 1, labelled with the version.", ({ version }) => [
+    { labels: [version], value: 1 },
+  ]),
+  gauge(
+    "event_loop_lag_seconds",
+    ["quantile"],
+    "Event loop lag over the last 10 s or more, by quantile: 0.5, 0.99, 1 (maximum).",
+    ({ process }) => {
+      const { median, p99, max } = process.lag();
+      return [
+        { labels: ["0.5"], value: median },
+        { labels: ["0.99"], value: p99 },
+        { labels: ["1"], value: max },
+      ];
+    },
+  ),
+  counter("cpu_seconds_total", [], "CPU time of this server.", () => {
+    const { user, system } = process.cpuUsage();
+    return (user + system) / 1e6;
+  }),
+  gauge("memory_bytes", [], "Resident memory of this server.", () => process.memoryUsage.rss()),
+  gauge(
+    "start_time_seconds",
+    [],
+    "Server start time as a Unix timestamp.",
+    ({ process }) => process.startedAtSeconds,
+  ),
+];
+
+/** How slots are chosen. */
+const POLICY = "least-loaded";
+
+const COMMANDS = { submit: "submit_job", lease: "assign_job", end: "complete_job" } as const;
+
+function jobs({ tally, stateName }: MetricReading): Sample[] {
+  return [...tally.byTask].flatMap(([task, { submitted, ended }]) => [
+    { labels: [task, "submitted"], value: submitted },
+    ...FINAL_STATES.map((state) => ({ labels: [task, stateName(state)], value: ended[state] })),
+  ]);
+}
+
+function batches(
+  { submissions, leaser, outcomes }: MetricReading,
+  of: (measure: BatchMeasure) => Histogram,
+) {
+  return [
+    { labels: ["submit"], value: of(submissions.batches) },
+    { labels: ["lease"], value: of(leaser.batches) },
+    { labels: ["end"], value: of(outcomes.batches) },
+  ] as const;
+}
+
+/** Queues that share a name because there are too many are joined. */
+function byQueue(
+  queues: readonly QueueReading[],
+  value: (queue: QueueReading) => number,
+  join: (one: number, other: number) => number,
+  ...more: readonly string[]
+): Sample[] {
+  const byName = new Map<string, { readonly labels: readonly string[]; readonly value: number }>();
+  for (const queue of queues) {
+    const labels = [queue.namespace, queue.queue, ...more];
+    const before = byName.get(labels.join(" "));
+    const own = value(queue);
+    byName.set(labels.join(" "), { labels, value: before ? join(before.value, own) : own });
+  }
+  return [...byName.values()];
+}
+
+function counter(
+  name: string,
+  labels: readonly string[],
+  help: string,
+  read: Read<MetricReading>,
+): Metric {
+  return { name, labels, help, type: "counter", scope: "server", read: samplesOf(read) };
+}
+
+function gauge(
+  name: string,
+  labels: readonly string[],
+  help: string,
+  read: Read<MetricReading>,
+): Metric {
+  return { name, labels, help, type: "gauge", scope: "server", read: samplesOf(read) };
+}
+
+function histogram(
+  name: string,
+  labels: readonly string[],
+  help: string,
+  read: (from: MetricReading) => Iterable<Sample>,
+): Metric {
+  return { name, labels, help, type: "histogram", scope: "server", read };
+}
+
+/** A gauge of the whole cluster. */
+function cluster(
+  name: string,
+  labels: readonly string[],
+  help: string,
+  read: Read<ClusterReading>,
+): Metric {
+  const samples = samplesOf(read);
+  return {
+    name,
+    labels,
+    help,
+    type: "gauge",
+    scope: "cluster",
+    read: ({ cluster: reading }) => (reading === undefined ? [] : samples(reading)),
+  };
+}
+
+function clusterAge(): Metric {
+  return {
+    name: "cluster_figures_age_seconds",
+    labels: [],
+    help: "Age of the cached cluster metrics. Grows while the database is unavailable.",
+    type: "gauge",
+    scope: "cluster",
+    read: ({ cluster: reading, nowMs }) =>
+      reading === undefined ? [] : [{ value: (nowMs - reading.atMs) / 1_000 }],
+  };
+}
+
+function samplesOf<From>(read: Read<From>): (from: From) => Iterable<Sample> {
+  return (from) => {
+    const result = read(from);
+    return typeof result === "number" ? [{ value: result }] : result;
+  };
+}
+
+function sum<Item>(items: Iterable<Item>, of: (item: Item) => number): number {
+  let total = 0;
+  for (const item of items) total += of(item);
+  return total;
+}
+
+function add(one: number, other: number): number {
+  return one + other;
+}

@@ -1,0 +1,54 @@
+import { serveMetrics, type MetricsServer } from "@baton/sdk/metrics";
+import type { Logger } from "pino";
+
+import { asAddressInUse } from "../api/ports.ts";
+import type { Config } from "../config/config.ts";
+import type { Database } from "../db/db.ts";
+import { ClusterFigures } from "./cluster-figures.ts";
+import { collectMetrics } from "./collect-metrics.ts";
+import type { MetricSources } from "./metric-table.ts";
+import { ProcessMeasure } from "./process-measure.ts";
+
+const PORT_DEFAULT = 9_090;
+
+export interface StartMetricsOptions {
+  readonly config: Pick<Config, "metricsHost" | "metricsPort" | "metricsPrefix">;
+  readonly sources: Omit<MetricSources, "process">;
+  readonly reads: Database;
+  readonly logger: Logger;
+}
+
+/**
+ * Serves the metrics of this server, unless they are off.
+ *
+ * @throws AppError address_in_use when another program has the port that was asked for
+ */
+export async function startMetrics({
+  config,
+  sources,
+  reads,
+  logger,
+}: StartMetricsOptions): Promise<MetricsServer | undefined> {
+  const { metricsHost: host, metricsPort, metricsPrefix: prefix } = config;
+  if (metricsPort === "off") return undefined;
+  const port = metricsPort ?? PORT_DEFAULT;
+  const now = (): number => performance.now();
+  const onError = (error: unknown): void =>
+    logger.warn({ err: error }, "metrics could not be read");
+  const cluster = new ClusterFigures({ reads, now, onError });
+  const measure = new ProcessMeasure();
+  try {
+    const server = await serveMetrics({
+      host,
+      port,
+      isPortOptional: metricsPort === undefined,
+      collect: () =>
+        collectMetrics({ prefix, sources: { ...sources, process: measure }, cluster, now }),
+      onError,
+    });
+    return { port: server.port, close: () => server.close().finally(() => measure.stop()) };
+  } catch (error) {
+    measure.stop();
+    throw asAddressInUse(error, "Metrics", host, port, "BATON_METRICS_PORT");
+  }
+}

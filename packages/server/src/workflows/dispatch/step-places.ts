@@ -1,0 +1,110 @@
+/**
+ * Where jobs belong that are given to workers which poll. All calls of one moment make one statement, and what does not change
+ * while a run goes on is remembered: a step of a chain needs none.
+ */
+import { unpackStep, type Program } from "../domain/program.ts";
+import type { StepPlace } from "../domain/run-view.ts";
+import type { RunPlaceRow } from "../store/run-read.ts";
+
+export interface PlacedRun {
+  readonly row: RunPlaceRow;
+  readonly program: Program;
+}
+
+interface RememberedRun extends PlacedRun {
+  readonly readAtMs: number;
+}
+
+/** A statement that will be sent at the end of this turn of the event loop. */
+interface Reading {
+  readonly runIds: Set<string>;
+  readonly runs: Promise<ReadonlyMap<string, PlacedRun>>;
+}
+
+const REMEMBERED_MAX = 10_000;
+/** A run that begins anew can have another program. */
+const AGE_MS_MAX = 10_000;
+
+export class StepPlaces {
+  readonly #load: (runIds: readonly string[]) => Promise<readonly PlacedRun[]>;
+  readonly #remembered = new Map<string, RememberedRun>();
+  #next: Reading | undefined;
+
+  constructor(load: (runIds: readonly string[]) => Promise<readonly PlacedRun[]>) {
+    this.#load = load;
+  }
+
+  /** In the order of the jobs; undefined for a run that is over. */
+  async find(
+    jobs: readonly { readonly runId: string; readonly step: number }[],
+  ): Promise<readonly (StepPlace | undefined)[]> {
+    const found = jobs.map(({ runId }) => this.#recall(runId));
+    const missing = jobs.filter((_, index) => found[index] === undefined);
+    const read = missing.length === 0 ? undefined : await this.#read(missing);
+    return jobs.map(({ runId, step }, index) => {
+      const run = found[index] ?? read?.get(runId);
+      return run && placeOf(run, step);
+    });
+  }
+
+  #recall(runId: string): PlacedRun | undefined {
+    const run = this.#remembered.get(runId);
+    if (run === undefined || performance.now() - run.readAtMs < AGE_MS_MAX) return run;
+    this.#remembered.delete(runId);
+    return undefined;
+  }
+
+  #read(jobs: readonly { readonly runId: string }[]): Promise<ReadonlyMap<string, PlacedRun>> {
+    const { runIds, runs } = (this.#next ??= this.#open());
+    for (const { runId } of jobs) runIds.add(runId);
+    return runs;
+  }
+
+  #open(): Reading {
+    const runIds = new Set<string>();
+    const runs = new Promise((resolve) => {
+      setImmediate(resolve);
+    }).then(async () => {
+      this.#next = undefined;
+      const loaded = await this.#load([...runIds]);
+      for (const run of loaded) this.#remember(run);
+      return new Map(loaded.map((run) => [run.row.id, run]));
+    });
+    return { runIds, runs };
+  }
+
+  #remember(run: PlacedRun): void {
+    // Where a loop is changes with each of its iterations.
+    if (run.program.steps.some(({ action }) => action.kind === "loop")) return;
+    this.#remembered.set(run.row.id, { ...run, readAtMs: performance.now() });
+    for (const oldest of this.#remembered.keys()) {
+      if (this.#remembered.size <= REMEMBERED_MAX) break;
+      this.#remembered.delete(oldest);
+    }
+  }
+}
+
+function placeOf({ row, program }: PlacedRun, packed: number): StepPlace {
+  const { step } = unpackStep(packed);
+  return {
+    runId: row.id,
+    workflow: row.workflow,
+    workflowVersion: row.workflow_version ?? undefined,
+    correlationId: row.correlation_id ?? undefined,
+    step: program.steps[step]?.name ?? "",
+    iteration: iterationOf(program, row.loops ?? {}, step),
+    origin: program.origin,
+  };
+}
+
+/** Of the loop that the step is in. */
+function iterationOf(
+  { steps }: Program,
+  loops: NonNullable<RunPlaceRow["loops"]>,
+  step: number,
+): number | undefined {
+  for (let block = steps[step]?.block; block !== undefined; block = steps[block]?.block) {
+    if (steps[block]?.action.kind === "loop") return loops[block]?.iteration;
+  }
+  return undefined;
+}

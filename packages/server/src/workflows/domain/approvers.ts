@@ -1,0 +1,51 @@
+/** Who may decide about an approval step, and what a decision says. */
+import { cutText } from "../../base/cut-text.ts";
+import { isJsonObject } from "../../base/json/exact-json.ts";
+import { REASON_CHARACTERS_MAX } from "../../base/limits.ts";
+import type { Caller } from "../../base/scope.ts";
+import { ForbiddenChange, RefusedChange, type Decision } from "./decision.ts";
+import type { Approvers } from "./program.ts";
+
+export type Decider = Pick<Caller, "name" | "roles">;
+
+/** No permission stands in for being named, not even an administrator's. @throws ForbiddenChange */
+export function requireApprover(
+  step: string,
+  approvers: Approvers | undefined,
+  by: Decider | undefined,
+): void {
+  if (approvers === undefined) return;
+  const { names = [], roles = [] } = approvers;
+  if (by && (names.includes(by.name) || by.roles?.some((role) => roles.includes(role)))) return;
+  const allowed = [...names, ...roles.map((role) => `the role ${role}`)].join(", ");
+  throw new ForbiddenChange(
+    `${JSON.stringify(by?.name ?? "The caller")} is not an approver of step ${step}. Its approvers are: ${allowed}.`,
+  );
+}
+
+/** What the payload of an approval's signal says. It approves unless it says otherwise. @throws RefusedChange */
+export function readDecision(payload: unknown): Omit<Decision, "by"> {
+  const isApproved = verdictOf(payload);
+  const { comment } = isJsonObject(payload) ? payload : {};
+  if (typeof isApproved !== "boolean") {
+    const got = cutText(JSON.stringify(isApproved), 100);
+    throw new RefusedChange(`isApproved must be true or false, got ${got}`);
+  }
+  const text = typeof comment === "string" ? comment : "";
+  return { isApproved, comment: cutText(text, REASON_CHARACTERS_MAX) };
+}
+
+/** The object of a decision in the audit log: `<run> <step>: approved`. It never throws, as refused decisions are recorded too. */
+export function decisionText(runId: string, step: string, payload: unknown): string {
+  const isApproved = verdictOf(payload);
+  if (typeof isApproved !== "boolean") return `${runId} ${step}`;
+  return `${runId} ${cutText(step, STEP_CHARACTERS_SHOWN)}: ${isApproved ? "approved" : "rejected"}`;
+}
+
+/** Leaves room for the decision in the 200 characters of an audit object. */
+const STEP_CHARACTERS_SHOWN = 140;
+
+function verdictOf(payload: unknown): unknown {
+  const { isApproved = payload !== false } = isJsonObject(payload) ? payload : {};
+  return isApproved;
+}

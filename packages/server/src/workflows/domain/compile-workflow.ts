@@ -1,0 +1,603 @@
+/** Makes a program of a definition, or tells everything that is wrong with it. */
+import { createHash } from "node:crypto";
+
+import { ExpressionError, parseExpression } from "../../base/expression/parse-expression.ts";
+import {
+  addNames,
+  checkTemplate,
+  namesIn,
+  referenceProblems,
+  referencesIn,
+  type Reference,
+} from "../../base/expression/template-input.ts";
+import { readJson } from "../../base/json/exact-json.ts";
+import { RUN_VARIABLES_CHARACTERS_MAX, STEP_NUMBERS } from "../../base/limits.ts";
+import type { SpecProblem } from "../../base/names.ts";
+import { nearestName } from "../../base/nearest-name.ts";
+import { approvalSignal } from "./approval-link.ts";
+import { orderProblems } from "./check-order.ts";
+import type { StepDefinition, StepDefinitions, WorkflowDefinition } from "./definition.ts";
+import { partInput } from "./part-input.ts";
+import {
+  PROGRAM_STEPS_MAX,
+  type EachAction,
+  type JobAction,
+  type Program,
+  type RunAction,
+  type Step,
+  type StepAction,
+} from "./program.ts";
+import { jobOf } from "./step-job.ts";
+import { dependenciesOf, isInside, type Dependencies } from "./step-order.ts";
+
+const ITERATIONS_MAX_DEFAULT = 1_000;
+/** Names that templates can use in every step. */
+const RUN_NAMES = ["input", "variables", "run", "links"];
+const ITEM_NAMES = ["item", "index"];
+/** In templates, these are values. */
+const VALUE_NAMES = ["true", "false", "null"];
+/** What templates can read of a step; the last three, while it is a loop that runs. */
+const STEP_PROPERTIES = ["output", "state", "error", "iteration", "index", "item"];
+/** After so many problems, messages no longer guess what was meant. */
+const GUESSES_MAX = 100;
+
+export type CompiledWorkflow =
+  | {
+      readonly kind: "program";
+      readonly program: Program;
+      /** Programs that it runs for each item of a list, by hash. */
+      readonly parts: ReadonlyMap<string, Program>;
+    }
+  | { readonly kind: "problems"; readonly problems: readonly SpecProblem[] };
+
+export function compileWorkflow(definition: WorkflowDefinition): CompiledWorkflow {
+  const compiler = new Compiler(new Map());
+  const program = compiler.compile(definition);
+  if (compiler.problems.length > 0) return { kind: "problems", problems: compiler.problems };
+  return { kind: "program", program, parts: compiler.parts };
+}
+
+/** Names a program in the table of programs. */
+export function hashOf(program: Program): string {
+  return createHash("sha256").update(JSON.stringify(program)).digest("hex");
+}
+
+/** A step with its place among the others. */
+interface Placed {
+  readonly name: string;
+  readonly definition: StepDefinition;
+  readonly field: string;
+  readonly block: number | undefined;
+  readonly case: string | undefined;
+}
+
+class Compiler {
+  readonly problems: SpecProblem[] = [];
+  readonly parts: Map<string, Program>;
+  readonly #placed: Placed[] = [];
+  readonly #numbers = new Map<string, number>();
+  readonly #outerNames: ReadonlySet<string>;
+  #isSaga = false;
+  /** What its templates name of the program around this one. */
+  readonly outerReferences: Reference[] = [];
+
+  /** @param outerNames of the program around this one */
+  constructor(parts: Map<string, Program>, outerNames: Iterable<string> = []) {
+    this.parts = parts;
+    this.#outerNames = new Set(outerNames);
+  }
+
+  compile(definition: WorkflowDefinition, isInSaga = false): Program {
+    this.#isSaga = isInSaga || hasCompensation(definition.steps);
+    this.#place(definition.steps, "steps", undefined, undefined);
+    const finallyFrom = this.#placed.length;
+    this.#place(definition.finally ?? {}, "finally", undefined, undefined);
+    if (this.#placed.length === 0) this.#problem("steps", "must have at least one step");
+    if (this.#placed.length > PROGRAM_STEPS_MAX) {
+      this.#problem(
+        "steps",
+        `must be at most ${PROGRAM_STEPS_MAX} steps, got ${this.#placed.length}`,
+      );
+      return { steps: [], finallyFrom: 0, output: null, outputReads: [] };
+    }
+    const { length } = JSON.stringify(definition.variables ?? {});
+    if (length > RUN_VARIABLES_CHARACTERS_MAX) {
+      const most = `at most ${RUN_VARIABLES_CHARACTERS_MAX} characters as JSON`;
+      this.#problem("variables", `must have ${most}, got ${length}`);
+    }
+    const own = this.#placed.map((placed, number) => this.#step(placed, number, finallyFrom));
+    const steps = this.#withCompensations(own, finallyFrom);
+    const dependencies = dependenciesOf({ steps, finallyFrom, dialect: definition.dialect });
+    const program = {
+      steps,
+      finallyFrom,
+      dialect: definition.dialect,
+      isPart: this.#outerNames.size > 0,
+    };
+    for (const [step, field, problem] of orderProblems(program, dependencies)) {
+      this.#problem(`${this.#placed[step]?.field}${field}`, problem);
+    }
+    const limitProblem = checkTemplate(definition.limit?.key ?? "", ["input"]);
+    if (limitProblem !== undefined) {
+      this.#problem("limit.key", limitProblem.message.replace(/^input\S* /, ""));
+    }
+    const given = definition.output;
+    const isRight = given === undefined || this.#checkTemplate(given, "output", false);
+    // Names that are wrong make no templates.
+    const output =
+      isRight && this.problems.length === 0
+        ? (given ?? defaultOutput(steps, finallyFrom, dependencies))
+        : null;
+    const outputReads = this.#stepsOf(namesIn(output));
+    return {
+      steps: withLoopReads(steps, outputReads),
+      finallyFrom,
+      output,
+      outputReads,
+      ...(given === undefined && { isOutputDefault: true }),
+      ...(definition.inputSchema !== undefined && { inputSchema: definition.inputSchema }),
+      ...(definition.variables && { variables: definition.variables }),
+      ...(definition.timeoutMs !== undefined && { timeoutMs: definition.timeoutMs }),
+      ...(definition.failFast === true && { isFailFast: true }),
+      ...(definition.limit !== undefined && { limit: definition.limit }),
+      ...(definition.onFailure !== undefined && { onFailure: definition.onFailure }),
+      ...(definition.onFailureInput && { onFailureInput: definition.onFailureInput }),
+      ...(definition.onFailureCompute && { onFailureCompute: definition.onFailureCompute }),
+      ...(definition.dialect && { dialect: definition.dialect }),
+      ...(definition.origin !== undefined && { origin: definition.origin }),
+      ...(this.#outerNames.size > 0 && { isPart: true }),
+      ...(isInSaga && { isInSaga }),
+    };
+  }
+
+  /** Gives each step its number: those of a block stand right behind it. */
+  #place(
+    steps: StepDefinitions,
+    field: string,
+    block: number | undefined,
+    ofCase: string | undefined,
+  ): void {
+    for (const [name, definition] of Object.entries(steps)) {
+      const number = this.#placed.length;
+      const placed = { name, definition, field: `${field}.${name}`, block, case: ofCase };
+      this.#placed.push(placed);
+      const taken = [...RUN_NAMES, ...ITEM_NAMES, ...VALUE_NAMES];
+      if (taken.includes(name) || this.#outerNames.has(name)) {
+        this.#problem(placed.field, `needs another name: ${name} is reserved in templates`);
+      } else if (!/^[A-Za-z_][\w-]*$/.test(name)) {
+        const expected = "letters, digits, _ and -, beginning with a letter or _";
+        this.#problem(placed.field, `needs a name of ${expected}, got ${JSON.stringify(name)}`);
+      } else if (this.#numbers.has(name)) {
+        this.#problem(placed.field, `needs a unique name: another step is called ${name}`);
+      }
+      this.#numbers.set(name, number);
+      // The steps of an `each` are a program of their own.
+      if (definition.each === undefined && definition.steps !== undefined) {
+        this.#place(definition.steps, `${placed.field}.steps`, number, undefined);
+      }
+      for (const [label, inner] of Object.entries(definition.cases ?? {})) {
+        this.#place(inner, `${placed.field}.cases.${label}`, number, label);
+      }
+    }
+  }
+
+  #step(
+    { name, definition, field, block, case: ofCase }: Placed,
+    number: number,
+    finallyFrom: number,
+  ): Step {
+    const action = this.#action(definition, field, number);
+    const reads = new Set(this.#readsOf(definition, action, field));
+    if (definition.if !== undefined) {
+      for (const read of this.#readsOfExpression(definition.if, `${field}.if`)) reads.add(read);
+    }
+    if (action.kind === "loop" && action.while !== undefined) {
+      for (const read of this.#readsOfExpression(action.while, `${field}.loop.while`))
+        reads.add(read);
+    }
+    const mayRead =
+      action.kind === "pass" &&
+      this.#checkTemplate(action.onDemand ?? {}, `${field}.onDemand`, false)
+        ? this.#stepsOf(namesIn(action.onDemand ?? {}))
+        : [];
+    const named = this.#needs(definition, field, number, finallyFrom);
+    const needs = new Set(named.filter((need) => this.#placed[need]?.block === block));
+    for (const read of reads) {
+      const before = this.#siblingBefore(read, number);
+      if (before !== undefined && before >= finallyFrom === number >= finallyFrom)
+        needs.add(before);
+    }
+    const isImplied = (need: number): boolean =>
+      named.includes(need) || (reads.has(need) && definition.needsAny !== true);
+    const saysSame = named.every((need) => needs.has(need)) && [...needs].every(isImplied);
+    return {
+      name,
+      action,
+      ...(needs.size > 0 && { needs: [...needs] }),
+      ...(!saysSame && { named }),
+      ...(definition.needsAny === true && { needsAny: true }),
+      ...(definition.when !== undefined && { when: definition.when }),
+      ...(definition.if !== undefined && { if: definition.if }),
+      ...(definition.optional === true && { isOptional: true }),
+      ...(definition.outputAs && { outputAs: definition.outputAs }),
+      ...(definition.attempts && action.kind !== "each" && { attempts: definition.attempts }),
+      ...(definition.permissive === true && { isPermissive: true }),
+      ...(block !== undefined && { block }),
+      ...(ofCase !== undefined && { case: ofCase }),
+      ...(reads.size > 0 && { reads: [...reads] }),
+      ...(mayRead.length > 0 && { mayRead }),
+    };
+  }
+
+  /** The steps that the templates of an action refer to. */
+  #readsOf(
+    definition: StepDefinition,
+    action: StepAction,
+    field: string,
+    hasItem = definition.each !== undefined,
+  ): readonly number[] {
+    const isRight = this.#checkTemplates(definition, field, hasItem);
+    // The input of a part is made of the references in it.
+    if (isRight && definition.steps !== undefined && action.kind === "each") {
+      this.#checkTemplate(templatesOf(action.action), field, true);
+    }
+    return isRight ? this.#stepsOf(namesIn(templatesOf(action))) : [];
+  }
+
+  /** Adds a step behind all others for each step that can be undone, which depends on what that one reads. */
+  #withCompensations(steps: readonly Step[], finallyFrom: number): readonly Step[] {
+    const added: Step[] = [];
+    const own = steps.map((step, number): Step => {
+      const { definition: { compensate, each } = {}, field = "" } = this.#placed[number] ?? {};
+      const items = step.action.kind === "each" ? step.action.action : undefined;
+      const part = items?.kind === "run" && items.isUndoable === true ? items : undefined;
+      const at = `${field}.compensate`;
+      const action = compensate === undefined ? part : this.#work(compensate, at);
+      if (action === undefined) return step;
+      if (number >= finallyFrom) this.#problem(at, "cannot be in finally, which is never undone");
+      const reads =
+        compensate === undefined ? [] : this.#readsOf(compensate, action, at, each !== undefined);
+      const others = reads.filter((read) => !isInside(steps, read, number));
+      // The condition keeps servers of 0.1.0 from running it as a step of `finally`.
+      const name = `${step.name}.compensate`;
+      added.push({ name, action, if: "false", compensates: number, reads });
+      return others.length === 0
+        ? step
+        : { ...step, reads: [...new Set([...(step.reads ?? []), ...others])] };
+    });
+    if (own.length + added.length > STEP_NUMBERS) {
+      this.#problem("steps", `must be at most ${STEP_NUMBERS} steps and compensations together`);
+    }
+    return [...own, ...added];
+  }
+
+  /** The steps that it names itself. */
+  #needs(
+    { needs = [], when }: StepDefinition,
+    field: string,
+    number: number,
+    finallyFrom: number,
+  ): readonly number[] {
+    const found = new Set<number>();
+    const given = typeof needs === "string" ? [needs] : needs;
+    for (const [index, need] of given.entries()) {
+      const at = `${field}.needs${typeof needs === "string" ? "" : `[${index}]`}`;
+      const needed = this.#numbers.get(need);
+      if (needed === undefined) {
+        this.#problem(at, `names ${need}, which does not exist${this.#guess(need, [])}`);
+        continue;
+      }
+      const isFinally = needed >= finallyFrom;
+      if (isFinally !== number >= finallyFrom) {
+        const places = isFinally ? ["the end", "before it"] : ["before the end", "at the end"];
+        this.#problem(at, `names ${need}, which runs ${places[0]}; this step runs ${places[1]}`);
+      } else {
+        found.add(needed);
+      }
+    }
+    if (when === "failed" && given.length === 0) {
+      this.#problem(`${field}.when`, "is failed, but the step needs no other that could fail");
+    }
+    return [...found];
+  }
+
+  /**
+   * The step beside `reader` that has to end before it, so that it can read `read`: `read` itself or a block around it. None when
+   * both are in one other block, which orders them by itself, or when `read` is the loop around the reader.
+   */
+  #siblingBefore(read: number, reader: number): number | undefined {
+    const block = this.#placed[reader]?.block;
+    for (
+      let outer: number | undefined = read;
+      outer !== undefined;
+      outer = this.#placed[outer]?.block
+    ) {
+      if (this.#placed[outer]?.block === block) return outer === reader ? undefined : outer;
+    }
+    return undefined;
+  }
+
+  #action(definition: StepDefinition, field: string, number: number): StepAction {
+    const { each, parallelMax, failuresMax, optionalIf, loop, wait, approval } = definition;
+    if (each !== undefined) {
+      const action = this.#work(definition, field);
+      if (action === undefined) {
+        this.#problem(field, "must have task, workflow or steps beside each, got none of them");
+        return { kind: "pass" };
+      }
+      return {
+        kind: "each",
+        items: each,
+        action,
+        ...(parallelMax !== undefined && { parallelMax }),
+        ...(failuresMax !== undefined && { failuresMax }),
+        ...(optionalIf !== undefined && { optionalIf }),
+      } satisfies EachAction;
+    }
+    if (definition.switch !== undefined) {
+      return { kind: "switch", on: definition.switch, cases: Object.keys(definition.cases ?? {}) };
+    }
+    if (loop !== undefined) {
+      const { items, iterationsMax = ITERATIONS_MAX_DEFAULT, keptMax = 1, outputs } = loop;
+      return {
+        kind: "loop",
+        iterationsMax,
+        keptMax,
+        ...(outputs !== undefined && { outputs }),
+        ...(items !== undefined && { items }),
+        ...(loop.while !== undefined && { while: loop.while }),
+      };
+    }
+    if (definition.steps !== undefined) return { kind: "group" };
+    if (wait !== undefined) return { kind: "wait", ...wait };
+    if (approval !== undefined) {
+      const { timeoutMs, approvers } = approval;
+      const signal = approvalSignal(this.#placed[number]?.name ?? "");
+      return {
+        kind: "wait",
+        signal,
+        isApproval: true,
+        ...(approvers !== undefined && { approvers }),
+        ...(timeoutMs !== undefined && { forMs: timeoutMs }),
+      };
+    }
+    if (definition.set !== undefined) {
+      return { kind: "set", variables: definition.setFrom ?? definition.set };
+    }
+    if (definition.end !== undefined) return { kind: "end", ...definition.end };
+    const work = this.#work(definition, field);
+    if (work !== undefined) return work;
+    const { pass = null, compute, onDemand } = definition;
+    const more = { ...(compute !== undefined && { compute }), ...(onDemand && { onDemand }) };
+    return { kind: "pass", output: pass, ...more };
+  }
+
+  #work(definition: StepDefinition, field: string): JobAction | RunAction | undefined {
+    const { workflow, steps, delayMs, optionsFrom, input = null } = definition;
+    const workflowVersion = definition.workflowVersion ?? definition.workflowVersionFrom;
+    const options = {
+      ...(definition.detached === true && { isDetached: true }),
+      ...(definition.queues && { queues: definition.queues }),
+    };
+    const job = jobOf(definition);
+    if (job !== undefined) {
+      return {
+        kind: "job",
+        job,
+        ...(delayMs !== undefined && { delayMs }),
+        ...(optionsFrom !== undefined && { optionsFrom }),
+      };
+    }
+    if (workflow !== undefined && definition.definitionFrom !== undefined) {
+      const { definitionFrom: conductor } = definition;
+      return { kind: "run", workflow: { conductor }, input, ...options };
+    }
+    if (workflow !== undefined && definition.definition !== undefined) {
+      const compiler = new Compiler(this.parts);
+      const program = compiler.compile(definition.definition);
+      this.#addProblems(compiler, `${field}.definition`);
+      const programHash = hashOf(program);
+      this.parts.set(programHash, program);
+      return { kind: "run", workflow: { programHash, name: workflow }, input, ...options };
+    }
+    if (workflow !== undefined) {
+      const version = workflowVersion === undefined ? {} : { version: workflowVersion };
+      return { kind: "run", workflow: { name: workflow, ...version }, input, ...options };
+    }
+    return steps === undefined ? undefined : this.#part(steps, field);
+  }
+
+  /** Steps that run for each item are a program of their own, whose input is what they refer to out here. */
+  #part(steps: StepDefinitions, field: string): RunAction {
+    const outer = [
+      ...new Set([...RUN_NAMES, ...ITEM_NAMES, ...this.#numbers.keys(), ...this.#outerNames]),
+    ];
+    const compiler = new Compiler(this.parts, outer);
+    const program = compiler.compile({ name: field, steps }, this.#isSaga);
+    this.#addProblems(compiler, field);
+    const hash = hashOf(program);
+    this.parts.set(hash, program);
+    const isUndoable = program.steps.some(({ compensates }) => compensates !== undefined);
+    const input = compiler.problems.length > 0 ? null : partInput(compiler.outerReferences);
+    return {
+      kind: "run",
+      workflow: { programHash: hash },
+      input,
+      ...(isUndoable && { isUndoable }),
+    };
+  }
+
+  /** Of a program that is part of this one. */
+  #addProblems(compiler: Compiler, field: string): void {
+    for (const problem of compiler.problems) {
+      this.problems.push({
+        field: `${field}.${problem.field}`,
+        message: `${field}.${problem.message}`,
+      });
+    }
+  }
+
+  /** Whether all templates of a step are right. */
+  #checkTemplates(definition: StepDefinition, field: string, isForEach: boolean): boolean {
+    const { task, workflow, input, each, loop, wait, set, end, pass } = definition;
+    const templates: readonly (readonly [unknown, string, boolean])[] = [
+      [task, "task", isForEach],
+      [definition.http, "http", isForEach],
+      [workflow, "workflow", isForEach],
+      [definition.definitionFrom, "definitionFrom", isForEach],
+      [input, "input", isForEach],
+      [definition.tags, "tags", isForEach],
+      [definition.optionsFrom, "optionsFrom", isForEach],
+      [each, "each", false],
+      [definition.switch, "switch", false],
+      [loop?.items, "loop.items", false],
+      [loop?.outputs, "loop.outputs", false],
+      [wait?.until, "wait.until", false],
+      [set, "set", false],
+      [definition.setFrom, "setFrom", false],
+      [end?.output, "end.output", false],
+      [end?.reason, "end.reason", false],
+      [pass, "pass", false],
+    ];
+    const checked = templates.map(
+      ([template, name, hasItem]) =>
+        template === undefined || this.#checkTemplate(template, `${field}.${name}`, hasItem),
+    );
+    return checked.every(Boolean);
+  }
+
+  /** @param hasItem it is filled in for each item of a list */
+  #checkTemplate(template: unknown, field: string, hasItem: boolean): boolean {
+    const problems = referenceProblems(template, field, (reference) =>
+      this.#referenceProblem(reference, hasItem),
+    );
+    this.problems.push(...problems);
+    return problems.length === 0;
+  }
+
+  #referenceProblem(reference: Reference, hasItem: boolean): string | undefined {
+    const { name, path } = reference;
+    const isOwnItem = hasItem && ITEM_NAMES.includes(name);
+    if (this.#outerNames.has(name) && !isOwnItem) this.outerReferences.push(reference);
+    if (RUN_NAMES.includes(name)) return undefined;
+    if (ITEM_NAMES.includes(name)) {
+      if (hasItem || this.#outerNames.has(name)) return undefined;
+      return `refers to ${name}, which only steps with each have`;
+    }
+    if (!this.#numbers.has(name) && !this.#outerNames.has(name)) {
+      return `refers to ${name}, which does not exist${this.#guess(name, RUN_NAMES)}`;
+    }
+    const [property] = path;
+    if (property === undefined || STEP_PROPERTIES.includes(String(property))) return undefined;
+    const nearest = nearestName(String(property), STEP_PROPERTIES.slice(0, 3));
+    const meant = nearest === undefined ? `output.${property}` : nearest;
+    return `refers to ${name}.${property}, which steps do not have: did you mean ${name}.${meant}?`;
+  }
+
+  #guess(name: string, others: readonly string[]): string {
+    if (this.problems.length >= GUESSES_MAX) return "";
+    const nearest = nearestName(name, [...this.#numbers.keys(), ...others]);
+    return nearest === undefined ? "" : `: did you mean ${nearest}?`;
+  }
+
+  #readsOfExpression(text: string, field: string): readonly number[] {
+    try {
+      const expression = parseExpression(text);
+      const problems = referencesIn(expression).flatMap(
+        (reference) => this.#referenceProblem(reference, false) ?? [],
+      );
+      for (const problem of problems) this.#problem(field, problem);
+      const names = new Set<string>();
+      addNames(expression, names);
+      return this.#stepsOf(names);
+    } catch (error) {
+      if (!(error instanceof ExpressionError)) throw error;
+      const isTemplate = text.includes("${");
+      const help = isTemplate ? `write it without \${ and }` : error.message;
+      this.#problem(field, `is not a valid condition: ${help}`);
+      return [];
+    }
+  }
+
+  #stepsOf(names: ReadonlySet<string>): readonly number[] {
+    return [...names].flatMap((name) => this.#numbers.get(name) ?? []);
+  }
+
+  #problem(field: string, message: string): void {
+    this.problems.push({ field, message: `${field} ${message}` });
+  }
+}
+
+function hasCompensation(steps: StepDefinitions = {}): boolean {
+  return Object.values(steps).some(
+    ({ compensate, steps: inner, cases = {} }) =>
+      compensate !== undefined ||
+      [inner, ...Object.values(cases)].some((one) => hasCompensation(one)),
+  );
+}
+
+/** A loop keeps the outputs of its steps, unless its own output is never read, or its definition says what it keeps. */
+function withLoopReads(steps: readonly Step[], outputReads: readonly number[]): readonly Step[] {
+  const read = new Set([...outputReads, ...steps.flatMap(({ reads = [] }) => reads)]);
+  // A loop stands before the loops in it, which it reads.
+  return steps.map((step, number) => {
+    const { action, reads = [] } = step;
+    const isKept = action.kind === "loop" && action.outputs === undefined && action.keptMax > 0;
+    if (!isKept || !read.has(number)) return step;
+    const inner = steps.flatMap(({ block }, at) => (block === number ? [at] : []));
+    for (const one of inner) read.add(one);
+    return { ...step, reads: [...new Set([...reads, ...inner])] };
+  });
+}
+
+/** The outputs of the steps that no step depends on: one alone, or several by name. */
+function defaultOutput(
+  steps: readonly Step[],
+  finallyFrom: number,
+  dependencies: readonly Dependencies[],
+): unknown {
+  const needed = new Set(dependencies.flatMap(({ all, any }) => [...all, ...any]));
+  const lastGroups = new Set<number | undefined>([undefined]);
+  const last = steps.filter(({ action, block }, number) => {
+    if (number >= finallyFrom || !lastGroups.has(block) || needed.has(number)) return false;
+    if (action.kind === "group") lastGroups.add(number);
+    return action.kind !== "group";
+  });
+  const [only] = last;
+  if (last.length === 1 && only !== undefined) return `\${${only.name}.output}`;
+  return Object.fromEntries(last.map(({ name }) => [name, `\${${name}.output}`]));
+}
+
+/** Everything in an action that may hold references. */
+function templatesOf(action: StepAction): unknown {
+  switch (action.kind) {
+    case "job":
+      return [
+        action.job.task,
+        readJson(action.job.input),
+        action.job.tags ?? null,
+        action.optionsFrom ?? null,
+      ];
+    case "run":
+      if ("conductor" in action.workflow) return [action.workflow.conductor, action.input];
+      return "programHash" in action.workflow
+        ? action.input
+        : [action.workflow.name, action.workflow.version ?? null, action.input];
+    case "each":
+      return [action.items, templatesOf(action.action)];
+    case "group":
+      return null;
+    case "switch":
+      return action.on;
+    case "loop":
+      return [action.items ?? null, action.outputs ?? null];
+    case "wait":
+      return action.until ?? null;
+    case "set":
+      return action.variables;
+    case "end":
+      return [action.output ?? null, action.reason ?? null];
+    case "pass":
+      return action.output ?? null;
+  }
+}

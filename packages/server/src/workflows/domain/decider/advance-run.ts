@@ -1,0 +1,88 @@
+/** What a run does when no step can go on: deferred commands, compensations, `finally`, and its end. */
+import type { JobError } from "../../../engine/domain/job.ts";
+import type { RunEnd } from "../decision.ts";
+import { FINALLY } from "../program-graph.ts";
+import { TOP } from "../run-state.ts";
+import { StepProblem } from "../step-problem.ts";
+import { applyDeferred, beginAgain, waitsForFork } from "./commands.ts";
+import {
+  compensateNext,
+  COMPENSATION_FAILED,
+  hasLeftovers,
+  stepWithLeftovers,
+} from "./compensate.ts";
+import { isOver } from "./readiness.ts";
+import { isEnding, willSucceed } from "./refusals.ts";
+import type { RunDraft } from "./run-draft.ts";
+
+const UNDONE = {
+  code: "run_undone",
+  message: "The steps of the run were undone. Retry it to run them again.",
+};
+
+/** @returns whether anything changed */
+export function advanceRun(run: RunDraft): boolean {
+  const { state } = run;
+  const [deferred] = state.deferred ?? [];
+  if (deferred !== undefined && !isEnding(run) && !waitsForFork(run, deferred))
+    return applyDeferred(run);
+  if (run.runningSteps().length > 0 || !isOver(run, TOP)) return false;
+  if (state.isClosing === true && !isOver(run, FINALLY)) return false;
+  if (state.isRestarting === true) {
+    beginAgain(run);
+  } else if (!willSucceed(run) && compensateNext(run)) {
+    return true;
+  } else if (state.isClosing !== true) {
+    state.isClosing = true;
+    for (const step of run.childrenOf(FINALLY)) run.touch(step);
+  } else if (!applyDeferred(run)) {
+    close(run);
+  }
+  return true;
+}
+
+function close(run: RunDraft): void {
+  let output: string | undefined;
+  try {
+    if (run.state.ending === undefined && willSucceed(run)) output = outputOf(run);
+  } catch (error) {
+    if (!(error instanceof StepProblem)) throw error;
+    const message = `Cannot evaluate the output: ${error.message}`;
+    if (run.program.isOutputDefault !== true) {
+      return run.stop({ state: "failed", error: { code: "invalid_output", message } });
+    }
+    output = JSON.stringify({ outputOmitted: message });
+  }
+  for (const step of run.graph.compensations.values()) {
+    if (run.steps.get(step) === "pending" && !hasLeftovers(run.state)) run.change(step, "skipped");
+  }
+  run.state.isClosed = true;
+  const end = endOf(run, output);
+  const step = stepWithLeftovers(run);
+  const ofChild = step === undefined ? undefined : run.failureOf(step);
+  const error = hasLeftovers(run.state) ? compensationFailure(run, end) : ofChild;
+  // As a failure it reaches `onFailure` and notifications. A forced cancel stays `cancelled`.
+  const state = run.state.isForced === true && end.state === "cancelled" ? "cancelled" : "failed";
+  run.end = error === undefined ? end : { state, output: undefined, error };
+}
+
+function outputOf({ program, values }: RunDraft): string {
+  return values.write(values.fill(program.output ?? null, values.context(program.outputReads)));
+}
+
+function endOf(run: RunDraft, output: string | undefined): RunEnd {
+  const { ending } = run.state;
+  if (ending !== undefined) {
+    const given = ending.output === undefined ? undefined : JSON.stringify(ending.output);
+    return { state: ending.state, output: given, error: ending.error };
+  }
+  if (willSucceed(run)) return { state: "succeeded", output, error: undefined };
+  const error = run.firstFailure([...run.childrenOf(TOP), ...run.childrenOf(FINALLY)]) ?? UNDONE;
+  return { state: "failed", output: undefined, error };
+}
+
+function compensationFailure(run: RunDraft, { error }: RunEnd): JobError {
+  const failure = run.firstFailure([...run.graph.compensations.values()]);
+  const what = failure?.message ?? "The compensations were cancelled.";
+  return { code: COMPENSATION_FAILED, message: `${what} The run ended because: ${error?.message}` };
+}

@@ -1,0 +1,53 @@
+/** Groups and switches, and what loops share with them. */
+import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
+import { canonicalJson } from "../../../base/json/exact-json.ts";
+import type { BlockAction } from "../program.ts";
+import { isDone } from "../run-state.ts";
+import { succeed } from "./compensate.ts";
+import { endIteration, startLoop } from "./loop.ts";
+import { isOver, passedState } from "./readiness.ts";
+import type { RunDraft } from "./run-draft.ts";
+
+export function startBlock(
+  run: RunDraft,
+  step: number,
+  action: BlockAction,
+  context: ExpressionContext,
+): void {
+  if (action.kind === "switch") {
+    const value = run.values.fill(action.on, context);
+    const spellings =
+      typeof value === "string" ? [value] : [JSON.stringify(value), canonicalJson(value)];
+    const chosen = spellings.find((text) => action.cases.includes(text)) ?? "default";
+    run.values.keep(step, JSON.stringify({ case: chosen }));
+    run.state.cases = { ...run.state.cases, [step]: action.cases.indexOf(chosen) };
+    for (const inner of run.childrenOf(step)) {
+      if (run.stepAt(inner).case !== chosen) run.change(inner, "skipped");
+    }
+  }
+  if (action.kind === "loop") startLoop(run, step, action, context);
+  else (run.state.entered ??= {})[step] = true;
+  run.touch(step);
+  for (const inner of run.childrenOf(step)) run.touch(inner);
+}
+
+/** Ends a block, or the iteration of a loop, if its steps have ended. */
+export function endBlock(run: RunDraft, step: number, action: BlockAction): void {
+  if (!isOver(run, step)) return;
+  const inner = run.childrenOf(step);
+  const isGood = inner.every((one) => isDone(passedState(run, one)));
+  if (run.isStopped(step) && (!isGood || action.kind === "loop"))
+    return run.settle(step, "cancelled");
+  const failure = run.firstFailure(inner);
+  if (failure !== undefined) run.fail(step, failure);
+  else if (!isGood) run.change(step, "blocked");
+  else if (action.kind === "loop") endIteration(run, step, action);
+  else succeed(run, step, undefined, { isKept: action.kind === "switch" });
+}
+
+/** Whether a block has progress to go on from. */
+export function hasBegun(run: RunDraft, block: number): boolean {
+  if (run.stepAt(block).action.kind === "loop") return run.state.loops[block] !== undefined;
+  if (run.state.entered?.[block] === true) return true;
+  return run.childrenOf(block).some((inner) => run.steps.get(inner) !== "pending");
+}

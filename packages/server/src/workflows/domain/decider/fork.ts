@@ -1,0 +1,172 @@
+/** `each`: a job or a child run, called a branch, for each item of a list. */
+import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
+import { readJson } from "../../../base/json/exact-json.ts";
+import type { JobError } from "../../../engine/domain/job.ts";
+import type { Ended } from "../dialect.ts";
+import type { EachAction } from "../program.ts";
+import type { Fork } from "../run-state.ts";
+import { StepProblem } from "../step-problem.ts";
+import { errorOf } from "./attempts.ts";
+import { rememberChild, rememberItem, stopForLeftovers } from "./compensate.ts";
+import type { RunDraft } from "./run-draft.ts";
+import { withNames } from "./run-values.ts";
+import { startWork } from "./start-work.ts";
+
+/** Items of one list that a step goes through. */
+const LIST_ITEMS_MAX = 100_000;
+
+/** What continuing a child run counts for in the budget: it takes several statements of its own. */
+const CONTINUED_CHANGES = 10;
+
+/** Keeps the list that a step goes through. @returns its length. @throws StepProblem */
+export function takeList(
+  run: RunDraft,
+  step: number,
+  template: unknown,
+  context: ExpressionContext,
+): number {
+  const list = run.values.fill(template, context);
+  const items = `the items of ${run.stepAt(step).name}`;
+  if (!Array.isArray(list)) {
+    const got = JSON.stringify(list).slice(0, 100);
+    throw new StepProblem("not_a_list", `${items} must be a list, got ${got}`);
+  }
+  if (list.length > LIST_ITEMS_MAX) {
+    throw new StepProblem(
+      "list_too_long",
+      `${items} must be at most ${LIST_ITEMS_MAX}, got ${list.length}`,
+    );
+  }
+  run.values.keepList(step, list);
+  return list.length;
+}
+
+export function startFork(
+  run: RunDraft,
+  step: number,
+  action: EachAction,
+  context: ExpressionContext,
+): void {
+  const count = takeList(run, step, action.items, context);
+  const children = action.action.kind === "run" && { childless: [] };
+  run.state.forks[step] = { count, started: 0, running: 0, failed: [], ...children };
+  run.touch(step);
+}
+
+/** Starts branches while there is room for them, and ends the step after the last one. */
+export function advanceFork(run: RunDraft, step: number, action: EachAction): void {
+  const fork = forkAt(run, step);
+  startBranches(run, step, action, fork);
+  const isComplete = fork.started === fork.count && (fork.again ?? []).length === 0;
+  if (fork.running > 0 || (!isComplete && fork.isStopping !== true)) return;
+  if (isComplete && fork.failed.length <= (action.failuresMax ?? 0)) {
+    if (run.values.isRead(step)) run.state.values[step] = { branchCount: fork.count };
+    run.settle(step, "succeeded");
+    return run.values.moveReadBy(step);
+  }
+  if (run.isStopped(step)) return run.settle(step, "cancelled");
+  const reason = fork.error === undefined ? "" : ` The last failure: ${fork.error.message}`;
+  const message = `${fork.failed.length} of ${fork.count} branches failed.${reason}`;
+  const code = run.facts.dialect.hasErrorOfItem ? fork.error?.code : undefined;
+  run.fail(step, run.state.errors[step] ?? { code: code ?? "branches_failed", message });
+}
+
+function startBranches(run: RunDraft, step: number, action: EachAction, fork: Fork): void {
+  const { parallelMax = Number.POSITIVE_INFINITY } = action;
+  const hasNext = (): boolean =>
+    fork.isStopping !== true &&
+    fork.running < parallelMax &&
+    ((fork.again ?? []).length > 0 || fork.started < fork.count);
+  if (!hasNext()) return;
+  const list = run.values.listOf(step);
+  const context = run.values.contextOf(step);
+  const earlier = {
+    step: run.packed(step),
+    order: "continued",
+    isRequired: fork.childless !== undefined,
+  } as const;
+  // One that cannot start leaves its room to the next.
+  do {
+    const again = fork.again?.shift();
+    const branch = again ?? fork.started++;
+    const place = again === undefined ? -1 : (fork.childless?.indexOf(again) ?? -1);
+    if (place >= 0) fork.childless?.splice(place, 1);
+    const hasChild = again !== undefined && action.action.kind === "run" && place < 0;
+    const names = withNames(context, { item: list[branch] ?? null, index: branch });
+    run.branchCount += hasChild ? CONTINUED_CHANGES : 1;
+    try {
+      startWork(run, step, action.action, names, {
+        branch,
+        earlier: hasChild ? earlier : undefined,
+      });
+      fork.running += 1;
+    } catch (error) {
+      if (!(error instanceof StepProblem)) throw error;
+      if (!hasChild) fork.childless?.push(branch);
+      run.values.keepBranch(step, branch, undefined);
+      branchFailed(run, step, action, branch, { code: error.code, message: error.message });
+    }
+  } while (hasNext() && !run.isSpent());
+}
+
+/** @param output JSON text */
+export function branchEnded(
+  run: RunDraft,
+  step: number,
+  action: EachAction,
+  ended: Ended,
+  output: string | undefined,
+): void {
+  const fork = forkAt(run, step);
+  const { branch = 0, state, childId, error } = ended;
+  fork.running -= 1;
+  run.touch(step);
+  run.values.keepBranch(step, branch, output);
+  const isUndoable = action.action.kind === "run" && action.action.isUndoable === true;
+  if (isUndoable) rememberChild(run, step, ended);
+  if (state === "succeeded") {
+    return rememberItem(run, step, () => ({
+      item: run.values.listOf(step)[branch] ?? null,
+      index: branch,
+      [run.stepAt(step).name]: { state, output: readJson(output ?? "null"), error: null },
+    }));
+  }
+  if (childId === undefined && error?.code !== "child_run_gone") fork.childless?.push(branch);
+  const isCancelled = state === "cancelled" && fork.isStopping === true;
+  if (stopForLeftovers(run, step, ended, isUndoable) || isCancelled)
+    return void (fork.again ??= []).push(branch);
+  const isCause = state === "dead" || run.facts.dialect.hasErrorOfItem;
+  branchFailed(run, step, action, branch, isCause ? errorOf(ended) : undefined);
+}
+
+function branchFailed(
+  run: RunDraft,
+  step: number,
+  { optionalIf, failuresMax = 0 }: EachAction,
+  branch: number,
+  error: JobError | undefined,
+): void {
+  const fork = forkAt(run, step);
+  if (optionalIf !== undefined) {
+    const item = run.values.listOf(step)[branch] ?? null;
+    if (run.values.isTrue(optionalIf, { item })) return;
+  }
+  fork.failed.push(branch);
+  if (error !== undefined) fork.error = error;
+  if (fork.failed.length > failuresMax && fork.isStopping !== true) run.cancelWork(step);
+}
+
+/** Lets the failed and cancelled branches run again. @param isAnew their child runs are replaced */
+export function continueFork(fork: Fork, isAnew: (branch: number) => boolean): void {
+  fork.again = [...(fork.again ?? []), ...fork.failed].sort((a, b) => a - b);
+  fork.failed = [];
+  delete fork.isStopping;
+  const anew = fork.again.filter(isAnew);
+  if (anew.length > 0) fork.childless = [...new Set([...(fork.childless ?? []), ...anew])];
+}
+
+function forkAt({ state }: RunDraft, step: number): Fork {
+  const fork = state.forks[step];
+  if (fork === undefined) throw new Error(`step ${step} has no branches`);
+  return fork;
+}

@@ -1,0 +1,323 @@
+/** The values of a run: outputs, lists and variables, and the templates that refer to them. */
+import {
+  evaluateExpression,
+  type ExpressionContext,
+} from "../../../base/expression/evaluate-expression.ts";
+import { ExpressionError, parseExpression } from "../../../base/expression/parse-expression.ts";
+import { templateInput } from "../../../base/expression/template-input.ts";
+import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
+import { RUN_GATHERED_BYTES_MAX } from "../../../base/limits.ts";
+import { valueKey, type KnownValues, type SavedValue, type ValueRef } from "../decision.ts";
+import type { DialectFacts } from "../dialect.ts";
+import { shownState, type ProgramGraph } from "../program-graph.ts";
+import { approvalOf, isOutputKept, type Program } from "../program.ts";
+import { TOP, type RunState, type StepStates } from "../run-state.ts";
+import { StepProblem } from "../step-problem.ts";
+
+/** Larger values are stored in separate rows. */
+export const INLINE_CHARACTERS_MAX = 1_024;
+/**
+ * In programs with more steps, outputs that were read move to rows of their own, and so do those beyond as many: the state must
+ * not grow with each step.
+ */
+const INLINE_STEPS_MAX = 64;
+/** What reading a row counts for in the budget beside its size: the decision begins anew for it. */
+const ROW_CHARACTERS = 50_000;
+
+/** The decision needs rows that were not read yet. */
+export class UnknownValue extends Error {
+  readonly refs: readonly ValueRef[];
+
+  constructor(refs: readonly ValueRef[]) {
+    super("a value is not known yet");
+    this.refs = refs;
+  }
+}
+
+interface ValuesOfRun {
+  readonly program: Program;
+  readonly graph: ProgramGraph;
+  readonly facts: DialectFacts;
+  readonly state: RunState;
+  readonly steps: StepStates;
+}
+
+export class RunValues {
+  readonly saved: SavedValue[] = [];
+  /** Read and filled in so far. */
+  characters = 0;
+  readonly #run: ValuesOfRun;
+  readonly #known: KnownValues;
+  /** Before this decision: what it saves itself is not in a row yet. */
+  readonly #hadRows: boolean;
+  /** By {@link valueKey}: what this decision has read or saved. Each is parsed once. */
+  readonly #rows = new Map<string, { readonly text?: string; value?: unknown }>();
+
+  constructor(run: ValuesOfRun, known: KnownValues) {
+    this.#run = run;
+    this.#known = known;
+    this.#hadRows = run.state.hasRows === true;
+  }
+
+  /** What the templates of a step can refer to. */
+  contextOf(step: number): ExpressionContext {
+    return this.context(this.#run.program.steps[step]?.reads ?? []);
+  }
+
+  /** Large values are read when a template asks for them. @param reads steps */
+  context(reads: readonly number[]): ExpressionContext {
+    const { program, facts, state } = this.#run;
+    const input = (): unknown => this.#input();
+    const links = (): object => this.#links();
+    const outer = program.isPart === true ? asRecord(input()) : undefined;
+    const context = outer
+      ? {
+          ...outer,
+          get links() {
+            return { ...asRecord(outer["links"]), ...links() };
+          },
+        }
+      : {
+          variables: state.variables,
+          get links() {
+            return links();
+          },
+          get input() {
+            return input();
+          },
+          get run() {
+            const { id, startedMs, correlationId = null } = facts;
+            return { id, startedAt: new Date(startedMs).toISOString(), correlationId };
+          },
+        };
+    for (const read of reads) {
+      const value = this.#view(read, reads);
+      // An assignment would treat a step called `__proto__` differently.
+      Object.defineProperty(context, program.steps[read]?.name ?? "", {
+        value,
+        enumerable: true,
+        configurable: true,
+      });
+    }
+    return context;
+  }
+
+  /** By the names of approval steps. */
+  #links(): Readonly<Record<string, string>> {
+    const { program, facts, state } = this.#run;
+    const approvals = program.steps.filter(approvalOf);
+    return Object.fromEntries(
+      approvals.map(({ name }) => [name, facts.approvalUrl(name, state.executions)]),
+    );
+  }
+
+  /** A template with its references filled in. @throws StepProblem */
+  fill(template: unknown, context: ExpressionContext, isPlainData = true): unknown {
+    const { payloadBytesMax: charactersMax, dialect } = this.#run.facts;
+    const options = { charactersMax, isPlainData, isAbsentNull: dialect.isAbsentNull };
+    const filled = templateInput(template, context, options);
+    if (filled.kind === "input") return filled.input;
+    this.characters += ROW_CHARACTERS;
+    throw new StepProblem("invalid_reference", filled.problem.message);
+  }
+
+  /** A value as JSON text, which counts for the budget. */
+  write(value: unknown): string {
+    const text = JSON.stringify(value);
+    this.characters += text.length;
+    return text;
+  }
+
+  /** The value of a condition. @throws StepProblem */
+  isTrue(condition: string, context: ExpressionContext): boolean {
+    try {
+      const value = evaluateExpression(parseExpression(condition), context);
+      if (typeof value === "boolean" || value === null) return value === true;
+      const problem = `must be true or false, got ${JSON.stringify(value).slice(0, 100)}`;
+      throw new StepProblem("invalid_condition", `${condition}: ${problem}`);
+    } catch (error) {
+      if (!(error instanceof ExpressionError)) throw error;
+      throw new StepProblem("invalid_condition", `${condition}: ${error.message}`);
+    }
+  }
+
+  /** Whether others see the output of a step. */
+  hasOutput(step: number): boolean {
+    const { program, facts, steps } = this.#run;
+    const state = steps.get(step);
+    // Its steps can ask for the case.
+    if (state === "running") return program.steps[step]?.action.kind === "switch";
+    if (state === "failed") return program.steps[step]?.isPermissive === true;
+    return state === "succeeded" || (state === "ignored" && facts.dialect.hasOutputWhenIgnored);
+  }
+
+  isRead(step: number): boolean {
+    return (this.#run.graph.readers[step]?.length ?? 0) > 0;
+  }
+
+  /** @param output JSON text */
+  keep(step: number, output: string | undefined): void {
+    const { program, state } = this.#run;
+    const own = program.steps[step];
+    const isKept = output !== undefined && own !== undefined && isOutputKept(own);
+    if (!this.isRead(step) && !isKept) return;
+    if (output !== undefined && !this.fitsState(output, state.values)) {
+      delete state.values[step];
+      this.save({ step, what: "output", value: output });
+    } else {
+      state.values[step] = { value: output === undefined ? null : readJson(output) };
+    }
+  }
+
+  /** @param others what the state has of its kind, by step */
+  fitsState(text: string, others: object): boolean {
+    if (text.length > INLINE_CHARACTERS_MAX) return false;
+    const isLong = this.#run.program.steps.length > INLINE_STEPS_MAX;
+    return !isLong || Object.keys(others).length < INLINE_STEPS_MAX;
+  }
+
+  /** @param output absent: it has none, or failed */
+  keepBranch(step: number, branch: number, output: string | undefined): void {
+    if (!this.isRead(step)) return;
+    // An earlier execution of the step may have left one.
+    if (output === undefined && this.#run.state.hasRows !== true) return;
+    this.save({ step, what: "output", branch, value: output ?? "null" });
+  }
+
+  keepList(step: number, list: readonly unknown[]): void {
+    const { state, facts } = this.#run;
+    const text = this.write(list);
+    if (text.length <= INLINE_CHARACTERS_MAX) {
+      state.lists[step] = list;
+    } else {
+      this.save({ step, what: "list", value: text });
+      state.listedAtMs = { ...state.listedAtMs, [step]: facts.nowMs };
+    }
+  }
+
+  listOf(step: number): readonly unknown[] {
+    const { lists, open, listedAtMs } = this.#run.state;
+    const version = `${open[step]} ${listedAtMs?.[step]}`;
+    return asList(lists[step] ?? this.read({ step, what: "list", version }));
+  }
+
+  /** A step succeeded: what it alone had still to read is not likely to be read again. */
+  moveReadBy(step: number): void {
+    const { program, graph, state, steps } = this.#run;
+    if (program.steps.length <= INLINE_STEPS_MAX) return;
+    for (const read of program.steps[step]?.reads ?? []) {
+      const kept = state.values[read];
+      if (kept === undefined || !("value" in kept)) continue;
+      const isReadAgain = graph.readers[read]?.some(
+        (reader) => reader === TOP || !["succeeded", "skipped"].includes(steps.get(reader)),
+      );
+      if (isReadAgain) continue;
+      delete state.values[read];
+      this.save({ step: read, what: "output", value: JSON.stringify(kept.value) });
+    }
+  }
+
+  save(value: SavedValue): void {
+    this.#run.state.hasRows = true;
+    this.saved.push(value);
+    this.#rows.set(valueKey(value), { text: value.value });
+  }
+
+  /** @param others are worth reading with it. @throws UnknownValue, StepProblem */
+  read(ref: ValueRef, others: () => readonly ValueRef[] = () => []): unknown {
+    const key = valueKey(ref);
+    const own = this.#rows.get(key);
+    if (own !== undefined)
+      return (own.value ??= own.text === undefined ? null : readJson(own.text));
+    if (!this.#hadRows && ref.what !== "input") return null;
+    const known = this.#known(ref);
+    if (known === undefined) {
+      const unknown = others().filter((one) => valueKey(one) !== key && !this.#known(one));
+      throw new UnknownValue([ref, ...unknown]);
+    }
+    this.characters += ROW_CHARACTERS + known.characters;
+    if (!("value" in known)) throw this.#tooLarge(ref.step, known.characters);
+    this.#rows.set(key, { value: known.value });
+    return known.value;
+  }
+
+  /** The outputs of a step's branches, or of the iterations that it keeps. */
+  branchesOf(step: number, branchCount: number): readonly unknown[] {
+    const ref = { step, what: "branches", branchCount } as const;
+    const outputs = [...asList(this.read(ref))];
+    let characters = this.#hadRows ? (this.#known(ref)?.characters ?? 0) : 0;
+    for (const { step: saved, what, branch, value } of this.saved) {
+      if (saved !== step || what !== "output" || branch === undefined) continue;
+      characters += value.length;
+      if (characters > RUN_GATHERED_BYTES_MAX) throw this.#tooLarge(step, characters);
+      outputs[branch] = readJson(value);
+    }
+    return outputs;
+  }
+
+  #tooLarge(step: number, characters: number): StepProblem {
+    const { name } = this.#run.program.steps[step] ?? {};
+    const size = `at most ${RUN_GATHERED_BYTES_MAX} bytes, got ${characters} or more`;
+    return new StepProblem("output_too_large", `the outputs of ${name} must have ${size}`);
+  }
+
+  #input(): unknown {
+    const { input: text, startedMs } = this.#run.facts;
+    const ref = { step: 0, what: "input", version: String(startedMs) } as const;
+    if (text !== undefined && !this.#rows.has(valueKey(ref)))
+      this.#rows.set(valueKey(ref), { text });
+    return this.read(ref);
+  }
+
+  /** What others see of a step. @param reads all that they see */
+  #view(step: number, reads: readonly number[]): unknown {
+    const { program, steps, state: run } = this.#run;
+    const state = shownState(program, steps, step);
+    const loop = run.loops[step];
+    if (loop !== undefined && state === "running") {
+      const item = loop.count === undefined ? null : this.listOf(step)[loop.iteration - 1];
+      return { state, iteration: loop.iteration, index: loop.iteration - 1, item: item ?? null };
+    }
+    const error = run.errors[step] ?? null;
+    const kept = this.hasOutput(step) ? run.values[step] : { value: null };
+    if (kept !== undefined && "value" in kept) return { state, output: kept.value, error };
+    const inRows = (): readonly ValueRef[] =>
+      reads
+        .filter((read) => this.hasOutput(read) && run.values[read] === undefined)
+        .map((read) => ({ step: read, what: "output" }));
+    let gathered: readonly unknown[] | undefined;
+    const output = (): unknown => {
+      if (kept === undefined) return this.read({ step, what: "output" }, inRows);
+      const outputs = gathered ?? this.branchesOf(step, kept.branchCount);
+      return (gathered ??= Array.from(
+        { length: kept.branchCount },
+        (_, at) => outputs[at] ?? null,
+      ));
+    };
+    return {
+      state,
+      get output() {
+        return output();
+      },
+      error,
+    };
+  }
+}
+
+/** A context with more names. Unlike a spread, it reads none of the others. */
+export function withNames(context: ExpressionContext, names: ExpressionContext): ExpressionContext {
+  const descriptors = [context, names].map((one) => Object.getOwnPropertyDescriptors(one));
+  return Object.defineProperties({}, { ...descriptors[0], ...descriptors[1] });
+}
+
+export function asRecord(value: unknown): Readonly<Record<string, unknown>> {
+  return isJsonObject(value) ? value : {};
+}
+
+export function asText(value: unknown): string {
+  return typeof value === "string" ? value : JSON.stringify(value);
+}
+
+function asList(value: unknown): readonly unknown[] {
+  return Array.isArray(value) ? value : [];
+}

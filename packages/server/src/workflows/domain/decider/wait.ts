@@ -1,0 +1,136 @@
+/** Waits for times, signals and approvals. */
+import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
+import { isDate } from "../../../base/is-date.ts";
+import { RUN_SIGNALS_CHARACTERS_MAX } from "../../../base/limits.ts";
+import { approvedStep } from "../approval-link.ts";
+import { readDecision, requireApprover } from "../approvers.ts";
+import { RefusedChange, type Happening } from "../decision.ts";
+import { approvalOf, type WaitAction } from "../program.ts";
+import { isLinkVoid, type RunState } from "../run-state.ts";
+import { StepProblem } from "../step-problem.ts";
+import { failAttempt } from "./attempts.ts";
+import { succeed } from "./compensate.ts";
+import type { RunDraft } from "./run-draft.ts";
+import { asText } from "./run-values.ts";
+
+/** Signals of one name that wait for a step, and ids of signals that are remembered. */
+const KEPT_SIGNALS_MAX = 100;
+
+export function startWait(
+  run: RunDraft,
+  step: number,
+  action: WaitAction,
+  context: ExpressionContext,
+): void {
+  const { signal } = action;
+  const dueMs = dueOf(run, action, context);
+  const buffered = signal === undefined || action.isApproval ? undefined : handed(run, signal);
+  if (buffered !== undefined) return succeed(run, step, JSON.stringify(buffered.payload));
+  if (signal !== undefined && run.program.isPart === true)
+    run.awaited.push({ step: run.packed(step), signal });
+  if (dueMs === undefined) return;
+  if (dueMs > run.facts.nowMs) run.timers.push({ step: run.packed(step), what: "wait", dueMs });
+  else waitOver(run, step);
+}
+
+function dueOf(
+  run: RunDraft,
+  { forMs, until }: WaitAction,
+  context: ExpressionContext,
+): number | undefined {
+  if (forMs !== undefined) return run.facts.nowMs + forMs;
+  if (until === undefined) return undefined;
+  const text = asText(run.values.fill(until, context));
+  const dueMs = Date.parse(text);
+  const [date] = /^\d{4}-\d\d-\d\d/.exec(text) ?? [];
+  if (!Number.isNaN(dueMs) && (date === undefined || isDate(date))) return dueMs;
+  throw new StepProblem("not_an_instant", `until must be an instant, got ${JSON.stringify(text)}`);
+}
+
+export function waitOver(run: RunDraft, step: number): void {
+  const { action } = run.stepAt(step);
+  const signal = action.kind === "wait" ? action.signal : undefined;
+  if (signal === undefined || run.facts.dialect.isTimeoutSuccess)
+    return succeed(run, step, undefined);
+  const message = `Timed out waiting for signal ${JSON.stringify(signal)}.`;
+  run.fail(step, { code: "signal_timed_out", message });
+}
+
+/** The first step that waits for a signal. */
+function waitingFor(run: RunDraft, signal: string): number | undefined {
+  return run.runningSteps().find((step) => {
+    const { action } = run.stepAt(step);
+    return action.kind === "wait" && action.signal === signal;
+  });
+}
+
+/** @throws RefusedChange */
+export function signalled(
+  run: RunDraft,
+  {
+    signal,
+    payload,
+    id,
+    error,
+    by,
+    executions = Infinity,
+  }: Extract<Happening, { readonly kind: "signalled" }>,
+): void {
+  const { signalIds } = run.state;
+  const approved = approvedStep(signal);
+  if (id !== undefined && signalIds.includes(id)) {
+    if (approved !== undefined) throw new RefusedChange("This decision has already been recorded.");
+    return;
+  }
+  const waiting = waitingFor(run, signal);
+  if (
+    approved !== undefined &&
+    (waiting === undefined || isLinkVoid(run.state, waiting, executions))
+  ) {
+    // Kept, it would decide about what the approver has not seen yet: the next iteration, or the step after a retry.
+    throw new RefusedChange(`Step ${approved} is not awaiting approval.`);
+  }
+  if (id !== undefined && signalIds.push(id) > KEPT_SIGNALS_MAX) signalIds.shift();
+  if (waiting === undefined) {
+    // A step that waits later did not fail by it.
+    return error === undefined ? buffer(run, signal, payload) : undefined;
+  }
+  const step = run.stepAt(waiting);
+  const approval = approvalOf(step);
+  requireApprover(step.name, approval?.approvers, by);
+  if (error !== undefined) return failAttempt(run, waiting, error, JSON.stringify(payload));
+  const decision = approval && readDecision(payload);
+  if (decision?.isApproved === false) {
+    const reason = decision.comment === "" ? "." : `: ${decision.comment}`;
+    run.fail(waiting, { code: "rejected", message: `It was rejected${reason}` });
+  } else succeed(run, waiting, JSON.stringify(payload));
+  if (decision && by) run.record(waiting, { ...decision, by: by.name });
+}
+
+function bufferOf({ signals }: RunState, signal: string): unknown[] {
+  return Object.hasOwn(signals, signal) ? (signals[signal] ?? []) : [];
+}
+
+function buffer({ state }: RunDraft, signal: string, payload: unknown): void {
+  const kept = bufferOf(state, signal);
+  if (kept.length >= KEPT_SIGNALS_MAX) {
+    throw new RefusedChange(
+      `${KEPT_SIGNALS_MAX} signals ${JSON.stringify(signal)} are already buffered.`,
+    );
+  }
+  state.signals = { ...state.signals, [signal]: [...kept, payload] };
+  if (JSON.stringify(state.signals).length > RUN_SIGNALS_CHARACTERS_MAX) {
+    const most = `at most ${RUN_SIGNALS_CHARACTERS_MAX} characters`;
+    throw new RefusedChange(`Buffered signals must have ${most} together.`);
+  }
+}
+
+/** Takes the first signal of a name out of the buffer. */
+export function handed(
+  { state }: RunDraft,
+  signal: string,
+): { readonly payload: unknown } | undefined {
+  const kept = bufferOf(state, signal);
+  if (kept.length <= 1) delete state.signals[signal];
+  return kept.length === 0 ? undefined : { payload: kept.shift() };
+}

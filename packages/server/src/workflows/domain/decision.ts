@@ -1,0 +1,222 @@
+/** What the decider is told and what it answers. Steps are named by `packStep`. */
+import type { Caller } from "../../base/scope.ts";
+import type { JobTarget } from "../../engine/domain/job-target.ts";
+import type { FinalState, JobError } from "../../engine/domain/job.ts";
+import type { TranslatedLater } from "./program.ts";
+import type { Repair, RunState, StepState } from "./run-state.ts";
+
+/** Something that happened to a run. What belongs to an earlier execution of a step changes nothing. */
+export type Happening =
+  | { readonly kind: "started" }
+  /** Work that was left for later is due. */
+  | { readonly kind: "woken" }
+  /** An earlier try to decide about the other happenings threw. */
+  | { readonly kind: "broken"; readonly error: JobError }
+  /** The job or the child run of a step ended. */
+  | {
+      readonly kind: "ended";
+      readonly step: number;
+      readonly branch?: number | undefined;
+      readonly state: FinalState;
+      /** Absent: it was a job. */
+      readonly childId?: string | undefined;
+      /** JSON text. */
+      readonly result?: string | undefined;
+      readonly error?: JobError | undefined;
+    }
+  | { readonly kind: "due"; readonly step: number; readonly what: TimerKind }
+  | {
+      readonly kind: "signalled";
+      readonly signal: string;
+      readonly payload: unknown;
+      /** The step that waits for it fails with this. */
+      readonly error?: JobError | undefined;
+      /** A second signal with the same id counts for nothing. */
+      readonly id?: string | undefined;
+      /** Of the approval link by which it comes. */
+      readonly executions?: number | undefined;
+      /** Who sends it. */
+      readonly by?: Pick<Caller, "name" | "roles"> | undefined;
+    }
+  /** An item of `each` has taken the first buffered signal of this name. */
+  | { readonly kind: "handed"; readonly signal: string }
+  | { readonly kind: "resumed" }
+  | {
+      readonly kind: "cancelled";
+      readonly reason: string | undefined;
+      /** Whether compensations and `finally` are stopped too. Absent: the second time. */
+      readonly isForced?: boolean | undefined;
+    }
+  | { readonly kind: "restarted" }
+  /** The parent of a run that has ended retries it. */
+  | { readonly kind: "continued" }
+  /** The parent of an item that has ended undoes it. */
+  | { readonly kind: "undone" }
+  | Repair;
+
+/** A requested change of a run is not possible. */
+export class RefusedChange extends Error {}
+
+/** Only the approvers of a step may request this change. */
+export class ForbiddenChange extends RefusedChange {}
+
+/** A requested change has nothing to do. The caller writes nothing, and reports success. */
+export class UnchangedRun extends Error {}
+
+export type TimerKind =
+  | "wait"
+  | "wake"
+  | "branches"
+  | "run_timeout"
+  | "step_timeout"
+  | "step_retry";
+
+/** What one decision may do before it leaves the rest to the next. It makes at least one change, unless `changes` is used up. */
+export interface Budget {
+  /** Of values that it reads and templates that it fills in. */
+  readonly characters: number;
+  /** Of steps, and items of `each` that it starts. */
+  readonly changes: number;
+}
+
+/** What a decision needs to know of a run beside its state. */
+export interface RunFacts {
+  readonly id: string;
+  /** JSON text. Absent: it is large, and read like the values in rows. */
+  readonly input: string | undefined;
+  readonly correlationId?: string | undefined;
+  readonly startedMs: number;
+  readonly nowMs: number;
+  readonly isPaused: boolean;
+  /** For its limit: nothing starts. */
+  readonly isWaiting: boolean;
+  readonly payloadBytesMax: number;
+  readonly budget: Budget;
+  /** Ends a decision like its budget, for work that this does not count, such as comparisons of large values. */
+  readonly isOutOfTime?: (() => boolean) | undefined;
+  /** The placeholder of the link by which people decide about an approval step. */
+  readonly approvalUrl: (step: string, executions: number) => string;
+}
+
+/**
+ * What is stored in separate rows: the list that a step goes through, its output, the variables that it replaced, or an entry of the undo log.
+ */
+export type ValueKind = "list" | "output" | "replaced" | "undo";
+
+export interface ValueRef {
+  readonly step: number;
+  /** `branches`: the outputs of all branches. */
+  readonly what: ValueKind | "branches" | "input";
+  readonly branch?: number | undefined;
+  /** Of `branches`: an earlier execution may have left more. */
+  readonly branchCount?: number | undefined;
+  /** Tells values apart that never change, so that they can be cached. */
+  readonly version?: string | undefined;
+}
+
+/** A value from rows. `value` is absent if it was too large to be read. */
+export interface KnownValue {
+  readonly value?: unknown;
+  readonly characters: number;
+}
+
+export type KnownValues = (ref: ValueRef) => KnownValue | undefined;
+
+export function valueKey({ step, what, branch, branchCount }: ValueRef): string {
+  return `${step} ${what} ${branch ?? branchCount ?? ""}`;
+}
+
+/** A value that gets a row of its own. */
+export interface SavedValue extends ValueRef {
+  readonly what: ValueKind;
+  /** JSON text. */
+  readonly value: string;
+}
+
+export interface StartedJob {
+  readonly step: number;
+  readonly branch: number | undefined;
+  readonly job: JobTarget;
+  readonly delayMs: number | undefined;
+}
+
+export interface StartedRun {
+  readonly step: number;
+  readonly branch: number | undefined;
+  readonly workflow:
+    | { readonly name: string; readonly version: number | undefined }
+    | { readonly programHash: string; readonly name?: string | undefined }
+    | TranslatedLater;
+  readonly queues?: Readonly<Record<string, string>> | undefined;
+  readonly isDetached?: boolean | undefined;
+  /** JSON text. */
+  readonly input: string;
+  readonly earlier?: EarlierChild | undefined;
+}
+
+/** A child run that a step continues or undoes in place of starting one: by its id, or by the step that it belongs to. */
+export type EarlierChild = ({ readonly childId: string } | { readonly step: number }) & {
+  readonly order: "continued" | "undone";
+  /** Otherwise there may have been none, and a new one starts. */
+  readonly isRequired: boolean;
+};
+
+export interface StartedTimer {
+  readonly step: number;
+  readonly what: TimerKind;
+  readonly dueMs: number;
+}
+
+export interface AwaitedSignal {
+  readonly step: number;
+  readonly signal: string;
+}
+
+export interface StepChange {
+  /** The number of the step in its program. */
+  readonly step: number;
+  readonly state: StepState;
+  readonly execution: number;
+  /** Of a loop. */
+  readonly iteration?: number | undefined;
+  /** Of an approval that ends by it. */
+  readonly decision?: Decision | undefined;
+}
+
+export interface Decision {
+  readonly isApproved: boolean;
+  /** The name of an identity, or `approval link`. */
+  readonly by: string;
+  readonly comment: string;
+}
+
+export interface RunEnd {
+  readonly state: "succeeded" | "failed" | "cancelled";
+  /** JSON text. */
+  readonly output: string | undefined;
+  readonly error: JobError | undefined;
+}
+
+export interface Decided {
+  readonly kind: "decided";
+  readonly state: RunState;
+  readonly jobs: readonly StartedJob[];
+  readonly runs: readonly StartedRun[];
+  readonly timers: readonly StartedTimer[];
+  readonly values: readonly SavedValue[];
+  /** Steps whose jobs and child runs must stop. */
+  readonly stopped: readonly number[];
+  /** In the order in which they came about. */
+  readonly changes: readonly StepChange[];
+  readonly end: RunEnd | undefined;
+  /** Signals that steps of a part have begun to wait for. */
+  readonly awaited: readonly AwaitedSignal[];
+  /** What it has used of its budget. */
+  readonly spent: Budget;
+}
+
+/** The caller reads the first of these values, and of the others what is cheap to read, and asks again. */
+export interface Needs {
+  readonly kind: "needs";
+  readonly values: readonly ValueRef[];
+}

@@ -1,0 +1,282 @@
+/**
+ * What a run executes: a workflow definition, compiled once and never changed. All steps stand in one list, those of a block
+ * right behind it, so that a step is a number and a block is a range.
+ */
+import { STEP_NUMBERS } from "../../base/limits.ts";
+import type { JobTarget } from "../../engine/domain/job-target.ts";
+import type { RetryPolicy } from "../../engine/domain/retry.ts";
+import type { WhenFull } from "../../engine/domain/when-full.ts";
+
+/** When a step runs after the steps that it needs have ended. */
+export const STEP_CONDITIONS = ["succeeded", "ended", "failed"] as const;
+/**
+ * - `succeeded`: none of them failed.
+ * - `ended`: always.
+ * - `failed`: at least one of them failed.
+ */
+export type StepCondition = (typeof STEP_CONDITIONS)[number];
+
+export interface Program {
+  readonly steps: readonly Step[];
+  /** Steps from this number on are those of `finally`, and then the compensations. */
+  readonly finallyFrom: number;
+  /** JSON Schema that the input must fit. */
+  readonly inputSchema?: unknown;
+  /** Variables at the start. */
+  readonly variables?: Readonly<Record<string, unknown>> | undefined;
+  /** A template of the run's output. */
+  readonly output: unknown;
+  /** The definition has no `output`. */
+  readonly isOutputDefault?: boolean | undefined;
+  /** Steps whose outputs the run's output refers to. */
+  readonly outputReads: readonly number[];
+  readonly timeoutMs?: number | undefined;
+  /** The first failure stops all other steps. */
+  readonly isFailFast?: boolean | undefined;
+  /** Of its runs. See `WorkflowDefinition`. */
+  readonly limit?: WorkflowLimit | undefined;
+  /** The workflow that is started when a run fails. */
+  readonly onFailure?: string | undefined;
+  /** See `WorkflowDefinition`. */
+  readonly onFailureInput?: Readonly<Record<string, unknown>> | undefined;
+  /** See `WorkflowDefinition`. */
+  readonly onFailureCompute?: Computation | undefined;
+  /** See `WorkflowDefinition`. */
+  readonly dialect?: "conductor" | undefined;
+  /** See `WorkflowDefinition`. */
+  readonly origin?: unknown;
+  /** It runs for each item of another program's list: templates refer to the members of its input by their names. */
+  readonly isPart?: boolean | undefined;
+  /** It is a part of a workflow that has compensations anywhere. */
+  readonly isInSaga?: boolean | undefined;
+}
+
+export interface WorkflowLimit {
+  readonly count: number;
+  /** A template of the run's input: runs with one value share the count. Default: all runs do. */
+  readonly key?: string | undefined;
+  /** Default: `wait`. */
+  readonly whenFull?: WhenFull | undefined;
+}
+
+export interface Step {
+  readonly name: string;
+  readonly action: StepAction;
+  /** The steps of its block that it names, reads, or reads a step of. Servers of 0.1.0 wait for these; see `step-order.ts`. */
+  readonly needs?: readonly number[] | undefined;
+  /** The steps that its `needs` names. Absent: `needs` says the same. */
+  readonly named?: readonly number[] | undefined;
+  /** The step that it undoes. */
+  readonly compensates?: number | undefined;
+  /** Default: `succeeded`. */
+  readonly when?: StepCondition | undefined;
+  /** It starts when the first step that it needs has succeeded, not when all have ended. */
+  readonly needsAny?: boolean | undefined;
+  /** An expression; the step is left out when it is false. */
+  readonly if?: string | undefined;
+  /** Its failure does not fail the run, and the steps behind it run. */
+  readonly isOptional?: boolean | undefined;
+  /** See `StepDefinition`. */
+  readonly outputAs?: SystemType | undefined;
+  /** See `StepDefinition`. */
+  readonly attempts?: StepAttempts | undefined;
+  /** See `StepDefinition`. */
+  readonly isPermissive?: boolean | undefined;
+  /** The block that it is in; absent: the run itself. */
+  readonly block?: number | undefined;
+  /** The case of its block, which is a switch. */
+  readonly case?: string | undefined;
+  /** Steps whose outputs it refers to. */
+  readonly reads?: readonly number[] | undefined;
+  /** Steps whose outputs it refers to only `onDemand`: it does not wait for them. */
+  readonly mayRead?: readonly number[] | undefined;
+}
+
+/** How often a step that is no job is tried, and for how long. */
+export interface StepAttempts {
+  readonly count: number;
+  readonly retry: RetryPolicy;
+  /** Of each attempt; 0: no limit. */
+  readonly timeoutMs: number;
+}
+
+export type StepAction =
+  | JobAction
+  | RunAction
+  | EachAction
+  | BlockAction
+  | WaitAction
+  | InstantAction;
+
+/** Runs a job. */
+export interface JobAction {
+  readonly kind: "job";
+  /** `task` and `input` are templates. */
+  readonly job: JobTarget;
+  /** See `StepDefinition`. */
+  readonly optionsFrom?: string | undefined;
+  /** Time from the moment when the step could run until its job may start. */
+  readonly delayMs?: number | undefined;
+}
+
+/** A workflow of Conductor that is known when the step starts, and translated then. */
+export interface TranslatedLater {
+  /** In a program, a template of it. */
+  readonly conductor: unknown;
+}
+
+/** Runs a workflow, and waits for its end. */
+export interface RunAction {
+  readonly kind: "run";
+  /** A template of its name, or the hash of a program that is part of this one. */
+  readonly workflow:
+    | {
+        readonly name: string;
+        /** A text is a template; without a value, it is the latest version. */
+        readonly version?: number | string | undefined;
+      }
+    | { readonly programHash: string; readonly name?: string | undefined }
+    | TranslatedLater;
+  readonly input: unknown;
+  /** See `StepDefinition`. */
+  readonly queues?: Readonly<Record<string, string>> | undefined;
+  /** Nothing waits for its end. */
+  readonly isDetached?: boolean | undefined;
+  /** It is a part whose steps have compensations. */
+  readonly isUndoable?: boolean | undefined;
+}
+
+/** Runs a job or a workflow for each item of a list. */
+export interface EachAction {
+  readonly kind: "each";
+  /** A template of the list. In the templates of `action`, `item` and `index` are the item and its place. */
+  readonly items: unknown;
+  readonly action: JobAction | RunAction;
+  /** Branches that run at the same time. */
+  readonly parallelMax?: number | undefined;
+  /** Branches that may fail without failing the step. */
+  readonly failuresMax?: number | undefined;
+  /** An expression of `item`: the failure of a branch for which it is true does not count. */
+  readonly optionalIf?: string | undefined;
+}
+
+/** Contains the steps that name it as their block. */
+export type BlockAction =
+  | { readonly kind: "group" }
+  /** Runs the steps of the case that `on`, a template, names, else those of the case `default`. */
+  | { readonly kind: "switch"; readonly on: unknown; readonly cases: readonly string[] }
+  /** Repeats its steps. */
+  | {
+      readonly kind: "loop";
+      /** A template of a list: one iteration for each item. */
+      readonly items?: unknown;
+      /** An expression that is evaluated after each iteration; the loop ends when it is false. */
+      readonly while?: string | undefined;
+      readonly iterationsMax: number;
+      /** How many of the last iterations its output has. */
+      readonly keptMax: number;
+      /** See `WorkflowDefinition`. */
+      readonly outputs?: unknown;
+    };
+
+/** Waits for a time or for a signal. */
+export interface WaitAction {
+  readonly kind: "wait";
+  readonly forMs?: number | undefined;
+  /** A template of an instant. */
+  readonly until?: string | undefined;
+  /** The name of the signal. With a time as well, the step fails when the signal does not come in time. */
+  readonly signal?: string | undefined;
+  /** People decide: the signal comes by a link. */
+  readonly isApproval?: boolean | undefined;
+  readonly approvers?: Approvers | undefined;
+}
+
+/** Who may decide about an approval: identities with one of these names or one of these roles. */
+export interface Approvers {
+  readonly names?: readonly string[] | undefined;
+  readonly roles?: readonly string[] | undefined;
+}
+
+/** The action of an approval step; undefined for other steps. */
+export function approvalOf({ action }: Step): WaitAction | undefined {
+  return action.kind === "wait" && action.isApproval === true ? action : undefined;
+}
+
+/** Ends in the decision that starts it. */
+export type InstantAction =
+  /** Sets variables of the run; `variables` is a template. */
+  | { readonly kind: "set"; readonly variables: unknown }
+  /** Ends the run, whatever else runs. */
+  | {
+      readonly kind: "end";
+      readonly state: "succeeded" | "failed" | "cancelled";
+      readonly output?: unknown;
+      /** A template. */
+      readonly reason?: string | undefined;
+    }
+  /** Gives its output, a template, or what is computed from it. */
+  | {
+      readonly kind: "pass";
+      readonly output?: unknown;
+      readonly compute?: Computation;
+      /** See `StepDefinition`. */
+      readonly onDemand?: Readonly<Record<string, unknown>>;
+    };
+
+/** See `conductor/computations.ts`. */
+export const COMPUTATION_NAMES = [
+  "conductor_fork",
+  "conductor_join",
+  "conductor_exclusive_join",
+  "conductor_failure",
+  "conductor_status",
+  "conductor_wait",
+  "json_path",
+] as const;
+export type Computation = (typeof COMPUTATION_NAMES)[number];
+
+/** Types of tasks that Conductor runs itself. See `conductor/system-output.ts`. */
+export const SYSTEM_TYPES = [
+  "HTTP",
+  "INLINE",
+  "LAMBDA",
+  "JSON_JQ_TRANSFORM",
+  "EXCLUSIVE_JOIN",
+  "EVENT",
+] as const;
+export type SystemType = (typeof SYSTEM_TYPES)[number];
+
+export function isBlock(action: StepAction): action is BlockAction {
+  return action.kind === "group" || action.kind === "switch" || action.kind === "loop";
+}
+
+/** Whether the output of a step stands nowhere else: no job and no child run has it. */
+export function isOutputKept({ action }: Step): boolean {
+  return action.kind === "wait" || (action.kind === "run" && action.isDetached === true);
+}
+
+/** Steps of a program, and so the number space that {@link StepRef} leaves to them. */
+export const PROGRAM_STEPS_MAX = 10_000;
+/** Executions of steps in one run: those of a loop count each time. */
+export const EXECUTIONS_MAX = 2 ** 31 / STEP_NUMBERS - 1;
+
+/**
+ * One execution of a step, as jobs, timers and child runs name it. It is the fence between them and their run: what belongs to
+ * an earlier execution of a step changes nothing.
+ */
+export interface StepRef {
+  /** The number of the step in its program. */
+  readonly step: number;
+  /** Counts the executions of all steps of the run, from 1 on. */
+  readonly execution: number;
+}
+
+/** A reference as one integer, for columns. */
+export function packStep({ step, execution }: StepRef): number {
+  return execution * STEP_NUMBERS + step;
+}
+
+export function unpackStep(packed: number): StepRef {
+  return { step: packed % STEP_NUMBERS, execution: Math.floor(packed / STEP_NUMBERS) };
+}

@@ -1,0 +1,40 @@
+/** What callers ask for when they start and list runs. */
+import type { WhenFull } from "../../engine/domain/when-full.ts";
+import type { JobDefaults } from "./run-state.ts";
+import type { RunOutcome } from "./run-view.ts";
+
+/** A workflow, or a definition that is used for one run alone. */
+export type RunTarget =
+  | { readonly workflow: string; readonly version?: number | undefined }
+  | { readonly definition: unknown };
+
+export type RunRequest = RunTarget & {
+  /** JSON text. */
+  readonly input: string;
+  readonly correlationId?: string | undefined;
+  readonly tags?: readonly string[] | undefined;
+  /** A second call with the same key and the same request gives the first run. */
+  readonly idempotencyKey?: string | undefined;
+  /** At most `count` runs with this key run at the same time. */
+  readonly limit?: { readonly key: string; readonly count: number } | undefined;
+  /** What happens beyond the limit. Default: `wait`. */
+  readonly whenFull?: WhenFull | undefined;
+  /** Time until the first steps and the timeout start. Not together with `runAt`. */
+  readonly delayMs?: number | undefined;
+  readonly runAt?: Date | undefined;
+  /** The caller's span, as the header `traceparent` names it. */
+  readonly traceParent?: string | undefined;
+  readonly jobDefaults?: JobDefaults | undefined;
+  /** For a run that follows others: how many, at most RUN_DEPTH_MAX. @default 0 */
+  readonly depth?: number | undefined;
+};
+
+export interface RunFilter {
+  readonly workflow?: string | undefined;
+  readonly states?: readonly RunOutcome[] | undefined;
+  readonly correlationId?: string | undefined;
+  readonly tag?: string | undefined;
+  readonly parentId?: string | undefined;
+  /** Any of these. */
+  readonly runIds?: readonly string[] | undefined;
+}

@@ -1,0 +1,166 @@
+/** The schemas of workflows and runs. run-view.ts has their types. */
+import { Type } from "typebox";
+
+import { instant, jsonText, optional, refTo, resource, withDefault } from "../../base/schema.ts";
+import { JobError } from "../../engine/domain/views/job-view.ts";
+import { STEP_STATES } from "./run-state.ts";
+
+export const RUN_STATES = ["running", "succeeded", "failed", "cancelled"] as const;
+
+/** What a step does, for people. */
+export const STEP_KINDS = [
+  "job",
+  "run",
+  "each",
+  "group",
+  "switch",
+  "loop",
+  "wait",
+  "approval",
+  "set",
+  "end",
+  "pass",
+] as const;
+
+export const Workflow = resource(
+  {
+    name: Type.String(),
+    version: Type.Integer(),
+    createdAt: instant(),
+    definition: Type.Unknown({ description: "As it was sent." }),
+  },
+  { $id: "Workflow" },
+);
+export const WorkflowPage = resource(
+  { items: Type.Array(refTo(Workflow)), nextCursor: optional(Type.String()) },
+  { $id: "WorkflowPage" },
+);
+
+export const RunState = Type.Enum(RUN_STATES, { type: "string" });
+const summary = {
+  id: Type.String({ format: "uuid" }),
+  workflow: Type.String(),
+  workflowVersion: optional(
+    Type.Integer({ description: "null: the definition was sent with the run." }),
+  ),
+  state: RunState,
+  startedAt: instant(),
+  finishedAt: optional(instant()),
+  error: optional(JobError),
+  parentId: optional(Type.String({ description: "The parent run." })),
+  correlationId: optional(Type.String()),
+  tags: Type.Array(Type.String()),
+  limitKey: optional(Type.String()),
+  isWaiting: Type.Boolean({ description: "Whether the run is blocked by its concurrency limit." }),
+  generation: Type.Integer({ description: "Starts at 1 and increases with each restart." }),
+  pause: optional(resource({ at: instant(), by: Type.String(), reason: optional(Type.String()) })),
+};
+export const RunEntry = resource(summary, { $id: "RunEntry" });
+export const RunPage = resource(
+  { items: Type.Array(refTo(RunEntry)), nextCursor: optional(Type.String()) },
+  { $id: "RunPage" },
+);
+
+export const RunStep = resource(
+  {
+    name: Type.String(),
+    kind: Type.Enum(STEP_KINDS, { type: "string" }),
+    needs: Type.Array(Type.String()),
+    block: optional(Type.String({ description: "The enclosing step." })),
+    case: optional(Type.String()),
+    isFinally: Type.Boolean(),
+    compensates: optional(
+      Type.String({ description: "Of a compensation: the step that it undoes." }),
+    ),
+    state: Type.Enum(STEP_STATES, { type: "string" }),
+    startedAt: optional(instant()),
+    finishedAt: optional(instant()),
+    task: optional(Type.String()),
+    jobId: optional(Type.String({ description: "Its latest job." })),
+    attempt: optional(
+      Type.Integer({ description: "The job's latest attempt; 0 before the first." }),
+    ),
+    jobStartedAt: optional(instant("When that attempt began. Before it, the job waited.")),
+    signal: optional(Type.String({ description: "The awaited signal." })),
+    dueAt: optional(instant("When the wait expires.")),
+    childId: optional(Type.String({ description: "Its latest child run." })),
+    error: optional(JobError),
+    output: Type.Optional(
+      Type.Unknown({ description: "The payload of the signal that it waited for." }),
+    ),
+    iteration: optional(Type.Integer()),
+    approvers: optional(
+      resource(
+        {
+          names: withDefault(Type.Array(Type.String()), []),
+          roles: withDefault(Type.Array(Type.String()), []),
+        },
+        { description: "Of an approval that names who may decide." },
+      ),
+    ),
+    decision: optional(
+      resource(
+        {
+          isApproved: Type.Boolean(),
+          by: Type.String({ description: "The name of an identity, or `approval link`." }),
+          at: instant(),
+          comment: Type.String(),
+        },
+        { description: "Of an approval whose latest request was decided." },
+      ),
+    ),
+    branches: optional(
+      resource({
+        count: Type.Integer(),
+        started: Type.Integer(),
+        running: Type.Integer(),
+        failed: Type.Integer(),
+        failures: Type.Array(
+          resource({
+            branch: Type.Integer({ description: "Zero-based item index." }),
+            jobId: optional(Type.String()),
+            childId: optional(Type.String({ description: "Its run." })),
+          }),
+          { description: "The first 20 that failed." },
+        ),
+      }),
+    ),
+  },
+  { $id: "RunStep" },
+);
+export const WorkflowWithSteps = resource(
+  {
+    ...Workflow.properties,
+    steps: Type.Array(refTo(RunStep), { description: "The steps in their initial state." }),
+  },
+  { $id: "WorkflowDetails" },
+);
+export const Run = resource(
+  {
+    ...summary,
+    startsAt: optional(instant("When the first steps of a delayed run start; unset from then on.")),
+    input: jsonText("Any JSON.", { default: null }),
+    output: jsonText("Of a run that succeeded.", { default: null }),
+    variables: Type.Record(Type.String(), Type.Unknown()),
+    steps: Type.Array(refTo(RunStep), { description: "In the order of the definition." }),
+  },
+  { $id: "Run" },
+);
+
+export const RunLogEntry = resource(
+  {
+    step: Type.String(),
+    branch: optional(Type.Integer()),
+    jobId: Type.String(),
+    attempt: Type.Integer(),
+    at: instant(),
+    level: Type.String(),
+    message: Type.String(),
+    fields: jsonText("An object; absent when there are none."),
+  },
+  { $id: "RunLogLine" },
+);
+export const RunLogPage = resource(
+  { items: Type.Array(refTo(RunLogEntry)), nextCursor: optional(Type.String()) },
+  { $id: "RunLogPage" },
+);

@@ -1,0 +1,331 @@
+/** What a run knows between two decisions. It is kept as JSON text; only {@link decide} reads and changes it. */
+import { readJson } from "../../base/json/exact-json.ts";
+import type { JobError } from "../../engine/domain/job.ts";
+import { unpackStep, type Program } from "./program.ts";
+
+export const STEP_STATES = [
+  "pending",
+  "running",
+  "succeeded",
+  "failed",
+  /** Failed, and optional. */
+  "ignored",
+  /** Left out: its condition was false, or its case was not chosen. */
+  "skipped",
+  /** Did not run because a step before it failed. */
+  "blocked",
+  "cancelled",
+] as const;
+export type StepState = (typeof STEP_STATES)[number];
+
+/** A cancelled step has not ended for the steps after it: a retry continues it. */
+export function hasEnded(state: StepState): boolean {
+  return state !== "pending" && state !== "running" && state !== "cancelled";
+}
+
+/** Whether a step has ended without failing its block. */
+export function isDone(state: StepState): boolean {
+  return state === "succeeded" || state === "skipped" || state === "ignored";
+}
+
+const LETTERS = {
+  pending: ".",
+  running: "r",
+  succeeded: "s",
+  failed: "f",
+  ignored: "i",
+  skipped: "-",
+  blocked: "b",
+  cancelled: "c",
+} as const satisfies Readonly<Record<StepState, string>>;
+
+const LETTER_CODES = STEP_STATES.map((state) => LETTERS[state].charCodeAt(0));
+const STATE_OF_CODE = new Map(
+  LETTER_CODES.map((code, index) => [code, STEP_STATES[index] ?? "pending"]),
+);
+
+/** The states of all steps as text: one letter for each. */
+export class StepStates {
+  readonly #codes: Buffer;
+
+  constructor(letters: string) {
+    this.#codes = Buffer.from(letters, "latin1");
+  }
+
+  get(step: number): StepState {
+    return STATE_OF_CODE.get(this.#codes[step] ?? 0) ?? "pending";
+  }
+
+  set(step: number, state: StepState): void {
+    this.#codes[step] = LETTERS[state].charCodeAt(0);
+  }
+
+  toString(): string {
+    return this.#codes.toString("latin1");
+  }
+}
+
+/** The block of steps that are in none. */
+export const TOP = -1;
+
+/**
+ * The output of a step that later steps read. One that is not here stands in a row of its own: it is large, or is not
+ * likely to be read again.
+ */
+export type KeptValue =
+  | { readonly value: unknown }
+  /** The outputs of so many branches, each in a row of its own. */
+  | { readonly branchCount: number };
+
+/** A step that runs its action for each item of a list. */
+export interface Fork {
+  readonly count: number;
+  started: number;
+  running: number;
+  failed: number[];
+  /** Branches that were cancelled, or that run once more after a retry. */
+  again?: number[];
+  /** Those of `failed` and `again` that have no child run to continue. Absent: that is not known. */
+  childless?: number[];
+  /** Of the latest branch that failed. */
+  error?: JobError;
+  /** No more branches start, and running ones are cancelled. */
+  isStopping?: boolean;
+}
+
+/** The outputs of a loop's steps by name, or the number of the row in which they stand because they are large. */
+export type KeptIteration = Readonly<Record<string, unknown>> | number;
+
+export interface Loop {
+  iteration: number;
+  /** Of a loop over a list. */
+  readonly count?: number;
+  /** The last iterations. */
+  kept: KeptIteration[];
+}
+
+/** Why a run ends before all its steps have run. */
+export interface Ending {
+  readonly state: "succeeded" | "failed" | "cancelled";
+  readonly output?: unknown;
+  readonly error?: JobError | undefined;
+  /** The `end` step that said so. */
+  readonly by?: number | undefined;
+}
+
+/** An operator's command that resets or continues steps. */
+export type Repair =
+  | { readonly kind: "retried" }
+  /** @param step see `packStep` */
+  | { readonly kind: "redriven"; readonly step: number; readonly branch?: number | undefined }
+  | { readonly kind: "rerun"; readonly step: number; readonly input?: unknown }
+  | { readonly kind: "skipped"; readonly step: number };
+
+/** A stack of what must be undone if the run fails. Its entries are numbered rows. */
+export interface UndoLog {
+  /** Entries below this number have not been tried. */
+  count: number;
+  /** Entries whose compensation failed, by its step. */
+  failed: Record<number, number[]>;
+  /** Entries that are tried again, before all others and from the last. */
+  again: number[];
+  running?: { readonly entry: number; readonly step: number };
+  /** Steps that were undone. Absent: compensation has not begun. */
+  undone?: number[];
+}
+
+/** Of the start of a run. */
+export type RunDelay = { readonly forMs: number } | { readonly untilMs: number };
+
+/** What the jobs of a run have that name nothing else. The runs that it starts have it too. */
+export interface JobDefaults {
+  readonly priority?: number | undefined;
+  /** Queues by task; `*` stands for all other tasks. */
+  readonly queues?: Readonly<Record<string, string>> | undefined;
+}
+
+/** What a run keeps from its start on, and hands on to the runs that it starts. */
+export interface Inherited {
+  /** Of the span that started the run: its jobs belong to it. */
+  readonly traceParent?: string | undefined;
+  readonly jobDefaults?: JobDefaults | undefined;
+  /** The run whose budget of descendants it counts for. Absent: it is a root run. */
+  readonly rootId?: string | undefined;
+  /** Of an item of `each`: the nearest run above it that is no item. */
+  readonly ownerId?: string | undefined;
+}
+
+export interface RunState extends Inherited {
+  isStarted?: boolean;
+  delay?: RunDelay;
+  /** When `timeoutMs` is over. Earlier timers are void. */
+  timeoutAtMs?: number;
+  /** See {@link StepStates}. */
+  steps: string;
+  /** How many executions of steps there were. */
+  executions: number;
+  /** How many of them were before the latest restart. */
+  executionsBefore?: number;
+  /** The latest execution of each step that runs or can be tried again. */
+  open: Record<number, number>;
+  /** How many steps run in each block. Only servers of 0.1.0 read it. */
+  running: Record<number, number>;
+  forks: Record<number, Fork>;
+  loops: Record<number, Loop>;
+  values: Record<number, KeptValue>;
+  /** The lists that forks and loops go through, when they are small. */
+  lists: Record<number, readonly unknown[]>;
+  /** When the large ones were saved. */
+  listedAtMs?: Record<number, number>;
+  /** Of `workflow` steps: the execution, see `packStep`, whose child run a retry continues. */
+  children?: Record<number, { readonly step: number; readonly isRequired: boolean }>;
+  /** The place in `cases` of the case that each switch chose last. */
+  cases?: Record<number, number>;
+  /** Groups and switches whose steps can start or have started. */
+  entered?: Record<number, true>;
+  /** Of approval steps: links are void that were made when there were fewer executions. */
+  linksFrom?: Record<number, number>;
+  /** Steps that an operator has skipped. */
+  skips?: number[];
+  /** The execution of the `set` step, see `packStep`, that wrote each variable. */
+  setBy?: Record<string, number>;
+  /** What `set` steps have replaced, when it is small. */
+  replaced?: Record<number, unknown>;
+  undo?: UndoLog;
+  /** Commands that wait until the run, or an `each`, has stopped its work. */
+  deferred?: Repair[];
+  isRestarting?: boolean;
+  /** Of steps with `attempts`: how many have failed, and whether the next one is still to start. */
+  retries?: Record<number, { readonly count: number; isDelayed: boolean }>;
+  /** Why steps failed. */
+  errors: Record<number, JobError>;
+  /** Inputs that people gave in place of those in the program: templates, by step. */
+  inputs: Record<number, unknown>;
+  variables: Record<string, unknown>;
+  /** Payloads of signals that came before a step waited for them. */
+  signals: Record<string, unknown[]>;
+  signalIds: string[];
+  ending?: Ending;
+  /** `finally` has begun. */
+  isClosing?: boolean;
+  /** It has ended. If it is live all the same, its parent has reopened it, and a command is on its way. */
+  isClosed?: boolean;
+  /** A person cancelled it. */
+  isCancelled?: boolean;
+  /** Not even compensations and `finally` start any more. */
+  isForced?: boolean;
+  /** Some values stand in rows of their own. */
+  hasRows?: boolean;
+  /** There are timers. */
+  hasTimers?: boolean;
+}
+
+export function initialState(
+  { steps, variables = {} }: Program,
+  {
+    traceParent,
+    jobDefaults,
+    rootId,
+    ownerId,
+    delay,
+  }: Inherited & { readonly delay?: RunDelay | undefined } = {},
+): RunState {
+  return {
+    ...(traceParent !== undefined && { traceParent }),
+    ...(jobDefaults !== undefined && { jobDefaults }),
+    ...(rootId !== undefined && { rootId }),
+    ...(ownerId !== undefined && { ownerId }),
+    ...(delay !== undefined && { delay }),
+    steps: LETTERS.pending.repeat(steps.length),
+    executions: 0,
+    open: {},
+    running: {},
+    forks: {},
+    loops: {},
+    values: {},
+    lists: {},
+    errors: {},
+    inputs: {},
+    variables: { ...variables },
+    signals: {},
+    signalIds: [],
+  };
+}
+
+/** The step that a job, a timer or a child run belongs to, if that execution of it still runs. */
+export function runningStep(
+  { open }: Partial<RunState>,
+  steps: StepStates,
+  packed: number,
+): number | undefined {
+  const { step, execution } = unpackStep(packed);
+  return open?.[step] === execution && steps.get(step) === "running" ? step : undefined;
+}
+
+/** @param executions of the run when the link was made */
+export function isLinkVoid(
+  { linksFrom, executionsBefore = 0 }: Partial<RunState>,
+  step: number,
+  executions: number,
+): boolean {
+  return executions < Math.max(executionsBefore, linksFrom?.[step] ?? 0);
+}
+
+/** When a delayed run starts; undefined for all others, and once it has started. */
+export function startsAtMs({ delay, isStarted }: RunState, createdMs: number): number | undefined {
+  if (delay === undefined || isStarted === true) return undefined;
+  return "forMs" in delay ? createdMs + delay.forMs : delay.untilMs;
+}
+
+/** The state of a run that ends without a decision: its work is cancelled, and a retry starts it again. */
+export function breakOff(state: RunState, error: JobError): RunState {
+  const steps = new StepStates(state.steps);
+  const forks = { ...state.forks };
+  for (const step of Object.keys(state.open).map(Number)) {
+    if (steps.get(step) !== "running") continue;
+    steps.set(step, "cancelled");
+    delete forks[step];
+  }
+  const { running, ...log } = state.undo ?? { count: 0, failed: {}, again: [] };
+  const undo = { ...log, again: running === undefined ? log.again : [...log.again, running.entry] };
+  const ended = {
+    ending: { state: "failed", error },
+    isRestarting: false,
+    isStarted: true,
+  } as const;
+  return {
+    ...state,
+    ...ended,
+    steps: steps.toString(),
+    forks,
+    running: {},
+    retries: {},
+    undo,
+    deferred: [],
+  };
+}
+
+/** Leaves out what is empty: most members are, most of the time. */
+export function writeState(state: RunState): string {
+  const kept: Record<string, unknown> = {};
+  let name: keyof RunState;
+  for (name in state) if (name !== "steps" && !isEmpty(state[name])) kept[name] = state[name];
+  // Last: PostgreSQL does not log the unchanged end of a row, and the steps that are still pending stand there.
+  kept["steps"] = state.steps;
+  return JSON.stringify(kept);
+}
+
+/** @param kept what {@link writeState} made, parsed */
+export function readState(kept: Partial<RunState>, program: Program): RunState {
+  return { ...initialState(program), variables: {}, ...kept };
+}
+
+/** `structuredClone` refuses exact numbers. */
+export function copyState(state: RunState): RunState {
+  return Object.assign({}, state, readJson(JSON.stringify(state)));
+}
+
+function isEmpty(value: unknown): boolean {
+  if (Array.isArray(value)) return value.length === 0;
+  return typeof value === "object" && value !== null && Object.keys(value).length === 0;
+}

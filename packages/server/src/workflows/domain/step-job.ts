@@ -1,0 +1,50 @@
+/** The job that a step's definition describes. */
+import type { JobTarget } from "../../engine/domain/job-target.ts";
+import { SYSTEM_QUEUE } from "../../engine/domain/new-job.ts";
+import type { StepDefinition } from "./definition.ts";
+
+/** The job of a step: of its task, or of the built-in task that does what the step says. */
+export function jobOf(definition: StepDefinition): JobTarget | undefined {
+  const { task, script, jq, http, input = null } = definition;
+  const jobFor = (name: string, given: unknown): JobTarget => ({
+    ...jobOptionsOf(definition),
+    task: name,
+    input: JSON.stringify(given),
+  });
+  if (task !== undefined) return jobFor(task, input);
+  const systemJobFor = (name: string, given: unknown): JobTarget => ({
+    queue: SYSTEM_QUEUE,
+    ...jobFor(name, given),
+  });
+  if (script !== undefined) return systemJobFor("script", { code: literal(script), input });
+  if (jq !== undefined) return systemJobFor("jq", { filter: literal(jq), input });
+  return http === undefined ? undefined : systemJobFor("http", http);
+}
+
+/** A text that is no template: in JavaScript, `${` is something else. */
+function literal(text: string): string {
+  return text.replaceAll("${", () => "$${");
+}
+
+function jobOptionsOf(definition: StepDefinition): Omit<JobTarget, "task" | "input"> {
+  const { queue, priority, maxAttempts, retry, attemptTimeoutMs, queueTimeoutMs } = definition;
+  const { deadlineMs, heartbeatTimeoutMs, cancelGraceMs, tags } = definition;
+  const { requires, prefers, slots } = definition;
+  const options = {
+    queue,
+    priority,
+    maxAttempts,
+    retry,
+    attemptTimeoutMs,
+    queueTimeoutMs,
+    deadlineMs,
+    heartbeatTimeoutMs,
+    cancelGraceMs,
+    tags,
+    requires,
+    prefers,
+    slots,
+  };
+  // The program's hash must not depend on members that are not there.
+  return Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined));
+}

@@ -1,0 +1,319 @@
+/** Runs as people look at them. */
+import { STEP_NUMBERS } from "../../base/limits.ts";
+import { uuidArray } from "../../db/array-parameter.ts";
+import type { Db } from "../../db/db.ts";
+import { sql, type Statement } from "../../db/sql.ts";
+import type { JobError } from "../../engine/domain/job.ts";
+import type { StepChange } from "../domain/decision.ts";
+import type { JobDefaults, RunState } from "../domain/run-state.ts";
+import type { RunOutcome, RunSummary } from "../domain/run-view.ts";
+
+export interface RunListRow {
+  readonly id: string;
+  readonly program_id: number;
+  readonly workflow: string;
+  readonly workflow_version: number | null;
+  readonly outcome: RunOutcome;
+  readonly created_at: Date;
+  readonly finished_at: Date | null;
+  readonly error: JobError | null;
+  readonly parent_id: string | null;
+  readonly correlation_id: string | null;
+  readonly tags: readonly string[] | null;
+  readonly paused_at: Date | null;
+  readonly paused_by: string | null;
+  readonly pause_reason: string | null;
+  readonly is_waiting: boolean;
+  readonly generation: number;
+  readonly limit_key: string | null;
+  /** Absent where payloads were not asked for. */
+  readonly input?: string;
+  readonly output?: string | null;
+  readonly job_defaults?: JobDefaults | null;
+}
+
+export interface RunFullRow extends RunListRow {
+  readonly state: Partial<RunState>;
+  readonly input: string;
+  readonly output: string | null;
+}
+
+const live = sql`id, program_id, workflow, workflow_version, 'running'::baton.run_state as outcome, created_at,
+         null::timestamptz as finished_at, null::json as error, parent_id, correlation_id, tags,
+         paused_at, paused_by, pause_reason, is_waiting, generation, limit_key`;
+const finished = sql`id, program_id, workflow, workflow_version, outcome, created_at, finished_at, error, parent_id, correlation_id,
+         tags, null::timestamptz as paused_at, null::text as paused_by, null::text as pause_reason, false as is_waiting, generation, limit_key`;
+
+export interface RunCondition {
+  readonly workflow?: string | undefined;
+  readonly states?: readonly RunOutcome[] | undefined;
+  readonly correlationId?: string | undefined;
+  readonly tag?: string | undefined;
+  readonly parentId?: string | undefined;
+  /** Any of these. */
+  readonly runIds?: readonly string[] | undefined;
+}
+
+/** Newest first. */
+export function runList(
+  db: Db,
+  namespaceId: number,
+  filter: RunCondition,
+  page: {
+    readonly beforeId: string | undefined;
+    readonly limit: number;
+    readonly hasPayloads?: boolean | undefined;
+  },
+): Promise<readonly RunListRow[]> {
+  const { workflow, correlationId, tag, parentId, states, runIds } = filter;
+  const where = sql`namespace_id = ${namespaceId}
+       ${page.beforeId === undefined ? sql`` : sql`and id < ${page.beforeId}`}
+       ${workflow === undefined ? sql`` : sql`and workflow = ${workflow}`}
+       ${correlationId === undefined ? sql`` : sql`and correlation_id = ${correlationId}`}
+       ${tag === undefined ? sql`` : sql`and ${tag} = any(tags)`}
+       ${parentId === undefined ? sql`` : sql`and parent_id = ${parentId}`}
+       ${runIds === undefined ? sql`` : sql`and id = any(${uuidArray(runIds)}::uuid[])`}`;
+  const payloads = (output: Statement): Statement =>
+    page.hasPayloads === true
+      ? sql`, input, ${output} as output, state -> 'jobDefaults' as job_defaults`
+      : sql``;
+  const isWanted = (state: RunOutcome): boolean => states?.includes(state) ?? true;
+  const newest = sql`order by id desc limit ${page.limit}`;
+  const parts: Statement[] = [];
+  if (isWanted("running"))
+    parts.push(
+      sql`(select ${live} ${payloads(sql`null::text`)} from baton.run where ${where} ${newest})`,
+    );
+  if (states === undefined || states.some((state) => state !== "running")) {
+    const ofStates =
+      states === undefined ? sql`` : sql`and outcome = any(${states}::baton.run_state[])`;
+    parts.push(
+      sql`(select ${finished} ${payloads(sql`output`)} from baton.run_finished where ${where} ${ofStates} ${newest})`,
+    );
+  }
+  const [first = sql`select`, second] = parts;
+  const both = second === undefined ? first : sql`${first} union all ${second}`;
+  return db.query<RunListRow>(sql`select * from (${both}) as run ${newest}`);
+}
+
+export async function runFull(
+  db: Db,
+  namespaceId: number,
+  id: string,
+): Promise<RunFullRow | undefined> {
+  const [row] = await db.query<RunFullRow>(sql`
+    select ${live}, state, input, null::text as output from baton.run
+     where id = ${id} and namespace_id = ${namespaceId}
+    union all
+    select ${finished}, state, input, output from baton.run_finished
+     where id = ${id} and namespace_id = ${namespaceId}`);
+  return row;
+}
+
+/** What happened to the steps of a run, in order. */
+export function runHistory(
+  db: Db,
+  id: string,
+  limit: number,
+): Promise<readonly { readonly at: Date; readonly changes: readonly StepChange[] }[]> {
+  return db.query(sql`
+    select at, changes from baton.run_step where run_id = ${id} order by revision limit ${limit}`);
+}
+
+/** The jobs of a run's steps, without those of branches, in the order in which they were made. */
+export function runStepJobs(db: Db, id: string, limit: number): Promise<readonly StepJobRow[]> {
+  return db.query<StepJobRow>(sql`
+    select id, step, attempt, leased_at as started_at from baton.job where run_id = ${id} and branch is null
+    union all
+    select id, step, attempt, started_at from baton.job_finished where run_id = ${id} and branch is null
+     order by id
+     limit ${limit}`);
+}
+
+export interface StepJobRow {
+  readonly id: string;
+  readonly step: number;
+  readonly attempt: number;
+  readonly started_at: Date | null;
+}
+
+export interface StepBranchesRow {
+  /** The number of the step. */
+  readonly step: number;
+  readonly started: number;
+  readonly running: number;
+  readonly failed: number;
+  /** The first branches that failed, and their jobs or runs. */
+  readonly failed_branches: readonly number[] | null;
+  readonly failed_ids: readonly string[] | null;
+  readonly are_runs: boolean;
+}
+
+/** Counts the branches of steps by their latest jobs or runs. */
+export function runBranches(
+  db: Db,
+  id: string,
+  failuresMax: number,
+): Promise<readonly StepBranchesRow[]> {
+  const number = sql`(step % ${STEP_NUMBERS}::integer)`;
+  return db.query<StepBranchesRow>(sql`
+    select step, are_runs,
+           count(*)::integer as started,
+           (count(*) filter (where state not in ('succeeded', 'dead', 'failed', 'cancelled')))::integer as running,
+           (count(*) filter (where state in ('dead', 'failed')))::integer as failed,
+           (array_agg(branch order by branch) filter (where state in ('dead', 'failed')))[1:${failuresMax}::integer] as failed_branches,
+           (array_agg(id::text order by branch) filter (where state in ('dead', 'failed')))[1:${failuresMax}::integer] as failed_ids
+      from (select distinct on (step, branch) step, branch, id, state, are_runs
+              from (select ${number} as step, branch, id, state::text, false as are_runs
+                      from baton.job where run_id = ${id} and branch is not null
+                    union all
+                    select ${number}, branch, id, state::text, false
+                      from baton.job_finished where run_id = ${id} and branch is not null
+                    union all
+                    select (parent_step % ${STEP_NUMBERS}::integer), parent_branch, id, 'running', true
+                      from baton.run where parent_id = ${id} and parent_branch is not null
+                    union all
+                    select (parent_step % ${STEP_NUMBERS}::integer), parent_branch, id, outcome::text, true
+                      from baton.run_finished where parent_id = ${id} and parent_branch is not null) as work
+             order by step, branch, id desc) as latest
+     group by step, are_runs`);
+}
+
+/** When the waits of a run are over. */
+export function runWaits(
+  db: Db,
+  id: string,
+  limit: number,
+): Promise<readonly { readonly step: number; readonly due_at: Date }[]> {
+  return db.query(sql`
+    select step, due_at from baton.timer where run_id = ${id} and what = 'wait' order by id limit ${limit}`);
+}
+
+export interface StepWorkRow {
+  readonly id: string;
+  readonly step: number;
+  readonly branch: number | null;
+}
+
+/** The jobs of all steps of a run and the runs that they started, in the order in which they were made. */
+export function runStepWork(db: Db, id: string, limit: number): Promise<readonly StepWorkRow[]> {
+  return db.query<StepWorkRow>(sql`
+    select id, step, branch from baton.job where run_id = ${id}
+    union all
+    select id, step, branch from baton.job_finished where run_id = ${id}
+    union all
+    select id, parent_step, parent_branch from baton.run where parent_id = ${id}
+    union all
+    select id, parent_step, parent_branch from baton.run_finished where parent_id = ${id}
+     order by id
+     limit ${limit}`);
+}
+
+export interface RunPlaceRow {
+  readonly id: string;
+  readonly program_id: number;
+  readonly workflow: string;
+  readonly workflow_version: number | null;
+  readonly correlation_id: string | null;
+  /** By the numbers of their steps. */
+  readonly loops: Readonly<Record<number, { readonly iteration: number }>> | null;
+}
+
+/** What jobs of live runs are part of. */
+export function runPlaces(
+  db: Db,
+  namespaceId: number,
+  ids: readonly string[],
+): Promise<readonly RunPlaceRow[]> {
+  return db.query<RunPlaceRow>(
+    sql`
+    select id, program_id, workflow, workflow_version, correlation_id, state -> 'loops' as loops
+      from baton.run
+     where id = any(${uuidArray(ids)}::uuid[]) and namespace_id = ${namespaceId}`,
+    "run_places",
+  );
+}
+
+/** The runs that steps of a run started, without those of branches. */
+export function runStepChildren(
+  db: Db,
+  id: string,
+  limit: number,
+): Promise<readonly { readonly id: string; readonly step: number }[]> {
+  return db.query(sql`
+    select id, parent_step as step from baton.run where parent_id = ${id} and parent_branch is null
+    union all
+    select id, parent_step as step from baton.run_finished where parent_id = ${id} and parent_branch is null
+     order by id
+     limit ${limit}`);
+}
+
+export function toSummary(row: RunListRow): RunSummary {
+  return {
+    id: row.id,
+    workflow: row.workflow,
+    workflowVersion: row.workflow_version ?? undefined,
+    state: row.outcome,
+    startedAt: row.created_at,
+    finishedAt: row.finished_at ?? undefined,
+    error: row.error ?? undefined,
+    parentId: row.parent_id ?? undefined,
+    correlationId: row.correlation_id ?? undefined,
+    tags: row.tags ?? [],
+    limitKey: row.limit_key ?? undefined,
+    isWaiting: row.is_waiting,
+    generation: row.generation,
+    input: row.input,
+    output: row.output ?? undefined,
+    jobDefaults: row.job_defaults ?? undefined,
+    pause:
+      row.paused_at === null
+        ? undefined
+        : { at: row.paused_at, by: row.paused_by ?? "", reason: row.pause_reason ?? undefined },
+  };
+}
+
+/** Changes with a run. */
+export async function runGlance(
+  db: Db,
+  namespaceId: number,
+  id: string,
+): Promise<string | undefined> {
+  const [row] = await db.query<{ readonly mark: string }>(sql`
+    select concat_ws(' ', revision, paused_at, is_waiting) as mark from baton.run
+     where id = ${id} and namespace_id = ${namespaceId}
+    union all
+    select concat_ws(' ', revision, outcome) from baton.run_finished
+     where id = ${id} and namespace_id = ${namespaceId}`);
+  return row?.mark;
+}
+
+export interface RunLogRow {
+  readonly number: number;
+  readonly job_id: string;
+  readonly step: number;
+  readonly branch: number | null;
+  readonly attempt: number;
+  readonly at: Date;
+  readonly level: string;
+  readonly message: string;
+  readonly fields: string | null;
+}
+
+/** Log lines of all jobs of a run, in the order in which they arrived. */
+export function runLogList(
+  db: Db,
+  id: string,
+  page: { readonly afterNumber: number; readonly limit: number },
+): Promise<readonly RunLogRow[]> {
+  return db.query<RunLogRow>(sql`
+    select line.number, line.job_id, job.step, job.branch, line.attempt, line.at, line.level, line.message,
+           line.fields::text as fields
+      from (select id, step, branch from baton.job where run_id = ${id}
+            union all
+            select id, step, branch from baton.job_finished where run_id = ${id}) as job
+      join baton.log_line as line on line.job_id = job.id
+     where line.number > ${page.afterNumber}::bigint
+     order by line.number
+     limit ${page.limit}`);
+}

@@ -1,0 +1,234 @@
+/** Statements about the parents and children of runs. */
+import { hashText } from "../../base/hash-text.ts";
+import { integerArray, textArray, uuidArray } from "../../db/array-parameter.ts";
+import type { Db } from "../../db/db.ts";
+import { sql, type Statement } from "../../db/sql.ts";
+import { isRunPaused } from "./run.ts";
+
+export interface AncestorRow {
+  readonly id: string;
+  readonly program_id: number;
+  readonly workflow: string;
+  readonly parent_id: string | null;
+  readonly parent_step: number | null;
+  readonly is_parent_told: boolean;
+  readonly is_paused: boolean;
+  readonly is_ending: boolean;
+}
+
+/** These live runs and all above them, without locking them. */
+export function runAncestors(db: Db, ids: readonly string[]): Promise<readonly AncestorRow[]> {
+  const columns = sql`run.id, run.program_id, run.workflow, run.parent_id, run.parent_step, run.is_parent_told,
+         ${isRunPaused} as is_paused, run.is_ending`;
+  return db.query<AncestorRow>(
+    sql`
+    with recursive above as (
+      select ${columns} from baton.run where id = any(${uuidArray(ids)}::uuid[])
+      union
+      select parent.* from above cross join lateral (select ${columns} from baton.run where run.id = above.parent_id limit 1) as parent
+    )
+    select * from above`,
+    "run_ancestors",
+  );
+}
+
+/** Live children of runs. @param steps those of this step of each run; absent: all */
+export function runChildren(
+  tx: Db,
+  runIds: readonly string[],
+  steps?: readonly number[],
+): Promise<
+  readonly { readonly id: string; readonly parent_id: string; readonly workflow: string }[]
+> {
+  if (steps === undefined) {
+    return tx.query(sql`
+      select id, parent_id, workflow from baton.run where parent_id = any(${uuidArray(runIds)}::uuid[]) order by id`);
+  }
+  return tx.query(sql`
+    select run.id, run.parent_id, run.workflow
+      from baton.run
+      join unnest(${uuidArray(runIds)}::uuid[], ${integerArray(steps)}::integer[]) as stopped(run_id, step)
+        on run.parent_id = stopped.run_id and run.parent_step = stopped.step
+     where run.parent_id = any(${uuidArray(runIds)}::uuid[])
+     order by run.id`);
+}
+
+export interface ChildRow {
+  readonly id: string;
+  readonly parent_step: number;
+  readonly parent_branch: number | null;
+}
+
+/** The children, live or finished, of these steps and branches of a run, the oldest first. */
+export function runChildrenOfSteps(
+  db: Db,
+  parentId: string,
+  steps: readonly number[],
+  branches: readonly number[],
+): Promise<readonly ChildRow[]> {
+  const where = sql`parent_id = ${parentId} and parent_step = any(${integerArray(steps)}::integer[])
+       and coalesce(parent_branch, 0) = any(${integerArray(branches)}::integer[])`;
+  return db.query<ChildRow>(sql`
+    select id, parent_step, parent_branch from baton.run where ${where}
+    union all
+    select id, parent_step, parent_branch from baton.run_finished where ${where}
+     order by id`);
+}
+
+/** One finished run below a run that has this error code, where the runs in between have the other one. */
+export function runsEndedWith(
+  db: Db,
+  id: string,
+  code: string,
+  codeAbove: string,
+): Promise<readonly { readonly id: string }[]> {
+  // The operators of json refuse a message with NUL.
+  const has = (wanted: string): Statement =>
+    sql`starts_with(error::text, ${`{"code":"${wanted}"`})`;
+  return db.query(sql`
+    with recursive below as (
+      select ${id}::uuid as id, false as is_found
+      union all
+      select child.*
+        from below
+       cross join lateral (
+               select id, ${has(code)} from baton.run_finished where parent_id = below.id and (${has(code)} or ${has(codeAbove)}) offset 0) as child
+    )
+    select id from below where is_found limit 1`);
+}
+
+/** Lets a step wait for a live run, which is locked afterwards. @returns whether the run is live */
+export async function runAdopt(
+  tx: Db,
+  id: string,
+  step: number,
+  branch: number | undefined,
+): Promise<boolean> {
+  const rows = await tx.query(sql`
+    update baton.run set parent_step = ${step}, parent_branch = ${branch ?? null}, is_parent_told = false
+     where id = ${id}
+    returning id`);
+  return rows.length > 0;
+}
+
+/** Lets a locked run that was finished wait for a permit of its limit, if it has one. */
+export async function runRequeue(tx: Db, id: string): Promise<void> {
+  await tx.query(
+    sql`update baton.run set is_waiting = true where id = ${id} and limit_key is not null`,
+  );
+}
+
+export async function runDescendantCount(db: Db, rootId: string): Promise<number> {
+  const [row] = await db.query<{ readonly descendant_count: number }>(
+    sql`select descendant_count from baton.run_tree where root_id = ${rootId}`,
+    "run_descendant_count",
+  );
+  return row?.descendant_count ?? 0;
+}
+
+/** Counts runs that start. @param counts by root run */
+export async function runDescendantsAdd(
+  tx: Db,
+  counts: ReadonlyMap<string, number>,
+): Promise<void> {
+  await tx.query(
+    sql`
+    insert into baton.run_tree (root_id, descendant_count)
+    select * from unnest(${uuidArray([...counts.keys()])}::uuid[], ${integerArray([...counts.values()])}::integer[]) order by 1
+    on conflict (root_id) do update set descendant_count = run_tree.descendant_count + excluded.descendant_count`,
+    "run_descendants_add",
+  );
+}
+
+export async function runDescendantsForget(tx: Db, rootId: string): Promise<void> {
+  await tx.query(sql`delete from baton.run_tree where root_id = ${rootId}`);
+}
+
+export interface SignalWait {
+  readonly ownerId: string;
+  readonly runId: string;
+  readonly step: number;
+  readonly signal: string;
+}
+
+export async function signalWaitInsert(tx: Db, waits: readonly SignalWait[]): Promise<void> {
+  await tx.query(sql`
+    insert into baton.signal_wait (owner_id, signal_hash, run_id, step)
+    select * from unnest(
+             ${uuidArray(waits.map((wait) => wait.ownerId))}::uuid[],
+             ${textArray(waits.map((wait) => hashText(wait.signal)))}::text[],
+             ${uuidArray(waits.map((wait) => wait.runId))}::uuid[],
+             ${integerArray(waits.map((wait) => wait.step))}::integer[])`);
+}
+
+interface WaitRow {
+  readonly number: number;
+  readonly run_id: string;
+  readonly step: number;
+}
+
+/** The item that has waited longest for a signal, as far as the rows say. */
+export async function signalWaitFirst(
+  db: Db,
+  ownerId: string,
+  signal: string,
+): Promise<WaitRow | undefined> {
+  const [row] = await db.query<WaitRow>(sql`
+    select number, run_id, step
+      from baton.signal_wait
+     where owner_id = ${ownerId} and signal_hash = ${hashText(signal)}
+       and exists (select from baton.run where id = run_id offset 0)
+     order by number
+     limit 1`);
+  return row;
+}
+
+export async function signalWaitDelete(
+  tx: Db,
+  ownerId: string,
+  signal: string,
+  number: number,
+): Promise<void> {
+  await tx.query(sql`
+    delete from baton.signal_wait where owner_id = ${ownerId} and signal_hash = ${hashText(signal)} and number = ${number}`);
+}
+
+/**
+ * Moves finished children to today's partition that are about to be dropped before their parents, which can still continue or undo
+ * them. @returns how many of at most `limit`
+ */
+export async function runChildrenRenew(db: Db, daysKept: number, limit: number): Promise<number> {
+  // A day early, because midnight can pass before the drop.
+  const expiry = sql`(select date_trunc('day', baton.clock(), 'UTC') - make_interval(hours => 24 * ${Math.max(0, daysKept - 1)}::integer))`;
+  const rows = await db.query(sql`
+    update baton.run_finished set finished_at = baton.clock()
+     where finished_at < ${expiry} and id = any(array(
+             select id
+               from baton.run_finished as child
+              where finished_at < ${expiry} and parent_id is not null
+                and (outcome <> 'succeeded' or program_id in (select id from baton.program where program::text like '%"isInSaga":true%'))
+                and (exists (select from baton.run where id = child.parent_id offset 0)
+                     or exists (select from baton.run_finished where id = child.parent_id and finished_at >= ${expiry} offset 0))
+              limit ${limit}))
+    returning id`);
+  return rows.length;
+}
+
+/** Deletes the waits of items that have ended, and the counts of runs that are gone. @returns how many, of at most `limit` each */
+export async function runTreePrune(db: Db, limit: number): Promise<number> {
+  const waits = await db.query(sql`
+    delete from baton.signal_wait
+     where ctid = any(array(
+             select ctid from baton.signal_wait where not exists (select from baton.run where id = run_id) limit ${limit}))
+    returning run_id`);
+  const trees = await db.query(sql`
+    delete from baton.run_tree
+     where root_id = any(array(
+             select root_id
+               from baton.run_tree
+              where not exists (select from baton.run where id = root_id)
+                and not exists (select from baton.run_finished where id = root_id)
+              limit ${limit}))
+    returning root_id`);
+  return Math.max(waits.length, trees.length);
+}

@@ -1,0 +1,224 @@
+/**
+ * Advances runs: what happened to a run, the decision about it, and the steps that start are one transaction, which holds the
+ * run's lock. So two servers that end the last two branches of a fork at once see each other, and no crash comes between the end
+ * of a step and the start of the next one.
+ */
+import { isDatabaseTrouble } from "../../db/db.ts";
+import type { Transaction } from "../../db/transaction.ts";
+import type { JobError } from "../../engine/domain/job.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
+import type { Happening } from "../domain/decision.ts";
+import { packStep, unpackStep, type Program } from "../domain/program.ts";
+import { breakOff, initialState, readState, writeState } from "../domain/run-state.ts";
+import { runAncestors, runChildren, type AncestorRow } from "../store/run-tree.ts";
+import * as store from "../store/run.ts";
+import { resumeTimer, timerInsert } from "../store/timer.ts";
+import { startFollower, type Children } from "./child-runs.ts";
+import { batchBudget, decideRun, type DecidedRun } from "./decide-run.ts";
+import { programOf } from "./programs.ts";
+import type { RunParts, RunStart } from "./run-parts.ts";
+import { writeRuns } from "./write-runs.ts";
+
+/** Starts runs, and their first steps with them. */
+export async function startRuns(
+  tx: Transaction,
+  parts: RunParts,
+  starts: readonly RunStart[],
+): Promise<Effects> {
+  if (starts.length === 0) return NO_EFFECTS;
+  const [programs, { nowMs, isPaused }] = await Promise.all([
+    parts.programs.read(
+      tx,
+      starts.map((start) => start.programId),
+    ),
+    store.runStartFacts(
+      tx,
+      starts.map((start) => start.namespaceId),
+      starts.map((start) => start.workflow),
+    ),
+  ]);
+  const advanced: DecidedRun[] = [];
+  const budget = batchBudget();
+  const inserted: store.NewRun[] = [];
+  for (const [index, start] of starts.entries()) {
+    const program = programOf(programs, start.programId);
+    const row = { ...newRow(start, program, nowMs), is_paused: isPaused[index] === true };
+    const run = await decideRun(tx, parts, { row, program }, [{ kind: "started" }], budget);
+    advanced.push(run);
+    inserted.push({ ...ROOT, ...start, depth: row.depth, state: run.stateText });
+  }
+  const inserting = store.runInsert(tx, inserted);
+  const [effects] = await Promise.all([writeRuns(tx, parts, advanced, { isNew: true }), inserting]);
+  return effects;
+}
+
+/** Of a run that no step of another one starts. */
+export const ROOT = { parent: undefined, correlationId: undefined, tags: undefined };
+
+export const PARENT_ENDS = "The parent run is ending.";
+
+/** Decides about locked runs, and writes what follows. @throws RefusedChange, UnchangedRun */
+export async function advanceRuns(
+  tx: Transaction,
+  parts: RunParts,
+  rows: readonly store.RunRow[],
+  happeningsOf: (row: store.RunRow) => readonly Happening[],
+): Promise<Effects> {
+  if (rows.length === 0) return NO_EFFECTS;
+  const parentIds = new Set(
+    rows.flatMap((row) => (row.is_parent_told ? [] : (row.parent_id ?? []))),
+  );
+  const ancestors = parentIds.size === 0 ? [] : await runAncestors(tx, [...parentIds]);
+  const programs = await parts.programs.read(
+    tx,
+    [...rows, ...ancestors].map((row) => row.program_id),
+  );
+  const above = new Map(ancestors.map((row) => [row.id, row]));
+  const advanced: DecidedRun[] = [];
+  const resumedIds: string[] = [];
+  const budget = batchBudget();
+  for (const own of rows) {
+    const happenings = [...happeningsOf(own)];
+    if (happenings.length === 0) continue;
+    const { isPaused, isStopped } = inherit(own, above, programs);
+    if (isStopped) {
+      const afterCommands =
+        happenings.findLastIndex(({ kind }) => kind === "continued" || kind === "undone") + 1;
+      happenings.splice(afterCommands, 0, {
+        kind: "cancelled",
+        reason: PARENT_ENDS,
+        isForced: false,
+      });
+    }
+    const row = isPaused ? { ...own, is_paused: true } : own;
+    const program = programOf(programs, row.program_id);
+    const run = await decideRun(tx, parts, { row, program }, happenings, budget);
+    advanced.push(run);
+    // A run that is stopped ends although it is paused, and so must the items in its `finally`.
+    const isReleased = isPaused && own.state.ending === undefined && run.state.ending !== undefined;
+    const isResumed = isReleased || happenings.some(({ kind }) => kind === "resumed");
+    if (isResumed && own.state.forks !== undefined) resumedIds.push(own.id);
+  }
+  const resumed = resumedIds.length === 0 ? NO_EFFECTS : await resumeItems(tx, resumedIds);
+  return mergeEffects([resumed, await writeRuns(tx, parts, advanced, { isNew: false })]);
+}
+
+/** An item of `each` is paused with its parent, and any child is stopped with a run above it. */
+function inherit(
+  run: Omit<AncestorRow, "is_ending">,
+  above: ReadonlyMap<string, AncestorRow>,
+  programs: ReadonlyMap<number, Program>,
+): { readonly isPaused: boolean; readonly isStopped: boolean } {
+  const parent =
+    run.parent_id === null || run.is_parent_told ? undefined : above.get(run.parent_id);
+  if (parent === undefined) return { isPaused: run.is_paused, isStopped: false };
+  const { isPaused, isStopped } = inherit(parent, above, programs);
+  const isCleanUp =
+    unpackStep(run.parent_step ?? 0).step >= programOf(programs, parent.program_id).finallyFrom;
+  return {
+    isPaused: run.is_paused || (isItem(run) && isPaused && !parent.is_ending),
+    isStopped: !isCleanUp && (parent.is_ending || isStopped),
+  };
+}
+
+/** Items of `each` with `steps` belong to no workflow of their own. */
+export function isItem({ workflow }: Pick<store.RunRow, "workflow">): boolean {
+  return workflow === "";
+}
+
+async function resumeItems(tx: Transaction, runIds: readonly string[]): Promise<Effects> {
+  const items = (await runChildren(tx, runIds)).filter(isItem);
+  if (items.length === 0) return NO_EFFECTS;
+  await timerInsert(
+    tx,
+    items.map(({ id }) => resumeTimer(id, "resumed")),
+  );
+  return { timerInMs: 0 };
+}
+
+/** Fails locked runs about which {@link advanceRuns} has thrown. They clean up if they still can. */
+export async function failRuns(
+  tx: Transaction,
+  parts: RunParts,
+  rows: readonly store.RunRow[],
+  error: JobError,
+  happeningsOf: (row: store.RunRow) => readonly Happening[],
+): Promise<Effects> {
+  try {
+    return await tx.savepoint((part) =>
+      advanceRuns(part, parts, rows, (row) => [{ kind: "broken", error }, ...happeningsOf(row)]),
+    );
+  } catch (cause) {
+    if (isDatabaseTrouble(cause)) throw cause;
+    return breakRuns(
+      tx,
+      parts,
+      await store.runLock(
+        tx,
+        rows.map(({ id }) => id),
+      ),
+      error,
+    );
+  }
+}
+
+/** Ends locked runs without a decision, and cancels their work. */
+export async function breakRuns(
+  tx: Transaction,
+  parts: RunParts,
+  rows: readonly store.RunRow[],
+  error: JobError,
+): Promise<Effects> {
+  const end = { state: "failed", output: undefined, error } as const;
+  const programs = await parts.programs.read(
+    tx,
+    rows.map((row) => row.program_id),
+  );
+  const broken: DecidedRun[] = [];
+  for (const row of rows) {
+    const program = programOf(programs, row.program_id);
+    const state = { ...breakOff(readState(row.state, program), error), hasTimers: true };
+    const stopped = Object.entries(state.open).map(([step, execution]) =>
+      packStep({ step: Number(step), execution }),
+    );
+    const nothing = { jobs: [], timers: [], values: [], changes: [], awaited: [] };
+    const children: Children = { started: [], adopted: [], timers: [] };
+    await startFollower(tx, parts, row, program, end, children);
+    broken.push({
+      row,
+      program,
+      decided: [{ ...nothing, stopped }],
+      children,
+      state,
+      stateText: writeState(state),
+      end,
+    });
+  }
+  return writeRuns(tx, parts, broken, { isNew: false });
+}
+
+function newRow(start: RunStart, program: Program, nowMs: number): store.RunRow {
+  return {
+    id: start.id,
+    namespace_id: start.namespaceId,
+    program_id: start.programId,
+    revision: 0,
+    generation: 1,
+    state: initialState(program, start),
+    input: start.input,
+    parent_id: null,
+    parent_step: null,
+    parent_branch: null,
+    depth: start.depth ?? 0,
+    is_paused: false,
+    is_waiting: false,
+    is_parent_told: false,
+    workflow: start.workflow,
+    limit_key: start.limit?.key ?? null,
+    limit_count: start.limit?.count ?? null,
+    schedule_id: start.scheduleId ?? null,
+    correlation_id: start.correlationId ?? null,
+    started_ms: nowMs,
+    now_ms: nowMs,
+  };
+}

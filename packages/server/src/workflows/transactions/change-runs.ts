@@ -1,0 +1,350 @@
+/** What people do to runs. */
+import { AppError } from "../../base/errors.ts";
+import type { Database, Db } from "../../db/db.ts";
+import type { Transaction } from "../../db/transaction.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
+import { approvedStep } from "../domain/approval-link.ts";
+import type { Decider } from "../domain/approvers.ts";
+import {
+  CHILD_COMPENSATION_FAILED,
+  COMPENSATION_FAILED,
+  hasLeftovers,
+} from "../domain/decider/compensate.ts";
+import {
+  ForbiddenChange,
+  RefusedChange,
+  UnchangedRun,
+  type Happening,
+} from "../domain/decision.ts";
+import type { Program } from "../domain/program.ts";
+import { limitOfRun } from "../domain/run-limit.ts";
+import { initialState, writeState, type Repair } from "../domain/run-state.ts";
+import { runDescendantsForget, runsEndedWith } from "../store/run-tree.ts";
+import * as store from "../store/run.ts";
+import { timerDeleteTimeouts } from "../store/timer.ts";
+import { workflowFind } from "../store/workflow.ts";
+import { advanceRuns, isItem } from "./advance-runs.ts";
+import { guardParents, guardRepair } from "./guard-repair.ts";
+import { handSignals, lockWaitingItem } from "./hand-signals.ts";
+import { programOf } from "./programs.ts";
+import { lockForEnds, requireRoom, wakeWaiting } from "./run-limits.ts";
+import type { RunParts } from "./run-parts.ts";
+
+/** Tells a live run of something. @throws AppError run_not_found, run_finished, change_refused */
+export function changeRun(
+  database: Database,
+  parts: RunParts,
+  namespaceId: number,
+  runId: string,
+  happening: Happening,
+): Promise<Effects> {
+  return database
+    .transaction(async (tx) => {
+      const row = await lockLive(tx, namespaceId, runId);
+      const mayBeForItem = happening.kind === "signalled" && row.state.forks !== undefined;
+      if (!mayBeForItem) return advanceRuns(tx, parts, [row], () => [happening]);
+      // A decision about an approval is never buffered.
+      const { signal } = happening;
+      const item =
+        approvedStep(signal) === undefined ? undefined : await lockWaitingItem(tx, runId, signal);
+      const effects = await advanceRuns(tx, parts, [item ?? row], () => [happening]);
+      return mergeEffects([effects, await handSignals(tx, parts, runId)]);
+    })
+    .catch((error: unknown) => unlessRefused(error, runId));
+}
+
+/**
+ * The same for a run that may be over: it goes on then.
+ *
+ * @param repairOf of the run's program
+ * @param by absent: no approver
+ */
+export function repairRun(
+  database: Database,
+  parts: RunParts,
+  namespaceId: number,
+  runId: string,
+  repairOf: (program: Program) => Repair,
+  by?: Decider,
+): Promise<Effects> {
+  return database
+    .transaction((tx) => repairIn(tx, parts, namespaceId, runId, repairOf, by))
+    .catch((error: unknown) => unlessRefused(error, runId));
+}
+
+async function repairIn(
+  tx: Transaction,
+  parts: RunParts,
+  namespaceId: number,
+  runId: string,
+  repairOf: (program: Program) => Repair,
+  by?: Decider,
+): Promise<Effects> {
+  const { row, wasOver } = await lockRevived(tx, namespaceId, runId);
+  const program = await parts.programs.get(tx, row.program_id);
+  const repair = repairOf(program);
+  await guardRepair({ tx, programs: parts.programs, row, by }, program, repair);
+  // Otherwise it only runs the rest of its compensations, which nothing may hold up.
+  if (!hasLeftovers(row.state)) {
+    requireIndependent(row, program);
+    if (wasOver) await requireOwnRoom(tx, parts, row);
+    if (repair.kind === "rerun" || repair.kind === "skipped") await requireChildrenUndone(tx, row);
+  }
+  const effects = await advanceRuns(tx, parts, [row], () => [repair]);
+  return mergeEffects([effects, await reopenParent(tx, parts, row)]);
+}
+
+/** Refuses to repair a finished item of a saga: its parent would not compensate what it does. @throws AppError change_refused */
+function requireIndependent(
+  { id, parent_id: parentId, is_parent_told: isTold }: store.RunRow,
+  program: Program,
+): void {
+  if (program.isInSaga !== true || !isTold) return;
+  const message = `Run ${id} is an item of a workflow with compensations, and has ended. Retry or rerun its parent ${parentId} instead.`;
+  throw new AppError("change_refused", message, { runId: id });
+}
+
+/** A reset would forget the unfinished compensations of a child workflow. @throws AppError change_refused */
+async function requireChildrenUndone(tx: Db, { id, state }: store.RunRow): Promise<void> {
+  if (!Object.values(state.errors ?? {}).some(({ code }) => code === CHILD_COMPENSATION_FAILED))
+    return;
+  const [child] = await runsEndedWith(tx, id, COMPENSATION_FAILED, CHILD_COMPENSATION_FAILED);
+  if (child === undefined) return;
+  const message = `The child run ${child.id} has unfinished compensations. Retry that run or skip them first.`;
+  throw new AppError("change_refused", message, { runId: id });
+}
+
+/** Continues the step that has failed with a run which now goes on. If the parent cannot, the run goes on alone. */
+async function reopenParent(tx: Transaction, parts: RunParts, row: store.RunRow): Promise<Effects> {
+  const { namespace_id: namespaceId, parent_id: parentId, parent_step: step } = row;
+  if (parentId === null || step === null || !row.is_parent_told) return NO_EFFECTS;
+  const program = await parts.programs.get(tx, row.program_id);
+  if (!isItem(row) && !parts.dialectOf(program).isReopenedByChild) return NO_EFFECTS;
+  const outcome = await store.runOutcome(tx, namespaceId, row.id);
+  if (outcome !== "running" && outcome !== "succeeded") return NO_EFFECTS;
+  const redriven = { kind: "redriven", step, branch: row.parent_branch ?? undefined } as const;
+  try {
+    return await tx.savepoint((part) =>
+      repairIn(part, parts, namespaceId, parentId, () => redriven),
+    );
+  } catch (error) {
+    const isGoneOrFull =
+      error instanceof AppError && ["run_not_found", "run_limit_reached"].includes(error.code);
+    if (error instanceof RefusedChange || isGoneOrFull) return NO_EFFECTS;
+    throw error;
+  }
+}
+
+/** @throws AppError change_refused, permission_denied, and any other error */
+function unlessRefused(error: unknown, runId: string): Effects {
+  if (error instanceof UnchangedRun) return NO_EFFECTS;
+  const code = error instanceof ForbiddenChange ? "permission_denied" : "change_refused";
+  throw error instanceof RefusedChange ? new AppError(code, error.message, { runId }) : error;
+}
+
+/**
+ * Locks a run that goes on by hand, with its whole time before it.
+ *
+ * @throws AppError run_not_found
+ */
+async function lockRevived(
+  tx: Transaction,
+  namespaceId: number,
+  runId: string,
+): Promise<{ readonly row: store.RunRow; readonly wasOver: boolean }> {
+  let wasOver = false;
+  const row = await lockRun(tx, namespaceId, runId, async () => {
+    wasOver = await store.runReopen(tx, namespaceId, runId);
+  });
+  await timerDeleteTimeouts(tx, runId);
+  return { row, wasOver };
+}
+
+/** @throws AppError run_limit_reached when a run has no room beside those with its key */
+async function requireOwnRoom(
+  tx: Transaction,
+  { owners }: RunParts,
+  row: store.RunRow,
+): Promise<void> {
+  if (row.limit_key !== null) await requireRoom(tx, owners, row, row.limit_key);
+}
+
+export interface Restart {
+  /** JSON text; absent: its own. */
+  readonly input: string | undefined;
+  /** With the latest version of its workflow: the run must have ended. */
+  readonly isLatest?: boolean | undefined;
+  /** Absent: its own. */
+  readonly correlationId?: string | undefined;
+  /** Absent: no approver. */
+  readonly by?: Decider | undefined;
+}
+
+/** Begins a run anew, whatever its state is. @throws AppError run_not_found, change_refused, permission_denied, run_limit_reached */
+export function restartRun(
+  database: Database,
+  parts: RunParts,
+  namespaceId: number,
+  runId: string,
+  { input: given, isLatest = false, correlationId, by }: Restart,
+): Promise<Effects> {
+  return database.transaction(async (tx) => {
+    const isLive = isLatest && (await store.runLock(tx, [runId])).length > 0;
+    if (isLive) throw new AppError("change_refused", `Run ${runId} has not ended.`, { runId });
+    const { row, wasOver } = await lockRevived(tx, namespaceId, runId);
+    if (given !== undefined) {
+      await guardParents({ tx, programs: parts.programs, row, by }).catch((error: unknown) =>
+        unlessRefused(error, runId),
+      );
+    }
+    const before = { ...row, input: await store.runInput(tx, row) };
+    const latest = isLatest ? await workflowFind(tx, namespaceId, row.workflow) : undefined;
+    const { program_id: programId } = latest ?? row;
+    const program = await parts.programs.get(tx, programId);
+    requireIndependent(row, program);
+    const inputs =
+      given === undefined
+        ? []
+        : [{ workflow: row.workflow, schema: program.inputSchema, input: given }];
+    const [input] = await parts.checkInputs(namespaceId, inputs);
+    if (input instanceof AppError) throw input;
+    await store.runRestart(tx, runId, { input, correlationId });
+    await runDescendantsForget(tx, runId);
+    if (latest !== undefined) {
+      // Executions go on counting: what is left of the old program belongs to none of these.
+      const { executions = 0, hasRows = false } = row.state;
+      const state = { ...initialState(program, row.state), executions, hasRows, isStarted: true };
+      const { version } = latest;
+      await store.runProgramSet(tx, runId, { programId, version, state: writeState(state) });
+    }
+    const [restarted = row] = await store.runLock(tx, [runId]);
+    const moved = await withNewLimit(tx, parts, before, {
+      ...restarted,
+      input: input ?? before.input,
+    });
+    if (moved !== undefined) return restartWithLimit(tx, parts, row, moved);
+    if (wasOver) await requireOwnRoom(tx, parts, row);
+    const effects = await advanceRuns(tx, parts, [restarted], () => [{ kind: "restarted" }]);
+    return mergeEffects([effects, await reopenParent(tx, parts, row)]);
+  });
+}
+
+type RowWithInput = store.RunRow & { readonly input: string };
+
+/** The restarted run with the limit that follows from its input and its program. @returns undefined when it keeps its limit */
+async function withNewLimit(
+  tx: Db,
+  parts: RunParts,
+  before: RowWithInput,
+  after: RowWithInput,
+): Promise<store.RunRow | undefined> {
+  const programs = await parts.programs.read(tx, [before.program_id, after.program_id]);
+  const limitOf = ({ program_id: programId, workflow, input }: RowWithInput) => {
+    const limit = limitOfRun(programOf(programs, programId), workflow, input)?.limit;
+    return { limit_key: limit?.key ?? null, limit_count: limit?.count ?? null };
+  };
+  const had = (limit: ReturnType<typeof limitOf>): boolean =>
+    limit.limit_key === before.limit_key && limit.limit_count === before.limit_count;
+  const isOfCall = !had(limitOf(before));
+  const limit = limitOf(after);
+  return isOfCall || had(limit) ? undefined : { ...after, ...limit, is_waiting: false };
+}
+
+/** Moves a run to its new limit, and leaves its room in the old one to the next run. */
+async function restartWithLimit(
+  tx: Transaction,
+  parts: RunParts,
+  before: store.RunRow,
+  after: store.RunRow,
+): Promise<Effects> {
+  await lockForEnds(tx, parts.owners, [before, after]);
+  await requireOwnRoom(tx, parts, after);
+  await store.runLimitSet(tx, after);
+  const hasNext = await wakeWaiting(tx, [before]);
+  const kind = before.state.isStarted === true ? "restarted" : "started";
+  const effects = await advanceRuns(tx, parts, [after], () => [{ kind }]);
+  return mergeEffects([effects, { timerInMs: hasNext ? 0 : undefined }]);
+}
+
+/** @throws AppError run_not_found, run_finished */
+export function pauseRun(
+  database: Database,
+  namespaceId: number,
+  runId: string,
+  pause: { readonly by: string; readonly reason: string | undefined },
+): Promise<void> {
+  return database.transaction(async (tx) => {
+    await lockLive(tx, namespaceId, runId);
+    await store.runPause(tx, runId, pause);
+  });
+}
+
+/** @throws AppError run_not_found, run_finished */
+export function resumeRun(
+  database: Database,
+  parts: RunParts,
+  namespaceId: number,
+  runId: string,
+): Promise<Effects> {
+  return database.transaction(async (tx) => {
+    await lockLive(tx, namespaceId, runId);
+    await store.runResume(tx, runId);
+    const rows = await store.runLock(tx, [runId]);
+    return advanceRuns(tx, parts, rows, () => [{ kind: "resumed" }]);
+  });
+}
+
+export function runNotFound(runId: string): AppError {
+  return new AppError("run_not_found", `Run ${runId} not found.`, { runId });
+}
+
+/** @throws AppError run_not_found, run_finished */
+function lockLive(tx: Db, namespaceId: number, runId: string): Promise<store.RunRow> {
+  return lockRun(tx, namespaceId, runId, (state) => {
+    throw new AppError(
+      "run_finished",
+      `Run ${runId} has already finished: it has ${wordOf(state)}.`,
+      {
+        runId,
+        state,
+      },
+    );
+  });
+}
+
+/** Each further try needs another transaction that ends or revives the run between two statements. */
+const LOCK_TRIES_MAX = 20;
+
+/**
+ * Locks a run. Its row moves between two tables when it ends or is revived, so one look at each can miss it.
+ *
+ * @param whenFinished throws, or revives the run
+ * @throws AppError run_not_found
+ */
+async function lockRun(
+  tx: Db,
+  namespaceId: number,
+  runId: string,
+  whenFinished: (outcome: store.EndedRun["outcome"]) => Promise<void>,
+): Promise<store.RunRow> {
+  for (let tries = 0; tries < LOCK_TRIES_MAX; tries += 1) {
+    const [row] = await store.runLock(tx, [runId]);
+    if (row?.namespace_id === namespaceId) return row;
+    const outcome = await store.runOutcome(tx, namespaceId, runId);
+    if (outcome === undefined) throw runNotFound(runId);
+    if (outcome !== "running") await whenFinished(outcome);
+  }
+  throw new AppError("unavailable", `Other calls keep changing run ${runId}. Try again.`, {
+    runId,
+  });
+}
+
+function wordOf(outcome: "succeeded" | "failed" | "cancelled"): string {
+  return outcome === "cancelled" ? "been cancelled" : outcome;
+}
+
+/** @throws AppError step_not_found */
+export function requireStep(number: number | undefined, name: string): number {
+  if (number !== undefined && number >= 0) return number;
+  throw new AppError("step_not_found", `The run has no step ${JSON.stringify(name)}.`, { name });
+}

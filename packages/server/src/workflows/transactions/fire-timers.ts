@@ -1,0 +1,128 @@
+/** Wakes runs whose timers are due: waits, timeouts, and news of parents and children. */
+import { isDatabaseTrouble, type Database } from "../../db/db.ts";
+import type { Transaction } from "../../db/transaction.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
+import type { Happening } from "../domain/decision.ts";
+import { runEndRead, runLock, runLockFree, type RunEndRow, type RunRow } from "../store/run.ts";
+import {
+  FORCED,
+  RESUME_KINDS,
+  timerDeleteOrphans,
+  timerDueRuns,
+  timerTake,
+  type TimerRow,
+} from "../store/timer.ts";
+import { advanceRuns, failRuns, PARENT_ENDS } from "./advance-runs.ts";
+import { childEnded } from "./child-runs.ts";
+import { endDeadlocks } from "./end-deadlocks.ts";
+import { handSignals } from "./hand-signals.ts";
+import { passLimits } from "./run-limits.ts";
+import type { RunParts } from "./run-parts.ts";
+
+/** Advances up to `limit` runs whose timers are due. @returns how many there were, and what that caused */
+export async function fireDueTimers(
+  database: Database,
+  parts: RunParts,
+  limit: number,
+): Promise<{ readonly count: number; readonly effects: Effects }> {
+  const due = (await timerDueRuns(database, limit)).map((row) => row.run_id);
+  if (due.length === 0) return { count: 0, effects: NO_EFFECTS };
+  try {
+    return await database.transaction(async (tx) => {
+      const rows = await runLockFree(tx, due);
+      if (rows.length < due.length) await timerDeleteOrphans(tx, due);
+      return { count: rows.length, effects: await fire(tx, parts, rows) };
+    });
+  } catch (error) {
+    if (isDatabaseTrouble(error)) throw error;
+    // One of them cannot go on. Alone, it does not hold up the others.
+    const effects: Effects[] = [];
+    for (const id of due) effects.push(await fireAlone(database, parts, id));
+    return { count: due.length, effects: mergeEffects(effects) };
+  }
+}
+
+/** Wakes one run. If that fails, the run does. */
+async function fireAlone(database: Database, parts: RunParts, id: string): Promise<Effects> {
+  try {
+    return await database.transaction(async (tx) => fire(tx, parts, await runLock(tx, [id])));
+  } catch (error) {
+    if (isDatabaseTrouble(error)) throw error;
+    const reason = error instanceof Error ? error.message : String(error);
+    const failure = { code: "run_broken", message: `The run could not continue: ${reason}` };
+    return database.transaction(async (tx) => {
+      const rows = await runLock(tx, [id]);
+      const happenings = await takeDue(tx, [id]);
+      return failRuns(tx, parts, rows, failure, () => happenings.get(id) ?? []);
+    });
+  }
+}
+
+/** Tells locked runs what is due. */
+async function fire(tx: Transaction, parts: RunParts, rows: readonly RunRow[]): Promise<Effects> {
+  const happenings = await takeDue(
+    tx,
+    rows.map((row) => row.id),
+  );
+  const happeningsOf = ({ id }: RunRow): readonly Happening[] => happenings.get(id) ?? [];
+  const isWoken = (row: RunRow): boolean =>
+    happeningsOf(row).length > 0 && happeningsOf(row).every(({ kind }) => kind !== "cancelled");
+  const passed = await passLimits(tx, parts.owners, rows, isWoken);
+  const effects = [await advanceRuns(tx, parts, passed, happeningsOf)];
+  for (const row of passed) {
+    const mayHand = row.state.signals !== undefined && row.state.forks !== undefined;
+    const isWokenByItem = happeningsOf(row).some(({ kind }) => kind === "woken");
+    if (mayHand && isWokenByItem) effects.push(await handSignals(tx, parts, row.id));
+  }
+  // Last: what it locks is released soon.
+  const stillWaiting = passed.filter((row) => row.is_waiting && isWoken(row));
+  return mergeEffects([...effects, await endDeadlocks(tx, parts, stillWaiting)]);
+}
+
+async function takeDue(
+  tx: Transaction,
+  runIds: readonly string[],
+): Promise<ReadonlyMap<string, readonly Happening[]>> {
+  const happenings = new Map<string, Happening[]>();
+  const timers = await timerTake(tx, runIds);
+  const childIds = timers.flatMap((timer) => timer.child_id ?? []);
+  const ended = childIds.length === 0 ? [] : await runEndRead(tx, childIds);
+  const ends = new Map(ended.map((end) => [end.id, end]));
+  for (const timer of timers) {
+    const happening = toHappening(timer, ends);
+    const ofRun = happenings.get(timer.run_id);
+    if (ofRun === undefined) happenings.set(timer.run_id, [happening]);
+    else ofRun.push(happening);
+  }
+  return happenings;
+}
+
+/** @param ends of child runs, by their ids */
+function toHappening(timer: TimerRow, ends: ReadonlyMap<string, RunEndRow>): Happening {
+  const { step, what } = timer;
+  switch (what) {
+    case "start":
+      return { kind: "started" };
+    case "resume":
+      return { kind: RESUME_KINDS[step] ?? "resumed" };
+    case "cancel":
+      return {
+        kind: "cancelled",
+        reason: timer.has_parent ? PARENT_ENDS : "Its limit has dropped or replaced the run.",
+        isForced: step === FORCED,
+      };
+    case "wait":
+    case "branches":
+    case "run_timeout":
+    case "step_timeout":
+    case "step_retry":
+      return { kind: "due", step, what };
+    case "child_ended":
+      return childEnded(
+        step,
+        timer.branch ?? undefined,
+        timer.child_id ?? undefined,
+        ends.get(timer.child_id ?? ""),
+      );
+  }
+}

@@ -1,0 +1,51 @@
+/**
+ * Signals for steps inside `each`. They are sent to the run that owns the items and wait in its buffer. An item that begins to wait
+ * wakes that run, so whichever comes second finds the other.
+ */
+import type { Db } from "../../db/db.ts";
+import type { Transaction } from "../../db/transaction.ts";
+import { mergeEffects, type Effects } from "../../engine/transactions/effects.ts";
+import type { Happening } from "../domain/decision.ts";
+import { runningStep, StepStates } from "../domain/run-state.ts";
+import { signalWaitDelete, signalWaitFirst } from "../store/run-tree.ts";
+import { runLock, type RunRow } from "../store/run.ts";
+import { advanceRuns } from "./advance-runs.ts";
+import type { RunParts } from "./run-parts.ts";
+
+/** Hands the buffered signals of a locked run to the items that wait for them. */
+export async function handSignals(
+  tx: Transaction,
+  parts: RunParts,
+  ownerId: string,
+): Promise<Effects> {
+  const owners = await runLock(tx, [ownerId]);
+  const effects: Effects[] = [];
+  const handed: Happening[] = [];
+  for (const [signal, payloads] of Object.entries(owners[0]?.state.signals ?? {})) {
+    for (const payload of payloads) {
+      const item = await lockWaitingItem(tx, ownerId, signal);
+      if (item === undefined) break;
+      effects.push(
+        await advanceRuns(tx, parts, [item], () => [{ kind: "signalled", signal, payload }]),
+      );
+      handed.push({ kind: "handed", signal });
+    }
+  }
+  return mergeEffects([...effects, await advanceRuns(tx, parts, owners, () => handed)]);
+}
+
+/** The item of a run that has waited longest for a signal. */
+export async function lockWaitingItem(
+  tx: Db,
+  ownerId: string,
+  signal: string,
+): Promise<RunRow | undefined> {
+  for (;;) {
+    const wait = await signalWaitFirst(tx, ownerId, signal);
+    if (wait === undefined) return undefined;
+    const [row] = await runLock(tx, [wait.run_id]);
+    const { state = {} } = row ?? {};
+    if (runningStep(state, new StepStates(state.steps ?? ""), wait.step) !== undefined) return row;
+    await signalWaitDelete(tx, ownerId, signal, wait.number);
+  }
+}

@@ -1,0 +1,77 @@
+/** Saves definitions as versions of workflows. */
+import { AppError } from "../../base/errors.ts";
+import { checkWorkName } from "../../base/names.ts";
+import type { Database, Db } from "../../db/db.ts";
+import type { WorkflowDefinition } from "../domain/definition.ts";
+import { readDefinition } from "../domain/read-definition.ts";
+import {
+  workflowCompile,
+  workflowFind,
+  workflowHad,
+  workflowInsert,
+  workflowLock,
+  type WorkflowRow,
+} from "../store/workflow.ts";
+import { keepProgram } from "./keep-program.ts";
+
+export interface PutOptions {
+  readonly isSameOriginOnly?: boolean | undefined;
+  readonly isNewOnly?: boolean | undefined;
+  readonly version?: number | undefined;
+}
+
+/**
+ * Keeps a definition as the next version, unless it is the latest one already.
+ *
+ * @param options `isNewOnly`: changes nothing either when an earlier version says the same; `version`: in place of the next one,
+ *   where another definition is replaced
+ * @throws AppError invalid_workflow
+ */
+export function putWorkflow(
+  database: Database,
+  namespaceId: number,
+  definition: WorkflowDefinition,
+  { isNewOnly = false, isSameOriginOnly = false, version: given }: PutOptions = {},
+): Promise<{ readonly workflow: WorkflowRow; readonly isNew: boolean }> {
+  const { name } = definition;
+  return database.transaction(async (tx) => {
+    await workflowLock(tx, namespaceId, name);
+    const programId = await keepProgram(tx, definition);
+    const latest = await workflowFind(tx, namespaceId, name, given);
+    if (
+      isSameOriginOnly &&
+      JSON.stringify(latest?.definition.origin) !== JSON.stringify(definition.origin)
+    ) {
+      throw new AppError("change_refused", `Cannot translate ${name} again: it has changed.`);
+    }
+    const text = JSON.stringify(definition);
+    if (latest !== undefined && JSON.stringify(latest.definition) === text) {
+      // An earlier Baton may have made another program of it.
+      if (latest.program_id !== programId) {
+        await workflowCompile(tx, namespaceId, { ...latest, program_id: programId });
+      }
+      return { workflow: latest, isNew: false };
+    }
+    if (latest !== undefined && isNewOnly && (await workflowHad(tx, namespaceId, name, text))) {
+      return { workflow: latest, isNew: false };
+    }
+    const version = given ?? (latest?.version ?? 0) + 1;
+    await workflowInsert(tx, namespaceId, { name, version, program_id: programId, definition });
+    const workflow = await workflowFind(tx, namespaceId, name, version);
+    if (workflow === undefined) throw new Error(`version ${version} of ${name} is not there`);
+    return { workflow, isNew: true };
+  });
+}
+
+/** The latest version of a workflow, if any version has this definition. */
+export async function storedBefore(
+  db: Db,
+  namespaceId: number,
+  given: unknown,
+): Promise<WorkflowRow | undefined> {
+  const { definition, problems } = readDefinition(given);
+  const { name } = definition;
+  if (problems.length > 0 || checkWorkName("name", name) !== undefined) return undefined;
+  const isKnown = await workflowHad(db, namespaceId, name, JSON.stringify(definition));
+  return isKnown ? workflowFind(db, namespaceId, name) : undefined;
+}

@@ -1,0 +1,104 @@
+/** Starts runs as far as their limits let them. */
+import type { Transaction } from "../../db/transaction.ts";
+import type { WhenFull } from "../../engine/domain/when-full.ts";
+import { mergeEffects, type Effects } from "../../engine/transactions/effects.ts";
+import { lockOwners } from "../../engine/transactions/job-owner.ts";
+import { admitRuns, liveRunsNeeded, type NewLimitedRun } from "../domain/admit-runs.ts";
+import { initialState, writeState } from "../domain/run-state.ts";
+import { runLimited, type LimitKey } from "../store/run-limit.ts";
+import { runInsert } from "../store/run.ts";
+import { timerInsert } from "../store/timer.ts";
+import { ROOT, startRuns } from "./advance-runs.ts";
+import { programOf } from "./programs.ts";
+import { limitReached, lockLimits, nameOf } from "./run-limits.ts";
+import type { RunParts, RunStart } from "./run-parts.ts";
+
+export interface LimitedStart {
+  readonly start: RunStart;
+  /** What happens when as many runs as allowed have the limit key. `replace` cancels them. */
+  readonly whenFull: WhenFull;
+}
+
+/**
+ * Starts runs in their order. Those for which their limits have no room wait, or end, or replace the others.
+ *
+ * All locks come first: what holds them, or a free slot of a worker, waits for no other transaction.
+ *
+ * @throws AppError run_limit_reached
+ */
+export async function startLimitedRuns(
+  tx: Transaction,
+  parts: RunParts,
+  runs: readonly LimitedStart[],
+): Promise<Effects> {
+  const keys = new Map<string, LimitKey>();
+  const limited: NewLimitedRun[] = [];
+  for (const { start, whenFull } of runs) {
+    const { id, namespaceId, limit } = start;
+    if (limit === undefined) continue;
+    const key = { namespaceId, key: limit.key };
+    keys.set(nameOf(key), key);
+    limited.push({ id, key: nameOf(key), count: limit.count, whenFull });
+  }
+  const starts = runs.map(({ start }) => start);
+  if (limited.length === 0) return startRuns(tx, parts, starts);
+  await lockSchedules(tx, parts, starts);
+  await lockLimits(tx, [...keys.values()]);
+  const found = await runLimited(tx, [...keys.values()], liveRunsNeeded(limited));
+  const live = new Map([...keys.keys()].map((name, n) => [name, found[n] ?? []]));
+  const { waitingIds, cancelledIds, refused } = admitRuns(limited, live);
+  if (refused !== undefined) {
+    const { key, count, otherIds } = refused;
+    throw limitReached(keys.get(key)?.key ?? key, count, otherIds);
+  }
+  // First: one that starts and ends at once wakes the next.
+  await insertWaiting(
+    tx,
+    parts,
+    starts.filter(({ id }) => waitingIds.has(id)),
+  );
+  const started = await startRuns(
+    tx,
+    parts,
+    starts.filter(({ id }) => !waitingIds.has(id)),
+  );
+  if (cancelledIds.size === 0) return started;
+  await timerInsert(
+    tx,
+    [...cancelledIds].map((runId) => ({ runId, step: 0, what: "cancel" })),
+  );
+  return mergeEffects([started, { timerInMs: 0 }]);
+}
+
+/** Those of runs that may end at once: schedules are locked before limits. */
+async function lockSchedules(
+  tx: Transaction,
+  { owners }: RunParts,
+  starts: readonly RunStart[],
+): Promise<void> {
+  const ids = starts.flatMap(({ scheduleId }) => scheduleId ?? []);
+  await lockOwners(
+    tx,
+    owners,
+    ids.map((id) => ({ kind: "schedule", id })),
+  );
+}
+
+async function insertWaiting(
+  tx: Transaction,
+  parts: RunParts,
+  starts: readonly RunStart[],
+): Promise<void> {
+  if (starts.length === 0) return;
+  const programs = await parts.programs.read(
+    tx,
+    starts.map(({ programId }) => programId),
+  );
+  await runInsert(
+    tx,
+    starts.map((start) => {
+      const state = writeState(initialState(programOf(programs, start.programId), start));
+      return { ...ROOT, ...start, depth: start.depth ?? 0, state, isWaiting: true };
+    }),
+  );
+}

@@ -1,0 +1,102 @@
+/** Runs that schedules start: what a tick's job is to other schedules, a run is to these. */
+import { AppError } from "../../base/errors.ts";
+import type { Transaction } from "../../db/transaction.ts";
+import { workflowOf } from "../../engine/domain/job-target.ts";
+import { mergeEffects } from "../../engine/transactions/effects.ts";
+import type { OwnedJob, OwnedWork } from "../../engine/transactions/job-owner.ts";
+import { limitOfRun } from "../domain/run-limit.ts";
+import { timerInsert } from "../store/timer.ts";
+import { workflowFind } from "../store/workflow.ts";
+import type { RunParts, RunStart } from "./run-parts.ts";
+import { startLimitedRuns, type LimitedStart } from "./start-limited-runs.ts";
+
+/**
+ * Inserts the jobs of ticks, and starts runs in place of those whose task is a workflow. When a run is refused it throws the
+ * AppError, which the ledger then tells as the reason why the tick was skipped.
+ */
+export function withScheduledRuns(parts: RunParts): OwnedWork {
+  const { insertJobs } = parts;
+  return {
+    insertJobs: async (tx, jobs) => {
+      if (jobs.every(({ spec }) => workflowOf(spec) === undefined)) return insertJobs(tx, jobs);
+      const plain = jobs.filter(({ spec }) => workflowOf(spec) === undefined);
+      const runs = [...(await runsOf(tx, parts, jobs)).values()].map((run) => {
+        if (run instanceof AppError) throw run;
+        return run;
+      });
+      const started = await startLimitedRuns(tx, parts, runs);
+      if (plain.length === 0) return started;
+      return mergeEffects([started, await insertJobs(tx, plain)]);
+    },
+    refusals: async (tx, jobs) => {
+      const runs = [...(await runsOf(tx, parts, jobs))];
+      return new Map(
+        runs.flatMap(([id, run]) => (run instanceof AppError ? [[id, run.message]] : [])),
+      );
+    },
+    cancelRuns: async (tx, runIds) => {
+      await timerInsert(
+        tx,
+        runIds.map((runId) => ({ runId, step: 0, what: "cancel" })),
+      );
+    },
+  };
+}
+
+/** By id, the runs of the jobs whose task is a workflow: checked, or refused. */
+async function runsOf(
+  tx: Transaction,
+  parts: RunParts,
+  jobs: readonly OwnedJob[],
+): Promise<ReadonlyMap<string, LimitedStart | AppError>> {
+  const runs = new Map<string, LimitedStart | AppError>();
+  const starts: RunStart[] = [];
+  for (const job of jobs) {
+    const name = workflowOf(job.spec);
+    if (name === undefined) continue;
+    const start = await startOf(tx, job, name);
+    if (start instanceof AppError) runs.set(job.id, start);
+    else starts.push(start);
+  }
+  const programs = await parts.programs.read(tx, [...new Set(starts.map((s) => s.programId))]);
+  for (const [namespaceId, own] of Map.groupBy(starts, (start) => start.namespaceId)) {
+    const inputs = await parts.checkInputs(
+      namespaceId,
+      own.map((start) => ({ ...start, schema: programs.get(start.programId)?.inputSchema })),
+    );
+    for (const [index, start] of own.entries()) {
+      const input = inputs[index] ?? start.input;
+      const program = programs.get(start.programId);
+      if (input instanceof AppError) runs.set(start.id, input);
+      else {
+        const { limit, whenFull = "wait" } =
+          (program && limitOfRun(program, start.workflow, input)) ?? {};
+        runs.set(start.id, { start: { ...start, input, limit }, whenFull });
+      }
+    }
+  }
+  return runs;
+}
+
+async function startOf(
+  tx: Transaction,
+  { id, namespaceId, owner, spec, run }: OwnedJob,
+  name: string,
+): Promise<RunStart | AppError> {
+  const workflow = await workflowFind(tx, namespaceId, name, run?.version);
+  if (workflow === undefined) {
+    const version = run?.version === undefined ? "" : ` with version ${run.version}`;
+    return new AppError("workflow_not_found", `Workflow ${name}${version} not found.`, { name });
+  }
+  return {
+    id,
+    namespaceId,
+    programId: workflow.program_id,
+    workflow: name,
+    workflowVersion: workflow.version,
+    input: spec.input,
+    scheduleId: owner?.id,
+    correlationId: run?.correlationId,
+    tags: spec.tags,
+  };
+}

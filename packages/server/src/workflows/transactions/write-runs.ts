@@ -1,0 +1,251 @@
+/** Writes what was decided about locked runs, and starts and stops their work. */
+import { newJobId } from "../../base/job-id.ts";
+import type { Transaction } from "../../db/transaction.ts";
+import type { JobTarget } from "../../engine/domain/job-target.ts";
+import { cancelJobsIn } from "../../engine/transactions/change-jobs.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
+import { reactToEnds, type EndedJob, type OwnedJob } from "../../engine/transactions/job-owner.ts";
+import type { JobDefaults } from "../domain/run-state.ts";
+import {
+  runChildren,
+  runDescendantsAdd,
+  signalWaitInsert,
+  type SignalWait,
+} from "../store/run-tree.ts";
+import { runValueSave } from "../store/run-value.ts";
+import * as store from "../store/run.ts";
+import { FORCED, resumeTimer, timerDelete, timerInsert, type NewTimer } from "../store/timer.ts";
+import { rootOf } from "./child-runs.ts";
+import type { DecidedRun } from "./decide-run.ts";
+import { lockForEnds, wakeWaiting } from "./run-limits.ts";
+import type { RunParts } from "./run-parts.ts";
+
+/** @param options `isNew`: the caller inserts the runs with their states */
+export async function writeRuns(
+  tx: Transaction,
+  parts: RunParts,
+  runs: readonly DecidedRun[],
+  { isNew }: { readonly isNew: boolean },
+): Promise<Effects> {
+  const live = runs
+    .filter(({ end }) => end === undefined)
+    .map(({ row, state, stateText }) => ({
+      id: row.id,
+      state: stateText,
+      isEnding: state.ending !== undefined,
+    }));
+  const ended = runs.flatMap(({ row, stateText: state, end }) =>
+    end === undefined
+      ? []
+      : [{ id: row.id, state, outcome: end.state, output: end.output, error: end.error }],
+  );
+  const endedRuns = runs.filter(({ end }) => end !== undefined);
+  const endedRows = endedRuns.map(({ row }) => row);
+  await lockForEnds(tx, parts.owners, endedRows);
+  const timedIds = endedRuns
+    .filter(({ state }) => state.hasTimers === true)
+    .map(({ row }) => row.id);
+  const jobs = runs.flatMap((run) => jobsOf(parts, run));
+  const children = runs.flatMap((run) => run.children.started);
+  const waits = runs.flatMap(waitsOf);
+  const timers = [
+    ...runs.flatMap(timersOf),
+    ...toParents(runs),
+    ...new Set(waits.map(({ ownerId }) => ownerId)).values().map((id) => resumeTimer(id, "woken")),
+  ];
+  const steps = runs.flatMap(({ row, decided }) => {
+    const changes = decided.flatMap((one) => one.changes);
+    return changes.length === 0 ? [] : [{ runId: row.id, revision: row.revision + 1, changes }];
+  });
+  const values = runs.flatMap(({ row, decided }) =>
+    decided.flatMap((one) => one.values.map((value) => ({ ...value, runId: row.id }))),
+  );
+  const events = eventsOf(
+    runs.flatMap(({ row, end }) => {
+      const ends = end === undefined ? [] : [{ kind: `run_${end.state}` as const, row }];
+      return isNew ? [{ kind: "run_started", row }, ...ends] : ends;
+    }),
+  );
+  const [inserted] = await Promise.all([
+    jobs.length === 0 ? NO_EFFECTS : parts.insertJobs(tx, jobs),
+    isNew || live.length === 0
+      ? steps.length > 0 && store.runStepInsert(tx, steps)
+      : store.runAdvance(tx, live, steps),
+    ended.length === 0 ? undefined : store.runFinish(tx, ended),
+    values.length === 0 ? undefined : runValueSave(tx, values),
+    children.length === 0 ? undefined : store.runInsert(tx, children),
+    timedIds.length === 0 ? undefined : timerDelete(tx, timedIds),
+    timers.length === 0 ? undefined : timerInsert(tx, timers),
+    waits.length === 0 ? undefined : signalWaitInsert(tx, waits),
+    events.length === 0 ? undefined : store.runEventInsert(tx, events),
+  ]);
+  const stopped = await stopWork(tx, parts, runs);
+  const settled = await tellSchedules(tx, parts, endedRuns);
+  const hasNext = await wakeWaiting(tx, endedRows);
+  // Last: the runs of a tree share its row.
+  if (children.length > 0) await runDescendantsAdd(tx, descendantsOf(runs));
+  const nowMs = runs[0]?.row.now_ms ?? 0;
+  const timerInMs = timers.reduce(
+    (least, { dueMs = nowMs }) => Math.min(least, dueMs - nowMs),
+    Infinity,
+  );
+  return mergeEffects([
+    inserted,
+    stopped,
+    settled,
+    {
+      timerInMs: hasNext ? 0 : Number.isFinite(timerInMs) ? Math.max(0, timerInMs) : undefined,
+      changedJobIds: runs.map((run) => run.row.id),
+    },
+  ]);
+}
+
+/** A tick counts as running until its run ends. Its schedule is locked. */
+async function tellSchedules(
+  tx: Transaction,
+  { owners }: RunParts,
+  runs: readonly DecidedRun[],
+): Promise<Effects> {
+  const ended = runs.flatMap(({ row, end }): EndedJob[] => {
+    if (row.schedule_id === null || end === undefined) return [];
+    const state = end.state === "failed" ? "dead" : end.state;
+    const owner = { kind: "schedule", id: row.schedule_id } as const;
+    return [{ jobId: row.id, attempt: 1, state, owner, error: end.error }];
+  });
+  if (ended.length === 0) return NO_EFFECTS;
+  return reactToEnds(tx, owners, ended);
+}
+
+type RunEvent = Parameters<typeof store.runEventInsert>[1][number];
+
+function eventsOf(
+  kinds: readonly { readonly kind: RunEvent["kind"]; readonly row: store.RunRow }[],
+): readonly RunEvent[] {
+  const groups = Map.groupBy(kinds, ({ kind, row }) => `${kind} ${row.namespace_id}`);
+  return [...groups.values()].flatMap((group) => {
+    const [first] = group;
+    if (first === undefined) return [];
+    const rows = group.map(({ row }) => row);
+    return [
+      {
+        kind: first.kind,
+        namespaceId: first.row.namespace_id,
+        runIds: rows.map(({ id }) => id),
+        workflows: rows.map(({ workflow }) => workflow),
+      },
+    ];
+  });
+}
+
+/** Stops jobs and child runs. Last: the end of a job that did not run yet is decided about from the state as written. */
+async function stopWork(
+  tx: Transaction,
+  parts: RunParts,
+  runs: readonly DecidedRun[],
+): Promise<Effects> {
+  const stopped = runs.flatMap(({ row, decided }) =>
+    decided.flatMap((one) => one.stopped.map((step) => ({ runId: row.id, step }))),
+  );
+  if (stopped.length === 0) return NO_EFFECTS;
+  const ids = stopped.map(({ runId }) => runId);
+  const steps = stopped.map(({ step }) => step);
+  const [jobs, children] = await Promise.all([
+    store.runJobs(tx, ids, steps),
+    runChildren(tx, ids, steps),
+  ]);
+  if (children.length > 0) {
+    const forced = runs.filter((run) => run.state.isForced === true);
+    const forcedIds = new Set(forced.map(({ row }) => row.id));
+    await timerInsert(
+      tx,
+      children.map(({ id, parent_id: parentId }) => ({
+        runId: id,
+        step: forcedIds.has(parentId) ? FORCED : 0,
+        what: "cancel",
+      })),
+    );
+  }
+  const cancelled = await cancelJobsIn(
+    tx,
+    parts.owners,
+    jobs.map(({ id }) => id),
+    "Its run ends.",
+  );
+  return mergeEffects([cancelled, { timerInMs: children.length > 0 ? 0 : undefined }]);
+}
+
+function jobsOf(
+  { dialectOf }: RunParts,
+  { row, program, decided, end }: DecidedRun,
+): readonly OwnedJob[] {
+  const dialect = dialectOf(program);
+  const { jobDefaults, traceParent } = row.state;
+  const jobs: OwnedJob[] = decided.flatMap((one) =>
+    one.jobs.map(({ step, branch, job, delayMs }) => ({
+      id: newJobId(row.now_ms),
+      namespaceId: row.namespace_id,
+      owner: { kind: "run", id: row.id, step, branch },
+      taskDefaults: dialect.taskDefaults(branch !== undefined),
+      spec: { ...withDefaults(job, jobDefaults), delayMs, traceParent },
+    })),
+  );
+  const spec = end && dialect.failureJob(program, end, row);
+  if (spec !== undefined)
+    jobs.push({ id: newJobId(row.now_ms), namespaceId: row.namespace_id, owner: undefined, spec });
+  return jobs;
+}
+
+function withDefaults(job: JobTarget, { priority, queues = {} }: JobDefaults = {}): JobTarget {
+  const queue = job.queue ?? (Object.hasOwn(queues, job.task) ? queues[job.task] : queues["*"]);
+  return {
+    ...job,
+    ...(queue !== undefined && { queue }),
+    ...(priority !== undefined && { priority: job.priority ?? priority }),
+  };
+}
+
+function timersOf({ row, decided, children, end }: DecidedRun): readonly NewTimer[] {
+  const own = end === undefined ? decided.flatMap((one) => one.timers) : [];
+  return [
+    ...own.map(({ step, what, dueMs }) =>
+      what === "wake" ? resumeTimer(row.id, "woken", dueMs) : { runId: row.id, step, what, dueMs },
+    ),
+    ...children.timers,
+  ];
+}
+
+/** Tells the parents of the runs that end. */
+function toParents(runs: readonly DecidedRun[]): readonly NewTimer[] {
+  // Their rows were read before their parents adopted them.
+  const adopted = new Map(
+    runs.flatMap(({ children }) => children.adopted.map((one) => [one.id, one])),
+  );
+  return runs.flatMap(({ row, end }): readonly NewTimer[] => {
+    if (end === undefined || row.parent_id === null || row.parent_step === null) return [];
+    const own = row.is_parent_told
+      ? undefined
+      : { step: row.parent_step, branch: row.parent_branch ?? undefined };
+    const place = adopted.get(row.id) ?? own;
+    return place === undefined
+      ? []
+      : [{ ...place, runId: row.parent_id, what: "child_ended", childId: row.id }];
+  });
+}
+
+function waitsOf({ row, decided }: DecidedRun): readonly SignalWait[] {
+  const ownerId = row.state.ownerId ?? row.parent_id;
+  if (ownerId === null) return [];
+  return decided.flatMap(({ awaited }) =>
+    awaited.map((wait) => ({ ownerId, runId: row.id, ...wait })),
+  );
+}
+
+/** How many runs start, by root run. */
+function descendantsOf(runs: readonly DecidedRun[]): ReadonlyMap<string, number> {
+  const counts = new Map<string, number>();
+  for (const { row, children } of runs) {
+    const { length } = children.started;
+    if (length > 0) counts.set(rootOf(row), (counts.get(rootOf(row)) ?? 0) + length);
+  }
+  return counts;
+}

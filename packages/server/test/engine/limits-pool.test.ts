@@ -1,0 +1,38 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+
+import { JOB_LIMITS_MAX } from "../../src/base/limits.ts";
+import { openDatabase } from "../../src/db/db.ts";
+import { sql } from "../../src/db/sql.ts";
+import { applyLimitsOf } from "../../src/engine/dispatch/apply-limits.ts";
+import { Lanes } from "../../src/engine/dispatch/lanes.ts";
+import { limitPut } from "../../src/engine/store/limits/job-limit.ts";
+import { aDatabaseConnection } from "../database.ts";
+import { aLane, aQueuedJob } from "./a-job.ts";
+
+describe("limits that are defined at the same time", () => {
+  it("reach the jobs that wait, also when each call takes the last connection of the pool", async (t) => {
+    const connection = await aDatabaseConnection(t);
+    const options = {
+      connection,
+      connectionsMax: 1,
+      applicationName: "test",
+      onError: () => undefined,
+    };
+    // As in a server, new lanes are made on another pool.
+    const [db, reads] = [openDatabase(options), openDatabase(options)];
+    t.after(() => Promise.all([db.close(), reads.close()]));
+    const lanes = new Lanes(db, reads);
+    await aQueuedJob(db, await aLane(db));
+
+    await Promise.all(
+      Array.from({ length: 12 }, async (_, number) => {
+        await limitPut(db, 1, { name: `limit${number}`, count: 1 }, JOB_LIMITS_MAX);
+        await applyLimitsOf(1, db, lanes, () => undefined);
+      }),
+    );
+
+    const keys = await db.query(sql`select json_object_keys(permits) from baton.job`);
+    assert.equal(keys.length, 12);
+  });
+});

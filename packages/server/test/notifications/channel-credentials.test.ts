@@ -1,0 +1,220 @@
+/** Credentials of channels: how they are stored and shown, also beside servers that cannot decrypt them. */
+import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
+import { describe, it } from "node:test";
+
+import type { Operations } from "../../src/app/operations.ts";
+import type { Database } from "../../src/db/db.ts";
+import { sql } from "../../src/db/sql.ts";
+import { readSecretKeys, type SecretKey } from "../../src/engine/domain/sealed-secret.ts";
+import type { NewSecret } from "../../src/engine/transactions/secrets.ts";
+import { createSend } from "../../src/notifications/channels/send.ts";
+import type { Channel } from "../../src/notifications/domain/channel.ts";
+import { testMessage, type Send } from "../../src/notifications/domain/notification.ts";
+import { openChannel } from "../../src/notifications/domain/sealed-channel.ts";
+import { channelList } from "../../src/notifications/store/channel.ts";
+import {
+  notificationInsert,
+  notificationLease,
+} from "../../src/notifications/store/notification.ts";
+import { applyChannels } from "../../src/notifications/transactions/apply-channels.ts";
+import { resealChannels } from "../../src/notifications/transactions/seal-channels.ts";
+import { anEngine, type StartedEngine } from "../an-engine.ts";
+import { aDatabase } from "../database.ts";
+import { present } from "../engine/a-job.ts";
+import { suiteCleanup } from "../suite.ts";
+import { until } from "../until.ts";
+import { aReceiver } from "./a-receiver.ts";
+
+const OLD_KEYS = present(readSecretKeys("0a".repeat(32)));
+const NEW_KEYS = present(readSecretKeys("b1".repeat(32)));
+const SIGNING = `whsec_${"hidden00".repeat(4)}`;
+const URL_WITH_TOKENS = "http://127.0.0.1:1/hidden-path?token=hidden-query";
+const LOGIN = { username: "hidden-user", password: "hidden-password" };
+const QUIET = { from: "22:00", to: "22:01", timeZone: "Europe/Lisbon" };
+const CHANNELS = [
+  { name: "hook", kind: "webhook", url: URL_WITH_TOKENS, secret: SIGNING, quietHours: QUIET },
+  { name: "chat", kind: "slack", url: URL_WITH_TOKENS },
+  {
+    name: "mail",
+    kind: "email",
+    host: "127.0.0.1",
+    port: 1,
+    from: "a@b.c",
+    to: ["d@e.f"],
+    ...LOGIN,
+  },
+  {
+    name: "sms",
+    kind: "sms",
+    url: URL_WITH_TOKENS,
+    fields: { key: "hidden-field", body: "${text}" },
+    to: ["123"],
+    ...LOGIN,
+  },
+];
+const MESSAGE = testMessage("default", new Date(0));
+
+/** Fails as a receiver does that quotes the whole request. */
+const quote: Send = async (channel) => ({
+  kind: "failed",
+  error: JSON.stringify(channel),
+  isRetryable: true,
+});
+
+interface Bench {
+  readonly db: Database;
+  readonly engine: StartedEngine;
+  readonly operations: Operations;
+  readonly keys: { now: readonly SecretKey[] };
+  readonly stored: () => Promise<string>;
+}
+
+/** Starts a server with a key on a database whose channels are stored in clear. */
+async function start(cleanup: Parameters<typeof anEngine>[1], send: Send = quote): Promise<Bench> {
+  const db = await aDatabase(cleanup);
+  const stored = async (): Promise<string> => JSON.stringify(await channelList(db, 1));
+  await applyChannels(db, 1, { channels: CHANNELS, rules: [] }, []);
+  assert.match(await stored(), /hidden/);
+  const keys = { now: OLD_KEYS };
+  const engine = await anEngine(db, cleanup, { send, secretKeys: async () => keys.now });
+  await until(async () => !(await stored()).includes("hidden"));
+  return { db, engine, operations: engine.operations, keys, stored };
+}
+
+describe("the credentials of channels", () => {
+  const cleanup = suiteCleanup();
+
+  it("are encrypted at a start, kept when a listed channel is applied, and follow a key rotation", async () => {
+    const { db, operations, keys, stored } = await start(cleanup);
+    const plain = await aDatabase(cleanup);
+    await applyChannels(plain, 1, { channels: CHANNELS, rules: [] }, []);
+
+    await operations.channelApply(await operations.channelList());
+    assert.doesNotMatch(await stored(), /hidden/);
+    keys.now = [...NEW_KEYS, ...OLD_KEYS];
+    await operations.secretKeyRotate();
+
+    const opened = (await channelList(db, 1)).map((one) => openChannel(NEW_KEYS, 1, one));
+    assert.deepEqual(opened, await channelList(plain, 1));
+  });
+
+  it("are not shown to viewers, also when a receiver quotes them", async () => {
+    const { engine, operations } = await start(cleanup);
+    const viewer = await engine.entrance.enterAs({
+      name: "viewer",
+      permissions: new Set(["channels:read"]),
+    });
+
+    for (const { name } of CHANNELS) await operations.channelTest(name);
+
+    const shown = JSON.stringify([await viewer.channelList(), await viewer.deliveryList({})]);
+    assert.match(shown, /"url":"http:\/\/127.0.0.1:1\/…".*\[redacted\]/);
+    assert.doesNotMatch(shown, /hidden/);
+  });
+
+  it("can be secrets, unless these are missing, invalid or restricted to tasks", async (t) => {
+    const { operations } = await start(cleanup, createSend("local"));
+    const receiver = await aReceiver(t);
+    const channel = {
+      name: "hook",
+      kind: "webhook",
+      url: `${receiver.url}?token=\${secret.token}`,
+      secret: "${secret.signing}",
+    };
+    await operations.channelApply({ channels: [channel], rules: [] });
+    const errorAfter = async (secret: NewSecret): Promise<string> => {
+      await operations.secretPut(secret);
+      return (await operations.channelTest("hook")).error ?? "none";
+    };
+
+    assert.match(
+      await errorAfter({ name: "token", value: "t0ken" }),
+      /"signing", which does not exist/,
+    );
+    assert.match(
+      await errorAfter({ name: "signing", value: "wrong" }),
+      /channel\.secret is invalid/,
+    );
+    assert.match(
+      await errorAfter({ name: "signing", value: SIGNING, tasks: ["pay"] }),
+      /restricted/,
+    );
+    assert.equal(await errorAfter({ name: "signing", value: SIGNING, tasks: [] }), "none");
+    assert.equal((await receiver.next()).url, "/hook?token=t0ken");
+  });
+
+  it("are readable for a server without encryption while it runs", async () => {
+    const { db, operations, stored } = await start(cleanup);
+    const referring = { name: "referring", kind: "slack", url: "${secret.url}" };
+
+    await db.query(
+      sql`insert into baton.server (name, version, renewed_at) values ('old', '0.1.0', 'infinity')`,
+    );
+    await resealChannels(db, OLD_KEYS);
+    assert.doesNotMatch(await stored(), /sealed/);
+    await operations.channelApply({ channels: [...CHANNELS, referring], rules: [] });
+    const sealed = (await channelList(db, 1)).filter((channel) => "sealed" in channel);
+    await db.query(sql`update baton.server set stopped_at = baton.clock() where name = 'old'`);
+    await resealChannels(db, OLD_KEYS);
+
+    assert.deepEqual(
+      sealed.map(({ name }) => name),
+      ["referring"],
+    );
+    assert.doesNotMatch(await stored(), /hidden/);
+  });
+
+  it("make such a server retry, if it meets them encrypted", async (t) => {
+    const { db } = await start(cleanup);
+    // As that server reads them.
+    const rows = await db.query<{ definition: Channel }>(sql`select definition from baton.channel`);
+
+    const retries = rows.map(({ definition }) =>
+      createSend("local")(definition, randomUUID(), MESSAGE, t.signal).then(
+        (result) => result.kind === "failed" && result.isRetryable,
+        // The message comes back when its lease ends.
+        () => true,
+      ),
+    );
+
+    assert.deepEqual(await Promise.all(retries), [true, true, true, true]);
+  });
+
+  it("are left to the servers that have their key", async () => {
+    const db = await aDatabase(cleanup);
+    await applyChannels(db, 1, { channels: CHANNELS, rules: [] }, OLD_KEYS);
+    await notificationInsert(db, [
+      { id: randomUUID(), namespaceId: 1, channel: "chat", rule: undefined, message: MESSAGE },
+    ]);
+    const leasedCount = async (keys: readonly SecretKey[]): Promise<number> =>
+      (
+        await notificationLease(
+          db,
+          10,
+          60_000,
+          keys.map(({ id }) => id),
+        )
+      ).length;
+
+    assert.deepEqual(
+      [await leasedCount([]), await leasedCount(NEW_KEYS), await leasedCount(OLD_KEYS)],
+      [0, 0, 1],
+    );
+  });
+
+  it("are not dropped silently when their key is lost", async () => {
+    const { operations, keys } = await start(cleanup);
+    const wanted = await operations.channelList();
+
+    keys.now = NEW_KEYS;
+
+    assert.match(
+      (await operations.channelTest("mail")).error ?? "",
+      /Cannot decrypt channel "mail"/,
+    );
+    await assert.rejects(operations.channelApply(wanted), { code: "secret_key_missing" });
+    await assert.rejects(operations.secretKeyRotate(), { code: "secret_key_missing" });
+    assert.deepEqual((await operations.channelApply({ channels: [], rules: [] })).channels, []);
+  });
+});

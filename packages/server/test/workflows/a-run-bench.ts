@@ -1,0 +1,78 @@
+/** An engine whose worker runs each job at once, by a function that the test sets. */
+import { before } from "node:test";
+
+import type { Database } from "../../src/db/db.ts";
+import type { RunView } from "../../src/workflows/domain/run-view.ts";
+import { anEngine, aPlayedWorker, refOf, type StartedEngine } from "../an-engine.ts";
+import { aDatabase } from "../database.ts";
+import { suiteCleanup } from "../suite.ts";
+import { until } from "../until.ts";
+
+/** A step that runs a job with this input. */
+export const job = (input: unknown, more: object = {}) => ({
+  task: "t",
+  input,
+  maxAttempts: 1,
+  ...more,
+});
+
+export class RunBench {
+  database!: Database;
+  engine!: StartedEngine;
+  /** Inputs of the jobs of the latest run, in order. */
+  ran: unknown[] = [];
+  /** Each input fails as often as it is listed. All others succeed with their input. */
+  failing: unknown[] = [];
+  /** Ids of jobs by input. */
+  readonly jobIds = new Map<unknown, string>();
+
+  /** Call it in a suite. */
+  constructor(options?: Parameters<typeof anEngine>[2]) {
+    const cleanup = suiteCleanup();
+    before(async () => {
+      this.database = await aDatabase(cleanup);
+      this.engine = await anEngine(this.database, cleanup, options);
+      void this.#work(await aPlayedWorker(this.engine, { tasks: [{ name: "t" }] }));
+    });
+  }
+
+  get operations() {
+    return this.engine.operations;
+  }
+
+  async start(definition: object, input: unknown = null, failing: unknown[] = []): Promise<string> {
+    Object.assign(this, { ran: [], failing });
+    const request = { definition: { name: "x", ...definition }, input: JSON.stringify(input) };
+    return (await this.operations.runStart(request)).runId;
+  }
+
+  async over(runId: string): Promise<RunView> {
+    await until(async () => (await this.operations.runGet(runId)).state !== "running");
+    return this.operations.runGet(runId);
+  }
+
+  /** The items and child workflows of a run, the oldest first. */
+  async children(parentId: string): Promise<readonly RunView[]> {
+    const { items } = await this.operations.runList({ filter: { parentId } });
+    return Promise.all(items.toReversed().map(({ id }) => this.operations.runGet(id)));
+  }
+
+  async #work(worker: Awaited<ReturnType<typeof aPlayedWorker>>): Promise<void> {
+    for (;;) {
+      const delivered = await worker.job();
+      const input: unknown = JSON.parse(delivered.input);
+      const at = this.failing.indexOf(input);
+      this.ran.push(input);
+      this.jobIds.set(input, delivered.id);
+      if (at < 0) {
+        await worker.succeed(delivered, input);
+        continue;
+      }
+      this.failing.splice(at, 1);
+      const error = { code: "Error", message: "no money" };
+      await worker.connection.outcomes([
+        { ...refOf(delivered), kind: "failed", error, durationMs: 1 },
+      ]);
+    }
+  }
+}

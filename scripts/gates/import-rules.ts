@@ -1,0 +1,107 @@
+/** Which files may import which. Lint enforces this table (import-plugin.ts), and `npm run docs` copies it to ARCHITECTURE.md. */
+
+/**
+ * Every rule that applies to a file must allow each of its imports. Paths are globs below `packages/server/src`, and a folder
+ * stands for all files in it. Tests are exempt.
+ */
+export interface ImportRule {
+  readonly files: readonly string[];
+  /** Files that the rule does not apply to. */
+  readonly except?: readonly string[];
+  /** Of the server's files, only these. */
+  readonly only?: readonly string[];
+  /** Files or packages. */
+  readonly never?: readonly string[];
+  /** Of packages, only these. */
+  readonly packages?: readonly string[];
+  readonly allowsTypes?: true;
+  readonly why: string;
+}
+
+const CORE = ["base", "db", "engine"];
+const CAPABILITIES = "{schedules,workflows,notifications,access}";
+const APP = [...CORE, CAPABILITIES, "config", "app"];
+const OPERATIONS = ["*/operations", "*/module.ts"];
+const MEET = "capabilities meet through interfaces of the engine";
+
+export const IMPORT_RULES: readonly ImportRule[] = [
+  { files: ["base"], only: ["base", "../package.json"], why: "everything builds on it" },
+  { files: ["db"], only: ["base", "db"], why: "it knows no resource" },
+  { files: ["engine"], only: CORE, why: "it runs without the capabilities" },
+  { files: ["schedules"], only: [...CORE, "schedules"], why: MEET },
+  { files: ["workflows"], only: [...CORE, "workflows"], why: MEET },
+  { files: ["access"], only: [...CORE, "access"], why: MEET },
+  {
+    files: ["notifications"],
+    only: [...CORE, "notifications", "schedules/domain"],
+    why: `${MEET}; quiet hours are schedule rules`,
+  },
+  { files: ["config"], only: [...CORE, CAPABILITIES, "config"], why: "it only reads settings" },
+  { files: ["app"], only: APP, why: "it knows no API" },
+  { files: ["api"], only: [...APP, "api", "gen/descriptors.ts"], why: "main.ts mounts the rest" },
+  { files: ["kafka"], only: [...APP, "api", "kafka"], why: "main.ts starts it" },
+  { files: ["telemetry"], only: [...APP, "api", "telemetry"], why: "main.ts starts it" },
+  {
+    files: ["compat"],
+    only: [...APP, "api", "kafka", "compat", "gen"],
+    why: "the server compiles without it",
+  },
+  { files: ["main.ts"], never: ["cli"], why: "the CLI starts the server" },
+  {
+    files: ["cli"],
+    only: [
+      ...["cli", "main.ts", "base", "config", "telemetry/tracing.ts", "api/ports.ts"],
+      ...["db/{db,migrate}.ts", "db/embedded", "workflows/domain"],
+    ],
+    why: "it is a client of the SDK, which also starts servers and checks files",
+  },
+  {
+    files: ["*/domain", "compat/*/domain"],
+    only: ["base", "*/domain", "compat/*/domain"],
+    packages: ["node:{assert/strict,buffer,crypto,util}", "typebox", "zod", "cronstrue"],
+    why: "decisions have no I/O",
+  },
+  {
+    files: ["*/store"],
+    only: ["base", "db", "*/domain", "*/store"],
+    packages: ["node:*", "node:*/*", "pg"],
+    why: "statements decide nothing",
+  },
+  {
+    files: ["*/transactions"],
+    only: ["base", "db", "*/domain", "*/store", "*/transactions"],
+    packages: ["node:*", "node:*/*"],
+    why: "a transaction waits only for PostgreSQL",
+  },
+  { files: ["*/dispatch"], never: OPERATIONS, why: "operations call it" },
+  {
+    files: ["notifications/channels"],
+    only: ["base", "*/domain", "notifications/channels"],
+    why: "they only send",
+  },
+  {
+    files: ["api", "compat"],
+    never: ["db", "*/store", "*/transactions"],
+    why: "APIs call operations",
+  },
+  {
+    files: ["api", "compat", "kafka"],
+    never: OPERATIONS,
+    allowsTypes: true,
+    why: "only the pipeline calls handlers",
+  },
+  {
+    files: ["**"],
+    except: ["db", "*/store"],
+    never: ["db/sql.ts", "pg"],
+    allowsTypes: true,
+    why: "SQL is in stores",
+  },
+  {
+    files: ["**"],
+    except: ["engine/transactions/end-jobs.ts"],
+    never: ["engine/store/jobs/job-finish.ts"],
+    allowsTypes: true,
+    why: "owners must react when their jobs end",
+  },
+];
