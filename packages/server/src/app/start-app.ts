@@ -21,7 +21,7 @@ import { DECLARATIONS } from "./operations.ts";
 
 /** The parts that count what they do. */
 type Counting = Pick<Dispatch, "submissions" | "outcomes" | "leaser" | "workers"> &
-  Pick<Core, "lease" | "counts"> &
+  Pick<Core, "lease" | "counts" | "loops"> &
   Pick<Announcer, "tally">;
 
 export interface App extends Pick<Engine, "retire" | "drain"> {
@@ -58,7 +58,7 @@ export function startApp(
   retention: Retention,
 ): App {
   const { core, dispatch, retire, drain } = engine;
-  const { db, logger, lease, stopping } = core;
+  const { db, logger, lease, stopping, loops: tally } = core;
   const modules = [engine, access, ...others];
   const provided = modules.map(({ operations }) => operations);
   assert.deepEqual(
@@ -68,14 +68,18 @@ export function startApp(
 
   for (const { owners, due = {} } of modules) {
     Object.assign(core.owners, owners);
-    dispatch.dueService.add(due);
+    for (const [name, pass] of Object.entries(due)) {
+      dispatch.dueService.add(name, tally.measured(name, pass));
+    }
   }
   dispatch.dueService.start();
   // In turn, because dropping a partition locks its table.
   const pruneOnce = async (): Promise<void> => {
+    const failures: unknown[] = [];
     for (const { prune } of modules) {
-      await prune?.(db, retention).catch((error: unknown) => logFailure(logger, error, "prune"));
+      await prune?.(db, retention).catch((error: unknown) => failures.push(error));
     }
+    if (failures.length > 0) throw failures[0];
   };
   const running = [
     ...modules.map(({ loops = {} }) => loops),
@@ -84,7 +88,7 @@ export function startApp(
     .flatMap((loops) => Object.entries(loops))
     .map(([name, { pass, ...pace }]) => {
       const onError = (error: unknown): void => logFailure(logger, error, name);
-      return runEvery({ ...pace, signal: stopping.signal, onError }, pass);
+      return runEvery({ ...pace, signal: stopping.signal, onError }, tally.measured(name, pass));
     });
 
   return {

@@ -12,22 +12,21 @@ export const ELSEWHERE_MS = 20;
 /** Handles what is due. @returns milliseconds until more is due */
 export type DuePass = () => Promise<number>;
 
-type Passes = Readonly<Record<string, DuePass>>;
-
 export class DueService {
   readonly #loops = new Map<string, DueLoop>();
   readonly #onError: (error: unknown, name: string) => void;
 
-  constructor(passes: Passes, onError: (error: unknown, name: string) => void) {
+  constructor(
+    passes: Readonly<Record<string, DuePass>>,
+    onError: (error: unknown, name: string) => void,
+  ) {
     this.#onError = onError;
-    this.add(passes);
+    for (const [name, pass] of Object.entries(passes)) this.add(name, pass);
   }
 
   /** Before the start. */
-  add(passes: Passes): void {
-    for (const [name, pass] of Object.entries(passes)) {
-      this.#loops.set(name, new DueLoop(pass, (error) => this.#onError(error, name)));
-    }
+  add(name: string, pass: DuePass): void {
+    this.#loops.set(name, new DueLoop(pass, (error) => this.#onError(error, name)));
   }
 
   start(): void {

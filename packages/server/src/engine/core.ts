@@ -4,6 +4,7 @@ import type { Logger } from "pino";
 import { DueService } from "../base/due-service.ts";
 import { AppError } from "../base/errors.ts";
 import { PARTITION_DAYS_AHEAD, SLOW_POLL_MS } from "../base/limits.ts";
+import { LoopTally } from "../base/loop-tally.ts";
 import { isLockTimeout, isUnavailable, type Database } from "../db/db.ts";
 import { withRetry } from "../db/retry.ts";
 import { Announcer } from "./dispatch/announcer.ts";
@@ -60,6 +61,7 @@ export interface Core extends EngineOptions {
   readonly lease: ServerLease;
   /** Since the start of this server. */
   readonly counts: { lostWorkers: number; vacuums: number };
+  readonly loops: LoopTally;
   readonly stopping: AbortController;
   /** Resolved when this server must not go on. */
   readonly failed: PromiseWithResolvers<AppError>;
@@ -83,6 +85,7 @@ export async function startCore(options: EngineOptions): Promise<Core> {
     secretKeys: options.secretKeys ?? NO_SECRET_KEYS,
     lease,
     counts: { lostWorkers: 0, vacuums: 0 },
+    loops: new LoopTally(),
     stopping: new AbortController(),
     failed: Promise.withResolvers(),
     now,

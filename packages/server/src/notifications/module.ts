@@ -21,8 +21,9 @@ export function notificationModule(
 ): Module {
   const service = new NotificationService({ ...core, send, heartbeat });
   // Not among the passes that every write of a delayed job wakes.
-  const loop = new DueService({ notifications: service.passOnce }, (error, name) =>
-    logFailure(core.logger, error, name),
+  const loop = new DueService(
+    { notifications: core.loops.measured("notifications", service.passOnce) },
+    (error, name) => logFailure(core.logger, error, name),
   );
   service.onFree(() => loop.wake(0));
   loop.start();

@@ -7,6 +7,7 @@ import type { Histogram, MetricFamily, Sample } from "@baton/sdk/metrics";
 import type { CallTally } from "../api/call-tally.ts";
 import type { BatchMeasure } from "../base/batch-measure.ts";
 import { OTHER } from "../base/limits.ts";
+import type { LoopCounts, LoopTally } from "../base/loop-tally.ts";
 import { endedCount, type JobTally } from "../engine/dispatch/job-tally.ts";
 import type { Leaser } from "../engine/dispatch/lease/leaser.ts";
 import type { Outcomes } from "../engine/dispatch/outcomes/outcomes.ts";
@@ -30,6 +31,7 @@ export interface MetricSources {
   };
   /** Workers whose leases ran out, and vacuum passes. */
   readonly counts: { readonly lostWorkers: number; readonly vacuums: number };
+  readonly loops: LoopTally;
   readonly databases: Readonly<Record<string, DatabaseMeasure>>;
   readonly calls: CallTally;
   readonly process: ProcessMeasure;
@@ -280,6 +282,15 @@ export const METRICS: readonly Metric[] = [
   ),
   gauge("raft_is_leader", [], "1 on the cluster leader.", ({ lease }) => Number(lease.isLeader)),
 
+  // Background loops
+  loopCounter("passes", "Passes of each background loop.", "passCount"),
+  loopCounter(
+    "failures",
+    "Passes that failed. The log has the errors, with the field `loop`.",
+    "failedCount",
+  ),
+  loopCounter("seconds", "Time spent in passes that have ended.", "seconds"),
+
   // Calls
   counter(
     "rpc_requests_total",
@@ -486,6 +497,12 @@ function counter(
   read: Read<MetricReading>,
 ): Metric {
   return { name, labels, help, type: "counter", scope: "server", read: samplesOf(read) };
+}
+
+function loopCounter(name: string, help: string, field: keyof LoopCounts): Metric {
+  return counter(`loop_${name}_total`, ["loop"], help, ({ loops }) =>
+    [...loops.byName].map(([loop, counts]) => ({ labels: [loop], value: counts[field] })),
+  );
 }
 
 function gauge(

@@ -53,6 +53,19 @@ describe("the metrics of a server", () => {
     assert.equal(metrics.get('baton_job_duration_seconds_count{type="mail",status="dead"}'), 2);
   });
 
+  it("tell how often each background loop has run and failed", async (t) => {
+    const failing = engine.counting.loops.measured("broken", () => Promise.reject(new Error("no")));
+    await assert.rejects(failing);
+    await until(() => (engine.counting.loops.byName.get("ticks")?.passCount ?? 0) > 0);
+
+    const metrics = await read(t, db, engine);
+
+    assert.ok((metrics.get('baton_loop_seconds_total{loop="ticks"}') ?? 0) > 0);
+    assert.equal(metrics.get('baton_loop_failures_total{loop="ticks"}'), 0);
+    assert.equal(metrics.get('baton_loop_passes_total{loop="broken"}'), 1);
+    assert.equal(metrics.get('baton_loop_failures_total{loop="broken"}'), 1);
+  });
+
   it("tell what waits in each queue, and for how long", async (t) => {
     await engine.operations.taskPut({ name: "later" });
     await engine.operations.submit([{ task: "later", input: "1", queue: "night" }]);

@@ -9,6 +9,7 @@ import type { JobLimit } from "../../src/engine/domain/views/limit-view.ts";
 import { forgetUnusedKeys, wakeWaitingJobs } from "../../src/engine/transactions/permits.ts";
 import { anEngine, aPlayedWorker, refOf, type StartedEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
+import { anHttpApp, send } from "../http-app.ts";
 import { suiteCleanup } from "../suite.ts";
 import { until } from "../until.ts";
 
@@ -193,6 +194,18 @@ describe("a limit of jobs", () => {
     await forgetUnusedKeys(db);
 
     assert.deepEqual(await keys(), ["days1", "users2"]);
+  });
+
+  it("stays with its task when a REST client leaves the limits out", async () => {
+    await operations.taskPut({ name: "sync", limits: [{ name: "shops", count: 1 }] });
+    const app = anHttpApp(operations);
+    const limitsAfter = async (body: object): Promise<number> => {
+      await send(app, "PUT", "/api/v1/tasks/sync", body);
+      return (await operations.limitList()).length;
+    };
+
+    assert.equal(await limitsAfter({ maxAttempts: 2 }), 1);
+    assert.equal(await limitsAfter({ limits: [] }), 0);
   });
 
   it("comes with the task that defines it, and goes with it", async () => {

@@ -44,6 +44,7 @@ function keyRoutes(app: HttpApp): void {
   app.post(
     "/keys",
     {
+      config: { calls: ["keyCreate"] },
       schema: {
         operationId: "createKey",
         summary: "Creates an API key",
@@ -114,6 +115,7 @@ function roleRoutes(app: HttpApp): void {
   app.put(
     "/roles/:name",
     {
+      config: { calls: ["rolePut"] },
       schema: {
         operationId: "putRole",
         summary: "Defines a role, or replaces its permissions",

@@ -89,6 +89,7 @@ export function channelRoutes(app: HttpApp): void {
   app.put(
     "/channels",
     {
+      config: { calls: ["channelApply"] },
       schema: {
         operationId: "putChannels",
         summary: "Replaces all channels and rules",
@@ -106,6 +107,7 @@ export function channelRoutes(app: HttpApp): void {
     "/channels/:name/test",
     {
       preValidation: acceptNoBody,
+      config: { calls: ["channelTest"] },
       schema: {
         operationId: "testChannel",
         summary: "Sends a test message",

@@ -33,6 +33,7 @@ export function holdRoutes(app: HttpApp): void {
     "/holds/:kind/:name",
     {
       preValidation: acceptNoBody,
+      config: { calls: ["holdSet"] },
       schema: {
         operationId: "pause",
         summary: "Pauses a resource",

@@ -25,6 +25,7 @@ export function limitRoutes(app: HttpApp): void {
   app.put(
     "/limits/:name",
     {
+      config: { calls: ["limitPut"] },
       schema: {
         operationId: "putLimit",
         summary: "Creates or replaces a limit",

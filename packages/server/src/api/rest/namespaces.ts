@@ -8,6 +8,7 @@ export function namespaceRoutes(app: HttpApp): void {
   app.put(
     "/quota",
     {
+      config: { calls: ["quotaPut"] },
       schema: {
         operationId: "putQuota",
         summary: "Sets the quotas of the namespace",

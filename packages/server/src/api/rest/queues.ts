@@ -26,6 +26,7 @@ export function queueRoutes(app: HttpApp): void {
     "/queues/:name/pause",
     {
       preValidation: acceptNoBody,
+      config: { calls: ["queuePause"] },
       schema: {
         operationId: "pauseQueue",
         summary: "Pauses a queue",
@@ -43,6 +44,7 @@ export function queueRoutes(app: HttpApp): void {
     "/queues/:name/resume",
     {
       preValidation: acceptNoBody,
+      config: { calls: ["queueResume"] },
       schema: {
         operationId: "resumeQueue",
         summary: "Resumes a queue",

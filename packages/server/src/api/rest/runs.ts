@@ -115,6 +115,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
   app.post(
     "/runs",
     {
+      config: { calls: ["runStart"] },
       schema: {
         operationId: "startRun",
         summary: "Starts a run of a stored workflow or an inline definition",
@@ -144,6 +145,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
       {
         bodyLimit: MESSAGE_BYTES_MAX,
         validatorCompiler: listCompiler("runs"),
+        config: { calls: ["runStartMany"] },
         schema: {
           operationId: "startRuns",
           summary: "Starts 1 to 1,000 runs atomically",
@@ -288,6 +290,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     "/runs/:id/restart",
     {
       preValidation: acceptNoBody,
+      config: { calls: ["runRestart"] },
       schema: {
         operationId: "restartRun",
         summary: "Restarts a run in any state",
@@ -314,6 +317,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     "/runs/:id/pause",
     {
       preValidation: acceptNoBody,
+      config: { calls: ["runPause"] },
       schema: {
         operationId: "pauseRun",
         summary: "Pauses a run",
@@ -334,6 +338,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     "/runs/:id/resume",
     {
       preValidation: acceptNoBody,
+      config: { calls: ["runResume"] },
       schema: {
         operationId: "resumeRun",
         summary: "Resumes a run",
@@ -353,6 +358,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     "/runs/:id/cancel",
     {
       preValidation: acceptNoBody,
+      config: { calls: ["runCancel"] },
       schema: {
         operationId: "cancelRun",
         summary: "Cancels a run, then runs its finally steps",
@@ -373,6 +379,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     "/runs/:id/retry",
     {
       preValidation: acceptNoBody,
+      config: { calls: ["runRetry"] },
       schema: {
         operationId: "retryRun",
         summary: "Retries a run's failed and cancelled steps and their downstream steps",
@@ -391,6 +398,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
   app.post(
     "/runs/:id/signals/:name",
     {
+      config: { calls: ["runSignal"] },
       schema: {
         operationId: "signalRun",
         summary: "Sends a signal to a run; it is buffered until a step waits for it",
@@ -425,6 +433,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     "/runs/:id/steps/:step/rerun",
     {
       preValidation: acceptNoBody,
+      config: { calls: ["runRerun"] },
       schema: {
         operationId: "rerunStep",
         summary: "Reruns a step and its downstream steps",
@@ -471,6 +480,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     "/runs/:id/steps/:step/skip",
     {
       preValidation: acceptNoBody,
+      config: { calls: ["runSkip"] },
       schema: {
         operationId: "skipStep",
         summary: "Skips a step, as if it had succeeded without an output",

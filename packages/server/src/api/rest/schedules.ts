@@ -80,6 +80,7 @@ export function scheduleRoutes(app: HttpApp): void {
   app.put(
     "/schedules/:name",
     {
+      config: { calls: ["schedulePut"] },
       schema: {
         operationId: "putSchedule",
         summary: "Creates or replaces a schedule",
@@ -131,6 +132,7 @@ export function scheduleRoutes(app: HttpApp): void {
     "/schedules/:name/pause",
     {
       preValidation: acceptNoBody,
+      config: { calls: ["schedulePause"] },
       schema: {
         operationId: "pauseSchedule",
         summary: "Pauses a schedule",
@@ -163,6 +165,7 @@ export function scheduleRoutes(app: HttpApp): void {
     "/schedules/:name/resume",
     {
       preValidation: acceptNoBody,
+      config: { calls: ["scheduleResume"] },
       schema: {
         operationId: "resumeSchedule",
         summary: "Resumes a schedule",
@@ -180,6 +183,7 @@ export function scheduleRoutes(app: HttpApp): void {
     "/schedules/:name/run",
     {
       preValidation: acceptNoBody,
+      config: { calls: ["scheduleRun"] },
       schema: {
         operationId: "runSchedule",
         summary: "Starts the job of a schedule now",
@@ -199,6 +203,7 @@ export function scheduleRoutes(app: HttpApp): void {
   app.post(
     "/schedules/:name/backfill",
     {
+      config: { calls: ["scheduleBackfill"] },
       schema: {
         operationId: "backfillSchedule",
         summary: "Backfills a past time range",
@@ -263,6 +268,7 @@ export function scheduleRoutes(app: HttpApp): void {
   app.post(
     "/schedules/preview",
     {
+      config: { calls: ["schedulePreview"] },
       schema: {
         operationId: "previewSchedule",
         summary: "The next ticks of a schedule or of a rule, with clock changes marked",
@@ -313,6 +319,7 @@ export function scheduleRoutes(app: HttpApp): void {
   app.post(
     "/schedules/:name/plan",
     {
+      config: { calls: ["schedulePlan"] },
       schema: {
         operationId: "planSchedule",
         summary: "The ticks that a new rule would remove, add and keep",
@@ -370,6 +377,7 @@ export function calendarRoutes(app: HttpApp): void {
   app.put(
     "/calendars/:name",
     {
+      config: { calls: ["calendarPut"] },
       schema: {
         operationId: "putCalendar",
         summary: "Creates or replaces a calendar",

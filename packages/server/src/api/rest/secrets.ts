@@ -25,6 +25,7 @@ export function secretRoutes(app: HttpApp): void {
   app.put(
     "/secrets/:name",
     {
+      config: { calls: ["secretPut"] },
       schema: {
         operationId: "putSecret",
         summary: "Creates or replaces a secret",

@@ -53,11 +53,12 @@ export function taskRoutes(app: HttpApp): void {
   app.put(
     "/tasks/:name",
     {
+      config: { calls: ["taskPut"] },
       schema: {
         operationId: "putTask",
         summary: "Defines a task, or replaces its definition",
         description:
-          "Applies to jobs accepted from then on. Omitted options are reset, and omitted limits are deleted.",
+          "Applies to jobs accepted from then on. Omitted options are reset, except limits: an empty list deletes them.",
         tags: ["tasks"],
         params: TaskParams,
         body: TaskBody,
@@ -68,13 +69,16 @@ export function taskRoutes(app: HttpApp): void {
       const { inputSchema = null, ...options } = body;
       const exact = memberOf(exactJson(body, bodyText), "inputSchema");
       const { notify, limits, ...task } = withoutNulls(options);
-      return operations.taskPut({
-        name: params.name,
-        ...task,
-        notify: notify?.length ? notify : undefined,
-        limits: limits?.length ? limits : undefined,
-        inputSchema: inputSchema === null ? undefined : JSON.stringify(exact),
-      });
+      return operations.taskPut(
+        {
+          name: params.name,
+          ...task,
+          notify: notify?.length ? notify : undefined,
+          limits: limits?.length ? limits : undefined,
+          inputSchema: inputSchema === null ? undefined : JSON.stringify(exact),
+        },
+        { keepsLimits: limits === undefined },
+      );
     },
   );
 }

@@ -58,6 +58,7 @@ export function workflowRoutes(app: HttpApp): void {
   app.put(
     "/workflows/:name",
     {
+      config: { calls: ["workflowPut"] },
       schema: {
         operationId: "putWorkflow",
         summary: "Stores a definition as the next version of a workflow",

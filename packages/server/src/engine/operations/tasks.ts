@@ -40,10 +40,12 @@ export const TASKS = {
     payloads: "none",
     run: async (
       { db, lanes, namespaceId, announce }: EngineContext,
-      definition: TaskDefinition,
+      given: TaskDefinition,
+      options?: { readonly keepsLimits: boolean },
     ): Promise<TaskDefinition> => {
-      const { name } = definition;
-      await withRetry(db, () => checkTask(db, namespaceId, definition));
+      const { name } = given;
+      const known = await withRetry(db, () => checkTask(db, namespaceId, given));
+      const definition = options?.keepsLimits ? { ...given, limits: known?.limits } : given;
       announce(await withRetry(db, () => lanes.limits.define(namespaceId, [definition])));
       await withRetry(db, () => laneStore.taskPut(db, namespaceId, [definition]));
       await withRetry(db, () => lanes.refreshTasks(namespaceId, [name]));
@@ -64,11 +66,12 @@ export async function requireTask(
   return task;
 }
 
+/** @returns the stored definition */
 async function checkTask(
   db: Database,
   namespaceId: number,
   definition: TaskDefinition,
-): Promise<void> {
+): Promise<TaskDefinition | undefined> {
   refuse(checkWorkName("task", definition.name) ?? checkDefinition(definition));
   const [known] = await laneStore.taskList(db, namespaceId, 1, [definition.name]);
   const { tasks } = await laneStore.nameCounts(db, namespaceId);
@@ -78,6 +81,7 @@ async function checkTask(
       `Cannot create task ${JSON.stringify(definition.name)}: the limit is ${TASKS_MAX} tasks.`,
     );
   }
+  return known;
 }
 
 function taskNotFound(name: string): AppError {

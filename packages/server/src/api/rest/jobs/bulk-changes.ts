@@ -18,6 +18,7 @@ export function bulkChangeRoutes(app: HttpApp): void {
   app.post(
     "/bulk-changes",
     {
+      config: { calls: ["bulkCancel", "bulkRedrive"] },
       schema: {
         operationId: "beginBulkChange",
         summary: "Cancels or redrives all jobs that match a filter",

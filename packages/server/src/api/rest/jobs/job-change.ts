@@ -39,6 +39,7 @@ export function jobChangeRoutes(app: HttpApp): void {
     "/jobs/:id/cancel",
     {
       preValidation: acceptNoBody,
+      config: { calls: ["cancel"] },
       schema: {
         operationId: "cancelJob",
         summary: "Cancels a job",
@@ -62,6 +63,7 @@ export function jobChangeRoutes(app: HttpApp): void {
   app.post(
     "/jobs/cancel",
     {
+      config: { calls: ["cancelMany"] },
       schema: {
         operationId: "cancelJobs",
         summary: "Cancels unfinished jobs that match a filter",
@@ -93,6 +95,7 @@ export function jobChangeRoutes(app: HttpApp): void {
     "/jobs/:id/redrive",
     {
       preValidation: acceptNoBody,
+      config: { calls: ["redrive"] },
       schema: {
         operationId: "redriveJob",
         summary: "Redrives a dead job",
@@ -114,6 +117,7 @@ export function jobChangeRoutes(app: HttpApp): void {
   app.post(
     "/jobs/redrive",
     {
+      config: { calls: ["redriveMany"] },
       schema: {
         operationId: "redriveJobs",
         summary: "Redrives dead jobs that match a filter",

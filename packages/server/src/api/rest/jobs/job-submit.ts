@@ -49,6 +49,7 @@ export function submitRoutes(app: HttpApp): void {
   app.post(
     "/jobs",
     {
+      config: { calls: ["submit"] },
       schema: {
         operationId: "submitJob",
         summary: "Submits a job",
@@ -85,6 +86,7 @@ export function submitRoutes(app: HttpApp): void {
       {
         bodyLimit: MESSAGE_BYTES_MAX,
         validatorCompiler: listCompiler("jobs", { minItems: 1, maxItems: BULK_JOBS_MAX }),
+        config: { calls: ["submit"] },
         schema: {
           operationId: "submitJobs",
           summary: "Submits 1 to 10,000 jobs atomically",
