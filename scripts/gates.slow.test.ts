@@ -112,6 +112,31 @@ function imports(from: string, to: string): Fault {
   return breaks("no-restricted-imports", `${from}.ts`, `export { a } from "${to}";\n`);
 }
 
+const FORBIDDEN_IMPORTS = [
+  ["base", "../db/db.ts"],
+  ["db/embedded", "../../engine/domain/job.ts"],
+  ["engine", "../workflows/domain/program.ts"],
+  ["schedules/transactions", "../../workflows/store/timer.ts"],
+  ["workflows/domain/decider", "../../../compat/conductor/domain/dialect.ts"],
+  ["notifications/dispatch", "../../schedules/store/tick.ts"],
+  ["engine/domain", "../store/lane.ts"],
+  ["engine/domain", "node:fs"],
+  ["compat/conductor/domain", "../../../api/http/http.ts"],
+  ["engine/store", "../transactions/enqueue.ts"],
+  ["engine/store", "fastify"],
+  ["engine/transactions", "../dispatch/lanes.ts"],
+  ["engine/transactions", "../store/jobs/job-finish.ts"],
+  ["engine/dispatch", "../../db/sql.ts"],
+  ["engine/dispatch", "pg"],
+  ["engine/dispatch", "../operations/tasks.ts"],
+  ["app", "../api/http/http.ts"],
+  ["api/rest", "../../engine/store/lane.ts"],
+  ["api/rest", "../../engine/operations/tasks.ts"],
+  ["api/http", "../../compat/apis.ts"],
+  ["kafka", "../compat/apis.ts"],
+  ["cli", "../engine/store/lane.ts"],
+] as const;
+
 const lint = theGate("lint");
 proves(
   { ...lint, command: [...lint.command, "--format=unix"] },
@@ -151,7 +176,7 @@ proves(
     "a type that is imported as a value": breaks(
       "consistent-type-imports",
       `${SERVER}/zz-import.ts`,
-      'import { AppError } from "./errors.ts";\nexport const f = (a: AppError): string => a.code;\n',
+      'import { AppError } from "./base/errors.ts";\nexport const f = (a: AppError): string => a.code;\n',
     ),
     "a cycle of types": {
       files: {
@@ -164,47 +189,25 @@ proves(
     },
     "a timer that repeats": breaks(
       "no-restricted-globals",
-      `${SERVER}/services/zz-interval.ts`,
+      `${SERVER}/engine/zz-interval.ts`,
       "setInterval(() => undefined, 1_000);\n",
     ),
     "a console in the server": breaks(
       "no-console",
-      `${SERVER}/services/zz-console.ts`,
+      `${SERVER}/engine/zz-console.ts`,
       'console.log("x");\n',
     ),
 
-    "domain that imports store": imports(`${SERVER}/domain/zz-a`, "../store/db.ts"),
-    "domain that imports the errors": imports(`${SERVER}/domain/zz-b`, "../errors.ts"),
-    "domain that imports a package": imports(`${SERVER}/domain/zz-c`, "pg"),
-    "domain that imports the file system": imports(`${SERVER}/domain/zz-d`, "node:fs"),
-    "a folder of domain that imports store": imports(`${SERVER}/domain/zz/a`, "../../store/db.ts"),
-    "an operation that ends jobs by itself": imports(
-      `${SERVER}/operations/zz-end`,
-      "../store/job-finish.ts",
+    ...Object.fromEntries(
+      FORBIDDEN_IMPORTS.map(([from, to], index) => [
+        `${from} that imports ${to}`,
+        breaks(
+          "import-directions",
+          `${SERVER}/${from}/zz-${index}.ts`,
+          `export { a } from "${to}";\n`,
+        ),
+      ]),
     ),
-    "dispatch that ends jobs by itself": imports(
-      `${SERVER}/dispatch/zz-end`,
-      "../store/job-finish.ts",
-    ),
-    "store that imports operations": imports(`${SERVER}/store/zz-a`, "../operations/enqueue.ts"),
-    "store that imports the API's package": imports(`${SERVER}/store/zz-b`, "fastify"),
-    "operations that import dispatch": imports(
-      `${SERVER}/operations/zz-a`,
-      "../dispatch/submit.ts",
-    ),
-    "operations that write SQL": imports(`${SERVER}/operations/zz-b`, "../store/sql.ts"),
-    "dispatch that imports the API": imports(`${SERVER}/dispatch/zz-a`, "../api/operations.ts"),
-    "dispatch that writes SQL": imports(`${SERVER}/dispatch/zz-b`, "../store/sql.ts"),
-    "services that import the API": imports(`${SERVER}/services/zz-a`, "../api/operations.ts"),
-    "services that speak to PostgreSQL": imports(`${SERVER}/services/zz-b`, "pg"),
-    "the API that imports the CLI": imports(`${SERVER}/api/zz-a`, "../cli/baton.ts"),
-    "a door that writes SQL": imports(`${SERVER}/api/doors/zz-a`, "../../store/sql.ts"),
-    "postgres that imports the API": imports(`${SERVER}/postgres/zz-a`, "../api/operations.ts"),
-    "postgres that uses the store's SQL": imports(`${SERVER}/postgres/zz-b`, "../store/sql.ts"),
-    "the CLI that imports operations": imports(`${SERVER}/cli/zz-a`, "../operations/enqueue.ts"),
-    "the CLI that makes decisions": imports(`${SERVER}/cli/zz-c`, "../domain/retry.ts"),
-    "the CLI that reads the store": imports(`${SERVER}/cli/zz-b`, "../store/job-read.ts"),
-    "main's neighbours that import the CLI": imports(`${SERVER}/zz-cli`, "./cli/baton.ts"),
     "the SDK that imports the server": imports("packages/sdk/src/zz-a", "@baton/server"),
     "the SDK that imports tasks": imports("packages/sdk/src/zz-b", "../../tasks/src/index.ts"),
     "tasks that import the server": imports("packages/tasks/src/zz-a", "@baton/server"),
@@ -214,7 +217,7 @@ proves(
   {
     takesFiles: true,
     files: {
-      [`${SERVER}/domain/zz.test.ts`]:
+      [`${SERVER}/base/zz.test.ts`]:
         'import { describe, it, test } from "node:test";\n\n' +
         'describe("a", () => {\n  it("b", async () => {});\n});\ntest("c", async () => {});\n',
     },
@@ -232,8 +235,21 @@ const onlyPlanted = (config: string): Proof => ({
   },
 });
 
+const POLICY = {
+  permission: "jobs:read",
+  namespace: "existing",
+  tasks: "refused",
+  object: "none",
+  payloads: "none",
+};
+
+function anOperationWithout(part: string): string {
+  const policy = JSON.stringify({ ...POLICY, [part]: undefined });
+  return `import { operation } from "./operation.ts";\nexport const a = operation({ ...(${policy} as const), run: async () => 1 });`;
+}
+
 const typeError = (name: string, text: string, code: string): Fault => ({
-  files: { [`${SERVER}/domain/zz-${name}.ts`]: `${text}\n` },
+  files: { [`${SERVER}/base/zz-${name}.ts`]: `${text}\n` },
   says: new RegExp(`zz-${name}\\.ts.*${code}`),
 });
 proves(
@@ -249,6 +265,12 @@ proves(
       "optional",
       "export const a: { readonly b?: string } = { b: undefined };",
       "TS2375",
+    ),
+    ...Object.fromEntries(
+      Object.keys(POLICY).map((part) => [
+        `an operation without ${part}`,
+        typeError(part, anOperationWithout(part), "TS2345"),
+      ]),
     ),
     "an enum, which Node cannot run": typeError("enum", "export enum A {\n  B,\n}", "TS1294"),
     "a type error in a script of the house": {
@@ -277,9 +299,22 @@ proves(theGate("format"), {
   },
 });
 
+it("compiles the server without compat/ once main.ts omits it", async () => {
+  const compat = globSync(`${SERVER}/compat/**/*.ts`, { cwd: clone });
+
+  const { isOk, output } = await gateWith(theGate("types"), {
+    ...Object.fromEntries(compat.map((file) => [file, undefined])),
+    "tsconfig.json": (text) => text.replace(/(?<="include": \[)[^\]]*/, `"${SERVER}/main.ts"`),
+    [`${SERVER}/main.ts`]: (text) =>
+      text.replaceAll(/^.*(\/compat\/|COMPATIBILITY_APIS|startEventHandlers|CONDUCTOR_).*\n/gm, ""),
+  });
+
+  assert.ok(isOk, output);
+});
+
 proves(theGate("unused code"), {
   "an export that nobody imports": {
-    files: { [`${SERVER}/domain/limits.ts`]: (text) => `${text}export const ZZ_UNUSED_MAX = 1;\n` },
+    files: { [`${SERVER}/base/limits.ts`]: (text) => `${text}export const ZZ_UNUSED_MAX = 1;\n` },
     says: /ZZ_UNUSED_MAX/,
   },
   "a file that nobody imports": {
@@ -526,6 +561,12 @@ proves(theGate("house rules"), {
     files: { [`${SERVER}/api/utils.ts`]: "export {};\n" },
     says: /api\/utils\.ts: name the file/,
   },
+  "a folder with too many files": {
+    files: Object.fromEntries(
+      Array.from({ length: 31 }, (_, index) => [`${SERVER}/zz-many/a${index}.ts`, "export {};\n"]),
+    ),
+    says: /zz-many: 31 files/,
+  },
   "a file name in another case": {
     files: { [`${SERVER}/zzFile.ts`]: "export {};\n" },
     says: /zzFile\.ts: file names are kebab-case/,
@@ -535,7 +576,7 @@ proves(theGate("house rules"), {
     says: /api\/index\.ts: index files/,
   },
   "an export of everything": {
-    files: { [`${SERVER}/zz-star.ts`]: 'export * from "./errors.ts";\n' },
+    files: { [`${SERVER}/zz-star.ts`]: 'export * from "./base/errors.ts";\n' },
     says: /zz-star\.ts: line 1: export by name/,
   },
   "a test that hides the others": {

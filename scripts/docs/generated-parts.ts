@@ -2,6 +2,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 import { commandOverview, commandReference, exitCodeTable } from "./command-reference.ts";
+import { importTable } from "./import-table.ts";
 import { metricsTable, workerMetricsTable } from "./metrics-table.ts";
 import { permissionTable } from "./permission-table.ts";
 import { serviceTable } from "./service-table.ts";
@@ -10,6 +11,7 @@ import { stateDiagram } from "./state-diagram.ts";
 
 /** What stands in documents between `<!-- name:begin -->` and `<!-- name:end -->`, and the code that it comes from. */
 const PARTS = [
+  { file: "ARCHITECTURE.md", name: "imports", source: "import-rules.ts", make: importTable },
   {
     file: "docs/concepts.md",
     name: "state-diagram",
@@ -33,7 +35,12 @@ const PARTS = [
   { file: "docs/cli.md", name: "commands", source: "cli/commands", make: commandReference },
   { file: "docs/cli.md", name: "command-overview", source: "cli/commands", make: commandOverview },
   { file: "docs/grpc.md", name: "services", source: "proto/baton/v1", make: serviceTable },
-  { file: "docs/access.md", name: "permissions", source: "app/entrance.ts", make: permissionTable },
+  {
+    file: "docs/access.md",
+    name: "permissions",
+    source: "app/operations.ts",
+    make: permissionTable,
+  },
 ] as const;
 
 /** Writes the generated parts of the documents anew. */

@@ -19,8 +19,7 @@ export interface ImportRule {
 }
 
 const CORE = ["base", "db", "engine"];
-const CAPABILITIES = "{schedules,workflows,notifications,access}";
-const APP = [...CORE, CAPABILITIES, "config", "app"];
+const MODULES = [...CORE, "schedules", "workflows", "notifications", "access"];
 const OPERATIONS = ["*/operations", "*/module.ts"];
 const MEET = "capabilities meet through interfaces of the engine";
 
@@ -36,16 +35,16 @@ export const IMPORT_RULES: readonly ImportRule[] = [
     only: [...CORE, "notifications", "schedules/domain"],
     why: `${MEET}; quiet hours are schedule rules`,
   },
-  { files: ["config"], only: [...CORE, CAPABILITIES, "config"], why: "it only reads settings" },
-  { files: ["app"], only: APP, why: "it knows no API" },
-  { files: ["api"], only: [...APP, "api", "gen/descriptors.ts"], why: "main.ts mounts the rest" },
-  { files: ["kafka"], only: [...APP, "api", "kafka"], why: "main.ts starts it" },
-  { files: ["telemetry"], only: [...APP, "api", "telemetry"], why: "main.ts starts it" },
+  { files: ["config"], only: [...MODULES, "config"], why: "it only reads settings" },
+  { files: ["app"], only: [...MODULES, "config", "app"], why: "it knows no API" },
   {
-    files: ["compat"],
-    only: [...APP, "api", "kafka", "compat", "gen"],
-    why: "the server compiles without it",
+    files: ["api", "kafka", "telemetry"],
+    never: ["compat", "gen/*/*.ts", "main.ts", "cli"],
+    why: "the server compiles without the compatibility APIs",
   },
+  { files: ["api", "telemetry"], never: ["kafka"], why: "main.ts connects them" },
+  { files: ["api", "kafka", "compat"], never: ["telemetry"], why: "main.ts connects them" },
+  { files: ["compat"], never: ["main.ts", "cli"], why: "main.ts mounts it" },
   { files: ["main.ts"], never: ["cli"], why: "the CLI starts the server" },
   {
     files: ["cli"],
@@ -71,7 +70,7 @@ export const IMPORT_RULES: readonly ImportRule[] = [
     files: ["*/transactions"],
     only: ["base", "db", "*/domain", "*/store", "*/transactions"],
     packages: ["node:*", "node:*/*"],
-    why: "a transaction waits only for PostgreSQL",
+    why: "dispatch and operations call them",
   },
   { files: ["*/dispatch"], never: OPERATIONS, why: "operations call it" },
   {
@@ -88,7 +87,7 @@ export const IMPORT_RULES: readonly ImportRule[] = [
     files: ["api", "compat", "kafka"],
     never: OPERATIONS,
     allowsTypes: true,
-    why: "only the pipeline calls handlers",
+    why: "calls must pass the pipeline",
   },
   {
     files: ["**"],
