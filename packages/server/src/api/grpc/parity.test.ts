@@ -99,7 +99,6 @@ const FIELD_EXCEPTIONS: Exceptions = {
 
 const ONLY_REST: Exceptions = {
   "browser sessions": ["sessionOpen"],
-  "REST validates a body before the operation can refuse its caller": ["refusalOf"],
   "the dashboard's charts, live counts and copy of a job": [
     "jobHistory",
     "watchSummary",
@@ -143,7 +142,7 @@ describe("the APIs", () => {
   });
 
   it("call the same operations in REST and gRPC", () => {
-    const rest = operationsIn(sourcesBeside("../http/app.ts"));
+    const rest = operationsIn(sourcesBeside("../rest/tasks.ts"));
     const grpc = operationsIn(sourcesBeside("./serve.ts"));
 
     assertOnly([...rest.difference(grpc)], ONLY_REST);

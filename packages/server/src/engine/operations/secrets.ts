@@ -2,11 +2,11 @@
 import { SHORT_SECRET_CHARACTERS_MAX } from "@baton/sdk/contract";
 
 import { AppError } from "../../base/errors.ts";
-import { DEFINES, GLOBAL, IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.ts";
+import { DEFINES, IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.ts";
 import { withRetry } from "../../db/retry.ts";
 import type { SecretView } from "../domain/views/secret-view.ts";
 import { secretDelete, secretList } from "../store/secret.ts";
-import { resealSecrets, writeSecret, type NewSecret } from "../transactions/secrets.ts";
+import { writeSecret, type NewSecret } from "../transactions/secrets.ts";
 import type { EngineContext } from "./context.ts";
 
 const SHORT =
@@ -52,13 +52,5 @@ export const SECRETS = {
         });
       }
     },
-  }),
-  /** Encrypts the secrets of all namespaces with the newest key of this server. @throws AppError secret_key_missing */
-  secretKeyRotate: operation({
-    ...CHANGES,
-    ...GLOBAL,
-    needsAllNamespaces: true,
-    object: "none",
-    run: ({ db, secretKeys }: EngineContext) => withRetry(db, () => resealSecrets(db, secretKeys)),
   }),
 };

@@ -12,7 +12,6 @@ import { checkName, checkWorkName } from "../../base/names.ts";
 import type { Scope } from "../../base/scope.ts";
 import type { SecretValue } from "../../base/secret-text.ts";
 import type { Db } from "../../db/db.ts";
-import { resealChannels } from "../../notifications/transactions/seal-channels.ts";
 import { NONCE_BYTES, openSecret, sealSecret, type SecretKey } from "../domain/sealed-secret.ts";
 import type { SecretView } from "../domain/views/secret-view.ts";
 import { secretGet, secretPut, secretReseal, secretWithOtherKey } from "../store/secret.ts";
@@ -80,7 +79,7 @@ export async function resealSecrets(db: Db, readKeys: SecretKeys): Promise<void>
   const keys = await readKeys();
   for (;;) {
     const batch = await secretWithOtherKey(db, newest.id, RESEAL_BATCH);
-    if (batch.length === 0) return resealChannels(db, keys, true);
+    if (batch.length === 0) return;
     for (const secret of batch) {
       const value = openSecret(keys, secret, secret);
       if (value === undefined) throw keyMissing(secret.name, secret.keyId);

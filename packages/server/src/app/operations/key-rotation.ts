@@ -1,0 +1,21 @@
+import { GLOBAL, operation } from "../../base/operation.ts";
+import { withRetry } from "../../db/retry.ts";
+import type { EngineContext } from "../../engine/operations/context.ts";
+import { resealSecrets } from "../../engine/transactions/secrets.ts";
+import { resealChannels } from "../../notifications/transactions/seal-channels.ts";
+
+export const KEY_ROTATION = {
+  /** Encrypts the secrets and channels of all namespaces with the newest key of this server. @throws AppError secret_key_missing */
+  secretKeyRotate: operation({
+    ...GLOBAL,
+    permission: "secrets:change",
+    needsAllNamespaces: true,
+    object: "none",
+    payloads: "none",
+    run: ({ db, secretKeys }: EngineContext): Promise<void> =>
+      withRetry(db, async () => {
+        await resealSecrets(db, secretKeys);
+        await resealChannels(db, await secretKeys(), true);
+      }),
+  }),
+};
