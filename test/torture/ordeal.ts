@@ -1,14 +1,14 @@
 /** The ordeal: a server, workers and a load; rounds of kills; and in the end everything that is known of it. */
 import { setTimeout as sleep } from "node:timers/promises";
 
-import type { Stage } from "../stage.ts";
-import { loadAverage, until } from "../until.ts";
-import { wasBackInTime } from "../../packages/server/src/cli/torture/contact.ts";
+import { gapsOf } from "../../packages/server/src/cli/torture/contact.ts";
 import type { History } from "../../packages/server/src/cli/torture/history.ts";
 import type { JournalEntry } from "../../packages/server/src/cli/torture/journal.ts";
+import type { Stage } from "../stage.ts";
+import { loadAverage, until } from "../until.ts";
 import { aLoadedSite, type LoadedSite, type LoadedSiteOptions } from "./loaded-site.ts";
-import { planRounds, type Round } from "./rounds.ts";
 import { restartsOf } from "./resume.ts";
+import { planRounds, type Round } from "./rounds.ts";
 
 export interface OrdealOptions extends LoadedSiteOptions {
   readonly roundCount: number;
@@ -157,4 +157,24 @@ function judged({ ranMeanwhile, ...round }: PlayedRound, history: History): Roun
     healthyCount: healthy.length,
     healthyButLost: healthy.filter((entry) => lost.has(`${entry.jobId}/${entry.attempt}`)),
   };
+}
+
+/** Whether a worker lost contact after an instant, and had it again before its lease was over. */
+function wasBackInTime(
+  journal: readonly JournalEntry[],
+  pid: number,
+  sinceMs: number,
+  leaseMs: number,
+): boolean {
+  const gap = gapsOf(journal).find(
+    (candidate) => candidate.pid === pid && candidate.toMs > sinceMs,
+  );
+  if (gap === undefined || gap.toMs - gap.fromMs >= leaseMs) return false;
+  return !journal.some(
+    (entry) =>
+      entry.kind === "lease_lost" &&
+      entry.pid === pid &&
+      entry.atMs >= gap.fromMs &&
+      entry.atMs <= gap.toMs,
+  );
 }

@@ -21,26 +21,6 @@ function isWithinLease(gap: Gap, leaseMs: number): boolean {
   return gap.toMs - gap.fromMs < leaseMs - CONTACT_SLACK_MS;
 }
 
-/** Whether a worker lost contact after an instant, and had it again before its lease was over. */
-export function wasBackInTime(
-  journal: readonly JournalEntry[],
-  pid: number,
-  sinceMs: number,
-  leaseMs: number,
-): boolean {
-  const gap = gapsOf(journal).find(
-    (candidate) => candidate.pid === pid && candidate.toMs > sinceMs,
-  );
-  if (gap === undefined || gap.toMs - gap.fromMs >= leaseMs) return false;
-  return !journal.some(
-    (entry) =>
-      entry.kind === "lease_lost" &&
-      entry.pid === pid &&
-      entry.atMs >= gap.fromMs &&
-      entry.atMs <= gap.toMs,
-  );
-}
-
 /** Times during which a worker was out of contact. */
 export interface Gap {
   readonly pid: number;
@@ -49,7 +29,7 @@ export interface Gap {
 }
 
 /** Of each worker, from its first failure in a row to its next connection. */
-function gapsOf(journal: readonly JournalEntry[]): readonly Gap[] {
+export function gapsOf(journal: readonly JournalEntry[]): readonly Gap[] {
   const since = new Map<number, number>();
   return journal.flatMap((entry): Gap[] => {
     const fromMs = since.get(entry.pid);

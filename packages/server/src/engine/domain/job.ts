@@ -53,11 +53,6 @@ export const TRANSITIONS = {
   cancelled: [],
 } as const satisfies Record<JobState, readonly JobState[]>;
 
-/** Tells whether a job may go from one state to another in one step. */
-export function canTransition(from: JobState, to: JobState): boolean {
-  return (TRANSITIONS[from] as readonly JobState[]).includes(to);
-}
-
 /** Tells whether a state is final. */
 export function isFinal(state: JobState): state is FinalState {
   return (FINAL_STATES as readonly JobState[]).includes(state);

@@ -224,7 +224,7 @@ export type InstantAction =
       readonly onDemand?: Readonly<Record<string, unknown>>;
     };
 
-/** See `conductor/computations.ts`. */
+/** See `compat/conductor/domain/computations.ts`. */
 export const COMPUTATION_NAMES = [
   "conductor_fork",
   "conductor_join",
@@ -236,7 +236,7 @@ export const COMPUTATION_NAMES = [
 ] as const;
 export type Computation = (typeof COMPUTATION_NAMES)[number];
 
-/** Types of tasks that Conductor runs itself. See `conductor/system-output.ts`. */
+/** Types of tasks that Conductor runs itself. See `compat/conductor/domain/system-output.ts`. */
 export const SYSTEM_TYPES = [
   "HTTP",
   "INLINE",

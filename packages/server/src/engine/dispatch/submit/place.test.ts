@@ -18,7 +18,7 @@ import { sql } from "../../../db/sql.ts";
 import type { Owner } from "../../domain/job.ts";
 import { jobGet } from "../../store/jobs/job-read.ts";
 import type { Lane } from "../lane.ts";
-import { ownedBy } from "./place.ts";
+import type { CheckedJob } from "./submit-check.ts";
 
 describe("jobs that are inserted in a transaction of another part", () => {
   const cleanup = suiteCleanup();
@@ -138,3 +138,8 @@ describe("jobs that are inserted in a transaction of another part", () => {
     );
   });
 });
+
+/** The same job as a step of a workflow or the work of a schedule, which reacts when it ends. */
+function ownedBy(owner: Owner, job: CheckedJob): CheckedJob {
+  return { ...job, extra: { ...job.extra, owner } };
+}

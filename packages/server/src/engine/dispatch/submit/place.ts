@@ -3,7 +3,6 @@
  * as leased to that slot's worker, so that it starts right after the commit; others are queued.
  */
 import type { Transaction } from "../../../db/transaction.ts";
-import type { Owner } from "../../domain/job.ts";
 import type { NewJob } from "../../store/jobs/job-enqueue.ts";
 import { memberAdd } from "../../store/limits/limit-member.ts";
 import type { Effects } from "../../transactions/effects.ts";
@@ -128,11 +127,6 @@ export function effectsOf(
     changedJobIds: jobs.map((job) => job.id),
     arrivals: isWhole ? jobs : jobs.filter((_, index) => states[index] !== undefined),
   };
-}
-
-/** The same job as a step of a workflow or the work of a schedule, which reacts when it ends. */
-export function ownedBy(owner: Owner, job: CheckedJob): CheckedJob {
-  return { ...job, extra: { ...job.extra, owner } };
 }
 
 const NO_TAGS: readonly string[] = [];
