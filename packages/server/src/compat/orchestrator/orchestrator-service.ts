@@ -168,7 +168,8 @@ async function keepLogs(
   stop.signal.addEventListener("abort", () => call.destroy(), { once: true });
   try {
     const operations = await context.entrance.enter(requestOf(call));
-    const entries: AsyncIterable<Decoded<LogEntry>> = call;
+    // A destroyed stream could not send the status of an error.
+    const entries: AsyncIterable<Decoded<LogEntry>> = call.iterator({ destroyOnReturn: false });
     for await (const entry of entries) {
       const { jobId, message } = messageOf(entry, path);
       await jobs.log(operations, jobId, message);
