@@ -3,6 +3,7 @@ import { before, describe, it } from "node:test";
 
 import { aConductorDoor, aTask, type ConductorDoor } from "../../test/compat/a-conductor-door.ts";
 import { suiteCleanup } from "../../test/suite.ts";
+import { until } from "../../test/until.ts";
 import { createHttpApp } from "../api/http/http.ts";
 import { LOCAL_ADMINISTRATOR, type Permission } from "../base/scope.ts";
 import { COMPATIBILITY_APIS } from "../compat/apis.ts";
@@ -45,6 +46,28 @@ describe("a caller without payloads:read", () => {
       `/api/v1/runs/${runId}`,
       `/api/workflow/${runId}/status?includeVariables=true`,
     );
+  });
+
+  it("sees the tasks of a sub-workflow that came as input, but not their parameters", async () => {
+    const subWorkflowParam = { name: "given", workflowDefinition: "${workflow.input.plan}" };
+    const workflowDef = {
+      name: "outer",
+      tasks: [aTask("sub", { type: "SUB_WORKFLOW", subWorkflowParam })],
+    };
+    const wait = aTask("wait for it", { type: "WAIT", inputParameters: { card: CARD } });
+    const input = { plan: { name: "given", tasks: [wait] } };
+
+    const { text: parentId } = await door.call("POST", "/workflow", {
+      name: "outer",
+      workflowDef,
+      input,
+    });
+
+    const children = async () => (await door.operations.runList({ filter: { parentId } })).items;
+    await until(async () => (await children()).length > 0);
+    const url = `/api/workflow/${(await children())[0]?.id}`;
+    await assertHidden(url);
+    assert.match(await get(url, READER), /"referenceTaskName":"wait for it"/);
   });
 
   for (const status of ["FAILED", "FAILED_WITH_TERMINAL_ERROR", "CANCELED", "IN_PROGRESS"]) {

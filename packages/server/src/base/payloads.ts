@@ -8,7 +8,7 @@ export type Payloads<View> = View extends readonly (infer Item)[]
   ? Payloads<NonNullable<Item>>
   : {
       readonly [Name in keyof View]?:
-        | ((value: NonNullable<View[Name]>, caller: Caller) => View[Name])
+        | ((value: NonNullable<View[Name]>, caller: Caller, view: View) => View[Name])
         | (NonNullable<View[Name]> extends object ? Payloads<NonNullable<View[Name]>> : never);
     };
 
@@ -25,12 +25,16 @@ export function nullText(): string {
 /** Copies a view without its payloads. */
 export function withoutPayloads(view: unknown, payloads: unknown, caller: Caller): unknown {
   if (view === undefined || view === null) return view;
-  if (typeof payloads === "function") return Reflect.apply(payloads, undefined, [view, caller]);
   if (Array.isArray(view)) return view.map((item) => withoutPayloads(item, payloads, caller));
   assert(typeof view === "object" && typeof payloads === "object" && payloads !== null);
   const copy: Record<string, unknown> = { ...view };
-  for (const [name, inner] of Object.entries(payloads)) {
-    if (name in copy) copy[name] = withoutPayloads(copy[name], inner, caller);
+  for (const [name, inner] of Object.entries<unknown>({ ...payloads })) {
+    const value = copy[name];
+    if (value === undefined || value === null) continue;
+    copy[name] =
+      typeof inner === "function"
+        ? Reflect.apply(inner, undefined, [value, caller, view])
+        : withoutPayloads(value, inner, caller);
   }
   return copy;
 }

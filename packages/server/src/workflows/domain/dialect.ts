@@ -88,6 +88,8 @@ export type TranslatedChild =
 export interface Translations {
   readonly dialectOf: (program: Program) => Dialect;
   readonly translateChild: (given: unknown) => TranslatedChild;
+  /** The structure of what `translateChild` was given, without the values in it. */
+  readonly outlineOf: (given: unknown) => unknown;
 }
 
 const NO_TRANSLATION = "This server cannot run workflows that were translated from another system.";
@@ -111,4 +113,5 @@ export const NO_TRANSLATIONS: Translations = {
     kind: "problems",
     problems: [{ field: "workflow", message: NO_TRANSLATION }],
   }),
+  outlineOf: () => undefined,
 };

@@ -73,6 +73,8 @@ export interface RunView extends RunSummary, View<typeof Run> {
   readonly output: string | undefined;
   /** The definition that the run's was translated from, if a compatibility adapter did that. */
   readonly origin?: unknown;
+  /** The origin without its values, if the parent run gave it: then it can come from an input or an output. */
+  readonly outline?: unknown;
 }
 
 /** What an approval link asks. */

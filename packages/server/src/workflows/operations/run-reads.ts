@@ -48,7 +48,8 @@ const READS_RUN = {
     ...SUMMARY_PAYLOADS,
     input: nullText,
     variables: () => ({}),
-    steps: { output: omitted, error: withoutOutput },
+    origin: (origin, _caller, { outline }) => outline ?? origin,
+    steps: { output: omitted, error: withoutOutput, decision: { comment: () => "" } },
   } satisfies Payloads<RunView>,
 } as const;
 
@@ -184,13 +185,16 @@ export async function runGet(context: WorkflowContext, runId: string): Promise<R
   );
   const state = readState(row.state, program);
   const startMs = startsAtMs(state, row.created_at.getTime());
+  const summary = runs.toSummary(row);
+  const isGiven = summary.parentId !== undefined && summary.workflowVersion === undefined;
   return {
-    ...runs.toSummary(row),
+    ...summary,
     input: row.input,
     output: row.output ?? undefined,
     variables: state.variables,
     startsAt: startMs === undefined ? undefined : new Date(startMs),
     origin: program.origin,
+    outline: isGiven ? context.runs.outlineOf(program.origin) : undefined,
     jobDefaults: state.jobDefaults ?? {},
     steps: viewSteps(program, state, {
       entries,

@@ -11,7 +11,7 @@ import type { Program } from "../../../workflows/domain/program.ts";
 import { branchOptions, COMPUTATIONS, isFinalError, taskOutput } from "./computations.ts";
 import { hasFailureWorkflow } from "./failure.ts";
 import { isBranch } from "./forked-tasks.ts";
-import { translateGiven } from "./given-workflow.ts";
+import { outlineOf, translateGiven } from "./given-workflow.ts";
 import { FORKED_WITHOUT_DEFINITION, WITHOUT_DEFINITION } from "./task-definition.ts";
 
 /** With the usual pauses between them, these take days. */
@@ -52,6 +52,7 @@ export function dialectOf({ dialect }: Program): Dialect {
 
 export const CONDUCTOR_TRANSLATIONS: Translations = {
   dialectOf,
+  outlineOf,
   translateChild: (given) => {
     const translated = translateGiven(given);
     if (translated.kind === "problems") return translated;

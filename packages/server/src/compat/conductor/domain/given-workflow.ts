@@ -1,5 +1,7 @@
 /** Workflows of Conductor that come as data while another one runs: for a SUB_WORKFLOW, or as a branch of a dynamic fork. */
-import { allTasks, ConductorWorkflow } from "./definition.ts";
+import { allTasks, ConductorWorkflow, mapTasks, type ConductorTask } from "./definition.ts";
+import { isBranch } from "./forked-tasks.ts";
+import { knownDefinition } from "./known-definition.ts";
 import { translateWorkflow, type TranslatedWorkflow } from "./translate-workflow.ts";
 
 /** They are translated while a run is locked. */
@@ -16,4 +18,21 @@ export function translateGiven(value: unknown): TranslatedWorkflow {
   if (length <= TASKS_MAX) return translateWorkflow(data, value);
   const message = `An inline workflow has at most ${TASKS_MAX} tasks, got ${length}. Register it.`;
   return { kind: "problems", problems: [{ field: "workflowDefinition.tasks", message }] };
+}
+
+/** What it takes to list the tasks of such a workflow and to address them. Everything else can be a payload. */
+export function outlineOf(given: unknown): object | undefined {
+  const workflow = knownDefinition(given)?.workflow;
+  if (workflow === undefined) return undefined;
+  const { name, version, restartable } = workflow;
+  const tasks = workflow.tasks.map((task) => mapTasks(task, taskOutline));
+  return { name, version, restartable, tasks, ...(isBranch(given) && { isBranch: true }) };
+}
+
+function taskOutline(task: ConductorTask): ConductorTask {
+  const { name, taskReferenceName, type, optional, asyncComplete, joinOn } = task;
+  // They tell a WAIT that ends by itself from one that needs a signal.
+  const ends = ["duration", "until"].filter((end) => task.inputParameters?.[end] !== undefined);
+  const inputParameters = Object.fromEntries(ends.map((end) => [end, null]));
+  return { name, taskReferenceName, type, optional, asyncComplete, joinOn, inputParameters };
 }
