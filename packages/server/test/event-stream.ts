@@ -20,7 +20,7 @@ const COMMENTS_MAX = 1_000;
 
 /** Opens an event stream with a real connection, closed after the test. */
 export async function openEventStream(
-  test: TestContext,
+  test: Pick<TestContext, "after">,
   url: string,
   headers: Record<string, string> = {},
 ): Promise<EventStreamReader> {

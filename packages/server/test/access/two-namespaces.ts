@@ -1,15 +1,14 @@
-/** Two namespaces on one server that use the same names, and ways to call the server as one of them. */
+/** Two namespaces on one server that use the same names. */
 import { randomBytes } from "node:crypto";
-
-import type { FastifyInstance } from "fastify";
-import { type Client, Metadata } from "@grpc/grpc-js";
 
 import type { Operations } from "../../src/app/operations.ts";
 import type { App } from "../../src/app/start-app.ts";
 import { LOCAL_ADMINISTRATOR } from "../../src/base/scope.ts";
-import { aPlayedWorker, refOf } from "../an-engine.ts";
+import type { AttemptRef } from "../../src/engine/domain/job.ts";
+import { aPlayedWorker, refOf, type PlayedWorker } from "../an-engine.ts";
 import { present } from "../engine/a-job.ts";
-import type { UnaryDefinition } from "../grpc.ts";
+import { until } from "../until.ts";
+import { marker, markerJson, type MarkerName } from "./markers.ts";
 
 export interface Tenant {
   readonly namespace: string;
@@ -26,6 +25,12 @@ export interface BusyTenant extends Tenant {
   readonly deadId: string;
   readonly bulkChangeId: string;
   readonly runIds: Readonly<Record<"waiting" | "paused" | "failed" | "approving", string>>;
+  /** Of the run that waits for approval. */
+  readonly approvalToken: string;
+  /** The name of a schedule. */
+  readonly schedule: string;
+  /** Of what a call's `renew` has made, and of Conductor's execution, task and schedule. */
+  readonly ids: Readonly<Partial<Record<"made" | "execution" | "task" | "schedule", string>>>;
 }
 
 /** Stands in every text that the busy tenant gives the server. */
@@ -33,8 +38,15 @@ export const SECRET = "nobody else may read this";
 /** Of the busy tenant's queued job. */
 export const KEYS = { idempotencyKey: "same-key", uniqueKey: "same-key" };
 
+/** A text of the busy tenant that also tells what kind of data it is. */
+export function marked(name: MarkerName): string {
+  return `${SECRET} ${marker(name)}`;
+}
+
+/** @param hookUrl of their channel; the default is for an engine that sends nothing */
 export async function twoNamespaces(
   engine: App,
+  hookUrl = "http://127.0.0.1/",
 ): Promise<{ readonly mine: Tenant; readonly theirs: BusyTenant }> {
   const suffix = randomBytes(4).toString("hex");
   const enter = async (namespace: string): Promise<Tenant> => ({
@@ -44,11 +56,11 @@ export async function twoNamespaces(
   await (await enter(`mine-${suffix}`)).operations.taskPut({ name: "t" });
   return {
     mine: await enter(`mine-${suffix}`),
-    theirs: await aBusyTenant(engine, `theirs-${suffix}`),
+    theirs: await aBusyTenant(engine, `theirs-${suffix}`, hookUrl),
   };
 }
 
-async function aBusyTenant(engine: App, namespace: string): Promise<BusyTenant> {
+async function aBusyTenant(engine: App, namespace: string, hookUrl: string): Promise<BusyTenant> {
   const worker = await aPlayedWorker(engine, {
     namespace,
     tasks: [{ name: "t", description: SECRET }],
@@ -57,7 +69,8 @@ async function aBusyTenant(engine: App, namespace: string): Promise<BusyTenant> 
   });
   const operations = await engine.entrance.enterAs(LOCAL_ADMINISTRATOR, namespace);
   const submit = async (keys = {}): Promise<string> => {
-    const job = { task: "t", queue: "q", input: JSON.stringify(SECRET), maxAttempts: 1, ...keys };
+    const input = JSON.stringify(marked("jobInput"));
+    const job = { task: "t", queue: "q", input, maxAttempts: 1, ...keys };
     return present((await operations.submit([job]))[0]).jobId;
   };
   const deadId = await submit();
@@ -66,60 +79,82 @@ async function aBusyTenant(engine: App, namespace: string): Promise<BusyTenant> 
     ...fence,
     at: new Date(),
     level: "info",
-    message: SECRET,
-    fields: undefined,
+    message: marked("logMessage"),
+    fields: JSON.stringify({ field: marked("logFields") }),
   } as const;
   await worker.connection.logs([line]);
-  const error = { code: "failed", message: SECRET };
+  const error = { code: "failed", message: marked("errorMessage") };
   await worker.connection.outcomes([{ ...fence, kind: "failed", error, durationMs: 1 }]);
   const runningId = await submit();
-  await worker.job();
+  const value = JSON.stringify(marked("jobProgress"));
+  worker.connection.progress([{ ...refOf(await worker.job()), value }]);
+  await until(async () => (await operations.jobGet(runningId)).progress !== undefined);
   const queuedId = await submit(KEYS);
   await operations.queuePause("paused", SECRET);
   await haveSchedules(operations);
-  await haveChannels(operations);
+  await haveChannels(operations, hookUrl);
   await operations.limitPut({ name: "their-limit", task: "other", count: 1, key: SECRET });
-  await operations.secretPut({ name: "their-secret", value: SECRET });
+  await operations.secretPut({ name: "their-secret", value: marked("secretValue") });
   const { id: bulkChangeId } = await operations.bulkCancel({ queue: "none" }, SECRET);
   const refusal = { name: "their-refused-worker", code: "worker_id_in_use", message: SECRET };
   await operations.workerRefuse(refusal);
   const schema = { name: "their-schema", version: 1 };
   await operations.recordPut({ kind: "schema", ...schema, value: schema });
-  const runIds = await haveRuns(operations);
-  const jobIds = { queuedId, runningId, deadId };
-  return { namespace, operations, workerId: worker.instance, ...jobIds, bulkChangeId, runIds };
+  await haveWorkflow(operations);
+  const runIds = {
+    waiting: await aRun(operations, "waiting"),
+    paused: await aRun(operations, "paused"),
+    failed: await aRun(operations, "failed"),
+    approving: await aRun(operations, "approving"),
+  };
+  return {
+    ...{ namespace, operations, workerId: worker.instance, queuedId, runningId, deadId },
+    ...{ bulkChangeId, runIds, schedule: "s", ids: {} },
+    approvalToken: await approvalTokenOf(operations, runIds.approving),
+  };
 }
 
-/** A workflow whose runs wait for a signal, and one that fails at once. */
-async function haveRuns(operations: Operations): Promise<BusyTenant["runIds"]> {
+/** The workflow `w`, whose runs wait for a signal. */
+export async function haveWorkflow(operations: Operations): Promise<void> {
   const steps = { wait: { wait: { signal: "go" } } };
   await operations.workflowPut({ name: "w", description: SECRET, steps });
-  const start = async (): Promise<string> => {
-    const request = { workflow: "w", input: JSON.stringify(SECRET), correlationId: SECRET };
-    return (await operations.runStart(request)).runId;
-  };
-  const waiting = await start();
-  const paused = await start();
-  await operations.runPause(paused, SECRET);
-  const approval = { name: "approving", steps: { approve: { approval: {} } } };
-  const approving = await operations.runStart({ definition: approval, input: "null" });
-  const failing = { end: { end: { state: "failed", reason: SECRET } } };
-  const definition = { name: "failing", steps: failing };
-  const request = { definition, input: "null", correlationId: SECRET };
-  return {
-    waiting,
-    paused,
-    approving: approving.runId,
-    failed: (await operations.runStart(request)).runId,
-  };
 }
 
-/** A schedule, a paused one and a calendar, which tick only in years to come, and one tick that was requested. */
-async function haveSchedules(operations: Operations): Promise<void> {
+/** Starts a run that is in this state at once. @returns its id */
+export async function aRun(
+  operations: Operations,
+  which: keyof BusyTenant["runIds"],
+): Promise<string> {
+  const end = { end: { state: "failed", reason: SECRET } };
+  const targets = {
+    waiting: { workflow: "w" },
+    paused: { workflow: "w" },
+    failed: { definition: { name: "failing", steps: { end } } },
+    approving: { definition: { name: "approving", steps: { approve: { approval: {} } } } },
+  };
+  const input = JSON.stringify(marked("runInput"));
+  const { runId } = await operations.runStart({ ...targets[which], input, correlationId: SECRET });
+  if (which === "paused") await operations.runPause(runId, SECRET);
+  return runId;
+}
+
+/** The token in the link of a run's step `approve`. */
+export async function approvalTokenOf(operations: Operations, runId: string): Promise<string> {
+  const { url } = await operations.runApprovalLink(runId, "approve");
+  return url.slice(url.lastIndexOf("/") + 1);
+}
+
+/** Creates or replaces a schedule that ticks only in years to come. */
+export async function haveSchedule(operations: Operations, name: string): Promise<void> {
   const rule = { cron: "0 0 1 1 *", startAt: "2090-01-01T00:00:00Z" };
-  const job = { task: "t", queue: "q", input: JSON.stringify(SECRET) };
-  await operations.schedulePut({ name: "s", description: SECRET, rule, job });
-  await operations.schedulePut({ name: "paused", rule, job });
+  const job = { task: "t", queue: "q", input: JSON.stringify(marked("scheduleInput")) };
+  await operations.schedulePut({ name, description: SECRET, rule, job });
+}
+
+/** A schedule, a paused one, a calendar, and one tick that was requested. */
+async function haveSchedules(operations: Operations): Promise<void> {
+  await haveSchedule(operations, "s");
+  await haveSchedule(operations, "paused");
   await operations.schedulePause("paused", { reason: SECRET, until: undefined });
   await operations.calendarPut({ name: "c", dates: ["2090-12-25"] });
   const { jobId } = await operations.scheduleRun("s");
@@ -127,14 +162,35 @@ async function haveSchedules(operations: Operations): Promise<void> {
 }
 
 /** A channel, a rule and a message. */
-async function haveChannels(operations: Operations): Promise<void> {
-  const secret = `whsec_${randomBytes(24).toString("base64")}`;
-  const url = "http://127.0.0.1/";
+export async function haveChannels(operations: Operations, url: string): Promise<void> {
+  const secret = `whsec_${marker("signingSecret")}`;
   await operations.channelApply({
     channels: [{ name: "hook", kind: "webhook", url, secret }],
     rules: [{ name: "r", events: ["job_succeeded"], tasks: ["other"], channels: ["hook"] }],
   });
   await operations.channelTest("hook");
+}
+
+/** Submits a job of the task `t`. @returns its id */
+export async function aJob({ operations }: Tenant, queue: string): Promise<string> {
+  const job = { task: "t", queue, input: markerJson("jobInput"), maxAttempts: 1 };
+  return present((await operations.submit([job]))[0]).jobId;
+}
+
+/** A job of the task `t` that runs on a worker of its own. */
+export async function aTakenJob(
+  engine: App,
+  tenant: Tenant,
+): Promise<{ readonly worker: PlayedWorker; readonly ref: AttemptRef }> {
+  const queue = `queue-${randomBytes(4).toString("hex")}`;
+  const { namespace } = tenant;
+  const worker = await aPlayedWorker(engine, {
+    namespace,
+    tasks: [{ name: "t" }],
+    queues: [queue],
+  });
+  await aJob(tenant, queue);
+  return { worker, ref: refOf(await worker.job()) };
 }
 
 /** Everything that a namespace has, as text. */
@@ -160,48 +216,6 @@ export async function contentsOf({ operations }: Tenant): Promise<string> {
   const seen = workers.map((worker) => ({ ...worker, seenAt: undefined }));
   const items = jobs.items.map((job) => ({ ...job, holds: undefined }));
   return textOf([items, queues, tasks, seen, others]);
-}
-
-/** Calls a route of the HTTP server. @returns the body of the answer */
-export async function callRest(
-  app: FastifyInstance,
-  { namespace, authorization }: Tenant,
-  method: "GET" | "POST" | "PUT" | "DELETE",
-  url: string,
-  body?: object,
-): Promise<string> {
-  const headers = {
-    "baton-namespace": namespace,
-    ...(authorization !== undefined && { authorization }),
-  };
-  return (await app.inject({ method, url, headers, ...(body && { payload: body }) })).body;
-}
-
-/** Calls a unary method. @returns the answer or the error's message */
-export function callUnary<Request, Response>(
-  client: Client,
-  tenant: Tenant,
-  method: UnaryDefinition<Request, Response>,
-  request: Request,
-): Promise<string> {
-  const { path, requestSerialize, responseDeserialize } = method;
-  return new Promise((resolve) => {
-    client.makeUnaryRequest(
-      path,
-      requestSerialize,
-      responseDeserialize,
-      request,
-      metadataOf(tenant),
-      (error, response) => resolve(error?.message ?? textOf(response)),
-    );
-  });
-}
-
-export function metadataOf({ namespace, authorization }: Tenant): Metadata {
-  const metadata = new Metadata();
-  metadata.set("baton-namespace", namespace);
-  if (authorization !== undefined) metadata.set("authorization", authorization);
-  return metadata;
 }
 
 /** JSON with bytes as text. */

@@ -1,0 +1,33 @@
+/** Every way to every operation. An operation without a case does not compile. */
+import type { OperationName } from "../../../src/app/operations.ts";
+import { ACCESS_CASES } from "./access.ts";
+import type { Case, Cases } from "./call.ts";
+import { JOB_CASES } from "./jobs.ts";
+import { QUEUE_CASES } from "./queues.ts";
+import { SCHEDULE_CASES } from "./schedules.ts";
+import { SERVER_CASES } from "./servers.ts";
+import { SETTING_CASES } from "./settings.ts";
+import { WORKER_CASES } from "./workers.ts";
+import { WORKFLOW_CASES } from "./workflows.ts";
+
+export const CAPABILITIES: Readonly<Record<string, Cases>> = {
+  jobs: JOB_CASES,
+  queues: QUEUE_CASES,
+  schedules: SCHEDULE_CASES,
+  settings: SETTING_CASES,
+  workflows: WORKFLOW_CASES,
+  workers: WORKER_CASES,
+  access: ACCESS_CASES,
+  servers: SERVER_CASES,
+};
+
+export const CASES: Readonly<Record<OperationName, Case>> = {
+  ...JOB_CASES,
+  ...QUEUE_CASES,
+  ...SCHEDULE_CASES,
+  ...SETTING_CASES,
+  ...WORKFLOW_CASES,
+  ...WORKER_CASES,
+  ...ACCESS_CASES,
+  ...SERVER_CASES,
+};

@@ -1,0 +1,278 @@
+/** Calls of the operations on jobs. */
+import { randomUUID } from "node:crypto";
+
+import {
+  BeginBulkChangeRequest,
+  BulkChangeServiceService,
+  CancelRequest,
+  CountJobsRequest,
+  HoldServiceService,
+  JobServiceService,
+  JobSpec,
+  ListErrorsRequest,
+  ListJobsRequest,
+  ListLogsRequest,
+  RedriveRequest,
+  WatchRequest,
+} from "@baton/sdk/contract";
+
+import { writeFlowsOnce } from "../../../src/engine/dispatch/loops/flow-writer.ts";
+import { MasterServiceService } from "../../../src/gen/conductor/master.ts";
+import { OrchestratorService } from "../../../src/gen/orchestrator/orchestrator.ts";
+import { marker, markerJson } from "../markers.ts";
+import { aJob, aTakenJob, KEYS, marked, type Tenant } from "../two-namespaces.ts";
+import {
+  events,
+  grpcAnswer,
+  metadataOf,
+  nothing,
+  rest,
+  rpc,
+  watch,
+  type Call,
+  type Cases,
+  type Given,
+  type Renew,
+} from "./call.ts";
+
+const JOB = JobSpec.fromPartial({
+  task: "t",
+  queue: "q",
+  input: Buffer.from(markerJson("request")),
+});
+const queued: Given<{ jobId: string }> = (theirs) => ({ jobId: theirs.queuedId });
+const dead: Given<{ jobId: string }> = (theirs) => ({ jobId: theirs.deadId });
+const deadId: Given<string> = (theirs) => theirs.deadId;
+const queuedId: Given<string> = (theirs) => theirs.queuedId;
+const page = { limit: 0, offset: 0, statusFilter: "" };
+
+const history: Call = {
+  ...rest("GET /api/v1/jobs/history"),
+  ask: async (as, theirs, doors) => {
+    // Servers write it within seconds.
+    await writeFlowsOnce(doors.db, doors.engine.counting.tally);
+    return rest("GET /api/v1/jobs/history").ask(as, theirs, doors);
+  },
+};
+
+const submitStream: Call = {
+  through: JobServiceService.submitStream.path,
+  ask: (as, _theirs, { client }) =>
+    new Promise((resolve) => {
+      const { path, requestSerialize, responseDeserialize } = JobServiceService.submitStream;
+      const call = client.makeClientStreamRequest(
+        path,
+        requestSerialize,
+        responseDeserialize,
+        metadataOf(as),
+        (error, response) => resolve(grpcAnswer(error, response)),
+      );
+      call.end({ jobs: [JOB] });
+    }),
+};
+
+/** A log of events has no end: it is read up to a job that is submitted now. */
+async function untilOwnJob(as: Tenant): Promise<string> {
+  return aJob(as, "paused");
+}
+
+const aQueuedJob: Renew = async (theirs) => ({ queuedId: await aJob(theirs, "paused") });
+
+const aDeadJob: Renew = async (theirs, { engine }) => {
+  const { worker, ref } = await aTakenJob(engine, theirs);
+  const error = { code: "failed", message: marker("errorMessage") };
+  await worker.connection.outcomes([{ ...ref, kind: "failed", error, durationMs: 1 }]);
+  return { deadId: ref.jobId };
+};
+
+const UNKNOWN_REQUEST_ID = randomUUID();
+
+export const JOB_CASES = {
+  submit: {
+    shows: [
+      // With keys that their job has: theirs is a duplicate, another one is not.
+      {
+        ...rest("POST /api/v1/jobs", {
+          body: { task: "t", queue: "q", input: marked("jobInput"), maxAttempts: 1, ...KEYS },
+        }),
+        sign: queuedId,
+      },
+    ],
+    changes: [
+      rest("POST /api/v1/jobs", { body: { task: "t", queue: "q", input: marker("request") } }),
+      rest("POST /api/v1/jobs/bulk", {
+        body: { jobs: [{ task: "t", queue: "q", input: marker("request") }] },
+      }),
+      rest("POST /api/jobs", { body: { name: "t", payload: marker("request") } }),
+      rest("POST /job", { body: { task: "t", args: [marker("request")] } }),
+      rpc(JobServiceService.submit, () => JOB),
+      rpc(JobServiceService.submitMany, () => ({ jobs: [JOB] })),
+      submitStream,
+      rpc(MasterServiceService.submitJob, () => ({
+        type: "t",
+        payload: Buffer.from(markerJson("request")),
+        priority: 0,
+        maxRetries: 1,
+        timeoutSeconds: 0,
+      })),
+    ],
+    others: [
+      rpc(OrchestratorService.submitJob, () => ({ task: "t", args: [marker("request")] })),
+      rpc(OrchestratorService.submitTask, () => ({ taskType: "t", args: [marker("request")] })),
+    ],
+  },
+  submitRecover: {
+    same: [rpc(JobServiceService.recover, () => ({ requestId: UNKNOWN_REQUEST_ID }))],
+  },
+  jobGet: {
+    shows: [
+      rest("GET /api/v1/jobs/{id}", { param: deadId }),
+      rest("GET /api/v1/jobs/{id}/result", { param: deadId }),
+      rest("GET /api/job-status/{id}", { param: deadId }),
+      { ...rest("GET /job/{id}", { param: deadId }), sign: () => "failed" },
+      rpc(JobServiceService.get, dead),
+      rpc(MasterServiceService.getJobStatus, dead),
+    ],
+    others: [
+      rpc(OrchestratorService.getJobStatus, dead),
+      rpc(OrchestratorService.getTaskStatus, (theirs) => ({ taskId: theirs.deadId })),
+    ],
+  },
+  jobSpecGet: { shows: [rest("GET /api/v1/jobs/{id}/spec", { param: queuedId })] },
+  attemptList: { shows: [rest("GET /api/v1/jobs/{id}/attempts", { param: deadId })] },
+  jobList: {
+    shows: [
+      rest("GET /api/v1/jobs", { query: "?includePayloads=true" }),
+      rest("GET /api/v1/jobs", { query: "?includePayloads=true&queue=q&state=dead" }),
+      rpc(JobServiceService.list, () => ListJobsRequest.fromPartial({ includePayloads: true })),
+      rpc(MasterServiceService.listJobs, () => page),
+      rpc(MasterServiceService.listDlq, () => page),
+    ],
+    others: [rpc(OrchestratorService.listJobs, nothing)],
+  },
+  jobCount: {
+    shows: [
+      { ...rest("GET /api/v1/jobs/count"), sign: () => '"dead":1' },
+      {
+        ...rpc(JobServiceService.count, () => CountJobsRequest.fromPartial({})),
+        sign: () => '"state":"dead"',
+      },
+    ],
+  },
+  errorList: {
+    shows: [
+      rest("GET /api/v1/jobs/errors"),
+      rpc(JobServiceService.listErrors, () => ListErrorsRequest.fromPartial({})),
+    ],
+  },
+  logList: {
+    shows: [
+      rest("GET /api/v1/jobs/{id}/logs", { param: deadId }),
+      rpc(JobServiceService.listLogs, (theirs) => ListLogsRequest.fromPartial(dead(theirs))),
+    ],
+  },
+  jobCounts: {
+    shows: [
+      {
+        ...rpc(MasterServiceService.getClusterHealth, nothing),
+        alsoNeeds: ["workers:read", "servers:read"],
+        sign: () => '"pendingJobs":1,"runningJobs":1,"dlqJobs":1',
+      },
+    ],
+  },
+  watchJob: {
+    shows: [
+      events("GET /api/v1/jobs/{id}/events", (theirs) => `/api/v1/jobs/${theirs.deadId}/events?`),
+      watch(JobServiceService.watch, (theirs) => WatchRequest.fromPartial(dead(theirs))),
+    ],
+  },
+  watchEvents: {
+    shows: [
+      {
+        ...events("GET /api/v1/events", () => "/api/v1/events?afterSequence=0&", untilOwnJob),
+        sign: deadId,
+      },
+      {
+        ...watch(
+          JobServiceService.watch,
+          () => WatchRequest.fromPartial({ filter: {}, afterSequence: 0 }),
+          untilOwnJob,
+        ),
+        sign: deadId,
+      },
+    ],
+  },
+  cancel: {
+    changes: [
+      rest("POST /api/v1/jobs/{id}/cancel", { param: queuedId }),
+      rest("POST /api/v1/jobs/{id}/cancel", { param: ({ runningId }) => runningId }),
+      rpc(JobServiceService.cancel, (theirs) => CancelRequest.fromPartial(queued(theirs))),
+      rpc(MasterServiceService.cancelJob, queued),
+    ],
+    renew: aQueuedJob,
+  },
+  cancelMany: {
+    changes: [
+      rest("POST /api/v1/jobs/cancel", { body: { filter: {} } }),
+      rest("POST /api/v1/jobs/cancel", { body: { filter: { queue: "q", task: "t" } } }),
+      rpc(JobServiceService.cancel, () => CancelRequest.fromPartial({ filter: {} })),
+    ],
+    renew: aQueuedJob,
+  },
+  redrive: {
+    changes: [
+      rest("POST /api/v1/jobs/{id}/redrive", { param: deadId }),
+      rpc(JobServiceService.redrive, (theirs) => RedriveRequest.fromPartial(dead(theirs))),
+      rpc(MasterServiceService.retryFromDlq, dead),
+    ],
+    renew: aDeadJob,
+  },
+  redriveMany: {
+    changes: [
+      rest("POST /api/v1/jobs/redrive", { body: { filter: {} } }),
+      rpc(JobServiceService.redrive, () => RedriveRequest.fromPartial({ filter: {} })),
+    ],
+    renew: aDeadJob,
+  },
+  jobHistory: {
+    shows: [{ ...history, sign: () => '"submitted":' }],
+  },
+  jobExplain: {
+    shows: [
+      rest("GET /api/v1/jobs/{id}/explanation", { param: queuedId }),
+      rpc(HoldServiceService.explain, (theirs) => ({ kind: "job", name: theirs.queuedId })),
+    ].map((call) => ({ ...call, sign: () => '"kind":"job"' })),
+  },
+  bulkCancel: {
+    changes: [
+      rest("POST /api/v1/bulk-changes", { body: { kind: "cancel", filter: { queue: "none" } } }),
+      rpc(BulkChangeServiceService.begin, () =>
+        BeginBulkChangeRequest.fromPartial({ kind: "cancel", filter: { queue: "none" } }),
+      ),
+    ],
+  },
+  bulkRedrive: {
+    changes: [
+      rest("POST /api/v1/bulk-changes", { body: { kind: "redrive", filter: { queue: "none" } } }),
+      rpc(BulkChangeServiceService.begin, () =>
+        BeginBulkChangeRequest.fromPartial({ kind: "redrive", filter: { queue: "none" } }),
+      ),
+    ],
+  },
+  bulkList: {
+    shows: [rest("GET /api/v1/bulk-changes"), rpc(BulkChangeServiceService.list, nothing)],
+  },
+  bulkGet: {
+    shows: [
+      rest("GET /api/v1/bulk-changes/{id}", { param: ({ bulkChangeId }) => bulkChangeId }),
+      rpc(BulkChangeServiceService.get, ({ bulkChangeId }) => ({ id: bulkChangeId })),
+    ],
+  },
+  bulkStop: {
+    // One that is over stays as it is.
+    shows: [
+      rest("POST /api/v1/bulk-changes/{id}/stop", { param: ({ bulkChangeId }) => bulkChangeId }),
+      rpc(BulkChangeServiceService.stop, ({ bulkChangeId }) => ({ id: bulkChangeId })),
+    ],
+  },
+} satisfies Cases;

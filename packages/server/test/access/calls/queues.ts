@@ -1,0 +1,89 @@
+/** Calls of the operations on queues, holds, tasks and limits. */
+import {
+  HoldServiceService,
+  JobLimit,
+  LimitServiceService,
+  PauseRequest,
+  QueueServiceService,
+  TaskDefinition,
+  TaskServiceService,
+} from "@baton/sdk/contract";
+
+import { SECRET } from "../two-namespaces.ts";
+import { again, events, nothing, rest, rpc, type Cases } from "./call.ts";
+
+export const QUEUE_CASES = {
+  watchSummary: {
+    shows: [events("GET /api/v1/summary/events", () => "/api/v1/summary/events?")],
+  },
+  queueList: {
+    shows: [rest("GET /api/v1/queues"), rpc(QueueServiceService.list, nothing)].flatMap((call) => [
+      call,
+      { ...call, sign: () => '"runningCount":1' },
+      { ...call, sign: () => '"queuedCount":1' },
+    ]),
+  },
+  queuePause: {
+    changes: [
+      rest("POST /api/v1/queues/{name}/pause", { param: () => "q" }),
+      rpc(QueueServiceService.pause, () => ({ name: "q", reason: "" })),
+    ],
+  },
+  queueResume: {
+    changes: [
+      rest("POST /api/v1/queues/{name}/resume", { param: () => "paused" }),
+      rpc(QueueServiceService.resume, () => ({ name: "paused" })),
+    ],
+    renew: ({ operations }) => again(operations.queuePause("paused", SECRET)),
+  },
+  queueExplain: {
+    shows: [
+      rest("GET /api/v1/queues/{name}/explanation", { param: () => "paused" }),
+      rpc(HoldServiceService.explain, () => ({ kind: "queue", name: "paused" })),
+    ],
+  },
+  holdList: { shows: [rest("GET /api/v1/holds"), rpc(HoldServiceService.list, nothing)] },
+  holdSet: {
+    changes: [
+      rest("PUT /api/v1/holds/{kind}/{name}", { param: () => "queue", step: "q" }),
+      rpc(HoldServiceService.pause, () => PauseRequest.fromPartial({ kind: "queue", name: "q" })),
+    ],
+  },
+  holdLift: {
+    changes: [
+      rest("DELETE /api/v1/holds/{kind}/{name}", { param: () => "queue", step: "paused" }),
+      rpc(HoldServiceService.resume, () => ({ kind: "queue", name: "paused" })),
+    ],
+    renew: ({ operations }) => again(operations.queuePause("paused", SECRET)),
+  },
+  taskList: { shows: [rest("GET /api/v1/tasks"), rpc(TaskServiceService.list, nothing)] },
+  taskGet: {
+    shows: [
+      rest("GET /api/v1/tasks/{name}", { param: () => "t" }),
+      rpc(TaskServiceService.get, () => ({ name: "t" })),
+    ],
+  },
+  taskPut: {
+    changes: [
+      rest("PUT /api/v1/tasks/{name}", { param: () => "t", body: { maxAttempts: 9 } }),
+      rpc(TaskServiceService.put, () => TaskDefinition.fromPartial({ name: "t", maxAttempts: 9 })),
+    ],
+  },
+  limitList: {
+    shows: [rest("GET /api/v1/limits"), rpc(LimitServiceService.list, nothing)],
+  },
+  limitPut: {
+    changes: [
+      rest("PUT /api/v1/limits/{name}", { param: () => "their-limit", body: { count: 2 } }),
+      rpc(LimitServiceService.put, () => JobLimit.fromPartial({ name: "their-limit", count: 2 })),
+    ],
+  },
+  limitDelete: {
+    changes: [
+      rest("DELETE /api/v1/limits/{name}", { param: () => "their-limit" }),
+      rpc(LimitServiceService.delete, () => ({ name: "their-limit" })),
+    ],
+    renew: ({ operations }) =>
+      again(operations.limitPut({ name: "their-limit", task: "other", count: 1 })),
+  },
+} satisfies Cases;

@@ -1,0 +1,39 @@
+/** Calls of the operations on servers. */
+import { ServerServiceService } from "@baton/sdk/contract";
+
+import { MasterServiceService } from "../../../src/gen/conductor/master.ts";
+import { named, nothing, refused, rest, rpc, type Cases } from "./call.ts";
+
+/** The name of a second server, which can be drained and can take over. */
+export const OTHER_SERVER = "other-server";
+
+export const SERVER_CASES = {
+  isReady: { same: [rest("GET /ready")], others: [rest("HEAD /ready"), rest("GET /api/health")] },
+  serverList: {
+    shows: [rest("GET /api/v1/servers"), rpc(ServerServiceService.list, nothing)].map((call) => ({
+      ...call,
+      sign: () => '"workerCount":1',
+    })),
+    same: [
+      rest("GET /cluster/status"),
+      rpc(MasterServiceService.joinCluster, () => ({ nodeId: "test-server", address: "m:1" })),
+    ],
+  },
+  leaderStepDown: {
+    same: [rest("POST /api/v1/cluster/step-down"), rpc(ServerServiceService.stepDown, nothing)],
+  },
+  serverDrain: {
+    same: [
+      rest("POST /api/v1/servers/{server}/drain", { param: () => "none" }),
+      rest("POST /api/v1/servers/{server}/undrain", { param: () => "none" }),
+      rpc(ServerServiceService.drain, () => ({ server: "none" })),
+      rpc(ServerServiceService.undrain, () => ({ server: "none" })),
+    ].map(refused),
+    others: [
+      rest("POST /api/v1/servers/{server}/drain", named(OTHER_SERVER)),
+      rest("POST /api/v1/servers/{server}/undrain", named(OTHER_SERVER)),
+      rpc(ServerServiceService.drain, () => ({ server: OTHER_SERVER })),
+      rpc(ServerServiceService.undrain, () => ({ server: OTHER_SERVER })),
+    ],
+  },
+} satisfies Cases;

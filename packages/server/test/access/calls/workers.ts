@@ -1,0 +1,178 @@
+/** Calls of the operations on workers. */
+import { randomUUID } from "node:crypto";
+
+import {
+  Hello,
+  ServerServiceService,
+  TaskDefinition,
+  WorkerMessage,
+  WorkerServiceService,
+} from "@baton/sdk/contract";
+
+import { submitOrchestratorJob } from "../../../src/compat/orchestrator/http-orchestrator.ts";
+import { MasterServiceService } from "../../../src/gen/conductor/master.ts";
+import { OrchestratorService } from "../../../src/gen/orchestrator/orchestrator.ts";
+import { marker, markerJson } from "../markers.ts";
+import { aJob, aTakenJob } from "../two-namespaces.ts";
+import {
+  again,
+  metadataOf,
+  nothing,
+  readUntil,
+  rest,
+  rpc,
+  type Call,
+  type Cases,
+  type Given,
+  type Renew,
+} from "./call.ts";
+
+const ANSWER_MS_MAX = 30_000;
+
+const queuedId: Given<string> = (theirs) => theirs.queuedId;
+const workerId: Given<string> = (theirs) => theirs.workerId;
+const page = { limit: 0, offset: 0, statusFilter: "" };
+
+/** A worker that says it is theirs and holds what theirs holds. It reads all that comes down until it has a job. */
+const workerConnect: Call = {
+  through: WorkerServiceService.connect.path,
+  isDelivery: true,
+  ask: async (as, theirs, { client }) => {
+    const { path, requestSerialize, responseDeserialize } = WorkerServiceService.connect;
+    const call = client.makeBidiStreamRequest(
+      path,
+      requestSerialize,
+      responseDeserialize,
+      metadataOf(as),
+    );
+    // Workers of earlier calls take no job from it.
+    const ownQueue = randomUUID();
+    const value = Hello.fromPartial({
+      workerId: theirs.workerId,
+      connection: 2,
+      name: "another",
+      tasks: [TaskDefinition.fromPartial({ name: "t" })],
+      queues: ["q", ownQueue],
+      slots: 10,
+      host: "localhost",
+      sdk: "test/0",
+      held: [{ jobId: theirs.runningId, attempt: 1 }],
+    });
+    call.write(WorkerMessage.fromPartial({ message: { $case: "hello", value } }));
+    const answer = readUntil(call, '"$case":"jobs"');
+    // After the welcome, so that jobs which were waiting come first.
+    await Promise.race([new Promise((resolve) => call.once("data", resolve)), answer]);
+    await aJob(as, ownQueue);
+    return answer;
+  },
+};
+
+/** No job is submitted for it, so any address of the test will do. */
+const registerWorker: Call = {
+  through: MasterServiceService.registerWorker.path,
+  ask: (as, theirs, doors) => {
+    const request = {
+      workerId: "w",
+      address: doors.address,
+      maxConcurrentJobs: 1,
+      capabilities: {},
+    };
+    return rpc(MasterServiceService.registerWorker, () => request).ask(as, theirs, doors);
+  },
+};
+
+const streamLogs: Call = {
+  through: OrchestratorService.streamLogs.path,
+  ask: (as, { runningId }, { client }) => {
+    const { path, requestSerialize, responseDeserialize } = OrchestratorService.streamLogs;
+    const call = client.makeBidiStreamRequest(
+      path,
+      requestSerialize,
+      responseDeserialize,
+      metadataOf(as),
+      { deadline: Date.now() + ANSWER_MS_MAX },
+    );
+    call.write({ jobId: runningId, workerId: "o", message: marker("logMessage") });
+    return readUntil(call, "");
+  },
+};
+
+const aJobToTake: Renew = async (theirs) => ({ queuedId: await aJob(theirs, "q") });
+
+const aJobToPull: Renew = ({ operations }) =>
+  again(submitOrchestratorJob(operations, "pulled", JSON.stringify([marker("orchestratorArgs")])));
+
+const aRunningJob: Renew = async (theirs, { engine }) => ({
+  runningId: (await aTakenJob(engine, theirs)).ref.jobId,
+  workerId: randomUUID(),
+});
+
+export const WORKER_CASES = {
+  workerList: {
+    shows: [
+      ...[
+        rest("GET /api/v1/workers"),
+        rpc(WorkerServiceService.list, nothing),
+        rpc(MasterServiceService.listWorkers, () => page),
+      ].map((call) => ({ ...call, sign: workerId })),
+      { ...rest("GET /failover/status"), sign: () => '"active_workers":1' },
+    ],
+  },
+  stepPlaces: {
+    shows: [
+      {
+        ...rest("GET /api/tasks/poll/batch/{type}", {
+          param: () => "t",
+          query: "?domain=q&timeout=500",
+        }),
+        sign: queuedId,
+        isDelivery: true,
+      },
+    ],
+    renew: aJobToTake,
+  },
+  workerConnect: {
+    shows: [{ ...workerConnect, sign: queuedId }],
+    changes: [
+      workerConnect,
+      registerWorker,
+      {
+        ...rpc(MasterServiceService.reportResult, ({ runningId }) => ({
+          ...{ jobId: runningId, workerId: "w" },
+          result: {
+            success: true,
+            output: Buffer.from(markerJson("request")),
+            error: "",
+            durationMs: 1,
+          },
+        })),
+        alsoNeeds: ["jobs:read"],
+      },
+    ],
+    others: [
+      rpc(OrchestratorService.registerWorker, () => ({ workerId: "o", host: "localhost" })),
+      rpc(OrchestratorService.sendHeartbeat, () => ({ workerId: "o" })),
+
+      {
+        ...rpc(OrchestratorService.pullJob, () => ({ workerId: "o" })),
+        isDelivery: true,
+        renew: aJobToPull,
+      },
+      rpc(OrchestratorService.completeJob, ({ runningId }) => ({
+        jobId: runningId,
+        result: marker("request"),
+      })),
+      streamLogs,
+    ],
+    renew: aRunningJob,
+  },
+  workerRefuse: {
+    // Of a worker that did not register.
+    changes: [rpc(MasterServiceService.heartbeat, () => ({ workerId: "none", stats: undefined }))],
+  },
+  refusalList: {
+    shows: [rest("GET /api/v1/refusals"), rpc(ServerServiceService.listRefusals, nothing)].map(
+      (call) => ({ ...call, sign: () => "their-refused-worker" }),
+    ),
+  },
+} satisfies Cases;

@@ -1,0 +1,243 @@
+/** Calls of the operations on workflows, runs and approvals. */
+import { randomUUID } from "node:crypto";
+
+import {
+  HoldServiceService,
+  ListRunsRequest,
+  RunServiceService,
+  StartRunRequest,
+  StartRunsRequest,
+  WorkflowServiceService,
+} from "@baton/sdk/contract";
+
+import { marker, markerJson } from "../markers.ts";
+import { approvalTokenOf, aRun, haveWorkflow, type BusyTenant } from "../two-namespaces.ts";
+import { again, events, named, refused, rest, rpc, watch, type Cases, type Renew } from "./call.ts";
+
+const inRun = (which: keyof BusyTenant["runIds"]) => ({
+  param: ({ runIds }: BusyTenant) => runIds[which],
+});
+const ofRun =
+  <Fields extends object>(which: keyof BusyTenant["runIds"], fields: Fields) =>
+  ({ runIds }: BusyTenant): Fields & { runId: string } => ({ ...fields, runId: runIds[which] });
+
+const byLink = { param: ({ approvalToken }: BusyTenant): string => approvalToken };
+
+function another(which: keyof BusyTenant["runIds"]): Renew {
+  return async ({ operations, runIds }) => ({
+    runIds: { ...runIds, [which]: await aRun(operations, which) },
+  });
+}
+
+const anotherApproval: Renew = async ({ operations, runIds }) => {
+  const approving = await aRun(operations, "approving");
+  return {
+    runIds: { ...runIds, approving },
+    approvalToken: await approvalTokenOf(operations, approving),
+  };
+};
+
+const aFirstVersion: Renew = ({ operations }) =>
+  again(operations.workflowPut({ name: "w", steps: { a: { pass: 1 } } }, { version: 1 }));
+
+const UNKNOWN_REQUEST_ID = randomUUID();
+
+export const WORKFLOW_CASES = {
+  workflowList: {
+    shows: [
+      rest("GET /api/v1/workflows"),
+      rpc(WorkflowServiceService.list, () => ({ limit: undefined, cursor: "" })),
+    ],
+  },
+  workflowGet: {
+    shows: [
+      rest("GET /api/v1/workflows/{name}", named("w")),
+      rpc(WorkflowServiceService.get, () => ({ name: "w", version: undefined })),
+    ],
+  },
+  workflowPut: {
+    changes: [
+      rest("PUT /api/v1/workflows/{name}", {
+        ...named("w"),
+        body: { steps: { other: { pass: 1 } } },
+      }),
+      rpc(WorkflowServiceService.put, () => ({
+        definition: '{"name":"w","steps":{"other":{"pass":2}}}',
+        isNewOnly: false,
+      })),
+    ],
+  },
+  workflowVersionList: { shows: [rest("GET /api/metadata/workflow")] },
+  workflowDelete: {
+    changes: [
+      rest("DELETE /api/metadata/workflow/{name}/{version}", { param: () => "w", step: "1" }),
+      rest("DELETE /api/v1/workflows/{name}", { ...named("w"), query: "?version=1" }),
+      rpc(WorkflowServiceService.delete, () => ({ name: "w", version: 1 })),
+    ],
+    renew: aFirstVersion,
+  },
+  runWorkList: { shows: [rest("GET /api/workflow/{id}", inRun("waiting"))] },
+  runList: {
+    shows: [
+      rest("GET /api/v1/runs"),
+      rpc(RunServiceService.list, () => ListRunsRequest.fromPartial({})),
+    ],
+  },
+  runGet: {
+    shows: [
+      rest("GET /api/v1/runs/{id}", inRun("waiting")),
+      rpc(RunServiceService.get, ofRun("waiting", {})),
+    ],
+    others: [rest("GET /api/job-status/{id}", inRun("waiting"))],
+  },
+  runExplain: {
+    shows: [
+      rest("GET /api/v1/runs/{id}/explanation", inRun("paused")),
+      rpc(HoldServiceService.explain, (theirs) => ({ kind: "run", name: theirs.runIds.paused })),
+    ],
+  },
+  runStart: {
+    changes: [
+      rest("POST /api/v1/runs", { body: { workflow: "w", input: marker("request") } }),
+      rest("POST /api/v1/runs", { body: { definition: { name: "x", steps: { a: { pass: 1 } } } } }),
+      rpc(RunServiceService.start, () =>
+        StartRunRequest.fromPartial({ workflow: "w", input: markerJson("request") }),
+      ),
+    ],
+    others: [
+      rest("POST /api/jobs", {
+        body: { name: "dag", type: "dag", jobs: [{ name: "t", payload: marker("request") }] },
+      }),
+    ],
+    renew: ({ operations }) => again(haveWorkflow(operations)),
+  },
+  runStartMany: {
+    changes: [
+      rest("POST /api/v1/runs/bulk", {
+        body: { runs: [{ workflow: "w", input: marker("request") }] },
+      }),
+      rpc(RunServiceService.startMany, () =>
+        StartRunsRequest.fromPartial({ runs: [{ workflow: "w" }] }),
+      ),
+    ],
+  },
+  runStartRecover: {
+    same: [rpc(RunServiceService.recover, () => ({ requestId: UNKNOWN_REQUEST_ID }))],
+  },
+  runPause: {
+    changes: [
+      rest("POST /api/v1/runs/{id}/pause", inRun("waiting")),
+      rpc(RunServiceService.pause, ofRun("waiting", { reason: "" })),
+    ],
+    renew: another("waiting"),
+  },
+  runResume: {
+    changes: [
+      rest("POST /api/v1/runs/{id}/resume", inRun("paused")),
+      rpc(RunServiceService.resume, ofRun("paused", {})),
+    ],
+    renew: another("paused"),
+  },
+  runCancel: {
+    changes: [
+      rest("POST /api/v1/runs/{id}/cancel", inRun("waiting")),
+      rpc(RunServiceService.cancel, ofRun("waiting", { reason: "" })),
+    ],
+    renew: another("waiting"),
+  },
+  approvalGet: {
+    // Who has a link has its run, whatever the namespace.
+    same: [refused(rest("GET /approvals/{token}", named("made-up")))],
+    others: [rest("GET /approvals/{token}", byLink)],
+  },
+  approvalDecide: {
+    same: [refused(rest("POST /approvals/{token}", named("made-up")))],
+    others: [
+      rest("POST /approvals/{token}", {
+        ...byLink,
+        body: new URLSearchParams({ decision: "approve", comment: marker("approvalComment") }),
+      }),
+    ],
+    renew: anotherApproval,
+  },
+  runApprovalLink: {
+    shows: [
+      {
+        ...rest("GET /api/v1/runs/{id}/steps/{step}/approval-link", {
+          ...inRun("approving"),
+          step: "approve",
+        }),
+        sign: () => "/approvals/",
+      },
+      {
+        ...rpc(RunServiceService.getApprovalLink, ofRun("approving", { step: "approve" })),
+        sign: () => "/approvals/",
+      },
+    ],
+    renew: anotherApproval,
+  },
+  watchRun: {
+    shows: [
+      events(
+        "GET /api/v1/runs/{id}/events",
+        ({ runIds }) => `/api/v1/runs/${runIds.waiting}/events?`,
+      ),
+      watch(RunServiceService.watch, ofRun("waiting", {})),
+    ],
+  },
+  runLogList: {
+    shows: [
+      { ...rest("GET /api/v1/runs/{id}/logs", inRun("waiting")), sign: () => '"items":[]' },
+      {
+        ...rpc(RunServiceService.listLogs, ofRun("waiting", { limit: undefined, cursor: "" })),
+        sign: () => '"lines":[]',
+      },
+    ],
+  },
+  runRestart: {
+    changes: [
+      rest("POST /api/v1/runs/{id}/restart", inRun("failed")),
+      rpc(RunServiceService.restart, ofRun("failed", { input: markerJson("request") })),
+    ],
+    renew: another("failed"),
+  },
+  runRemove: {
+    changes: [rest("DELETE /api/workflow/{id}/remove", inRun("failed"))],
+    renew: another("failed"),
+  },
+  runSignal: {
+    changes: [
+      rest("POST /api/v1/runs/{id}/signals/{name}", {
+        ...inRun("waiting"),
+        step: "go",
+        body: { payload: marker("request") },
+      }),
+      rpc(
+        RunServiceService.signal,
+        ofRun("waiting", { name: "go", payload: markerJson("request"), signalId: "" }),
+      ),
+    ],
+    renew: another("waiting"),
+  },
+  runRetry: {
+    changes: [
+      rest("POST /api/v1/runs/{id}/retry", inRun("failed")),
+      rpc(RunServiceService.retry, ofRun("failed", {})),
+    ],
+    renew: another("failed"),
+  },
+  runRerun: {
+    changes: [
+      rest("POST /api/v1/runs/{id}/steps/{step}/rerun", { ...inRun("failed"), step: "end" }),
+      rpc(RunServiceService.rerun, ofRun("failed", { step: "end", input: "" })),
+    ],
+    renew: another("failed"),
+  },
+  runSkip: {
+    changes: [
+      rest("POST /api/v1/runs/{id}/steps/{step}/skip", { ...inRun("waiting"), step: "wait" }),
+      rpc(RunServiceService.skip, ofRun("waiting", { step: "wait" })),
+    ],
+    renew: another("waiting"),
+  },
+} satisfies Cases;
