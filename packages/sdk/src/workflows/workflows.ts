@@ -199,7 +199,7 @@ export interface Runs {
   rerun(id: string, step: string, input?: unknown): Promise<void>;
   /** Goes on as if a step had succeeded without an output. @throws BatonError run_not_found, step_not_found */
   skip(id: string, step: string): Promise<void>;
-  /** A link with which anyone can approve or reject the step, once, within 30 days. @throws BatonError run_not_found, step_not_found */
+  /** A link that decides the step once, within 30 days. Approvers must also sign in. @throws BatonError run_not_found, step_not_found */
   approvalLink(id: string, step: string): Promise<string>;
 }
 
@@ -421,7 +421,9 @@ export function makeRuns({ services, ask, once }: Calls, limits: CallLimits): Ru
       const request = { runId, name, payload: jsonText("payload", payload), signalId: id };
       await (id === "" ? once : ask)(runs.signal, request);
     },
-    approve: async (runId, step, { isApproved = true, comment = "" } = {}) => {
+    approve: async (runId, step, decision = {}) => {
+      checkOptionNames(decision, ["isApproved", "comment"]);
+      const { isApproved = true, comment = "" } = decision;
       const payload = jsonText("payload", { isApproved, comment });
       await once(runs.signal, { runId, name: `approval:${step}`, payload, signalId: "" });
     },

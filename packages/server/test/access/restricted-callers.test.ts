@@ -86,6 +86,32 @@ describe("a restricted caller", () => {
     assert.equal(await inputAfter({ task: "another", input: 1 }), "1");
   });
 
+  it("reaches the system queue through no task's default", async () => {
+    await engine.operations.taskPut({ name: "script", queue: "system" });
+    const caller = await enter([...PLANNER, "jobs:submit"]);
+    const job = { task: "script", input: "null" };
+
+    await assert.rejects(caller.submit([job]), { code: "permission_denied" });
+    await assert.rejects(caller.schedulePut({ name: "s", rule: YEARLY, job }), {
+      code: "permission_denied",
+    });
+    await caller.submit([{ ...job, queue: "own" }]);
+  });
+
+  it("continues no run by a redrive when it is restricted to tasks", async () => {
+    const worker = await aPlayedWorker(engine, { tasks: [{ name: "step" }] });
+    const definition = { name: "w", steps: { a: { task: "step", maxAttempts: 1 } } };
+    await engine.operations.runStart({ definition, input: "null" });
+    const job = await worker.job();
+    await worker.connection.outcomes([{ ...refOf(job), kind: "failed", durationMs: 1 }]);
+    const caller = { name: "s", permissions: "all", tasks: new Set(["step"]) } as const;
+
+    await assert.rejects((await engine.entrance.enterAs(caller)).redrive(job.id), {
+      code: "permission_denied",
+    });
+    await (await enter(["jobs:redrive"])).redrive(job.id);
+  });
+
   it("starts through a schedule nothing that it could not start directly", async () => {
     await engine.operations.workflowPut({ name: "pay", steps: { a: { task: "t" } } });
     const planner = await enter(PLANNER);

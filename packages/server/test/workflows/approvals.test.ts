@@ -48,7 +48,7 @@ describe("approvals", () => {
     const payload = "decision=approve&comment=fine";
     return await app.inject({ method: "POST", url, headers: { ...type, ...headers }, payload });
   };
-  const signal = (by: Operations, runId: string, payload: object = {}) =>
+  const signal = (by: Operations, runId: string, payload: unknown = {}) =>
     by.runSignal(runId, { name: "approval:approve", payload: JSON.stringify(payload) });
   const stepOf = async (runId: string, name = "approve") =>
     (await bench.operations.runGet(runId)).steps.find((step) => step.name === name);
@@ -153,6 +153,11 @@ describe("approvals", () => {
     });
 
     await assert.rejects(bob.approve(runId, "approve"), DENIED);
+    for (const mistyped of [false, { approved: false }]) {
+      await assert.rejects(ada.approve(runId, "approve", mistyped as never), {
+        code: "invalid_argument",
+      });
+    }
     await ada.approve(runId, "approve", { comment: "fine" });
 
     const headers = { authorization: await keyOf("eve", ["viewer"]) };
@@ -208,6 +213,69 @@ describe("approvals", () => {
     });
   }
 
+  for (const [what, risk] of Object.entries({
+    "a child workflow": { workflow: "risk" },
+    "an item": { each: [1], steps: { check: HOLD } },
+  })) {
+    it(`lets only approvers skip a step in ${what} that their condition reads`, async () => {
+      await bench.operations.workflowPut({ name: "risk", steps: { check: HOLD } });
+      const approve = { ...GUARDED, if: "risk.output.isLarge == true" };
+      const [child] = await bench.children(
+        await bench.start({ steps: { first: { set: { a: 1 } }, risk, approve } }),
+      );
+
+      await assert.rejects((await as("bob", "admin")).runSkip(child?.id ?? "", "check"), DENIED);
+      await (await as("ada", "operator")).runSkip(child?.id ?? "", "check");
+    });
+  }
+
+  it("guards a child's approval whatever becomes of its definition, also after a rejection", async () => {
+    const [ada, bob] = [await as("ada", "operator"), await as("bob", "operator")];
+    for (const workflow of ["gate", "${input}"]) {
+      const { version } = await bob.workflowPut({ name: "gate", steps: { approve: GUARDED } });
+      const runId = await bench.start({ steps: { gate: { workflow } } }, "gate");
+      const [child] = await bench.children(runId);
+
+      await bob.workflowDelete("gate", version);
+      await assert.rejects(bob.runSkip(runId, "gate"), DENIED);
+      await signal(ada, child?.id ?? "", { isApproved: false });
+      await bench.over(runId);
+      await assert.rejects(bob.runSkip(runId, "gate"), DENIED);
+    }
+  });
+
+  it("lets only approvers restart a run with another input or definition", async () => {
+    const [ada, bob] = [await as("ada", "operator"), await as("bob", "operator")];
+    await bob.workflowPut({ name: "refund", steps: { approve: GUARDED } });
+    const { runId } = await bob.runStart({ workflow: "refund", input: "5" });
+
+    await assert.rejects(bob.runRestart(runId, "999999"), DENIED);
+    await signal(ada, runId, { isApproved: false });
+    await bob.workflowPut({ name: "refund", steps: { pay: job(5) } });
+    await assert.rejects(bob.runRestart(runId, undefined, { isLatest: true }), DENIED);
+    await bob.runRestart(runId, undefined);
+
+    assert.equal((await stepOf(runId))?.state, "running");
+  });
+
+  it("lets only approvers repeat work that has succeeded under their approval", async () => {
+    const pay = { needs: ["approve", "prepare"], each: [5], steps: { one: job("${item}") } };
+    const runId = await bench.start({ steps: { approve: GUARDED, prepare: job(1), pay } });
+    const [ada, bob] = [await as("ada", "operator"), await as("bob", "operator")];
+    await signal(ada, runId);
+    await bench.over(runId);
+    const itemId = (await bench.children(runId))[0]?.id ?? "";
+
+    await assert.rejects(bob.runRerun(runId, "pay", undefined), DENIED);
+    await assert.rejects(bob.runRerun(runId, "prepare", undefined), DENIED);
+    await assert.rejects(bob.runRerun(itemId, "one", undefined), DENIED);
+    await assert.rejects(bob.runRestart(itemId, undefined), DENIED);
+    await bob.runRerun(runId, "approve", undefined);
+
+    await untilState(runId, "approve", "running");
+    assert.deepEqual(bench.ran, [1, 5]);
+  });
+
   it("lets others repair the run, but not change what was approved", async () => {
     const steps = {
       hold: HOLD,
@@ -246,11 +314,13 @@ describe("approvals", () => {
   it("refuses a decision that is neither true nor false", async () => {
     const runId = await bench.start({ steps: { approve: OPEN } });
 
-    for (const isApproved of ["false", 0, null]) {
-      await assert.rejects(signal(bench.operations, runId, { isApproved }), {
-        code: "change_refused",
-      });
+    for (const payload of [
+      ...["false", 0, null].map((isApproved) => ({ isApproved })),
+      ...["reject", 0, [false], { approved: false }, { decision: "reject", comment: "no" }],
+    ]) {
+      await assert.rejects(signal(bench.operations, runId, payload), { code: "change_refused" });
     }
+    await signal(bench.operations, runId, { isApproved: true, ticket: 7 });
   });
 
   it("refuses approvers that name nobody", async () => {

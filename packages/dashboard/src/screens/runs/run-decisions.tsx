@@ -20,16 +20,17 @@ export function Decisions({ run }: { readonly run: Run }) {
   const { data } = useQuery({ ...itemRuns(run.id), enabled: hasItemRuns(run) });
   const items = hasItemRuns(run) ? (data ?? []) : [];
   const waiting = [undefined, ...items].flatMap((item) => {
-    const { id, steps } = item?.run ?? run;
+    const { id, generation, steps } = item?.run ?? run;
     return steps
       .filter(({ kind, state }) => kind === "approval" && state === "running")
-      .map((step) => ({ id, item, step }));
+      .map((step) => ({ id, generation, item, step }));
   });
   if (waiting.length === 0) return null;
   return (
     <ul className={styles.decisions} aria-label="Waits for a decision">
-      {waiting.slice(0, SHOWN_MAX).map(({ id, item, step }) => (
-        <li key={`${id} ${step.name}`}>
+      {waiting.slice(0, SHOWN_MAX).map(({ id, generation, item, step }) => (
+        // A new request closes the dialog of the one before.
+        <li key={`${id} ${step.name} ${generation} ${step.startedAt}`}>
           <span>
             <strong>{visibleText(step.name)}</strong> waits for a decision
             {item !== undefined && (

@@ -1,5 +1,5 @@
 /** Operations that submit, cancel and redrive jobs. */
-import type { BadJob } from "../../base/errors.ts";
+import { AppError, type BadJob } from "../../base/errors.ts";
 import { itself, namesText, operation } from "../../base/operation.ts";
 import { refuse } from "../../base/pages.ts";
 import { withConflictRetry, withRetry } from "../../db/retry.ts";
@@ -28,7 +28,7 @@ export const JOB_CHANGES = {
    */
   submit: operation({
     permission: "jobs:submit",
-    alsoNeeds: (_, specs) => systemJobNeeds(specs),
+    alsoNeeds: systemJobNeeds,
     namespace: "existing",
     tasks: { named: tasksOf },
     object: (specs) => namesText(tasksOf(specs), "jobs"),
@@ -126,6 +126,10 @@ export const JOB_CHANGES = {
       const owner = await withRetry(db, async () => (await jobOwner(db, jobId)).map(ownerOf)[0]);
       const repeat = owner && owners[owner.kind]?.redrive;
       if (owner !== undefined && repeat !== undefined && job.state === "dead") {
+        if (context.caller.tasks !== undefined) {
+          const message = `Job ${jobId} is a step. Redriving it continues its run, which needs access to all tasks.`;
+          throw new AppError("permission_denied", message);
+        }
         return announce(await withConflictRetry(db, () => repeat(db, namespaceId, owner)));
       }
       const laneIds = await withConflictRetry(db, () =>

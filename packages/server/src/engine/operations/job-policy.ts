@@ -2,13 +2,14 @@
 import { cutText } from "../../base/cut-text.ts";
 import { AppError, jobNotFound } from "../../base/errors.ts";
 import { isUuid } from "../../base/job-id.ts";
+import { checkWorkName } from "../../base/names.ts";
 import { itself, type AllowedTasks } from "../../base/operation.ts";
 import { omitted, type Payloads } from "../../base/payloads.ts";
 import { isPermitted, type Caller, type Permission } from "../../base/scope.ts";
 import { withRetry } from "../../db/retry.ts";
 import type { JobSpec } from "../domain/job-spec.ts";
 import type { JobError } from "../domain/job.ts";
-import { EVENT_TASK, SYSTEM_QUEUE } from "../domain/new-job.ts";
+import { EVENT_TASK, queueOf, SYSTEM_QUEUE } from "../domain/new-job.ts";
 import type { JobFilter } from "../domain/views/job-filter.ts";
 import type { JobView } from "../domain/views/job-view.ts";
 import { jobGet } from "../store/jobs/job-read.ts";
@@ -48,10 +49,19 @@ export function withoutOutput(error: JobError, caller: Caller): JobError {
 }
 
 /** Jobs that servers run themselves start workflows, complete their tasks and run scripts, with the permissions of the server. */
-export function systemJobNeeds(
+export async function systemJobNeeds(
+  { lanes, namespaceId }: EngineContext,
   jobs: readonly Pick<JobSpec, "task" | "queue">[],
-): readonly Permission[] {
-  const isAny = jobs.some(({ task, queue }) => task === EVENT_TASK || queue === SYSTEM_QUEUE);
+): Promise<readonly Permission[]> {
+  const tasks = new Set(jobs.flatMap(({ task, queue }) => (queue === undefined ? task : [])));
+  await lanes.requireTasks(
+    namespaceId,
+    new Set([...tasks].filter((task) => !checkWorkName("task", task))),
+  );
+  const isAny = jobs.some(
+    (job) =>
+      job.task === EVENT_TASK || queueOf(job, lanes.task(namespaceId, job.task)) === SYSTEM_QUEUE,
+  );
   return isAny ? ["runs:start", "runs:change"] : [];
 }
 

@@ -33,7 +33,7 @@ const CHANGES = {
 const STARTS = {
   ...CHANGES,
   alsoNeeds: async (context: ScheduleContext, name: string): Promise<readonly Permission[]> =>
-    needsOf([(await rowOf(context, name)).target.job]),
+    needsOf(context, [(await rowOf(context, name)).target.job]),
 } as const;
 
 export const SCHEDULE_CHANGES = {
@@ -46,7 +46,7 @@ export const SCHEDULE_CHANGES = {
   schedulePut: operation({
     ...CHANGES,
     ...DEFINES,
-    alsoNeeds: (_, { job }) => needsOf([job]),
+    alsoNeeds: (context, { job }) => needsOf(context, [job]),
     object: itsName,
     payloads: SCHEDULE_PAYLOADS,
     run: async (context: ScheduleContext, request: ScheduleRequest) => {
@@ -63,7 +63,11 @@ export const SCHEDULE_CHANGES = {
   scheduleApply: operation({
     ...CHANGES,
     ...DEFINES,
-    alsoNeeds: (_, { schedules }) => needsOf(schedules.map(({ job }) => job)),
+    alsoNeeds: (context, { schedules }) =>
+      needsOf(
+        context,
+        schedules.map(({ job }) => job),
+      ),
     object: ({ source }) => source,
     run: async (
       { db, schedules, namespaceId, announce }: ScheduleContext,
@@ -164,7 +168,13 @@ export const SCHEDULE_CHANGES = {
 };
 
 /** A schedule starts only what its caller could start directly. */
-function needsOf(jobs: readonly JobTarget[]): readonly Permission[] {
+async function needsOf(
+  context: ScheduleContext,
+  jobs: readonly JobTarget[],
+): Promise<readonly Permission[]> {
   const startsRuns = jobs.some((job) => workflowOf(job) !== undefined);
-  return [...(startsRuns ? (["runs:start"] as const) : []), ...systemJobNeeds(jobs)];
+  return [
+    ...(startsRuns ? (["runs:start"] as const) : []),
+    ...(await systemJobNeeds(context, jobs)),
+  ];
 }

@@ -23,13 +23,13 @@ export function requireApprover(
   );
 }
 
-/** What the payload of an approval's signal says. It approves unless it says otherwise. @throws RefusedChange */
+/** What the payload of an approval's signal says. @throws RefusedChange */
 export function readDecision(payload: unknown): Omit<Decision, "by"> {
   const isApproved = verdictOf(payload);
   const { comment } = isJsonObject(payload) ? payload : {};
   if (typeof isApproved !== "boolean") {
-    const got = cutText(JSON.stringify(isApproved), 100);
-    throw new RefusedChange(`isApproved must be true or false, got ${got}`);
+    const got = cutText(JSON.stringify(payload), 100);
+    throw new RefusedChange(`A decision must have isApproved, true or false, got ${got}`);
   }
   const text = typeof comment === "string" ? comment : "";
   return { isApproved, comment: cutText(text, REASON_CHARACTERS_MAX) };
@@ -45,7 +45,9 @@ export function decisionText(runId: string, step: string, payload: unknown): str
 /** Leaves room for the decision in the 200 characters of an audit object. */
 const STEP_CHARACTERS_SHOWN = 140;
 
+/** Only a payload that says nothing else approves by default: `{ approved: false }` must not. */
 function verdictOf(payload: unknown): unknown {
-  const { isApproved = payload !== false } = isJsonObject(payload) ? payload : {};
-  return isApproved;
+  if (!isJsonObject(payload)) return payload ?? true;
+  if ("isApproved" in payload) return payload["isApproved"];
+  return Object.keys(payload).every((name) => name === "comment") || undefined;
 }

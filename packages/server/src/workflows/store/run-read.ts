@@ -33,6 +33,8 @@ export interface RunListRow {
 }
 
 export interface RunFullRow extends RunListRow {
+  readonly namespace_id: number;
+  readonly parent_step: number | null;
   readonly state: Partial<RunState>;
   readonly input: string;
   readonly output: string | null;
@@ -102,10 +104,10 @@ export async function runFull(
   id: string,
 ): Promise<RunFullRow | undefined> {
   const [row] = await db.query<RunFullRow>(sql`
-    select ${live}, state, input, null::text as output from baton.run
+    select ${live}, namespace_id, parent_step, state, input, null::text as output from baton.run
      where id = ${id} and namespace_id = ${namespaceId}
     union all
-    select ${finished}, state, input, output from baton.run_finished
+    select ${finished}, namespace_id, parent_step, state, input, output from baton.run_finished
      where id = ${id} and namespace_id = ${namespaceId}`);
   return row;
 }

@@ -1,5 +1,6 @@
 /** Statements about the parents and children of runs. */
 import { hashText } from "../../base/hash-text.ts";
+import { STEP_NUMBERS } from "../../base/limits.ts";
 import { integerArray, textArray, uuidArray } from "../../db/array-parameter.ts";
 import type { Db } from "../../db/db.ts";
 import { sql, type Statement } from "../../db/sql.ts";
@@ -73,6 +74,30 @@ export function runChildrenOfSteps(
     union all
     select id, parent_step, parent_branch from baton.run_finished where ${where}
      order by id`);
+}
+
+/** The programs of all runs, live or finished, below these steps of a run. */
+export async function runProgramsBelow(
+  db: Db,
+  id: string,
+  steps: readonly number[],
+): Promise<readonly number[]> {
+  const children = (parentId: Statement): Statement => sql`
+    select id, program_id, parent_step from baton.run where parent_id = ${parentId}
+    union all
+    select id, program_id, parent_step from baton.run_finished where parent_id = ${parentId}`;
+  const rows = await db.query<{ readonly program_id: number }>(sql`
+    with recursive below as (
+      select id, program_id
+        from (${children(sql`${id}::uuid`)}) as child
+       where parent_step % ${STEP_NUMBERS}::integer = any(${integerArray(steps)}::integer[])
+      union all
+      select child.id, child.program_id
+        from below
+       cross join lateral (${children(sql`below.id`)} offset 0) as child
+    )
+    select distinct program_id from below`);
+  return rows.map((row) => row.program_id);
 }
 
 /** One finished run below a run that has this error code, where the runs in between have the other one. */

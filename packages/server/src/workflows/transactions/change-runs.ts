@@ -24,7 +24,7 @@ import * as store from "../store/run.ts";
 import { timerDeleteTimeouts } from "../store/timer.ts";
 import { workflowFind } from "../store/workflow.ts";
 import { advanceRuns, isItem } from "./advance-runs.ts";
-import { guardParents, guardRepair } from "./guard-repair.ts";
+import { guardRepair, guardRestart } from "./guard-repair.ts";
 import { handSignals, lockWaitingItem } from "./hand-signals.ts";
 import { programOf } from "./programs.ts";
 import { lockForEnds, requireRoom, wakeWaiting } from "./run-limits.ts";
@@ -192,11 +192,10 @@ export function restartRun(
     const isLive = isLatest && (await store.runLock(tx, [runId])).length > 0;
     if (isLive) throw new AppError("change_refused", `Run ${runId} has not ended.`, { runId });
     const { row, wasOver } = await lockRevived(tx, namespaceId, runId);
-    if (given !== undefined) {
-      await guardParents({ tx, programs: parts.programs, row, by }).catch((error: unknown) =>
-        unlessRefused(error, runId),
-      );
-    }
+    await guardRestart(
+      { tx, programs: parts.programs, row, by },
+      given !== undefined || isLatest,
+    ).catch((error: unknown) => unlessRefused(error, runId));
     const before = { ...row, input: await store.runInput(tx, row) };
     const latest = isLatest ? await workflowFind(tx, namespaceId, row.workflow) : undefined;
     const { program_id: programId } = latest ?? row;

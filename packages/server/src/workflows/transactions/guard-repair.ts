@@ -1,10 +1,11 @@
-/** Keeps repairs from going around the approvers of a run. */
+/** Keeps repairs from going around the approvers of a run. All functions throw ForbiddenChange. */
 import type { Db } from "../../db/db.ts";
 import { requireApprover, type Decider } from "../domain/approvers.ts";
 import { graphOf, stepsFrom } from "../domain/program-graph.ts";
-import { approvalOf, type Program, type Step } from "../domain/program.ts";
-import type { Repair } from "../domain/run-state.ts";
+import { approvalOf, unpackStep, type Program, type Step } from "../domain/program.ts";
+import { StepStates, type Repair } from "../domain/run-state.ts";
 import { runFull } from "../store/run-read.ts";
+import { runProgramsBelow } from "../store/run-tree.ts";
 import type { RunRow } from "../store/run.ts";
 import { programFind, workflowProgram } from "../store/workflow.ts";
 import type { Programs } from "./programs.ts";
@@ -12,39 +13,81 @@ import type { Programs } from "./programs.ts";
 interface Guard {
   readonly tx: Db;
   readonly programs: Programs;
-  readonly row: RunRow;
+  readonly row: Pick<
+    RunRow,
+    "id" | "namespace_id" | "program_id" | "parent_id" | "parent_step" | "state"
+  >;
   /** Absent: no approver. */
   readonly by: Decider | undefined;
 }
 
-/** Refuses a repair unless its caller may decide all approvals that it affects. @throws ForbiddenChange */
+/** Refuses a repair unless its caller may decide all approvals that it affects. */
 export async function guardRepair(guard: Guard, program: Program, repair: Repair): Promise<void> {
-  if (repair.kind === "skipped") await guardSteps(guard, affectedBySkip(program, repair.step));
-  if (repair.kind !== "rerun" || repair.input === undefined) return;
-  // Another input can change what was approved, or what is about to be.
-  await guardSteps(guard, [...program.steps]);
-  await guardParents(guard);
-}
-
-/** Refuses another input for a run that an approval in a run above it may have let through. @throws ForbiddenChange */
-export async function guardParents(guard: Guard): Promise<void> {
-  const { tx, programs, row } = guard;
-  for (let id = row.parent_id; id !== null;) {
-    const parent = await runFull(tx, row.namespace_id, id);
-    if (parent === undefined) return;
-    await guardSteps(guard, [...(await programs.get(tx, parent.program_id)).steps]);
-    id = parent.parent_id;
+  if (repair.kind === "skipped") {
+    const end = graphOf(program).end[repair.step] ?? 0;
+    const mayBeLeftOut = leftOutAfter(program, repair.step);
+    await guardSteps(
+      guard,
+      (number) => (number >= repair.step && number < end) || mayBeLeftOut(number),
+    );
+    // The missing output reaches the conditions of all runs above.
+    await guardParents(guard, leftOutAfter);
   }
+  if (repair.kind !== "rerun") return;
+  // Another input can change what was approved, or what is about to be.
+  if (repair.input !== undefined) return guardRestart(guard, true);
+  const states = new StepStates(guard.row.state.steps ?? "");
+  const reset = stepsFrom(program, repair.step);
+  if (![...reset].some((number) => mayHaveWorked(program.steps[number], states.get(number))))
+    return;
+  // One decision would pay twice. An approval that is reset asks again.
+  await guardSteps(guard, (number) => !reset.has(number) && states.get(number) === "succeeded");
+  await guardParents(guard, () => ALL);
 }
 
-/** @param steps grows by the steps of their items and child workflows */
-async function guardSteps({ tx, programs, row, by }: Guard, steps: Step[]): Promise<void> {
+/**
+ * A restart asks the run's own approvals again, but not those of the runs above it.
+ *
+ * @param isChanged it has another input or definition
+ */
+export async function guardRestart(guard: Guard, isChanged: boolean): Promise<void> {
+  if (isChanged) await guardSteps(guard, ALL);
+  await guardParents(guard, () => ALL);
+}
+
+type IsAffected = (number: number) => boolean;
+
+const ALL: IsAffected = () => true;
+
+async function guardParents(
+  guard: Guard,
+  affectedBy: (program: Program, step: number) => IsAffected,
+): Promise<void> {
+  const { tx, programs, row } = guard;
+  const parent =
+    row.parent_id === null ? undefined : await runFull(tx, row.namespace_id, row.parent_id);
+  if (parent === undefined) return;
+  const program = await programs.get(tx, parent.program_id);
+  const above = { ...guard, row: parent };
+  await guardSteps(above, affectedBy(program, unpackStep(row.parent_step ?? 0).step));
+  await guardParents(above, affectedBy);
+}
+
+/** Includes the approvals of their items and child workflows: those that have started, and those that would. */
+async function guardSteps({ tx, programs, row, by }: Guard, isAffected: IsAffected): Promise<void> {
+  const own = (await programs.get(tx, row.program_id)).steps;
+  const steps = own.filter((_, number) => isAffected(number));
+  const parents = own.flatMap((step, number) =>
+    isAffected(number) && childOf(step) ? number : [],
+  );
+  for (const id of parents.length === 0 ? [] : await runProgramsBelow(tx, row.id, parents)) {
+    steps.push(...(await programs.get(tx, id)).steps);
+  }
   const seen = new Set<string>();
   for (const step of steps) {
     requireApprover(step.name, approvalOf(step)?.approvers, by);
-    const work = step.action.kind === "each" ? step.action.action : step.action;
-    if (work.kind !== "run" || "conductor" in work.workflow) continue;
-    const { workflow } = work;
+    const workflow = childOf(step);
+    if (workflow === undefined || "conductor" in workflow) continue;
     if (seen.has(JSON.stringify(workflow)) || workflow.name?.includes("\0")) continue;
     seen.add(JSON.stringify(workflow));
     const version =
@@ -57,14 +100,27 @@ async function guardSteps({ tx, programs, row, by }: Guard, steps: Step[]): Prom
   }
 }
 
-function affectedBySkip(program: Program, skipped: number): Step[] {
+function childOf({
+  action,
+}: Step): Extract<Step["action"], { kind: "run" }>["workflow"] | undefined {
+  const work = action.kind === "each" ? action.action : action;
+  return work.kind === "run" ? work.workflow : undefined;
+}
+
+/** The later steps that the run can leave out when a step has no output. Other approvals are still asked for. */
+function leftOutAfter(program: Program, skipped: number): IsAffected {
   const after = stepsFrom(program, skipped);
-  const end = graphOf(program).end[skipped] ?? 0;
-  return program.steps.filter((step, number) => {
-    if (!after.has(number)) return false;
-    if (number >= skipped && number < end) return true;
-    // A later approval is still asked for, unless a missing output can make the run leave it out.
+  return (number) => {
+    const step = program.steps[number];
+    if (step === undefined || number === skipped || !after.has(number)) return false;
     const isCertain = step.if === undefined && step.when === undefined && step.block === undefined;
     return !isCertain || approvalOf(step) === undefined;
-  });
+  };
+}
+
+/** Items and child runs can have done some of their work, however they ended. */
+function mayHaveWorked(step: Step | undefined, state: ReturnType<StepStates["get"]>): boolean {
+  const kind = step?.action.kind;
+  if (kind === "job") return state === "succeeded" || state === "running";
+  return (kind === "each" || kind === "run") && state !== "pending" && state !== "skipped";
 }
