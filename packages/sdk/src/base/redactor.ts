@@ -2,6 +2,7 @@
  * Replaces the values of secrets by their references. Workers and servers use the same rules, which differ by the harm that a
  * wrong match does: in a message it costs a word, in data it changes what programs compute.
  */
+import { boundedCache } from "./bounded-cache.ts";
 
 /** A value that must not be stored. */
 export interface RedactedValue {
@@ -17,6 +18,19 @@ export const SHORT_SECRET_CHARACTERS_MAX = 7;
 const FRAGMENT_CHARACTERS = 10;
 /** Bounds the memory of an attempt with many large secrets. Whole values are found beyond it, too. */
 const FRAGMENTS_MAX = 200_000;
+/** The user name or password beside a secret in Basic credentials. Longer texts in Base64 count as files. */
+const BASIC_OTHER_BYTES_MAX = 256;
+/** Estimated memory of a pattern or a fragment, without its characters. */
+const ENTRY_BYTES = 100;
+
+// Attempts with the same secrets share these: the fragments of a private key take milliseconds and most of a megabyte.
+const cachedEncodings = boundedCache<readonly Pattern[]>(4 * 2 ** 20, (patterns) =>
+  patterns.reduce((bytes, { text }) => bytes + ENTRY_BYTES + 2 * text.length, 0),
+);
+const cachedFragments = boundedCache<ReadonlyMap<string, string>>(
+  24 * 2 ** 20,
+  ({ size }) => (size + 1) * ENTRY_BYTES,
+);
 
 interface Pattern {
   readonly text: string;
@@ -47,22 +61,26 @@ export class Redactor {
 
   /** Redacts an error or a log line: values, their encodings, and what is left of either after a cut. */
   readonly message = (text: string): string => {
-    this.#encoded ??= this.#plain.flatMap(encodings);
-    this.#fragments ??= fragmentsOf([...this.#encoded, ...this.#plain.flatMap(insideBase64)]);
-    const matches = find(text, this.#encoded, WORD);
+    this.#fragments ??= cachedFragments(JSON.stringify(this.#plain), () =>
+      fragmentsOf([...this.#encodings(), ...this.#plain.flatMap(insideBase64)]),
+    );
+    const matches = this.#findWhole(text, WORD);
     for (let start = 0; start + FRAGMENT_CHARACTERS <= text.length; start += 1) {
       const end = start + FRAGMENT_CHARACTERS;
       const reference = this.#fragments.get(text.slice(start, end));
-      if (reference !== undefined) matches.push({ start, end, reference });
+      if (reference === undefined) continue;
+      matches.push({
+        start: isInsideCharacter(text, start) ? start - 1 : start,
+        end: isInsideCharacter(text, end) ? end + 1 : end,
+        reference,
+      });
     }
     return replace(text, matches, "merge");
   };
 
   /** Redacts a string that programs read: only whole values and their encodings. */
-  readonly data = (text: string): string => {
-    this.#encoded ??= this.#plain.flatMap(encodings);
-    return replace(text, find(text, this.#encoded, COMPOUND_WORD), "merge");
-  };
+  readonly data = (text: string): string =>
+    replace(text, this.#findWhole(text, COMPOUND_WORD), "merge");
 
   /** Redacts a string of a job's input, so that its worker gets the same string back. */
   readonly input = (text: string): string => {
@@ -81,9 +99,36 @@ export class Redactor {
       ...error,
       code: this.data(code),
       message: this.message(message),
-      ...(stack !== undefined && { stack: this.message(stack) }),
+      // Failed and postponed Conductor tasks keep their output here.
+      ...(stack !== undefined && {
+        stack: isJsonObject(stack) ? redactJson(stack, this.data) : this.message(stack),
+      }),
     };
   }
+
+  #encodings(): readonly Pattern[] {
+    this.#encoded ??= cachedEncodings(JSON.stringify(this.#plain), () =>
+      this.#plain.flatMap(encodings),
+    );
+    return this.#encoded;
+  }
+
+  #findWhole(text: string, word: typeof WORD): Match[] {
+    return [...find(text, this.#encodings(), word), ...findBasicCredentials(text, this.#plain)];
+  }
+}
+
+function isJsonObject(text: string): boolean {
+  try {
+    return text.startsWith("{") && typeof JSON.parse(text) === "object";
+  } catch {
+    return false;
+  }
+}
+
+/** Whether an index is between the halves of a surrogate pair. */
+function isInsideCharacter(text: string, index: number): boolean {
+  return (text.codePointAt(index - 1) ?? 0) > 0xffff;
 }
 
 /** Redacts the strings and keys of a JSON text. All else stays as it is written, so numbers keep their digits. */
@@ -136,6 +181,23 @@ function find(text: string, patterns: readonly Pattern[], word: typeof WORD): Ma
       if (isMatch) matches.push({ start, end, reference });
       start = text.indexOf(sought, isMatch ? end : start + 1);
     }
+  }
+  return matches;
+}
+
+/** Whole words in Base64 that decode to `secret:password` or `user:secret` (RFC 7617). */
+function findBasicCredentials(text: string, plain: readonly Pattern[]): Match[] {
+  const matches: Match[] = [];
+  for (const { 0: word, index: start } of text.matchAll(/[A-Za-z0-9+/]{6}[A-Za-z0-9+/]*={0,2}/g)) {
+    const bytes = Buffer.byteLength(word, "base64");
+    const found = plain.find(({ text: secret }) => {
+      const otherBytes = bytes - Buffer.byteLength(secret) - 1;
+      if (otherBytes < 0 || otherBytes > BASIC_OTHER_BYTES_MAX) return false;
+      const decoded = Buffer.from(word, "base64").toString();
+      const isPart = decoded.startsWith(`${secret}:`) || decoded.endsWith(`:${secret}`);
+      return isPart && !/\p{Cc}/u.test(decoded.replace(secret, ""));
+    });
+    if (found) matches.push({ start, end: start + word.length, reference: found.reference });
   }
   return matches;
 }

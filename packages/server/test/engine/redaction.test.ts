@@ -102,4 +102,43 @@ describe("redaction", () => {
 
     assert.equal(message(message("secret word, secret")), "${secret.long}, ${secret.short}");
   });
+
+  it("redacts the output that a Conductor task keeps in its stack as data", () => {
+    const value = "https://example.com/hooks/1234567890123";
+    const output = (url: string): string =>
+      `{"url":"${url}","page":"https://example.com/","total":1234567890123}`;
+
+    const { stack } = redactorOf(value).error({
+      code: "FAILED",
+      message: "",
+      stack: output(value),
+    });
+
+    assert.equal(stack, output(REFERENCE));
+  });
+
+  it("does not split a character next to a part of a secret", () => {
+    const { message } = redactorOf("😀0123456789😀");
+
+    assert.equal(message("a 🈀0123456789😁 b"), `a ${REFERENCE} b`);
+  });
+
+  it("finds a secret in the Basic credentials of data, and keeps files in Base64", () => {
+    const key = "sk_live_0123456789";
+    const { data } = redactorOf(key);
+    const files = [`a\nb:${key}`, `${key}:${"x".repeat(20_000_000)}`, "user:other"].map(btoa);
+
+    for (const credentials of [`${key}:`, `${key}:X`, `u:${key}`, `us:${key}`, `use:${key}`]) {
+      assert.equal(data(`Basic ${btoa(credentials)}`), `Basic ${REFERENCE}`);
+    }
+    assert.ok(files.every((file) => data(file) === file));
+  });
+
+  it("gives each of two secrets with one value its own reference", () => {
+    const redacted = ["a", "b"].map((name) =>
+      new Redactor([{ name, value: VALUE }]).message(VALUE.slice(0, 12)),
+    );
+
+    assert.deepEqual(redacted, ["${secret.a}", "${secret.b}"]);
+  });
 });
