@@ -96,6 +96,29 @@ describe("a client with several addresses", () => {
   });
 });
 
+describe("a restriction", () => {
+  it("with a misspelt option is refused", async (t) => {
+    const client = await aClient(t, {});
+    const refusal = { code: "invalid_argument", message: /unknown option "onlyTasks"/ };
+    const given = { name: "a", onlyTasks: ["pay"] };
+    const pause = { reason: "", onlyTasks: ["pay"] };
+
+    await assert.rejects(client.keys.create({ ...given, roles: ["worker"] }), refusal);
+    await assert.rejects(client.roles.put({ ...given, permissions: [] }), refusal);
+    await assert.rejects(client.limits.set({ ...given, count: 1 }), refusal);
+    await assert.rejects(client.holds.pause("queue", "a", pause), refusal);
+  });
+
+  it("of a secret fails if an older server ignores it", async (t) => {
+    const stored = { name: "a", updatedAt: undefined, updatedBy: "", tasks: [] };
+    const client = await aClient(t, { secrets: { put: answers(stored) } });
+
+    await assert.rejects(client.secrets.set("a", "value", { tasks: ["pay"] }), {
+      message: /stored the secret "a" for all tasks/,
+    });
+  });
+});
+
 describe("client.enqueue", () => {
   it("sends a task's input and answers with a handle", async (t) => {
     const submit = answers<JobSpec, SubmitResponse>(accepted);

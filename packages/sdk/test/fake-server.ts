@@ -15,6 +15,7 @@ import type {
 import {
   JobServiceService,
   QueueServiceService,
+  SecretServiceService,
   ServerServiceService,
   TaskServiceService,
   WorkerServiceService,
@@ -27,6 +28,7 @@ import type {
   Outcome,
   Outcomes,
   QueueServiceServer,
+  SecretServiceServer,
   ServerMessage,
   ServerServiceServer,
   StopAttempt,
@@ -50,6 +52,7 @@ export interface Scripts {
   readonly jobs?: Methods<JobServiceServer>;
   readonly queues?: Methods<QueueServiceServer>;
   readonly tasks?: Methods<TaskServiceServer>;
+  readonly secrets?: Methods<SecretServiceServer>;
   readonly servers?: Methods<ServerServiceServer>;
   readonly workers?: Methods<WorkerServiceServer>;
 }
@@ -81,6 +84,7 @@ export class FakeServer {
     server.addService(JobServiceService, { ...scripts.jobs });
     server.addService(QueueServiceService, { ...scripts.queues });
     server.addService(TaskServiceService, { ...scripts.tasks });
+    server.addService(SecretServiceService, { ...scripts.secrets });
     server.addService(ServerServiceService, { ...scripts.servers });
     server.addService(WorkerServiceService, { connect, ...scripts.workers });
     const boundPort = await new Promise<number>((resolve, reject) => {

@@ -1,4 +1,5 @@
 /** The part of the client that is about identities, API keys and roles. */
+import { checkOptionNames, optionNames } from "../base/option-names.ts";
 import type { View } from "../base/view.ts";
 import type * as wire from "../gen/baton/v1/access.ts";
 import type { Calls } from "../transport/services.ts";
@@ -38,7 +39,7 @@ export interface RoleView extends View<wire.Role, "description"> {}
 export interface ApiKeys {
   /** Newest first, revoked ones included. */
   list(): Promise<readonly ApiKeyView[]>;
-  /** @throws BatonError role_not_found, permission_denied: the key would have more rights than this client */
+  /** @throws BatonError invalid_argument (an unknown option), role_not_found, permission_denied (more rights than this client has) */
   create(request: ApiKeyRequest): Promise<CreatedApiKey>;
   /** Workers and watchers that use it are disconnected within seconds. @throws BatonError key_not_found */
   revoke(id: string): Promise<void>;
@@ -56,11 +57,23 @@ export interface Roles {
   delete(name: string): Promise<void>;
 }
 
+const KEY_NAMES = optionNames<ApiKeyRequest>({
+  name: true,
+  roles: true,
+  namespaces: true,
+  tasks: true,
+  expiresInMs: true,
+});
+/** Without `expiresAt`: ignoring it would make a key that never expires. */
+const KEY_READ_ONLY_NAMES = ["id", "createdBy", "createdAt", "revokedAt", "lastUsedAt"];
+
 export function makeKeys({ services: { access }, ask, once }: Calls): ApiKeys {
   return {
     list: async () =>
       (await ask(access.listKeys, {})).keys.map((key) => ({ ...key, ...toGrant(key) })),
-    create: async ({ name, roles, namespaces = [], tasks = [], expiresInMs }) => {
+    create: async (request) => {
+      checkOptionNames(request, KEY_NAMES, KEY_READ_ONLY_NAMES);
+      const { name, roles, namespaces = [], tasks = [], expiresInMs } = request;
       const { id, key } = await once(access.createKey, {
         name,
         roles: [...roles],
@@ -77,8 +90,13 @@ export function makeKeys({ services: { access }, ask, once }: Calls): ApiKeys {
 export function makeRoles({ services: { access }, ask }: Calls): Roles {
   return {
     list: async () => (await ask(access.listRoles, {})).roles.map(toRole),
-    put: async ({ name, permissions, description = "" }) =>
-      toRole(await ask(access.putRole, { name, permissions: [...permissions], description })),
+    put: async (role) => {
+      checkOptionNames(role, ["name", "permissions", "description"], ["isBuiltIn"]);
+      const { name, permissions, description = "" } = role;
+      return toRole(
+        await ask(access.putRole, { name, permissions: [...permissions], description }),
+      );
+    },
     delete: async (name) => void (await ask(access.deleteRole, { name })),
   };
 }

@@ -6,14 +6,19 @@ import { shown } from "./shown.ts";
  * counts as absent.
  *
  * @param known the names of all options
+ * @param readOnly fields of a view that are ignored, so that the view can be changed and saved
  * @throws BatonError invalid_argument that names the option
  */
-export function checkOptionNames(options: object, known: readonly string[]): void {
+export function checkOptionNames(
+  options: object,
+  known: readonly string[],
+  readOnly: readonly string[] = [],
+): void {
   if (typeof options !== "object" || options === null) {
     throw new BatonError("invalid_argument", `options must be an object, got ${shown(options)}`);
   }
   for (const [name, value] of Object.entries(options)) {
-    if (value === undefined || known.includes(name)) continue;
+    if (value === undefined || known.includes(name) || readOnly.includes(name)) continue;
     throw new BatonError(
       "invalid_argument",
       `unknown option "${name}"; options are ${known.join(", ")}`,

@@ -1,4 +1,5 @@
 /** The part of the client that is about bulk changes. */
+import { BatonError } from "../base/errors.ts";
 import { toView, type View } from "../base/view.ts";
 import type * as wire from "../contract.ts";
 import type { Calls } from "../transport/services.ts";
@@ -11,15 +12,18 @@ export interface BulkChange extends Omit<View<wire.BulkChange>, "filter"> {
   readonly filter: Partial<View<wire.JobFilter>>;
 }
 
+/** A filter without conditions needs `all: true`, so that an unset variable cannot match every job. */
+type BulkFilter = JobFilter & { readonly all?: boolean | undefined };
+
 /**
  * Cancels or redrives any number of jobs. The servers do it in the background, also after the client has closed. Jobs that are
  * submitted or become dead again after the start are excluded.
  */
 export interface BulkChanges {
   /** Starts to cancel all unfinished jobs that match. @throws BatonError invalid_argument, resource_exhausted */
-  cancel(filter: JobFilter, reason?: string): Promise<BulkChange>;
+  cancel(filter: BulkFilter, reason?: string): Promise<BulkChange>;
   /** Starts to redrive all dead jobs that match. @throws BatonError invalid_argument, resource_exhausted */
-  redrive(filter: JobFilter, reason?: string): Promise<BulkChange>;
+  redrive(filter: BulkFilter, reason?: string): Promise<BulkChange>;
   /** The latest 50, newest first. */
   list(): Promise<readonly BulkChange[]>;
   /** Its progress and its jobs. @throws BatonError bulk_change_not_found */
@@ -29,8 +33,18 @@ export interface BulkChanges {
 }
 
 export function makeBulkChanges({ services: { bulkChanges }, ask, once }: Calls): BulkChanges {
-  const begin = async (kind: string, filter: JobFilter, reason = ""): Promise<BulkChange> =>
-    toBulkChange(await once(bulkChanges.begin, { kind, filter: toChangeFilter(filter), reason }));
+  const begin = async (kind: string, given: BulkFilter, reason = ""): Promise<BulkChange> => {
+    const { all, ...conditions } = { ...given };
+    const filter = toChangeFilter(conditions);
+    if (all !== true && Object.values(conditions).every((value) => value === undefined)) {
+      throw new BatonError(
+        "invalid_argument",
+        `filter has no condition. To ${kind} every job, pass { all: true }.`,
+        { field: "filter" },
+      );
+    }
+    return toBulkChange(await once(bulkChanges.begin, { kind, filter, reason }));
+  };
   return {
     cancel: (filter, reason) => begin("cancel", filter, reason),
     redrive: (filter, reason) => begin("redrive", filter, reason),

@@ -68,7 +68,7 @@ export function toChangeFilter(filter: JobFilter): WireJobFilter {
   if (field === undefined) return message;
   throw new BatonError(
     "invalid_argument",
-    `filter.${field} must not be empty. Omit it to match every job.`,
+    `filter.${field} must not be empty. Give it a value, or omit it.`,
     { field },
   );
 }

@@ -165,7 +165,8 @@ export function toTaskDefinition(
 ): TaskDefinition {
   return {
     ...toView(task, "description", "queue"),
-    ...toWants(wants),
+    // Once one of them is set, the others are `{}` or 0: released programs rely on that.
+    ...(wants ?? toWants(wants)),
     retry: task.retry === undefined ? undefined : toRetryPolicy(task.retry),
     inputSchema:
       task.inputSchema.length === 0

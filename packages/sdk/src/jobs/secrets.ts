@@ -1,4 +1,5 @@
 /** The part of the client that is about secrets. */
+import { BatonError } from "../base/errors.ts";
 import { checkOptionNames } from "../base/option-names.ts";
 import { checkMessage } from "../transport/check-message.ts";
 import type { Calls } from "../transport/services.ts";
@@ -23,7 +24,7 @@ export interface SecretOptions {
 /** Values that a job's input can name as `${secret.name}`. Its worker gets them; they are never stored with the job. */
 export interface Secrets {
   list(): Promise<readonly SecretView[]>;
-  /** Creates or replaces a secret of 4 to 65,536 characters. @throws BatonError secret_key_missing */
+  /** Creates or replaces a secret of 4 to 65,536 characters. @throws BatonError secret_key_missing, invalid_argument (also: the server ignored `tasks`) */
   set(name: string, value: string, options?: SecretOptions): Promise<SecretView>;
   /** @throws BatonError secret_not_found */
   delete(name: string): Promise<void>;
@@ -38,9 +39,24 @@ export function makeSecrets({ services: { secrets }, ask }: Calls): Secrets {
       checkOptionNames(options, ["tasks"]);
       checkMessage(options);
       const { tasks } = options;
-      return ask(secrets.put, { name, value, onlyTasks: tasks && { names: [...tasks] } });
+      const stored = await ask(secrets.put, {
+        name,
+        value,
+        onlyTasks: tasks && { names: [...tasks] },
+      });
+      if (tasks === undefined || setText(tasks) === setText(stored.tasks)) return stored;
+      throw new BatonError(
+        "invalid_argument",
+        `The server ignored the option tasks, and stored the secret "${name}" for ${setText(stored.tasks) || "all tasks"}. ` +
+          "Delete the secret, or upgrade all servers and set it again.",
+        { field: "tasks" },
+      );
     },
     delete: async (name) => void (await ask(secrets.delete, { name })),
     rotateKey: async () => void (await ask(secrets.rotateKey, {})),
   };
+}
+
+function setText(names: readonly string[]): string {
+  return [...new Set(names)].sort().join(", ");
 }

@@ -27,6 +27,11 @@ export function checkText(field: string, value: unknown, details: Details = {}):
   checkKind("", field, value, "text", details);
 }
 
+/** @throws BatonError invalid_argument */
+export function checkInt32(field: string, value: unknown): void {
+  checkKind("", field, value, "int32", {});
+}
+
 const KINDS = ["int32", "int64", "text", "texts", "instant"] as const;
 type Kind = (typeof KINDS)[number];
 

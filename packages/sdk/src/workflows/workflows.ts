@@ -16,7 +16,7 @@ import type { ResultOptions } from "../jobs/job-handle.ts";
 import { submitOnce } from "../jobs/submit-once.ts";
 import type { WhenFull } from "../jobs/task-limit.ts";
 import { resumed } from "../jobs/watch.ts";
-import { checkMessage } from "../transport/check-message.ts";
+import { checkInt32, checkMessage } from "../transport/check-message.ts";
 import type { Calls } from "../transport/services.ts";
 import type { CallLimits } from "../transport/unary.ts";
 import { extrasOf, isWorkflow, type Workflow } from "./workflow-builder.ts";
@@ -274,7 +274,10 @@ export function makeWorkflows({ services: { workflows, parseJson }, ask, once }:
     },
     get: async (name, version) =>
       toWorkflowView(await ask(workflows.get, { name, version }), parseJson),
-    delete: async (name, version) => void (await once(workflows.delete, { name, version })),
+    delete: async (name, version) => {
+      checkInt32("version", version);
+      await once(workflows.delete, { name, version });
+    },
     list: async function* () {
       let cursor = "";
       do {

@@ -30,6 +30,8 @@ describe("baton workflows delete", () => {
 
     assert.equal(exitCode, 0);
     await assert.rejects(client.workflows.delete("w", 2), { code: "workflow_not_found" });
+    // @ts-expect-error Plain JavaScript can omit the version.
+    await assert.rejects(client.workflows.delete("w"), { code: "invalid_argument" });
     const afterDelete = await client.runs.start("w");
     await put("third");
     const afterPut = await client.runs.start("w");

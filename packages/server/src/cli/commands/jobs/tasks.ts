@@ -4,7 +4,7 @@ import { Command } from "commander";
 import { useClient, withClientOptions, type ClientFlags } from "../../client.ts";
 import { note, writeLine, writeView } from "../../output/output.ts";
 import { sheetText, tableText, type Column } from "../../output/table.ts";
-import { commandName, printable, printableLines } from "../../output/terminal.ts";
+import { commandName } from "../../output/terminal.ts";
 import { durationText } from "../../output/time-text.ts";
 
 /** `baton tasks` */
@@ -16,7 +16,7 @@ export function createCommand(): Command {
   ).action(async (name: string | undefined, flags: ClientFlags) => {
     if (name !== undefined) return printTask(name, flags);
     const tasks = await useClient(flags, (client) => client.tasks.list());
-    if (flags.json) return writeView({ items: tasks.map(taskJson) });
+    if (flags.json) return writeView({ items: tasks.map(withoutEmptyWants).map(taskJson) });
     if (tasks.length === 0)
       return note(`No tasks. "${commandName()} worker" starts a worker with some.`);
     await writeLine(tableText(COLUMNS, tasks));
@@ -24,13 +24,13 @@ export function createCommand(): Command {
 }
 
 async function printTask(name: string, flags: ClientFlags): Promise<void> {
-  const task = await useClient(flags, (client) => client.tasks.get(name));
+  const task = withoutEmptyWants(await useClient(flags, (client) => client.tasks.get(name)));
   if (flags.json) return writeView(taskJson(task));
   const { retry, inputSchema } = task;
   await writeLine(
     sheetText([
-      ["task", printable(task.name)],
-      ["description", task.description === undefined ? undefined : printable(task.description)],
+      ["task", task.name],
+      ["description", task.description],
       ["max attempts", task.maxAttempts?.toString()],
       ["retry", retry === undefined ? undefined : JSON.stringify(retry)],
       ["attempt timeout", limitText(task.attemptTimeoutMs)],
@@ -38,17 +38,12 @@ async function printTask(name: string, flags: ClientFlags): Promise<void> {
       ["deadline", limitText(task.deadlineMs)],
       ["heartbeat timeout", limitText(task.heartbeatTimeoutMs)],
       ["cancel grace", limitText(task.cancelGraceMs)],
-      ["requires", task.requires && printable(JSON.stringify(task.requires))],
-      ["prefers", task.prefers && printable(JSON.stringify(task.prefers))],
+      ["requires", task.requires && JSON.stringify(task.requires)],
+      ["prefers", task.prefers && JSON.stringify(task.prefers)],
       ["slots", task.slots?.toString()],
-      ["limits", task.limits && printable(JSON.stringify(task.limits))],
+      ["limits", task.limits && JSON.stringify(task.limits)],
       ["notify", task.notify?.join(", ")],
-      [
-        "input",
-        inputSchema === undefined
-          ? "any JSON"
-          : printableLines(JSON.stringify(inputSchema, undefined, 2)),
-      ],
+      ["input", inputSchema === undefined ? "any JSON" : JSON.stringify(inputSchema, undefined, 2)],
     ]),
   );
 }
@@ -70,4 +65,12 @@ function limitText(limitMs: number | undefined): string | undefined {
 
 function taskJson({ notify = [], limits = [], ...task }: TaskDefinition): object {
   return { ...task, notify, limits };
+}
+
+/** The SDK gives `{}` and 0 for those that are unset. */
+function withoutEmptyWants(task: TaskDefinition): TaskDefinition {
+  const [requires, prefers] = [task.requires, task.prefers].map((labels = {}) =>
+    Object.keys(labels).length === 0 ? undefined : labels,
+  );
+  return { ...task, requires, prefers, slots: task.slots === 0 ? undefined : task.slots };
 }
