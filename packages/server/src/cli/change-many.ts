@@ -73,6 +73,7 @@ export async function changeMany(
   flags: FilterFlags & ManyFlags,
   change: ManyChange,
 ): Promise<ManyResult | undefined> {
+  requireScope(flags, change.verb, "the id of a job, a filter");
   const counted = await confirmedCount(client, flags, change);
   if (counted === undefined) return undefined;
   if (counted === 0) return { changedCount: 0, hasMore: false };
@@ -103,20 +104,24 @@ export async function confirmedCount(
   flags: FilterFlags & ManyFlags,
   change: Question,
 ): Promise<number | undefined> {
-  requireScope(flags, change.verb);
   const counted = await countJobs(client, change.filter);
   return counted === 0 || (await isConfirmed(flags, change, counted)) ? counted : undefined;
 }
 
 type Question = Pick<ManyChange, "verb" | "kind" | "filter">;
 
-function requireScope(flags: FilterFlags & ManyFlags, verb: string): void {
+/** Demands either a filter or `--all`. @param expected what the command takes besides `--all` */
+export function requireScope(
+  flags: FilterFlags & Pick<ManyFlags, "all">,
+  verb: string,
+  expected: string,
+): void {
   if (flags.all && isFiltered(flags)) {
     throw usageError(`Expected either --all or a filter to ${verb} by, got both.`);
   }
   if (flags.all || isFiltered(flags)) return;
   throw usageError(
-    `Expected the id of a job, a filter such as --queue or --task, or --all, got none of them, ` +
+    `Expected ${expected} such as --queue or --task, or --all, got none of them, ` +
       `and will not ${verb} everything by accident.`,
   );
 }

@@ -293,7 +293,10 @@ function approveCommand(): Command {
 }
 
 function approvalLinkCommand(): Command {
-  return withRun("approval-link", "Prints a link with which anyone can approve or reject a step.")
+  return withRun(
+    "approval-link",
+    "Prints a link to approve or reject a step. Anyone can use it, unless the step names approvers.",
+  )
     .argument("[step]", "name of the step (default: the only one that waits)")
     .action(async (run: string, step: string | undefined, flags: ClientFlags) => {
       const url = await useClient(flags, async (client) =>

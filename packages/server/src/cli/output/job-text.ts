@@ -3,7 +3,7 @@ import type { Attempt, ErrorGroup, Hold, Job, JobError, JobState } from "@baton/
 
 import { rounded } from "../../base/json/exact-json.ts";
 import { countText } from "./count-text.ts";
-import { sheetText, tableText, type Column } from "./table.ts";
+import { paintedSheetText, tableText, type Column } from "./table.ts";
 import { paint, printable, printableLines, type Style, withCommandName } from "./terminal.ts";
 import { agoText, durationText } from "./time-text.ts";
 
@@ -43,7 +43,7 @@ export function errorGroupsText(groups: readonly ErrorGroup[]): string {
 
 /** Everything about one job, with all attempts and what came of them. */
 export function jobText(job: Job): string {
-  const sheet = sheetText([
+  const sheet = paintedSheetText([
     ["job", job.id],
     ["task", printable(job.task)],
     ["queue", printable(job.queue)],

@@ -5,7 +5,7 @@ import { countText } from "./count-text.ts";
 import { logLineText } from "./log-line-text.ts";
 import { stepLines } from "./step-graph.ts";
 import { charactersLeft, stepLinesText } from "./step-lines-text.ts";
-import { charactersOf, sheetText, tableText, type Column } from "./table.ts";
+import { charactersOf, sheetText, tableText, type Column, type SheetRow } from "./table.ts";
 import { paint, printable, type Style } from "./terminal.ts";
 import { agoText, durationText } from "./time-text.ts";
 import { namesCell } from "./workflow-graph.ts";
@@ -69,7 +69,7 @@ export function runText(run: Run, now = new Date()): string {
   const sheet = sheetText([
     ["run", run.id],
     ["workflow", workflowText(run)],
-    ["state", paint(STATE_STYLES[run.state], runStateText(run))],
+    ["state", runStateText(run), STATE_STYLES[run.state]],
     ["started", agoText(run.startedAt, now)],
     [
       "delayed until",
@@ -87,8 +87,9 @@ export function runText(run: Run, now = new Date()): string {
     ["tags", run.tags.length === 0 ? undefined : run.tags.join(", ")],
     ["input", run.input === null ? undefined : shortJson(run.input)],
     ["output", output === undefined || output === null ? undefined : shortJson(output)],
-    ["error", error && paint("red", error.message)],
+    ["error", error?.message, "red"],
     ...run.steps.map((step) => decisionRow(step, now)),
+    ...run.steps.map(approversRow),
   ]);
   return `${sheet}\n\n${runGraphText(run, now)}`;
 }
@@ -177,11 +178,17 @@ function statesText(steps: readonly RunStep[]): string {
   return state;
 }
 
-function decisionRow({ name, decision }: RunStep, now: Date): [string, string | undefined] {
+function decisionRow({ name, decision }: RunStep, now: Date): SheetRow {
   if (decision === undefined) return ["", undefined];
   const { isApproved, by, at, comment } = decision;
   const text = `${name} by ${by}, ${agoText(at ?? now, now)}${comment === "" ? "" : `: ${comment}`}`;
   return [isApproved ? "approved" : "rejected", printable(text)];
+}
+
+function approversRow({ name, state, approvers }: RunStep): SheetRow {
+  if (state !== "running" || approvers === undefined) return ["", undefined];
+  const all = [...approvers.names, ...approvers.roles.map((role) => `role ${role}`)];
+  return ["approvers", printable(`${name}: ${all.join(", ")}`)];
 }
 
 function tookOf(steps: readonly RunStep[], now: Date): string {

@@ -1,12 +1,13 @@
 import type { Quota } from "@baton/sdk";
-import { Command } from "commander";
+import { Command, Option } from "commander";
 
 import { useClient, withClientOptions, type ClientFlags } from "../../client.ts";
+import { usageError } from "../../failure.ts";
 import { parseInteger } from "../../input/option-values.ts";
 import { writeLine, writeView } from "../../output/output.ts";
 import { sheetText } from "../../output/table.ts";
 
-/** `baton quota`. It has no default command, because a bare `set` removes all quotas. */
+/** `baton quota` */
 export function createCommand(): Command {
   const count = parseInteger(1, Number.MAX_SAFE_INTEGER);
   const set = withClientOptions(
@@ -14,9 +15,19 @@ export function createCommand(): Command {
       .description("Sets the quotas of the namespace, and removes those that are omitted.")
       .option("--queued-max <count>", "jobs that wait, scheduled ones included", count)
       .option("--running-max <count>", "jobs that run at the same time", count)
-      .option("--submits-per-second <count>", "submitted jobs per second and server", count),
-  ).action(async (flags: ClientFlags & Partial<Quota>) => {
+      .option("--submits-per-second <count>", "submitted jobs per second and server", count)
+      .addOption(
+        new Option("--none", "remove all quotas").conflicts([
+          "queuedMax",
+          "runningMax",
+          "submitsPerSecond",
+        ]),
+      ),
+  ).action(async (flags: ClientFlags & Partial<Quota> & { readonly none?: true }) => {
     const { queuedMax, runningMax, submitsPerSecond } = flags;
+    if (!flags.none && (queuedMax ?? runningMax ?? submitsPerSecond) === undefined) {
+      throw usageError("Expected a quota such as --queued-max, or --none to remove all quotas.");
+    }
     const quota = await useClient(flags, (client) =>
       client.setQuota({ queuedMax, runningMax, submitsPerSecond }),
     );

@@ -56,6 +56,31 @@ describe("bulk changes, quotas and approval links", () => {
     assert.equal((await job.get()).state, "queued");
   });
 
+  it("changes every job only with an explicit all", async () => {
+    const job = await client.enqueue("pay", 4);
+    const refusal = { code: "invalid_argument", message: /all: true/ };
+
+    await assert.rejects(client.bulkChanges.cancel({}), refusal);
+    await assert.rejects(client.bulkChanges.cancel({ task: undefined, all: false }), refusal);
+    await assert.rejects(client.bulkChanges.redrive({}), refusal);
+    assert.match((await baton("bulk-changes", "cancel")).stderr, /Expected a filter such as/);
+    assert.equal((await job.get()).state, "queued");
+    await client.bulkChanges.cancel({ all: true });
+
+    await assert.rejects(job.result(), /cancelled/);
+  });
+
+  it("removes all quotas only with --none", async () => {
+    await client.setQuota({ runningMax: 7 });
+
+    const refused = await baton("quota", "set");
+    const removed = await baton("quota", "set", "--none");
+
+    assert.match(refused.stderr, /Expected a quota .* or --none/);
+    assert.equal(refused.stdout, "");
+    assert.match(removed.stdout, /running jobs +no quota/);
+  });
+
   it("sets quotas, and removes those that are omitted", async () => {
     await client.setQuota({ submitsPerSecond: 1_000 });
 
@@ -90,6 +115,37 @@ describe("bulk changes, quotas and approval links", () => {
     const task: unknown = JSON.parse((await baton("tasks", "refund", "--json")).stdout);
 
     assert.deepEqual([job.runId, job.step?.name], [run.id, "back"]);
+    assert.partialDeepStrictEqual(await client.tasks.get("refund"), { ...wants, prefers: {} });
     assert.partialDeepStrictEqual(task, { ...wants, prefers: null, limits: [{ count: 1 }] });
+  });
+
+  it("prints no terminal escapes from a run or a schedule", async () => {
+    const text = "\u001b[2J\u009b\u202e";
+    const { id } = await client.runs.start(
+      { definition: { name: "w", steps: { no: { end: { state: "failed", reason: text } } } } },
+      text,
+      { correlationId: "\u202e" },
+    );
+    const schedule = { name: "s", description: text, task: "pay", input: text, cron: "0 0 1 1 *" };
+    await client.schedules.put(schedule);
+
+    const results = await Promise.all([
+      baton("runs", "status", id),
+      baton("schedules", "show", "s"),
+    ]);
+
+    for (const { stdout } of results) {
+      assert.match(stdout, /(error|description) .*\\x1b\[2J/);
+      assert.ok(["\u001b", "\u009b", "\u202e"].every((escape) => !stdout.includes(escape)));
+    }
+  });
+
+  it("names the approvers of a step that waits", async () => {
+    const approval = { approvers: { names: ["ada"], roles: ["finance"] } };
+    const run = await client.runs.start({ definition: { name: "w", steps: { ok: { approval } } } });
+
+    const { stdout } = await baton("runs", "status", run.id);
+
+    assert.match(stdout, /^approvers +ok: ada, role finance$/m);
   });
 });

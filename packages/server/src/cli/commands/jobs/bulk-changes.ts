@@ -1,7 +1,12 @@
 import type { BulkChange, JobState } from "@baton/sdk";
 import { Command } from "commander";
 
-import { confirmedCount, withScopeOptions, type ManyFlags } from "../../change-many.ts";
+import {
+  confirmedCount,
+  requireScope,
+  withScopeOptions,
+  type ManyFlags,
+} from "../../change-many.ts";
 import { useClient, withClientOptions, type ClientFlags } from "../../client.ts";
 import {
   filterOf,
@@ -50,6 +55,7 @@ function beginCommand(
   withClientOptions(withScopeOptions(withFilterOptions(command, states.length > 1 ? states : [])));
   return command.action((flags: BeginFlags) =>
     useClient(flags, async (client) => {
+      requireScope(flags, verb, "a filter");
       const filter = { ...filterOf(flags), states: flags.state ?? states };
       const counted = await confirmedCount(
         client,
