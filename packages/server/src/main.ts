@@ -201,7 +201,7 @@ export async function startServer({
         config.heartbeatUrl === undefined
           ? undefined
           : createHeartbeat(config.heartbeatUrl, config.channelAddresses ?? "private"),
-      secretKeys: await openSecretKeys(config, postgres?.dataDirectory),
+      secretKeys: await openSecretKeys(config, postgres?.dataDirectory, logger),
       spans: tracing?.spans,
     });
     stops.push(["the engine", () => engine.stop()]);

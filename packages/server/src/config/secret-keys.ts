@@ -3,6 +3,8 @@ import { randomBytes } from "node:crypto";
 import { readFile, writeFile } from "node:fs/promises";
 import path from "node:path";
 
+import type { Logger } from "pino";
+
 import { AppError } from "../base/errors.ts";
 import { readSecretKeys } from "../engine/domain/sealed-secret.ts";
 import { NO_SECRET_KEYS, type SecretKeys } from "../engine/transactions/secrets.ts";
@@ -17,6 +19,7 @@ const KEY_BYTES = 32;
 export async function openSecretKeys(
   { secrets, profile }: Pick<Config, "secrets" | "profile">,
   dataDirectory: string | undefined,
+  logger: Logger,
 ): Promise<SecretKeys> {
   if (secrets.keys !== undefined) {
     const keys = readSecretKeys(secrets.keys) ?? [];
@@ -34,8 +37,22 @@ export async function openSecretKeys(
     if (keys !== undefined) return keys;
     throw new AppError("invalid_config", `${file}: ${SECRET_KEYS_RULE} or lines`, { file });
   };
-  await read();
-  return read;
+  let lastValid = await read();
+  let logged: string | undefined;
+  return async (options) => {
+    try {
+      lastValid = await read();
+      logged = undefined;
+    } catch (error) {
+      if (options?.isStrict) {
+        const message = "The server's key file is unreadable or invalid. Repair it and try again.";
+        throw new AppError("secret_key_missing", message, {}, { cause: error });
+      }
+      if (String(error) !== logged) logger.warn({ err: error }, "kept the old keys for secrets");
+      logged = String(error);
+    }
+    return lastValid;
+  };
 }
 
 async function makeKeyFile(file: string): Promise<void> {

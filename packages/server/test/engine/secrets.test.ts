@@ -201,6 +201,23 @@ describe("a secret", () => {
     assert.deepEqual(received, ["value before and after", "value before and after"]);
   });
 
+  it("still reaches handlers while the key file is invalid or missing", async (t) => {
+    t.after(() => writeFile(keyFile, `${NEW_KEY}\n`));
+    await client.secrets.set("kept", "kept value");
+    await aWorker(task({ name: "measure", run: (value: string) => value.length }));
+    const run = async (): Promise<unknown> =>
+      (await client.enqueue("measure", "${secret.kept}")).result();
+
+    await writeFile(keyFile, "no key");
+    const results = [await run(), await run()];
+    await assert.rejects(client.secrets.rotateKey(), { code: "secret_key_missing" });
+    await rm(keyFile);
+    results.push(await run());
+
+    assert.deepEqual(results, [10, 10, 10]);
+    assert.match(lines.join(""), /kept the old keys for secrets/);
+  });
+
   it("can be replaced and deleted", async () => {
     await client.secrets.set("old", "value 1");
     await client.secrets.set("old", "value 2");

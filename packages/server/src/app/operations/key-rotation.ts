@@ -14,8 +14,10 @@ export const KEY_ROTATION = {
     payloads: "none",
     run: ({ db, secretKeys }: EngineContext): Promise<void> =>
       withRetry(db, async () => {
-        await resealSecrets(db, secretKeys);
-        await resealChannels(db, await secretKeys(), true);
+        // Success tells the operator that the old keys can be removed, so a broken key file must fail.
+        const keys = await secretKeys({ isStrict: true });
+        await resealSecrets(db, () => Promise.resolve(keys));
+        await resealChannels(db, keys, true);
       }),
   }),
 };

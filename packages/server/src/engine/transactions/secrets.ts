@@ -16,8 +16,13 @@ import { NONCE_BYTES, openSecret, sealSecret, type SecretKey } from "../domain/s
 import type { SecretView } from "../domain/views/secret-view.ts";
 import { secretGet, secretPut, secretReseal, secretWithOtherKey } from "../store/secret.ts";
 
-/** The keys, read anew for each use, so that a changed file counts at once. The first one encrypts. */
-export type SecretKeys = () => Promise<readonly SecretKey[]>;
+/**
+ * The keys, read anew for each use, so that a changed file counts at once. The first one encrypts. While the file is unreadable or
+ * invalid, these are the last valid keys; with `isStrict` that throws `secret_key_missing`.
+ */
+export type SecretKeys = (options?: {
+  readonly isStrict: boolean;
+}) => Promise<readonly SecretKey[]>;
 
 /** Of a server without secrets. */
 export const NO_SECRET_KEYS: SecretKeys = () => Promise.resolve([]);
