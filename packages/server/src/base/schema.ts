@@ -41,9 +41,13 @@ export function resource<Properties extends TProperties>(
   options: { readonly $id?: string; readonly description?: string } = {},
 ): TObject<Properties> {
   const required = Object.entries<SchemaNode>(properties)
-    .filter(([, property]) => !property[IS_JSON_TEXT] || "default" in property)
+    .filter(([, property]) => !isPayload(property) || "default" in property)
     .map(([name]) => name);
   return Type.Object(properties, { ...options, required });
+}
+
+function isPayload(property: SchemaNode): boolean {
+  return property[IS_JSON_TEXT] ?? (Type.IsOptional(property) && Type.IsUnknown(property));
 }
 
 /** A point in time: RFC 3339 in JSON. */

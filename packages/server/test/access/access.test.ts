@@ -298,6 +298,16 @@ describe("with access control", () => {
     assert.notEqual(await state(), "active");
   });
 
+  it("reports the shorter lifetime of a token whose key expires", async () => {
+    const { key } = await aKey("viewer", { expiresInMs: 60_000 });
+
+    const payload = { client_secret: key };
+    const answer = await app.inject({ method: "POST", url: "/api/v1/token", payload });
+
+    const seconds = answer.json<{ expires_in: number }>().expires_in;
+    assert.ok(seconds > 0 && seconds <= 60, `${seconds} seconds`);
+  });
+
   it("exchanges a key for a token that ends with it", async () => {
     const { id, key } = await aKey("viewer");
     const post = async (payload: string, headers: Record<string, string>) =>

@@ -16,6 +16,7 @@ import { withRetry } from "../../db/retry.ts";
 import type { Grant, IdentityView, KeyRequest, KeyView } from "../domain/access.ts";
 import {
   credentialGet,
+  credentialRemainingMs,
   credentialRevoke,
   keyCount,
   keyList,
@@ -114,7 +115,11 @@ export const CREDENTIALS = {
     ): Promise<OpenedSession> => {
       checkCount("durationMs", given, SESSION_MS_MAX);
       const { credentialId: openedBy, expiresAtMs = Number.POSITIVE_INFINITY } = caller;
-      const durationMs = Math.min(given ?? SESSION_MS_MAX, Math.ceil(expiresAtMs - Date.now()));
+      const remainingMs =
+        openedBy === undefined
+          ? Math.ceil(expiresAtMs - Date.now())
+          : await withRetry(db, () => credentialRemainingMs(db, openedBy));
+      const durationMs = Math.min(given ?? SESSION_MS_MAX, remainingMs ?? SESSION_MS_MAX);
       if (openedBy !== undefined) await refuseManySessions(db, openedBy);
       const { key: token } = await makeCredential(db, {
         kind: "session",

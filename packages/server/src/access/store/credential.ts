@@ -102,6 +102,15 @@ export async function keyRemainingMs(db: Db, id: string): Promise<number | undef
   return row?.ms ?? undefined;
 }
 
+/** Time until a key or session expires; undefined if it does not. */
+export async function credentialRemainingMs(db: Db, id: string): Promise<number | undefined> {
+  const [row] = await db.query<{ ms: number | null }>(sql`
+    select ceil(extract(epoch from expires_at - baton.clock()) * 1000)::float8 as ms
+      from baton.credential
+     where id = ${id}`);
+  return row?.ms ?? undefined;
+}
+
 /** API keys, newest first, ended ones included until they are pruned. */
 export async function keyList(db: Db, limit: number): Promise<readonly KeyView[]> {
   const rows = await db.query<GrantRow & Omit<KeyRow, keyof Grant>>(sql`

@@ -4,6 +4,8 @@ import { it } from "node:test";
 import { anHttpApp, problemLine, send } from "../../../test/http-app.ts";
 import { refuseBadJobs } from "../../base/errors.ts";
 import type { RunRequest } from "../../workflows/domain/run-request.ts";
+import { RunStep } from "../../workflows/domain/run-schemas.ts";
+import { viewJson } from "../http/view-json.ts";
 
 const RUN_ID = "01a20136-0000-7000-8000-000000000001";
 
@@ -59,4 +61,17 @@ it("answers a single bad run with the problem that it has by itself", async () =
   const answer = await send(anApp().app, "POST", "/api/v1/runs/bulk", { runs: [{ workflow: 5 }] });
 
   assert.equal(problemLine(answer), "400 invalid_argument: workflow must be a string, got 5");
+});
+
+it("omits the output of a step without a signal payload, and keeps a payload of null", () => {
+  const step = {
+    name: "a",
+    kind: "wait",
+    needs: [],
+    isFinally: false,
+    state: "succeeded",
+  } as const;
+
+  assert.doesNotMatch(viewJson(RunStep, step), /"output"/);
+  assert.match(viewJson(RunStep, { ...step, output: null }), /"output":null/);
 });

@@ -464,7 +464,8 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
       schema: {
         operationId: "getApprovalLink",
         summary: "Returns the approval link of a step",
-        description: "Anyone with the link can approve or reject the step, once, within 30 days.",
+        description:
+          "The link approves or rejects the step, once, within 30 days. Anyone can use it, unless the step names approvers.",
         tags,
         params: Type.Object({ id: Type.String(), step: Type.String() }),
         response: { 200: Type.Object({ url: Type.String() }), ...refusals(404) },
