@@ -21,12 +21,17 @@ describe("signing in", { skip: whyNoBrowser() }, () => {
   let browser: Browser;
   let origin: string;
   let key: string;
+  let plannerKey: string;
   before(async () => {
     browser = await aBrowser();
     cleanup.after(() => browser.close());
     await ensureDashboard(ROOT, process.execPath);
     const engine = await anEngine(await aDatabase(cleanup), cleanup, { access: {} });
     ({ key } = await engine.operations.keyCreate({ name: "ada", roles: ["viewer"] }));
+    const permissions = ["schedules:read", "schedules:change", "tasks:read"];
+    await engine.operations.rolePut({ name: "planner", description: "", permissions });
+    plannerKey = (await engine.operations.keyCreate({ name: "bo", roles: ["planner"] })).key;
+    await engine.operations.taskPut({ name: "pay" });
     const app = createHttpApp({ entrance: engine.entrance, version: "0.0.0" });
     cleanup.after(() => app.close());
     origin = await app.listen({ host: "127.0.0.1", port: 0 });
@@ -56,5 +61,21 @@ describe("signing in", { skip: whyNoBrowser() }, () => {
     const [session] = cookies;
     const headers = { cookie: `${session?.name}=${session?.value}` };
     assert.equal((await fetch(`${origin}/api/v1/jobs`, { headers })).status, 401);
+  });
+
+  it("tells a user without payloads:read that the input of a schedule is hidden", async (t) => {
+    const saved = await fetch(`${origin}/api/v1/schedules/nightly`, {
+      method: "PUT",
+      headers: { authorization: `Bearer ${plannerKey}`, "content-type": "application/json" },
+      body: JSON.stringify({ rule: { cron: ["0 3 * * *"] }, job: { task: "pay", input: 1 } }),
+    });
+    assert.ok(saved.ok, await saved.text());
+    const url = `${origin}/ui/schedules/nightly/edit`;
+    const page = await aVisit(t, browser, url, { tolerated: /40[13]/ });
+
+    await page.getByLabel("API key").fill(plannerKey);
+    await page.getByRole("button", { name: "Sign in" }).click();
+
+    await page.getByText("The stored input is hidden").waitFor();
   });
 });

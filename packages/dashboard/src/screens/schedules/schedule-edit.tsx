@@ -2,13 +2,14 @@ import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { Link, useNavigate, useParams } from "@tanstack/react-router";
 import { Save } from "lucide-react";
 import { type SubmitEvent, useState } from "react";
+import { useLacks } from "../../api/identity.ts";
 import { putSchedule, schedule as scheduleQuery, tasks } from "../../api/queries.ts";
 import type { Schedule, ScheduleBody } from "../../gen/api.ts";
 import { formatJson } from "../../json/format-json.ts";
 import { jsonFault } from "../../json/json-fault.ts";
 import { Button } from "../../parts/button.tsx";
 import { JsonEditor } from "../../parts/json-editor.tsx";
-import { Fault } from "../../parts/note.tsx";
+import { Fault, Note } from "../../parts/note.tsx";
 import { Unread, Page } from "../../parts/page.tsx";
 import { SchedulePlan } from "./schedule-plan.tsx";
 import styles from "../jobs/new-job.module.css";
@@ -83,6 +84,7 @@ function Form({ name, onName, schedule, input: begun }: FormProps) {
   const [task, setTask] = useState(schedule?.job.task ?? "");
   const [input, setInput] = useState(() => formatJson(begun));
   const chosen = task === "" ? (known[0]?.name ?? "") : task;
+  const isInputHidden = useLacks("payloads:read") && schedule !== undefined;
   const fault = jsonFault(input);
   const save = useMutation({
     mutationFn: () =>
@@ -160,6 +162,14 @@ function Form({ name, onName, schedule, input: begun }: FormProps) {
           Input
           <JsonEditor label="Input" value={input} onChange={setInput} />
         </div>
+        {isInputHidden && (
+          <Note look="plain" title="The stored input is hidden">
+            <p>
+              You need the permission payloads:read to see it. To keep it, leave the input as null
+              and do not change the task.
+            </p>
+          </Note>
+        )}
         {fault !== undefined && <p className={styles.fault}>{fault.message}</p>}
         {save.error !== null && <Fault error={save.error} title="The schedule was not saved" />}
         <div>
