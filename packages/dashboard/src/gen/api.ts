@@ -751,7 +751,7 @@ export type RunStep = {
     readonly stack: string | null;
   } | null;
   /** The payload of the signal that it waited for. */
-  readonly output: unknown;
+  readonly output?: unknown;
   readonly iteration: number | null;
   /** Of an approval that names who may decide. */
   readonly approvers: {
