@@ -543,12 +543,13 @@ proves(
       says: /job_not_there has a heading[\s\S]*job_not_found of errors\.ts has no heading/,
     },
     "another status than the code has": {
-      files: { [`${SERVER}/errors.ts`]: (text) => text.replace("http: 503", "http: 500") },
+      files: { [`${SERVER}/base/errors.ts`]: (text) => text.replace("http: 503", "http: 500") },
       says: /errors\.md:\d+: expected "HTTP 500 · gRPC UNAVAILABLE/,
     },
     "a diagram that is not what the table says": {
       files: {
-        [`${SERVER}/domain/job.ts`]: (text) => text.replace('dead: ["queued"],', "dead: [],"),
+        [`${SERVER}/engine/domain/job.ts`]: (text) =>
+          text.replace('dead: ["queued"],', "dead: [],"),
       },
       says: /concepts\.md: state-diagram is not what/,
     },

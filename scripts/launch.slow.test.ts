@@ -88,7 +88,7 @@ async function aDeadPid(): Promise<number> {
 describe("launch", () => {
   /** Says what happens to it, one word per line; `argv[3]` is its exit code after SIGTERM. */
   const PROBE = `
-    import { onParentExit } from "./parent.ts";
+    import { onParentExit } from "./run/parent.ts";
     process.on("SIGINT", () => console.log("SIGINT"));
     process.on("SIGTERM", () => { console.log("SIGTERM"); process.exit(Number(process.argv[2] ?? 0)); });
     onParentExit(() => { console.log("orphan"); process.exit(0); });
@@ -210,7 +210,7 @@ describe("launch", () => {
   it("lets a child know that asks only after its parent has gone", async () => {
     const late = `
       import { once } from "node:events";
-      import { onParentExit } from "./parent.ts";
+      import { onParentExit } from "./run/parent.ts";
       console.log("up");
       const gone = once(process, "disconnect");
       process.channel?.ref();

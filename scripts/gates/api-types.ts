@@ -2,9 +2,9 @@
  * Prints the TypeScript types of the REST API's schemas, made from the OpenAPI document. Types only: the dashboard reads
  * answers with them and ships no line of this.
  */
+import assert from "node:assert/strict";
+
 import { createHttpApp } from "../../packages/server/src/api/http/http.ts";
-import { COMPATIBILITY_APIS } from "../../packages/server/src/compat/apis.ts";
-import { entranceTo, fakeOperations } from "../../packages/server/test/fake-operations.ts";
 
 /** The parts of JSON Schema that the document uses. */
 interface Schema {
@@ -19,11 +19,9 @@ interface Schema {
   readonly patternProperties?: Readonly<Record<string, Schema>>;
 }
 
-const app = createHttpApp({
-  compat: COMPATIBILITY_APIS,
-  entrance: entranceTo(fakeOperations()),
-  version: "0.0.0",
-});
+// Without operations and compatibility APIs: they load the code that `npm run gen` is about to write.
+const unused = (): never => assert.fail("no request is made");
+const app = createHttpApp({ entrance: { enter: unused, enterAs: unused }, version: "0.0.0" });
 await app.ready();
 const document: { readonly components: { readonly schemas: Readonly<Record<string, Schema>> } } =
   JSON.parse(JSON.stringify(app.swagger()));

@@ -529,13 +529,6 @@ export type Namespace = {
   readonly createdAt: string;
 };
 
-export type OrchestratorJobStatus = {
-  readonly job_id: string;
-  readonly status: "queued" | "in_progress" | "completed" | "failed" | "not_found";
-  /** null until completed. */
-  readonly result: unknown;
-};
-
 /** A paused resource. It starts no new work until it is resumed. */
 export type Pause = {
   readonly kind: "namespace" | "queue" | "task" | "workflow" | "run" | "schedule" | "worker" | "key";
@@ -560,21 +553,6 @@ export type PlannedTick = {
     /** Local time, such as 2026-03-29T02:30:00. */
     readonly localTime: string;
   } | null;
-};
-
-export type PlatformJobStatus = {
-  readonly job_id: string;
-  readonly name: string;
-  readonly status: "Pending" | "In-Progress" | "Completed" | "Failed";
-  readonly error: string | null;
-  readonly result?: unknown;
-  /** Only for type dag. */
-  readonly jobs?: readonly ({
-    readonly name: string;
-    readonly job_id: string | null;
-    readonly status: "Pending" | "In-Progress" | "Completed" | "Failed";
-    readonly error: string | null;
-  })[];
 };
 
 /** RFC 9457 problem details. */

@@ -134,7 +134,7 @@ async function aPlace(t: TestContext): Promise<BinariesPlace> {
   const { postgres } = await postgresBinaries(account);
   const installed = path.join(root, "package/native");
   await mkdir(path.dirname(installed));
-  await promisify(execFile)("cp", ["-a", path.resolve(postgres, "../../.."), installed]);
+  await promisify(execFile)("cp", ["-a", path.resolve(postgres, "../.."), installed]);
   return {
     installed,
     copyParents: [path.join(root, "first"), path.join(root, "second")],
