@@ -7,32 +7,25 @@ import type { HttpApp } from "../http/app.ts";
 import { pageOf, viewOf } from "../http/view-json.ts";
 import { parseOptionalInstant } from "./instant.ts";
 import { refusals } from "./refusals.ts";
+import { routesOf } from "./route.ts";
 
 const text = Type.Optional(Type.String());
 
 export function auditRoutes(app: HttpApp): void {
-  app.get(
-    "/audit",
-    {
-      schema: {
-        operationId: "listAudit",
-        summary: "Lists audit records, newest first",
-        tags: ["access"],
-        querystring: Type.Object(
-          {
-            ...{ caller: text, operation: text, object: text, inNamespace: text },
-            ...{ after: text, before: text, cursor: text },
-            limit: Type.Optional(Type.Integer({ minimum: 1, maximum: 1_000 })),
-          },
-          { additionalProperties: false },
-        ),
-        response: {
-          200: pageOf(AuditEntry),
-          ...refusals(400),
-        },
-      },
+  const route = routesOf(app, "access");
+  route("GET /audit", {
+    operationId: "listAudit",
+    summary: "Lists audit records, newest first",
+    query: {
+      ...{ caller: text, operation: text, object: text, inNamespace: text },
+      ...{ after: text, before: text, cursor: text },
+      limit: Type.Optional(Type.Integer({ minimum: 1, maximum: 1_000 })),
     },
-    async (request) => {
+    response: {
+      200: pageOf(AuditEntry),
+      ...refusals(400),
+    },
+    handler: async (request) => {
       const { caller, operation, object, inNamespace, after, before, ...rest } = request.query;
       const filter = {
         ...{ caller, operation, object, namespace: inNamespace },
@@ -41,38 +34,32 @@ export function auditRoutes(app: HttpApp): void {
       };
       return request.operations.auditList({ filter, ...rest });
     },
-  );
+  });
 
-  app.get(
-    "/audit/verification",
-    {
-      schema: {
-        operationId: "verifyAudit",
-        summary: "Verifies the integrity of the audit log",
-        description: "Verifies one page. Repeat with nextCursor until it is null.",
-        tags: ["access"],
-        querystring: Type.Object({ cursor: text }, { additionalProperties: false }),
-        response: {
-          200: viewOf(
+  route("GET /audit/verification", {
+    operationId: "verifyAudit",
+    summary: "Verifies the integrity of the audit log",
+    description: "Verifies one page. Repeat with nextCursor until it is null.",
+    query: { cursor: text },
+    response: {
+      200: viewOf(
+        resource({
+          linkCount: Type.Integer(),
+          recordCount: Type.Integer(),
+          faults: Type.Array(
             resource({
-              linkCount: Type.Integer(),
-              recordCount: Type.Integer(),
-              faults: Type.Array(
-                resource({
-                  server: Type.String(),
-                  at: instant(),
-                  chain: Type.String(),
-                  number: Type.Integer(),
-                  problem: Type.String(),
-                }),
-              ),
-              nextCursor: optional(Type.String()),
+              server: Type.String(),
+              at: instant(),
+              chain: Type.String(),
+              number: Type.Integer(),
+              problem: Type.String(),
             }),
           ),
-          ...refusals(400),
-        },
-      },
+          nextCursor: optional(Type.String()),
+        }),
+      ),
+      ...refusals(400),
     },
-    ({ query, operations }) => operations.auditVerify(query.cursor),
-  );
+    handler: ({ query, operations }) => operations.auditVerify(query.cursor),
+  });
 }

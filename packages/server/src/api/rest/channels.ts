@@ -1,14 +1,12 @@
 /** Channels, the rules that use them, and what became of their messages. */
 import { type Static, Type } from "@fastify/type-provider-typebox";
-import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../base/limits.ts";
 import { instant, optional, refTo, resource } from "../../base/schema.ts";
 import { CHANNEL_KINDS } from "../../notifications/domain/channel.ts";
 import { NOTIFICATION_EVENTS } from "../../notifications/domain/notification-rule.ts";
 import type { HttpApp } from "../http/app.ts";
 import { pageOf, viewOf } from "../http/view-json.ts";
-import { acceptNoBody } from "./jobs/job-change.ts";
-import { Cursor, limitQuery, linkNext } from "./jobs/jobs.ts";
 import { refusals } from "./refusals.ts";
+import { closed, paging, routesOf } from "./route.ts";
 
 const names = (description: string) => optional(Type.Array(Type.String(), { description }));
 /** Of a task, a schedule or a workflow. */
@@ -70,83 +68,49 @@ export const Delivery = resource(
   { $id: "Delivery", description: "A delivery attempt." },
 );
 
-const tags = ["channels"];
-
 export function channelRoutes(app: HttpApp): void {
-  app.get(
-    "/channels",
-    {
-      schema: {
-        operationId: "listChannels",
-        summary: "All channels and the rules that use them",
-        tags,
-        response: { 200: refTo(Channels) },
-      },
-    },
-    async (request) => shown(await request.operations.channelList()),
-  );
+  const route = routesOf(app, "channels");
+  route("GET /channels", {
+    operationId: "listChannels",
+    summary: "All channels and the rules that use them",
+    response: { 200: refTo(Channels) },
+    handler: async (request) => shown(await request.operations.channelList()),
+  });
 
-  app.put(
-    "/channels",
-    {
-      config: { calls: ["channelApply"] },
-      schema: {
-        operationId: "putChannels",
-        summary: "Replaces all channels and rules",
-        description:
-          "Deletes channels and rules that are not in the request. An omitted secret is kept if the channel's destination is unchanged.",
-        tags,
-        body: Channels,
-        response: { 200: refTo(Channels), ...refusals(400, 413, 415) },
-      },
-    },
-    async (request) => shown(await request.operations.channelApply(request.body)),
-  );
+  route("PUT /channels", {
+    operationId: "putChannels",
+    summary: "Replaces all channels and rules",
+    description:
+      "Deletes channels and rules that are not in the request. An omitted secret is kept if the channel's destination is unchanged.",
+    calls: ["channelApply"],
+    body: Channels,
+    response: { 200: refTo(Channels), ...refusals(400, 413, 415) },
+    handler: async (request) => shown(await request.operations.channelApply(request.body)),
+  });
 
-  app.post(
-    "/channels/:name/test",
-    {
-      preValidation: acceptNoBody,
-      config: { calls: ["channelTest"] },
-      schema: {
-        operationId: "testChannel",
-        summary: "Sends a test message",
-        tags,
-        params: Type.Object({ name: Type.String() }),
-        body: Type.Object({}, { additionalProperties: false }),
-        response: { 200: viewOf(Delivery), ...refusals(404) },
-      },
-    },
-    ({ params, operations }) => operations.channelTest(params.name),
-  );
+  route("POST /channels/:name/test", {
+    operationId: "testChannel",
+    summary: "Sends a test message",
+    calls: ["channelTest"],
+    body: closed({}),
+    isBodyOptional: true,
+    response: { 200: viewOf(Delivery), ...refusals(404) },
+    handler: ({ params, operations }) => operations.channelTest(params.name),
+  });
 
-  app.get(
-    "/deliveries",
-    {
-      schema: {
-        operationId: "listDeliveries",
-        summary: "Lists delivery attempts, newest first",
-        tags,
-        querystring: Type.Object(
-          {
-            channel: Type.Optional(Type.String()),
-            limit: Type.Optional(limitQuery(LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX)),
-            cursor: Cursor,
-          },
-          { additionalProperties: false },
-        ),
-        response: {
-          200: pageOf(Delivery),
-          ...refusals(400),
-        },
-      },
+  route("GET /deliveries", {
+    operationId: "listDeliveries",
+    summary: "Lists delivery attempts, newest first",
+    query: {
+      channel: Type.Optional(Type.String()),
+      ...paging(),
     },
-    async (request, reply) => {
-      const page = await request.operations.deliveryList(request.query);
-      linkNext(reply, request.url, page.nextCursor);
-      return page;
+    response: {
+      200: pageOf(Delivery),
+      ...refusals(400),
     },
-  );
+    handler: (request) => request.operations.deliveryList(request.query),
+  });
 }
 
 function shown({

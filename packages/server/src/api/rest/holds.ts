@@ -7,8 +7,9 @@ import { PAUSABLE_KINDS, type Pausable, PauseSchema } from "../../engine/domain/
 import type { HttpApp } from "../http/app.ts";
 import { listOf, viewOf, withoutNulls } from "../http/view-json.ts";
 import { parseOptionalInstant } from "./instant.ts";
-import { acceptNoBody, reason } from "./jobs/job-change.ts";
+import { reason } from "./jobs/job-change.ts";
 import { refusals } from "./refusals.ts";
+import { closed, routesOf } from "./route.ts";
 
 const TargetParams = Type.Object({
   kind: Type.String({ description: `One of ${PAUSABLE_KINDS.join(", ")}.` }),
@@ -16,71 +17,46 @@ const TargetParams = Type.Object({
 });
 
 export function holdRoutes(app: HttpApp): void {
-  app.get(
-    "/holds",
-    {
-      schema: {
-        operationId: "listHolds",
-        summary: "Lists all pauses",
-        tags: ["holds"],
-        response: { 200: listOf(PauseSchema) },
-      },
-    },
-    async (request) => ({ items: await request.operations.holdList() }),
-  );
+  const route = routesOf(app, "holds");
+  route("GET /holds", {
+    operationId: "listHolds",
+    summary: "Lists all pauses",
+    response: { 200: listOf(PauseSchema) },
+    handler: async (request) => ({ items: await request.operations.holdList() }),
+  });
 
-  app.put(
-    "/holds/:kind/:name",
-    {
-      preValidation: acceptNoBody,
-      config: { calls: ["holdSet"] },
-      schema: {
-        operationId: "pause",
-        summary: "Pauses a resource",
-        description:
-          "No new work starts; running work continues. A queue that does not exist is created paused.",
-        tags: ["holds"],
-        params: TargetParams,
-        body: Type.Object(
-          {
-            reason,
-            until: optional(
-              Type.String({ description: "When to resume automatically. RFC 3339." }),
-            ),
-            thenStops: optional(
-              Type.Boolean({
-                description: "Workers only: exit after the running jobs finish.",
-              }),
-            ),
-          },
-          { additionalProperties: false },
-        ),
-        response: { 200: viewOf(PauseSchema), ...refusals(400, 404, 409, 429) },
-      },
-    },
-    ({ params, body, operations }) =>
+  route("PUT /holds/:kind/:name", {
+    operationId: "pause",
+    summary: "Pauses a resource",
+    description:
+      "No new work starts; running work continues. A queue that does not exist is created paused.",
+    params: TargetParams,
+    calls: ["holdSet"],
+    body: closed({
+      reason,
+      until: optional(Type.String({ description: "When to resume automatically. RFC 3339." })),
+      thenStops: optional(
+        Type.Boolean({
+          description: "Workers only: exit after the running jobs finish.",
+        }),
+      ),
+    }),
+    isBodyOptional: true,
+    response: { 200: viewOf(PauseSchema), ...refusals(400, 404, 409, 429) },
+    handler: ({ params, body, operations }) =>
       operations.holdSet(targetOf(params), {
         ...withoutNulls(body),
         until: parseOptionalInstant("until", body.until),
       }),
-  );
+  });
 
-  app.delete(
-    "/holds/:kind/:name",
-    {
-      schema: {
-        operationId: "resume",
-        summary: "Resumes a paused resource",
-        tags: ["holds"],
-        params: TargetParams,
-        response: { 204: Type.Null(), ...refusals(400, 404, 409) },
-      },
-    },
-    async (request, reply) => {
-      await request.operations.holdLift(targetOf(request.params));
-      return reply.code(204).send(null);
-    },
-  );
+  route("DELETE /holds/:kind/:name", {
+    operationId: "resume",
+    summary: "Resumes a paused resource",
+    params: TargetParams,
+    response: { 204: Type.Null(), ...refusals(400, 404, 409) },
+    handler: (request) => request.operations.holdLift(targetOf(request.params)),
+  });
 }
 
 function targetOf({ kind, name }: Static<typeof TargetParams>): Pausable {

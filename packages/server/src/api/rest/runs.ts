@@ -4,8 +4,6 @@ import { Type, type Static } from "@fastify/type-provider-typebox";
 import { exactJson } from "../../base/json/exact-json.ts";
 import {
   DELAY_MS_MAX,
-  LIST_LIMIT_DEFAULT,
-  LIST_LIMIT_MAX,
   LOG_LIST_LIMIT_DEFAULT,
   LOG_LIST_LIMIT_MAX,
   MESSAGE_BYTES_MAX,
@@ -24,70 +22,64 @@ import { viewJson, viewOf } from "../http/view-json.ts";
 import { runTargetOf } from "../run-target.ts";
 import { parseOptionalInstant } from "./instant.ts";
 import { listCompiler, readList } from "./jobs/bulk-items.ts";
-import { acceptNoBody, reason } from "./jobs/job-change.ts";
+import { reason } from "./jobs/job-change.ts";
 import { eventStream, problemEvent } from "./jobs/job-events.ts";
 import { traceOf } from "./jobs/job-submit.ts";
-import { Cursor, limitQuery, linkNext } from "./jobs/jobs.ts";
 import { refusals } from "./refusals.ts";
+import { closed, paging, routesOf } from "./route.ts";
 
 const Started = Type.Object({
   runId: Type.String({ format: "uuid" }),
   isDuplicate: Type.Boolean(),
 });
-const Params = Type.Object({ id: Type.String() });
-const tags = ["runs"];
 const done = { 204: Type.Null(), ...refusals(400, 404, 409) };
-const Empty = Type.Object({}, { additionalProperties: false });
-const WithReason = Type.Object({ reason }, { additionalProperties: false });
+const Empty = closed({});
+const WithReason = closed({ reason });
 
-const RunBody = Type.Object(
-  {
-    workflow: optional(Type.String({ description: "Mutually exclusive with definition." })),
-    version: optional(Type.Integer({ description: "Default: the latest." })),
-    definition: Type.Optional(
-      Type.Unknown({ description: "Inline definition, used only for this run." }),
+const RunBody = closed({
+  workflow: optional(Type.String({ description: "Mutually exclusive with definition." })),
+  version: optional(Type.Integer({ description: "Default: the latest." })),
+  definition: Type.Optional(
+    Type.Unknown({ description: "Inline definition, used only for this run." }),
+  ),
+  input: Type.Optional(Type.Unknown()),
+  correlationId: optional(Type.String()),
+  tags: optional(Type.Array(Type.String())),
+  idempotencyKey: optional(
+    Type.String({
+      description: "The same key with the same request returns the first run.",
+    }),
+  ),
+  limit: Type.Optional(
+    Type.Object(
+      {
+        key: Type.String(),
+        count: Type.Integer({ description: "Maximum number of concurrent runs." }),
+      },
+      {
+        additionalProperties: false,
+        description: "Concurrency limit for runs with the same key.",
+      },
     ),
-    input: Type.Optional(Type.Unknown()),
-    correlationId: optional(Type.String()),
-    tags: optional(Type.Array(Type.String())),
-    idempotencyKey: optional(
-      Type.String({
-        description: "The same key with the same request returns the first run.",
-      }),
-    ),
-    limit: Type.Optional(
-      Type.Object(
-        {
-          key: Type.String(),
-          count: Type.Integer({ description: "Maximum number of concurrent runs." }),
-        },
-        {
-          additionalProperties: false,
-          description: "Concurrency limit for runs with the same key.",
-        },
-      ),
-    ),
-    whenFull: optional(
-      Type.Enum(WHEN_FULL, {
-        type: "string",
-        description:
-          "Beyond the limit. drop cancels the new run, replace the others. Default: wait.",
-      }),
-    ),
-    delayMs: optional(
-      Type.Integer({
-        description: `Milliseconds until the first steps and the timeout start, 0 to ${DELAY_MS_MAX}. Not together with runAt.`,
-      }),
-    ),
-    runAt: optional(
-      Type.String({
-        description: "When the first steps and the timeout start: RFC 3339 with an offset.",
-        examples: ["2026-11-22T14:00:00Z"],
-      }),
-    ),
-  },
-  { additionalProperties: false },
-);
+  ),
+  whenFull: optional(
+    Type.Enum(WHEN_FULL, {
+      type: "string",
+      description: "Beyond the limit. drop cancels the new run, replace the others. Default: wait.",
+    }),
+  ),
+  delayMs: optional(
+    Type.Integer({
+      description: `Milliseconds until the first steps and the timeout start, 0 to ${DELAY_MS_MAX}. Not together with runAt.`,
+    }),
+  ),
+  runAt: optional(
+    Type.String({
+      description: "When the first steps and the timeout start: RFC 3339 with an offset.",
+      examples: ["2026-11-22T14:00:00Z"],
+    }),
+  ),
+});
 
 const isRunBody = compileShape<Static<typeof RunBody>>(RunBody);
 
@@ -112,19 +104,14 @@ function runRequestOf(body: Static<typeof RunBody>, exact: unknown): RunRequest 
 }
 
 export function runRoutes(app: HttpApp, options: RouteOptions): void {
-  app.post(
-    "/runs",
-    {
-      config: { calls: ["runStart"] },
-      schema: {
-        operationId: "startRun",
-        summary: "Starts a run of a stored workflow or an inline definition",
-        tags,
-        body: RunBody,
-        response: { 200: Started, 201: Started, ...refusals(400, 404, 409, 413, 415, 429) },
-      },
-    },
-    async (request, reply) => {
+  const route = routesOf(app, "runs");
+  route("POST /runs", {
+    operationId: "startRun",
+    summary: "Starts a run of a stored workflow or an inline definition",
+    calls: ["runStart"],
+    body: RunBody,
+    response: { 200: Started, 201: Started, ...refusals(400, 404, 409, 413, 415, 429) },
+    handler: async (request, reply) => {
       const body = exactJson(request.body, request.bodyText);
       const started = await request.operations.runStart({
         ...runRequestOf(request.body, body),
@@ -135,7 +122,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
         .header("location", `/api/v1/runs/${started.runId}`)
         .send(started);
     },
-  );
+  });
 
   void app.register(async (scope: HttpApp) => {
     // The body, its array and each run stand around an input.
@@ -152,11 +139,10 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
           description:
             "Every invalid run is reported with its index in details.items of a bulk_rejected problem; " +
             "then none is started. A single invalid run returns its own error.",
-          tags,
-          body: Type.Object(
-            { runs: Type.Unsafe<readonly unknown[]>({ type: "array", items: RunBody }) },
-            { additionalProperties: false },
-          ),
+          tags: ["runs"],
+          body: closed({
+            runs: Type.Unsafe<readonly unknown[]>({ type: "array", items: RunBody }),
+          }),
           response: {
             201: Type.Object({
               runs: Type.Array(Started, { description: "In the order of the request." }),
@@ -178,71 +164,45 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     );
   });
 
-  app.get(
-    "/runs",
-    {
-      schema: {
-        operationId: "listRuns",
-        summary: "Runs, newest first",
-        tags,
-        querystring: Type.Object(
-          {
-            workflow: Type.Optional(Type.String()),
-            state: Type.Optional(RunState),
-            correlationId: Type.Optional(Type.String()),
-            tag: Type.Optional(Type.String()),
-            parentId: Type.Optional(Type.String({ format: "uuid" })),
-            limit: Type.Optional(limitQuery(LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX)),
-            cursor: Cursor,
-          },
-          { additionalProperties: false },
-        ),
-        response: { 200: viewOf(RunPage), ...refusals(400) },
-      },
+  route("GET /runs", {
+    operationId: "listRuns",
+    summary: "Runs, newest first",
+    query: {
+      workflow: Type.Optional(Type.String()),
+      state: Type.Optional(RunState),
+      correlationId: Type.Optional(Type.String()),
+      tag: Type.Optional(Type.String()),
+      parentId: Type.Optional(Type.String({ format: "uuid" })),
+      ...paging(),
     },
-    async (request, reply) => {
+    response: { 200: viewOf(RunPage), ...refusals(400) },
+    handler: async (request) => {
       const { limit, cursor, state, ...filter } = request.query;
-      const page = await request.operations.runList({
+      return request.operations.runList({
         filter: { ...filter, states: state && [state] },
         limit,
         cursor,
       });
-      linkNext(reply, request.url, page.nextCursor);
-      return page;
     },
-  );
+  });
 
-  app.get(
-    "/runs/:id",
-    {
-      schema: {
-        operationId: "getRun",
-        summary: "One run with its steps",
-        tags,
-        params: Params,
-        response: { 200: viewOf(Run), ...refusals(404) },
-      },
-    },
-    ({ params, operations }) => operations.runGet(params.id),
-  );
+  route("GET /runs/:id", {
+    operationId: "getRun",
+    summary: "One run with its steps",
+    response: { 200: viewOf(Run), ...refusals(404) },
+    handler: ({ params, operations }) => operations.runGet(params.id),
+  });
 
-  app.get(
-    "/runs/:id/events",
-    {
-      schema: {
-        operationId: "watchRun",
-        summary: "Watches one run",
-        description:
-          "Server-sent events named `run`, each a whole run: its current state, then after each change until it finishes.",
-        tags,
-        params: Params,
-        response: {
-          200: Type.Unsafe<string>(eventStream("run", "Run")),
-          ...refusals(404, 429),
-        },
-      },
+  route("GET /runs/:id/events", {
+    operationId: "watchRun",
+    summary: "Watches one run",
+    description:
+      "Server-sent events named `run`, each a whole run: its current state, then after each change until it finishes.",
+    response: {
+      200: Type.Unsafe<string>(eventStream("run", "Run")),
+      ...refusals(404, 429),
     },
-    async (request, reply) => {
+    handler: async (request, reply) => {
       using watch = options.longRequests.open(reply.raw);
       const run = request.operations.watchRun(request.params.id, watch.signal);
       const views = run[Symbol.asyncIterator]();
@@ -256,197 +216,115 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
       });
       return await reply;
     },
-  );
+  });
 
-  app.get(
-    "/runs/:id/logs",
-    {
-      schema: {
-        operationId: "listRunLogs",
-        summary: "Log lines of all steps of a run, in the order in which they arrived",
-        tags,
-        params: Params,
-        querystring: Type.Object(
-          {
-            limit: Type.Optional(limitQuery(LOG_LIST_LIMIT_DEFAULT, LOG_LIST_LIMIT_MAX)),
-            cursor: Cursor,
-          },
-          { additionalProperties: false },
-        ),
-        response: { 200: viewOf(RunLogPage), ...refusals(400, 404) },
-      },
-    },
-    async (request, reply) => {
-      const page = await request.operations.runLogList({
+  route("GET /runs/:id/logs", {
+    operationId: "listRunLogs",
+    summary: "Log lines of all steps of a run, in the order in which they arrived",
+    query: paging(LOG_LIST_LIMIT_DEFAULT, LOG_LIST_LIMIT_MAX),
+    response: { 200: viewOf(RunLogPage), ...refusals(400, 404) },
+    handler: (request) =>
+      request.operations.runLogList({
         runId: request.params.id,
         ...request.query,
-      });
-      linkNext(reply, request.url, page.nextCursor);
-      return page;
-    },
-  );
+      }),
+  });
 
-  app.post(
-    "/runs/:id/restart",
-    {
-      preValidation: acceptNoBody,
-      config: { calls: ["runRestart"] },
-      schema: {
-        operationId: "restartRun",
-        summary: "Restarts a run in any state",
-        tags,
-        params: Params,
-        body: Type.Object(
-          { input: Type.Optional(Type.Unknown({ description: "Default: the original input." })) },
-          { additionalProperties: false },
-        ),
-        response: done,
-      },
-    },
-    async (request, reply) => {
+  route("POST /runs/:id/restart", {
+    operationId: "restartRun",
+    summary: "Restarts a run in any state",
+    calls: ["runRestart"],
+    body: closed({
+      input: Type.Optional(Type.Unknown({ description: "Default: the original input." })),
+    }),
+    isBodyOptional: true,
+    response: done,
+    handler: async (request) => {
       const input = memberOf(exactJson(request.body, request.bodyText), "input");
       await request.operations.runRestart(
         request.params.id,
         input === undefined ? undefined : JSON.stringify(input),
       );
-      return reply.code(204).send(null);
     },
-  );
+  });
 
-  app.post(
-    "/runs/:id/pause",
-    {
-      preValidation: acceptNoBody,
-      config: { calls: ["runPause"] },
-      schema: {
-        operationId: "pauseRun",
-        summary: "Pauses a run",
-        description: "Running steps continue.",
-        tags,
-        params: Params,
-        body: WithReason,
-        response: done,
-      },
-    },
-    async (request, reply) => {
-      await request.operations.runPause(request.params.id, request.body.reason ?? undefined);
-      return reply.code(204).send(null);
-    },
-  );
+  route("POST /runs/:id/pause", {
+    operationId: "pauseRun",
+    summary: "Pauses a run",
+    description: "Running steps continue.",
+    calls: ["runPause"],
+    body: WithReason,
+    isBodyOptional: true,
+    response: done,
+    handler: (request) =>
+      request.operations.runPause(request.params.id, request.body.reason ?? undefined),
+  });
 
-  app.post(
-    "/runs/:id/resume",
-    {
-      preValidation: acceptNoBody,
-      config: { calls: ["runResume"] },
-      schema: {
-        operationId: "resumeRun",
-        summary: "Resumes a run",
-        tags,
-        params: Params,
-        body: Empty,
-        response: done,
-      },
-    },
-    async (request, reply) => {
-      await request.operations.runResume(request.params.id);
-      return reply.code(204).send(null);
-    },
-  );
+  route("POST /runs/:id/resume", {
+    operationId: "resumeRun",
+    summary: "Resumes a run",
+    calls: ["runResume"],
+    body: Empty,
+    isBodyOptional: true,
+    response: done,
+    handler: (request) => request.operations.runResume(request.params.id),
+  });
 
-  app.post(
-    "/runs/:id/cancel",
-    {
-      preValidation: acceptNoBody,
-      config: { calls: ["runCancel"] },
-      schema: {
-        operationId: "cancelRun",
-        summary: "Cancels a run, then runs its finally steps",
-        description: "A second call also cancels the finally steps.",
-        tags,
-        params: Params,
-        body: WithReason,
-        response: done,
-      },
-    },
-    async (request, reply) => {
-      await request.operations.runCancel(request.params.id, request.body.reason ?? undefined);
-      return reply.code(204).send(null);
-    },
-  );
+  route("POST /runs/:id/cancel", {
+    operationId: "cancelRun",
+    summary: "Cancels a run, then runs its finally steps",
+    description: "A second call also cancels the finally steps.",
+    calls: ["runCancel"],
+    body: WithReason,
+    isBodyOptional: true,
+    response: done,
+    handler: (request) =>
+      request.operations.runCancel(request.params.id, request.body.reason ?? undefined),
+  });
 
-  app.post(
-    "/runs/:id/retry",
-    {
-      preValidation: acceptNoBody,
-      config: { calls: ["runRetry"] },
-      schema: {
-        operationId: "retryRun",
-        summary: "Retries a run's failed and cancelled steps and their downstream steps",
-        tags,
-        params: Params,
-        body: Empty,
-        response: done,
-      },
-    },
-    async (request, reply) => {
-      await request.operations.runRetry(request.params.id);
-      return reply.code(204).send(null);
-    },
-  );
+  route("POST /runs/:id/retry", {
+    operationId: "retryRun",
+    summary: "Retries a run's failed and cancelled steps and their downstream steps",
+    calls: ["runRetry"],
+    body: Empty,
+    isBodyOptional: true,
+    response: done,
+    handler: (request) => request.operations.runRetry(request.params.id),
+  });
 
-  app.post(
-    "/runs/:id/signals/:name",
-    {
-      config: { calls: ["runSignal"] },
-      schema: {
-        operationId: "signalRun",
-        summary: "Sends a signal to a run; it is buffered until a step waits for it",
-        tags,
-        params: Type.Object({ id: Type.String(), name: Type.String() }),
-        body: Type.Object(
-          {
-            payload: Type.Optional(Type.Unknown({ description: "The output of the step." })),
-            id: optional(
-              Type.String({
-                description: "Deduplication id: a second signal with the same id is ignored.",
-              }),
-            ),
-          },
-          { additionalProperties: false },
-        ),
-        response: done,
-      },
-    },
-    async (request, reply) => {
+  route("POST /runs/:id/signals/:name", {
+    operationId: "signalRun",
+    summary: "Sends a signal to a run; it is buffered until a step waits for it",
+    calls: ["runSignal"],
+    body: closed({
+      payload: Type.Optional(Type.Unknown({ description: "The output of the step." })),
+      id: optional(
+        Type.String({
+          description: "Deduplication id: a second signal with the same id is ignored.",
+        }),
+      ),
+    }),
+    response: done,
+    handler: async (request) => {
       const payload = memberOf(exactJson(request.body, request.bodyText), "payload") ?? null;
       await request.operations.runSignal(request.params.id, {
         name: request.params.name,
         payload: JSON.stringify(payload),
         id: request.body.id ?? undefined,
       });
-      return reply.code(204).send(null);
     },
-  );
+  });
 
-  app.post(
-    "/runs/:id/steps/:step/rerun",
-    {
-      preValidation: acceptNoBody,
-      config: { calls: ["runRerun"] },
-      schema: {
-        operationId: "rerunStep",
-        summary: "Reruns a step and its downstream steps",
-        tags,
-        params: Type.Object({ id: Type.String(), step: Type.String() }),
-        body: Type.Object(
-          { input: Type.Optional(Type.Unknown({ description: "Overrides the step's input." })) },
-          { additionalProperties: false },
-        ),
-        response: done,
-      },
-    },
-    async (request, reply) => {
+  route("POST /runs/:id/steps/:step/rerun", {
+    operationId: "rerunStep",
+    summary: "Reruns a step and its downstream steps",
+    calls: ["runRerun"],
+    body: closed({
+      input: Type.Optional(Type.Unknown({ description: "Overrides the step's input." })),
+    }),
+    isBodyOptional: true,
+    response: done,
+    handler: async (request) => {
       const input = memberOf(exactJson(request.body, request.bodyText), "input");
       const { id, step } = request.params;
       await request.operations.runRerun(
@@ -454,48 +332,30 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
         step,
         input === undefined ? undefined : JSON.stringify(input),
       );
-      return reply.code(204).send(null);
     },
-  );
+  });
 
-  app.get(
-    "/runs/:id/steps/:step/approval-link",
-    {
-      schema: {
-        operationId: "getApprovalLink",
-        summary: "Returns the approval link of a step",
-        description:
-          "The link approves or rejects the step, once, within 30 days. Anyone can use it, unless the step names approvers.",
-        tags,
-        params: Type.Object({ id: Type.String(), step: Type.String() }),
-        response: { 200: Type.Object({ url: Type.String() }), ...refusals(404) },
-      },
-    },
-    async (request) => {
+  route("GET /runs/:id/steps/:step/approval-link", {
+    operationId: "getApprovalLink",
+    summary: "Returns the approval link of a step",
+    description:
+      "The link approves or rejects the step, once, within 30 days. Anyone can use it, unless the step names approvers.",
+    response: { 200: Type.Object({ url: Type.String() }), ...refusals(404) },
+    handler: async (request) => {
       const { id, step } = request.params;
       return request.operations.runApprovalLink(id, step);
     },
-  );
+  });
 
-  app.post(
-    "/runs/:id/steps/:step/skip",
-    {
-      preValidation: acceptNoBody,
-      config: { calls: ["runSkip"] },
-      schema: {
-        operationId: "skipStep",
-        summary: "Skips a step, as if it had succeeded without an output",
-        tags,
-        params: Type.Object({ id: Type.String(), step: Type.String() }),
-        body: Empty,
-        response: done,
-      },
-    },
-    async (request, reply) => {
-      await request.operations.runSkip(request.params.id, request.params.step);
-      return reply.code(204).send(null);
-    },
-  );
+  route("POST /runs/:id/steps/:step/skip", {
+    operationId: "skipStep",
+    summary: "Skips a step, as if it had succeeded without an output",
+    calls: ["runSkip"],
+    body: Empty,
+    isBodyOptional: true,
+    response: done,
+    handler: (request) => request.operations.runSkip(request.params.id, request.params.step),
+  });
 }
 
 async function* runEvents(

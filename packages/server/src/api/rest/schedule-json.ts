@@ -14,6 +14,7 @@ import type { Tick } from "../../schedules/domain/tick.ts";
 import { NotifyNames } from "./channels.ts";
 import { JobBody } from "./jobs/job-body.ts";
 import { Instant } from "./jobs/job-json.ts";
+import { closed } from "./route.ts";
 
 const text = (description: string) => Type.String({ description });
 const textList = (description: string) => Type.Array(Type.String(), { description });
@@ -33,48 +34,39 @@ export const RuleBody = Type.Object(
       Type.Enum(CRON_DIALECTS, { type: "string", description: "Default: standard, five fields." }),
     ),
     every: optional(
-      Type.Object(
-        {
-          intervalMs: Type.Integer({ description: "Milliseconds of elapsed time." }),
-          anchorAt: optional(text("A tick falls at this instant. Default: 1970-01-01T00:00:00Z.")),
-        },
-        { additionalProperties: false },
-      ),
+      closed({
+        intervalMs: Type.Integer({ description: "Milliseconds of elapsed time." }),
+        anchorAt: optional(text("A tick falls at this instant. Default: 1970-01-01T00:00:00Z.")),
+      }),
     ),
     at: textOrList("Timestamps: RFC 3339 with an offset."),
     timeZone: optional(text("IANA name, such as Europe/Lisbon. Default: UTC.")),
     clockChange: optional(
-      Type.Object(
-        {
-          skipped: optional(
-            Type.Enum(SKIPPED_TIMES, {
-              type: "string",
-              description: "A local time that does not exist. Default: run_at_jump.",
-            }),
-          ),
-          doubled: optional(
-            Type.Enum(DOUBLED_TIMES, {
-              type: "string",
-              description: "A local time that occurs twice. Default: first.",
-            }),
-          ),
-        },
-        { additionalProperties: false },
-      ),
+      closed({
+        skipped: optional(
+          Type.Enum(SKIPPED_TIMES, {
+            type: "string",
+            description: "A local time that does not exist. Default: run_at_jump.",
+          }),
+        ),
+        doubled: optional(
+          Type.Enum(DOUBLED_TIMES, {
+            type: "string",
+            description: "A local time that occurs twice. Default: first.",
+          }),
+        ),
+      }),
     ),
     calendars: optional(
-      Type.Object(
-        {
-          leaveOut: optional(textList("Excludes ticks inside any of these calendars.")),
-          keep: optional(textList("Excludes ticks outside all of these calendars.")),
-          isMovedToNextDay: optional(
-            Type.Boolean({
-              description: "Moves excluded ticks to the next allowed day.",
-            }),
-          ),
-        },
-        { additionalProperties: false },
-      ),
+      closed({
+        leaveOut: optional(textList("Excludes ticks inside any of these calendars.")),
+        keep: optional(textList("Excludes ticks outside all of these calendars.")),
+        isMovedToNextDay: optional(
+          Type.Boolean({
+            description: "Moves excluded ticks to the next allowed day.",
+          }),
+        ),
+      }),
     ),
     startAt: optional(text("No tick before this instant.")),
     endAt: optional(text("No tick at this instant or later.")),
@@ -91,35 +83,31 @@ export const RuleBody = Type.Object(
   },
 );
 
-const PolicyBody = Type.Object(
-  {
-    overlap: optional(
-      Type.Enum(OVERLAPS, {
-        type: "string",
-        description:
-          "What a tick does while the job of an earlier one has not ended. Default: skip.",
-      }),
-    ),
-    catchUp: optional(
-      Type.Enum(CATCH_UPS, {
-        type: "string",
-        description: "Which ticks run after an outage. Default: last.",
-      }),
-    ),
-    catchUpWindowMs: optional(
-      Type.Integer({
-        description: "Maximum age of the ticks that catchUp: all runs. Default: one day.",
-      }),
-    ),
-    pauseAfterFailures: optional(
-      Type.Integer({
-        description: `Pause the schedule after this number of failed ticks in a row, 1 to ${TICK_FAILURES_MAX}.`,
-      }),
-    ),
-    notify: NotifyNames,
-  },
-  { additionalProperties: false },
-);
+const PolicyBody = closed({
+  overlap: optional(
+    Type.Enum(OVERLAPS, {
+      type: "string",
+      description: "What a tick does while the job of an earlier one has not ended. Default: skip.",
+    }),
+  ),
+  catchUp: optional(
+    Type.Enum(CATCH_UPS, {
+      type: "string",
+      description: "Which ticks run after an outage. Default: last.",
+    }),
+  ),
+  catchUpWindowMs: optional(
+    Type.Integer({
+      description: "Maximum age of the ticks that catchUp: all runs. Default: one day.",
+    }),
+  ),
+  pauseAfterFailures: optional(
+    Type.Integer({
+      description: `Pause the schedule after this number of failed ticks in a row, 1 to ${TICK_FAILURES_MAX}.`,
+    }),
+  ),
+  notify: NotifyNames,
+});
 
 const {
   delayMs: _delayMs,

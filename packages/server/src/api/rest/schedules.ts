@@ -1,7 +1,7 @@
 /** Schedules, their ticks, and calendars. */
 import { Type } from "@fastify/type-provider-typebox";
 import { exactJson } from "../../base/json/exact-json.ts";
-import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX, PREVIEW_TICKS_DEFAULT } from "../../base/limits.ts";
+import { PREVIEW_TICKS_DEFAULT } from "../../base/limits.ts";
 import { optional, refTo } from "../../base/schema.ts";
 import { TickEntry } from "../../schedules/domain/schedule-view.ts";
 import type { HttpApp } from "../http/app.ts";
@@ -10,10 +10,10 @@ import { listOf, pageOf, viewOf } from "../http/view-json.ts";
 import { jobTargetOf } from "../job-target.ts";
 import { parseInstant, parseOptionalInstant } from "./instant.ts";
 import { jobSpecOf } from "./jobs/job-body.ts";
-import { acceptNoBody, reason } from "./jobs/job-change.ts";
+import { reason } from "./jobs/job-change.ts";
 import { Instant } from "./jobs/job-json.ts";
-import { Cursor, limitQuery, linkNext } from "./jobs/jobs.ts";
 import { refusals } from "./refusals.ts";
+import { closed, paging, routesOf } from "./route.ts";
 import {
   CalendarBody,
   CalendarEntry,
@@ -26,77 +26,52 @@ import {
   SchedulePage,
 } from "./schedule-json.ts";
 
-const Params = Type.Object({ name: Type.String() });
-const tags = ["schedules"];
 const range = {
   from: optional(Type.String({ description: "RFC 3339 with an offset. Default: now." })),
   to: optional(Type.String({ description: "Default: four weeks after from." })),
 };
 
 export function scheduleRoutes(app: HttpApp): void {
-  app.get(
-    "/schedules",
-    {
-      schema: {
-        operationId: "listSchedules",
-        summary: "Schedules by name",
-        tags,
-        querystring: Type.Object(
-          {
-            namePrefix: Type.Optional(Type.String()),
-            source: Type.Optional(
-              Type.String({ description: "The application that owns the schedules." }),
-            ),
-            isPaused: Type.Optional(Type.Boolean()),
-            limit: Type.Optional(limitQuery(LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX)),
-            cursor: Cursor,
-          },
-          { additionalProperties: false },
-        ),
-        response: { 200: viewOf(SchedulePage), ...refusals(400) },
-      },
+  const route = routesOf(app, "schedules");
+  route("GET /schedules", {
+    operationId: "listSchedules",
+    summary: "Schedules by name",
+    query: {
+      namePrefix: Type.Optional(Type.String()),
+      source: Type.Optional(
+        Type.String({ description: "The application that owns the schedules." }),
+      ),
+      isPaused: Type.Optional(Type.Boolean()),
+      ...paging(),
     },
-    async (request, reply) => {
+    response: { 200: viewOf(SchedulePage), ...refusals(400) },
+    handler: async (request) => {
       const page = await request.operations.scheduleList(request.query);
-      linkNext(reply, request.url, page.nextCursor);
       return { ...page, items: page.items.map(shownSchedule) };
     },
-  );
+  });
 
-  app.get(
-    "/schedules/:name",
-    {
-      schema: {
-        operationId: "getSchedule",
-        summary: "One schedule",
-        tags,
-        params: Params,
-        response: { 200: viewOf(Schedule), ...refusals(404) },
-      },
-    },
-    async (request) => shownSchedule(await request.operations.scheduleGet(request.params.name)),
-  );
+  route("GET /schedules/:name", {
+    operationId: "getSchedule",
+    summary: "One schedule",
+    response: { 200: viewOf(Schedule), ...refusals(404) },
+    handler: async (request) =>
+      shownSchedule(await request.operations.scheduleGet(request.params.name)),
+  });
 
-  app.put(
-    "/schedules/:name",
-    {
-      config: { calls: ["schedulePut"] },
-      schema: {
-        operationId: "putSchedule",
-        summary: "Creates or replaces a schedule",
-        description:
-          "Takes effect immediately. A paused schedule stays paused. 201 if the schedule is new.",
-        tags,
-        params: Params,
-        body: ScheduleBody,
-        response: {
-          200: viewOf(Schedule),
-          201: viewOf(Schedule),
-          ...refusals(400, 413, 415, 429),
-        },
-      },
+  route("PUT /schedules/:name", {
+    operationId: "putSchedule",
+    summary: "Creates or replaces a schedule",
+    description:
+      "Takes effect immediately. A paused schedule stays paused. 201 if the schedule is new.",
+    calls: ["schedulePut"],
+    body: ScheduleBody,
+    response: {
+      200: viewOf(Schedule),
+      201: viewOf(Schedule),
+      ...refusals(400, 413, 415, 429),
     },
-    async (request, reply) => {
+    handler: async (request, reply) => {
       const { description, rule, policy, job } = request.body;
       const input = memberOf(memberOf(exactJson(request.body, request.bodyText), "job"), "input");
       const schedule = await request.operations.schedulePut({
@@ -108,125 +83,77 @@ export function scheduleRoutes(app: HttpApp): void {
       });
       return reply.code(schedule.isNew ? 201 : 200).send(shownSchedule(schedule));
     },
-  );
+  });
 
-  app.delete(
-    "/schedules/:name",
-    {
-      schema: {
-        operationId: "deleteSchedule",
-        summary: "Deletes a schedule",
-        description: "Its unfinished jobs continue.",
-        tags,
-        params: Params,
-        response: { 204: Type.Null(), ...refusals(404) },
-      },
-    },
-    async (request, reply) => {
-      await request.operations.scheduleDelete(request.params.name);
-      return reply.code(204).send(null);
-    },
-  );
+  route("DELETE /schedules/:name", {
+    operationId: "deleteSchedule",
+    summary: "Deletes a schedule",
+    description: "Its unfinished jobs continue.",
+    response: { 204: Type.Null(), ...refusals(404) },
+    handler: (request) => request.operations.scheduleDelete(request.params.name),
+  });
 
-  app.post(
-    "/schedules/:name/pause",
-    {
-      preValidation: acceptNoBody,
-      config: { calls: ["schedulePause"] },
-      schema: {
-        operationId: "pauseSchedule",
-        summary: "Pauses a schedule",
-        description:
-          "Running jobs continue. If already paused, updates the reason and the end time.",
-        tags,
-        params: Params,
-        body: Type.Object(
-          {
-            reason,
-            until: optional(
-              Type.String({ description: "When to resume automatically. RFC 3339." }),
-            ),
-          },
-          { additionalProperties: false },
-        ),
-        response: { 200: viewOf(Schedule), ...refusals(400, 404) },
-      },
-    },
-    async (request) =>
+  route("POST /schedules/:name/pause", {
+    operationId: "pauseSchedule",
+    summary: "Pauses a schedule",
+    description: "Running jobs continue. If already paused, updates the reason and the end time.",
+    calls: ["schedulePause"],
+    body: closed({
+      reason,
+      until: optional(Type.String({ description: "When to resume automatically. RFC 3339." })),
+    }),
+    isBodyOptional: true,
+    response: { 200: viewOf(Schedule), ...refusals(400, 404) },
+    handler: async (request) =>
       shownSchedule(
         await request.operations.schedulePause(request.params.name, {
           reason: request.body.reason ?? undefined,
           until: parseOptionalInstant("until", request.body.until),
         }),
       ),
-  );
+  });
 
-  app.post(
-    "/schedules/:name/resume",
-    {
-      preValidation: acceptNoBody,
-      config: { calls: ["scheduleResume"] },
-      schema: {
-        operationId: "resumeSchedule",
-        summary: "Resumes a schedule",
-        description: "Ticks that were due during the pause are skipped.",
-        tags,
-        params: Params,
-        body: Type.Object({}, { additionalProperties: false }),
-        response: { 200: viewOf(Schedule), ...refusals(404) },
-      },
-    },
-    async (request) => shownSchedule(await request.operations.scheduleResume(request.params.name)),
-  );
+  route("POST /schedules/:name/resume", {
+    operationId: "resumeSchedule",
+    summary: "Resumes a schedule",
+    description: "Ticks that were due during the pause are skipped.",
+    calls: ["scheduleResume"],
+    body: closed({}),
+    isBodyOptional: true,
+    response: { 200: viewOf(Schedule), ...refusals(404) },
+    handler: async (request) =>
+      shownSchedule(await request.operations.scheduleResume(request.params.name)),
+  });
 
-  app.post(
-    "/schedules/:name/run",
-    {
-      preValidation: acceptNoBody,
-      config: { calls: ["scheduleRun"] },
-      schema: {
-        operationId: "runSchedule",
-        summary: "Starts the job of a schedule now",
-        description: "Ignores the rule and the policy, and works while the schedule is paused.",
-        tags,
-        params: Params,
-        body: Type.Object({}, { additionalProperties: false }),
-        response: { 201: Type.Object({ jobId: Type.String() }), ...refusals(404) },
-      },
-    },
-    async (request, reply) => {
+  route("POST /schedules/:name/run", {
+    operationId: "runSchedule",
+    summary: "Starts the job of a schedule now",
+    description: "Ignores the rule and the policy, and works while the schedule is paused.",
+    calls: ["scheduleRun"],
+    body: closed({}),
+    isBodyOptional: true,
+    response: { 201: Type.Object({ jobId: Type.String() }), ...refusals(404) },
+    handler: async (request, reply) => {
       const { jobId } = await request.operations.scheduleRun(request.params.name);
       return reply.code(201).header("location", `/api/v1/jobs/${jobId}`).send({ jobId });
     },
-  );
+  });
 
-  app.post(
-    "/schedules/:name/backfill",
-    {
-      config: { calls: ["scheduleBackfill"] },
-      schema: {
-        operationId: "backfillSchedule",
-        summary: "Backfills a past time range",
-        description: "Each tick uses the rule that was in effect at its time.",
-        tags,
-        params: Params,
-        body: Type.Object(
-          {
-            from: Type.String({ description: "RFC 3339 with an offset." }),
-            to: Type.String({ description: "Exclusive." }),
-            isConfirmed: optional(
-              Type.Boolean({ description: "Needed for more than 1000 ticks." }),
-            ),
-          },
-          { additionalProperties: false },
-        ),
-        response: {
-          202: Type.Object({ tickCount: Type.Integer(), isCountExact: Type.Boolean() }),
-          ...refusals(400, 404),
-        },
-      },
+  route("POST /schedules/:name/backfill", {
+    operationId: "backfillSchedule",
+    summary: "Backfills a past time range",
+    description: "Each tick uses the rule that was in effect at its time.",
+    calls: ["scheduleBackfill"],
+    body: closed({
+      from: Type.String({ description: "RFC 3339 with an offset." }),
+      to: Type.String({ description: "Exclusive." }),
+      isConfirmed: optional(Type.Boolean({ description: "Needed for more than 1000 ticks." })),
+    }),
+    response: {
+      202: Type.Object({ tickCount: Type.Integer(), isCountExact: Type.Boolean() }),
+      ...refusals(400, 404),
     },
-    async (request, reply) => {
+    handler: async (request, reply) => {
       const { from, to, isConfirmed } = request.body;
       const backfill = await request.operations.scheduleBackfill(request.params.name, {
         from: parseInstant("from", from),
@@ -235,69 +162,45 @@ export function scheduleRoutes(app: HttpApp): void {
       });
       return reply.code(202).send(backfill);
     },
-  );
+  });
 
-  app.get(
-    "/schedules/:name/ticks",
-    {
-      schema: {
-        operationId: "listTicks",
-        summary: "Lists a schedule's past ticks and their outcomes, newest first",
-        tags,
-        params: Params,
-        querystring: Type.Object(
-          { limit: Type.Optional(limitQuery(LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX)), cursor: Cursor },
-          { additionalProperties: false },
-        ),
-        response: {
-          200: pageOf(TickEntry),
-          ...refusals(400, 404),
-        },
-      },
+  route("GET /schedules/:name/ticks", {
+    operationId: "listTicks",
+    summary: "Lists a schedule's past ticks and their outcomes, newest first",
+    query: paging(),
+    response: {
+      200: pageOf(TickEntry),
+      ...refusals(400, 404),
     },
-    async (request, reply) => {
-      const page = await request.operations.tickList({
+    handler: (request) =>
+      request.operations.tickList({
         schedule: request.params.name,
         ...request.query,
-      });
-      linkNext(reply, request.url, page.nextCursor);
-      return page;
-    },
-  );
+      }),
+  });
 
-  app.post(
-    "/schedules/preview",
-    {
-      config: { calls: ["schedulePreview"] },
-      schema: {
-        operationId: "previewSchedule",
-        summary: "The next ticks of a schedule or of a rule, with clock changes marked",
-        tags,
-        body: Type.Object(
-          {
-            name: optional(
-              Type.String({ description: "Schedule name. Mutually exclusive with rule." }),
-            ),
-            rule: Type.Optional(RuleBody),
-            from: range.from,
-            limit: optional(Type.Integer({ description: `Default: ${PREVIEW_TICKS_DEFAULT}.` })),
-          },
-          { additionalProperties: false },
-        ),
-        response: {
-          200: Type.Object({
-            summary: Type.String(),
-            timeZone: Type.String(),
-            ticks: Type.Array(refTo(PlannedTick)),
-            skippedTimes: Type.Array(Type.Object({ jumpAt: Instant, localTime: Type.String() }), {
-              description: "Local times skipped by a daylight saving change.",
-            }),
-          }),
-          ...refusals(400, 404),
-        },
-      },
+  route("POST /schedules/preview", {
+    operationId: "previewSchedule",
+    summary: "The next ticks of a schedule or of a rule, with clock changes marked",
+    calls: ["schedulePreview"],
+    body: closed({
+      name: optional(Type.String({ description: "Schedule name. Mutually exclusive with rule." })),
+      rule: Type.Optional(RuleBody),
+      from: range.from,
+      limit: optional(Type.Integer({ description: `Default: ${PREVIEW_TICKS_DEFAULT}.` })),
+    }),
+    response: {
+      200: Type.Object({
+        summary: Type.String(),
+        timeZone: Type.String(),
+        ticks: Type.Array(refTo(PlannedTick)),
+        skippedTimes: Type.Array(Type.Object({ jumpAt: Instant, localTime: Type.String() }), {
+          description: "Local times skipped by a daylight saving change.",
+        }),
+      }),
+      ...refusals(400, 404),
     },
-    async (request) => {
+    handler: async (request) => {
       const { name, rule, from, limit } = request.body;
       const preview = await request.operations.schedulePreview({
         of: rule === undefined ? { name: name ?? "" } : { rule },
@@ -314,34 +217,27 @@ export function scheduleRoutes(app: HttpApp): void {
         })),
       };
     },
-  );
+  });
 
-  app.post(
-    "/schedules/:name/plan",
-    {
-      config: { calls: ["schedulePlan"] },
-      schema: {
-        operationId: "planSchedule",
-        summary: "The ticks that a new rule would remove, add and keep",
-        tags,
-        params: Params,
-        body: Type.Object({ rule: RuleBody, ...range }, { additionalProperties: false }),
-        response: {
-          200: Type.Object({
-            summary: Type.String({ description: "Human-readable description of the new rule." }),
-            removed: Type.Array(refTo(PlannedTick)),
-            added: Type.Array(refTo(PlannedTick)),
-            kept: Type.Array(refTo(PlannedTick)),
-            until: Type.String({
-              format: "date-time",
-              description: "The plan is complete up to here.",
-            }),
-          }),
-          ...refusals(400, 404),
-        },
-      },
+  route("POST /schedules/:name/plan", {
+    operationId: "planSchedule",
+    summary: "The ticks that a new rule would remove, add and keep",
+    calls: ["schedulePlan"],
+    body: closed({ rule: RuleBody, ...range }),
+    response: {
+      200: Type.Object({
+        summary: Type.String({ description: "Human-readable description of the new rule." }),
+        removed: Type.Array(refTo(PlannedTick)),
+        added: Type.Array(refTo(PlannedTick)),
+        kept: Type.Array(refTo(PlannedTick)),
+        until: Type.String({
+          format: "date-time",
+          description: "The plan is complete up to here.",
+        }),
+      }),
+      ...refusals(400, 404),
     },
-    async (request) => {
+    handler: async (request) => {
       const { rule, from, to } = request.body;
       const plan = await request.operations.schedulePlan({
         name: request.params.name,
@@ -357,54 +253,33 @@ export function scheduleRoutes(app: HttpApp): void {
         until: new Date(plan.untilMs).toISOString(),
       };
     },
-  );
+  });
 }
 
 export function calendarRoutes(app: HttpApp): void {
-  app.get(
-    "/calendars",
-    {
-      schema: {
-        operationId: "listCalendars",
-        summary: "All calendars",
-        tags,
-        response: { 200: listOf(CalendarEntry) },
-      },
-    },
-    async (request) => ({ items: await request.operations.calendarList() }),
-  );
+  const route = routesOf(app, "schedules");
+  route("GET /calendars", {
+    operationId: "listCalendars",
+    summary: "All calendars",
+    response: { 200: listOf(CalendarEntry) },
+    handler: async (request) => ({ items: await request.operations.calendarList() }),
+  });
 
-  app.put(
-    "/calendars/:name",
-    {
-      config: { calls: ["calendarPut"] },
-      schema: {
-        operationId: "putCalendar",
-        summary: "Creates or replaces a calendar",
-        description: "Applies immediately to the schedules that use it.",
-        tags,
-        params: Params,
-        body: CalendarBody,
-        response: { 200: viewOf(CalendarEntry), ...refusals(400) },
-      },
-    },
-    ({ params, body, operations }) => operations.calendarPut({ ...body, name: params.name }),
-  );
+  route("PUT /calendars/:name", {
+    operationId: "putCalendar",
+    summary: "Creates or replaces a calendar",
+    description: "Applies immediately to the schedules that use it.",
+    calls: ["calendarPut"],
+    body: CalendarBody,
+    response: { 200: viewOf(CalendarEntry), ...refusals(400) },
+    handler: ({ params, body, operations }) =>
+      operations.calendarPut({ ...body, name: params.name }),
+  });
 
-  app.delete(
-    "/calendars/:name",
-    {
-      schema: {
-        operationId: "deleteCalendar",
-        summary: "Deletes a calendar that no schedule uses",
-        tags,
-        params: Params,
-        response: { 204: Type.Null(), ...refusals(404, 409) },
-      },
-    },
-    async (request, reply) => {
-      await request.operations.calendarDelete(request.params.name);
-      return reply.code(204).send(null);
-    },
-  );
+  route("DELETE /calendars/:name", {
+    operationId: "deleteCalendar",
+    summary: "Deletes a calendar that no schedule uses",
+    response: { 204: Type.Null(), ...refusals(404, 409) },
+    handler: (request) => request.operations.calendarDelete(request.params.name),
+  });
 }

@@ -14,6 +14,7 @@ import { factsOf } from "../http/enter.ts";
 import { begunOf, setBegun, setSession } from "../http/session-cookie.ts";
 import { viewOf } from "../http/view-json.ts";
 import { refusals } from "./refusals.ts";
+import { closed, routesOf } from "./route.ts";
 
 const TOKEN_MS_DEFAULT = 3_600_000;
 
@@ -41,44 +42,32 @@ type EnterWith = (
 ) => Operations | Promise<Operations>;
 
 function signInRoutes(app: HttpApp, enterWith: EnterWith): void {
-  app.post(
-    "/session",
-    {
-      schema: {
-        operationId: "signIn",
-        summary: "Signs a browser in with an API key",
-        description: "Sets a cookie that lasts 12 hours.",
-        tags: ["access"],
-        body: Type.Object({ apiKey: Type.String() }, { additionalProperties: false }),
-        response: { 200: viewOf(Identity), ...refusals(400, 401) },
-      },
-    },
-    async (request, reply) => {
+  const route = routesOf(app, "access");
+  route("POST /session", {
+    operationId: "signIn",
+    summary: "Signs a browser in with an API key",
+    description: "Sets a cookie that lasts 12 hours.",
+    body: closed({ apiKey: Type.String() }),
+    response: { 200: viewOf(Identity), ...refusals(400, 401) },
+    handler: async (request, reply) => {
       const operations = await enterWith(request, request.body.apiKey);
       const identity = await operations.whoAmI();
       setSession(request, reply, await operations.sessionOpen(SESSION_MS_MAX));
       return identity;
     },
-  );
+  });
 
-  app.delete(
-    "/session",
-    {
-      schema: {
-        operationId: "signOut",
-        summary: "Signs a browser out",
-        description: "Invalidates the session.",
-        tags: ["access"],
-        response: { 204: Type.Null(), ...refusals(401) },
-      },
-    },
-    async (request, reply) => {
+  route("DELETE /session", {
+    operationId: "signOut",
+    summary: "Signs a browser out",
+    description: "Invalidates the session.",
+    response: { 204: Type.Null(), ...refusals(401) },
+    handler: async (request, reply) => {
       // Also when the session has ended: the browser should forget it.
       setSession(request, reply, undefined);
       await (await enterWith(request, undefined)).sessionEnd();
-      return reply.code(204).send(null);
     },
-  );
+  });
 }
 
 /** For the dashboard: not part of the API. */
@@ -132,44 +121,35 @@ function tokenRoute(app: HttpApp, enterWith: EnterWith): void {
     { parseAs: "string" },
     (_request, text, done) => done(null, Object.fromEntries(new URLSearchParams(text.toString()))),
   );
-  app.post(
-    "/token",
-    {
-      schema: {
-        operationId: "createToken",
-        summary: "Exchanges an API key for a short-lived token",
-        description:
-          "Client credentials of OAuth 2.0 (RFC 6749, section 4.4), as JSON or as a form. The key is the client_secret, or the " +
-          "password of basic authentication.",
-        tags: ["access"],
-        body: Type.Object(
-          {
-            grant_type: optional(Type.String({ pattern: "^client_credentials$" })),
-            client_id: optional(Type.String({ description: "Any text." })),
-            client_secret: optional(Type.String({ description: "The API key." })),
-            scope: optional(Type.String({ description: "Ignored." })),
-            audience: optional(Type.String({ description: "Ignored." })),
-          },
-          { additionalProperties: false },
-        ),
-        response: {
-          200: Type.Object({
-            access_token: Type.String(),
-            token_type: Type.String(),
-            expires_in: Type.Integer({ description: "Seconds." }),
-          }),
-          ...refusals(400, 401, 429),
-        },
-      },
+  routesOf(app, "access")("POST /token", {
+    operationId: "createToken",
+    summary: "Exchanges an API key for a short-lived token",
+    description:
+      "Client credentials of OAuth 2.0 (RFC 6749, section 4.4), as JSON or as a form. The key is the client_secret, or the " +
+      "password of basic authentication.",
+    body: closed({
+      grant_type: optional(Type.String({ pattern: "^client_credentials$" })),
+      client_id: optional(Type.String({ description: "Any text." })),
+      client_secret: optional(Type.String({ description: "The API key." })),
+      scope: optional(Type.String({ description: "Ignored." })),
+      audience: optional(Type.String({ description: "Ignored." })),
+    }),
+    response: {
+      200: Type.Object({
+        access_token: Type.String(),
+        token_type: Type.String(),
+        expires_in: Type.Integer({ description: "Seconds." }),
+      }),
+      ...refusals(400, 401, 429),
     },
-    async (request) => {
+    handler: async (request) => {
       const key = request.body.client_secret ?? passwordOf(request.headers.authorization);
       const operations = await enterWith(request, key);
       const { token, durationMs } = await operations.sessionOpen(TOKEN_MS_DEFAULT);
       const expiresIn = Math.floor(durationMs / 1_000);
       return { access_token: token, token_type: "Bearer", expires_in: expiresIn };
     },
-  );
+  });
 }
 
 /** Of basic authentication; the user name is the client_id. */

@@ -8,6 +8,7 @@ import {
 } from "../../base/limits.ts";
 import { refTo } from "../../base/schema.ts";
 import type { HttpApp } from "../http/app.ts";
+import { routesOf } from "./route.ts";
 
 export const Settings = Type.Object(
   {
@@ -39,20 +40,14 @@ export function settingsRoutes(app: HttpApp, options: SettingsOptions): void {
     payloadBytesMax,
     bulkJobsMax: BULK_JOBS_MAX,
   };
-  app.get(
-    "/settings",
-    {
-      schema: {
-        operationId: "getSettings",
-        summary: "Returns the server's retention periods and size limits",
-        tags: ["cluster"],
-        response: { 200: refTo(Settings) },
-      },
-    },
-    async (request) => {
+  routesOf(app, "cluster")("GET /settings", {
+    operationId: "getSettings",
+    summary: "Returns the server's retention periods and size limits",
+    response: { 200: refTo(Settings) },
+    handler: async (request) => {
       // Only callers that the server knows are told.
       await request.operations.whoAmI();
       return settings;
     },
-  );
+  });
 }

@@ -7,25 +7,20 @@ import { sendEvents, type ServerSentEvent } from "../http/sse.ts";
 import { viewJson } from "../http/view-json.ts";
 import { eventStream, problemEvent } from "./jobs/job-events.ts";
 import { refusals } from "./refusals.ts";
+import { routesOf } from "./route.ts";
 
 export function summaryRoutes(app: HttpApp, options: RouteOptions): void {
-  app.get(
-    "/summary/events",
-    {
-      schema: {
-        operationId: "watchSummary",
-        summary: "Watches all queues, and whether any job changes",
-        description:
-          "Server-sent events named `summary`: the state as it is, then again after changes, at most once a second. " +
-          "Intended for dashboards: the cost does not grow with the number of jobs or watchers.",
-        tags: ["queues"],
-        response: {
-          200: Type.Unsafe<string>(eventStream("summary", "Summary")),
-          ...refusals(429),
-        },
-      },
+  routesOf(app, "queues")("GET /summary/events", {
+    operationId: "watchSummary",
+    summary: "Watches all queues, and whether any job changes",
+    description:
+      "Server-sent events named `summary`: the state as it is, then again after changes, at most once a second. " +
+      "Intended for dashboards: the cost does not grow with the number of jobs or watchers.",
+    response: {
+      200: Type.Unsafe<string>(eventStream("summary", "Summary")),
+      ...refusals(429),
     },
-    async (request, reply) => {
+    handler: async (request, reply) => {
       using watch = options.longRequests.open(reply.raw);
       const summaries = request.operations.watchSummary(watch.signal);
       await sendEvents(reply, summaryEvents(summaries), {
@@ -35,7 +30,7 @@ export function summaryRoutes(app: HttpApp, options: RouteOptions): void {
       });
       return await reply;
     },
-  );
+  });
 }
 
 async function* summaryEvents(

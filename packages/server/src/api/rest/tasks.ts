@@ -6,6 +6,7 @@ import type { HttpApp } from "../http/app.ts";
 import { memberOf } from "../http/json-body.ts";
 import { viewOf, withoutNulls } from "../http/view-json.ts";
 import { refusals } from "./refusals.ts";
+import { routesOf } from "./route.ts";
 
 const TaskBody = Type.Object(
   {
@@ -19,53 +20,33 @@ const TaskBody = Type.Object(
   { $id: "TaskBody", additionalProperties: false, description: "Defaults of a task's jobs." },
 );
 export const TaskList = Type.Object({ items: Type.Array(refTo(Task)) }, { $id: "TaskList" });
-const TaskParams = Type.Object({ name: Type.String() });
 
 /** Definitions of tasks. */
 export function taskRoutes(app: HttpApp): void {
-  app.get(
-    "/tasks",
-    {
-      schema: {
-        operationId: "listTasks",
-        summary: "All tasks",
-        tags: ["tasks"],
-        response: { 200: viewOf(TaskList) },
-      },
-    },
-    async ({ operations }) => ({ items: await operations.taskList() }),
-  );
+  const route = routesOf(app, "tasks");
+  route("GET /tasks", {
+    operationId: "listTasks",
+    summary: "All tasks",
+    response: { 200: viewOf(TaskList) },
+    handler: async ({ operations }) => ({ items: await operations.taskList() }),
+  });
 
-  app.get(
-    "/tasks/:name",
-    {
-      schema: {
-        operationId: "getTask",
-        summary: "One task",
-        tags: ["tasks"],
-        params: TaskParams,
-        response: { 200: viewOf(Task), ...refusals(404) },
-      },
-    },
-    ({ params, operations }) => operations.taskGet(params.name),
-  );
+  route("GET /tasks/:name", {
+    operationId: "getTask",
+    summary: "One task",
+    response: { 200: viewOf(Task), ...refusals(404) },
+    handler: ({ params, operations }) => operations.taskGet(params.name),
+  });
 
-  app.put(
-    "/tasks/:name",
-    {
-      config: { calls: ["taskPut"] },
-      schema: {
-        operationId: "putTask",
-        summary: "Defines a task, or replaces its definition",
-        description:
-          "Applies to jobs accepted from then on. Omitted options are reset, except limits: an empty list deletes them.",
-        tags: ["tasks"],
-        params: TaskParams,
-        body: TaskBody,
-        response: { 200: viewOf(Task), ...refusals(400, 413, 415, 429) },
-      },
-    },
-    ({ params, body, bodyText, operations }) => {
+  route("PUT /tasks/:name", {
+    operationId: "putTask",
+    summary: "Defines a task, or replaces its definition",
+    description:
+      "Applies to jobs accepted from then on. Omitted options are reset, except limits: an empty list deletes them.",
+    calls: ["taskPut"],
+    body: TaskBody,
+    response: { 200: viewOf(Task), ...refusals(400, 413, 415, 429) },
+    handler: ({ params, body, bodyText, operations }) => {
       const { inputSchema = null, ...options } = body;
       const exact = memberOf(exactJson(body, bodyText), "inputSchema");
       const { notify, limits, ...task } = withoutNulls(options);
@@ -80,5 +61,5 @@ export function taskRoutes(app: HttpApp): void {
         { keepsLimits: limits === undefined },
       );
     },
-  );
+  });
 }

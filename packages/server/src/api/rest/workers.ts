@@ -3,65 +3,42 @@ import { Refusal, Server } from "../../engine/domain/views/server-view.ts";
 import { Worker } from "../../engine/domain/views/worker-view.ts";
 import type { HttpApp } from "../http/app.ts";
 import { listOf, viewOf } from "../http/view-json.ts";
-import { acceptNoBody } from "./jobs/job-change.ts";
 import { refusals } from "./refusals.ts";
+import { routesOf } from "./route.ts";
 
 const ServerParams = Type.Object({ server: Type.String({ description: "Name or id." }) });
 
 /** Looking at the processes: workers and servers. */
 export function workerRoutes(app: HttpApp): void {
-  app.get(
-    "/workers",
-    {
-      schema: {
-        operationId: "listWorkers",
-        summary: "Workers, connected ones first",
-        tags: ["cluster"],
-        response: { 200: listOf(Worker) },
-      },
-    },
-    async (request) => ({ items: await request.operations.workerList() }),
-  );
+  const route = routesOf(app, "cluster");
+  route("GET /workers", {
+    operationId: "listWorkers",
+    summary: "Workers, connected ones first",
+    response: { 200: listOf(Worker) },
+    handler: async (request) => ({ items: await request.operations.workerList() }),
+  });
 
-  app.get(
-    "/servers",
-    {
-      schema: {
-        operationId: "listServers",
-        summary: "Servers of this cluster",
-        tags: ["cluster"],
-        response: { 200: listOf(Server) },
-      },
-    },
-    async (request) => ({ items: await request.operations.serverList() }),
-  );
+  route("GET /servers", {
+    operationId: "listServers",
+    summary: "Servers of this cluster",
+    response: { 200: listOf(Server) },
+    handler: async (request) => ({ items: await request.operations.serverList() }),
+  });
 
-  app.get(
-    "/refusals",
-    {
-      schema: {
-        operationId: "listRefusals",
-        summary: "Lists servers and workers rejected in the last day, newest first",
-        tags: ["cluster"],
-        response: { 200: listOf(Refusal) },
-      },
-    },
-    async (request) => ({ items: await request.operations.refusalList() }),
-  );
+  route("GET /refusals", {
+    operationId: "listRefusals",
+    summary: "Lists servers and workers rejected in the last day, newest first",
+    response: { 200: listOf(Refusal) },
+    handler: async (request) => ({ items: await request.operations.refusalList() }),
+  });
 
-  app.post(
-    "/cluster/step-down",
-    {
-      preValidation: acceptNoBody,
-      schema: {
-        operationId: "stepDown",
-        summary: "Makes the leader step down",
-        tags: ["cluster"],
-        response: { 200: viewOf(Server), ...refusals(409) },
-      },
-    },
-    (request) => request.operations.leaderStepDown(),
-  );
+  route("POST /cluster/step-down", {
+    operationId: "stepDown",
+    summary: "Makes the leader step down",
+    isBodyOptional: true,
+    response: { 200: viewOf(Server), ...refusals(409) },
+    handler: (request) => request.operations.leaderStepDown(),
+  });
 
   for (const [action, isDraining, summary] of [
     [
@@ -71,19 +48,13 @@ export function workerRoutes(app: HttpApp): void {
     ],
     ["undrain", false, "Returns a drained server to service"],
   ] as const) {
-    app.post(
-      `/servers/:server/${action}`,
-      {
-        preValidation: acceptNoBody,
-        schema: {
-          operationId: `${action}Server`,
-          summary,
-          tags: ["cluster"],
-          params: ServerParams,
-          response: { 200: viewOf(Server), ...refusals(404, 409) },
-        },
-      },
-      (request) => request.operations.serverDrain(request.params.server, isDraining),
-    );
+    route(`POST /servers/:server/${action}`, {
+      operationId: `${action}Server`,
+      summary,
+      params: ServerParams,
+      isBodyOptional: true,
+      response: { 200: viewOf(Server), ...refusals(404, 409) },
+      handler: (request) => request.operations.serverDrain(request.params.server, isDraining),
+    });
   }
 }

@@ -12,36 +12,29 @@ import { sharedRead } from "../../http/shared-read.ts";
 import { viewOf } from "../../http/view-json.ts";
 import { parseOptionalInstantOrAge } from "../instant.ts";
 import { refusals } from "../refusals.ts";
+import { routesOf } from "../route.ts";
 import { filterOfQuery, filterQuery } from "./job-filter.ts";
 
 const HISTORY_AGE = "24h";
 const { state: _state, ...filterOfDead } = filterQuery;
 
 export function jobCountRoutes(app: HttpApp): void {
-  app.get(
-    "/jobs/history",
-    {
-      schema: {
-        operationId: "jobHistory",
-        summary: "Returns a time series of submitted and finished jobs",
-        description: "For charts. Counts are a few seconds behind.",
-        tags: ["jobs"],
-        querystring: Type.Object(
-          {
-            after: Type.Optional(
-              Type.String({
-                description: `RFC 3339 with an offset, or an age such as 15m, 24h or 7d. Default: ${HISTORY_AGE}.`,
-              }),
-            ),
-            queue: Type.Optional(Type.String()),
-            task: Type.Optional(Type.String({ description: "Mutually exclusive with queue." })),
-          },
-          { additionalProperties: false },
-        ),
-        response: { 200: viewOf(JobHistorySchema), ...refusals(400) },
-      },
+  const route = routesOf(app, "jobs");
+  route("GET /jobs/history", {
+    operationId: "jobHistory",
+    summary: "Returns a time series of submitted and finished jobs",
+    description: "For charts. Counts are a few seconds behind.",
+    query: {
+      after: Type.Optional(
+        Type.String({
+          description: `RFC 3339 with an offset, or an age such as 15m, 24h or 7d. Default: ${HISTORY_AGE}.`,
+        }),
+      ),
+      queue: Type.Optional(Type.String()),
+      task: Type.Optional(Type.String({ description: "Mutually exclusive with queue." })),
     },
-    async (request) => {
+    response: { 200: viewOf(JobHistorySchema), ...refusals(400) },
+    handler: async (request) => {
       const { after = HISTORY_AGE, queue, task } = request.query;
       if (queue !== undefined && task !== undefined) {
         throw new AppError("invalid_argument", "Give queue or task, not both.", { field: "task" });
@@ -52,66 +45,48 @@ export function jobCountRoutes(app: HttpApp): void {
         task === undefined ? (queue === undefined ? undefined : { queue }) : { task },
       );
     },
-  );
+  });
 
-  app.get(
-    "/jobs/count",
-    {
-      schema: {
-        operationId: "countJobs",
-        summary: "Counts jobs by state",
-        tags: ["jobs"],
-        querystring: Type.Object(
-          {
-            ...filterQuery,
-            quick: Type.Optional(
-              Type.Boolean({
-                description:
-                  "Fast count for dashboards: stops at 10,000 jobs and scans only the latest 100,000 finished ones.",
-              }),
-            ),
-          },
-          { additionalProperties: false },
-        ),
-        response: {
-          200: viewOf(JobCountsSchema),
-          ...refusals(400),
-        },
-      },
+  route("GET /jobs/count", {
+    operationId: "countJobs",
+    summary: "Counts jobs by state",
+    query: {
+      ...filterQuery,
+      quick: Type.Optional(
+        Type.Boolean({
+          description:
+            "Fast count for dashboards: stops at 10,000 jobs and scans only the latest 100,000 finished ones.",
+        }),
+      ),
     },
-    async (request) =>
+    response: {
+      200: viewOf(JobCountsSchema),
+      ...refusals(400),
+    },
+    handler: async (request) =>
       request.operations.jobCount(filterOfQuery(request.query), {
         isQuick: request.query.quick ?? false,
       }),
-  );
+  });
 
-  app.get(
-    "/jobs/errors",
-    {
-      schema: {
-        operationId: "listErrors",
-        summary: "Dead jobs by task and error code, the largest group first",
-        tags: ["jobs"],
-        querystring: Type.Object(
-          {
-            ...filterOfDead,
-            limit: Type.Optional(
-              Type.Integer({
-                minimum: 1,
-                maximum: LIST_LIMIT_MAX,
-                description: `Groups to return. Default: ${LIST_LIMIT_DEFAULT}.`,
-              }),
-            ),
-          },
-          { additionalProperties: false },
-        ),
-        response: {
-          200: viewOf(ErrorGroupsSchema),
-          ...refusals(400),
-        },
-      },
+  route("GET /jobs/errors", {
+    operationId: "listErrors",
+    summary: "Dead jobs by task and error code, the largest group first",
+    query: {
+      ...filterOfDead,
+      limit: Type.Optional(
+        Type.Integer({
+          minimum: 1,
+          maximum: LIST_LIMIT_MAX,
+          description: `Groups to return. Default: ${LIST_LIMIT_DEFAULT}.`,
+        }),
+      ),
     },
-    async (request) => {
+    response: {
+      200: viewOf(ErrorGroupsSchema),
+      ...refusals(400),
+    },
+    handler: async (request) => {
       const { groups, isPartial } = await request.operations.errorList(
         filterOfQuery(request.query),
         request.query.limit,
@@ -119,5 +94,5 @@ export function jobCountRoutes(app: HttpApp): void {
       );
       return { items: groups, isPartial };
     },
-  );
+  });
 }

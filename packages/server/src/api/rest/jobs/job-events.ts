@@ -15,6 +15,7 @@ import type { RouteOptions } from "../../http/routes.ts";
 import { sendEvents, type ServerSentEvent } from "../../http/sse.ts";
 import { viewJson } from "../../http/view-json.ts";
 import { refusals } from "../refusals.ts";
+import { routesOf } from "../route.ts";
 import { filterOfQuery, filterQuery } from "./job-filter.ts";
 import { withJsonInput } from "./job-json.ts";
 import { JobParams } from "./jobs.ts";
@@ -28,26 +29,21 @@ export function eventStream(name: string, data: string): object {
 }
 
 export function jobEventRoutes(app: HttpApp, options: RouteOptions): void {
+  const route = routesOf(app, "jobs");
   const { longRequests } = options;
-  app.get(
-    "/jobs/:id/events",
-    {
-      schema: {
-        operationId: "watchJob",
-        summary: "Watches one job",
-        description:
-          "Server-sent events named `job`, each a whole job: its current state, then again after each " +
-          "change, ending after its final state. A browser that reconnects after the end gets 204 and stops.",
-        tags: ["jobs"],
-        params: JobParams,
-        response: {
-          200: Type.Unsafe<string>(eventStream("job", "Job")),
-          204: Type.Null({ description: "Last-Event-ID was the job's final event." }),
-          ...refusals(400, 404, 429),
-        },
-      },
+  route("GET /jobs/:id/events", {
+    operationId: "watchJob",
+    summary: "Watches one job",
+    description:
+      "Server-sent events named `job`, each a whole job: its current state, then again after each " +
+      "change, ending after its final state. A browser that reconnects after the end gets 204 and stops.",
+    params: JobParams,
+    response: {
+      200: Type.Unsafe<string>(eventStream("job", "Job")),
+      204: Type.Null({ description: "Last-Event-ID was the job's final event." }),
+      ...refusals(400, 404, 429),
     },
-    async (request, reply) => {
+    handler: async (request, reply) => {
       using watch = longRequests.open(reply.raw);
       const job = request.operations.watchJob(request.params.id, watch.signal);
       const views = job[Symbol.asyncIterator]();
@@ -65,39 +61,30 @@ export function jobEventRoutes(app: HttpApp, options: RouteOptions): void {
       });
       return await reply;
     },
-  );
+  });
 
-  app.get(
-    "/events",
-    {
-      schema: {
-        operationId: "watchJobs",
-        summary: "Watches the jobs of a filter",
-        description:
-          "Server-sent events named `job`, one for each change of a matching job's state, from now on, " +
-          "or after a sequence number given as Last-Event-ID or afterSequence. A stream that fails ends " +
-          "with an event named `problem`.",
-        tags: ["jobs"],
-        querystring: Type.Object(
-          {
-            ...filterQuery,
-            afterSequence: Type.Optional(
-              Type.Integer({
-                minimum: 0,
-                maximum: Number.MAX_SAFE_INTEGER,
-                description: "Default: only new events. The Last-Event-ID header takes precedence.",
-              }),
-            ),
-          },
-          { additionalProperties: false },
-        ),
-        response: {
-          200: Type.Unsafe<string>(eventStream("job", "JobEvent")),
-          ...refusals(400, 429),
-        },
-      },
+  route("GET /events", {
+    operationId: "watchJobs",
+    summary: "Watches the jobs of a filter",
+    description:
+      "Server-sent events named `job`, one for each change of a matching job's state, from now on, " +
+      "or after a sequence number given as Last-Event-ID or afterSequence. A stream that fails ends " +
+      "with an event named `problem`.",
+    query: {
+      ...filterQuery,
+      afterSequence: Type.Optional(
+        Type.Integer({
+          minimum: 0,
+          maximum: Number.MAX_SAFE_INTEGER,
+          description: "Default: only new events. The Last-Event-ID header takes precedence.",
+        }),
+      ),
     },
-    async (request, reply) => {
+    response: {
+      200: Type.Unsafe<string>(eventStream("job", "JobEvent")),
+      ...refusals(400, 429),
+    },
+    handler: async (request, reply) => {
       const filter = filterOfQuery(request.query);
       const afterSequence = lastSequence(request) ?? request.query.afterSequence;
       using watch = longRequests.open(reply.raw);
@@ -109,7 +96,7 @@ export function jobEventRoutes(app: HttpApp, options: RouteOptions): void {
       });
       return await reply;
     },
-  );
+  });
 }
 
 async function* jobEvents(

@@ -11,6 +11,7 @@ import type { HttpApp } from "../../http/app.ts";
 import { acceptJson, memberOf } from "../../http/json-body.ts";
 import { compileShape } from "../../http/shape.ts";
 import { refusals } from "../refusals.ts";
+import { closed, routesOf } from "../route.ts";
 import { listCompiler, readList } from "./bulk-items.ts";
 import { JobBody, jobSpecOf } from "./job-body.ts";
 
@@ -33,39 +34,30 @@ export const Submitted = Type.Object(
 );
 
 /** Items are checked one by one in the handler, so that every bad one is reported with its index. */
-const BulkBody = Type.Object(
-  {
-    jobs: Type.Unsafe<readonly unknown[]>({
-      type: "array",
-      minItems: 1,
-      maxItems: BULK_JOBS_MAX,
-      items: refTo(JobBody),
-    }),
-  },
-  { additionalProperties: false },
-);
+const BulkBody = closed({
+  jobs: Type.Unsafe<readonly unknown[]>({
+    type: "array",
+    minItems: 1,
+    maxItems: BULK_JOBS_MAX,
+    items: refTo(JobBody),
+  }),
+});
 
 export function submitRoutes(app: HttpApp): void {
-  app.post(
-    "/jobs",
-    {
-      config: { calls: ["submit"] },
-      schema: {
-        operationId: "submitJob",
-        summary: "Submits a job",
-        description:
-          "Responds after the commit: 201, or 200 if a key matched an existing job. The " +
-          "header Idempotency-Key does the same as the property idempotencyKey.",
-        tags: ["jobs"],
-        body: JobBody,
-        response: {
-          200: refTo(Submitted),
-          201: refTo(Submitted),
-          ...refusals(400, 409, 413, 415, 429),
-        },
-      },
+  routesOf(app, "jobs")("POST /jobs", {
+    operationId: "submitJob",
+    summary: "Submits a job",
+    description:
+      "Responds after the commit: 201, or 200 if a key matched an existing job. The " +
+      "header Idempotency-Key does the same as the property idempotencyKey.",
+    calls: ["submit"],
+    body: JobBody,
+    response: {
+      200: refTo(Submitted),
+      201: refTo(Submitted),
+      ...refusals(400, 409, 413, 415, 429),
     },
-    async (request, reply) => {
+    handler: async (request, reply) => {
       const exact = exactJson(request.body, request.bodyText);
       const body = withIdempotencyKey(request, request.body);
       const spec = { ...jobSpecOf(body, memberOf(exact, "input")), ...traceOf(request) };
@@ -76,7 +68,7 @@ export function submitRoutes(app: HttpApp): void {
         .header("location", `/api/v1/jobs/${result.jobId}`)
         .send(submittedOf(result));
     },
-  );
+  });
 
   void app.register(async (scope: HttpApp) => {
     // The body, its array and each job stand around an input.

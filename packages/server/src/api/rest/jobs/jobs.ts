@@ -2,8 +2,6 @@
 import { Type } from "@fastify/type-provider-typebox";
 import type { Operations } from "../../../app/operations.ts";
 import {
-  LIST_LIMIT_DEFAULT,
-  LIST_LIMIT_MAX,
   LOG_LIST_LIMIT_DEFAULT,
   LOG_LIST_LIMIT_MAX,
   RESULT_WAIT_MS_MAX,
@@ -24,49 +22,32 @@ import type { RouteOptions } from "../../http/routes.ts";
 import { sharedRead } from "../../http/shared-read.ts";
 import { listOf, textOf, viewJson, viewOf } from "../../http/view-json.ts";
 import { refusals } from "../refusals.ts";
+import { linkNext, paging, routesOf } from "../route.ts";
 import { JobBody, jobBodyText } from "./job-body.ts";
 import { filterOfQuery, filterQuery } from "./job-filter.ts";
 import { withJsonInput } from "./job-json.ts";
 
 export const JobParams = Type.Object({ id: Type.String({ description: "A job's UUID." }) });
-export const Cursor = Type.Optional(
-  Type.String({ description: "nextCursor of the previous page, with the same filters." }),
-);
-
-export function limitQuery(byDefault: number, most: number): ReturnType<typeof Type.Integer> {
-  return Type.Integer({ minimum: 1, maximum: most, description: `Default: ${byDefault}.` });
-}
-
 export function jobRoutes(app: HttpApp, { longRequests }: RouteOptions): void {
-  app.get(
-    "/jobs",
-    {
-      schema: {
-        operationId: "listJobs",
-        summary: "Lists jobs, newest first",
-        description:
-          "Payloads are omitted unless requested. The Link header points to the next page.",
-        tags: ["jobs"],
-        querystring: Type.Object(
-          {
-            ...filterQuery,
-            limit: Type.Optional(limitQuery(LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX)),
-            cursor: Cursor,
-            includePayloads: Type.Optional(Type.Boolean()),
-            searchMs: Type.Optional(
-              Type.Integer({
-                minimum: 1,
-                maximum: SEARCH_MS_MAX,
-                description: `Search timeout, after which partial results are returned. Default: ${SEARCH_MS_MAX}.`,
-              }),
-            ),
-          },
-          { additionalProperties: false },
-        ),
-        response: { 200: textOf(JobPage), ...refusals(400) },
-      },
+  const route = routesOf(app, "jobs");
+  route("GET /jobs", {
+    operationId: "listJobs",
+    summary: "Lists jobs, newest first",
+    description: "Payloads are omitted unless requested. The Link header points to the next page.",
+    query: {
+      ...filterQuery,
+      ...paging(),
+      includePayloads: Type.Optional(Type.Boolean()),
+      searchMs: Type.Optional(
+        Type.Integer({
+          minimum: 1,
+          maximum: SEARCH_MS_MAX,
+          description: `Search timeout, after which partial results are returned. Default: ${SEARCH_MS_MAX}.`,
+        }),
+      ),
     },
-    async (request, reply) => {
+    response: { 200: textOf(JobPage), ...refusals(400) },
+    handler: async (request, reply) => {
       const { limit, cursor, includePayloads, searchMs } = request.query;
       const filter = filterOfQuery(request.query);
       const page = await request.operations.jobList({
@@ -77,23 +58,17 @@ export function jobRoutes(app: HttpApp, { longRequests }: RouteOptions): void {
         searchMs,
         shared: sharedRead(request),
       });
-      linkNext(reply, request.url, page.nextCursor);
+      linkNext(reply, page.nextCursor);
       return reply.type("application/json").send(jobPageText(page));
     },
-  );
+  });
 
-  app.get(
-    "/jobs/:id",
-    {
-      schema: {
-        operationId: "getJob",
-        summary: "One job with its payloads and attempts",
-        tags: ["jobs"],
-        params: JobParams,
-        response: { 200: viewOf(JobWithAttempts), ...refusals(400, 404) },
-      },
-    },
-    async (request) => {
+  route("GET /jobs/:id", {
+    operationId: "getJob",
+    summary: "One job with its payloads and attempts",
+    params: JobParams,
+    response: { 200: viewOf(JobWithAttempts), ...refusals(400, 404) },
+    handler: async (request) => {
       const { id } = request.params;
       const [job, attempts] = await Promise.all([
         request.operations.jobGet(id),
@@ -101,54 +76,38 @@ export function jobRoutes(app: HttpApp, { longRequests }: RouteOptions): void {
       ]);
       return { ...withJsonInput(job), attempts };
     },
-  );
+  });
 
-  app.get(
-    "/jobs/:id/spec",
-    {
-      schema: {
-        operationId: "getJobSpec",
-        summary: "Returns a request body that resubmits the job",
-        description:
-          "Includes all options except the start time and the idempotency key. Options that the job did not set have " +
-          "the task's defaults at submit time. Edit it and send it to POST /jobs.",
-        tags: ["jobs"],
-        params: JobParams,
-        response: { 200: textOf(JobBody), ...refusals(400, 404) },
-      },
-    },
-    async (request, reply) => {
+  route("GET /jobs/:id/spec", {
+    operationId: "getJobSpec",
+    summary: "Returns a request body that resubmits the job",
+    description:
+      "Includes all options except the start time and the idempotency key. Options that the job did not set have " +
+      "the task's defaults at submit time. Edit it and send it to POST /jobs.",
+    params: JobParams,
+    response: { 200: textOf(JobBody), ...refusals(400, 404) },
+    handler: async (request, reply) => {
       const spec = await request.operations.jobSpecGet(request.params.id);
       return reply.type("application/json").send(jobBodyText(spec));
     },
-  );
+  });
 
-  app.get(
-    "/jobs/:id/result",
-    {
-      schema: {
-        operationId: "getJobResult",
-        summary: "Returns the result of a job",
-        description:
-          "200 if the job is in a final state; 202 if it has not finished within waitMs.",
-        tags: ["jobs"],
-        params: JobParams,
-        querystring: Type.Object(
-          {
-            waitMs: Type.Optional(
-              Type.Integer({
-                minimum: 0,
-                maximum: RESULT_WAIT_MS_MAX,
-                description: "How long to wait for the end of the job. Default: 0.",
-              }),
-            ),
-          },
-          { additionalProperties: false },
-        ),
-        response: { 200: viewOf(JobResult), 202: viewOf(JobResult), ...refusals(400, 404, 429) },
-      },
+  route("GET /jobs/:id/result", {
+    operationId: "getJobResult",
+    summary: "Returns the result of a job",
+    description: "200 if the job is in a final state; 202 if it has not finished within waitMs.",
+    params: JobParams,
+    query: {
+      waitMs: Type.Optional(
+        Type.Integer({
+          minimum: 0,
+          maximum: RESULT_WAIT_MS_MAX,
+          description: "How long to wait for the end of the job. Default: 0.",
+        }),
+      ),
     },
-    async (request, reply) => {
+    response: { 200: viewOf(JobResult), 202: viewOf(JobResult), ...refusals(400, 404, 429) },
+    handler: async (request, reply) => {
       const { id } = request.params;
       let job = await request.operations.jobGet(id);
       const waitMs = request.query.waitMs ?? 0;
@@ -159,58 +118,38 @@ export function jobRoutes(app: HttpApp, { longRequests }: RouteOptions): void {
       }
       return reply.code(isFinal(job.state) ? 200 : 202).send(job);
     },
-  );
+  });
 
-  app.get(
-    "/jobs/:id/attempts",
-    {
-      schema: {
-        operationId: "listAttempts",
-        summary: "Attempts of a job, oldest first",
-        tags: ["jobs"],
-        params: JobParams,
-        response: {
-          200: listOf(Attempt),
-          ...refusals(400, 404),
-        },
-      },
+  route("GET /jobs/:id/attempts", {
+    operationId: "listAttempts",
+    summary: "Attempts of a job, oldest first",
+    params: JobParams,
+    response: {
+      200: listOf(Attempt),
+      ...refusals(400, 404),
     },
-    async ({ params, operations }) => ({ items: await operations.attemptList(params.id) }),
-  );
+    handler: async ({ params, operations }) => ({ items: await operations.attemptList(params.id) }),
+  });
 
-  app.get(
-    "/jobs/:id/logs",
-    {
-      schema: {
-        operationId: "listLogs",
-        summary: "Lists a job's log lines, oldest first",
-        tags: ["jobs"],
-        params: JobParams,
-        querystring: Type.Object(
-          {
-            attempt: Type.Optional(
-              Type.Integer({ minimum: 1, description: "Absent: all attempts." }),
-            ),
-            limit: Type.Optional(limitQuery(LOG_LIST_LIMIT_DEFAULT, LOG_LIST_LIMIT_MAX)),
-            cursor: Cursor,
-          },
-          { additionalProperties: false },
-        ),
-        response: { 200: viewOf(LogPage), ...refusals(400, 404) },
-      },
+  route("GET /jobs/:id/logs", {
+    operationId: "listLogs",
+    summary: "Lists a job's log lines, oldest first",
+    params: JobParams,
+    query: {
+      attempt: Type.Optional(Type.Integer({ minimum: 1, description: "Absent: all attempts." })),
+      ...paging(LOG_LIST_LIMIT_DEFAULT, LOG_LIST_LIMIT_MAX),
     },
-    async (request, reply) => {
+    response: { 200: viewOf(LogPage), ...refusals(400, 404) },
+    handler: async (request) => {
       const { attempt, limit, cursor } = request.query;
-      const page = await request.operations.logList({
+      return request.operations.logList({
         jobId: request.params.id,
         attempt,
         limit,
         cursor,
       });
-      linkNext(reply, request.url, page.nextCursor);
-      return page;
     },
-  );
+  });
 }
 
 /** Texts of pages, made once for all who share a page. */
@@ -237,17 +176,4 @@ async function waitForEnd(
     if (!signal.aborted) throw error;
   }
   return latest;
-}
-
-/** RFC 8288: the same request with the next cursor. */
-export function linkNext(
-  reply: { header(name: string, value: string): unknown },
-  url: string,
-  nextCursor: string | undefined,
-): void {
-  if (nextCursor === undefined) return;
-  const [path = "", query = ""] = url.split("?", 2);
-  const parameters = new URLSearchParams(query);
-  parameters.set("cursor", nextCursor);
-  reply.header("link", `<${path}?${parameters.toString()}>; rel="next"`);
 }

@@ -1,0 +1,145 @@
+/** Declares the routes of the native API, and applies the conventions that all of them share. */
+import {
+  Type,
+  type TInteger,
+  type TObject,
+  type TOptional,
+  type TString,
+  type TProperties,
+  type TSchema,
+  type TUnsafe,
+  type TypeBoxTypeProvider,
+} from "@fastify/type-provider-typebox";
+import type {
+  ContextConfigDefault,
+  FastifyReply,
+  FastifyRequest,
+  FastifySchema,
+  RawReplyDefaultExpression,
+  RawRequestDefaultExpression,
+  RawServerDefault,
+  RouteGenericInterface,
+  RouteHandlerMethod,
+} from "fastify";
+
+import type { OperationName } from "../../app/operations.ts";
+import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../base/limits.ts";
+import type { HttpApp } from "../http/app.ts";
+import { memberOf } from "../http/json-body.ts";
+
+type Line = `${"GET" | "POST" | "PUT" | "DELETE"} /${string}`;
+
+type ParamNames<Path> = Path extends `${string}:${infer Rest}`
+  ? Rest extends `${infer Name}/${infer After}`
+    ? Name | ParamNames<After>
+    : Rest
+  : never;
+
+interface Route<Params extends TSchema, Query extends TProperties, Body extends TSchema, Response> {
+  readonly operationId: string;
+  readonly summary: string;
+  readonly description?: string;
+  /** With a body: the operation, or one of several. A caller who may call none is told that, whatever the body is. */
+  readonly calls?: readonly OperationName[];
+  /** @default each parameter of the path is any text */
+  readonly params?: Params;
+  /** Other parameters are refused. */
+  readonly query?: Query;
+  readonly body?: Body;
+  /** A request without a body has `{}`. */
+  readonly isBodyOptional?: true;
+  /** By status. With 204, a handler that returns nothing answers that. */
+  readonly response: Response;
+  /** A page that it returns gets its `Link` header. */
+  readonly handler: NoInfer<
+    RouteHandlerMethod<
+      RawServerDefault,
+      RawRequestDefaultExpression,
+      RawReplyDefaultExpression,
+      RouteGenericInterface,
+      ContextConfigDefault,
+      { params: Params; querystring: TObject<Query>; body: Body; response: Response },
+      TypeBoxTypeProvider
+    >
+  >;
+}
+
+type AddRoute = <
+  Path extends Line,
+  Response extends object,
+  Params extends TSchema = TUnsafe<Record<ParamNames<Path>, string>>,
+  Query extends TProperties = Record<string, never>,
+  Body extends TSchema = TSchema,
+>(
+  line: Path,
+  route: Route<Params, Query, Body, Response>,
+) => void;
+
+/** @param tag groups the routes in the OpenAPI document */
+export function routesOf(app: HttpApp, tag: string): AddRoute {
+  return (line, { calls, params, query, isBodyOptional, handler, ...given }) => {
+    const [method = "", url = ""] = line.split(" ");
+    const names = Array.from(
+      url.matchAll(/(?<=:)\w+/g),
+      ([name]) => [name, Type.String()] as const,
+    );
+    const schema: FastifySchema = {
+      ...given,
+      tags: [tag],
+      ...(names.length > 0 && { params: params ?? Type.Object(Object.fromEntries(names)) }),
+      ...(query && { querystring: closed(query) }),
+    };
+    app.route({
+      method,
+      url,
+      ...(calls && { config: { calls } }),
+      ...(isBodyOptional && { preValidation: acceptNoBody }),
+      schema,
+      handler: async (request: FastifyRequest, reply: FastifyReply): Promise<unknown> => {
+        const answer: unknown = await Reflect.apply(handler, app, [request, reply]);
+        if (reply.sent) return reply;
+        if (method === "GET") linkNext(reply, memberOf(answer, "nextCursor"));
+        return answer === undefined && 204 in given.response ? reply.code(204).send(null) : answer;
+      },
+    });
+  };
+}
+
+/** An object that refuses unknown properties. */
+export function closed<Properties extends TProperties>(
+  properties: Properties,
+): TObject<Properties> {
+  return Type.Object(properties, { additionalProperties: false });
+}
+
+/** RFC 8288: the same request with the next cursor. */
+export function linkNext(
+  reply: Pick<FastifyReply, "request"> & { header(name: string, value: string): unknown },
+  nextCursor: unknown,
+): void {
+  if (typeof nextCursor !== "string") return;
+  const [path = "", query = ""] = reply.request.url.split("?", 2);
+  const parameters = new URLSearchParams(query);
+  parameters.set("cursor", nextCursor);
+  reply.header("link", `<${path}?${parameters.toString()}>; rel="next"`);
+}
+
+/** The query parameters of a list. */
+export function paging(
+  byDefault: number = LIST_LIMIT_DEFAULT,
+  most: number = LIST_LIMIT_MAX,
+): { limit: TOptional<TInteger>; cursor: TOptional<TString> } {
+  return {
+    limit: Type.Optional(
+      Type.Integer({ minimum: 1, maximum: most, description: `Default: ${byDefault}.` }),
+    ),
+    cursor: Type.Optional(
+      Type.String({ description: "nextCursor of the previous page, with the same filters." }),
+    ),
+  };
+}
+
+/** For routes whose body may be left out. */
+async function acceptNoBody(request: FastifyRequest): Promise<void> {
+  request.body ??= {};
+}
