@@ -109,6 +109,16 @@ describe("a restriction", () => {
     await assert.rejects(client.holds.pause("queue", "a", pause), refusal);
   });
 
+  it("to an empty list is refused, since servers read that as all", async (t) => {
+    const client = await aClient(t, {});
+
+    for (const empty of [{ tasks: [] }, { namespaces: [] }]) {
+      await assert.rejects(client.keys.create({ name: "a", roles: ["worker"], ...empty }), {
+        message: /must not be empty/,
+      });
+    }
+  });
+
   it("of a secret fails if an older server ignores it", async (t) => {
     const stored = { name: "a", updatedAt: undefined, updatedBy: "", tasks: [] };
     const client = await aClient(t, { secrets: { put: answers(stored) } });

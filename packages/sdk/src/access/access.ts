@@ -1,4 +1,5 @@
 /** The part of the client that is about identities, API keys and roles. */
+import { BatonError } from "../base/errors.ts";
 import { checkOptionNames, optionNames } from "../base/option-names.ts";
 import type { View } from "../base/view.ts";
 import type * as wire from "../gen/baton/v1/access.ts";
@@ -73,6 +74,12 @@ export function makeKeys({ services: { access }, ask, once }: Calls): ApiKeys {
       (await ask(access.listKeys, {})).keys.map((key) => ({ ...key, ...toGrant(key) })),
     create: async (request) => {
       checkOptionNames(request, KEY_NAMES, KEY_READ_ONLY_NAMES);
+      for (const field of ["namespaces", "tasks"] as const) {
+        // On the wire, an empty list means all.
+        if (request[field]?.length !== 0) continue;
+        const message = `${field} must not be empty. Leave it out for a key that may use all ${field}.`;
+        throw new BatonError("invalid_argument", message, { field });
+      }
       const { name, roles, namespaces = [], tasks = [], expiresInMs } = request;
       const { id, key } = await once(access.createKey, {
         name,

@@ -9,7 +9,7 @@ import type { EngineContext } from "../../engine/operations/context.ts";
 import { putRunningQuota } from "../../engine/operations/limits.ts";
 import { namespaceList, quotaPut, type Quota } from "../../engine/store/namespace.ts";
 
-interface NamespaceQuota extends Quota {
+export interface NamespaceQuota extends Quota {
   /** Jobs that run at the same time, on all servers together. */
   readonly runningMax?: number | undefined;
 }

@@ -16,7 +16,7 @@ import {
 import { roleDelete, rolePut } from "../store/role.ts";
 import type { AccessContext } from "./context.ts";
 
-interface NewRole {
+export interface NewRole {
   readonly name: string;
   readonly permissions: readonly string[];
   readonly description?: string | undefined;

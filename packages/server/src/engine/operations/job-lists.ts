@@ -36,7 +36,7 @@ const QUICK_COUNT_JOBS = 100_000;
 /** Dead jobs whose errors are grouped. */
 const GROUPED_JOBS_MAX = 100_000;
 
-interface JobListOptions extends PageOptions {
+export interface JobListOptions extends PageOptions {
   readonly filter?: JobFilter | undefined;
   readonly includePayloads?: boolean | undefined;
   /** After this time a search through the history answers with what it has found. @default SEARCH_MS_MAX */

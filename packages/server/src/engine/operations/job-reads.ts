@@ -19,7 +19,7 @@ import {
   withoutOutput,
 } from "./job-policy.ts";
 
-interface LogOptions extends PageOptions {
+export interface LogOptions extends PageOptions {
   readonly jobId: string;
   readonly attempt?: number | undefined;
 }

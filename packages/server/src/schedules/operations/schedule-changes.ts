@@ -12,7 +12,7 @@ import { deleteCalendar, putCalendar } from "../transactions/change-calendars.ts
 import * as change from "../transactions/change-schedules.ts";
 import { rowOf, SCHEDULE_PAYLOADS, scheduleOf, type ScheduleContext } from "./schedule-views.ts";
 
-interface ApplyOptions {
+export interface ApplyOptions {
   /** The program that keeps these schedules. */
   readonly source: string;
   /** Of the program: an older one never overwrites a newer one. */

@@ -35,13 +35,13 @@ const PLAN_MS_DEFAULT = 28 * DAY_MS;
 const STARTS_MAX = 10_000;
 const STARTS_OF_ONE_MAX = 1_000;
 
-interface ScheduleListOptions extends PageOptions {
+export interface ScheduleListOptions extends PageOptions {
   readonly namePrefix?: string | undefined;
   readonly source?: string | undefined;
   readonly isPaused?: boolean | undefined;
 }
 
-interface PreviewOptions {
+export interface PreviewOptions {
   /** A schedule by name, or a rule that no schedule has yet. */
   readonly of: { readonly name: string } | { readonly rule: unknown };
   /** Default: now. */
@@ -52,7 +52,7 @@ interface PreviewOptions {
   readonly timeZone?: string | undefined;
 }
 
-interface PlanOptions {
+export interface PlanOptions {
   readonly name: string;
   readonly rule: unknown;
   /** Default: now. */

@@ -26,7 +26,7 @@ import type { RunParts } from "../transactions/run-parts.ts";
 import { CHANGES_RUN, type WorkflowContext } from "./context.ts";
 import { runGet } from "./run-reads.ts";
 
-interface Signal {
+export interface Signal {
   readonly name: string;
   /** JSON text. */
   readonly payload: string;
@@ -36,7 +36,7 @@ interface Signal {
   readonly id?: string | undefined;
 }
 
-interface RestartOptions {
+export interface RestartOptions {
   /** With the latest version of its workflow; the run must have ended. */
   readonly isLatest?: boolean;
   /** Absent: its own. */

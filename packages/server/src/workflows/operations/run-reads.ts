@@ -29,7 +29,7 @@ import type { WorkflowContext } from "./context.ts";
 /** Failed branches that a step names. */
 const FAILURES_MAX = 20;
 
-interface RunListOptions extends PageOptions {
+export interface RunListOptions extends PageOptions {
   readonly filter?: RunFilter | undefined;
   readonly includePayloads?: boolean | undefined;
 }

@@ -32,7 +32,7 @@ import type { WorkflowContext } from "./context.ts";
 
 type RunProgram = Pick<RunStart, "programId" | "workflow" | "workflowVersion">;
 
-interface FoundRun {
+export interface FoundRun {
   readonly request: RunRequest;
   readonly program: RunProgram;
   readonly compiled: Program | undefined;

@@ -20,7 +20,7 @@ import { putWorkflow, storedBefore } from "../transactions/put-workflow.ts";
 import type { WorkflowContext } from "./context.ts";
 import { readDefinition, refuseWorkflow } from "./run-starts.ts";
 
-interface PutOptions {
+export interface PutOptions {
   /** A definition that any version had changes nothing, for programs that send it each time they start. */
   readonly isNewOnly?: boolean | undefined;
   /** Instead of the next one; it replaces another definition. */
