@@ -21,7 +21,7 @@ export interface EntranceRequest {
 
 export interface Entrance {
   /**
-   * The operations for one call. For a caller that entered before they are there at once.
+   * The operations for one call. They are cached per caller and namespace, and then returned synchronously.
    *
    * @throws AppError unauthenticated, invalid_argument (not a name), unavailable
    */

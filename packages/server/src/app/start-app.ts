@@ -39,7 +39,7 @@ export interface App extends Pick<Engine, "retire" | "drain"> {
   onEvents(listener: (namespace: string) => void): void;
   /** Moves the clock of a throw-away database forward, and looks for what is due then. */
   skipTime(ms: number): Promise<void>;
-  /** Tells the other servers and people where this one listens. */
+  /** Publishes this server's addresses in the list of servers. */
   announce(addresses: ServerAddresses): void;
   /** Resolves when this server must not go on. */
   readonly failed: Promise<AppError>;
@@ -47,7 +47,7 @@ export interface App extends Pick<Engine, "retire" | "drain"> {
   stop(): Promise<void>;
 }
 
-/** Interval between looks at partitions and retention. */
+/** Interval between retention passes. */
 const PRUNE_INTERVAL_MS = 10 * 60_000;
 
 /** @param others they stop in reverse order, before these two */
@@ -120,7 +120,7 @@ export function startApp(
   };
 }
 
-/** Tells once of each namespace that has such a lane. */
+/** Calls `listener` once for each namespace that has a matching lane. */
 function watchLanes(
   { core: { reads, onError }, dispatch: { lanes } }: Engine,
   isMeant: (lane: Lane) => boolean,

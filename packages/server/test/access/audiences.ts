@@ -39,7 +39,7 @@ function stored(maySee: MaySee): Audience {
   return { maySee, sinks: ["database"] };
 }
 
-const nobody: MaySee = () => false;
+const noCaller: MaySee = () => false;
 /** "`workers:connect` still gives access to the inputs of assigned jobs". */
 const assigned: MaySee = (rights, call) =>
   call.isDelivery === true && has("workers:connect")(rights, call);
@@ -55,7 +55,7 @@ const OF_SCHEDULED_RUN = stored(
   ofAllTasks(either(has("schedules:read", "payloads:read"), OF_RUN.maySee)),
 );
 /** "Passwords, signing secrets and chat URLs are never shown", and "channels are stored encrypted". */
-const NEVER_SHOWN: Audience = { maySee: nobody, sinks: [] };
+const NEVER_SHOWN: Audience = { maySee: noCaller, sinks: [] };
 /** "Callers without `channels:change` also see no `username`, no `fields`, and only the origin of a `url`." */
 const CHANNEL_SETTING: Audience = {
   maySee: ofAllTasks(has("channels:change")),
@@ -108,12 +108,12 @@ export const AUDIENCES: Readonly<Record<MarkerName, Audience>> = {
   secretValue: NEVER_SHOWN,
   signingSecret: NEVER_SHOWN,
   // A channel's receiver gets what authenticates Baton.
-  channelPassword: { maySee: nobody, sinks: ["notifications"] },
-  chatUrl: { maySee: nobody, sinks: ["notifications"] },
+  channelPassword: { maySee: noCaller, sinks: ["notifications"] },
+  chatUrl: { maySee: noCaller, sinks: ["notifications"] },
   webhookUrl: CHANNEL_SETTING,
   smsField: CHANNEL_SETTING,
   request: stored(either(has("payloads:read"), assigned)),
-  otherNamespace: stored(nobody),
+  otherNamespace: stored(noCaller),
 };
 
 /** "Reading a run is not enough to approve it": a link is for those who may decide anyway. */

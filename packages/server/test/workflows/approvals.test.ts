@@ -323,7 +323,7 @@ describe("approvals", () => {
     await signal(bench.operations, runId, { isApproved: true, ticket: 7 });
   });
 
-  it("refuses approvers that name nobody", async () => {
+  it("refuses an empty set of approvers", async () => {
     for (const approvers of [{}, [], ["ada"], { names: [] }, { names: ["${input.boss}"] }]) {
       const started = bench.start({ steps: { approve: { approval: { approvers } } } });
 

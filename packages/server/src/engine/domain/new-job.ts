@@ -139,7 +139,7 @@ export function fingerprintOf(spec: JobSpec): string {
   return createHash("sha256").update(JSON.stringify(sorted)).digest("base64url");
 }
 
-/** Whether a task has only the options that a compatibility API gives to one that nobody has defined. */
+/** Whether a task has only the default options that a compatibility API gives to undefined tasks. */
 export function isWithoutDefinition({ origin, retry }: TaskDefinition): boolean {
   return origin === undefined && retry?.isTimeoutFatal === true;
 }

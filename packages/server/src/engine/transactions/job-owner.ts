@@ -20,7 +20,7 @@ export interface OwnedJob {
   /** Absent: nothing reacts to its end. */
   readonly owner: Owner | undefined;
   readonly spec: JobSpec;
-  /** Stands in for the definition of a task that has none. */
+  /** Defaults for a task without a definition. */
   readonly taskDefaults?: Pick<JobSpec, "maxAttempts"> | undefined;
   /** Where the task is a workflow. */
   readonly run?: RunOptions | undefined;

@@ -8,7 +8,7 @@ import type { Approvers } from "./program.ts";
 
 export type Decider = Pick<Caller, "name" | "roles">;
 
-/** No permission stands in for being named, not even an administrator's. @throws ForbiddenChange */
+/** Only the listed names and roles may decide. Administrators are not exempt. @throws ForbiddenChange */
 export function requireApprover(
   step: string,
   approvers: Approvers | undefined,

@@ -7,7 +7,7 @@ import { STEP_STATES } from "./run-state.ts";
 
 export const RUN_STATES = ["running", "succeeded", "failed", "cancelled"] as const;
 
-/** What a step does, for people. */
+/** The kinds of steps, for display. */
 export const STEP_KINDS = [
   "job",
   "run",

@@ -1,4 +1,4 @@
-/** Keeps repairs from going around the approvers of a run. All functions throw ForbiddenChange. */
+/** Prevents repairs from bypassing a run's approvers. All functions throw ForbiddenChange. */
 import type { Db } from "../../db/db.ts";
 import { requireApprover, type Decider } from "../domain/approvers.ts";
 import { graphOf, stepsFrom } from "../domain/program-graph.ts";
