@@ -3,6 +3,7 @@ import { Batcher } from "../../base/batcher.ts";
 import { AppError } from "../../base/errors.ts";
 import { BULK_JOBS_MAX, INTAKE_PENDING_MAX, LANES_MAX, TASKS_MAX } from "../../base/limits.ts";
 import { checkName } from "../../base/names.ts";
+import { refuse } from "../../base/pages.ts";
 import type { Database } from "../../db/db.ts";
 import { withRetry } from "../../db/retry.ts";
 import type { TaskDefinition } from "../domain/views/task-view.ts";
@@ -168,10 +169,7 @@ export class Lanes {
 
   /** Makes a queue, if it is new. @throws AppError invalid_argument, resource_exhausted, unavailable */
   async ensureQueue(namespaceId: number, name: string): Promise<void> {
-    const problem = checkName("queue", name);
-    if (problem !== undefined) {
-      throw new AppError("invalid_argument", problem.message, { field: problem.field });
-    }
+    refuse(checkName("queue", name));
     await withRetry(this.#db, () => makeQueue(this.#db, namespaceId, name));
   }
 

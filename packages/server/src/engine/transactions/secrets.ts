@@ -9,6 +9,7 @@ import {
   TASKS_MAX,
 } from "../../base/limits.ts";
 import { checkName, checkWorkName } from "../../base/names.ts";
+import { refuse } from "../../base/pages.ts";
 import type { Scope } from "../../base/scope.ts";
 import type { SecretValue } from "../../base/secret-text.ts";
 import type { Db } from "../../db/db.ts";
@@ -100,9 +101,7 @@ function checkSecret({ name, value, tasks = [] }: NewSecret): void {
     checkName("name", name),
     ...tasks.map((task, index) => checkWorkName(`tasks[${index}]`, task)),
   ].filter((one) => one !== undefined);
-  if (problem !== undefined) {
-    throw new AppError("invalid_argument", problem.message, { field: problem.field });
-  }
+  refuse(problem);
   if (tasks.length > TASKS_MAX) {
     const message = `tasks must have at most ${TASKS_MAX} entries, got ${tasks.length}`;
     throw new AppError("invalid_argument", message, { field: "tasks" });
