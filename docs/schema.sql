@@ -854,6 +854,20 @@ create table baton.server (
 );
 CREATE INDEX server_alive ON baton.server USING btree (id) WHERE (stopped_at IS NULL);
 
+create table baton.set_aside (
+  loop text not null,
+  item text not null,
+  namespace_id integer,
+  reason text not null,
+  content text,
+  count integer default 1 not null,
+  first_at timestamp with time zone default baton.clock() not null,
+  last_at timestamp with time zone default baton.clock() not null,
+  retry_at timestamp with time zone,
+  constraint set_aside_pkey PRIMARY KEY (loop, item)
+);
+CREATE INDEX set_aside_by_time ON baton.set_aside USING btree (loop, last_at);
+
 create table baton.share_place (
   lane_id integer not null,
   key text collate "C" not null,

@@ -11,3 +11,8 @@ export function cutText(text: string, charactersMax: number): string {
 function isFirstHalf(unit: number): boolean {
   return unit >= 0xd800 && unit <= 0xdbff;
 }
+
+/** For PostgreSQL's `text` and `jsonb`, which refuse NUL and lone surrogates: both become U+FFFD. */
+export function storableText(text: string): string {
+  return text.toWellFormed().replaceAll("\0", "\uFFFD");
+}

@@ -1,0 +1,49 @@
+/** One bad item never stops the others: every batch finds its bad items this way. */
+import { AppError } from "../base/errors.ts";
+import { isConflictError, isLockTimeout, isUnavailable } from "./db.ts";
+import { errorCode } from "./error-code.ts";
+
+/**
+ * Processes a batch. If that fails, it processes each half, until the items that fail alone are found: one bad item among n
+ * costs 2 log n more calls. Items keep their order.
+ *
+ * @param work must change nothing when it throws, or be safe to repeat
+ * @param setAside gets each item that fails alone
+ * @param isTransient whether an error says nothing about the items
+ * @returns the results of all calls of `work` and `setAside` that did not throw
+ * @throws a transient error, and what `setAside` throws; parts of the batch may be done
+ */
+export async function isolate<Item, Result>(
+  items: readonly Item[],
+  work: (some: readonly Item[]) => Promise<Result>,
+  setAside: (item: Item, error: unknown) => Promise<Result> | Result,
+  isTransient: (error: unknown) => boolean = isOutage,
+): Promise<readonly Result[]> {
+  const [first] = items;
+  if (first === undefined) return [];
+  try {
+    return [await work(items)];
+  } catch (error) {
+    if (isTransient(error)) throw error;
+    if (items.length === 1) return [await setAside(first, error)];
+  }
+  const half = Math.ceil(items.length / 2);
+  return [
+    ...(await isolate(items.slice(0, half), work, setAside, isTransient)),
+    ...(await isolate(items.slice(half), work, setAside, isTransient)),
+  ];
+}
+
+/**
+ * Whether the database failed for a reason that no item causes: it is unavailable, out of resources (class 53), has I/O errors
+ * (58), or other transactions were in the way. A timeout or an internal error can come from one item, and is no outage.
+ */
+export function isOutage(error: unknown): boolean {
+  if (error instanceof AppError) return error.code === "unavailable";
+  return (
+    isUnavailable(error) ||
+    isConflictError(error) ||
+    isLockTimeout(error) ||
+    /^5[38]...$/.test(errorCode(error))
+  );
+}
