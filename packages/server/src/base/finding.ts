@@ -1,0 +1,10 @@
+/** Something wrong with an installation, as the start and `baton doctor` report it. */
+export interface Finding {
+  /** An error means that work is lost, wrong or stuck. */
+  readonly severity: "error" | "warning";
+  /** What was checked, such as `fsync`. */
+  readonly check: string;
+  readonly message: string;
+  /** What to do. */
+  readonly remedy: string;
+}
