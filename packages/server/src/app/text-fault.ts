@@ -1,5 +1,5 @@
 import { AppError } from "../base/errors.ts";
-import { isNulError } from "../db/db.ts";
+import { isNulError } from "../db/errors.ts";
 
 /** What an error means that a caller's text has caused, whichever name or id it stood for. */
 export function textFault(error: unknown): AppError | undefined {

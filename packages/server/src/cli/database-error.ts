@@ -1,5 +1,5 @@
 /** What PostgreSQL or the way to it says becomes an error for the person who set DATABASE_URL. */
-import { isCertificateError } from "../db/db.ts";
+import { isCertificateError } from "../db/errors.ts";
 import { CliError } from "./failure.ts";
 
 /**

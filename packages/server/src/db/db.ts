@@ -2,10 +2,9 @@ import assert from "node:assert/strict";
 
 import pg from "pg";
 
-import { AppError } from "../base/errors.ts";
 import { readJson } from "../base/json/exact-json.ts";
 import { answerWithin, breakOff, ConnectionWatch } from "./connection-watch.ts";
-import { errorCode } from "./error-code.ts";
+import { isConnectionError, isUnavailable } from "./errors.ts";
 import { hostsOf, Primary } from "./primary.ts";
 import { sql, type Db, type Statement } from "./sql.ts";
 import { inTransaction, type Transaction } from "./transaction.ts";
@@ -334,71 +333,3 @@ function gatherWrites({ connection: { stream } }: pg.PoolClient): void {
  * statement fails, and that is what its user hears.
  */
 function ignoreBreak(): void {}
-
-/** Whether an error means that the connection is of no use any more, so that a repeat on another one may succeed. */
-export function isConnectionError(error: unknown): boolean {
-  if (!(error instanceof Error)) return false;
-  const code = errorCode(error);
-  return (
-    // Class 08: connection exception; 57P01…57P03: shutdown, crash, cannot connect now; 53300: too many connections;
-    // 25P03, 57P05: closed after idling; 25006: read only, since the primary that it leads to was demoted.
-    /^(08...|57P0[1235]|53300|25P03|25006)$/.test(code) ||
-    /^(ECONN|EHOST|ENET|EPIPE|ENOENT|ENOTFOUND|ETIMEDOUT|EAI_AGAIN)/.test(code) ||
-    isCertificateError(error) ||
-    /connection (terminated|timeout|ended)|timeout (expired|exceeded when trying to connect)|read timeout|not queryable/i.test(
-      error.message,
-    )
-  );
-}
-
-/** Whether PostgreSQL's certificate is not accepted: it may be renewed in a moment. */
-export function isCertificateError(error: unknown): boolean {
-  return /^(CERT_|UNABLE_TO_|SELF_SIGNED_|DEPTH_ZERO_|ERR_TLS_|ERR_SSL_)/.test(errorCode(error));
-}
-
-/** Whether an error means that PostgreSQL is unavailable or its disk is full (53100), so that a repeat may succeed. */
-export function isUnavailable(error: unknown): boolean {
-  return isConnectionError(error) || errorCode(error) === "53100";
-}
-
-/** Whether an error means that two transactions stood in each other's way (class 40): a repeat succeeds. */
-export function isConflictError(error: unknown): boolean {
-  return /^40...$/.test(errorCode(error));
-}
-
-/** Whether a text had the character NUL, which PostgreSQL cannot keep. */
-export function isNulError(error: unknown): boolean {
-  return errorCode(error) === "22021";
-}
-
-/** Whether a statement gave up waiting for a lock. */
-export function isLockTimeout(error: unknown): boolean {
-  return errorCode(error) === "55P03";
-}
-
-/** Whether a statement was cancelled because it took longer than `statementMsMax`. */
-export function isStatementTimeout(error: unknown): boolean {
-  return errorCode(error) === "57014";
-}
-
-/** Whether an error tells of the state of the database, not of a statement or its data: a repeat may succeed. */
-export function isDatabaseTrouble(error: unknown): boolean {
-  return isConnectionError(error) || /^(25|40|53|55|57|58|XX)...$/.test(errorCode(error));
-}
-
-/** Whether an error is about the data of the statement (class 22, 23): a repeat fails again. */
-export function isDataError(error: unknown): boolean {
-  return /^2[23]...$/.test(errorCode(error));
-}
-
-/** Whether a unique index has the value of a new row already. */
-export function isDuplicateError(error: unknown): boolean {
-  return errorCode(error) === "23505";
-}
-
-/** Turns the failure of an unavailable database into `unavailable`; passes every other error on. */
-export function asUnavailable(error: unknown): unknown {
-  if (!isUnavailable(error)) return error;
-  const reason = errorCode(error) === "53100" ? "has no disk space left" : "does not answer";
-  return new AppError("unavailable", `The database ${reason}. Try again.`, {}, { cause: error });
-}

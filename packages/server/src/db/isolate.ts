@@ -1,6 +1,6 @@
 /** One bad item never stops the others: every batch finds its bad items this way. */
 import { AppError } from "../base/errors.ts";
-import { isConflictError, isLockTimeout, isUnavailable } from "./db.ts";
+import { isConflictError, isLockTimeout, isUnavailable } from "./errors.ts";
 import { errorCode } from "./error-code.ts";
 
 /**

@@ -1,6 +1,7 @@
 import { AppError } from "../base/errors.ts";
 import { READ_MS_MAX } from "../base/limits.ts";
-import { isStatementTimeout, type Database } from "./db.ts";
+import type { Database } from "./db.ts";
+import { isStatementTimeout } from "./errors.ts";
 import { withRetry } from "./retry.ts";
 
 /** Runs a caller's query on the pool whose statements have a time limit. @throws AppError query_timed_out, unavailable */

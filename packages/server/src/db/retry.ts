@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import { AppError } from "../base/errors.ts";
 import { DATABASE_WAIT_MS_MAX } from "../base/limits.ts";
-import { asUnavailable, isConflictError, isDataError, isUnavailable } from "./db.ts";
+import { asUnavailable, isConflictError, isDataError, isUnavailable } from "./errors.ts";
 
 const FIRST_WAIT_MS = 50;
 const WAIT_MS_MAX = 500;

@@ -22,7 +22,7 @@ import {
   type KeyedCertificate,
 } from "../../src/cli/make-certificates.ts";
 import { readConfig } from "../../src/config/config.ts";
-import { isCertificateError } from "../../src/db/db.ts";
+import { isCertificateError } from "../../src/db/errors.ts";
 import { startServer, type RunningServer } from "../../src/main.ts";
 import { aDatabaseConnection, databaseUrl } from "../database.ts";
 import { suiteCleanup } from "../suite.ts";

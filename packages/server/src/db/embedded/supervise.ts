@@ -9,7 +9,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type pg from "pg";
 
 import { AppError } from "../../base/errors.ts";
-import { isConnectionError } from "../db.ts";
+import { isConnectionError } from "../errors.ts";
 import { lockDataDirectory, type DataDirectoryLock } from "./data-directory-lock.ts";
 import {
   startEmbeddedPostgres,

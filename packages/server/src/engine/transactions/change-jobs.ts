@@ -1,7 +1,8 @@
 /** Cancel and redrive, of one job or by filter. */
 import { AppError, jobNotFound } from "../../base/errors.ts";
 import { FILTER_CHANGE_LIMIT_DEFAULT, FILTER_CHANGE_LIMIT_MAX } from "../../base/limits.ts";
-import { isDuplicateError, type Database, type Db } from "../../db/db.ts";
+import type { Database, Db } from "../../db/db.ts";
+import { isDuplicateError } from "../../db/errors.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import { LIVE_STATES, type JobState } from "../domain/job.ts";
 import type { JobFilter } from "../domain/views/job-filter.ts";

@@ -3,7 +3,8 @@
  * the pool or in a transaction. Jobs with an owner end in a transaction in which their owner reacts, and jobs with limits in
  * one that gives their permits to the next jobs; the statements for plain jobs leave both alone.
  */
-import { isDatabaseTrouble, type Database, type Db } from "../../db/db.ts";
+import type { Database, Db } from "../../db/db.ts";
+import { isDatabaseTrouble } from "../../db/errors.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import type { Permits } from "../domain/job-limit.ts";
 import { fenceOf, type AttemptRef, type Owner } from "../domain/job.ts";

@@ -6,7 +6,8 @@
  * transaction calls {@link lockOwners} before it locks any of them.
  */
 import type { GivenSecret } from "../../base/secret-text.ts";
-import { isDatabaseTrouble, type Database, type Db } from "../../db/db.ts";
+import type { Database, Db } from "../../db/db.ts";
+import { isDatabaseTrouble } from "../../db/errors.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import type { JobSpec } from "../domain/job-spec.ts";
 import type { RunOptions } from "../domain/job-target.ts";

@@ -8,7 +8,8 @@
 import { templateInput } from "../../base/expression/template-input.ts";
 import { newJobId } from "../../base/job-id.ts";
 import { readJson } from "../../base/json/exact-json.ts";
-import { isDatabaseTrouble, type Database } from "../../db/db.ts";
+import type { Database } from "../../db/db.ts";
+import { isDatabaseTrouble } from "../../db/errors.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import { workflowOf } from "../../engine/domain/job-target.ts";
 import { cancelJobsIn } from "../../engine/transactions/change-jobs.ts";

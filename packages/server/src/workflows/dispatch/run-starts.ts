@@ -6,7 +6,8 @@ import {
   INTAKE_PENDING_MAX,
   RUN_BATCH_MAX,
 } from "../../base/limits.ts";
-import { isDatabaseTrouble, type Database } from "../../db/db.ts";
+import type { Database } from "../../db/db.ts";
+import { isDatabaseTrouble } from "../../db/errors.ts";
 import { requireReplicated } from "../../db/replication.ts";
 import { withRetry } from "../../db/retry.ts";
 import { receiptInsert } from "../../engine/store/jobs/receipt.ts";

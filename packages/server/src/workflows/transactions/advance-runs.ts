@@ -3,7 +3,7 @@
  * run's lock. So two servers that end the last two branches of a fork at once see each other, and no crash comes between the end
  * of a step and the start of the next one.
  */
-import { isDatabaseTrouble } from "../../db/db.ts";
+import { isDatabaseTrouble } from "../../db/errors.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import type { JobError } from "../../engine/domain/job.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";

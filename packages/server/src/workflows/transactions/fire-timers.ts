@@ -1,5 +1,6 @@
 /** Wakes runs whose timers are due: waits, timeouts, and news of parents and children. */
-import { isDatabaseTrouble, type Database } from "../../db/db.ts";
+import type { Database } from "../../db/db.ts";
+import { isDatabaseTrouble } from "../../db/errors.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
 import type { Happening } from "../domain/decision.ts";

@@ -3,7 +3,8 @@ import assert from "node:assert/strict";
 import { randomInt } from "node:crypto";
 import type { TestContext } from "node:test";
 
-import { isConflictError, type Database } from "../../../src/db/db.ts";
+import type { Database } from "../../../src/db/db.ts";
+import { isConflictError } from "../../../src/db/errors.ts";
 import { sql } from "../../../src/db/sql.ts";
 import type { Permits } from "../../../src/engine/domain/job-limit.ts";
 import { isFree } from "../../../src/engine/domain/permits.ts";

@@ -1,7 +1,8 @@
 /** Carries out changes of many jobs, step by step and in turn. Any server can go on with what another one began. */
 import { AppError } from "../../../base/errors.ts";
 import { BULK_CHANGE_TRIES_MAX, SLOW_POLL_MS } from "../../../base/limits.ts";
-import { isDatabaseTrouble, type Database } from "../../../db/db.ts";
+import type { Database } from "../../../db/db.ts";
+import { isDatabaseTrouble } from "../../../db/errors.ts";
 import { bulkChangeDefer, bulkChangeEnd, bulkChangeNext } from "../../store/jobs/bulk-change.ts";
 import { stepBulkChange, type BulkStepParts } from "../../transactions/change-bulk.ts";
 import type { Effects } from "../../transactions/effects.ts";

@@ -1,6 +1,7 @@
 /** This server's own lease: a row that it renews. A server that finds it not renewed declares the server dead. */
 import { SERVER_DEAD_MS } from "../../../base/limits.ts";
-import { isUnavailable, type Database } from "../../../db/db.ts";
+import type { Database } from "../../../db/db.ts";
+import { isUnavailable } from "../../../db/errors.ts";
 import { serverRenew, serverStart, serverStop, type Renewal } from "../../store/server.ts";
 
 export interface ServerIdentity {

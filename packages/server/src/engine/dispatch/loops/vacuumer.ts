@@ -3,7 +3,8 @@
  * table again and again while a snapshot keeps it from removing anything. Here a pass that removed little is the last one until
  * that snapshot is gone. Why, and with which figures: ADR 10.
  */
-import { isLockTimeout, type Database } from "../../../db/db.ts";
+import type { Database } from "../../../db/db.ts";
+import { isLockTimeout } from "../../../db/errors.ts";
 import { jobVacuum, jobWaste, type JobWaste } from "../../store/vacuum.ts";
 
 /** A pass that takes longer waits for something that does not come. */

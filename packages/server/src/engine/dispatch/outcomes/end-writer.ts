@@ -8,7 +8,8 @@ import {
   OUTCOME_PENDING_MAX,
 } from "../../../base/limits.ts";
 import { partsOf } from "../../../base/parts.ts";
-import { isDataError, type Database } from "../../../db/db.ts";
+import type { Database } from "../../../db/db.ts";
+import { isDataError } from "../../../db/errors.ts";
 import { withEndlessRetry } from "../../../db/retry.ts";
 import { fenceOf, type AttemptRef, type Outcome } from "../../domain/job.ts";
 import { attemptRecorded } from "../../store/jobs/job-read.ts";

@@ -1,7 +1,8 @@
 /** What handlers say while they run: progress and log lines, written in batches. Losing some to a crash is accepted. */
 import { Batcher } from "../../../base/batcher.ts";
 import { BATCH_BYTES_MAX, LOG_PENDING_BYTES_MAX, LOG_PENDING_MAX } from "../../../base/limits.ts";
-import { isConnectionError, isDataError, type Database } from "../../../db/db.ts";
+import type { Database } from "../../../db/db.ts";
+import { isConnectionError, isDataError } from "../../../db/errors.ts";
 import { withRetry } from "../../../db/retry.ts";
 import { fenceOf, type NewLogLine } from "../../domain/job.ts";
 import { jobProgress, logAppend, type ProgressReport } from "../../store/jobs/job-notes.ts";

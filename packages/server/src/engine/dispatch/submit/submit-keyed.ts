@@ -4,7 +4,8 @@
  */
 import { Batcher, type BatcherBounds } from "../../../base/batcher.ts";
 import { AppError, refuseBadJobs } from "../../../base/errors.ts";
-import { isDataError, type Database } from "../../../db/db.ts";
+import type { Database } from "../../../db/db.ts";
+import { isDataError } from "../../../db/errors.ts";
 import { withRetry } from "../../../db/retry.ts";
 import type { SubmitResult } from "../../domain/job-spec.ts";
 import { fingerprintOf } from "../../domain/new-job.ts";

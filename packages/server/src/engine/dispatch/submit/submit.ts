@@ -10,7 +10,8 @@ import {
   INTAKE_PENDING_MAX,
 } from "../../../base/limits.ts";
 import type { Scope } from "../../../base/scope.ts";
-import { isDataError, type Database } from "../../../db/db.ts";
+import type { Database } from "../../../db/db.ts";
+import { isDataError } from "../../../db/errors.ts";
 import { withinMs, withRetry } from "../../../db/retry.ts";
 import type { JobSpec, SubmitResult } from "../../domain/job-spec.ts";
 import { hasKey } from "../../domain/new-job.ts";

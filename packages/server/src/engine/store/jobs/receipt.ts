@@ -7,7 +7,8 @@
  */
 import { RECEIPT_KEPT_MS, TOMBSTONE_KEPT_MS } from "../../../base/limits.ts";
 import { integerArray, uuidArray } from "../../../db/array-parameter.ts";
-import { isDuplicateError, type Db } from "../../../db/db.ts";
+import type { Db } from "../../../db/db.ts";
+import { isDuplicateError } from "../../../db/errors.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 
 /** A job or run in the answer to a call. */
