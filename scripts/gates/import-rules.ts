@@ -50,7 +50,7 @@ export const IMPORT_RULES: readonly ImportRule[] = [
     files: ["cli"],
     only: [
       ...["cli", "main.ts", "base", "config", "telemetry/tracing.ts", "api/ports.ts"],
-      ...["db/{db,errors,migrate}.ts", "db/embedded", "workflows/domain"],
+      ...["db/{check-database,db,errors,migrate}.ts", "db/embedded", "workflows/domain"],
     ],
     why: "it is a client of the SDK, which also starts servers and checks files",
   },

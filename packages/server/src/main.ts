@@ -29,6 +29,7 @@ import { startEventHandlers } from "./compat/start-events.ts";
 import type { Config, Profile, TlsFiles } from "./config/config.ts";
 import { readPolicyFile } from "./config/policy-file.ts";
 import { openSecretKeys } from "./config/secret-keys.ts";
+import { requireUsableDatabase } from "./db/check-database.ts";
 import { openDatabase, type Database } from "./db/db.ts";
 import { defaultDataDirectory } from "./db/embedded/data-directory.ts";
 import { superviseEmbeddedPostgres, type SupervisedPostgres } from "./db/embedded/supervise.ts";
@@ -344,9 +345,17 @@ function connectionOf(config: Config): pg.ClientConfig {
   return { connectionString: config.databaseUrl };
 }
 
-/** Brings the schema up to date, on a connection of its own: that may take its time. @throws AppError schema_too_new, clock_wrong */
+/** Brings the schema up to date, on a connection of its own: that may take its time. @throws AppError invalid_config, schema_too_new, clock_wrong */
 async function joinCluster(db: Database, config: Config, logger: Logger): Promise<void> {
   try {
+    // The settings of the embedded PostgreSQL are Baton's own.
+    if (config.databaseUrl !== undefined) {
+      await requireUsableDatabase(
+        db,
+        { ...config, startingServer: config.serverName },
+        (text, check) => logger.warn({ check }, text),
+      );
+    }
     const { applied } = await migrate(db, {
       onApplied: (name) => logger.debug({ migration: name }, "applied a migration"),
     });

@@ -1,5 +1,5 @@
 /** What PostgreSQL or the way to it says becomes an error for the person who set DATABASE_URL. */
-import { isCertificateError } from "../db/errors.ts";
+import { CONNECTION_FAILED, isCertificateError } from "../db/errors.ts";
 import { CliError } from "./failure.ts";
 
 /**
@@ -35,7 +35,8 @@ function reasonOf(error: unknown): string | undefined {
   }
   const isSqlState = /^[0-9A-Z]{5}$/.test(error.code) && "severity" in error;
   const isNetwork =
-    "syscall" in error && (error.syscall === "connect" || error.syscall === "getaddrinfo");
+    error.code === CONNECTION_FAILED ||
+    ("syscall" in error && (error.syscall === "connect" || error.syscall === "getaddrinfo"));
   // Of a certificate that the connection string names.
   const isFile = "syscall" in error && error.syscall === "open";
   if (isCertificateError(error)) return `its certificate is not accepted: ${error.message}`;

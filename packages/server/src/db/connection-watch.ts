@@ -11,6 +11,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import pg from "pg";
 
+import { asConnectionError } from "./errors.ts";
+
 /** A statement that has no answer after this time is looked up, and again after each further such time. */
 const SILENCE_MS = 2_000;
 /** A new connection that does not answer within this time says nothing about the others. */
@@ -152,7 +154,9 @@ export async function answerWithin<Result>(
 
 /** Closes a connection without a goodbye. The call that waits for its answer hears that it is broken. */
 export function breakOff(client: Client): void {
-  client.connection.stream.destroy(new Error("Connection terminated: timed out"));
+  client.connection.stream.destroy(
+    asConnectionError(new Error("Connection terminated: timed out")),
+  );
 }
 
 function bytesOf(client: Client): { readonly read: number; readonly written: number } {

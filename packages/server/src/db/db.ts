@@ -3,9 +3,11 @@ import assert from "node:assert/strict";
 import pg from "pg";
 
 import { readJson } from "../base/json/exact-json.ts";
-import { answerWithin, breakOff, ConnectionWatch } from "./connection-watch.ts";
-import { isConnectionError, isUnavailable } from "./errors.ts";
-import { hostsOf, Primary } from "./primary.ts";
+import { hostsOf } from "./connection-string.ts";
+import { breakOff, ConnectionWatch } from "./connection-watch.ts";
+import { asConnectionError, isConnectionError, isRefusal, isUnavailable } from "./errors.ts";
+import { Primary } from "./primary.ts";
+import { CONNECT_MS_MAX, prepareSession, type Session, type SessionOptions } from "./session.ts";
 import { sql, type Db, type Statement } from "./sql.ts";
 import { inTransaction, type Transaction } from "./transaction.ts";
 
@@ -26,6 +28,8 @@ export interface Database extends Db {
   transaction<Result>(work: (tx: Transaction) => Promise<Result>): Promise<Result>;
   /** Opens a connection of its own, outside the pool, for LISTEN, session locks and vacuum. The caller ends it. */
   connect(applicationName: string): Promise<pg.Client>;
+  /** The `sslmode` of its connection string, if that does not fully verify the server. */
+  readonly unverifiedSslMode: string | undefined;
   /** Aborted by {@link abandon}. */
   readonly abandoned: AbortSignal;
   /** Breaks all connections off, and ends all waits for the database to come back. */
@@ -33,15 +37,11 @@ export interface Database extends Db {
   close(): Promise<void>;
 }
 
-export interface DatabaseOptions {
+export interface DatabaseOptions extends SessionOptions {
   /** A connection string, or the parts that the embedded PostgreSQL gives. */
   readonly connection: pg.ClientConfig;
   readonly connectionsMax: number;
   readonly applicationName: string;
-  /** A statement that takes longer is cancelled by PostgreSQL. Absent: none is. */
-  readonly statementMsMax?: number | undefined;
-  /** steady: for batches by key, plans that do not depend on statistics; fresh: for filters and lists. Default steady. */
-  readonly planning?: "steady" | "fresh" | undefined;
   /**
    * A statement that has no answer after this time is given up, and much earlier when PostgreSQL does not work on it: see
    * connection-watch.ts. Absent: statements may take any time, and dead connections are not looked for.
@@ -61,20 +61,6 @@ types.setTypeParser(INT8_OID, Number);
 const JSON_OID = 114;
 types.setTypeParser(JSON_OID, readJson);
 
-/**
- * The tables of a queue change faster than statistics: `baton.job` was empty when they were taken, and has a million rows
- * now, or the other way round. So the engine leaves PostgreSQL no choice that depends on them. Its statements name rows by
- * key, find them by index, and join batches by hash; nested loops over two batches, and scans of a whole table or index,
- * remain for where nothing else is possible. With statistics of an empty table, ending 1,000 attempts took 250 ms instead
- * of 15. Plans are made once for each connection: making one takes up to 3 ms.
- */
-const STEADY_PLANS =
-  "set enable_seqscan = off; set enable_bitmapscan = off; set enable_nestloop = off; " +
-  "set plan_cache_mode = force_generic_plan; ";
-
-/** A new connection, and the wait for a free one, may take so long. */
-const CONNECT_MS_MAX = 5_000;
-
 /** The client's side notices a host that is gone, also while no statement is under way. */
 const CLIENT_SETTINGS = {
   connectionTimeoutMillis: CONNECT_MS_MAX,
@@ -82,39 +68,18 @@ const CLIENT_SETTINGS = {
   keepAliveInitialDelayMillis: 10_000,
 };
 
-/**
- * PostgreSQL's side notices a server that froze or vanished, and frees its locks and connections. Transactions wait for
- * their client for milliseconds only. Sent as statements, since poolers refuse startup options that they do not know;
- * unix sockets ignore what is about TCP.
- */
-const SESSION_SETTINGS = `
-  set idle_in_transaction_session_timeout = '10s';
-  set tcp_keepalives_idle = 10;
-  set tcp_keepalives_interval = 5;
-  set tcp_keepalives_count = 3;
-  set tcp_user_timeout = '20s';
-  do $$
-  begin
-    set client_connection_check_interval = '2s';
-  exception when invalid_parameter_value then
-    null; -- PostgreSQL on Windows cannot check, and refuses.
-  end $$;`;
-
-/** Opens a pool. Connections are made when first needed. */
+/** Opens a pool. Connections are made when first needed. @throws AppError invalid_config: the connection string is wrong */
 export function openDatabase(options: DatabaseOptions): Database {
-  const servers = hostsOf(options.connection.connectionString ?? "");
+  const { connectionString: given } = options.connection;
+  const hosts = given === undefined ? [] : hostsOf(given);
+  const ways = hosts.flatMap((host) => host.ways);
   const config = {
     ...options.connection,
-    ...(servers.length > 1 && { connectionString: servers[0] }),
+    connectionString: ways[0],
     ...CLIENT_SETTINGS,
     types,
     application_name: options.applicationName,
   };
-  const settings =
-    SESSION_SETTINGS +
-    (options.planning === "fresh" ? "" : STEADY_PLANS) +
-    // Disabled nodes look expensive to PostgreSQL before 18, which must not start the JIT compiler.
-    `set jit = off; set statement_timeout = ${options.statementMsMax ?? 0};`;
   const { answerMsMax } = options;
   const watch =
     answerMsMax === undefined
@@ -131,7 +96,8 @@ export function openDatabase(options: DatabaseOptions): Database {
     // oxlint-disable-next-line typescript/no-misused-promises -- pg-pool awaits it before the first use of the connection
     onConnect: async (client) => {
       assert(client instanceof pg.Client, "the pool makes clients of the same module");
-      const session = await prepareSession(client, settings);
+      client.on("error", noteBreak);
+      const session = await prepareSession(client, options);
       sessions.set(client, session);
       watch?.add(client, session.pid);
     },
@@ -141,9 +107,9 @@ export function openDatabase(options: DatabaseOptions): Database {
   pool.on("connect", (client) => clients.add(client));
   pool.on("remove", (client) => clients.delete(client));
   const primary =
-    servers.length === 1
+    ways.length <= 1
       ? undefined
-      : new Primary(servers, (connectionString) => {
+      : new Primary(hosts, (connectionString) => {
           config.connectionString = connectionString;
           pool.options.connectionString = connectionString;
           // They lead to a server that was the primary, or never was.
@@ -154,7 +120,7 @@ export function openDatabase(options: DatabaseOptions): Database {
   const withConnection = async <Result>(
     work: (connection: Connection) => Promise<Result>,
   ): Promise<Result> => {
-    if (abandoned.aborted) throw new Error("Connection ended: the database was abandoned");
+    if (abandoned.aborted) throw asConnectionError(new Error("The database was abandoned"));
     try {
       await primary?.known();
       return await withClient(pool, watch, async (client) => {
@@ -169,7 +135,7 @@ export function openDatabase(options: DatabaseOptions): Database {
         }
       });
     } catch (error) {
-      if (isConnectionError(error)) await primary?.find();
+      if (isConnectionError(error) || isRefusal(error)) await primary?.find();
       if (error instanceof Error && isUnavailable(error)) options.onError(error);
       throw error;
     }
@@ -181,13 +147,19 @@ export function openDatabase(options: DatabaseOptions): Database {
     connect: async (applicationName) => {
       await primary?.known();
       const client = new pg.Client({ ...config, application_name: applicationName });
-      client.on("error", ignoreBreak);
+      client.on("error", noteBreak);
       clients.add(client);
       client.once("end", () => clients.delete(client));
-      await client.connect();
-      await prepareSession(client, SESSION_SETTINGS);
-      return client;
+      try {
+        await client.connect();
+        await prepareSession(client, { planning: "fresh" });
+        return withErrorCodes(client);
+      } catch (error) {
+        breakOff(client);
+        throw asConnectionError(error);
+      }
     },
+    unverifiedSslMode: hosts.find((host) => host.unverifiedSslMode)?.unverifiedSslMode,
     abandoned,
     abandon: () => {
       abandonment.abort();
@@ -206,24 +178,6 @@ interface Connection {
   readonly client: pg.PoolClient;
   readonly watch: ConnectionWatch | undefined;
   readonly onAnswer: DatabaseOptions["onAnswer"];
-}
-
-/** A session as PostgreSQL identifies it: pids are used again. */
-interface Session {
-  readonly pid: number;
-  /** Text, as a `Date` has no microseconds. */
-  readonly startedAt: string;
-}
-
-async function prepareSession(client: pg.Client, settings: string): Promise<Session> {
-  const results = await answerWithin(client, CONNECT_MS_MAX, () =>
-    client.query<Session>(`${settings}
-      select pid, backend_start::text as "startedAt" from pg_stat_activity where pid = pg_backend_pid()`),
-  );
-  // Several statements have several results, which the types do not know.
-  const session = [results].flat().at(-1)?.rows[0];
-  assert(session !== undefined, "every session can see itself");
-  return session;
 }
 
 /**
@@ -274,6 +228,8 @@ async function send<Row extends object>(
   try {
     const ask = (): Promise<pg.QueryResult<Row>> => client.query<Row>(query);
     return await (watch === undefined ? ask() : watch.answer(client, ask));
+  } catch (error) {
+    throw codedError(client, error);
   } finally {
     onAnswer?.(performance.now() - startMs);
   }
@@ -284,13 +240,12 @@ async function withClient<Result>(
   watch: ConnectionWatch | undefined,
   work: (client: pg.PoolClient) => Promise<Result>,
 ): Promise<Result> {
-  let client = await pool.connect();
+  let client = await acquire(pool);
   while (watch?.isSuspect(client) === true) {
     client.connection.stream.destroy();
     client.release(true);
-    client = await pool.connect();
+    client = await acquire(pool);
   }
-  client.on("error", ignoreBreak);
   let failure: unknown;
   try {
     return await work(client);
@@ -298,11 +253,33 @@ async function withClient<Result>(
     failure = error;
     throw error;
   } finally {
-    client.off("error", ignoreBreak);
     watch?.used(client);
     // A connection that broke must not return to the pool.
     client.release(failure instanceof Error && isConnectionError(failure) ? failure : undefined);
   }
+}
+
+/** The driver's errors for statements on a broken connection have no code. */
+function codedError(client: pg.Client, error: unknown): unknown {
+  return client.connection.stream.destroyed ? asConnectionError(error) : error;
+}
+
+/** For a client whose caller sends statements itself. */
+function withErrorCodes(client: pg.Client): pg.Client {
+  const query = client.query.bind(client);
+  return Object.assign(client, {
+    query: (text: string, values?: unknown[]) =>
+      query(text, values).catch((error: unknown) => {
+        throw codedError(client, error);
+      }),
+  });
+}
+
+function acquire(pool: pg.Pool): Promise<pg.PoolClient> {
+  return pool.connect().catch((error: unknown) => {
+    // A pool that was closed does not come back.
+    throw pool.ending ? error : asConnectionError(error);
+  });
 }
 
 function transact<Result>(
@@ -329,7 +306,10 @@ function gatherWrites({ connection: { stream } }: pg.PoolClient): void {
 }
 
 /**
- * A connection that breaks between two statements emits an event, which without a listener ends the process. Its next
- * statement fails, and that is what its user hears.
+ * A connection that breaks emits its error, which without a listener ends the process. Statements under way fail with the same
+ * error, and later ones find the stream destroyed.
  */
-function ignoreBreak(): void {}
+function noteBreak(this: pg.Client, error: Error): void {
+  asConnectionError(error);
+  this.connection.stream.destroy();
+}

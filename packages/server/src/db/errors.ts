@@ -11,11 +11,24 @@ export function isConnectionError(error: unknown): boolean {
     // 25P03, 57P05: closed after idling; 25006: read only, since the primary that it leads to was demoted.
     /^(08...|57P0[1235]|53300|25P03|25006)$/.test(code) ||
     /^(ECONN|EHOST|ENET|EPIPE|ENOENT|ENOTFOUND|ETIMEDOUT|EAI_AGAIN)/.test(code) ||
-    isCertificateError(error) ||
-    /connection (terminated|timeout|ended)|timeout (expired|exceeded when trying to connect)|read timeout|not queryable/i.test(
-      error.message,
-    )
+    isCertificateError(error)
   );
+}
+
+/** The code for a connection that failed without one from the system or from PostgreSQL. */
+export const CONNECTION_FAILED = "ECONNFAILED";
+
+/** Gives a code to an error that the caller knows to be about the connection: the driver's own have only a message. */
+export function asConnectionError<Failure>(error: Failure): Failure {
+  if (error instanceof Error && !("code" in error)) {
+    Object.assign(error, { code: CONNECTION_FAILED });
+  }
+  return error;
+}
+
+/** Whether `pg_hba.conf` refuses a connection; it may accept one with or without TLS. */
+export function isRefusal(error: unknown): boolean {
+  return errorCode(error) === "28000";
 }
 
 /** Whether PostgreSQL's certificate is not accepted: it may be renewed in a moment. */
@@ -36,6 +49,11 @@ export function isConflictError(error: unknown): boolean {
 /** Whether a text had the character NUL, which PostgreSQL cannot keep. */
 export function isNulError(error: unknown): boolean {
   return errorCode(error) === "22021";
+}
+
+/** Whether a text had a character that the database's encoding lacks. */
+export function isEncodingError(error: unknown): boolean {
+  return errorCode(error) === "22P05";
 }
 
 /** Whether a statement gave up waiting for a lock. */

@@ -3,16 +3,15 @@ import { describe, it } from "node:test";
 
 import { aDatabaseConnection } from "../../test/database.ts";
 import { aTcpProxy } from "../cli/torture/tcp-proxy.ts";
+import { hostsOf } from "./connection-string.ts";
 import { openDatabase } from "./db.ts";
-import { hostsOf } from "./primary.ts";
 import { withRetry } from "./retry.ts";
 import { sql } from "./sql.ts";
 
 describe("hostsOf", () => {
-  const single = "postgres://baton:a%2Cb@db:5432/baton?sslmode=require";
+  const single = "postgres://baton:a%2Cb@db:5432/baton?sslmode=no-verify";
   for (const [given, expected] of [
     [single, [single]],
-    ["", [""]],
     [
       "postgresql://baton:x@a:5432,[::1]:5433,c/baton?target_session_attrs=read-write",
       [
@@ -24,7 +23,10 @@ describe("hostsOf", () => {
     ["postgres://a,b", ["postgres://a", "postgres://b"]],
   ] as const) {
     it(`finds ${expected.length} in ${JSON.stringify(given)}`, () => {
-      assert.deepEqual(hostsOf(given), expected);
+      assert.deepEqual(
+        hostsOf(given, {}).flatMap((host) => host.ways),
+        expected,
+      );
     });
   }
 });

@@ -1,42 +1,35 @@
 /**
- * Follows the primary among several PostgreSQL servers, as a manager such as Patroni moves it. `pg` knows only one host.
+ * Follows the primary among several PostgreSQL servers, as a manager such as Patroni moves it, and finds out whether it takes
+ * connections with or without TLS. `pg` knows only one host and one way to it.
  *
  * After a failure all servers are asked. A server that was cut off from the others may still take itself for the primary: of
  * several, the one with the latest timeline counts, which grows with each promotion.
  */
 import pg from "pg";
 
+import type { Host } from "./connection-string.ts";
+import { errorCode } from "./error-code.ts";
+import { isCertificateError, isRefusal } from "./errors.ts";
+
 /** A server that does not answer within this time is none to connect to. */
 const LOOK_MS_MAX = 1_500;
 
-const URL_PARTS = /^(postgres(?:ql)?:\/\/(?:[^@/?#]*@)?)([^@/?#]*)(.*)$/s;
-
-/** One connection string for each host of a connection string such as `postgres://user@a:5432,b:5432/baton`. */
-export function hostsOf(connectionString: string): readonly string[] {
-  const [, start = "", hosts = "", end = ""] = URL_PARTS.exec(connectionString) ?? [];
-  return hosts.includes(",")
-    ? hosts.split(",").map((host) => `${start}${host}${end}`)
-    : [connectionString];
-}
-
 export class Primary {
-  readonly #servers: readonly string[];
+  readonly #hosts: readonly Host[];
   readonly #onMoved: (connectionString: string) => void;
   #current: string | undefined;
+  #isKnown = false;
   #search: Promise<void> | undefined;
 
-  /**
-   * @param servers a connection string for each
-   * @param onMoved told where the primary is, first and whenever it has moved
-   */
-  constructor(servers: readonly string[], onMoved: (connectionString: string) => void) {
-    this.#servers = servers;
+  /** @param onMoved told where the primary is, first and whenever it has moved */
+  constructor(hosts: readonly Host[], onMoved: (connectionString: string) => void) {
+    this.#hosts = hosts;
     this.#onMoved = onMoved;
   }
 
   /** Resolves when a primary was found once. Without one, connections go to any server, and say why they fail. */
   async known(): Promise<void> {
-    if (this.#current === undefined) await this.find();
+    if (!this.#isKnown) await this.find();
   }
 
   /** Asks all servers. Those who call meanwhile share one search. */
@@ -48,25 +41,35 @@ export class Primary {
   }
 
   async #findOnce(): Promise<void> {
-    const timelines = await Promise.all(this.#servers.map(timelineOf));
-    const latest = Math.max(...timelines);
-    const found = this.#servers[timelines.indexOf(latest)];
-    if (latest === 0 || found === undefined || found === this.#current) return;
+    const looks = await Promise.all(this.#hosts.map(({ ways }) => lookAt(ways[0], ways[1])));
+    const latest = Math.max(...looks.map(({ timeline }) => timeline));
+    const found = looks.find(({ timeline }) => timeline === latest)?.way;
+    if (found === undefined || (latest === 0 && this.#isKnown)) return;
+    this.#isKnown = latest > 0;
+    if (found === this.#current) return;
     this.#current = found;
     this.#onMoved(found);
   }
 }
 
-/** Of a primary; 0 for a standby, and for a server that does not answer. */
-async function timelineOf(connectionString: string): Promise<number> {
-  const client = new pg.Client({
-    connectionString,
-    application_name: "baton primary",
-    connectionTimeoutMillis: LOOK_MS_MAX,
-    query_timeout: LOOK_MS_MAX,
-  });
-  client.on("error", () => undefined);
+interface Look {
+  /** The connection string that was tried last. */
+  readonly way: string;
+  /** Of a primary; 0 for a standby, and for a server that does not answer. */
+  readonly timeline: number;
+}
+
+/** @param fallback tried when the server answers, and refuses `way` */
+async function lookAt(way: string, fallback?: string): Promise<Look> {
+  let client: pg.Client | undefined;
   try {
+    client = new pg.Client({
+      connectionString: way,
+      application_name: "baton primary",
+      connectionTimeoutMillis: LOOK_MS_MAX,
+      query_timeout: LOOK_MS_MAX,
+    });
+    client.on("error", () => undefined);
     await client.connect();
     // Hexadecimal, at the start of the name of every file of the log. A standby has no current one.
     const { rows } = await client.query<{ readonly timeline: string | null }>(
@@ -74,11 +77,18 @@ async function timelineOf(connectionString: string): Promise<number> {
                    then substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8)
               end as timeline`,
     );
-    return Number.parseInt(rows[0]?.timeline ?? "0", 16);
-  } catch {
-    return 0;
+    return { way, timeline: Number.parseInt(rows[0]?.timeline ?? "0", 16) };
+  } catch (error) {
+    const stream = client?.connection.stream;
+    // When the server has no TLS, the driver closes its side in order, and its error has no code. A timeout destroys the stream.
+    const hasNoTls = errorCode(error) === "" && stream?.writableEnded === true && !stream.destroyed;
+    // 08P01 is how PgBouncer demands TLS.
+    const isRefused = isRefusal(error) || isCertificateError(error) || errorCode(error) === "08P01";
+    return fallback !== undefined && (hasNoTls || isRefused)
+      ? await lookAt(fallback)
+      : { way, timeline: 0 };
   } finally {
     // Not awaited: the goodbye may go unheard.
-    void client.end().catch(() => undefined);
+    void client?.end().catch(() => undefined);
   }
 }

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { Command } from "commander";
 
 import type { Config } from "../../config/config.ts";
+import { requireUsableDatabase } from "../../db/check-database.ts";
 import { openDatabase, type Database } from "../../db/db.ts";
 import { defaultDataDirectory } from "../../db/embedded/data-directory.ts";
 import { superviseEmbeddedPostgres } from "../../db/embedded/supervise.ts";
@@ -45,6 +46,8 @@ export function createCommand(): Command {
 }
 
 async function applyMissing(db: Database, flags: Flags): Promise<void> {
+  // Warnings are about running servers, which log them.
+  await requireUsableDatabase(db, {}, () => undefined);
   const { applied } = await migrate(db, { onApplied: (name) => note(`applied ${name}`) });
   if (flags.json) return writeJson({ applied });
   await writeLine(

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import pg from "pg";
 
 import { AppError } from "../../base/errors.ts";
+import { asConnectionError } from "../errors.ts";
 
 /** The right to use an embedded PostgreSQL, held by at most one Baton at a time. */
 export interface DataDirectoryLock {
@@ -34,8 +35,13 @@ export async function lockDataDirectory(
     keepAlive: true,
   });
   const lost = Promise.withResolvers<void>();
-  client.on("error", () => lost.resolve());
-  await client.connect();
+  client.on("error", (error) => {
+    asConnectionError(error);
+    lost.resolve();
+  });
+  await client.connect().catch((error: unknown) => {
+    throw asConnectionError(error);
+  });
   try {
     // A user's setting for forgotten sessions must not end this one.
     await client.query("set idle_session_timeout = 0");

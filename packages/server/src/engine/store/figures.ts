@@ -134,7 +134,8 @@ export function databaseHealth(db: Db): Promise<readonly DatabaseHealth[]> {
                         and pid <> pg_backend_pid()
                         and backend_type is distinct from 'autovacuum worker'
                         and backend_xmin is not null), 0) as snapshot_age,
-           (select count(*) from pg_stat_activity where backend_type = 'client backend') as connection_count,
+           -- pg_stat_activity hides the type of other roles' processes.
+           (select sum(numbackends)::integer from pg_stat_database) as connection_count,
            current_setting('max_connections')::integer as connections_max,
            (select age(datfrozenxid) from pg_database where datname = current_database()) as transaction_age`);
 }

@@ -1,0 +1,131 @@
+/**
+ * Gives connection strings the meaning that they have for psql. The driver knows only one host, never tries a second way to
+ * connect, and takes every `sslmode` for `verify-full`.
+ *
+ * @see https://www.postgresql.org/docs/current/libpq-ssl.html
+ */
+import { existsSync } from "node:fs";
+import path from "node:path";
+
+import pg from "pg";
+
+import { AppError } from "../base/errors.ts";
+import { errorCode } from "./error-code.ts";
+
+/** One server of a connection string. */
+export interface Host {
+  /** Connection strings for the driver: the preferred one, and the one to use when the server refuses that. */
+  readonly ways: readonly [string] | readonly [string, string];
+  /** Its `sslmode`, if TLS is asked for and the server's identity is not fully verified. */
+  readonly unverifiedSslMode?: string;
+}
+
+const URL_PARTS = /^(postgres(?:ql)?:\/\/(?:[^@/?#]*@)?)([^@/?#]*)(.*)$/s;
+const SSL_MODES = ["disable", "allow", "prefer", "require", "verify-ca", "verify-full"] as const;
+/** The CA bundles of Debian, of Red Hat, and of Alpine and macOS. */
+const SYSTEM_CA_FILES = [
+  "/etc/ssl/certs/ca-certificates.crt",
+  "/etc/pki/tls/certs/ca-bundle.crt",
+  "/etc/ssl/cert.pem",
+];
+
+/**
+ * The hosts of a connection string such as `postgres://user@a:5432,b:5432/baton?sslmode=prefer`.
+ *
+ * @throws AppError invalid_config
+ */
+export function hostsOf(
+  connectionString: string,
+  environment: NodeJS.ProcessEnv = process.env,
+): readonly Host[] {
+  const [, start = "", hosts = "", end = ""] = URL_PARTS.exec(connectionString) ?? [];
+  const urls = hosts.includes(",")
+    ? hosts.split(",").map((host) => `${start}${host}${end}`)
+    : [connectionString];
+  return urls.map((url) => hostOf(url, environment));
+}
+
+function hostOf(url: string, environment: NodeJS.ProcessEnv): Host {
+  const [, address = "", query = ""] = /^([^?]*)\??(.*)$/s.exec(url) ?? [];
+  const given = new URLSearchParams(query);
+  // Not encoded anew: the driver guesses from the whole text whether it is encoded.
+  const others = query
+    .split("&")
+    .filter((pair) => !/^(ssl(mode|rootcert|cert|key)?=|uselibpqcompat=|$)/.test(pair));
+  const way = (parameters: Readonly<Record<string, string | undefined>>): string => {
+    const pairs = Object.entries(parameters).flatMap(([name, value]) =>
+      value ? [`${name}=${encodeURIComponent(value).replaceAll("%2F", "/")}`] : [],
+    );
+    return `${address}?${[...others, ...pairs].join("&")}`;
+  };
+  const setting = (name: string): string | undefined =>
+    given.get(name) ?? environment[`PG${name.toUpperCase()}`];
+  const plain = way({ sslmode: "disable" });
+  if (isSocket(address, given.get("host"))) return { ways: [plain] };
+  // The driver's own spellings, such as `ssl=true` and `sslmode=no-verify`, keep their meaning.
+  if (given.has("ssl") && !given.has("sslmode")) return { ways: [url] };
+
+  const root = setting("sslrootcert") ?? defaultRoot(environment);
+  const asked = setting("sslmode") ?? (root === "system" ? "verify-full" : undefined);
+  const mode = SSL_MODES.find((known) => known === asked);
+  if (mode === undefined) return { ways: [url] };
+  if (root === "system" && mode !== "verify-full") {
+    throw new AppError(
+      "invalid_config",
+      `DATABASE_URL cannot have sslmode=${mode} with sslrootcert=system. Use sslmode=verify-full.`,
+    );
+  }
+  const encrypted = (sslmode: string, sslrootcert: string | undefined): string =>
+    way({
+      uselibpqcompat: "true",
+      sslmode,
+      sslrootcert,
+      sslcert: setting("sslcert"),
+      sslkey: setting("sslkey"),
+    });
+  // With a CA, `require` verifies the chain.
+  const required = encrypted("require", root !== undefined && existsSync(root) ? root : undefined);
+  switch (mode) {
+    case "disable":
+      return { ways: [plain] };
+    case "allow":
+      return { ways: [plain, required], unverifiedSslMode: mode };
+    case "prefer":
+      return { ways: [required, plain], unverifiedSslMode: mode };
+    case "require":
+      return { ways: [required], unverifiedSslMode: mode };
+    case "verify-ca":
+      // Without a CA libpq gives up. Public CAs sign for everyone, so with them the name must match too.
+      return root === undefined
+        ? { ways: [encrypted("verify-full", undefined)] }
+        : { ways: [encrypted(mode, root)], unverifiedSslMode: mode };
+    case "verify-full":
+      return { ways: [encrypted(mode, root === "system" ? systemRoot(environment) : root)] };
+  }
+}
+
+/** Whether a connection goes over a unix socket, which has no TLS. @throws AppError invalid_config */
+function isSocket(address: string, hostParameter: string | null): boolean {
+  try {
+    const { host } = new pg.Client({ connectionString: address, ssl: true });
+    return (hostParameter ?? host).startsWith("/");
+  } catch (error) {
+    if (errorCode(error) !== "ERR_INVALID_URL" && !(error instanceof URIError)) throw error;
+    throw new AppError(
+      "invalid_config",
+      "DATABASE_URL is not a valid URL. Check its port, and percent-encode special characters in the user name and the " +
+        "password: / as %2F, ? as %3F, # as %23, % as %25.",
+    );
+  }
+}
+
+function defaultRoot(environment: NodeJS.ProcessEnv): string | undefined {
+  const home = environment["HOME"];
+  const file = home && path.join(home, ".postgresql", "root.crt");
+  return file && existsSync(file) ? file : undefined;
+}
+
+/** @returns undefined where the system has no bundle: Node's CAs apply */
+function systemRoot(environment: NodeJS.ProcessEnv): string | undefined {
+  return environment["SSL_CERT_FILE"] ?? SYSTEM_CA_FILES.find((file) => existsSync(file));
+}

@@ -1,0 +1,98 @@
+/**
+ * What Baton relies on in every session, whatever the server, the database or the role have as defaults. Sent as statements,
+ * since poolers refuse startup options that they do not know.
+ */
+import assert from "node:assert/strict";
+
+import type pg from "pg";
+
+import { answerWithin } from "./connection-watch.ts";
+
+/** A new connection, and the wait for a free one, may take so long. */
+export const CONNECT_MS_MAX = 5_000;
+
+export interface SessionOptions {
+  /** A statement that takes longer is cancelled by PostgreSQL. Absent: none is. */
+  readonly statementMsMax?: number | undefined;
+  /** steady: for batches by key, plans that do not depend on statistics; fresh: for filters and lists. Default steady. */
+  readonly planning?: "steady" | "fresh" | undefined;
+}
+
+/** A session as PostgreSQL identifies it: pids are used again. */
+export interface Session {
+  readonly pid: number;
+  /** Text, as a `Date` has no microseconds. */
+  readonly startedAt: string;
+}
+
+/**
+ * What statements and their results mean. Limits take a lock and expect the next statement to see newer commits, which only
+ * read committed does. A policy that would hide rows fails the statement. A warning tells of a commit that no standby has.
+ *
+ * `default_transaction_read_only` is left alone: operators and providers stop writes with it on purpose.
+ */
+const MEANINGS = `
+  set default_transaction_isolation = 'read committed';
+  set datestyle = 'ISO, MDY';
+  set intervalstyle = postgres;
+  set timezone = 'UTC';
+  set extra_float_digits = 1;
+  set bytea_output = hex;
+  set standard_conforming_strings = on;
+  set array_nulls = on;
+  set transform_null_equals = off;
+  set row_security = off;
+  set client_min_messages = warning;
+  select set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'), false);`;
+
+/**
+ * Baton bounds its own waits. PostgreSQL's side notices a server that froze or vanished, and frees its locks and connections.
+ * Transactions wait for their client for milliseconds only. Unix sockets ignore what is about TCP.
+ */
+const TIMEOUTS = `
+  set lock_timeout = 0;
+  set idle_session_timeout = 0;
+  select set_config('transaction_timeout', '0', false) where current_setting('transaction_timeout', true) is not null;
+  set idle_in_transaction_session_timeout = '10s';
+  set tcp_keepalives_idle = 10;
+  set tcp_keepalives_interval = 5;
+  set tcp_keepalives_count = 3;
+  set tcp_user_timeout = '20s';
+  do $$
+  begin
+    set client_connection_check_interval = '2s';
+  exception when invalid_parameter_value then
+    null; -- PostgreSQL on Windows cannot check, and refuses.
+  end $$;`;
+
+/**
+ * The tables of a queue change faster than statistics: `baton.job` was empty when they were taken, and has a million rows
+ * now, or the other way round. So the engine leaves PostgreSQL no choice that depends on them. Its statements name rows by
+ * key, find them by index, and join batches by hash; nested loops over two batches, and scans of a whole table or index,
+ * remain for where nothing else is possible. With statistics of an empty table, ending 1,000 attempts took 250 ms instead
+ * of 15. Plans are made once for each connection: making one takes up to 3 ms.
+ */
+const STEADY_PLANS = `
+  set enable_seqscan = off;
+  set enable_bitmapscan = off;
+  set enable_nestloop = off;
+  set plan_cache_mode = force_generic_plan;`;
+
+/** Applies the settings to a new connection, in one round trip. */
+export async function prepareSession(
+  client: pg.Client,
+  { planning, statementMsMax = 0 }: SessionOptions,
+): Promise<Session> {
+  const results = await answerWithin(client, CONNECT_MS_MAX, () =>
+    // Disabled nodes look expensive to PostgreSQL before 18, which must not start the JIT compiler.
+    client.query<Session>(`
+      set statement_timeout = ${statementMsMax};
+      set jit = off;
+      ${TIMEOUTS} ${MEANINGS} ${planning === "fresh" ? "" : STEADY_PLANS}
+      select pid, backend_start::text as "startedAt" from pg_stat_activity where pid = pg_backend_pid()`),
+  );
+  // Several statements have several results, which the types do not know.
+  const session = [results].flat().at(-1)?.rows[0];
+  assert(session !== undefined, "every session can see itself");
+  return session;
+}
