@@ -37,12 +37,18 @@ CREATE OR REPLACE FUNCTION baton.event_horizon()
  RETURNS bigint
  LANGUAGE sql
  STABLE
-AS $function$select pg_snapshot_xmin(pg_current_snapshot())::text::bigint * 64$function$;
+AS $function$select (pg_snapshot_xmin(pg_current_snapshot())::text::bigint + baton.event_offset()) * 64$function$;
+
+CREATE OR REPLACE FUNCTION baton.event_offset()
+ RETURNS bigint
+ LANGUAGE sql
+ STABLE
+AS $function$select 0::bigint$function$;
 
 CREATE OR REPLACE FUNCTION baton.event_sequence(kind baton.event_kind)
  RETURNS bigint
  LANGUAGE sql
-AS $function$select pg_current_xact_id()::text::bigint * 64 + array_position(enum_range(null::baton.event_kind), kind)$function$;
+AS $function$select (pg_current_xact_id()::text::bigint + baton.event_offset()) * 64 + array_position(enum_range(null::baton.event_kind), kind)$function$;
 
 CREATE OR REPLACE FUNCTION baton.lane_id_set()
  RETURNS trigger
@@ -55,6 +61,50 @@ begin
    where id between new.namespace_id << 17 and (new.namespace_id << 17) + 131071;
   return new;
 end $function$;
+
+CREATE OR REPLACE FUNCTION baton.origin_adopt()
+ RETURNS uuid
+ LANGUAGE plpgsql
+AS $function$
+declare
+  stored     bigint;
+  is_ahead   boolean;
+  new_offset bigint;
+begin
+  perform pg_advisory_xact_lock(hashtext('baton.origin_adopt'));
+  -- A dump from before this migration shows only in its positions.
+  select latest, latest >= pg_snapshot_xmax(pg_current_snapshot())::text::bigint + baton.event_offset()
+    into stored, is_ahead
+    from greatest((select max(sequence) / 64 from baton.event),
+                  (select max(sequence) / 64 from baton.event_reader),
+                  (select sequence / 64 from baton.event_floor)) as latest;
+  if baton.origin_id() is not null and not is_ahead then
+    return baton.origin_id();
+  end if;
+
+  -- No event with the old offset may commit after the horizon has jumped.
+  lock table baton.event in exclusive mode;
+  -- Watchers hold positions from after the dump, too. No database gets ahead of a clock that counts 100,000 transactions a
+  -- second, and positions by this clock stay below 2^53 until 2069.
+  new_offset := greatest(stored + 1, (extract(epoch from now() - timestamptz '2025-01-01 00:00+00') * 100000)::bigint)
+                - pg_snapshot_xmin(pg_current_snapshot())::text::bigint;
+  execute format('create or replace function baton.event_offset() returns bigint language sql stable as %L',
+                 format('select (%s)::bigint', greatest(new_offset, baton.event_offset())));
+
+  -- A server that was not stopped for the restore must not find its ids in use by others, in the second until it exits.
+  perform setval(name, nextval(name) + 1000000)
+     from unnest(array[pg_get_serial_sequence('baton.server', 'id'), pg_get_serial_sequence('baton.worker', 'id')]) as name;
+
+  delete from baton.origin;
+  insert into baton.origin (table_oid) values ('baton.origin'::regclass);
+  return baton.origin_id();
+end $function$;
+
+CREATE OR REPLACE FUNCTION baton.origin_id()
+ RETURNS uuid
+ LANGUAGE sql
+ STABLE
+AS $function$select id from baton.origin where xmin = written_by::xid and tableoid = table_oid$function$;
 
 CREATE OR REPLACE FUNCTION baton.partition_drop(parent text, days_kept integer)
  RETURNS SETOF text
@@ -146,6 +196,7 @@ create table baton.attempt (
   outcome baton.outcome not null,
   error json
 ) partition by range (finished_at);
+alter table baton.attempt replica identity full;
 CREATE INDEX attempt_job ON baton.attempt USING btree (job_id, attempt);
 alter table baton.attempt alter column error set statistics 0;
 
@@ -243,6 +294,7 @@ create table baton.delivery (
   error text,
   constraint failures_have_an_error CHECK ((outcome = 'delivered'::baton.delivery_outcome) = (error IS NULL))
 ) partition by range (at);
+alter table baton.delivery replica identity full;
 CREATE INDEX delivery_number ON baton.delivery USING btree (namespace_id, number);
 
 create table baton.door_record (
@@ -273,6 +325,7 @@ create table baton.event (
 alter table baton.event alter column job_ids set storage external;
 alter table baton.event alter column lane_ids set storage external;
 alter table baton.event alter column attempts set storage external;
+alter table baton.event replica identity full;
 CREATE INDEX event_sequence ON baton.event USING btree (sequence);
 alter table baton.event alter column job_ids set statistics 0;
 alter table baton.event alter column lane_ids set statistics 0;
@@ -429,6 +482,7 @@ create table baton.job_finished (
   constraint finished_jobs_only CHECK (state = ANY (ARRAY['succeeded'::baton.job_state, 'dead'::baton.job_state, 'cancelled'::baton.job_state])),
   constraint only_success_has_result CHECK (result IS NULL OR state = 'succeeded'::baton.job_state)
 ) partition by list (state);
+alter table baton.job_finished replica identity full;
 CREATE INDEX job_finished_id ON baton.job_finished USING btree (id);
 CREATE INDEX job_finished_of_namespace ON baton.job_finished USING btree (((lane_id >> 17)), id) WHERE (lane_id >= 262144000);
 CREATE INDEX job_finished_run ON baton.job_finished USING btree (run_id) WHERE (run_id IS NOT NULL);
@@ -544,6 +598,7 @@ create table baton.log_line (
   fields json,
   constraint levels_are_known CHECK (level = ANY (ARRAY['debug'::text, 'info'::text, 'warn'::text, 'error'::text]))
 ) partition by range (stored_at);
+alter table baton.log_line replica identity full;
 CREATE INDEX log_line_job ON baton.log_line USING btree (job_id, number);
 alter table baton.log_line alter column message set statistics 0;
 alter table baton.log_line alter column fields set statistics 0;
@@ -611,6 +666,13 @@ create table baton.notification_rule (
   constraint notification_rule_pkey PRIMARY KEY (namespace_id, name)
 );
 
+create table baton.origin (
+  id uuid default gen_random_uuid() not null,
+  written_by xid8 default pg_current_xact_id() not null,
+  table_oid oid not null
+);
+alter table baton.origin replica identity full;
+
 create table baton.pause (
   namespace_id integer not null,
   kind text not null,
@@ -668,6 +730,7 @@ create table baton.refusal (
   constraint one_row_for_each_reason UNIQUE NULLS NOT DISTINCT (namespace_id, name, code),
   constraint refusal_name_check CHECK (length(name) <= 255)
 );
+alter table baton.refusal replica identity full;
 
 create table baton.role (
   name text not null,
@@ -740,6 +803,7 @@ create table baton.run_finished (
   tags text[],
   constraint finished_runs_only CHECK (outcome <> 'running'::baton.run_state)
 ) partition by range (finished_at);
+alter table baton.run_finished replica identity full;
 CREATE INDEX run_finished_id ON baton.run_finished USING btree (id);
 CREATE INDEX run_finished_list ON baton.run_finished USING btree (namespace_id, id);
 CREATE INDEX run_finished_parent ON baton.run_finished USING btree (parent_id) WHERE (parent_id IS NOT NULL);
@@ -754,6 +818,7 @@ create table baton.run_step (
   revision integer not null,
   changes json not null
 ) partition by range (at);
+alter table baton.run_step replica identity full;
 CREATE INDEX run_step_run ON baton.run_step USING btree (run_id, revision);
 alter table baton.run_step alter column changes set statistics 0;
 
@@ -933,6 +998,7 @@ create table baton.tick (
   constraint fired_ticks_have_a_job CHECK ((outcome = 'fired'::baton.tick_outcome) = (job_id IS NOT NULL)),
   constraint skipped_ticks_have_a_reason CHECK ((outcome = 'skipped'::baton.tick_outcome) = (reason IS NOT NULL))
 ) partition by range (at);
+alter table baton.tick replica identity full;
 CREATE INDEX tick_schedule ON baton.tick USING btree (schedule_id, number);
 
 create table baton.timer (
@@ -988,12 +1054,15 @@ create table baton.workflow (
 CREATE INDEX workflow_notify ON baton.workflow USING btree (namespace_id) WHERE ((definition ->> 'notify'::text) IS NOT NULL);
 
 create table baton.attempt_default partition of baton.attempt DEFAULT;
+alter table baton.attempt_default replica identity full;
 
 create table baton.audit_default partition of baton.audit DEFAULT;
 
 create table baton.delivery_default partition of baton.delivery DEFAULT;
+alter table baton.delivery_default replica identity full;
 
 create table baton.event_default partition of baton.event DEFAULT;
+alter table baton.event_default replica identity full;
 alter table baton.event_default alter column subject set statistics 0;
 alter table baton.event_default alter column data set statistics 0;
 
@@ -1011,6 +1080,7 @@ alter table baton.job_dead alter column schedule_id set statistics 0;
 alter table baton.job_dead alter column permits set statistics 0;
 
 create table baton.job_ended partition of baton.job_finished FOR VALUES IN ('succeeded', 'cancelled') partition by range (finished_at);
+alter table baton.job_ended replica identity full;
 alter table baton.job_ended alter column input set statistics 0;
 alter table baton.job_ended alter column result set statistics 0;
 alter table baton.job_ended alter column options set statistics 0;
@@ -1023,17 +1093,21 @@ alter table baton.job_ended alter column schedule_id set statistics 0;
 alter table baton.job_ended alter column permits set statistics 0;
 
 create table baton.log_line_default partition of baton.log_line DEFAULT;
+alter table baton.log_line_default replica identity full;
 
 create table baton.run_finished_default partition of baton.run_finished DEFAULT;
+alter table baton.run_finished_default replica identity full;
 alter table baton.run_finished_default alter column state set statistics 0;
 alter table baton.run_finished_default alter column input set statistics 0;
 alter table baton.run_finished_default alter column output set statistics 0;
 alter table baton.run_finished_default alter column error set statistics 0;
 
 create table baton.run_step_default partition of baton.run_step DEFAULT;
+alter table baton.run_step_default replica identity full;
 alter table baton.run_step_default alter column changes set statistics 0;
 
 create table baton.tick_default partition of baton.tick DEFAULT;
+alter table baton.tick_default replica identity full;
 
 create table baton.job_dead_default partition of baton.job_dead DEFAULT;
 alter table baton.job_dead_default replica identity full;
@@ -1044,6 +1118,7 @@ alter table baton.job_dead_default alter column schedule_id set statistics 0;
 alter table baton.job_dead_default alter column permits set statistics 0;
 
 create table baton.job_ended_default partition of baton.job_ended DEFAULT;
+alter table baton.job_ended_default replica identity full;
 alter table baton.job_ended_default alter column run_id set statistics 0;
 alter table baton.job_ended_default alter column step set statistics 0;
 alter table baton.job_ended_default alter column branch set statistics 0;

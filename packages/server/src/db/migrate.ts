@@ -16,7 +16,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { AppError } from "../base/errors.ts";
 import { SERVER_DEAD_MS } from "../base/limits.ts";
 import type { Database, Db } from "./db.ts";
-import { errorCode } from "./error-code.ts";
+import { isConflictError, isLockTimeout } from "./errors.ts";
 import { sql, Statement } from "./sql.ts";
 
 export interface MigrateOptions {
@@ -122,7 +122,7 @@ async function applyPatiently(
     try {
       return await database.transaction((tx) => applyOne(tx, file, files, lockTimeoutMs));
     } catch (error) {
-      if (errorCode(error) !== "55P03") throw error;
+      if (!isLockTimeout(error) && !isConflictError(error)) throw error;
       if (attempt === LOCK_ATTEMPTS_MAX) {
         throw new AppError(
           "unavailable",

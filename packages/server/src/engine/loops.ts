@@ -81,10 +81,15 @@ function leaseLoops(core: Core, { workerDoor }: Dispatch): Loops {
   let isDraining = false;
   const renewOnce = async (): Promise<void> => {
     if (!(await lease.renew())) {
+      workerDoor.suspend("server_lease_lost");
+      if (await lease.wasRestored()) {
+        const message =
+          "The database was restored from a dump while this server ran. Start the server again.";
+        return failed.resolve(new AppError("unavailable", message));
+      }
       logger.warn(
         "this server was declared dead; it rejoins the cluster and its workers reconnect",
       );
-      workerDoor.suspend("server_lease_lost");
       await lease.retake();
       if (!isDraining) workerDoor.resume();
     }

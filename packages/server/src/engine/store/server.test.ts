@@ -5,13 +5,18 @@ import { aDatabase } from "../../../test/database.ts";
 import { until } from "../../../test/until.ts";
 import { sql } from "../../db/sql.ts";
 import { leadershipHolder } from "./leadership.ts";
-import { serverRenew, serverStart, serverStop } from "./server.ts";
+import { originAdopt, serverRenew, serverStart, serverStop } from "./server.ts";
 
 describe("a server that stops", () => {
   it("waits for its own late renewal without a deadlock", async (t) => {
     const db = await aDatabase(t);
     const serverId = await serverStart(db, "one", "1");
-    const facts = { grpcAddress: undefined, httpAddress: undefined, nowMs: 0 };
+    const facts = {
+      grpcAddress: undefined,
+      httpAddress: undefined,
+      nowMs: 0,
+      originId: await originAdopt(db),
+    };
     await serverRenew(db, serverId, facts);
 
     const stopped = await db.transaction(async (tx) => {

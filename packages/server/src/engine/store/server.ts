@@ -13,6 +13,8 @@ export interface ServerFacts {
   readonly httpAddress: string | undefined;
   /** Its clock, Unix time. */
   readonly nowMs: number;
+  /** Of the database that it has joined, see {@link originAdopt}. */
+  readonly originId: string;
 }
 
 /** What a server hears when it says that it is alive. */
@@ -24,6 +26,17 @@ export interface Renewal {
   readonly is_draining: boolean;
   /** Whether another server of the same name was there first and is alive. */
   readonly has_namesake: boolean;
+}
+
+/**
+ * Prepares a database that was restored from a dump; changes nothing in any other.
+ *
+ * @returns an id that changes with each restore
+ */
+export async function originAdopt(db: Db): Promise<string> {
+  const [row] = await db.query<{ id: string }>(sql`select baton.origin_adopt() as id`);
+  if (row === undefined) throw new Error("a select without a table gave no row");
+  return row.id;
 }
 
 /**
@@ -47,11 +60,11 @@ export async function serverStart(
   return id;
 }
 
-/** Says that a server is alive, and takes the leadership when there is no leader. @returns no row when it was declared dead */
+/** Says that a server is alive, and takes the leadership when there is no leader. @returns no row when it was declared dead, or the database was restored */
 export function serverRenew(
   db: Db,
   serverId: number,
-  { grpcAddress, httpAddress, nowMs }: ServerFacts,
+  { grpcAddress, httpAddress, nowMs, originId }: ServerFacts,
 ): Promise<readonly Renewal[]> {
   return db.query(
     sql`
@@ -61,7 +74,7 @@ export function serverRenew(
              grpc_address = ${grpcAddress ?? null}::text,
              http_address = ${httpAddress ?? null}::text,
              clock_ahead_ms = ${nowMs}::bigint - (extract(epoch from clock_timestamp()) * 1000)::bigint
-       where id = ${serverId} and stopped_at is null
+       where id = ${serverId} and stopped_at is null and baton.origin_id() = ${originId}::uuid
       returning id, name, started_at, is_draining
     ),
     taken as (

@@ -2,7 +2,13 @@
 import { SERVER_DEAD_MS } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
 import { isUnavailable } from "../../../db/errors.ts";
-import { serverRenew, serverStart, serverStop, type Renewal } from "../../store/server.ts";
+import {
+  originAdopt,
+  serverRenew,
+  serverStart,
+  serverStop,
+  type Renewal,
+} from "../../store/server.ts";
 
 export interface ServerIdentity {
   readonly name: string;
@@ -20,6 +26,7 @@ export class ServerLease {
   readonly #db: Database;
   readonly #identity: ServerIdentity;
   readonly #now: () => number;
+  readonly #originId: string;
   #id: number;
   #renewedAtMs: number;
   #renewal: Renewal | undefined;
@@ -31,21 +38,24 @@ export class ServerLease {
     identity: ServerIdentity,
     now: () => number,
   ): Promise<ServerLease> {
+    const originId = await originAdopt(db);
     const sentAtMs = now();
     const id = await serverStart(db, identity.name, identity.version);
-    return new ServerLease(db, identity, now, id, sentAtMs);
+    return new ServerLease(db, identity, now, originId, id, sentAtMs);
   }
 
   private constructor(
     db: Database,
     identity: ServerIdentity,
     now: () => number,
+    originId: string,
     id: number,
     renewedAtMs: number,
   ) {
     this.#db = db;
     this.#identity = identity;
     this.#now = now;
+    this.#originId = originId;
     this.#id = id;
     this.#renewedAtMs = renewedAtMs;
   }
@@ -103,11 +113,17 @@ export class ServerLease {
     const [renewal] = await serverRenew(this.#db, this.#id, {
       ...this.#addresses,
       nowMs: Date.now(),
+      originId: this.#originId,
     });
     if (renewal === undefined) return false;
     this.#renewedAtMs = sentAtMs;
     this.#renewal = renewal;
     return true;
+  }
+
+  /** Whether the database was restored from a dump since this server started. Its caches are wrong then. */
+  async wasRestored(): Promise<boolean> {
+    return (await originAdopt(this.#db)) !== this.#originId;
   }
 
   /** Books a new start after the lease was lost. A drained server stays drained. */
