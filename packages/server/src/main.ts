@@ -157,6 +157,7 @@ export async function startServer({
       ...database,
       ...measures.engine.listeners(outages),
       connectionsMax: config.databaseConnections,
+      failsFast: true,
       answerMsMax: DATABASE_ANSWER_MS_MAX,
     });
     measures.engine.pool = db.pool;
@@ -165,6 +166,7 @@ export async function startServer({
       ...database,
       ...measures.reads.listeners(outages),
       connectionsMax: READ_CONNECTIONS_MAX,
+      failsFast: true,
       statementMsMax: READ_MS_MAX,
       planning: "fresh",
       answerMsMax: DATABASE_ANSWER_MS_MAX,

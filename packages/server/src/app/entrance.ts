@@ -5,6 +5,7 @@ import { checkName } from "../base/names.ts";
 import { refuse } from "../base/pages.ts";
 import { DEFAULT_NAMESPACE, type Caller, type Scope } from "../base/scope.ts";
 import type { Database } from "../db/db.ts";
+import { requireReplicated } from "../db/replication.ts";
 import { withRetry } from "../db/retry.ts";
 import type { Provided } from "../engine/server-module.ts";
 import { namespaceFind } from "../engine/store/namespace.ts";
@@ -46,13 +47,14 @@ export function createEntrance({ db, provided, identify, audit }: EntranceParts)
   ]);
   const entered = new WeakMap<Caller, Map<string, Operations>>();
 
+  const replicated = (): Promise<void> => withRetry(db, () => requireReplicated(db));
   const bind = (scope: Scope, namespace: Place["namespace"]): Operations => {
     const pipelines = provided.flatMap(({ declarations, parts }) => {
       const create = async (): Promise<Scope> => {
         const namespaceId = await withRetry(db, () => makeNamespace(db, scope.namespace));
         return { ...parts, ...scope, namespaceId };
       };
-      const place = { context: { ...parts, ...scope }, namespace, create, audit };
+      const place = { context: { ...parts, ...scope }, namespace, create, replicated, audit };
       // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- `operation` and `provide` have checked the types
       const named = Object.entries(declarations as Record<string, AnyDeclaration>);
       return named.map(([name, declared]) => [name, new Pipeline(name, declared, place)] as const);

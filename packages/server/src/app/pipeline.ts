@@ -1,10 +1,10 @@
 /**
  * Applies the policy of an operation's declaration to each call, in this order: credential, permission, namespaces, tasks,
- * permissions that depend on the arguments, handler, audit record, payloads. No API reaches a handler in another way.
+ * permissions that depend on the arguments, handler, audit record, standbys, payloads. No API reaches a handler in another way.
  */
 import type { AuditLog } from "../access/dispatch/audit-log.ts";
 import { cutText } from "../base/cut-text.ts";
-import { AppError } from "../base/errors.ts";
+import { AppError, ERRORS } from "../base/errors.ts";
 import type { AllowedTasks, Audited, Declaration } from "../base/operation.ts";
 import { withoutPayloads } from "../base/payloads.ts";
 import { isPermitted, type Caller, type Permission, type Scope } from "../base/scope.ts";
@@ -24,6 +24,8 @@ export interface Place {
   readonly namespace: "existing" | "absent" | "foreign";
   /** Creates the absent namespace. @returns the context in it */
   readonly create: () => Promise<Scope>;
+  /** Waits until synchronous standbys have all commits so far. */
+  readonly replicated: () => Promise<void>;
   /** Absent: nothing is recorded. */
   readonly audit: AuditLog | undefined;
 }
@@ -44,7 +46,10 @@ export class Pipeline {
 
   /** @returns a promise or a stream, as the handler does */
   call(given: Given): unknown {
-    return this.#declared.isStream ? this.#openStream(given) : this.#answer(given);
+    const declared = this.#declared;
+    if (declared.isStream) return this.#openStream(given);
+    const isSafe = declared.confirmsOnlyReplicated === true || !isChange(declared);
+    return isSafe ? this.#answer(given) : this.#answerReplicated(given);
   }
 
   /** Why the caller may not call it, whatever the arguments are. */
@@ -63,6 +68,17 @@ export class Pipeline {
       object: object && cutText(object, OBJECT_CHARACTERS_MAX),
       result,
     });
+  }
+
+  /** A change may answer from what it finds, such as "cancelled already" or "not found", which a failover must not undo. */
+  async #answerReplicated(asked: Given): Promise<unknown> {
+    const { replicated } = this.#place;
+    const answer = await this.#answer(asked).catch(async (error: unknown) => {
+      if (isAboutStoredData(error)) await replicated();
+      throw error;
+    });
+    await replicated();
+    return answer;
   }
 
   async #answer(asked: Given): Promise<unknown> {
@@ -164,6 +180,12 @@ export class Pipeline {
 
 function isChange({ permission, isChange: declared }: AnyDeclaration): boolean {
   return declared ?? (permission !== "none" && !permission.endsWith(":read"));
+}
+
+function isAboutStoredData(error: unknown): boolean {
+  if (!(error instanceof AppError) || error.code === "namespace_not_found") return false;
+  const { http } = ERRORS[error.code];
+  return http === 404 || http === 409;
 }
 
 function isStream(answer: unknown): answer is AsyncIterable<unknown> {

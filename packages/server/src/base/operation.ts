@@ -51,6 +51,8 @@ export interface Policy<Context, Given extends readonly unknown[], Answer> {
   readonly audited?: (outcome: Answer | AppError["details"]) => Audited;
   /** Whether the audit log records it unless refused, too. @default it needs a permission that does not end in `:read` */
   readonly isChange?: boolean;
+  /** For hot paths whose handler confirms only what synchronous standbys have: saves the pipeline's statement for that. */
+  readonly confirmsOnlyReplicated?: true;
   /** What callers without `payloads:read` do not get. */
   readonly payloads: "none" | Payloads<Answer>;
 }

@@ -159,7 +159,8 @@ export function breakOff(client: Client): void {
   );
 }
 
-function bytesOf(client: Client): { readonly read: number; readonly written: number } {
+/** What a connection has received and sent. */
+export function bytesOf(client: Client): { readonly read: number; readonly written: number } {
   const { stream } = client.connection;
   return stream instanceof net.Socket
     ? { read: stream.bytesRead, written: stream.bytesWritten }

@@ -5,7 +5,15 @@ import pg from "pg";
 import { readJson } from "../base/json/exact-json.ts";
 import { hostsOf } from "./connection-string.ts";
 import { breakOff, ConnectionWatch } from "./connection-watch.ts";
-import { asConnectionError, isConnectionError, isRefusal, isUnavailable } from "./errors.ts";
+import {
+  asConnectionError,
+  asUnavailable,
+  isConnectionError,
+  isRefusal,
+  isUnavailable,
+} from "./errors.ts";
+import { OutageWatch } from "./outage-watch.ts";
+import { isCancelledWait, REQUIRE_REPLICATED } from "./replication.ts";
 import { Primary } from "./primary.ts";
 import { CONNECT_MS_MAX, prepareSession, type Session, type SessionOptions } from "./session.ts";
 import { sql, type Db, type Statement } from "./sql.ts";
@@ -28,6 +36,8 @@ export interface Database extends Db {
   transaction<Result>(work: (tx: Transaction) => Promise<Result>): Promise<Result>;
   /** Opens a connection of its own, outside the pool, for LISTEN, session locks and vacuum. The caller ends it. */
   connect(applicationName: string): Promise<pg.Client>;
+  /** Waits for work that goes on through an outage. @throws AppError unavailable when the database is down */
+  unlessDown<Result>(work: Promise<Result>): Promise<Result>;
   /** The `sslmode` of its connection string, if that does not fully verify the server. */
   readonly unverifiedSslMode: string | undefined;
   /** Aborted by {@link abandon}. */
@@ -47,6 +57,8 @@ export interface DatabaseOptions extends SessionOptions {
    * connection-watch.ts. Absent: statements may take any time, and dead connections are not looked for.
    */
   readonly answerMsMax?: number | undefined;
+  /** Whether calls fail within 2 s when the database is down, and its connections are closed: see outage-watch.ts. */
+  readonly failsFast?: boolean | undefined;
   /** Called after each statement with the time until its answer came, or did not. */
   readonly onAnswer?: ((tookMs: number) => void) | undefined;
   /** Called for each connection that broke while idle, and each call that failed because PostgreSQL was unavailable. */
@@ -97,6 +109,7 @@ export function openDatabase(options: DatabaseOptions): Database {
     onConnect: async (client) => {
       assert(client instanceof pg.Client, "the pool makes clients of the same module");
       client.on("error", noteBreak);
+      client.on("notice", (notice) => isCancelledWait(notice) && unreplicated.add(client));
       const session = await prepareSession(client, options);
       sessions.set(client, session);
       watch?.add(client, session.pid);
@@ -106,6 +119,7 @@ export function openDatabase(options: DatabaseOptions): Database {
   const clients = new Set<pg.Client>();
   pool.on("connect", (client) => clients.add(client));
   pool.on("remove", (client) => clients.delete(client));
+  const breakAll = (): void => clients.forEach((client) => breakOff(client));
   const primary =
     ways.length <= 1
       ? undefined
@@ -113,18 +127,28 @@ export function openDatabase(options: DatabaseOptions): Database {
           config.connectionString = connectionString;
           pool.options.connectionString = connectionString;
           // They lead to a server that was the primary, or never was.
-          for (const client of clients) breakOff(client);
+          breakAll();
         });
   const abandonment = new AbortController();
   const { signal: abandoned } = abandonment;
-  const withConnection = async <Result>(
+  const outages =
+    options.failsFast === true
+      ? new OutageWatch({
+          connection: config,
+          onMiss: () => void primary?.find(),
+          onDown: breakAll,
+        })
+      : undefined;
+  const guard: OutageWatch["guard"] = (call) => outages?.guard(call) ?? call(() => undefined);
+  const onConnection = async <Result>(
     work: (connection: Connection) => Promise<Result>,
+    requireAwaited: () => void,
   ): Promise<Result> => {
-    if (abandoned.aborted) throw asConnectionError(new Error("The database was abandoned"));
     try {
       await primary?.known();
       return await withClient(pool, watch, async (client) => {
-        const connection = { client, watch, onAnswer: options.onAnswer };
+        requireAwaited();
+        const connection = { client, watch, outages, onAnswer: options.onAnswer };
         try {
           await endSessions(connection, broken);
           return await work(connection);
@@ -136,6 +160,16 @@ export function openDatabase(options: DatabaseOptions): Database {
       });
     } catch (error) {
       if (isConnectionError(error) || isRefusal(error)) await primary?.find();
+      throw error;
+    }
+  };
+  const withConnection = async <Result>(
+    work: (connection: Connection) => Promise<Result>,
+  ): Promise<Result> => {
+    if (abandoned.aborted) throw asConnectionError(new Error("The database was abandoned"));
+    try {
+      return await guard((requireAwaited) => onConnection(work, requireAwaited));
+    } catch (error) {
       if (error instanceof Error && isUnavailable(error)) options.onError(error);
       throw error;
     }
@@ -159,11 +193,18 @@ export function openDatabase(options: DatabaseOptions): Database {
         throw asConnectionError(error);
       }
     },
+    unlessDown: (work) => {
+      // Its caller may be gone when it fails.
+      work.catch(() => undefined);
+      return guard(() => work).catch((error: unknown) => {
+        throw asUnavailable(error);
+      });
+    },
     unverifiedSslMode: hosts.find((host) => host.unverifiedSslMode)?.unverifiedSslMode,
     abandoned,
     abandon: () => {
       abandonment.abort();
-      for (const client of clients) breakOff(client);
+      breakAll();
     },
     close: async () => {
       // A server that stops in the same moment may be faster than the goodbye; that is of no interest any more.
@@ -177,6 +218,7 @@ export function openDatabase(options: DatabaseOptions): Database {
 interface Connection {
   readonly client: pg.PoolClient;
   readonly watch: ConnectionWatch | undefined;
+  readonly outages: OutageWatch | undefined;
   readonly onAnswer: DatabaseOptions["onAnswer"];
 }
 
@@ -220,14 +262,21 @@ async function run<Row extends object>(
   return result.rows;
 }
 
+/** Connections whose last commit was answered without waiting for the synchronous standbys. */
+const unreplicated = new WeakSet<pg.Client>();
+
 async function send<Row extends object>(
-  { client, watch, onAnswer }: Connection,
+  connection: Connection,
   query: pg.QueryConfig,
 ): Promise<pg.QueryResult<Row>> {
+  const { client, watch, outages, onAnswer } = connection;
   const startMs = performance.now();
   try {
     const ask = (): Promise<pg.QueryResult<Row>> => client.query<Row>(query);
-    return await (watch === undefined ? ask() : watch.answer(client, ask));
+    const result = await (watch === undefined ? ask() : watch.answer(client, ask));
+    outages?.heard();
+    if (unreplicated.delete(client)) await run(connection, REQUIRE_REPLICATED);
+    return result;
   } catch (error) {
     throw codedError(client, error);
   } finally {

@@ -26,6 +26,20 @@ export function asConnectionError<Failure>(error: Failure): Failure {
   return error;
 }
 
+const DATABASE_DOWN = "ECONNDOWN";
+
+/** The connection error of calls while the database counts as down, see outage-watch.ts. */
+export function databaseDown(): Error {
+  return Object.assign(new Error("The database does not answer new connections"), {
+    code: DATABASE_DOWN,
+  });
+}
+
+/** Whether more than one connection has failed: the database counts as down. */
+export function isDatabaseDown(error: unknown): boolean {
+  return errorCode(error) === DATABASE_DOWN;
+}
+
 /** Whether `pg_hba.conf` refuses a connection; it may accept one with or without TLS. */
 export function isRefusal(error: unknown): boolean {
   return errorCode(error) === "28000";

@@ -2,7 +2,13 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import { AppError } from "../base/errors.ts";
 import { DATABASE_WAIT_MS_MAX } from "../base/limits.ts";
-import { asUnavailable, isConflictError, isDataError, isUnavailable } from "./errors.ts";
+import {
+  asUnavailable,
+  isConflictError,
+  isDatabaseDown,
+  isDataError,
+  isUnavailable,
+} from "./errors.ts";
 
 const FIRST_WAIT_MS = 50;
 const WAIT_MS_MAX = 500;
@@ -16,15 +22,16 @@ interface Abandonable {
  * Runs work that may be repeated, again and again while the database is unavailable or broke a deadlock at its cost.
  *
  * @param work must be safe to repeat even when an earlier run was committed; it is told whether there was one
- * @param waitMsMax default DATABASE_WAIT_MS_MAX
- * @throws AppError unavailable after `waitMsMax`, also while `work` still waits for an answer, or when the database is
+ * @param patienceMs absent: a caller waits, so it gives up as soon as the database is down, or after DATABASE_WAIT_MS_MAX
+ * @throws AppError unavailable when it gives up, also while `work` still waits for an answer, or when the database is
  *   abandoned; everything else at once
  */
 export async function withRetry<Result>(
   { abandoned }: Abandonable,
   work: (isRepeat: boolean) => Promise<Result>,
-  waitMsMax: number = DATABASE_WAIT_MS_MAX,
+  patienceMs?: number,
 ): Promise<Result> {
+  const waitMsMax = patienceMs ?? DATABASE_WAIT_MS_MAX;
   const startMs = performance.now();
   let isRepeat = false;
   for (let waitMs = FIRST_WAIT_MS; ; waitMs = Math.min(waitMs * 2, WAIT_MS_MAX)) {
@@ -32,11 +39,20 @@ export async function withRetry<Result>(
       return await withinMs(work(isRepeat), waitMsMax - (performance.now() - startMs));
     } catch (error) {
       if (!isUnavailable(error) && !isConflictError(error)) throw error;
+      if (patienceMs === undefined && isDatabaseDown(error)) throw asUnavailable(error);
       if (performance.now() - startMs + waitMs > waitMsMax) throw asUnavailable(error);
       await wait(waitMs, abandoned, error);
       isRepeat = true;
     }
   }
+}
+
+/** Like {@link withRetry}, for work whose failure no caller would repeat: it outlasts a failover. */
+export function withPatientRetry<Result>(
+  database: Abandonable,
+  work: () => Promise<Result>,
+): Promise<Result> {
+  return withRetry(database, work, DATABASE_WAIT_MS_MAX);
 }
 
 /**

@@ -5,6 +5,7 @@ import { newJobId } from "../../src/base/job-id.ts";
 import { BULK_CHANGE_STEP_JOBS, BULK_CHANGE_TRIES_MAX } from "../../src/base/limits.ts";
 import { DEFAULT_NAMESPACE } from "../../src/base/scope.ts";
 import type { Database } from "../../src/db/db.ts";
+import { asConnectionError } from "../../src/db/errors.ts";
 import { sql } from "../../src/db/sql.ts";
 import { changeBulkOnce, type FailedSteps } from "../../src/engine/dispatch/loops/bulk-changer.ts";
 import type { BulkChangeView } from "../../src/engine/domain/bulk-change.ts";
@@ -163,7 +164,7 @@ describe("the steps of a change of many jobs", () => {
   /** Where transactions take longer than the database may. */
   const slow = (): Database => ({
     ...db,
-    transaction: () => Promise.reject(new Error("Connection terminated")),
+    transaction: () => Promise.reject(asConnectionError(new Error("Connection terminated"))),
   });
 
   it("end when they would fail again and again", async () => {
@@ -207,7 +208,7 @@ describe("the steps of a change of many jobs", () => {
       ...slow(),
       query: async (statement, name) => {
         if (name === "bulk_change_next") return db.query(statement, name);
-        throw new Error("Connection terminated");
+        throw asConnectionError(new Error("Connection terminated"));
       },
     };
 

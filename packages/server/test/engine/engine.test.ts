@@ -6,6 +6,7 @@ import { JobServiceService, JobSpec as JobSpecMessage } from "@baton/sdk/contrac
 import { createHttpApp } from "../../src/api/http/http.ts";
 import type { Operations } from "../../src/app/operations.ts";
 import type { Database } from "../../src/db/db.ts";
+import { asConnectionError } from "../../src/db/errors.ts";
 import { sql } from "../../src/db/sql.ts";
 import type { JobSpec } from "../../src/engine/domain/job-spec.ts";
 import type { JobState } from "../../src/engine/domain/job.ts";
@@ -496,7 +497,7 @@ describe("a start of the engine", () => {
       const { text } = statement.compile();
       if (!asked.has(text)) {
         asked.add(text);
-        throw new Error("timeout exceeded when trying to connect");
+        throw asConnectionError(new Error("timeout exceeded when trying to connect"));
       }
       return db.query(statement, name);
     };

@@ -2,7 +2,7 @@
 import { appendFile } from "node:fs/promises";
 
 import type { Database } from "../../db/db.ts";
-import { withRetry } from "../../db/retry.ts";
+import { withPatientRetry } from "../../db/retry.ts";
 import type { AuditLink } from "../domain/audit.ts";
 import { auditInsert } from "../store/audit.ts";
 
@@ -11,7 +11,7 @@ import { auditInsert } from "../store/audit.ts";
  * @returns a function that resolves when the link is kept
  */
 export function auditWriter(target: string, db: Database): (link: AuditLink) => Promise<void> {
-  if (target === "database") return (link) => withRetry(db, () => auditInsert(db, link));
+  if (target === "database") return (link) => withPatientRetry(db, () => auditInsert(db, link));
   if (target !== "stdout") return (link) => appendFile(target, lineOf(link), { mode: 0o600 });
   return (link) =>
     new Promise((resolve, reject) => {

@@ -6,7 +6,7 @@ import { AppError, jobNotFound } from "../../base/errors.ts";
 import { WATCHERS_PER_SERVER_MAX } from "../../base/limits.ts";
 import type { Scope } from "../../base/scope.ts";
 import type { Database } from "../../db/db.ts";
-import { withRetry } from "../../db/retry.ts";
+import { withPatientRetry, withRetry } from "../../db/retry.ts";
 import { isFinal } from "../domain/job.ts";
 import type { JobFilter } from "../domain/views/job-filter.ts";
 import type { JobEventView, JobView } from "../domain/views/job-view.ts";
@@ -78,10 +78,12 @@ export class Watchers {
       let waiting: JobView | undefined;
       let shownHolds = "";
       while (!signal.aborted && !this.#isStopped) {
-        const glance = await withRetry(db, () => jobGlance(db, jobId));
+        // A watch that has begun outlasts a failover.
+        const retry = shown === "" ? withRetry : withPatientRetry;
+        const glance = await retry(db, () => jobGlance(db, jobId));
         // Its payloads are read only when there is news; the first look finds out whether the job is of this namespace.
         if (glance === undefined || glanceText(glance) !== shown) {
-          const job = await withRetry(db, () => jobGet(db, namespaceId, jobId));
+          const job = await retry(db, () => jobGet(db, namespaceId, jobId));
           if (job === undefined) throw jobNotFound(jobId);
           shown = glanceText(job);
           shownHolds = "";
@@ -94,7 +96,7 @@ export class Watchers {
           const text = holdsText(explained.holds);
           if (text !== shownHolds) {
             shownHolds = text;
-            const job = await withRetry(db, () => jobGet(db, namespaceId, jobId));
+            const job = await retry(db, () => jobGet(db, namespaceId, jobId));
             if (job !== undefined && glanceText(job) === shown) {
               yield { ...job, holds: explained.holds };
             }
@@ -123,7 +125,8 @@ export class Watchers {
     try {
       let shown: string | undefined;
       while (!signal.aborted && !this.#isStopped) {
-        const mark = await withRetry(this.#options.db, glance);
+        const retry = shown === undefined ? withRetry : withPatientRetry;
+        const mark = await retry(this.#options.db, glance);
         if (mark === undefined || mark !== shown) {
           shown = mark;
           const { view, isLast } = await look();
@@ -294,7 +297,7 @@ export class Watchers {
     );
     const laneIds = [...new Set(wanted.flatMap((row) => row.lane_ids))];
     const { db } = this.#options;
-    const resolved = await withRetry(db, () => this.#options.lanes.resolve(laneIds));
+    const resolved = await withPatientRetry(db, () => this.#options.lanes.resolve(laneIds));
     const lanes = new Map(resolved.map((lane) => [lane.id, lane]));
     const events = wanted.flatMap((row) =>
       row.job_ids.flatMap((jobId, index): JobEventView[] => {
@@ -320,7 +323,9 @@ export class Watchers {
       return resumable(events);
     }
     const ids = [...new Set(events.map((event) => event.jobId))];
-    const matching = new Set(await withRetry(db, () => jobMatching(db, namespaceId, ids, filter)));
+    const matching = new Set(
+      await withPatientRetry(db, () => jobMatching(db, namespaceId, ids, filter)),
+    );
     return resumable(events.filter((event) => matching.has(event.jobId)));
   }
 }

@@ -37,6 +37,7 @@ export const CLUSTER = {
    * @throws AppError invalid_argument, resource_exhausted, connection_replaced, unavailable
    */
   workerConnect: operation({
+    confirmsOnlyReplicated: true,
     permission: "workers:connect",
     namespace: "created",
     tasks: { named: ({ tasks }) => tasks.map(({ name }) => name) },

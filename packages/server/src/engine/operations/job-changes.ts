@@ -27,6 +27,7 @@ export const JOB_CHANGES = {
    *   idempotency_conflict, unique_conflict; resource_exhausted, unavailable
    */
   submit: operation({
+    confirmsOnlyReplicated: true,
     permission: "jobs:submit",
     alsoNeeds: systemJobNeeds,
     namespace: "existing",

@@ -3,7 +3,7 @@
  * Every server does all of it; locks share out the work.
  */
 import { NOTIFICATION_ATTEMPTS_MAX, SEND_MS_MAX, SLOW_POLL_MS } from "../../base/limits.ts";
-import { withRetry } from "../../db/retry.ts";
+import { withPatientRetry } from "../../db/retry.ts";
 import { retryDelayMs, type RetryPolicy } from "../../engine/domain/retry.ts";
 import type { SendResult } from "../domain/notification.ts";
 import {
@@ -134,6 +134,6 @@ export class NotificationService {
       error: result.kind === "failed" ? result.error : undefined,
       retryMs: retryDelayMs(BACK_OFF, attempt, 1),
     } as const;
-    await withRetry(db, () => notificationFinish(db, delivery));
+    await withPatientRetry(db, () => notificationFinish(db, delivery));
   }
 }

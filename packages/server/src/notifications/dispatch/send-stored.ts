@@ -3,7 +3,7 @@ import { Redactor } from "@baton/sdk/contract";
 import { AppError } from "../../base/errors.ts";
 import { fillSecrets, secretNames } from "../../base/secret-text.ts";
 import type { Database } from "../../db/db.ts";
-import { withRetry } from "../../db/retry.ts";
+import { withPatientRetry } from "../../db/retry.ts";
 import { readSecrets, type SecretKeys } from "../../engine/transactions/secrets.ts";
 import { channelCredentials, checkChannel } from "../domain/channel.ts";
 import type { NotificationMessage, Send, SendResult } from "../domain/notification.ts";
@@ -32,7 +32,9 @@ export async function sendStored(
   try {
     const text = JSON.stringify(requireChannel(await secretKeys(), namespaceId, definition));
     const names = secretNames(text);
-    const secrets = await withRetry(db, () => readSecrets(db, secretKeys, namespaceId, names));
+    const secrets = await withPatientRetry(db, () =>
+      readSecrets(db, secretKeys, namespaceId, names),
+    );
     const filled = fillSecrets(text, secrets, undefined);
     if (filled.kind === "refused") return failed(filled.error.message);
     const checked = checkChannel(JSON.parse(filled.input), "channel", new Map());

@@ -147,6 +147,7 @@ export const RUN_READS = {
   }),
   /** Where jobs belong that run now, in order; undefined for a run that is over. @param jobs at most 10,000 */
   stepPlaces: operation({
+    confirmsOnlyReplicated: true,
     permission: "workers:connect",
     namespace: "existing",
     // Asked only for jobs that the caller's worker has.

@@ -38,7 +38,12 @@ export interface FoundRun {
   readonly compiled: Program | undefined;
 }
 
-const STARTS = { ...DEFINES, permission: "runs:start", payloads: "none" } as const;
+const STARTS = {
+  ...DEFINES,
+  permission: "runs:start",
+  payloads: "none",
+  confirmsOnlyReplicated: true,
+} as const;
 
 export const RUN_STARTS = {
   /**

@@ -10,6 +10,7 @@ import {
 import { partsOf } from "../../../base/parts.ts";
 import type { Database } from "../../../db/db.ts";
 import { isDataError } from "../../../db/errors.ts";
+import { requireReplicated } from "../../../db/replication.ts";
 import { withEndlessRetry } from "../../../db/retry.ts";
 import { fenceOf, type AttemptRef, type Outcome } from "../../domain/job.ts";
 import { attemptRecorded } from "../../store/jobs/job-read.ts";
@@ -85,6 +86,7 @@ export class EndWriter {
       outcome: outcomeOf(one),
     }));
     const rows = await withEndlessRetry(db, () => attemptRecorded(db, asked), onError);
+    if (rows.length > 0) await withEndlessRetry(db, () => requireReplicated(db), onError);
     const recorded = new Set(rows.map((row) => `${fenceOf(row.id, row.attempt)} ${row.outcome}`));
     return told.filter(
       (one) => !recorded.has(`${fenceOf(one.jobId, one.attempt)} ${outcomeOf(one)}`),

@@ -1,6 +1,6 @@
 /** Decides what follows from the outcomes of attempts. */
 import type { BatchMeasure } from "../../../base/batch-measure.ts";
-import { withRetry } from "../../../db/retry.ts";
+import { withPatientRetry } from "../../../db/retry.ts";
 import type { JobOptions } from "../../domain/check-spec.ts";
 import { fenceOf, type AttemptRef } from "../../domain/job.ts";
 import { decideOutcome, type EndedAttempt, type ReportedOutcome } from "../../domain/outcome.ts";
@@ -115,8 +115,8 @@ export class Outcomes {
     if (outcomes.length === 0) return NONE;
     const { db, lanes } = this.#options;
     const fences = outcomes.map(({ jobId, attempt }) => ({ id: jobId, attempt }));
-    const rows = await withRetry(db, () => jobRunning(db, fences));
-    await withRetry(db, () => lanes.resolve([...new Set(rows.map((row) => row.lane_id))]));
+    const rows = await withPatientRetry(db, () => jobRunning(db, fences));
+    await withPatientRetry(db, () => lanes.resolve([...new Set(rows.map((row) => row.lane_id))]));
     const running = new Map(rows.map((row) => [fenceOf(row.id, row.attempt), row]));
     const foreign: AttemptOutcome[] = [];
     const over: AttemptOutcome[] = [];

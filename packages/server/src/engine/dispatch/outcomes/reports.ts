@@ -3,7 +3,7 @@ import { Batcher } from "../../../base/batcher.ts";
 import { BATCH_BYTES_MAX, LOG_PENDING_BYTES_MAX, LOG_PENDING_MAX } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
 import { isConnectionError, isDataError } from "../../../db/errors.ts";
-import { withRetry } from "../../../db/retry.ts";
+import { withPatientRetry } from "../../../db/retry.ts";
 import { fenceOf, type NewLogLine } from "../../domain/job.ts";
 import { jobProgress, logAppend, type ProgressReport } from "../../store/jobs/job-notes.ts";
 import type { Effects } from "../../transactions/effects.ts";
@@ -101,7 +101,7 @@ export class Reports {
     write: (group: readonly Note[]) => Promise<void>,
   ): Promise<void> {
     try {
-      await withRetry(this.#options.db, () => write(group));
+      await withPatientRetry(this.#options.db, () => write(group));
     } catch (error) {
       if (isDataError(error) && group.length > 1) {
         for (const note of group) await this.#writeEach([note], write);

@@ -5,7 +5,7 @@ import {
   STOP_SLACK_MS,
 } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
-import { withRetry } from "../../../db/retry.ts";
+import { withPatientRetry } from "../../../db/retry.ts";
 import { fenceOf } from "../../domain/job.ts";
 import type { ReportedOutcome } from "../../domain/outcome.ts";
 import type { TaskDefinition } from "../../domain/views/task-view.ts";
@@ -117,7 +117,7 @@ export class Stops {
   ): Promise<void> {
     const { db, now } = this.#options;
     const fences = [...silent.keys()].map(({ jobId, attempt }) => ({ id: jobId, attempt }));
-    const rows = await withRetry(db, () => jobHeard(db, fences));
+    const rows = await withPatientRetry(db, () => jobHeard(db, fences));
     const heard = new Map(rows.map((row) => [fenceOf(row.id, row.attempt), now() - row.ago_ms]));
     for (const [held, session] of silent) {
       const { jobId, attempt, heardAtMs } = held;

@@ -92,7 +92,7 @@ export class WorkerConnection {
     const redacted = this.#holds(outcome)
       ? [outcome]
       : (await this.#secretsOf(outcome)).outcomes([outcome]);
-    return (await this.outcomes(redacted)).length === 0;
+    return (await this.#parts.db.unlessDown(this.outcomes(redacted))).length === 0;
   }
 
   /** Starts the heartbeat timeout of an attempt anew. */

@@ -8,7 +8,7 @@ import {
 } from "../../../base/limits.ts";
 import type { Scope } from "../../../base/scope.ts";
 import type { Database } from "../../../db/db.ts";
-import { withRetry } from "../../../db/retry.ts";
+import { withPatientRetry, withRetry } from "../../../db/retry.ts";
 import { heartbeatIntervalMs, idleHeartbeatIntervalMs } from "../../domain/heartbeat.ts";
 import type { AttemptRef } from "../../domain/job.ts";
 import { DEFAULT_QUEUE, SYSTEM_QUEUE } from "../../domain/new-job.ts";
@@ -167,10 +167,10 @@ export class WorkerDoor {
     const { secretKeys = NO_SECRET_KEYS, owners } = this.#options;
     const secrets = new WorkerSecrets({
       sink,
-      read: (names) => withRetry(db, () => readSecrets(db, secretKeys, namespaceId, names)),
+      read: (names) => withPatientRetry(db, () => readSecrets(db, secretKeys, namespaceId, names)),
       linksIn: (input) => owners.run?.links?.valuesIn(input) ?? [],
       fillLinks: (runId, input) =>
-        withRetry(db, async () => owners.run?.links?.fill(db, runId, input)),
+        withPatientRetry(db, async () => owners.run?.links?.fill(db, runId, input)),
       onFailed: ({ jobId, attempt }, error) => {
         const held = session.find(jobId, attempt);
         if (held !== undefined) this.#options.outcomes.end(session, held, { kind: "retry", error });
@@ -354,10 +354,10 @@ export class WorkerDoor {
         workers.leave(session);
         const hasSeenAll = [...session.held.values()].every((held) => held.isAfterDrain);
         if (session.isDraining && inOrder && hasSeenAll) {
-          const released = await withRetry(db, () => releaseWorker(db, owners, session.key));
+          const released = await withPatientRetry(db, () => releaseWorker(db, owners, session.key));
           announce(released.effects);
         } else {
-          await withRetry(db, () => workerDetach(db, session.key, 0));
+          await withPatientRetry(db, () => workerDetach(db, session.key, 0));
           this.#onDetached();
         }
       },
