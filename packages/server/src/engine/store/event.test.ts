@@ -8,7 +8,8 @@ import { anEmptyDatabaseConnection } from "../../../test/database.ts";
 import { openDatabase, type Database } from "../../db/db.ts";
 import { migrate } from "../../db/migrate.ts";
 import { sql } from "../../db/sql.ts";
-import { eventFloor, eventList, eventPosition } from "./event.ts";
+import { eventFloor, eventHorizon, eventList, eventPosition } from "./event.ts";
+import { originAdopt } from "./server.ts";
 
 /** Transactions that queued a job. The old position of 40 is the new position of 10. */
 const TRANSACTIONS = [10, 11, 40, 41, 48, 50];
@@ -47,6 +48,20 @@ describe("a database with the first schema", () => {
       assert.deepEqual(await after(db, newPosition(transaction)), TRANSACTIONS.slice(index + 1));
       assert.deepEqual(await after(db, newPosition(transaction) - 1), TRANSACTIONS.slice(index));
     }
+  });
+});
+
+describe("a restored dump of an earlier release", () => {
+  it("gets new positions above its stored ones", async (t) => {
+    const db = await aFirstDatabase(t);
+    await migrateUpTo(db, 75);
+    const stored = newPosition(2 ** 33);
+    await db.query(sql`update baton.event_floor set sequence = ${stored}`);
+    await migrate(db);
+
+    await originAdopt(db);
+
+    assert.ok((await eventHorizon(db)) > stored);
   });
 });
 
