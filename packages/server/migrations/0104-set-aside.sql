@@ -11,8 +11,8 @@ create table baton.set_aside (
   count integer not null default 1,
   first_at timestamptz not null default baton.clock(),
   last_at timestamptz not null default baton.clock(),
-  -- Null: the loop does not try it again.
-  retry_at timestamptz,
+  -- Whether the loop tries it again.
+  is_retried boolean not null,
   primary key (loop, item)
 );
 

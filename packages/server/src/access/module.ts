@@ -69,7 +69,7 @@ export async function accessModule(
   };
 }
 
-const pruneAccess: Prune = async (db, retention) => {
-  await untilDone((limit) => credentialPrune(db, historyDays(retention), limit));
-  return dropPartitions(db, retention.auditDays ?? AUDIT_DAYS_DEFAULT, "audit");
-};
+const pruneAccess: Prune = (db, retention) => ({
+  credential: () => untilDone((limit) => credentialPrune(db, historyDays(retention), limit)),
+  ...dropPartitions(db, retention.auditDays ?? AUDIT_DAYS_DEFAULT, "audit"),
+});

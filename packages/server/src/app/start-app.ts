@@ -1,6 +1,7 @@
 /** Runs modules: their operations behind one entrance, their loops, their job owners and their retention. */
 import assert from "node:assert/strict";
 
+import { runApart } from "../engine/dispatch/loops/run-apart.ts";
 import type { Access } from "../access/module.ts";
 import type { AppError } from "../base/errors.ts";
 import { runEvery } from "../base/loop.ts";
@@ -74,13 +75,8 @@ export function startApp(
   }
   dispatch.dueService.start();
   // In turn, because dropping a partition locks its table.
-  const pruneOnce = async (): Promise<void> => {
-    const failures: unknown[] = [];
-    for (const { prune } of modules) {
-      await prune?.(db, retention).catch((error: unknown) => failures.push(error));
-    }
-    if (failures.length > 0) throw failures[0];
-  };
+  const pruning = modules.flatMap(({ prune }) => Object.entries(prune?.(db, retention) ?? {}));
+  const pruneOnce = (): Promise<void> => runApart(db, "prune", Object.fromEntries(pruning));
   const running = [
     ...modules.map(({ loops = {} }) => loops),
     { prune: every(PRUNE_INTERVAL_MS, pruneOnce) },

@@ -98,11 +98,3 @@ class DueLoop {
       });
   }
 }
-
-/** Asks when something is due next. @returns at most SLOW_POLL_MS: another server may write something earlier */
-export async function nextDueIn(
-  rows: Promise<readonly { readonly due_in_ms: number }[]>,
-): Promise<number> {
-  const [next] = await rows;
-  return Math.min(SLOW_POLL_MS, Math.ceil(next?.due_in_ms ?? SLOW_POLL_MS));
-}

@@ -82,6 +82,7 @@ export function isStatementTimeout(error: unknown): boolean {
 
 /** Whether an error tells of the state of the database, not of a statement or its data: a repeat may succeed. */
 export function isDatabaseTrouble(error: unknown): boolean {
+  if (error instanceof AppError) return error.code === "unavailable";
   return isConnectionError(error) || /^(25|40|53|55|57|58|XX)...$/.test(errorCode(error));
 }
 

@@ -1,6 +1,6 @@
 /** One bad item never stops the others: every batch finds its bad items this way. */
 import { AppError } from "../base/errors.ts";
-import { isConflictError, isLockTimeout, isUnavailable } from "./errors.ts";
+import { isConflictError, isDatabaseTrouble, isLockTimeout, isUnavailable } from "./errors.ts";
 import { errorCode } from "./error-code.ts";
 
 /**
@@ -32,6 +32,29 @@ export async function isolate<Item, Result>(
     ...(await isolate(items.slice(0, half), work, setAside, isTransient)),
     ...(await isolate(items.slice(half), work, setAside, isTransient)),
   ];
+}
+
+/**
+ * Writes the calls of several callers together. A call that fails alone gets its error; trouble of the database goes to all that
+ * have no answer yet.
+ *
+ * @param write returns what answers its calls, which is apart because nothing may be written twice if that throws
+ */
+export async function isolateCalls<Call extends { readonly reject: (error: unknown) => void }>(
+  calls: readonly Call[],
+  write: (some: readonly Call[]) => Promise<() => void>,
+): Promise<void> {
+  const rejectAll = (some: readonly Call[]) => (error: unknown) =>
+    some.forEach((call) => call.reject(error));
+  await isolate(
+    calls,
+    async (some) =>
+      Promise.resolve(await write(some))
+        .then((answer) => answer())
+        .catch(rejectAll(some)),
+    (call, error) => call.reject(error),
+    isDatabaseTrouble,
+  ).catch(rejectAll(calls));
 }
 
 /**

@@ -6,7 +6,7 @@ import {
   asUnavailable,
   isConflictError,
   isDatabaseDown,
-  isDataError,
+  isDatabaseTrouble,
   isUnavailable,
 } from "./errors.ts";
 
@@ -77,11 +77,11 @@ export async function withConflictRetry<Result>(
 }
 
 /**
- * Runs work that must not be given up, until it succeeds or turns out to be about its data: a disk that is full, or a
+ * Runs work that must not be given up, until it succeeds or fails for a reason of its own: a disk that is full, or a
  * lock that is held, is a reason to wait, not to forget.
  *
  * @param onError told of every failure but that of an unavailable database
- * @throws a data error; AppError unavailable when the database is abandoned
+ * @throws what is no trouble of the database; AppError unavailable when the database is abandoned
  */
 export async function withEndlessRetry<Result>(
   database: Abandonable,
@@ -92,7 +92,7 @@ export async function withEndlessRetry<Result>(
     try {
       return await withRetry(database, work, Number.POSITIVE_INFINITY);
     } catch (error) {
-      if (isDataError(error)) throw error;
+      if (!isDatabaseTrouble(error)) throw error;
       if (database.abandoned.aborted) throw asUnavailable(error);
       onError(error);
       await wait(WAIT_MS_MAX, database.abandoned, error);

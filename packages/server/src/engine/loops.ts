@@ -13,12 +13,11 @@ import { applyLimitsOnce, limitRedrivenBy, promoteFairly } from "./dispatch/appl
 import { Ageing } from "./dispatch/loops/ageing.ts";
 import { changeBulkOnce, type FailedSteps } from "./dispatch/loops/bulk-changer.ts";
 import { writeFlowsOnce } from "./dispatch/loops/flow-writer.ts";
-import { openKeysOnce } from "./dispatch/loops/key-opener.ts";
+import { DueBatches, type DueWork } from "./dispatch/loops/due-batches.ts";
+import { expiry, keyOpening, pauseEnding, promotion } from "./dispatch/loops/due-work.ts";
 import { tidyLeasesOnce } from "./dispatch/loops/lease-tidier.ts";
 import { runListener } from "./dispatch/loops/notifier.ts";
-import { endPausesOnce } from "./dispatch/loops/pause-ends.ts";
-import { promoteOnce } from "./dispatch/loops/promoter.ts";
-import { expireOnce, reapGoneOnce, Reaper, type ReapOptions } from "./dispatch/loops/reaper.ts";
+import { reapGoneOnce, Reaper, type ReapOptions } from "./dispatch/loops/reaper.ts";
 import { Vacuumer } from "./dispatch/loops/vacuumer.ts";
 import { PolledAttempts } from "./dispatch/workers/polled-attempts.ts";
 import { every, type Loop } from "./server-module.ts";
@@ -62,15 +61,17 @@ export function engineLoops(core: Core, dispatch: Dispatch): Loops {
 }
 
 export function enginePasses(
-  { db, owners }: Core,
+  core: Core,
   { lanes, announce }: Dispatch,
 ): Readonly<Record<string, DuePass>> {
+  const { db, owners } = core;
+  const passOf = (work: DueWork): DuePass => new DueBatches({ ...core, announce }, work).passOnce;
   const bulkParts = { owners, limitRedriven: limitRedrivenBy(lanes) };
   const failedSteps: FailedSteps = new Map();
   return {
-    promote_jobs: () => promoteOnce(db, announce, (most) => promoteFairly(db, lanes, most)),
-    open_keys: () => openKeysOnce(db, announce),
-    end_pauses: () => endPausesOnce(db, announce),
+    promote_jobs: passOf(promotion(db, (most, among) => promoteFairly(db, lanes, most, among))),
+    open_keys: passOf(keyOpening(db)),
+    end_pauses: passOf(pauseEnding(db)),
     bulk_changes: () => changeBulkOnce(db, bulkParts, announce, failedSteps),
   };
 }
@@ -137,13 +138,17 @@ function reaperLoops(core: Core, { workerDoor, announce }: Dispatch): Loops {
   });
   const reaper = new Reaper(options, now);
   workerDoor.onDetached(() => reaper.wake());
+  const expiring = new DueBatches({ ...core, announce }, expiry(core.db, core.owners));
+  const expireOnce = async (): Promise<void> => {
+    while ((await expiring.passOnce()) === 0);
+  };
   const polled = new PolledAttempts({ ...core, workerDoor });
   return {
     adopt_polled_attempts: every(SLOW_POLL_MS, () => polled.passOnce()),
     reap_workers: every(REAP_INTERVAL_MS, () => reaper.passOnce()),
     detach_absent_workers: every(DETACH_ABSENT_INTERVAL_MS, () => workerDoor.detachAbsentOnce()),
     reap_gone_workers: every(SLOW_POLL_MS, () => reapGoneOnce(options()), SWEEP_REST_TIMES),
-    expire_jobs: every(EXPIRE_INTERVAL_MS, () => expireOnce(options()), SWEEP_REST_TIMES),
+    expire_jobs: every(EXPIRE_INTERVAL_MS, expireOnce, SWEEP_REST_TIMES),
   };
 }
 

@@ -3,7 +3,7 @@ import { dropPartitions, historyDays } from "../engine/dispatch/loops/pruner.ts"
 import type { Engine } from "../engine/module.ts";
 import { provide, type Module } from "../engine/server-module.ts";
 import type { OwnedWork } from "../engine/transactions/job-owner.ts";
-import { backfillAllOnce, tickOnce } from "./dispatch/ticker.ts";
+import { backfillPass, tickPass } from "./dispatch/ticker.ts";
 import { loadTimeZones } from "./domain/zone-offsets.ts";
 import { SCHEDULE_CHANGES } from "./operations/schedule-changes.ts";
 import { SCHEDULE_READS } from "./operations/schedule-reads.ts";
@@ -18,15 +18,15 @@ export interface Schedules extends Module {
 
 /** @param work starts what ticks ask for */
 export function scheduleModule({ core, parts: engine }: Engine, work: OwnedWork): Schedules {
-  const { db, owners, announce } = engine;
+  const { owners, announce } = engine;
   const schedules: ScheduleParts = { owners, payloadBytesMax: core.payloadBytesMax, ...work };
   loadTimeZones();
   return {
     parts: { schedules },
     operations: provide(SCHEDULE_OPERATIONS, { ...engine, schedules }),
     due: {
-      ticks: () => tickOnce(db, schedules, announce),
-      backfills: () => backfillAllOnce(db, schedules, announce),
+      ticks: tickPass({ ...core, announce }, schedules),
+      backfills: backfillPass({ ...core, announce }, schedules),
     },
     owners: { schedule: scheduleOwner(schedules) },
     // Longer than the jobs that they started, so that a backfill of a month can be compared with it.

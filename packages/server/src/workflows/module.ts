@@ -1,18 +1,16 @@
 /** Workflows and their runs, which own the jobs of their steps. */
-import { SWEEP_BATCH_MAX } from "../base/limits.ts";
+import { partitionDrop } from "../engine/store/event.ts";
+import { RUN_BATCH_MAX, SWEEP_BATCH_MAX } from "../base/limits.ts";
 import { atStart } from "../engine/core.ts";
-import {
-  dropPartitions,
-  historyDays,
-  untilDone,
-  type Prune,
-} from "../engine/dispatch/loops/pruner.ts";
+import { historyDays, untilDone, type Prune } from "../engine/dispatch/loops/pruner.ts";
 import { InputCheck } from "../engine/dispatch/submit/input-check.ts";
 import type { Engine } from "../engine/module.ts";
 import { provide, type Module } from "../engine/server-module.ts";
 import type { OwnedWork } from "../engine/transactions/job-owner.ts";
 import { RunStarts } from "./dispatch/run-starts.ts";
-import { fireTimersOnce } from "./dispatch/run-timers.ts";
+import { DueBatches } from "../engine/dispatch/loops/due-batches.ts";
+import { timerNextDue } from "./store/timer.ts";
+import { failWaking, fireDueTimers } from "./transactions/fire-timers.ts";
 import { WorkflowLookup } from "./dispatch/workflow-lookup.ts";
 import { NO_TRANSLATIONS, type Translations } from "./domain/dialect.ts";
 import { APPROVALS } from "./operations/approvals.ts";
@@ -72,11 +70,22 @@ export async function workflowModule(
     workflowLookup: new WorkflowLookup(db, runs.programs),
     stepPlaces: new Map(),
   };
+  const timers = new DueBatches(
+    { ...core, announce },
+    {
+      loop: "timers",
+      noun: "run",
+      batchMax: RUN_BATCH_MAX,
+      next: (most, among) => timerNextDue(db, most, among),
+      take: (most, among) => fireDueTimers(db, runs, most, among),
+      fail: (id, error) => failWaking(db, runs, id, error),
+    },
+  );
   return {
     parts,
     work: withScheduledRuns(runs),
     operations: provide(WORKFLOW_OPERATIONS, { ...engine, ...parts }),
-    due: { timers: () => fireTimersOnce(db, runs, announce) },
+    due: { timers: timers.passOnce },
     owners: { run: runOwner(runs) },
     prune: pruneRuns,
     stop: () => parts.runStarts.idle(),
@@ -84,12 +93,17 @@ export async function workflowModule(
 }
 
 /** Failed runs can be retried as long as dead jobs can be redriven. */
-export const pruneRuns: Prune = async (db, retention) => {
+export const pruneRuns: Prune = (db, retention) => {
   const days = historyDays(retention);
-  // Each round reaches the children of those before.
-  while ((await runChildrenRenew(db, days, SWEEP_BATCH_MAX)) > 0);
-  const dropped = await dropPartitions(db, days, "run_finished", "run_step");
-  await untilDone((limit) => runValuePrune(db, limit));
-  await untilDone((limit) => runTreePrune(db, limit));
-  return dropped;
+  return {
+    // One step: children that are not renewed would be dropped under their parents.
+    runs: async () => {
+      // Each round reaches the children of those before.
+      while ((await runChildrenRenew(db, days, SWEEP_BATCH_MAX)) > 0);
+      for (const table of ["run_finished", "run_step"] as const)
+        await partitionDrop(db, table, days);
+    },
+    run_value: () => untilDone((limit) => runValuePrune(db, limit)),
+    run_tree: () => untilDone((limit) => runTreePrune(db, limit)),
+  };
 };

@@ -1,6 +1,7 @@
 /** Schedules on a test database whose clock a test moves, with workers that it plays. */
 import assert from "node:assert/strict";
 
+import { LoopTally } from "../../src/base/loop-tally.ts";
 import { createEntrance } from "../../src/app/entrance.ts";
 import type { Bound } from "../../src/base/operation.ts";
 import { LOCAL_ADMINISTRATOR } from "../../src/base/scope.ts";
@@ -8,7 +9,7 @@ import type { Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
 import { OwnedJobs } from "../../src/engine/dispatch/submit/owned-jobs.ts";
 import type { JobOwners } from "../../src/engine/transactions/job-owner.ts";
-import { backfillAllOnce, tickOnce } from "../../src/schedules/dispatch/ticker.ts";
+import { backfillPass, tickPass } from "../../src/schedules/dispatch/ticker.ts";
 import type { ScheduleRequest } from "../../src/schedules/domain/schedule-spec.ts";
 import { SCHEDULE_OPERATIONS } from "../../src/schedules/module.ts";
 import type { ScheduleParts } from "../../src/schedules/transactions/advance-schedules.ts";
@@ -65,6 +66,8 @@ export async function aScheduler(
   const moveTo = (instant: string): Promise<void> =>
     clock.advance(Date.parse(instant) - clock.nowMs);
   const ended = new Set<string>();
+  const loop = { db, announce, loops: new LoopTally(), onError: () => undefined };
+  const [fire, backfill] = [tickPass(loop, parts), backfillPass(loop, parts)];
   await moveTo(start);
   return {
     operations,
@@ -72,8 +75,8 @@ export async function aScheduler(
     parts,
     at: async (instant) => {
       await moveTo(instant);
-      await tickOnce(db, parts, announce);
-      await backfillAllOnce(db, parts, announce);
+      await fire();
+      while ((await backfill()) === 0);
     },
     ledger: async (schedule) => {
       const { items } = await operations.tickList({ schedule });

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
+import { runApart } from "../../src/engine/dispatch/loops/run-apart.ts";
 import { clockSkip } from "../../src/db/clock.ts";
 import { sql } from "../../src/db/sql.ts";
 import { pruneRuns } from "../../src/workflows/module.ts";
@@ -158,7 +159,15 @@ describe("a run that is repaired", () => {
     const runId = await bench.start({ steps });
     await until(async () => (await bench.operations.runGet(runId)).steps[1]?.state === "running");
     await clockSkip(bench.database, 33 * 86_400_000);
-    assert.notDeepEqual(await pruneRuns(bench.database, { finishedDays: 7, deadDays: 30 }), []);
+    const tables = () =>
+      bench.database.query(sql`select count(*) from pg_class where relname like 'run\\_step\\_2%'`);
+    const before = await tables();
+    await runApart(
+      bench.database,
+      "prune",
+      pruneRuns(bench.database, { finishedDays: 7, deadDays: 30 }),
+    );
+    assert.notDeepEqual(await tables(), before);
     await bench.operations.runCancel(runId, undefined);
     assert.deepEqual(
       [(await bench.over(runId)).state, bench.ran],

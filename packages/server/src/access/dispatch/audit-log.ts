@@ -4,6 +4,7 @@
  */
 import { randomUUID } from "node:crypto";
 
+import { storableText } from "../../base/cut-text.ts";
 import { AppError } from "../../base/errors.ts";
 import { AUDIT_PENDING_MAX, AUDIT_RECORDS_PER_LINK_MAX } from "../../base/limits.ts";
 import type { Caller } from "../../base/scope.ts";
@@ -43,8 +44,8 @@ export class AuditLog {
 
   add({ name, credentialId, address }: Caller, call: AuditedCall): void {
     const at = new Date().toISOString();
-    const object = call.object && readable(call.object);
-    this.#pending.push({ at, caller: readable(name), credentialId, address, ...call, object });
+    const object = call.object && storableText(call.object);
+    this.#pending.push({ at, caller: storableText(name), credentialId, address, ...call, object });
   }
 
   /** A caller whom this server does not know. */
@@ -75,9 +76,4 @@ export class AuditLog {
       this.#pending = this.#pending.slice(records.length);
     }
   }
-}
-
-/** PostgreSQL cannot search records with characters that it has no text for. */
-function readable(text: string): string {
-  return text.toWellFormed().replaceAll("\0", "\uFFFD");
 }

@@ -1,4 +1,10 @@
 /** Applies limits to jobs that were submitted before: when the limits change, and when the jobs return to their lines. */
+import { AppError } from "../../base/errors.ts";
+import type { Among } from "../../db/among.ts";
+import { isDatabaseTrouble } from "../../db/errors.ts";
+import { isolate } from "../../db/isolate.ts";
+import type { Transaction } from "../../db/transaction.ts";
+import { setAsideNote } from "../store/set-aside.ts";
 import { jobIdBefore } from "../../base/job-id.ts";
 import type { Database, Db } from "../../db/db.ts";
 import { withConflictRetry } from "../../db/retry.ts";
@@ -76,15 +82,16 @@ export function promoteFairly(
   db: Database,
   lanes: Lanes,
   most: number,
+  among: Among,
 ): ReturnType<typeof jobPromote> {
-  if (!lanes.limits.hasShares) return jobPromote(db, most);
+  if (!lanes.limits.hasShares) return jobPromote(db, most, among);
   const mayBeShared = (laneId: number): boolean => {
     const lane = lanes.byId(laneId);
     return lane === undefined || lanes.limits.of(lane.namespaceId, lane.queue, lane.task).isShared;
   };
   return withConflictRetry(db, () =>
     db.transaction(async (tx) => {
-      const moved = await jobPromote(tx, most);
+      const moved = await jobPromote(tx, most, among);
       const ids = moved.filter((job) => mayBeShared(job.lane_id)).map(({ id }) => id);
       const jobs = ids.length === 0 ? [] : await store.jobsLiveById(tx, ids);
       // Without permits, a job is in a lane that keys do not share.
@@ -124,7 +131,7 @@ async function applyBatch(
 
 /** @returns lanes with jobs that can start now */
 async function applyNext(
-  tx: Db,
+  tx: Transaction,
   lanes: Lanes,
   change: store.LimitChange,
 ): Promise<readonly number[]> {
@@ -137,7 +144,26 @@ async function applyNext(
   if (last !== undefined) {
     await store.limitChangeAdvance(tx, { ...change, after: last.id });
     const own = jobs.filter((job) => job.queue !== null);
-    return apply(tx, lanes, namespaceId, await withLimits(tx, lanes, own));
+    const laneIds = await isolate(
+      own,
+      (some) =>
+        tx.savepoint(async (part) =>
+          apply(part, lanes, namespaceId, await withLimits(part, lanes, some)),
+        ),
+      async ({ id }, error) => {
+        await setAsideNote(tx, {
+          loop: "apply_limits",
+          item: `job ${id}`,
+          namespaceId,
+          error,
+          isRetried: false,
+        });
+        return [];
+      },
+      // A lane for which there is no room yet is worth waiting for: its jobs must not start without their limits.
+      (error) => isDatabaseTrouble(error) || error instanceof AppError,
+    );
+    return laneIds.flat();
   }
   if (change.is_again) await store.limitChangeDelete(tx, namespaceId);
   else {

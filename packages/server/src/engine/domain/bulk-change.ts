@@ -12,7 +12,12 @@ export const BULK_CHANGE_STATES = ["running", "done", "stopped", "failed"] as co
 export type BulkChangeState = (typeof BULK_CHANGE_STATES)[number];
 
 /** Why a job that matched was left as it is. */
-export const SKIP_REASONS = ["changed_meanwhile", "step_of_run", "unique_key_in_use"] as const;
+export const SKIP_REASONS = [
+  "changed_meanwhile",
+  "step_of_run",
+  "unique_key_in_use",
+  "set_aside",
+] as const;
 export type SkipReason = (typeof SKIP_REASONS)[number];
 
 export const BulkChange = resource(

@@ -1,7 +1,6 @@
 /** Looks at whether the clock has brought anything about that a reaper must act on. */
 import type { Db } from "../../db/db.ts";
 import { sql } from "../../db/sql.ts";
-import { expiredJob } from "./jobs/job-change.ts";
 import { detachedWorker } from "./worker.ts";
 
 /** A lease that runs out unless its row changes: that of another server, or of a worker without a connection. */
@@ -44,14 +43,5 @@ export function leaseFind(
      order by lease_ms
      limit ${LEASES_MAX}`,
     "lease_find",
-  );
-}
-
-/** Whether there is something for `jobLockExpired`. @returns one row */
-export function jobOverdue(db: Db): Promise<readonly { readonly has_expired: boolean }[]> {
-  return db.query(
-    sql`
-    select exists (select from baton.job where ${expiredJob}) as has_expired`,
-    "job_overdue",
   );
 }

@@ -1,4 +1,5 @@
 /** Statements about pauses. Those that change one hold the lock of its namespace, see engine/transactions/change-pauses.ts. */
+import { dueIn, isAmong, type Among, type DueItem } from "../../db/among.ts";
 import type { Db } from "../../db/db.ts";
 import { sql, type Statement } from "../../db/sql.ts";
 import type { Pausable, PausableKind, Pause } from "../domain/pause.ts";
@@ -112,17 +113,19 @@ export function pauseDeleteOver(tx: Db, namespaceId: number): Promise<readonly P
     returning kind, name`);
 }
 
-/** Milliseconds until the next pause ends by itself, and where; no row when none does. */
+/** The namespaces of pauses that have an end, earliest first. */
 export function pauseNextOver(
   db: Db,
-): Promise<readonly { readonly namespace_id: number; readonly due_in_ms: number }[]> {
+  limit: number,
+  among: Among,
+): Promise<readonly (DueItem & { readonly namespace_id: number })[]> {
   return db.query(
     sql`
-    select namespace_id, (extract(epoch from until - baton.clock()) * 1000)::float8 as due_in_ms
+    select namespace_id::text as id, namespace_id, ${dueIn(sql`until`)}
       from baton.pause
-     where until is not null
+     where until is not null and ${isAmong(sql`namespace_id`, among)}
      order by until
-     limit 1`,
+     limit ${limit}`,
     "pause_next_over",
   );
 }

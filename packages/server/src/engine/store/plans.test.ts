@@ -2,6 +2,8 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
+import { ALL } from "../../db/among.ts";
+import { jobExpired } from "./jobs/job-change.ts";
 import { aDatabase } from "../../../test/database.ts";
 import { aLane, aNewJob, aShare, aWorker, leaseFrom } from "../../../test/engine/a-job.ts";
 import { nodesOf, pagesOf, plansOf } from "../../../test/plans.ts";
@@ -15,7 +17,6 @@ import { attemptOwned, jobFinish, jobReschedule, jobSucceed } from "./jobs/job-f
 import { jobInputs, jobLease, jobRunning, laneReady } from "./jobs/job-lease.ts";
 import { jobProgress } from "./jobs/job-notes.ts";
 import { leaseBatchTidy } from "./jobs/lease-batch.ts";
-import { jobOverdue } from "./overdue.ts";
 
 const JOBS = 10_000;
 const BATCH = 10;
@@ -65,7 +66,7 @@ describe("a table that grew since its statistics were taken", () => {
         ["running"],
       ),
     jobInputs: (on) => jobInputs(on, running.slice(0, BATCH)),
-    jobOverdue: (on) => jobOverdue(on),
+    jobExpired: (on) => jobExpired(on, 1, ALL),
     jobProgress: (on) =>
       jobProgress(
         on,

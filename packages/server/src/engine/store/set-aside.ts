@@ -1,4 +1,5 @@
 /** Statements about items that background loops could not process. */
+import { textArray } from "../../db/array-parameter.ts";
 import { cutText, storableText } from "../../base/cut-text.ts";
 import { reasonOf } from "../../base/error-reason.ts";
 import type { Db } from "../../db/db.ts";
@@ -10,7 +11,7 @@ const ITEM_CHARACTERS_MAX = 500;
 const REASON_CHARACTERS_MAX = 1_000;
 const CONTENT_CHARACTERS_MAX = 65_536;
 /** The wait before the next try doubles, from one second up to this. */
-const RETRY_MS_MAX = 300_000;
+const RETRY_MS_MAX = 60_000;
 
 export interface SetAside {
   /** The name of the loop, as in its metrics. */
@@ -29,8 +30,7 @@ export interface SetAside {
 /** Records an item, or counts it once more. Takes any text. @returns milliseconds that the loop waits before its next try */
 export async function setAsideNote(db: Db, note: SetAside): Promise<number> {
   const { loop, namespaceId, content, isRetried } = note;
-  const item = storableText(cutText(note.item, ITEM_CHARACTERS_MAX));
-  const waitMs = (count: number): number => Math.min(RETRY_MS_MAX, 500 * 2 ** count);
+  const item = storedItem(note.item);
   const [row] = await db.query<{ count: number }>(sql`
     with full_up as (
       delete from baton.set_aside
@@ -40,16 +40,30 @@ export async function setAsideNote(db: Db, note: SetAside): Promise<number> {
                        order by last_at desc
                       offset ${RECORDS_MAX - 1})
     )
-    insert into baton.set_aside (loop, item, namespace_id, reason, content, retry_at)
+    insert into baton.set_aside (loop, item, namespace_id, reason, content, is_retried)
     values (${loop}, ${item}, ${namespaceId ?? null},
             ${storableText(cutText(reasonOf(note.error), REASON_CHARACTERS_MAX))},
             ${content === undefined ? null : storableText(cutText(content, CONTENT_CHARACTERS_MAX))},
-            case when ${isRetried}::boolean then baton.clock() + interval '1 second' end)
+            ${isRetried})
     on conflict (loop, item) do update
        set reason = excluded.reason, content = excluded.content, count = set_aside.count + 1, last_at = baton.clock(),
-           retry_at = case when ${isRetried}::boolean
-                           then baton.clock() + least(${RETRY_MS_MAX}::integer, 1000 * 2 ^ least(set_aside.count, 20))
-                                                * interval '1 millisecond' end
+           is_retried = excluded.is_retried
     returning count`);
-  return waitMs(row?.count ?? 1);
+  return Math.min(RETRY_MS_MAX, 500 * 2 ** (row?.count ?? 1));
+}
+
+/** Deletes the records of items that went through after all. */
+export async function setAsideClear(db: Db, loop: string, items: readonly string[]): Promise<void> {
+  await db.query(sql`
+    delete from baton.set_aside where loop = ${loop} and item = any(${textArray(items.map(storedItem))}::text[])`);
+}
+
+/** Deletes records that have not changed for this many days. */
+export async function setAsidePrune(db: Db, daysKept: number): Promise<void> {
+  await db.query(sql`
+    delete from baton.set_aside where last_at < baton.clock() - ${daysKept}::integer * interval '1 day'`);
+}
+
+function storedItem(item: string): string {
+  return storableText(cutText(item, ITEM_CHARACTERS_MAX));
 }

@@ -1,4 +1,5 @@
 /** Statements about workers. The lease protocol stands in job-lease.ts. */
+import { ALL, isAmong, type Among } from "../../db/among.ts";
 import { bigintArray, integerArray } from "../../db/array-parameter.ts";
 import type { Db } from "../../db/db.ts";
 import { sql, type Statement } from "../../db/sql.ts";
@@ -233,6 +234,7 @@ export function workerHolding(db: Db): Promise<readonly { readonly worker_id: nu
 export function workerGoneHolding(
   tx: Db,
   limit: number,
+  among: Among = ALL,
 ): Promise<readonly { readonly id: number; readonly name: string }[]> {
   return tx.query(
     sql`
@@ -240,6 +242,7 @@ export function workerGoneHolding(
       from baton.worker
      where worker.gone_at is not null
        and worker.id = any(array(select distinct worker_id from baton.lease_batch))
+       and ${isAmong(sql`worker.id`, among)}
      order by worker.id
      limit ${limit}
        for update of worker skip locked`,

@@ -1,4 +1,7 @@
 /** One step of a change of many jobs: some jobs and the progress of the change, in one transaction. */
+import { isDatabaseTrouble } from "../../db/errors.ts";
+import { isolate } from "../../db/isolate.ts";
+import { setAsideNote } from "../store/set-aside.ts";
 import { BULK_CHANGE_IDS_MAX, BULK_CHANGE_STEP_JOBS } from "../../base/limits.ts";
 import type { Database } from "../../db/db.ts";
 import type { Transaction } from "../../db/transaction.ts";
@@ -12,7 +15,7 @@ import {
 } from "../store/jobs/bulk-change.ts";
 import { jobFind } from "../store/jobs/job-change.ts";
 import { cancelFound, redriveFound, statesWithin, type LimitRedriven } from "./change-jobs.ts";
-import { NO_EFFECTS, type Effects } from "./effects.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
 import type { JobOwners } from "./job-owner.ts";
 
 export interface BulkStepParts {
@@ -20,11 +23,10 @@ export interface BulkStepParts {
   readonly limitRedriven: LimitRedriven;
 }
 
+/** What became of some jobs. */
 interface Step {
-  /** Jobs that were looked at, in the order of their ids. */
-  readonly foundIds: readonly string[];
-  readonly changedIds: ReadonlySet<string>;
-  readonly skipReasonOf: (jobId: string) => SkipReason;
+  readonly changedIds: readonly string[];
+  readonly skipped: readonly SkippedJob[];
   readonly effects: Effects;
 }
 
@@ -37,67 +39,97 @@ export function stepBulkChange(
   return database.transaction(async (tx) => {
     const change = await bulkChangeLock(tx, id);
     if (change === undefined) return undefined;
-    const { foundIds, changedIds, skipReasonOf, effects } =
+    const steps =
       change.kind === "cancel"
         ? await cancelStep(tx, owners, change)
         : await redriveStep(tx, limitRedriven, change);
-    const skipped = foundIds
-      .filter((jobId) => !changedIds.has(jobId))
-      .map((jobId): SkippedJob => ({ jobId, reason: skipReasonOf(jobId) }));
+    const changedIds = steps.flatMap((step) => step.changedIds);
+    const skipped = steps.flatMap((step) => step.skipped);
+    const foundIds = [...changedIds, ...skipped.map(({ jobId }) => jobId)].sort();
     const isLast = foundIds.length < BULK_CHANGE_STEP_JOBS;
     const after = foundIds.at(-1) ?? change.after;
-    const step = { after, changedIds: [...changedIds], skipped, isLast };
-    await bulkChangeAdvance(tx, id, step, BULK_CHANGE_IDS_MAX);
-    return effects;
+    await bulkChangeAdvance(tx, id, { after, changedIds, skipped, isLast }, BULK_CHANGE_IDS_MAX);
+    return mergeEffects(steps.map((step) => step.effects));
   });
 }
 
 async function cancelStep(
   tx: Transaction,
   owners: JobOwners,
-  { namespaceId, filter, reason, after }: RunningChange,
-): Promise<Step> {
+  change: RunningChange,
+): Promise<readonly Step[]> {
+  const { namespaceId, filter, reason, after } = change;
   const states = statesWithin(filter, LIVE_STATES, "cancel");
   const found = await jobFind(tx, namespaceId, states, filter, BULK_CHANGE_STEP_JOBS, after);
-  const result = await cancelFound(tx, owners, found, states, reason);
-  return {
-    foundIds: found.map((job) => job.id),
-    changedIds: new Set([...result.cancelledIds, ...result.requestedIds]),
-    skipReasonOf: () => "changed_meanwhile",
-    effects: result.effects,
-  };
+  return changeEach(tx, change, found, async (part, jobs) => {
+    const { cancelledIds, requestedIds, effects } = await cancelFound(
+      part,
+      owners,
+      jobs,
+      states,
+      reason,
+    );
+    return stepOf(jobs, [...cancelledIds, ...requestedIds], effects, () => "changed_meanwhile");
+  });
 }
 
 async function redriveStep(
   tx: Transaction,
   limitRedriven: LimitRedriven,
   change: RunningChange,
-): Promise<Step> {
+): Promise<readonly Step[]> {
   const found = await deadFind(tx, change, BULK_CHANGE_STEP_JOBS);
-  const foundIds = found.map((job) => job.id);
-  if (found.length === 0) {
-    const changedIds = new Set<string>();
-    return { foundIds, changedIds, skipReasonOf: () => "changed_meanwhile", effects: NO_EFFECTS };
-  }
-  const { moved } = await redriveFound(
-    tx,
-    limitRedriven,
-    change.namespaceId,
-    { jobIds: foundIds },
-    BULK_CHANGE_STEP_JOBS,
+  return changeEach(tx, change, found, async (part, jobs) => {
+    const jobIds = jobs.map((job) => job.id);
+    const { moved } = await redriveFound(
+      part,
+      limitRedriven,
+      change.namespaceId,
+      { jobIds },
+      BULK_CHANGE_STEP_JOBS,
+    );
+    const changedJobIds = moved.map((job) => job.id);
+    const queuedLaneIds = [...new Set(moved.map((job) => job.lane_id))];
+    return stepOf(jobs, changedJobIds, { queuedLaneIds, changedJobIds }, (job) => {
+      if (job.run_id) return "step_of_run";
+      return job.unique_key ? "unique_key_in_use" : "changed_meanwhile";
+    });
+  });
+}
+
+/** Changes jobs together, and skips those that fail alone. */
+function changeEach<Job extends { readonly id: string }>(
+  tx: Transaction,
+  { namespaceId }: RunningChange,
+  found: readonly Job[],
+  change: (part: Transaction, jobs: readonly Job[]) => Promise<Step>,
+): Promise<readonly Step[]> {
+  return isolate(
+    found,
+    (jobs) => tx.savepoint((part) => change(part, jobs)),
+    async (job, error) => {
+      await setAsideNote(tx, {
+        loop: "bulk_changes",
+        item: `job ${job.id}`,
+        namespaceId,
+        error,
+        isRetried: false,
+      });
+      return stepOf([job], [], NO_EFFECTS, () => "set_aside");
+    },
+    isDatabaseTrouble,
   );
-  const jobs = new Map(found.map((job) => [job.id, job]));
-  return {
-    foundIds,
-    changedIds: new Set(moved.map((job) => job.id)),
-    skipReasonOf: (jobId) => {
-      const job = jobs.get(jobId);
-      if (job?.run_id) return "step_of_run";
-      return job?.unique_key ? "unique_key_in_use" : "changed_meanwhile";
-    },
-    effects: {
-      queuedLaneIds: [...new Set(moved.map((job) => job.lane_id))],
-      changedJobIds: moved.map((job) => job.id),
-    },
-  };
+}
+
+function stepOf<Job extends { readonly id: string }>(
+  jobs: readonly Job[],
+  changedIds: readonly string[],
+  effects: Effects,
+  skipReasonOf: (job: Job) => SkipReason,
+): Step {
+  const changed = new Set(changedIds);
+  const skipped = jobs
+    .filter(({ id }) => !changed.has(id))
+    .map((job) => ({ jobId: job.id, reason: skipReasonOf(job) }));
+  return { changedIds: [...changed], skipped, effects };
 }

@@ -1,4 +1,5 @@
 /** Cancel and redrive, of one job or by filter. */
+import { isolate } from "../../db/isolate.ts";
 import { AppError, jobNotFound } from "../../base/errors.ts";
 import { FILTER_CHANGE_LIMIT_DEFAULT, FILTER_CHANGE_LIMIT_MAX } from "../../base/limits.ts";
 import type { Database, Db } from "../../db/db.ts";
@@ -183,17 +184,13 @@ type MovedJobs = Awaited<ReturnType<typeof store.jobRedrive>>;
 
 /** Redrives locked dead jobs, except those whose unique key another job has taken since the look. */
 async function redriveLocked(tx: Transaction, jobIds: readonly string[]): Promise<MovedJobs> {
-  if (jobIds.length === 0) return [];
-  try {
-    return await tx.savepoint((part) => store.jobRedrive(part, jobIds));
-  } catch (error) {
-    if (!isDuplicateError(error)) throw error;
-    if (jobIds.length === 1) return [];
-    // Halves, so that few such jobs among many cost few further statements.
-    const half = Math.ceil(jobIds.length / 2);
-    const first = await redriveLocked(tx, jobIds.slice(0, half));
-    return [...first, ...(await redriveLocked(tx, jobIds.slice(half)))];
-  }
+  const moved = await isolate(
+    jobIds,
+    (some) => tx.savepoint((part) => store.jobRedrive(part, some)),
+    () => [],
+    (error) => !isDuplicateError(error),
+  );
+  return moved.flat();
 }
 
 type LockStatement<Row> = (tx: Db, namespaceId: number, jobId: string) => Promise<readonly Row[]>;

@@ -5,6 +5,8 @@
  * Locks are taken in one order everywhere: worker, owner (ascending by id), job, everything else. So what ends jobs in a
  * transaction calls {@link lockOwners} before it locks any of them.
  */
+import { reasonOf } from "../../base/error-reason.ts";
+import { isolate } from "../../db/isolate.ts";
 import type { GivenSecret } from "../../base/secret-text.ts";
 import type { Database, Db } from "../../db/db.ts";
 import { isDatabaseTrouble } from "../../db/errors.ts";
@@ -140,21 +142,20 @@ async function reactOrFail(
   owner: JobOwner,
   ended: readonly EndedJob[],
 ): Promise<Effects> {
-  try {
-    return await tx.savepoint((part) => owner.react(part, ended));
-  } catch (error) {
-    if (isDatabaseTrouble(error)) throw error;
-    const byOwner = [...Map.groupBy(ended, (job) => job.owner.id).values()];
-    if (byOwner.length === 1) return owner.fail(tx, ended, failureOf(error));
-    const effects: Effects[] = [];
-    for (const jobs of byOwner) effects.push(await reactOrFail(tx, owner, jobs));
-    return mergeEffects(effects);
-  }
+  const effects = await isolate(
+    [...Map.groupBy(ended, (job) => job.owner.id).values()],
+    (some) => tx.savepoint((part) => owner.react(part, some.flat())),
+    (jobs, error) => owner.fail(tx, jobs, failureOf(error)),
+    isDatabaseTrouble,
+  );
+  return mergeEffects(effects);
 }
 
 function failureOf(error: unknown): JobError {
-  const reason = error instanceof Error ? error.message : String(error);
-  return { code: "owner_failed", message: `The reaction to the end of a job failed: ${reason}` };
+  return {
+    code: "owner_failed",
+    message: `The reaction to the end of a job failed: ${reasonOf(error)}`,
+  };
 }
 
 function ownerOfKind(owners: JobOwners, kind: Owner["kind"]): JobOwner {

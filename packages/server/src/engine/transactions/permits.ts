@@ -1,4 +1,5 @@
 /** Gives permits of limits to jobs that start, and takes them back when attempts end. How they work: engine/store/limits/permit.ts. */
+import type { Among } from "../../db/among.ts";
 import { BATCH_BYTES_MAX, LEASE_BATCH_MAX } from "../../base/limits.ts";
 import type { Database, Db } from "../../db/db.ts";
 import { withConflictRetry } from "../../db/retry.ts";
@@ -254,9 +255,10 @@ export async function holdKeys(
 export function openKeys(
   database: Database,
   limit: number,
+  among: Among,
 ): Promise<{ readonly count: number; readonly effects: Effects }> {
   return database.transaction(async (tx) => {
-    const opened = await store.limitKeyOpen(tx, limit);
+    const opened = await store.limitKeyOpen(tx, limit, among);
     const effects = await changeKeys(
       tx,
       opened.map((key) => ({ ...key, freed: 0 })),

@@ -1,11 +1,15 @@
 /** What the clock brings about: due jobs, expired jobs, lost workers. Safe to run on every server at the same time. */
+import { ALL, type Among } from "../../db/among.ts";
+import { isDatabaseTrouble } from "../../db/errors.ts";
+import { isolate } from "../../db/isolate.ts";
+import { setAsideNote } from "../store/set-aside.ts";
 import type { Database } from "../../db/db.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import { decideOutcome, GIVEN_BACK, type ReportedOutcome } from "../domain/outcome.ts";
 import type { RetryPolicy } from "../domain/retry.ts";
 import { jobExpired, jobLockExpired } from "../store/jobs/job-change.ts";
 import { jobHeldAmong, type HeldJob } from "../store/jobs/job-lease.ts";
-import { leaseBatchTake } from "../store/jobs/lease-batch.ts";
+import { leaseBatchRestore, leaseBatchTake } from "../store/jobs/lease-batch.ts";
 import { ownerOf } from "../store/jobs/owner.ts";
 import {
   workerEventInsert,
@@ -14,7 +18,7 @@ import {
   workerTakeLost,
   type WorkerKey,
 } from "../store/worker.ts";
-import { NO_EFFECTS, type Effects } from "./effects.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
 import { endAttemptsIn, endedAttempt, endIdleJobs } from "./end-jobs.ts";
 import { lockOwners, type JobOwners } from "./job-owner.ts";
 
@@ -29,9 +33,10 @@ export function expireJobs(
   database: Database,
   owners: JobOwners,
   limit: number,
+  among: Among = ALL,
 ): Promise<{ readonly endedIds: readonly string[]; readonly effects: Effects }> {
   return database.transaction(async (tx) => {
-    const expired = await jobExpired(tx, limit);
+    const expired = await jobExpired(tx, limit, among);
     if (expired.length === 0) return { endedIds: [], effects: NO_EFFECTS };
     await lockOwners(tx, owners, expired.map(ownerOf));
     const locked = await jobLockExpired(
@@ -74,9 +79,13 @@ export function reapWorker(
  * Takes back the jobs of one worker that is gone and was leased some all the same, by a statement that was under way
  * when it went. Nobody can have started them. They may be over by now: then only what is left of their leases goes.
  */
-export function reapGoneWorker(database: Database, owners: JobOwners): Promise<ReapReport> {
+export function reapGoneWorker(
+  database: Database,
+  owners: JobOwners,
+  among: Among = ALL,
+): Promise<ReapReport> {
   return database.transaction(async (tx) =>
-    takeBack(tx, owners, await workerGoneHolding(tx, 1), GIVEN_BACK),
+    takeBack(tx, owners, await workerGoneHolding(tx, 1, among), GIVEN_BACK),
   );
 }
 
@@ -128,8 +137,28 @@ async function takeBack(
     durationMs: undefined,
     ...decideOutcome(endedAttempt(row, AT_ONCE), outcome, 0),
   }));
-  const { effects } = await endAttemptsIn(tx, owners, ends);
-  const { queuedLaneIds: requeuedLaneIds, ...others } = effects;
+  await lockOwners(
+    tx,
+    owners,
+    ends.map(({ owner }) => owner),
+  );
+  const effects = await isolate(
+    ends,
+    async (some) => (await tx.savepoint((part) => endAttemptsIn(part, owners, some))).effects,
+    async ({ jobId }, error) => {
+      // It stays with its worker, where `reapGoneWorker` finds it.
+      await leaseBatchRestore(tx, jobId);
+      await setAsideNote(tx, {
+        loop: "reap_gone_workers",
+        item: `job ${jobId}`,
+        error,
+        isRetried: true,
+      });
+      return NO_EFFECTS;
+    },
+    isDatabaseTrouble,
+  );
+  const { queuedLaneIds: requeuedLaneIds, ...others } = mergeEffects(effects);
   return {
     workers,
     jobIds: rows.map((row) => row.id),

@@ -1,12 +1,16 @@
 /** Fires schedules when they are due, and works off backfills. Every server does; the schedules' locks share out the work. */
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { ELSEWHERE_MS, nextDueIn } from "../../base/due-service.ts";
+import { ELSEWHERE_MS, type DuePass } from "../../base/due-service.ts";
 import { SLOW_POLL_MS, TICK_BATCH_MAX } from "../../base/limits.ts";
-import type { Database } from "../../db/db.ts";
-import type { Effects } from "../../engine/transactions/effects.ts";
-import { scheduleNextDue } from "../store/schedule.ts";
-import { fireDueSchedules, type ScheduleParts } from "../transactions/advance-schedules.ts";
+import { DueBatches, type LoopParts } from "../../engine/dispatch/loops/due-batches.ts";
+import { NO_EFFECTS } from "../../engine/transactions/effects.ts";
+import { backfillNext, scheduleNextDue } from "../store/schedule.ts";
+import {
+  fireDueSchedules,
+  skipDueTicks,
+  type ScheduleParts,
+} from "../transactions/advance-schedules.ts";
 import { backfillOnce } from "../transactions/backfill.ts";
 
 /**
@@ -16,51 +20,60 @@ import { backfillOnce } from "../transactions/backfill.ts";
 const GAP_MS = 5;
 /** Then the service can stop, even when schedules are due faster than they can be fired. */
 const BATCHES_MAX = 100;
+/** Backfills that take turns. Later ones wait until one of these is done. */
+const BACKFILLS_MAX = 100;
 
-/**
- * One pass: fires all schedules that are due.
- *
- * @returns milliseconds until the next one is due, at most SLOW_POLL_MS: another server may write an earlier one
- */
-export async function tickOnce(
-  db: Database,
-  parts: ScheduleParts,
-  announce: (effects: Effects) => void,
-): Promise<number> {
-  const fire = async (): Promise<{ readonly count: number; readonly dueInMs: number }> => {
-    const startMs = performance.now();
-    const { count, effects, dueInMs } = await fireDueSchedules(db, parts, TICK_BATCH_MAX);
-    announce(effects);
-    const leftMs = Math.ceil(dueInMs - (performance.now() - startMs));
-    return { count, dueInMs: Math.min(SLOW_POLL_MS, leftMs) };
-  };
+/** The pass that fires all schedules that are due. */
+export function tickPass(loop: LoopParts, parts: ScheduleParts): DuePass {
+  const { db } = loop;
+  const batches = new DueBatches(loop, {
+    loop: "ticks",
+    noun: "schedule",
+    batchMax: TICK_BATCH_MAX,
+    next: (most, among) => scheduleNextDue(db, most, among),
+    take: (most, among) => fireDueSchedules(db, parts, most, among),
+    fail: (id, error) => skipDueTicks(db, parts, id, error),
+  });
   const fireWhileFull = async (): Promise<void> => {
     for (let batch = 0; batch < BATCHES_MAX; batch += 1) {
-      if ((await fire()).count < TICK_BATCH_MAX) return;
+      if ((await batches.takeBatch()).count < TICK_BATCH_MAX) return;
     }
   };
-  let nextInMs = await nextDueIn(scheduleNextDue(db));
-  for (let batch = 0; nextInMs <= 0 && batch < BATCHES_MAX; batch += 1) {
-    const { count, dueInMs } = await fire();
-    nextInMs = dueInMs;
-    if (dueInMs > 0) break;
-    if (count === 0) return ELSEWHERE_MS;
-    // Behind a full batch there are more: this process decides about one while PostgreSQL writes the other.
-    if (count === TICK_BATCH_MAX) await Promise.all([fireWhileFull(), fireWhileFull()]);
-    else await sleep(GAP_MS);
-  }
-  return Math.max(nextInMs, 0);
+  return async () => {
+    await batches.retry();
+    const firstInMs = await batches.dueInMs();
+    if (firstInMs > 0) return firstInMs;
+    for (let batch = 0; batch < BATCHES_MAX; batch += 1) {
+      const startMs = performance.now();
+      const { count, dueInMs = 0 } = await batches.takeBatch();
+      const leftMs = Math.ceil(dueInMs - (performance.now() - startMs));
+      if (leftMs > 0) return Math.min(SLOW_POLL_MS, leftMs);
+      if (count === 0) return ELSEWHERE_MS;
+      // Behind a full batch there are more: this process decides about one while PostgreSQL writes the other.
+      if (count === TICK_BATCH_MAX) await Promise.all([fireWhileFull(), fireWhileFull()]);
+      else await sleep(GAP_MS);
+    }
+    return 0;
+  };
 }
 
-/** One pass: works off all backfills that no other server works on. @returns SLOW_POLL_MS: a new one wakes its server */
-export async function backfillAllOnce(
-  db: Database,
-  parts: ScheduleParts,
-  announce: (effects: Effects) => void,
-): Promise<number> {
-  for (;;) {
-    const filled = await backfillOnce(db, parts);
-    if (filled.count === 0) return SLOW_POLL_MS;
-    announce(filled.effects);
-  }
+/** The pass that works off backfills, a part of each in turn: a long one does not hold up the others. */
+export function backfillPass(loop: LoopParts, parts: ScheduleParts): DuePass {
+  const { db, announce } = loop;
+  return new DueBatches(loop, {
+    loop: "backfills",
+    noun: "backfill of",
+    batchMax: BACKFILLS_MAX,
+    next: (most, among) => backfillNext(db, most, among),
+    take: async (most, among) => {
+      let count = 0;
+      for (const { id } of await backfillNext(db, most, among)) {
+        const effects = await backfillOnce(db, parts, id);
+        if (effects === undefined) continue;
+        announce(effects);
+        count += 1;
+      }
+      return { count, effects: NO_EFFECTS };
+    },
+  }).passOnce;
 }

@@ -2,6 +2,8 @@
  * Statements about schedules. A statement that changes a schedule, or decides about its ticks, first locks its row in
  * `baton.schedule_due`.
  */
+import { BATCH_BYTES_MAX } from "../../base/limits.ts";
+import { dueIn, isAmong, type Among, type DueItem } from "../../db/among.ts";
 import { bigintArray, integerArray, textArray, uuidArray } from "../../db/array-parameter.ts";
 import type { Db } from "../../db/db.ts";
 import { sql, type Statement } from "../../db/sql.ts";
@@ -64,6 +66,9 @@ const dueColumns = sql`schedule.id, schedule.namespace_id, schedule.revision, sc
 const allColumns = sql`${dueColumns}, schedule.rule, schedule.name, schedule.description, schedule.source, schedule.source_version,
          schedule.source_hash, schedule.created_at, schedule.updated_at, schedule.paused_by, schedule.pause_reason`;
 
+const ofSchedule = sql`(select name from baton.schedule where schedule.id = schedule_id) as name,
+           (select namespace_id from baton.schedule where schedule.id = schedule_id) as namespace_id`;
+
 /** Schedules whose rows in `schedule_due` are locked. The wide rows are looked up one by one, not by reading the table. */
 const withLocked = (columns: Statement, locked: Statement): Statement => sql`
     with due as materialized (${locked})
@@ -72,19 +77,32 @@ const withLocked = (columns: Statement, locked: Statement): Statement => sql`
       join baton.schedule on schedule.id = due.schedule_id
      where schedule.id = any(array(select schedule_id from due))`;
 
-/** Locks up to `limit` schedules that are due, the earliest first. Passes over those that another server decides about. */
-export function scheduleLockDue(tx: Db, limit: number): Promise<readonly DueSchedule[]> {
+/**
+ * Locks up to `limit` schedules that are due, the earliest first, and reads as many as fit into BATCH_BYTES_MAX. Passes over those
+ * that another server decides about.
+ */
+export function scheduleLockDue(
+  tx: Db,
+  limit: number,
+  among: Among,
+): Promise<readonly DueSchedule[]> {
   return tx.query<DueSchedule>(
-    withLocked(
-      dueColumns,
-      sql`
+    sql`
+    with due as materialized (
       select ${stateColumns}
         from baton.schedule_due as due
-       where due.due_at <= baton.clock()
+       where due.due_at <= baton.clock() and ${isAmong(sql`due.schedule_id`, among)}
        order by due.due_at
        limit ${limit}
-         for no key update skip locked`,
-    ),
+         for no key update skip locked
+    )
+    select *
+      from (select due.*, ${dueColumns},
+                   sum(target_bytes) over (order by due_ms rows unbounded preceding) - target_bytes as bytes_before
+              from due
+              join baton.schedule on schedule.id = due.schedule_id
+             where schedule.id = any(array(select schedule_id from due))) as locked
+     where bytes_before < ${BATCH_BYTES_MAX}`,
     "schedule_lock_due",
   );
 }
@@ -288,15 +306,15 @@ export async function scheduleDelete(tx: Db, ids: readonly string[]): Promise<vo
   await tx.query(sql`delete from baton.schedule where id = any(${uuidArray(ids)}::uuid[])`);
 }
 
-/** Milliseconds until the next schedule is due: negative when it is late, no row when none ever is. */
-export function scheduleNextDue(db: Db): Promise<readonly { readonly due_in_ms: number }[]> {
+/** Schedules, in the order in which they are due. */
+export function scheduleNextDue(db: Db, limit: number, among: Among): Promise<readonly DueItem[]> {
   return db.query(
     sql`
-    select (extract(epoch from due_at - baton.clock()) * 1000)::float8 as due_in_ms
+    select schedule_id as id, ${ofSchedule}, ${dueIn(sql`due_at`)}
       from baton.schedule_due
-     where due_at is not null
+     where due_at is not null and ${isAmong(sql`schedule_id`, among)}
      order by due_at
-     limit 1`,
+     limit ${limit}`,
     "schedule_next_due",
   );
 }
@@ -375,14 +393,26 @@ export async function backfillInsert(
     values (${id}, ${scheduleId}, ${instant(sql`${fromMs}::bigint`)}, ${instant(sql`${toMs}::bigint`)})`);
 }
 
-/** Locks a backfill that no other server works on. */
-export function backfillLock(tx: Db): Promise<readonly BackfillRow[]> {
+/** Backfills, which are always due, the oldest first. */
+export function backfillNext(db: Db, limit: number, among: Among): Promise<readonly DueItem[]> {
+  return db.query(
+    sql`
+    select id, ${ofSchedule}, 0 as due_in_ms
+      from baton.schedule_backfill
+     where ${isAmong(sql`id`, among)}
+     order by id
+     limit ${limit}`,
+    "backfill_next",
+  );
+}
+
+/** Locks a backfill, unless another server works on it. */
+export function backfillLock(tx: Db, id: string): Promise<readonly BackfillRow[]> {
   return tx.query<BackfillRow>(
     sql`
     select id, schedule_id, ${ms(sql`from_at`)} as from_ms, ${ms(sql`to_at`)} as to_ms
       from baton.schedule_backfill
-     order by id
-     limit 1
+     where id = ${id}
        for update skip locked`,
     "backfill_lock",
   );

@@ -5,11 +5,13 @@
  *
  * Three round trips for up to 1,000 schedules: `begin` and the lock, all writes, `commit`.
  */
+import { reasonOf } from "../../base/error-reason.ts";
+import { AppError } from "../../base/errors.ts";
+import type { Among } from "../../db/among.ts";
 import { templateInput } from "../../base/expression/template-input.ts";
 import { newJobId } from "../../base/job-id.ts";
 import { readJson } from "../../base/json/exact-json.ts";
 import type { Database } from "../../db/db.ts";
-import { isDatabaseTrouble } from "../../db/errors.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import { workflowOf } from "../../engine/domain/job-target.ts";
 import { cancelJobsIn } from "../../engine/transactions/change-jobs.ts";
@@ -60,47 +62,49 @@ export interface FiredSchedules {
 }
 
 /** Fires up to `limit` schedules that are due. */
-export async function fireDueSchedules(
+export function fireDueSchedules(
   database: Database,
   parts: ScheduleParts,
   limit: number,
+  among: Among,
 ): Promise<FiredSchedules> {
-  let ids: readonly string[] = [];
-  try {
-    return await database.transaction(async (tx) => {
-      const rows = await store.scheduleLockDue(tx, limit);
-      ids = rows.map((row) => row.id);
-      return { count: rows.length, ...(await advanceRows(tx, parts, rows)) };
-    });
-  } catch (error) {
-    if (ids.length === 0 || isDatabaseTrouble(error)) throw error;
-    // One of them cannot be fired. Alone, it does not hold up the others.
-    const effects: Effects[] = [];
-    for (const id of ids) effects.push(await fireAlone(database, parts, id));
-    return { count: ids.length, effects: mergeEffects(effects), dueInMs: 0 };
-  }
+  return database.transaction(async (tx) => {
+    const rows = await store.scheduleLockDue(tx, limit, among);
+    return { count: rows.length, ...(await advanceRows(tx, parts, rows, among)) };
+  });
 }
 
-/** Fires one schedule. If that fails, the ledger says why the tick was skipped. */
-async function fireAlone(database: Database, parts: ScheduleParts, id: string): Promise<Effects> {
-  const fire = (failure?: string): Promise<Effects> =>
-    database.transaction(async (tx) => {
-      const [locked] = await lockSchedules(tx, [id]);
-      const isDue = locked !== undefined && (locked.row.due_ms ?? Infinity) <= locked.row.now_ms;
-      return isDue ? writeSchedules(tx, parts, [advanceLocked(locked)], failure) : NO_EFFECTS;
+/** Skips the due ticks of a schedule that cannot be fired. The ledger says why. */
+export function skipDueTicks(
+  database: Database,
+  parts: ScheduleParts,
+  id: string,
+  error: unknown,
+): Promise<Effects> {
+  const isFailure = !(error instanceof AppError && error.code === "run_limit_reached");
+  return database.transaction(async (tx) => {
+    const [locked] = await lockSchedules(tx, [id]);
+    if (locked === undefined || (locked.row.due_ms ?? Infinity) > locked.row.now_ms)
+      return NO_EFFECTS;
+    return writeSchedules(tx, parts, [advanceLocked(locked)], {
+      reason: reasonOf(error),
+      isFailure,
     });
-  try {
-    return await fire();
-  } catch (error) {
-    if (isDatabaseTrouble(error)) throw error;
-    return fire(error instanceof Error ? error.message : String(error));
-  }
+  });
+}
+
+/** Why no job of a schedule can start. */
+interface Skip {
+  readonly reason: string;
+  /** Whether it counts for `pauseAfterFailures`; a full limit does not. */
+  readonly isFailure: boolean;
 }
 
 async function advanceRows(
   tx: Transaction,
   parts: ScheduleParts,
   rows: readonly store.DueSchedule[],
+  among: Among,
 ): Promise<Omit<FiredSchedules, "count">> {
   // A change that was committed between the look and the lock shows in one of the two tables only: the next pass sees both.
   const whole = rows.filter((row) => row.revision === row.due_revision);
@@ -108,7 +112,7 @@ async function advanceRows(
   const [effects, [next]] = await Promise.all([
     locked.length === 0 ? NO_EFFECTS : writeSchedules(tx, parts, locked.map(advanceLocked)),
     // Travels behind the writes, and so costs no round trip.
-    store.scheduleNextDue(tx),
+    store.scheduleNextDue(tx, 1, among),
   ]);
   return { effects, dueInMs: next?.due_in_ms ?? Infinity };
 }
@@ -190,15 +194,15 @@ export function still(state: ScheduleState): Advance {
  * Writes what was decided about locked schedules: their states, the ledger, and the jobs of the ticks that start. Code that
  * makes a schedule due earlier returns {@link DUE_NOW} as well; the ticker asks by itself when the next one is due.
  *
- * @param failure why no job can start; the ledger says so
+ * @param skip of all their ticks; the ledger has the reason
  */
 export async function writeSchedules(
   tx: Transaction,
   parts: ScheduleParts,
   changes: readonly ScheduleChange[],
-  failure?: string,
+  skip?: Skip,
 ): Promise<Effects> {
-  const written = changes.map((change) => withJobs(parts, change, failure));
+  const written = changes.map((change) => withJobs(parts, change, skip));
   const ticks = written.flatMap((change) => change.ticks);
   const jobs = written.flatMap((change) => change.jobs);
   const pauses = written.flatMap(({ row, advance }) =>
@@ -244,7 +248,7 @@ interface Written extends ScheduleChange {
 }
 
 /** Makes the jobs of started ticks. One whose input cannot be made counts as failed, and the next one may start. */
-function withJobs(parts: ScheduleParts, change: ScheduleChange, failure?: string): Written {
+function withJobs(parts: ScheduleParts, change: ScheduleChange, skip?: Skip): Written {
   const { row, compiled } = change;
   const { advance } = change;
   const jobs: OwnedJob[] = [];
@@ -254,7 +258,7 @@ function withJobs(parts: ScheduleParts, change: ScheduleChange, failure?: string
   const waiting = [...advance.started];
   for (let tick = waiting.shift(); tick !== undefined; tick = waiting.shift()) {
     const made = makeJob(parts, row, tick, () => compiled.previous(tick.nominalMs)?.nominalMs);
-    const problem = failure ?? (made.kind === "problem" ? made.problem : undefined);
+    const problem = skip?.reason ?? (made.kind === "problem" ? made.problem : undefined);
     if (made.kind === "job" && problem === undefined) {
       jobs.push(made.job);
       fired.push(tick);
@@ -262,7 +266,7 @@ function withJobs(parts: ScheduleParts, change: ScheduleChange, failure?: string
     }
     entries.push(skippedTick(tick.nominalMs, problem ?? "failed"));
     const settled = settleTicks({ ...advancing(change), state }, [
-      { jobId: tick.jobId, state: "dead" },
+      { jobId: tick.jobId, state: skip?.isFailure === false ? "cancelled" : "dead" },
     ]);
     state = settled.state;
     pauseReason ??= settled.pauseReason;

@@ -1,27 +1,33 @@
 /** Runs the ticks of a past range, in parts, each in one transaction that notes how far it has come. */
+import { reasonOf } from "../../base/error-reason.ts";
+import { isDatabaseTrouble } from "../../db/errors.ts";
+import { isolate } from "../../db/isolate.ts";
 import { newJobId } from "../../base/job-id.ts";
-import { TICK_BATCH_MAX } from "../../base/limits.ts";
+import { BATCH_BYTES_MAX, TICK_BATCH_MAX } from "../../base/limits.ts";
 import type { Db, Database } from "../../db/db.ts";
-import { NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
 import type { OwnedJob } from "../../engine/transactions/job-owner.ts";
 import { RulesInForce } from "../domain/rules-in-force.ts";
 import * as store from "../store/schedule.ts";
 import { tickInsert, type NewTick } from "../store/tick.ts";
 import { firedRow, makeJob, type ScheduleParts } from "./advance-schedules.ts";
 
-/** One part of the oldest backfill that no other server works on. @returns how many ticks that were; 0 also at its end */
+/** One part of a backfill. @returns undefined when it is over, or another server works on it */
 export function backfillOnce(
   database: Database,
   parts: ScheduleParts,
-): Promise<{ readonly count: number; readonly effects: Effects }> {
+  id: string,
+): Promise<Effects | undefined> {
   return database.transaction(async (tx) => {
-    const [backfill] = await store.backfillLock(tx);
-    if (backfill === undefined) return { count: 0, effects: NO_EFFECTS };
+    const [backfill] = await store.backfillLock(tx, id);
+    if (backfill === undefined) return undefined;
     const [row] = await store.scheduleRead(tx, [backfill.schedule_id]);
-    if (row === undefined) return { count: 0, effects: NO_EFFECTS };
+    if (row === undefined) return undefined;
     const rules = await rulesInForce(tx, row);
-    const ticks = rules.between(backfill.from_ms, backfill.to_ms, TICK_BATCH_MAX);
-    const last = ticks.length < TICK_BATCH_MAX ? undefined : ticks.at(-1);
+    const fitting = Math.ceil(BATCH_BYTES_MAX / Buffer.byteLength(row.target.job.input));
+    const most = Math.min(TICK_BATCH_MAX, fitting);
+    const ticks = rules.between(backfill.from_ms, backfill.to_ms, most);
+    const last = ticks.length < most ? undefined : ticks.at(-1);
     const jobs: OwnedJob[] = [];
     const entries = ticks.map(({ nominalMs, intervalStartMs }) => {
       const tick = {
@@ -37,19 +43,25 @@ export function backfillOnce(
       jobs.push(made.job);
       return entry;
     });
-    // One tick that is refused must not hold up this backfill, and all behind it.
-    const refusals = await parts.refusals?.(tx, jobs);
-    const accepted = jobs.filter(({ id }) => refusals?.has(id) !== true);
+    const refusals = new Map(await parts.refusals?.(tx, jobs));
+    const effects = await isolate(
+      jobs.filter((job) => !refusals.has(job.id)),
+      (some) => tx.savepoint((part) => parts.insertJobs(part, some)),
+      (job, error) => {
+        refusals.set(job.id, reasonOf(error));
+        return NO_EFFECTS;
+      },
+      isDatabaseTrouble,
+    );
     const ledger = entries.map((entry) => {
-      const reason = refusals?.get(entry.jobId ?? "");
+      const reason = refusals.get(entry.jobId ?? "");
       return reason === undefined ? entry : skipped(entry, reason);
     });
-    const [effects] = await Promise.all([
-      accepted.length === 0 ? NO_EFFECTS : parts.insertJobs(tx, accepted),
+    await Promise.all([
       ledger.length === 0 ? undefined : tickInsert(tx, ledger),
-      store.backfillAdvance(tx, backfill.id, last && last.nominalMs + 1),
+      store.backfillAdvance(tx, id, last && last.nominalMs + 1),
     ]);
-    return { count: ticks.length, effects };
+    return mergeEffects(effects);
   });
 }
 

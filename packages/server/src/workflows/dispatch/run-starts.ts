@@ -1,4 +1,5 @@
 /** Starts runs in batches: those that come while a transaction is under way start with the next one. */
+import { isolateCalls } from "../../db/isolate.ts";
 import { Batcher } from "../../base/batcher.ts";
 import {
   BATCH_BYTES_MAX,
@@ -7,7 +8,6 @@ import {
   RUN_BATCH_MAX,
 } from "../../base/limits.ts";
 import type { Database } from "../../db/db.ts";
-import { isDatabaseTrouble } from "../../db/errors.ts";
 import { requireReplicated } from "../../db/replication.ts";
 import { withRetry } from "../../db/retry.ts";
 import { receiptInsert } from "../../engine/store/jobs/receipt.ts";
@@ -68,22 +68,12 @@ export class RunStarts {
     return this.#batcher.idle();
   }
 
-  async #write(calls: readonly StartCall[]): Promise<void> {
-    try {
-      await this.#start(calls);
-      for (const { resolve } of calls) resolve();
-    } catch (error) {
-      const [only] = calls;
-      if (isDatabaseTrouble(error) || (calls.length === 1 && only !== undefined)) {
-        for (const { reject } of calls) reject(error);
-        return;
-      }
-      // One of them cannot start. Alone, it does not hold up the others.
-      for (const call of calls) await this.#write([call]);
-    }
+  #write(calls: readonly StartCall[]): Promise<void> {
+    return isolateCalls(calls, (some) => this.#start(some));
   }
 
-  async #start(calls: readonly StartCall[]): Promise<void> {
+  /** @returns what answers the calls */
+  async #start(calls: readonly StartCall[]): Promise<() => void> {
     const starts = calls.map(({ start }) => start);
     const receipts = calls.flatMap(({ start, requestId }) =>
       requestId === undefined
@@ -105,6 +95,9 @@ export class RunStarts {
         );
       }),
     );
-    announce(effects);
+    return () => {
+      announce(effects);
+      for (const { resolve } of calls) resolve();
+    };
   }
 }

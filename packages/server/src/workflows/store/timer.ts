@@ -1,4 +1,5 @@
 /** Statements about timers: what runs wait for. */
+import { ALL, dueIn, isAmong, type Among, type DueItem } from "../../db/among.ts";
 import { integerArray, textArray, uuidArray } from "../../db/array-parameter.ts";
 import type { Db } from "../../db/db.ts";
 import { sql } from "../../db/sql.ts";
@@ -66,6 +67,7 @@ export async function timerInsert(tx: Db, timers: readonly NewTimer[]): Promise<
 export function timerDueRuns(
   db: Db,
   limit: number,
+  among: Among = ALL,
 ): Promise<readonly { readonly run_id: string }[]> {
   return db.query(
     sql`
@@ -81,6 +83,7 @@ export function timerDueRuns(
                      select run_id, row_number() over (order by due_at) as turn
                        from baton.timer
                       where namespace_id = space.id and due_at <= (select baton.clock())
+                        and ${isAmong(sql`run_id`, among)}
                       order by due_at
                       limit ${limit}) as own
              order by turn
@@ -136,14 +139,15 @@ export async function timerDeleteTimeouts(tx: Db, runId: string): Promise<void> 
   await tx.query(sql`delete from baton.timer where run_id = ${runId} and what = 'run_timeout'`);
 }
 
-/** Milliseconds until the next timer is due: negative when it is late, no row when there is none. */
-export function timerNextDue(db: Db): Promise<readonly { readonly due_in_ms: number }[]> {
+/** The runs of timers, earliest first. */
+export function timerNextDue(db: Db, limit: number, among: Among): Promise<readonly DueItem[]> {
   return db.query(
     sql`
-    select (extract(epoch from due_at - baton.clock()) * 1000)::float8 as due_in_ms
+    select run_id as id, namespace_id, ${dueIn(sql`due_at`)}
       from baton.timer
+     where ${isAmong(sql`run_id`, among)}
      order by due_at
-     limit 1`,
+     limit ${limit}`,
     "timer_next_due",
   );
 }

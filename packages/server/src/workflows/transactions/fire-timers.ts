@@ -1,6 +1,7 @@
 /** Wakes runs whose timers are due: waits, timeouts, and news of parents and children. */
 import type { Database } from "../../db/db.ts";
-import { isDatabaseTrouble } from "../../db/errors.ts";
+import { reasonOf } from "../../base/error-reason.ts";
+import type { Among } from "../../db/among.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
 import type { Happening } from "../domain/decision.ts";
@@ -25,38 +26,32 @@ export async function fireDueTimers(
   database: Database,
   parts: RunParts,
   limit: number,
+  among: Among,
 ): Promise<{ readonly count: number; readonly effects: Effects }> {
-  const due = (await timerDueRuns(database, limit)).map((row) => row.run_id);
+  const due = among.isOnly
+    ? among.ids
+    : (await timerDueRuns(database, limit, among)).map((row) => row.run_id);
   if (due.length === 0) return { count: 0, effects: NO_EFFECTS };
-  try {
-    return await database.transaction(async (tx) => {
-      const rows = await runLockFree(tx, due);
-      if (rows.length < due.length) await timerDeleteOrphans(tx, due);
-      return { count: rows.length, effects: await fire(tx, parts, rows) };
-    });
-  } catch (error) {
-    if (isDatabaseTrouble(error)) throw error;
-    // One of them cannot go on. Alone, it does not hold up the others.
-    const effects: Effects[] = [];
-    for (const id of due) effects.push(await fireAlone(database, parts, id));
-    return { count: due.length, effects: mergeEffects(effects) };
-  }
+  return database.transaction(async (tx) => {
+    const rows = await runLockFree(tx, due);
+    if (rows.length < due.length) await timerDeleteOrphans(tx, due);
+    return { count: rows.length, effects: await fire(tx, parts, rows) };
+  });
 }
 
-/** Wakes one run. If that fails, the run does. */
-async function fireAlone(database: Database, parts: RunParts, id: string): Promise<Effects> {
-  try {
-    return await database.transaction(async (tx) => fire(tx, parts, await runLock(tx, [id])));
-  } catch (error) {
-    if (isDatabaseTrouble(error)) throw error;
-    const reason = error instanceof Error ? error.message : String(error);
-    const failure = { code: "run_broken", message: `The run could not continue: ${reason}` };
-    return database.transaction(async (tx) => {
-      const rows = await runLock(tx, [id]);
-      const happenings = await takeDue(tx, [id]);
-      return failRuns(tx, parts, rows, failure, () => happenings.get(id) ?? []);
-    });
-  }
+/** Fails a run that cannot be woken. */
+export function failWaking(
+  database: Database,
+  parts: RunParts,
+  id: string,
+  error: unknown,
+): Promise<Effects> {
+  const failure = { code: "run_broken", message: `The run could not continue: ${reasonOf(error)}` };
+  return database.transaction(async (tx) => {
+    const rows = await runLock(tx, [id]);
+    const happenings = await takeDue(tx, [id]);
+    return failRuns(tx, parts, rows, failure, () => happenings.get(id) ?? []);
+  });
 }
 
 /** Tells locked runs what is due. */

@@ -1,5 +1,5 @@
 /** Carries out changes of many jobs, step by step and in turn. Any server can go on with what another one began. */
-import { AppError } from "../../../base/errors.ts";
+import { reasonOf } from "../../../base/error-reason.ts";
 import { BULK_CHANGE_TRIES_MAX, SLOW_POLL_MS } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
 import { isDatabaseTrouble } from "../../../db/errors.ts";
@@ -27,8 +27,8 @@ export async function changeBulkOnce(
     announce(effects);
     return 0;
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    if (!isPassing(error)) {
+    const reason = reasonOf(error);
+    if (!isDatabaseTrouble(error)) {
       // It would fail again and again, and keep the others waiting.
       await bulkChangeEnd(db, id, "failed", reason);
       throw error;
@@ -44,9 +44,4 @@ export async function changeBulkOnce(
     }
     throw error;
   }
-}
-
-function isPassing(error: unknown): boolean {
-  const isUnavailable = error instanceof AppError && error.code === "unavailable";
-  return isUnavailable || isDatabaseTrouble(error);
 }

@@ -15,9 +15,13 @@ import { jobGet } from "../../store/jobs/job-read.ts";
 import { workerDetach } from "../../store/worker.ts";
 import { changeLeader, drainServer } from "../../transactions/change-cluster.ts";
 import { NO_OWNERS } from "../../transactions/job-owner.ts";
-import { promoteOnce } from "./promoter.ts";
+import { LoopTally } from "../../../base/loop-tally.ts";
+import { jobPromote } from "../../store/jobs/job-change.ts";
+import { DueBatches, type DueWork, type LoopParts } from "./due-batches.ts";
+import { expiry, promotion } from "./due-work.ts";
+import { runApart } from "./run-apart.ts";
 import { pruneJobs } from "./prune-jobs.ts";
-import { expireOnce, reapGoneOnce, Reaper, type ReapOptions } from "./reaper.ts";
+import { reapGoneOnce, Reaper, type ReapOptions } from "./reaper.ts";
 import { ServerLease } from "./server-lease.ts";
 
 const DAY_MS = 24 * 60 * 60 * 1_000;
@@ -32,7 +36,19 @@ describe("background duties", () => {
     laneId = await aLane(db);
   });
 
-  describe("promoteOnce", () => {
+  const passOf = (work: DueWork, announce: LoopParts["announce"] = () => undefined) =>
+    new DueBatches(
+      { db, announce, loops: new LoopTally(), onError: assert.ifError },
+      work,
+    ).passOnce();
+  const promoteOnce = (announce: LoopParts["announce"]) =>
+    passOf(
+      promotion(db, (most, among) => jobPromote(db, most, among)),
+      announce,
+    );
+  const prune = () => runApart(db, "prune", pruneJobs(db, { finishedDays: 7, deadDays: 30 }));
+
+  describe("promotion", () => {
     it("queues what is due, and tells when the next job is", async () => {
       const due = await aQueuedJob(db, laneId, { extra: { delayMs: 60_000 } });
       const later = await aQueuedJob(db, laneId, { extra: { delayMs: 60_000 } });
@@ -40,7 +56,6 @@ describe("background duties", () => {
       const queued: number[] = [];
 
       const nextInMs = await promoteOnce(
-        db,
         ({ queuedLaneIds = [] }) => void queued.push(...queuedLaneIds),
       );
 
@@ -58,7 +73,7 @@ describe("background duties", () => {
       await other.query("select from baton.job where id = $1 for update", [due]);
       const queued: number[] = [];
       const promote = () =>
-        promoteOnce(db, ({ queuedLaneIds = [] }) => void queued.push(...queuedLaneIds));
+        promoteOnce(({ queuedLaneIds = [] }) => void queued.push(...queuedLaneIds));
 
       const nextInMs = await promote();
 
@@ -210,9 +225,8 @@ describe("background duties", () => {
           sql`update baton.job set ${limit} = baton.clock() - interval '1 ms' where id = ${id}`,
         );
 
-        const expiredCount = await expireOnce(reaping(0));
+        await passOf(expiry(db, NO_OWNERS));
 
-        assert.equal(expiredCount, 1);
         assert.equal((await jobGet(db, 1, id))?.state, "dead");
       });
     }
@@ -410,9 +424,11 @@ describe("background duties", () => {
         create table baton.job_ended_20200101 partition of baton.job_ended
           for values from ('2020-01-01 00:00:00+00') to ('2020-01-02 00:00:00+00')`);
 
-      const dropped = await pruneJobs(db, { finishedDays: 7, deadDays: 30 });
+      await prune();
 
-      assert.deepEqual(dropped, ["job_ended_20200101"]);
+      assert.deepEqual(await db.query(sql`select to_regclass('baton.job_ended_20200101') as old`), [
+        { old: null },
+      ]);
       assert.equal((await jobGet(db, 1, job.id))?.state, "succeeded");
       const [ahead] = await db.query<{ count: number }>(sql`
         select count(*) as count from pg_class
@@ -428,7 +444,7 @@ describe("background duties", () => {
         insert into baton.event (sequence, at, kind, job_ids, lane_ids, attempts)
         values (17, '2020-01-01 12:00:00+00', 'queued', '{}', '{}', '{}')`);
 
-      await pruneJobs(db, { finishedDays: 7, deadDays: 30 });
+      await prune();
 
       assert.equal(await eventFloor(db), 17);
     });
@@ -439,7 +455,7 @@ describe("background duties", () => {
         values (1, 'old', 'f', gen_random_uuid(), baton.clock() - interval '1 s'),
                (1, 'new', 'f', gen_random_uuid(), baton.clock() + interval '1 h')`);
 
-      await pruneJobs(db, { finishedDays: 7, deadDays: 30 });
+      await prune();
 
       const keys = await db.query<{ key: string }>(
         sql`select key from baton.idempotency order by key`,

@@ -1,3 +1,4 @@
+import { setAsidePrune } from "../../store/set-aside.ts";
 import { PARTITION_DAYS_AHEAD } from "../../../base/limits.ts";
 import { partitionEnsure } from "../../store/event.ts";
 import { bulkChangePrune } from "../../store/jobs/bulk-change.ts";
@@ -13,23 +14,23 @@ import { forgetUnusedKeys } from "../../transactions/permits.ts";
 import { dropPartitions, historyDays, untilDone, type Prune } from "./pruner.ts";
 
 /** Also creates the coming partitions of all modules. */
-export const pruneJobs: Prune = async (db, retention) => {
-  await partitionEnsure(db, PARTITION_DAYS_AHEAD);
+export const pruneJobs: Prune = (db, retention) => {
   const days = historyDays(retention);
-  const dropped = [
-    ...(await dropPartitions(db, retention.finishedDays, "job_ended", "event")),
-    ...(await dropPartitions(db, retention.deadDays, "job_dead")),
-    ...(await dropPartitions(db, days, "attempt", "log_line")),
-  ];
-  await untilDone((limit) => idempotencyPrune(db, limit));
-  await untilDone((limit) => receiptPrune(db, limit));
-  await untilDone((limit) => workerPrune(db, days, limit));
-  await workerPausePrune(db);
-  await untilDone((limit) => serverPrune(db, days, limit));
-  await untilDone((limit) => jobMinutePrune(db, days, limit));
-  await untilDone((limit) => memberPrune(db, limit));
-  await untilDone((limit) => sharePrune(db, limit));
-  await forgetUnusedKeys(db);
-  await untilDone((limit) => bulkChangePrune(db, days, limit));
-  return dropped;
+  return {
+    "new partitions": () => partitionEnsure(db, PARTITION_DAYS_AHEAD),
+    ...dropPartitions(db, retention.finishedDays, "job_ended", "event"),
+    ...dropPartitions(db, retention.deadDays, "job_dead"),
+    ...dropPartitions(db, days, "attempt", "log_line"),
+    idempotency: () => untilDone((limit) => idempotencyPrune(db, limit)),
+    receipt: () => untilDone((limit) => receiptPrune(db, limit)),
+    worker: () => untilDone((limit) => workerPrune(db, days, limit)),
+    pause: () => workerPausePrune(db),
+    server: () => untilDone((limit) => serverPrune(db, days, limit)),
+    job_minute: () => untilDone((limit) => jobMinutePrune(db, days, limit)),
+    limit_member: () => untilDone((limit) => memberPrune(db, limit)),
+    limit_share: () => untilDone((limit) => sharePrune(db, limit)),
+    limit_key: () => forgetUnusedKeys(db),
+    bulk_change: () => untilDone((limit) => bulkChangePrune(db, days, limit)),
+    set_aside: () => setAsidePrune(db, days),
+  };
 };

@@ -1,4 +1,5 @@
 /** Keeps history bounded: partitions are made ahead and dropped when their retention is over, never emptied row by row. */
+import type { Steps } from "./run-apart.ts";
 import { SWEEP_BATCH_MAX } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
 import { partitionDrop, type Partitioned } from "../../store/event.ts";
@@ -12,23 +13,23 @@ export interface Retention {
   readonly auditDays?: number | undefined;
 }
 
-/** One pass over the tables of a module. @returns the names of the dropped partitions */
-export type Prune = (db: Database, retention: Retention) => Promise<readonly string[]>;
+/** The steps of one pass over the tables of a module. */
+export type Prune = (db: Database, retention: Retention) => Steps;
 
 /** How long anything is kept that belongs to a job which may still be shown. */
 export function historyDays({ finishedDays, deadDays }: Retention): number {
   return Math.max(finishedDays, deadDays);
 }
 
-/** @returns their names */
-export async function dropPartitions(
+/** One step for each table. */
+export function dropPartitions(
   db: Database,
   daysKept: number,
   ...tables: readonly Partitioned[]
-): Promise<readonly string[]> {
-  const dropped: string[] = [];
-  for (const table of tables) dropped.push(...(await partitionDrop(db, table, daysKept)));
-  return dropped;
+): Steps {
+  return Object.fromEntries(
+    tables.map((table) => [table, () => partitionDrop(db, table, daysKept)]),
+  );
 }
 
 /** For rows without a partition of their own: they are few, and deleted in small steps. */

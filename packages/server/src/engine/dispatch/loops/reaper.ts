@@ -1,17 +1,14 @@
-/** Takes back what lost workers held, and ends what waited too long. Safe on every server at the same time. */
-import {
-  REAP_INTERVAL_MS,
-  SERVER_DEAD_MS,
-  SWEEP_BATCH_MAX,
-  WORKER_LEASE_MS_MIN,
-} from "../../../base/limits.ts";
+/** Takes back what lost workers held. Safe on every server at the same time. */
+import { REAP_INTERVAL_MS, SERVER_DEAD_MS, WORKER_LEASE_MS_MIN } from "../../../base/limits.ts";
+import { only } from "../../../db/among.ts";
+import { runApart } from "./run-apart.ts";
 import type { Database } from "../../../db/db.ts";
-import { jobOverdue, leaseFind } from "../../store/overdue.ts";
+import { leaseFind } from "../../store/overdue.ts";
 import { serverBury } from "../../store/server.ts";
 import { workerGoneHolding } from "../../store/worker.ts";
 import type { Effects } from "../../transactions/effects.ts";
 import type { JobOwners } from "../../transactions/job-owner.ts";
-import { expireJobs, reapGoneWorker, reapWorker } from "../../transactions/sweep.ts";
+import { reapGoneWorker, reapWorker } from "../../transactions/sweep.ts";
 import { LeaseWatch, type WatchedLease } from "./lease-watch.ts";
 
 /** Pause after a look that found no lease that could run out. Detaching a worker ends it, with {@link Reaper.wake}. */
@@ -72,25 +69,17 @@ export class Reaper {
 }
 
 /**
- * Ends jobs that wait past their queue timeout or deadline. Reads the index of those from its head, which is slow while
- * a snapshot is held. @returns how many
- */
-export async function expireOnce(options: ReapOptions): Promise<number> {
-  const [overdue] = await jobOverdue(options.db);
-  return overdue?.has_expired ? expireAll(options) : 0;
-}
-
-/**
  * Takes back what workers hold that were gone before: statements that were under way when they went leased it. Reads all
  * batches of leases, which is slow while a snapshot is held.
  */
 export async function reapGoneOnce(options: ReapOptions): Promise<void> {
-  if ((await workerGoneHolding(options.db, 1)).length === 0) return;
-  for (let passed = 0; passed < WORKERS_PER_PASS; passed += 1) {
-    const report = await reapGoneWorker(options.db, options.owners);
-    if (report.workers.length === 0) return;
-    options.announce(report.effects);
-  }
+  const { db, owners, announce } = options;
+  const steps = (await workerGoneHolding(db, WORKERS_PER_PASS)).map(({ id }) => {
+    const reap = async (): Promise<void> =>
+      announce((await reapGoneWorker(db, owners, only([String(id)]))).effects);
+    return [`worker ${id}`, reap] as const;
+  });
+  await runApart(db, "reap_gone_workers", Object.fromEntries(steps));
 }
 
 /** Declares servers dead. @returns whether there was one, so that its workers' leases run now */
@@ -104,26 +93,20 @@ async function buryServers(db: Database, leases: readonly WatchedLease[]): Promi
 
 async function reapWorkers(options: ReapOptions, leases: readonly WatchedLease[]): Promise<number> {
   let lostCount = 0;
-  for (const { id, version } of leases.filter(isOver("worker")).slice(0, WORKERS_PER_PASS)) {
+  const reap = async ({ id, version }: WatchedLease): Promise<void> => {
     const report = await reapWorker(options.db, options.owners, { id, connection: version });
     const [worker] = report.workers;
-    if (worker === undefined) continue;
+    if (worker === undefined) return;
     lostCount += 1;
     options.onLost(worker, report.jobIds.length);
     options.announce(report.effects);
-  }
+  };
+  const lost = leases.filter(isOver("worker")).slice(0, WORKERS_PER_PASS);
+  const steps = lost.map((lease) => [`worker ${lease.id}`, () => reap(lease)] as const);
+  await runApart(options.db, "reap_workers", Object.fromEntries(steps));
   return lostCount;
 }
 
 function isOver(kind: WatchedLease["kind"]): (lease: WatchedLease) => boolean {
   return (lease) => lease.kind === kind && lease.silentMs >= lease.lease_ms;
-}
-
-async function expireAll(options: ReapOptions): Promise<number> {
-  for (let expiredCount = 0; ;) {
-    const { endedIds, effects } = await expireJobs(options.db, options.owners, SWEEP_BATCH_MAX);
-    expiredCount += endedIds.length;
-    options.announce(effects);
-    if (endedIds.length < SWEEP_BATCH_MAX) return expiredCount;
-  }
 }

@@ -1,4 +1,8 @@
 /** Writes the ends of attempts in batches, and tells which of them were refused. */
+import { setTimeout as sleep } from "node:timers/promises";
+
+import { isolate } from "../../../db/isolate.ts";
+import { setAsideClear, setAsideNote } from "../../store/set-aside.ts";
 import { BatchMeasure } from "../../../base/batch-measure.ts";
 import { Batcher } from "../../../base/batcher.ts";
 import {
@@ -122,9 +126,20 @@ export class EndWriter {
 
   async #writeBatch(calls: readonly EndCall[]): Promise<void> {
     try {
-      const stale = new Set(await this.#endAll(calls.flatMap((call) => call.ends)));
-      for (const { ends, resolve } of calls) {
-        resolve(stale.size === 0 ? NONE : ends.filter((end) => stale.has(end)).map(refOf));
+      const aside: Aside = new Map();
+      const stale = new Set(
+        await this.#endAll(
+          calls.flatMap((call) => call.ends),
+          aside,
+        ),
+      );
+      for (const { ends, resolve, reject } of calls) {
+        const refused = stale.size === 0 ? NONE : ends.filter((end) => stale.has(end)).map(refOf);
+        if (aside.size === 0) resolve(refused);
+        else {
+          const later = ends.flatMap((end) => aside.get(end) ?? []);
+          Promise.all(later).then((more) => resolve([...refused, ...more.flat()]), reject);
+        }
       }
     } catch (error) {
       for (const call of calls) call.reject(error);
@@ -132,41 +147,59 @@ export class EndWriter {
   }
 
   /** Ends attempts; of several outcomes of one attempt the first counts. @returns the refused ones */
-  async #endAll(ends: readonly AttemptEnd[]): Promise<readonly AttemptEnd[]> {
+  async #endAll(ends: readonly AttemptEnd[], aside: Aside): Promise<readonly AttemptEnd[]> {
     const { first, later } = firstOfEachFence(ends);
     const unmatched = new Set<string>();
     // One statement each, so that one that must be repeated does not repeat the others.
     for (const group of Map.groupBy(first, kindOf).values()) {
-      for (const fence of await this.#endGroup(group)) unmatched.add(fence);
+      const fences = await isolate(
+        group,
+        (some) => this.#end(some),
+        (end, error) => this.#endBad(end, error, aside),
+      );
+      for (const fence of fences.flat()) unmatched.add(fence);
     }
     if (unmatched.size === 0 && later.length === 0) return [];
     const told = first.filter(({ jobId, attempt }) => unmatched.has(fenceOf(jobId, attempt)));
     return this.unrecorded([...told, ...later], (end) => end.outcome);
   }
 
-  /**
-   * @param isReplacement of an outcome that could not be stored
-   * @returns the fences that matched no running job
-   */
-  async #endGroup(ends: readonly AttemptEnd[], isReplacement = false): Promise<readonly string[]> {
+  /** @returns the fences that matched no running job */
+  async #end(ends: readonly AttemptEnd[]): Promise<readonly string[]> {
     const { db, owners, announce, onError } = this.#options;
-    try {
-      // An outcome that was reported is never given up: the worker has done the work.
-      const ended = await withEndlessRetry(db, () => endAttempts(db, owners, ends), onError);
-      announce(ended.effects);
-      return ended.unmatched.map(({ id, attempt }) => fenceOf(id, attempt));
-    } catch (error) {
-      if (!isDataError(error) || isReplacement) throw error;
-      // One of them does not fit into the database. Written alone, it ends with an error that does.
-      const [only] = ends;
-      if (only !== undefined && ends.length === 1)
-        return this.#endGroup([unstorable(only, error)], true);
-      const fences: string[] = [];
-      for (const end of ends) fences.push(...(await this.#endGroup([end])));
-      return fences;
-    }
+    // An outcome that was reported is never given up: the worker has done the work.
+    const ended = await withEndlessRetry(db, () => endAttempts(db, owners, ends), onError);
+    announce(ended.effects);
+    return ended.unmatched.map(({ id, attempt }) => fenceOf(id, attempt));
+  }
+
+  /** An outcome that does not fit into the database ends with an error that does. Any other is set aside. */
+  async #endBad(end: AttemptEnd, error: unknown, aside: Aside): Promise<readonly string[]> {
+    const setAside = (): readonly string[] => {
+      const written = this.#writeLater(end, error);
+      // Its call hears of the failure, unless it has failed before.
+      written.catch(() => undefined);
+      aside.set(end, written);
+      return [];
+    };
+    return isDataError(error) ? this.#end([unstorable(end, error)]).catch(setAside) : setAside();
+  }
+
+  /** Its worker gets no acknowledgement meanwhile, and keeps the outcome. */
+  async #writeLater(end: AttemptEnd, error: unknown): Promise<readonly AttemptRef[]> {
+    const { db, onError } = this.#options;
+    onError(error);
+    const note = { loop: "outcomes", item: `job ${end.jobId}`, error, isRetried: true };
+    const waitMs = await withEndlessRetry(db, () => setAsideNote(db, note), onError);
+    await sleep(waitMs, undefined, { signal: db.abandoned, ref: false });
+    const stale = await this.write([end]);
+    await setAsideClear(db, note.loop, [note.item]).catch(onError);
+    return stale;
   }
 }
+
+/** Ends that failed alone, with their later writes. */
+type Aside = Map<AttemptEnd, Promise<readonly AttemptRef[]>>;
 
 const NONE: readonly AttemptRef[] = [];
 

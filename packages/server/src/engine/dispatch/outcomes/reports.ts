@@ -2,7 +2,7 @@
 import { Batcher } from "../../../base/batcher.ts";
 import { BATCH_BYTES_MAX, LOG_PENDING_BYTES_MAX, LOG_PENDING_MAX } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
-import { isConnectionError, isDataError } from "../../../db/errors.ts";
+import { isolate } from "../../../db/isolate.ts";
 import { withPatientRetry } from "../../../db/retry.ts";
 import { fenceOf, type NewLogLine } from "../../domain/job.ts";
 import { jobProgress, logAppend, type ProgressReport } from "../../store/jobs/job-notes.ts";
@@ -95,21 +95,16 @@ export class Reports {
     for (const entry of entries) if (entry.kind === "mark") entry.reached();
   }
 
-  /** Writes a group; when one of it does not fit into the database, each alone, so that only that one is lost. */
+  /** Writes a group; a note that fails alone is lost, and the others are not. */
   async #writeEach<Note>(
     group: readonly Note[],
     write: (group: readonly Note[]) => Promise<void>,
   ): Promise<void> {
-    try {
-      await withPatientRetry(this.#options.db, () => write(group));
-    } catch (error) {
-      if (isDataError(error) && group.length > 1) {
-        for (const note of group) await this.#writeEach([note], write);
-      } else {
-        this.#options.onError(
-          isConnectionError(error) ? new Error("notes were lost", { cause: error }) : error,
-        );
-      }
-    }
+    const { db, onError } = this.#options;
+    await isolate(
+      group,
+      (some) => withPatientRetry(db, () => write(some)),
+      (_note, error) => onError(error),
+    ).catch(onError);
   }
 }

@@ -5,7 +5,7 @@
 import { Batcher, type BatcherBounds } from "../../../base/batcher.ts";
 import { AppError, refuseBadJobs } from "../../../base/errors.ts";
 import type { Database } from "../../../db/db.ts";
-import { isDataError } from "../../../db/errors.ts";
+import { isolateCalls } from "../../../db/isolate.ts";
 import { withRetry } from "../../../db/retry.ts";
 import type { SubmitResult } from "../../domain/job-spec.ts";
 import { fingerprintOf } from "../../domain/new-job.ts";
@@ -87,12 +87,16 @@ export class KeyedSubmissions {
     }
   }
 
-  async #writeDistinct(batch: readonly SubmitCall[]): Promise<void> {
+  #writeDistinct(batch: readonly SubmitCall[]): Promise<void> {
     const calls = batch.filter((call) => call.caller?.hasLeft !== true);
-    if (calls.length === 0) return;
+    return isolateCalls(calls, (some) => this.#insertDistinct(some));
+  }
+
+  /** @returns what answers the calls */
+  async #insertDistinct(calls: readonly SubmitCall[]): Promise<() => void> {
     const jobs = calls.flatMap((call) => call.jobs);
-    try {
-      const { results, effects } = await this.#enqueue(calls, false);
+    const { results, effects } = await this.#enqueue(calls, false);
+    return () => {
       this.#options.announce(mergeEffects([effectsOf(jobs, results.map(stateOf)), effects]));
       calls.forEach((call, index) => {
         const [job] = call.jobs;
@@ -101,13 +105,7 @@ export class KeyedSubmissions {
         if (isRefusal(result)) call.reject(refusal(job, result));
         else call.resolve([toSubmitResult(job, result)]);
       });
-    } catch (error) {
-      if (isDataError(error) && calls.length > 1) {
-        for (const call of calls) await this.#writeDistinct([call]);
-        return;
-      }
-      for (const call of calls) call.reject(error);
-    }
+    };
   }
 
   /** Each is a transaction of its own, since each is accepted whole or not at all. */

@@ -11,7 +11,7 @@ import {
 } from "../../../base/limits.ts";
 import type { Scope } from "../../../base/scope.ts";
 import type { Database } from "../../../db/db.ts";
-import { isDataError } from "../../../db/errors.ts";
+import { isolateCalls } from "../../../db/isolate.ts";
 import { withinMs, withRetry } from "../../../db/retry.ts";
 import type { JobSpec, SubmitResult } from "../../domain/job-spec.ts";
 import { hasKey } from "../../domain/new-job.ts";
@@ -140,9 +140,13 @@ export class Submissions {
     }
   }
 
-  async #write(batch: readonly SubmitCall[], withLimits: boolean): Promise<void> {
+  #write(batch: readonly SubmitCall[], withLimits: boolean): Promise<void> {
     const calls = batch.filter((call) => call.caller?.hasLeft !== true);
-    if (calls.length === 0) return;
+    return isolateCalls(calls, (some) => this.#insert(some, withLimits));
+  }
+
+  /** @returns what delivers the jobs and answers the calls */
+  async #insert(calls: readonly SubmitCall[], withLimits: boolean): Promise<() => void> {
     const { db, placement, announce } = this.#options;
     const jobs = calls.flatMap((call) => call.jobs);
     const placed = placement.reserve(jobs, withLimits);
@@ -157,30 +161,26 @@ export class Submissions {
       });
     } catch (error) {
       placed.release();
-      if (isDataError(error) && calls.length > 1) {
-        // One of them does not fit into the database; find out which.
-        for (const call of calls) await this.#write([call], withLimits);
-        return;
+      throw error;
+    }
+    return () => {
+      // An earlier try may have inserted the jobs, and others may run them by now: only the table knows who has which.
+      if (wasRepeated) placed.release();
+      else placed.deliver(states);
+      announce(effectsOf(jobs, states));
+      let index = 0;
+      for (const call of calls) {
+        const first = index;
+        index += call.jobs.length;
+        call.resolve(
+          call.jobs.map(({ id: jobId }, offset) => ({
+            jobId,
+            isDuplicate: false,
+            state: states[first + offset] ?? "queued",
+          })),
+        );
       }
-      for (const call of calls) call.reject(error);
-      return;
-    }
-    // An earlier try may have inserted the jobs, and others may run them by now: only the table knows who has which.
-    if (wasRepeated) placed.release();
-    else placed.deliver(states);
-    announce(effectsOf(jobs, states));
-    let index = 0;
-    for (const call of calls) {
-      const first = index;
-      index += call.jobs.length;
-      call.resolve(
-        call.jobs.map(({ id: jobId }, offset) => ({
-          jobId,
-          isDuplicate: false,
-          state: states[first + offset] ?? "queued",
-        })),
-      );
-    }
+    };
   }
 }
 

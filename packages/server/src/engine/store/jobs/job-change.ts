@@ -1,4 +1,5 @@
 /** Statements that people's commands and the clock bring about: cancel, redrive, due, expired. */
+import { ALL, dueIn, isAmong, type Among, type DueItem } from "../../../db/among.ts";
 import { uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
@@ -191,13 +192,14 @@ export function jobRedrive(
 export function jobPromote(
   db: Db,
   limit: number,
+  among: Among = ALL,
 ): Promise<readonly { readonly id: string; readonly lane_id: number }[]> {
   return db.query(
     sql`
     with due as (
       select id, run_at
         from baton.job
-       where state = 'scheduled' and run_at <= baton.clock()
+       where state = 'scheduled' and run_at <= baton.clock() and ${isAmong(sql`id`, among)}
        order by run_at
        limit ${limit}
          for update skip locked
@@ -221,21 +223,23 @@ export function jobPromote(
   );
 }
 
-/** Milliseconds until the next scheduled job is due: negative when it is late, no row when there is none. */
-export function jobNextDue(db: Db): Promise<readonly { readonly due_in_ms: number }[]> {
+const namespaceOfJob = sql`(select namespace_id from baton.lane where lane.id = job.lane_id) as namespace_id`;
+
+/** Scheduled jobs, earliest first. */
+export function jobNextDue(db: Db, limit: number, among: Among): Promise<readonly DueItem[]> {
   return db.query(
     sql`
-    select (extract(epoch from run_at - baton.clock()) * 1000)::float8 as due_in_ms
+    select id, ${namespaceOfJob}, ${dueIn(sql`run_at`)}
       from baton.job
-     where state = 'scheduled' and run_at is not null
+     where state = 'scheduled' and run_at is not null and ${isAmong(sql`id`, among)}
      order by run_at
-     limit 1`,
+     limit ${limit}`,
     "job_next_due",
   );
 }
 
 /** A job that waits past its queue timeout or total deadline. */
-export const expiredJob = sql`state in ('waiting', 'scheduled', 'queued')
+const expiredJob = sql`state in ('waiting', 'scheduled', 'queued')
        and (start_by is not null or finish_by is not null)
        and least(start_by, finish_by) <= baton.clock()`;
 
@@ -243,12 +247,13 @@ export const expiredJob = sql`state in ('waiting', 'scheduled', 'queued')
 export function jobExpired(
   tx: Db,
   limit: number,
-): Promise<readonly (OwnerColumns & { readonly id: string })[]> {
+  among: Among,
+): Promise<readonly (OwnerColumns & DueItem)[]> {
   return tx.query(
     sql`
-    select job.id, ${ownerColumns}
+    select job.id, ${ownerColumns}, ${namespaceOfJob}, ${dueIn(sql`least(start_by, finish_by)`)}
       from baton.job
-     where ${expiredJob}
+     where ${expiredJob} and ${isAmong(sql`id`, among)}
      order by least(start_by, finish_by)
      limit ${limit}`,
     "job_expired",

@@ -78,6 +78,11 @@ export async function leaseBatchTake(tx: Db, workerId: number): Promise<readonly
   return rows.map((row) => row.id);
 }
 
+/** Undoes {@link leaseBatchTake} for one job. */
+export async function leaseBatchRestore(tx: Db, jobId: string): Promise<void> {
+  await tx.query(insertBatches(sql`(select id, worker_id from baton.job where id = ${jobId})`));
+}
+
 /** Later generations are looked through no more rarely than this one. */
 const GENERATION_MAX = 9;
 

@@ -6,6 +6,7 @@
  * that none is left while a slot is free. One that finds its key full when it is leased goes aside, state `waiting`, and returns when
  * permits are given back. More jobs in line than permits cost time, and never a permit.
  */
+import { dueIn, isAmong, type Among, type DueItem } from "../../../db/among.ts";
 import { bigintArray, integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
@@ -241,13 +242,14 @@ export async function limitKeyClose(
 export function limitKeyOpen(
   tx: Db,
   limit: number,
+  among: Among,
 ): Promise<readonly { readonly key: string; readonly wake: number }[]> {
   return tx.query(
     sql`
     with due as (
       select key
         from baton.limit_key
-       where opens_at <= baton.clock()
+       where opens_at <= baton.clock() and ${isAmong(sql`key`, among)}
        order by opens_at
        limit ${limit}
          for update skip locked
@@ -260,15 +262,20 @@ export function limitKeyOpen(
   );
 }
 
-/** Milliseconds until the next key opens; no row when there is none. */
-export function limitKeyNextOpening(db: Db): Promise<readonly { readonly due_in_ms: number }[]> {
+/** Closed keys, in the order in which they open. */
+export function limitKeyNextOpening(
+  db: Db,
+  limit: number,
+  among: Among,
+): Promise<readonly DueItem[]> {
   return db.query(
     sql`
-    select date_part('epoch', opens_at - baton.clock()) * 1000 as due_in_ms
+    select key as id, ${dueIn(sql`opens_at`)},
+           (select namespace_id from baton.job_limit where job_limit.id = limit_id) as namespace_id
       from baton.limit_key
-     where opens_at is not null
+     where opens_at is not null and ${isAmong(sql`key`, among)}
      order by opens_at
-     limit 1`,
+     limit ${limit}`,
     "limit_key_next_opening",
   );
 }

@@ -1,0 +1,71 @@
+/** What the engine does when its time has come. */
+import type { Among } from "../../../db/among.ts";
+import { SWEEP_BATCH_MAX } from "../../../base/limits.ts";
+import type { Database } from "../../../db/db.ts";
+import { jobExpired, jobNextDue, type jobPromote } from "../../store/jobs/job-change.ts";
+import { limitKeyNextOpening } from "../../store/limits/permit.ts";
+import { pauseNextOver } from "../../store/pause.ts";
+import { endPausesOver } from "../../transactions/change-pauses.ts";
+import { NO_EFFECTS } from "../../transactions/effects.ts";
+import type { JobOwners } from "../../transactions/job-owner.ts";
+import { openKeys } from "../../transactions/permits.ts";
+import { expireJobs } from "../../transactions/sweep.ts";
+import type { DueWork } from "./due-batches.ts";
+
+/** Queues scheduled jobs. */
+export function promotion(
+  db: Database,
+  promote: (most: number, among: Among) => ReturnType<typeof jobPromote>,
+): DueWork {
+  return {
+    loop: "promote_jobs",
+    noun: "job",
+    batchMax: SWEEP_BATCH_MAX,
+    next: (most, among) => jobNextDue(db, most, among),
+    take: async (most, among) => {
+      const moved = await promote(most, among);
+      const queuedLaneIds = [...new Set(moved.map((row) => row.lane_id))];
+      return { count: moved.length, effects: moved.length === 0 ? NO_EFFECTS : { queuedLaneIds } };
+    },
+  };
+}
+
+/** Ends jobs that wait past their queue timeout or deadline. Reads their index from its start, which is slow while a snapshot is held. */
+export function expiry(db: Database, owners: JobOwners): DueWork {
+  return {
+    loop: "expire_jobs",
+    noun: "job",
+    batchMax: SWEEP_BATCH_MAX,
+    next: (most, among) => jobExpired(db, most, among),
+    take: async (most, among) => {
+      const { endedIds, effects } = await expireJobs(db, owners, most, among);
+      return { count: endedIds.length, effects };
+    },
+  };
+}
+
+/** Lets jobs go on that wait for a rate, or for a key that was closed for a time. */
+export function keyOpening(db: Database): DueWork {
+  return {
+    loop: "open_keys",
+    noun: "limit key",
+    batchMax: SWEEP_BATCH_MAX,
+    next: (most, among) => limitKeyNextOpening(db, most, among),
+    take: (most, among) => openKeys(db, most, among),
+  };
+}
+
+/** Ends pauses whose time is over, one namespace at a time. */
+export function pauseEnding(db: Database): DueWork {
+  return {
+    loop: "end_pauses",
+    noun: "pauses of namespace",
+    batchMax: 1,
+    next: (most, among) => pauseNextOver(db, most, among),
+    take: async (most, among) => {
+      const [first] = await pauseNextOver(db, most, among);
+      if (first === undefined || first.due_in_ms > 0) return { count: 0, effects: NO_EFFECTS };
+      return { count: 1, effects: await endPausesOver(db, first.namespace_id) };
+    },
+  };
+}

@@ -1,0 +1,29 @@
+import type { Database } from "../../../db/db.ts";
+import { isUnavailable } from "../../../db/errors.ts";
+import { isOutage } from "../../../db/isolate.ts";
+import { setAsideClear, setAsideNote } from "../../store/set-aside.ts";
+
+/** Steps of a pass that do not depend on each other, by the names under which they are set aside. */
+export type Steps = Readonly<Record<string, () => Promise<unknown>>>;
+
+/**
+ * Runs steps in turn. One that fails is recorded, and the others run all the same.
+ *
+ * @throws the first failure, after the last step; at once when the database is unavailable
+ */
+export async function runApart(db: Database, loop: string, steps: Steps): Promise<void> {
+  const failures: unknown[] = [];
+  const done: string[] = [];
+  for (const [item, step] of Object.entries(steps)) {
+    try {
+      await step();
+      done.push(item);
+    } catch (error) {
+      if (isUnavailable(error)) throw error;
+      failures.push(error);
+      if (!isOutage(error)) await setAsideNote(db, { loop, item, error, isRetried: true });
+    }
+  }
+  if (done.length > 0) await setAsideClear(db, loop, done);
+  if (failures.length > 0) throw failures[0];
+}
