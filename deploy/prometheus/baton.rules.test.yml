@@ -69,6 +69,37 @@ tests:
               runbook: docs/alerts.md#batondeadjobs
       - { eval_time: 30m, alertname: BatonDeadJobs, exp_alerts: [] }
 
+  - name: a stalled loop, one that only lacks its database, and items set aside
+    interval: 1m
+    input_series:
+      - series: baton_loop_lag_seconds{instance="one",loop="timers"}
+        values: 0 0 180x10
+      - series: baton_loop_lag_seconds{instance="two",loop="timers"}
+        values: 0 0 180x10
+      - series: baton_database_is_available{instance="one"}
+        values: 1x12
+      - series: baton_database_is_available{instance="two"}
+        values: 0x12
+      - series: baton_set_aside_items{instance="one",loop="ticks",state="retried"}
+        values: _ _ 2x10
+    alert_rule_test:
+      - { eval_time: 1m, alertname: BatonLoopStalled, exp_alerts: [] }
+      - { eval_time: 1m, alertname: BatonItemsSetAside, exp_alerts: [] }
+      - eval_time: 4m
+        alertname: BatonLoopStalled
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: one, loop: timers }
+            exp_annotations:
+              summary: The loop timers on one is 3m 0s behind.
+              runbook: docs/alerts.md#batonloopstalled
+      - eval_time: 4m
+        alertname: BatonItemsSetAside
+        exp_alerts:
+          - exp_labels: { severity: warning, loop: ticks, state: retried }
+            exp_annotations:
+              summary: The loop ticks has set 2 items aside.
+              runbook: docs/alerts.md#batonitemssetaside
+
   - name: a late schedule, and a server without its database
     interval: 1m
     input_series:

@@ -47,6 +47,23 @@ groups:
           summary: "A schedule has been due for {{ $value | humanizeDuration }}."
           runbook: docs/alerts.md#batonschedulelate
 
+      - alert: BatonLoopStalled
+        # Without its database every loop of a server stalls.
+        expr: baton_loop_lag_seconds > 120 unless on (instance) baton_database_is_available == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The loop {{ $labels.loop }} on {{ $labels.instance }} is {{ $value | humanizeDuration }} behind."
+          runbook: docs/alerts.md#batonloopstalled
+
+      - alert: BatonItemsSetAside
+        expr: max by (loop, state) (baton_set_aside_items) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The loop {{ $labels.loop }} has set {{ $value }} items aside."
+          runbook: docs/alerts.md#batonitemssetaside
+
       - alert: BatonDatabaseUnavailable
         expr: baton_database_is_available == 0
         for: 30s

@@ -21,6 +21,8 @@ import type {
   JobFilter,
   JobPage,
   LogLine,
+  Diagnosis,
+  LoopView,
   NamespaceView,
   QueueView,
   Quota,
@@ -160,6 +162,10 @@ export interface Client {
   servers(): Promise<readonly ServerView[]>;
   /** Servers and workers that were not let into the cluster during the last day, the latest first. */
   refusals(): Promise<readonly RefusalView[]>;
+  /** The background loops of all running servers. */
+  loops(): Promise<readonly LoopView[]>;
+  /** Checks the installation, as `baton doctor` does. Needs `payloads:read` and all namespaces. */
+  diagnose(): Promise<Diagnosis>;
   /** Lets another server lead. @returns the new leader @throws BatonError no_other_server */
   stepDown(): Promise<ServerView>;
   /**

@@ -62,6 +62,8 @@ import type {
   JobFilter,
   JobPage,
   LogLine,
+  Diagnosis,
+  LoopView,
   NamespaceView,
   Quota,
   RedriveManyResult,
@@ -364,6 +366,16 @@ export class BatonClient implements Client {
 
   async refusals(): Promise<readonly RefusalView[]> {
     return (await this.#ask(this.#services.servers.listRefusals, {})).refusals;
+  }
+
+  async loops(): Promise<readonly LoopView[]> {
+    return (await this.#ask(this.#services.servers.listLoops, {})).loops;
+  }
+
+  async diagnose(): Promise<Diagnosis> {
+    const { findings, setAside } = await this.#ask(this.#services.servers.diagnose, {});
+    const items = setAside.map((item) => ({ ...item, namespace: item.namespace, content: item.content }));
+    return { findings, setAside: items };
   }
 
   async namespaces(): Promise<readonly NamespaceView[]> {

@@ -114,7 +114,7 @@ export type BulkChangeWithJobs = {
   /** The first 1000 skipped jobs. */
   readonly skipped: readonly ({
     readonly jobId: string;
-    readonly reason: "changed_meanwhile" | "step_of_run" | "unique_key_in_use";
+    readonly reason: "changed_meanwhile" | "step_of_run" | "unique_key_in_use" | "set_aside";
   })[];
 };
 

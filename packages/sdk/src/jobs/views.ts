@@ -169,6 +169,22 @@ export interface ServerView extends View<wire.Server, "term" | "grpcAddress" | "
 /** A server or worker that was not let into the cluster. */
 export interface RefusalView extends View<wire.Refusal> {}
 
+/** A background loop of one server. */
+export interface LoopView extends View<wire.Loop> {}
+
+/** A problem of an installation, and what to do about it. */
+export interface Finding extends View<wire.Finding> {}
+
+/** An item that a background loop could not process. */
+export interface SetAsideItem extends View<wire.SetAsideItem> {}
+
+export interface Diagnosis {
+  /** Errors first. Empty: no problem was found. */
+  readonly findings: readonly Finding[];
+  /** The latest first; at most 100 of each loop. */
+  readonly setAside: readonly SetAsideItem[];
+}
+
 export interface NamespaceView extends View<wire.Namespace> {}
 
 /** The quotas of a namespace. Absent: no quota. */

@@ -82,9 +82,10 @@ export function startApp(
     { prune: every(PRUNE_INTERVAL_MS, pruneOnce) },
   ]
     .flatMap((loops) => Object.entries(loops))
-    .map(([name, { pass, ...pace }]) => {
+    .map(([name, { pass, isEndless, ...pace }]) => {
       const onError = (error: unknown): void => logFailure(logger, error, name);
-      return runEvery({ ...pace, signal: stopping.signal, onError }, tally.measured(name, pass));
+      const measured = tally.measured(name, pass, isEndless ? Infinity : pace.intervalMs);
+      return runEvery({ ...pace, signal: stopping.signal, onError }, measured);
     });
 
   return {

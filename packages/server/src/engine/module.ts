@@ -1,4 +1,6 @@
 /** The engine: jobs, queues, workers, limits, pauses and secrets. All other modules build on it. */
+import { LOOP_REPORT_MS, LoopReports } from "./dispatch/loops/loop-reports.ts";
+import { HEALTH } from "./operations/health.ts";
 import { COUNT_MAX } from "../base/limits.ts";
 import { withRetry } from "../db/retry.ts";
 import {
@@ -43,6 +45,7 @@ export const ENGINE_OPERATIONS = {
   ...LIMITS,
   ...TASKS,
   ...CLUSTER,
+  ...HEALTH,
   ...SECRETS,
 };
 
@@ -76,6 +79,7 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
   const parts: EngineParts = {
     ...{ db, reads, owners, secretKeys, spans, quotas },
     ...{ lanes, submissions, watchers, holds, workerDoor, announce },
+    loopReports: new LoopReports(core),
     summaries: summariesOf(core),
     sharedJobs: new SharedReads(),
     sharedErrors: new SharedReads(),
@@ -88,7 +92,8 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
     operations: provide(ENGINE_OPERATIONS, parts),
     loops: {
       ...engineLoops(core, dispatch),
-      listen: every(0, () => listen(core, dispatch)),
+      listen: { ...every(0, () => listen(core, dispatch)), isEndless: true },
+      report_loops: every(LOOP_REPORT_MS, () => parts.loopReports.reportOnce()),
       refresh_quotas: every(QUOTA_REFRESH_MS, () => quotas.refreshOnce()),
     },
     due: enginePasses(core, dispatch),

@@ -27,6 +27,8 @@ export interface Loop {
   readonly intervalMs: number;
   /** See `LoopOptions.restTimes`. */
   readonly restTimes?: number | undefined;
+  /** Its one pass lasts until the server stops, and so is never overdue. */
+  readonly isEndless?: true;
   readonly pass: () => Promise<unknown>;
 }
 

@@ -11,6 +11,8 @@ import {
   OTHER,
   QUEUES_COUNTED_MAX,
 } from "../base/limits.ts";
+import type { SetAsideCount } from "../engine/domain/findings.ts";
+import { setAsideCounts } from "../engine/store/set-aside.ts";
 import type { Database } from "../db/db.ts";
 import { LineClock } from "../engine/dispatch/loops/line-clock.ts";
 import {
@@ -36,6 +38,7 @@ export interface ClusterReading {
   readonly queues: readonly QueueReading[];
   readonly counts: ClusterCounts;
   readonly database: DatabaseHealth;
+  readonly setAside: readonly SetAsideCount[];
   /** When it was read, by the clock of this process. */
   readonly atMs: number;
 }
@@ -77,16 +80,18 @@ export class ClusterFigures {
     const { reads, now, onError } = this.#options;
     const startMs = now();
     try {
-      const [[counts], queues, [database]] = await Promise.all([
+      const [[counts], queues, [database], setAside] = await Promise.all([
         clusterCounts(reads, JOBS_COUNTED_MAX),
         queueFigures(reads, { most: JOBS_COUNTED_MAX, queuesMax: QUEUES_READ_MAX }),
         databaseHealth(reads),
+        setAsideCounts(reads),
       ]);
       if (counts === undefined || database === undefined) return;
       const atMs = now();
       this.#latest = {
         counts,
         database,
+        setAside,
         atMs,
         queues: queues.map((row) => ({
           ...row,

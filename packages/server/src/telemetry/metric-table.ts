@@ -7,7 +7,7 @@ import type { Histogram, MetricFamily, Sample } from "@baton/sdk/metrics";
 import type { CallTally } from "../api/call-tally.ts";
 import type { BatchMeasure } from "../base/batch-measure.ts";
 import { OTHER } from "../base/limits.ts";
-import type { LoopCounts, LoopTally } from "../base/loop-tally.ts";
+import type { LoopTally } from "../base/loop-tally.ts";
 import { endedCount, type JobTally } from "../engine/dispatch/job-tally.ts";
 import type { Leaser } from "../engine/dispatch/lease/leaser.ts";
 import type { Outcomes } from "../engine/dispatch/outcomes/outcomes.ts";
@@ -290,6 +290,23 @@ export const METRICS: readonly Metric[] = [
     "failedCount",
   ),
   loopCounter("seconds", "Time spent in passes that have ended.", "seconds"),
+  gauge(
+    "loop_lag_seconds",
+    ["loop"],
+    "How long the oldest due item of a loop has waited, or its next successful pass is overdue.",
+    ({ loops }) =>
+      loops.figures().map(({ name, lagMs }) => ({ labels: [name], value: lagMs / 1_000 })),
+  ),
+  cluster(
+    "set_aside_items",
+    ["loop", "state"],
+    "Items that a loop cannot process: `retried`, or `given_up` during the last day.",
+    ({ setAside }) =>
+      setAside.map(({ loop, is_retried: isRetried, count }) => ({
+        labels: [loop, isRetried ? "retried" : "given_up"],
+        value: count,
+      })),
+  ),
 
   // Calls
   counter(
@@ -499,9 +516,13 @@ function counter(
   return { name, labels, help, type: "counter", scope: "server", read: samplesOf(read) };
 }
 
-function loopCounter(name: string, help: string, field: keyof LoopCounts): Metric {
+function loopCounter(
+  name: string,
+  help: string,
+  field: "passCount" | "failedCount" | "seconds",
+): Metric {
   return counter(`loop_${name}_total`, ["loop"], help, ({ loops }) =>
-    [...loops.byName].map(([loop, counts]) => ({ labels: [loop], value: counts[field] })),
+    loops.figures().map((loop) => ({ labels: [loop.name], value: loop[field] })),
   );
 }
 

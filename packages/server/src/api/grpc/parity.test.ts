@@ -16,6 +16,7 @@ import {
 } from "@bufbuild/protobuf";
 import { FileDescriptorProtoSchema, FileDescriptorSetSchema } from "@bufbuild/protobuf/wkt";
 
+import { Diagnosis, Loop } from "../../engine/domain/views/health-view.ts";
 import { AuditEntry, Identity, Key, Role } from "../../access/domain/access-view.ts";
 import { ExplanationSchema } from "../../app/domain/explanation.ts";
 import { REFERS_TO, type SchemaNode } from "../../base/schema.ts";
@@ -48,6 +49,8 @@ const SCHEMAS_BY_MESSAGE: Readonly<Record<string, object>> = {
   JobLimit: Limit,
   Key,
   LogLine,
+  Diagnosis,
+  Loop,
   Namespace,
   Pause: PauseSchema,
   Queue,

@@ -1,4 +1,5 @@
 import { Type } from "@fastify/type-provider-typebox";
+import { Diagnosis, Loop } from "../../engine/domain/views/health-view.ts";
 import { Refusal, Server } from "../../engine/domain/views/server-view.ts";
 import { Worker } from "../../engine/domain/views/worker-view.ts";
 import type { HttpApp } from "../http/app.ts";
@@ -30,6 +31,20 @@ export function workerRoutes(app: HttpApp): void {
     summary: "Lists servers and workers rejected in the last day, newest first",
     response: { 200: listOf(Refusal) },
     handler: async (request) => ({ items: await request.operations.refusalList() }),
+  });
+
+  route("GET /loops", {
+    operationId: "listLoops",
+    summary: "Lists the background loops of all running servers",
+    response: { 200: listOf(Loop) },
+    handler: async (request) => ({ items: await request.operations.loopList() }),
+  });
+
+  route("GET /diagnosis", {
+    operationId: "diagnose",
+    summary: "Checks the installation, as baton doctor does",
+    response: { 200: viewOf(Diagnosis) },
+    handler: (request) => request.operations.diagnose(),
   });
 
   route("POST /cluster/step-down", {

@@ -1,8 +1,9 @@
 import path from "node:path";
 
-import type { RefusalView, ServerView } from "@baton/sdk";
+import { BatonError, type LoopView, type RefusalView, type ServerView } from "@baton/sdk";
 import { Command } from "commander";
 
+import { loopsText } from "../cluster/loops-text.ts";
 import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
 import { nextPlan, usualPlan } from "../cluster/cluster-plan.ts";
 import { clusterProblems } from "../cluster/cluster-problems.ts";
@@ -52,23 +53,37 @@ export function createCommand(): Command {
 
 function statusCommand(): Command {
   return withClientOptions(
-    new Command("status").description("Shows the servers, the leader and any warnings."),
+    new Command("status").description(
+      "Shows the servers, the leader, the background loops and any warnings.",
+    ),
   ).action(async (flags: ClientFlags) => {
-    const [servers, workers, refusals] = await useClient(flags, (client) =>
-      Promise.all([client.servers(), client.workers(), client.refusals()]),
+    const [servers, workers, refusals, loops] = await useClient(flags, (client) =>
+      Promise.all([
+        client.servers(),
+        client.workers(),
+        client.refusals(),
+        client.loops().catch(noneIfOlder),
+      ]),
     );
     const alive = servers.filter(({ isAlive }) => isAlive);
-    if (flags.json) return writeView({ servers: alive, refusals });
+    if (flags.json) return writeView({ servers: alive, refusals, loops });
     await writeLine(tableText(SERVER_COLUMNS, alive));
     const counts = Map.groupBy(workers, ({ health }) => health);
     const text = [...counts].map(([health, { length }]) => `${length} ${health}`).join(", ");
     await writeLine(`Workers: ${text === "" ? "none" : text}.`);
+    if (loops.length > 0) await writeLine(`\n${loopsText(loops)}`);
     if (refusals.length > 0) {
       await writeLine("\nRejected in the last day:");
       await writeLine(tableText(REFUSAL_COLUMNS, refusals));
     }
-    for (const problem of clusterProblems(alive)) note(`warning: ${problem}`);
+    for (const problem of clusterProblems(alive, loops)) note(`warning: ${problem}`);
   });
+}
+
+/** Older servers do not list their loops. */
+function noneIfOlder(error: unknown): readonly LoopView[] {
+  if (error instanceof BatonError && error.code === "route_not_found") return [];
+  throw error;
 }
 
 function stepDownCommand(): Command {

@@ -1,3 +1,4 @@
+import type { LoopReports } from "../dispatch/loops/loop-reports.ts";
 import type { Page } from "../../base/page.ts";
 import type { Scope } from "../../base/scope.ts";
 import type { Database } from "../../db/db.ts";
@@ -28,6 +29,7 @@ export interface EngineParts {
   readonly holds: HoldReader;
   readonly workerDoor: WorkerDoor;
   readonly owners: JobOwners;
+  readonly loopReports: LoopReports;
   readonly summaries: Summaries;
   readonly sharedJobs: SharedReads<Page<JobView>>;
   readonly sharedErrors: SharedReads<ErrorGroups>;

@@ -1,4 +1,5 @@
 /** What decides whether queued jobs can start, as far as the tables know. */
+import type { UnservedTask } from "../domain/findings.ts";
 import { textArray } from "../../db/array-parameter.ts";
 import type { Db } from "../../db/db.ts";
 import { sql } from "../../db/sql.ts";
@@ -32,6 +33,22 @@ export function workerOffers(
 ): Promise<readonly { readonly id: number; readonly labels: Labels; readonly slots: number }[]> {
   return db.query(sql`
     select id, labels, slots from baton.worker where namespace_id = ${namespaceId} and gone_at is null and detached_at is null`);
+}
+
+/** Of all namespaces. What is paused is left out. */
+export function laneUnserved(db: Db, limit: number): Promise<readonly UnservedTask[]> {
+  return db.query(sql`
+    select distinct namespace.name as namespace, queue, task
+      from baton.lane
+      join baton.namespace on namespace.id = lane.namespace_id
+     where not is_held
+       -- The offset keeps this from becoming a join with all queued jobs.
+       and exists (select from baton.job where job.lane_id = lane.id and job.is_in_line and job.state = 'queued' offset 0)
+       and not exists (select from baton.worker
+                        where worker.namespace_id = lane.namespace_id and ${isOpen}
+                          and lane.task = any(worker.tasks) and lane.queue = any(worker.queues))
+     order by 1, 2, 3
+     limit ${limit}`);
 }
 
 /** A row of pauses as JSON. */

@@ -121,7 +121,8 @@ export function pauseNextOver(
 ): Promise<readonly (DueItem & { readonly namespace_id: number })[]> {
   return db.query(
     sql`
-    select namespace_id::text as id, namespace_id, ${dueIn(sql`until`)}
+    select namespace_id::text as id, namespace_id,
+           (select name from baton.namespace where namespace.id = namespace_id) as name, ${dueIn(sql`until`)}
       from baton.pause
      where until is not null and ${isAmong(sql`namespace_id`, among)}
      order by until

@@ -1,4 +1,6 @@
 /** Statements about items that background loops could not process. */
+import type { SetAsideCount } from "../domain/findings.ts";
+import type { SetAsideView } from "../domain/views/health-view.ts";
 import { textArray } from "../../db/array-parameter.ts";
 import { cutText, storableText } from "../../base/cut-text.ts";
 import { reasonOf } from "../../base/error-reason.ts";
@@ -10,6 +12,9 @@ const RECORDS_MAX = 1_000;
 const ITEM_CHARACTERS_MAX = 500;
 const REASON_CHARACTERS_MAX = 1_000;
 const CONTENT_CHARACTERS_MAX = 65_536;
+/** Of each loop and each content, so that a list fits into one message. */
+const LISTED_MAX = 100;
+const LISTED_CHARACTERS_MAX = 1_000;
 /** The wait before the next try doubles, from one second up to this. */
 const RETRY_MS_MAX = 60_000;
 
@@ -62,6 +67,40 @@ export async function setAsideClear(db: Db, loop: string, items: readonly string
 export async function setAsidePrune(db: Db, daysKept: number): Promise<void> {
   await db.query(sql`
     delete from baton.set_aside where last_at < baton.clock() - ${daysKept}::integer * interval '1 day'`);
+}
+
+/** An item that no loop has tried for this long has gone through on another server, or is gone. Retention tries every 10 minutes. */
+const isOpen = sql`(is_retried and last_at > baton.clock() - interval '15 minutes')`;
+
+/** Items that are still retried, and those that were given up during the last day. */
+export function setAsideCounts(db: Db): Promise<readonly SetAsideCount[]> {
+  return db.query(sql`
+    select loop, is_retried, count(*) as count
+      from baton.set_aside
+     where ${isOpen} or not is_retried and last_at > baton.clock() - interval '1 day'
+     group by loop, is_retried
+     order by loop, is_retried`);
+}
+
+/** Items that are still retried or were given up, the latest first. */
+export async function setAsideList(db: Db): Promise<readonly SetAsideView[]> {
+  const rows = await db.query<
+    Omit<SetAsideView, "namespace" | "content"> & Record<"namespace" | "content", string | null>
+  >(sql`
+    select loop, item, namespace.name as namespace, reason, left(content, ${LISTED_CHARACTERS_MAX}) as content, count,
+           first_at as "firstAt", last_at as "lastAt", is_retried as "isRetried"
+      from (select loop, item, namespace_id, reason, content, count, first_at, last_at, is_retried,
+                   row_number() over (partition by loop order by last_at desc) as place
+              from baton.set_aside
+             where ${isOpen} or not is_retried) as record
+      left join baton.namespace on namespace.id = namespace_id
+     where place <= ${LISTED_MAX}
+     order by last_at desc`);
+  return rows.map((row) => ({
+    ...row,
+    namespace: row.namespace ?? undefined,
+    content: row.content ?? undefined,
+  }));
 }
 
 function storedItem(item: string): string {

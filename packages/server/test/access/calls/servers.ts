@@ -19,6 +19,12 @@ export const SERVER_CASES = {
       rpc(MasterServiceService.joinCluster, () => ({ nodeId: "test-server", address: "m:1" })),
     ],
   },
+  loopList: {
+    others: [rest("GET /api/v1/loops"), rpc(ServerServiceService.listLoops, nothing)],
+  },
+  diagnose: {
+    same: [rest("GET /api/v1/diagnosis"), rpc(ServerServiceService.diagnose, nothing)].map(refused),
+  },
   leaderStepDown: {
     same: [rest("POST /api/v1/cluster/step-down"), rpc(ServerServiceService.stepDown, nothing)],
   },

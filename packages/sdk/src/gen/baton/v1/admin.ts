@@ -125,6 +125,68 @@ export interface Refusal {
   lastAt: Date | undefined;
 }
 
+export interface ListLoopsRequest {
+}
+
+export interface ListLoopsResponse {
+  loops: Loop[];
+}
+
+/** A background loop of one server. */
+export interface Loop {
+  server: string;
+  name: string;
+  /** Since the start of the server. */
+  passCount: number;
+  failedCount: number;
+  /** Mean duration of a pass. */
+  durationMs: number;
+  /** How long its oldest due item has waited, or its next successful pass is overdue. */
+  lagMs: number;
+  isStalled: boolean;
+}
+
+export interface DiagnoseRequest {
+}
+
+export interface Diagnosis {
+  /** Errors first. Empty: no problem was found. */
+  findings: Finding[];
+  /** The latest first; at most 100 of each loop. */
+  setAside: SetAsideItem[];
+}
+
+export interface Finding {
+  /** error or warning. */
+  severity: string;
+  /** What was checked. */
+  check: string;
+  message: string;
+  /** What to do. */
+  remedy: string;
+}
+
+/** An item that a background loop could not process. */
+export interface SetAsideItem {
+  loop: string;
+  /** Its kind and id. */
+  item: string;
+  namespace?: string | undefined;
+  reason: string;
+  /** The start of the item, if nothing else keeps it. */
+  content?:
+    | string
+    | undefined;
+  /** Failed tries. */
+  count: number;
+  firstAt: Date | undefined;
+  lastAt:
+    | Date
+    | undefined;
+  /** Whether the loop tries it again. */
+  isRetried: boolean;
+}
+
 export interface ListNamespacesRequest {
 }
 
@@ -1348,6 +1410,593 @@ export const Refusal: MessageFns<Refusal> = {
   },
 };
 
+function createBaseListLoopsRequest(): ListLoopsRequest {
+  return {};
+}
+
+export const ListLoopsRequest: MessageFns<ListLoopsRequest> = {
+  encode(_: ListLoopsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListLoopsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListLoopsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListLoopsRequest>, I>>(base?: I): ListLoopsRequest {
+    return ListLoopsRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListLoopsRequest>, I>>(_: I): ListLoopsRequest {
+    const message = createBaseListLoopsRequest();
+    return message;
+  },
+};
+
+function createBaseListLoopsResponse(): ListLoopsResponse {
+  return { loops: [] };
+}
+
+export const ListLoopsResponse: MessageFns<ListLoopsResponse> = {
+  encode(message: ListLoopsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.loops) {
+      Loop.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListLoopsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListLoopsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.loops.push(Loop.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListLoopsResponse>, I>>(base?: I): ListLoopsResponse {
+    return ListLoopsResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListLoopsResponse>, I>>(object: I): ListLoopsResponse {
+    const message = createBaseListLoopsResponse();
+    message.loops = object.loops?.map((e) => Loop.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseLoop(): Loop {
+  return { server: "", name: "", passCount: 0, failedCount: 0, durationMs: 0, lagMs: 0, isStalled: false };
+}
+
+export const Loop: MessageFns<Loop> = {
+  encode(message: Loop, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.server !== "") {
+      writer.uint32(10).string(message.server);
+    }
+    if (message.name !== "") {
+      writer.uint32(18).string(message.name);
+    }
+    if (message.passCount !== 0) {
+      writer.uint32(24).int64(message.passCount);
+    }
+    if (message.failedCount !== 0) {
+      writer.uint32(32).int64(message.failedCount);
+    }
+    if (message.durationMs !== 0) {
+      writer.uint32(41).double(message.durationMs);
+    }
+    if (message.lagMs !== 0) {
+      writer.uint32(48).int64(message.lagMs);
+    }
+    if (message.isStalled !== false) {
+      writer.uint32(56).bool(message.isStalled);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Loop {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseLoop();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.server = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.passCount = longToNumber(reader.int64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.failedCount = longToNumber(reader.int64());
+            continue;
+          }
+          case 5: {
+            if (tag !== 41) {
+              break;
+            }
+
+            message.durationMs = reader.double();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.lagMs = longToNumber(reader.int64());
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.isStalled = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Loop>, I>>(base?: I): Loop {
+    return Loop.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Loop>, I>>(object: I): Loop {
+    const message = createBaseLoop();
+    message.server = object.server ?? "";
+    message.name = object.name ?? "";
+    message.passCount = object.passCount ?? 0;
+    message.failedCount = object.failedCount ?? 0;
+    message.durationMs = object.durationMs ?? 0;
+    message.lagMs = object.lagMs ?? 0;
+    message.isStalled = object.isStalled ?? false;
+    return message;
+  },
+};
+
+function createBaseDiagnoseRequest(): DiagnoseRequest {
+  return {};
+}
+
+export const DiagnoseRequest: MessageFns<DiagnoseRequest> = {
+  encode(_: DiagnoseRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DiagnoseRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDiagnoseRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<DiagnoseRequest>, I>>(base?: I): DiagnoseRequest {
+    return DiagnoseRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<DiagnoseRequest>, I>>(_: I): DiagnoseRequest {
+    const message = createBaseDiagnoseRequest();
+    return message;
+  },
+};
+
+function createBaseDiagnosis(): Diagnosis {
+  return { findings: [], setAside: [] };
+}
+
+export const Diagnosis: MessageFns<Diagnosis> = {
+  encode(message: Diagnosis, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.findings) {
+      Finding.encode(v!, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.setAside) {
+      SetAsideItem.encode(v!, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Diagnosis {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDiagnosis();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.findings.push(Finding.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.setAside.push(SetAsideItem.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Diagnosis>, I>>(base?: I): Diagnosis {
+    return Diagnosis.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Diagnosis>, I>>(object: I): Diagnosis {
+    const message = createBaseDiagnosis();
+    message.findings = object.findings?.map((e) => Finding.fromPartial(e)) || [];
+    message.setAside = object.setAside?.map((e) => SetAsideItem.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseFinding(): Finding {
+  return { severity: "", check: "", message: "", remedy: "" };
+}
+
+export const Finding: MessageFns<Finding> = {
+  encode(message: Finding, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.severity !== "") {
+      writer.uint32(10).string(message.severity);
+    }
+    if (message.check !== "") {
+      writer.uint32(18).string(message.check);
+    }
+    if (message.message !== "") {
+      writer.uint32(26).string(message.message);
+    }
+    if (message.remedy !== "") {
+      writer.uint32(34).string(message.remedy);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Finding {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFinding();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.severity = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.check = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.message = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.remedy = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Finding>, I>>(base?: I): Finding {
+    return Finding.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Finding>, I>>(object: I): Finding {
+    const message = createBaseFinding();
+    message.severity = object.severity ?? "";
+    message.check = object.check ?? "";
+    message.message = object.message ?? "";
+    message.remedy = object.remedy ?? "";
+    return message;
+  },
+};
+
+function createBaseSetAsideItem(): SetAsideItem {
+  return {
+    loop: "",
+    item: "",
+    namespace: undefined,
+    reason: "",
+    content: undefined,
+    count: 0,
+    firstAt: undefined,
+    lastAt: undefined,
+    isRetried: false,
+  };
+}
+
+export const SetAsideItem: MessageFns<SetAsideItem> = {
+  encode(message: SetAsideItem, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.loop !== "") {
+      writer.uint32(10).string(message.loop);
+    }
+    if (message.item !== "") {
+      writer.uint32(18).string(message.item);
+    }
+    if (message.namespace !== undefined) {
+      writer.uint32(26).string(message.namespace);
+    }
+    if (message.reason !== "") {
+      writer.uint32(34).string(message.reason);
+    }
+    if (message.content !== undefined) {
+      writer.uint32(42).string(message.content);
+    }
+    if (message.count !== 0) {
+      writer.uint32(48).int64(message.count);
+    }
+    if (message.firstAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.firstAt), writer.uint32(58).fork()).join();
+    }
+    if (message.lastAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.lastAt), writer.uint32(66).fork()).join();
+    }
+    if (message.isRetried !== false) {
+      writer.uint32(72).bool(message.isRetried);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetAsideItem {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetAsideItem();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.loop = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.item = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.namespace = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.content = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.count = longToNumber(reader.int64());
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.firstAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.lastAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.isRetried = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<SetAsideItem>, I>>(base?: I): SetAsideItem {
+    return SetAsideItem.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SetAsideItem>, I>>(object: I): SetAsideItem {
+    const message = createBaseSetAsideItem();
+    message.loop = object.loop ?? "";
+    message.item = object.item ?? "";
+    message.namespace = object.namespace ?? undefined;
+    message.reason = object.reason ?? "";
+    message.content = object.content ?? undefined;
+    message.count = object.count ?? 0;
+    message.firstAt = object.firstAt ?? undefined;
+    message.lastAt = object.lastAt ?? undefined;
+    message.isRetried = object.isRetried ?? false;
+    return message;
+  },
+};
+
 function createBaseListNamespacesRequest(): ListNamespacesRequest {
   return {};
 }
@@ -1868,6 +2517,24 @@ export const ServerServiceDefinition = {
       responseStream: false,
       options: {},
     },
+    /** The background loops of all running servers. */
+    listLoops: {
+      name: "ListLoops",
+      requestType: ListLoopsRequest as typeof ListLoopsRequest,
+      requestStream: false,
+      responseType: ListLoopsResponse as typeof ListLoopsResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Checks the installation, as `baton doctor` does. */
+    diagnose: {
+      name: "Diagnose",
+      requestType: DiagnoseRequest as typeof DiagnoseRequest,
+      requestStream: false,
+      responseType: Diagnosis as typeof Diagnosis,
+      responseStream: false,
+      options: {},
+    },
     /** Lets another server lead, and returns it. */
     stepDown: {
       name: "StepDown",
@@ -1920,6 +2587,26 @@ export const ServerServiceService = {
       Buffer.from(ListRefusalsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListRefusalsResponse => ListRefusalsResponse.decode(value),
   },
+  /** The background loops of all running servers. */
+  listLoops: {
+    path: "/baton.v1.ServerService/ListLoops" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListLoopsRequest): Buffer => Buffer.from(ListLoopsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListLoopsRequest => ListLoopsRequest.decode(value),
+    responseSerialize: (value: ListLoopsResponse): Buffer => Buffer.from(ListLoopsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListLoopsResponse => ListLoopsResponse.decode(value),
+  },
+  /** Checks the installation, as `baton doctor` does. */
+  diagnose: {
+    path: "/baton.v1.ServerService/Diagnose" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: DiagnoseRequest): Buffer => Buffer.from(DiagnoseRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): DiagnoseRequest => DiagnoseRequest.decode(value),
+    responseSerialize: (value: Diagnosis): Buffer => Buffer.from(Diagnosis.encode(value).finish()),
+    responseDeserialize: (value: Buffer): Diagnosis => Diagnosis.decode(value),
+  },
   /** Lets another server lead, and returns it. */
   stepDown: {
     path: "/baton.v1.ServerService/StepDown" as const,
@@ -1956,6 +2643,10 @@ export interface ServerServiceServer extends UntypedServiceImplementation {
   list: handleUnaryCall<ListServersRequest, ListServersResponse>;
   /** Servers and workers that were not let in during the last day, the latest first. */
   listRefusals: handleUnaryCall<ListRefusalsRequest, ListRefusalsResponse>;
+  /** The background loops of all running servers. */
+  listLoops: handleUnaryCall<ListLoopsRequest, ListLoopsResponse>;
+  /** Checks the installation, as `baton doctor` does. */
+  diagnose: handleUnaryCall<DiagnoseRequest, Diagnosis>;
   /** Lets another server lead, and returns it. */
   stepDown: handleUnaryCall<StepDownRequest, Server>;
   /** Takes a server out: its workers connect to others, it does not lead, and it is not ready. */
@@ -1995,6 +2686,38 @@ export interface ServerServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListRefusalsResponse) => void,
+  ): ClientUnaryCall;
+  /** The background loops of all running servers. */
+  listLoops(
+    request: ListLoopsRequest,
+    callback: (error: ServiceError | null, response: ListLoopsResponse) => void,
+  ): ClientUnaryCall;
+  listLoops(
+    request: ListLoopsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListLoopsResponse) => void,
+  ): ClientUnaryCall;
+  listLoops(
+    request: ListLoopsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListLoopsResponse) => void,
+  ): ClientUnaryCall;
+  /** Checks the installation, as `baton doctor` does. */
+  diagnose(
+    request: DiagnoseRequest,
+    callback: (error: ServiceError | null, response: Diagnosis) => void,
+  ): ClientUnaryCall;
+  diagnose(
+    request: DiagnoseRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: Diagnosis) => void,
+  ): ClientUnaryCall;
+  diagnose(
+    request: DiagnoseRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: Diagnosis) => void,
   ): ClientUnaryCall;
   /** Lets another server lead, and returns it. */
   stepDown(request: StepDownRequest, callback: (error: ServiceError | null, response: Server) => void): ClientUnaryCall;

@@ -1,0 +1,75 @@
+import { BatonError, type Diagnosis, type Finding, type SetAsideItem } from "@baton/sdk";
+import { Command } from "commander";
+
+import { reasonOf } from "../../base/error-reason.ts";
+import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
+import { EXIT } from "../exit-codes.ts";
+import { countText } from "../output/count-text.ts";
+import { writeLine, writeView } from "../output/output.ts";
+import { paint, printable, withCommandName } from "../output/terminal.ts";
+import { agoText } from "../output/time-text.ts";
+
+/** Of each loop; `--json` has more. */
+const ITEMS_SHOWN_MAX = 5;
+
+/** `baton doctor` */
+export function createCommand(): Command {
+  return withClientOptions(
+    new Command("doctor").description(
+      "Checks the database, background loops and workers, and says what to do. Without a server, it checks DATABASE_URL.",
+    ),
+  ).action(async (flags: ClientFlags) => {
+    const diagnosis = await useClient(flags, (client) => client.diagnose()).catch(withoutServer);
+    await (flags.json ? writeView(diagnosis) : writeLine(diagnosisText(diagnosis)));
+    if (diagnosis.findings.some(({ severity }) => severity === "error"))
+      process.exitCode = EXIT.failed;
+  });
+}
+
+/** The database may be the reason why no server runs or answers. */
+async function withoutServer(error: unknown): Promise<Diagnosis> {
+  const isDown =
+    error instanceof BatonError && ["connection_failed", "unavailable"].includes(error.code);
+  if (!isDown) throw error;
+  const url = process.env["DATABASE_URL"] || undefined;
+  const server: Finding = {
+    severity: "error",
+    check: "server",
+    message: reasonOf(error),
+    remedy: `Check --address, and read the server's log.${url === undefined ? " To check its database from here, set DATABASE_URL." : ""}`,
+  };
+  if (url === undefined) return { findings: [server], setAside: [] };
+  const { examineDatabase } = await import("../examine-database.ts");
+  return { findings: [server, ...(await examineDatabase(url))], setAside: [] };
+}
+
+function diagnosisText({ findings, setAside }: Diagnosis): string {
+  const errorCount = findings.filter(({ severity }) => severity === "error").length;
+  const summary =
+    findings.length === 0
+      ? "No problems found."
+      : `${countText(errorCount, "error", "errors")}, ${countText(findings.length - errorCount, "warning", "warnings")}.`;
+  const byLoop = Map.groupBy(setAside, ({ loop }) => loop);
+  return [...findings.map(findingText), ...Array.from(byLoop, setAsideText), summary].join("\n\n");
+}
+
+function findingText({ severity, check, message, remedy }: Finding): string {
+  const head = paint(severity === "error" ? "red" : "yellow", printable(severity));
+  return `${head} (${printable(check)}): ${printable(message)}\n  ${withCommandName(printable(remedy))}`;
+}
+
+function setAsideText([loop, items]: readonly [string, readonly SetAsideItem[]]): string {
+  const lines = items
+    .slice(0, ITEMS_SHOWN_MAX)
+    .map(({ item, namespace, reason, count, lastAt, isRetried }) => {
+      const facts = [
+        ...(namespace === undefined ? [] : [`namespace ${namespace}`]),
+        countText(count, "try", "tries"),
+        ...(lastAt === undefined ? [] : [agoText(lastAt)]),
+        isRetried ? "will be retried" : "given up",
+      ];
+      return `  ${printable(`${item} (${facts.join(", ")})`)}\n    ${printable(reason)}`;
+    });
+  const more = items.length > ITEMS_SHOWN_MAX ? ["  … --json lists more"] : [];
+  return [paint("bold", `Set aside by ${printable(loop)}:`), ...lines, ...more].join("\n");
+}

@@ -1,0 +1,60 @@
+/** Shares the state of this server's loops through the database, so that any server can answer for all. */
+import type { Logger } from "pino";
+
+import { STALLED_MS, type LoopTally } from "../../../base/loop-tally.ts";
+import type { Database } from "../../../db/db.ts";
+import type { LoopState } from "../../domain/findings.ts";
+import { loopReportList, loopReportPut } from "../../store/loop-report.ts";
+import type { ServerLease } from "./server-lease.ts";
+
+export const LOOP_REPORT_MS = 10_000;
+
+export interface LoopReportsOptions {
+  /** Not the engine's pool: a loop that hangs may have used that up. */
+  readonly reads: Database;
+  readonly name: string;
+  readonly lease: ServerLease;
+  readonly loops: LoopTally;
+  readonly logger: Logger;
+}
+
+export class LoopReports {
+  readonly #options: LoopReportsOptions;
+  #stalled: ReadonlySet<string> = new Set();
+
+  constructor(options: LoopReportsOptions) {
+    this.#options = options;
+  }
+
+  async reportOnce(): Promise<void> {
+    const { reads, lease, loops, logger } = this.#options;
+    const figures = loops.figures();
+    await loopReportPut(reads, lease.id, figures);
+    const stalled = figures.filter(({ lagMs }) => lagMs > STALLED_MS);
+    for (const { name: loop, lagMs } of stalled) {
+      if (!this.#stalled.has(loop)) logger.error({ loop, lagMs }, "a background loop is stalled");
+    }
+    this.#stalled = new Set(stalled.map(({ name }) => name));
+  }
+
+  /** The loops of all running servers: this one's as they are, the others' as last reported. */
+  async list(): Promise<readonly LoopState[]> {
+    const { reads, name: server, lease, loops } = this.#options;
+    const own = { server, age_ms: 0, loops: loops.figures() };
+    return [own, ...(await loopReportList(reads, lease.id))].flatMap((report) =>
+      report.loops.map(({ seconds, error, ...loop }) => {
+        // Nothing is known of a server that has stopped reporting.
+        const lagMs = loop.lagMs + Math.max(0, Math.round(report.age_ms) - 2 * LOOP_REPORT_MS);
+        const durationMs = Math.round((seconds * 1e6) / Math.max(1, loop.passCount)) / 1e3;
+        return {
+          ...loop,
+          server: report.server,
+          error,
+          durationMs,
+          lagMs,
+          isStalled: lagMs > STALLED_MS,
+        };
+      }),
+    );
+  }
+}

@@ -1,0 +1,63 @@
+/** What `baton doctor` says about the state of the engine. */
+import type { Finding } from "../../base/finding.ts";
+import type { LoopView } from "./views/health-view.ts";
+
+/** A loop, with the error of its latest pass. */
+export type LoopState = LoopView & { readonly error: string | undefined };
+
+/** Of one loop, the items that it still retries or gave up during the last day. */
+export interface SetAsideCount {
+  readonly loop: string;
+  readonly is_retried: boolean;
+  readonly count: number;
+}
+
+/** A task with queued jobs in a queue from which no connected worker takes it. */
+export interface UnservedTask {
+  readonly namespace: string;
+  readonly queue: string;
+  readonly task: string;
+}
+
+export function loopFindings(loops: readonly LoopState[]): readonly Finding[] {
+  return loops
+    .filter(({ isStalled, error }) => isStalled || error !== undefined)
+    .map(({ server, name, isStalled, lagMs, error }) => ({
+      severity: isStalled ? "error" : "warning",
+      check: "loops",
+      message: [
+        `The loop ${name} on ${server}`,
+        isStalled ? `is ${Math.round(lagMs / 1_000)} s behind.` : "is failing.",
+        ...(error === undefined ? [] : [`Its last pass failed: ${error}`]),
+      ].join(" "),
+      remedy:
+        error === undefined
+          ? "Look for locks and long queries in pg_stat_activity, and check the load of the server and the database."
+          : `Fix the cause; the loop retries by itself. The server's log has the details, with "loop": "${name}".`,
+    }));
+}
+
+export function setAsideFindings(counts: readonly SetAsideCount[]): readonly Finding[] {
+  return counts.map(({ loop, is_retried: isRetried, count }) => {
+    const items = count === 1 ? "1 item" : `${count} items`;
+    return {
+      severity: isRetried ? "error" : "warning",
+      check: "set aside",
+      message: isRetried
+        ? `The loop ${loop} cannot process ${items}.`
+        : `The loop ${loop} gave up ${items} during the last day.`,
+      remedy: isRetried
+        ? "Fix the reason, or cancel or delete the item. The loop retries it by itself."
+        : "Fix the reason, then retry or resend the item if you still need it.",
+    };
+  });
+}
+
+export function workerFindings(tasks: readonly UnservedTask[]): readonly Finding[] {
+  return tasks.map(({ namespace, queue, task }) => ({
+    severity: "warning",
+    check: "workers",
+    message: `Jobs of the task ${task} wait in the queue ${queue} of the namespace ${namespace}, and no connected worker takes them.`,
+    remedy: "Start a worker with this task and queue, or cancel the jobs.",
+  }));
+}

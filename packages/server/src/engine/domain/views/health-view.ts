@@ -1,0 +1,60 @@
+import { Type } from "typebox";
+
+import { STALLED_MS } from "../../../base/loop-tally.ts";
+import { instant, optional, resource, type View } from "../../../base/schema.ts";
+
+export const Loop = resource(
+  {
+    server: Type.String(),
+    name: Type.String(),
+    passCount: Type.Integer({ description: "Since the start of the server." }),
+    failedCount: Type.Integer(),
+    durationMs: Type.Number({ description: "Mean duration of a pass." }),
+    lagMs: Type.Integer({
+      description:
+        "How long its oldest due item has waited, or its next successful pass is overdue.",
+    }),
+    isStalled: Type.Boolean({ description: `The lag is above ${STALLED_MS / 1_000} s.` }),
+  },
+  { $id: "Loop", description: "A background loop of one server." },
+);
+export type LoopView = View<typeof Loop>;
+
+export const SetAsideItem = resource(
+  {
+    loop: Type.String(),
+    item: Type.String({ description: "Its kind and id." }),
+    namespace: optional(Type.String()),
+    reason: Type.String(),
+    content: optional(
+      Type.String({ description: "The start of the item, if nothing else keeps it." }),
+    ),
+    count: Type.Integer({ description: "Failed tries." }),
+    firstAt: instant(),
+    lastAt: instant(),
+    isRetried: Type.Boolean({ description: "Whether the loop tries it again." }),
+  },
+  { $id: "SetAsideItem", description: "An item that a background loop could not process." },
+);
+export type SetAsideView = View<typeof SetAsideItem>;
+
+export const Finding = resource(
+  {
+    severity: Type.Enum(["error", "warning"], { type: "string" }),
+    check: Type.String({ description: "What was checked." }),
+    message: Type.String(),
+    remedy: Type.String({ description: "What to do." }),
+  },
+  { $id: "Finding" },
+);
+
+export const Diagnosis = resource(
+  {
+    findings: Type.Array(Finding, { description: "Errors first. Empty: no problem was found." }),
+    setAside: Type.Array(SetAsideItem, {
+      description: "The latest first; at most 100 of each loop.",
+    }),
+  },
+  { $id: "Diagnosis" },
+);
+export type DiagnosisView = View<typeof Diagnosis>;

@@ -1,0 +1,41 @@
+/** Operations that tell whether an installation works. */
+import { GLOBAL, operation } from "../../base/operation.ts";
+import { checkDatabase } from "../../db/check-database.ts";
+import { read } from "../../db/read.ts";
+import { loopFindings, setAsideFindings, workerFindings } from "../domain/findings.ts";
+import type { DiagnosisView, LoopView } from "../domain/views/health-view.ts";
+import { laneUnserved } from "../store/hold.ts";
+import { setAsideCounts, setAsideList } from "../store/set-aside.ts";
+import type { EngineContext } from "./context.ts";
+
+const TASKS_MAX = 100;
+
+const READS = { ...GLOBAL, permission: "servers:read", object: "none", payloads: "none" } as const;
+
+export const HEALTH = {
+  /** The background loops of all running servers. Without their errors, which can quote data of any namespace. */
+  loopList: operation({
+    ...READS,
+    run: async ({ reads, loopReports }: EngineContext): Promise<readonly LoopView[]> =>
+      (await read(reads, () => loopReports.list())).map(({ error: _error, ...loop }) => loop),
+  }),
+  /** Checks the whole installation. */
+  diagnose: operation({
+    ...READS,
+    alsoNeeds: () => ["payloads:read"],
+    needsAllNamespaces: true,
+    run: ({ reads, loopReports }: EngineContext): Promise<DiagnosisView> =>
+      read(reads, async () => {
+        const findings = [
+          ...(await checkDatabase(reads)),
+          ...loopFindings(await loopReports.list()),
+          ...setAsideFindings(await setAsideCounts(reads)),
+          ...workerFindings(await laneUnserved(reads, TASKS_MAX)),
+        ];
+        return {
+          findings: findings.toSorted((a, b) => a.severity.localeCompare(b.severity)),
+          setAside: await setAsideList(reads),
+        };
+      }),
+  }),
+};

@@ -1,0 +1,393 @@
+/** For each loop and batch: a bad item comes first, and good ones behind it. The engine runs its own loops. */
+import assert from "node:assert/strict";
+import { describe, it, type TestContext } from "node:test";
+
+import { LOCAL_ADMINISTRATOR } from "../../src/base/scope.ts";
+import { clockSkip } from "../../src/db/clock.ts";
+import { sql } from "../../src/db/sql.ts";
+import type { JobSpec } from "../../src/engine/domain/job-spec.ts";
+import { anEngine, aPlayedWorker } from "../an-engine.ts";
+import { aDatabase } from "../database.ts";
+
+import { until } from "../until.ts";
+import { aTrap } from "./a-trap.ts";
+
+const HOUR_MS = 3_600_000;
+/** The promise, and several times what the slowest loop needs. */
+const THROUGH_MS_MAX = 5_000;
+const TABLES = ["job", "timer", "schedule_due", "tick", "pause", "limit_key", "idempotency"];
+
+async function aBench(t: TestContext) {
+  const cleanup = cleanupOf(t);
+  const db = await aDatabase(cleanup);
+  const trap = await aTrap(db, TABLES);
+  const engine = await anEngine(db, cleanup);
+  const { operations } = engine;
+  await operations.taskPut({ name: "noop" });
+  const aside = async () => (await operations.diagnose()).setAside;
+  const states = (ids: readonly string[]) =>
+    Promise.all(ids.map(async (id) => (await operations.jobGet(id)).state));
+  return {
+    ...{ db, trap, engine, operations, aside, cleanup },
+    /** Five jobs, of which the first is the bad one. */
+    submit: async (spec: Partial<JobSpec> = {}) => {
+      const results = await operations.submit(
+        Array.from({ length: 5 }, () => ({ task: "noop", input: "1", ...spec })),
+      );
+      const [bad = "", ...good] = results.map(({ jobId }) => jobId);
+      return { bad, good };
+    },
+    are: (ids: readonly string[], state: string) => async () =>
+      (await states(ids)).every((one) => one === state),
+    /** Waits until this is the only item that is set aside. */
+    hasSetAside: async (loop: string, item: string, isRetried = true) => {
+      await until(async () => (await aside()).length > 0);
+      assert.deepEqual(
+        (await aside()).map((one) => [
+          one.loop,
+          one.item.includes(item),
+          one.reason,
+          one.isRetried,
+        ]),
+        [[loop, true, "trapped", isRetried]],
+      );
+    },
+    /** Removes the cause, and waits until the bad item is through as well. */
+    heals: async (isThrough: () => Promise<boolean>) => {
+      assert.equal(await isThrough(), false);
+      await trap.clear();
+      await until(isThrough);
+      await until(async () => (await aside()).length === 0);
+    },
+  };
+}
+
+function cleanupOf(t: TestContext) {
+  const stops: (() => Promise<void>)[] = [];
+  t.after(async () => {
+    for (const stop of stops.toReversed()) await stop();
+  });
+  return { after: (stop: () => Promise<void>) => void stops.push(stop) };
+}
+
+async function soon(isThrough: () => Promise<boolean>): Promise<void> {
+  const startMs = performance.now();
+  await until(isThrough);
+  assert.ok(performance.now() - startMs < THROUGH_MS_MAX, `took ${performance.now() - startMs} ms`);
+}
+
+describe("one bad item", { concurrency: 3 }, () => {
+  // A user's error, bad data, a limit of PostgreSQL, a timeout, a damaged page, and one that looks like an outage.
+  for (const code of ["P0001", "22P05", "54000", "57014", "XX001", "25P03"]) {
+    it(`does not stop delayed jobs (${code})`, async (t) => {
+      const { engine, trap, submit, are, hasSetAside, heals } = await aBench(t);
+      const { bad, good } = await submit({ delayMs: HOUR_MS });
+      await trap.set("job", bad, code);
+
+      await engine.skipTime(HOUR_MS);
+
+      await soon(are(good, "queued"));
+      await hasSetAside("promote_jobs", bad);
+      await heals(are([bad], "queued"));
+    });
+  }
+
+  it("does not stop the expiry of jobs", async (t) => {
+    const { engine, trap, submit, are, hasSetAside, heals } = await aBench(t);
+    const { bad, good } = await submit({ deadlineMs: HOUR_MS });
+    await trap.set("job", bad);
+
+    await engine.skipTime(HOUR_MS);
+
+    await soon(are(good, "dead"));
+    await hasSetAside("expire_jobs", bad);
+    await heals(are([bad], "dead"));
+  });
+
+  it("does not stop the outcomes of its batch, and its own is not lost", async (t) => {
+    const { engine, trap, submit, are, hasSetAside, heals } = await aBench(t);
+    const worker = await aPlayedWorker(engine);
+    const { bad, good } = await submit();
+    await until(() => worker.waiting.length === 5);
+    await trap.set("job", bad);
+
+    const acknowledged = worker.connection.outcomes(
+      worker.waiting.map(({ id, attempt }) => ({
+        jobId: id,
+        attempt,
+        kind: "succeeded",
+        result: "1",
+        durationMs: 1,
+      })),
+    );
+
+    await soon(are(good, "succeeded"));
+    await hasSetAside("outcomes", bad);
+    await heals(are([bad], "succeeded"));
+    assert.deepEqual(await acknowledged, []);
+  });
+
+  it("does not keep the other jobs of a lost worker", async (t) => {
+    const { db, engine, trap, submit, are, aside } = await aBench(t);
+    const worker = await aPlayedWorker(engine);
+    const { bad, good } = await submit();
+    await until(() => worker.waiting.length === 5);
+    await trap.set("job", bad);
+
+    await db.query(
+      sql`update baton.worker set lease_ms = 1, detached_at = baton.clock() - interval '1 hour'`,
+    );
+
+    await until(async () => !(await are(good, "running")()));
+    assert.deepEqual(
+      (await aside()).map(({ item }) => item),
+      [`job ${bad}`],
+    );
+    await trap.clear();
+    await until(async () => !(await are([bad], "running")()));
+  });
+
+  it("does not fail the submits of its batch", async (t) => {
+    const { operations, trap } = await aBench(t);
+    await trap.set("job", "spoiled");
+
+    for (const key of [undefined, "key"]) {
+      const answers = await Promise.allSettled(
+        ["1", '"spoiled"', "2"].map((input) =>
+          operations.submit([{ task: "noop", input, idempotencyKey: key && key + input }]),
+        ),
+      );
+
+      assert.deepEqual(
+        answers.map(({ status }) => status),
+        ["fulfilled", "rejected", "fulfilled"],
+      );
+    }
+  });
+
+  it("does not stop a bulk change", async (t) => {
+    const { operations, trap, submit, are, hasSetAside } = await aBench(t);
+    const { bad, good } = await submit();
+    await trap.set("job", bad);
+
+    const { id } = await operations.bulkCancel({ task: "noop" }, undefined);
+
+    await soon(are(good, "cancelled"));
+    const change = await operations.bulkGet(id);
+    assert.deepEqual(
+      [change.state, change.changedIds.toSorted(), change.skipped],
+      ["done", good.toSorted(), [{ jobId: bad, reason: "set_aside" }]],
+    );
+    await hasSetAside("bulk_changes", bad, false);
+  });
+
+  it("does not keep a new limit from the other jobs", async (t) => {
+    const { db, operations, trap, submit, hasSetAside } = await aBench(t);
+    const { bad, good } = await submit();
+    await trap.set("job", bad);
+
+    await operations.limitPut({ name: "one", task: "noop", count: 1 });
+
+    const limited = await db.query<{ id: string }>(
+      sql`select id from baton.job where permits is not null order by id`,
+    );
+    assert.deepEqual(
+      limited.map(({ id }) => id),
+      good.toSorted(),
+    );
+    await hasSetAside("apply_limits", bad, false);
+  });
+
+  it("does not keep other limit keys closed", async (t) => {
+    const { db, operations, trap, hasSetAside, heals } = await aBench(t);
+    await operations.limitPut({ name: "one", task: "noop", count: 1 });
+    await db.query(sql`
+      insert into baton.limit_key (key, limit_id, opens_at)
+      select key, id, baton.clock() + interval '1 hour' from baton.job_limit, unnest('{spoiled,good}'::text[]) as key`);
+    await trap.set("limit_key", "spoiled");
+    const isOpen = (key: string) => async () =>
+      (await db.query(sql`select from baton.limit_key where key = ${key} and opens_at is not null`))
+        .length === 0;
+
+    await clockSkip(db, HOUR_MS);
+
+    await soon(isOpen("good"));
+    await hasSetAside("open_keys", "spoiled");
+    await heals(isOpen("spoiled"));
+  });
+
+  it("does not keep the pauses of other namespaces", async (t) => {
+    const { engine, operations, trap, hasSetAside, heals } = await aBench(t);
+    const other = await engine.entrance.enterAs(LOCAL_ADMINISTRATOR, "other");
+    await other.workflowPut({ name: "first", steps: { a: { task: "noop" } } });
+    await operations.holdSet(
+      { kind: "queue", name: "spoiled" },
+      { until: new Date(Date.now() + HOUR_MS / 2) },
+    );
+    await other.holdSet({ kind: "queue", name: "good" }, { until: new Date(Date.now() + HOUR_MS) });
+    await trap.set("pause", "spoiled");
+
+    await engine.skipTime(HOUR_MS);
+
+    await soon(async () => (await other.holdList()).length === 0);
+    await hasSetAside("end_pauses", "default");
+    await heals(async () => (await operations.holdList()).length === 0);
+  });
+
+  it("does not stop the timers of other runs", async (t) => {
+    const { engine, operations, trap, hasSetAside, heals } = await aBench(t);
+    const definition = { name: "nap", steps: { nap: { wait: { forMs: HOUR_MS } } } };
+    const start = async () => (await operations.runStart({ definition, input: "null" })).runId;
+    const [bad, good] = [await start(), await start()];
+    await trap.set("timer", bad);
+    const hasSucceeded = (id: string) => async () =>
+      (await operations.runGet(id)).state === "succeeded";
+
+    await engine.skipTime(HOUR_MS);
+
+    await soon(hasSucceeded(good));
+    await hasSetAside("timers", bad);
+    await heals(hasSucceeded(bad));
+  });
+
+  describe("of schedules", () => {
+    const hourly = (name: string, input = "1") => ({
+      name,
+      rule: { cron: ["0 * * * *"] },
+      job: { task: "noop", input },
+    });
+    const day = { isConfirmed: true, from: new Date("2024-01-01T00:00:00Z"), to: new Date("2024-01-01T02:30:00Z") };
+    const aScheduleBench = async (t: TestContext) => {
+      const bench = await aBench(t);
+      const ledger = async (schedule: string) =>
+        (await bench.operations.tickList({ schedule })).items
+          .toReversed()
+          .map(({ outcome, reason }) => reason ?? outcome);
+      return {
+        ...bench,
+        ledger,
+        hasFired: (name: string) => async () => (await ledger(name)).includes("fired"),
+      };
+    };
+
+    it("does not stop the ticks of others", async (t) => {
+      const { engine, operations, trap, hasFired, hasSetAside, heals } = await aScheduleBench(t);
+      const { id } = await operations.schedulePut(hourly("bad"));
+      await operations.schedulePut(hourly("good"));
+      await trap.set("schedule_due", id);
+
+      await engine.skipTime(HOUR_MS);
+
+      await soon(hasFired("good"));
+      await hasSetAside("ticks", "schedule bad");
+      await heals(hasFired("bad"));
+    });
+
+    it("skips a tick whose job cannot be inserted, and says why", async (t) => {
+      const { engine, operations, trap, ledger, hasFired, hasSetAside } = await aScheduleBench(t);
+      await operations.schedulePut(hourly("bad", '"spoiled"'));
+      await operations.schedulePut(hourly("good"));
+      await trap.set("job", "spoiled");
+
+      await engine.skipTime(HOUR_MS);
+
+      await soon(hasFired("good"));
+      await hasSetAside("ticks", "schedule bad", false);
+      assert.deepEqual(await ledger("bad"), ["trapped"]);
+    });
+
+    it("does not stop other backfills", async (t) => {
+      const { operations, trap, hasFired, hasSetAside, heals } = await aScheduleBench(t);
+      await operations.schedulePut(hourly("bad"));
+      await operations.schedulePut(hourly("good"));
+      await trap.set("tick", (await operations.scheduleGet("bad")).id);
+
+      await operations.scheduleBackfill("bad", day);
+      await operations.scheduleBackfill("good", day);
+
+      await soon(hasFired("good"));
+      await hasSetAside("backfills", "backfill of bad");
+      await heals(hasFired("bad"));
+    });
+
+    it("skips the ticks of a backfill that a limit refuses", async (t) => {
+      const { operations, ledger, aside } = await aScheduleBench(t);
+      const limit = { count: 1, whenFull: "refuse", key: "connection timeout" };
+      await operations.workflowPut({ name: "once", limit, steps: { a: { task: "noop" } } });
+      await operations.schedulePut({
+        ...hourly("once"),
+        job: { task: "workflow:once", input: "null" },
+      });
+
+      await operations.scheduleBackfill("once", day);
+
+      await soon(async () => (await ledger("once")).length === 3);
+      assert.deepEqual(
+        (await ledger("once")).map((text) => text === "fired"),
+        [true, false, false],
+      );
+      assert.deepEqual(await aside(), []);
+    });
+
+    it("does not pause a schedule because a limit refuses its ticks", async (t) => {
+      const { engine, operations, ledger } = await aScheduleBench(t);
+      const limit = { count: 1, whenFull: "refuse", key: "connection timeout" };
+      await operations.workflowPut({ name: "once", limit, steps: { a: { task: "noop" } } });
+      await operations.runStart({ workflow: "once", input: "null" });
+      await operations.schedulePut({
+        ...hourly("once"),
+        policy: { pauseAfterFailures: 1 },
+        job: { task: "workflow:once", input: "null" },
+      });
+
+      for (const count of [1, 2]) {
+        await engine.skipTime(HOUR_MS);
+        await soon(async () => (await ledger("once")).length === count);
+      }
+
+      assert.equal((await operations.scheduleGet("once")).pause, undefined);
+    });
+
+    it("bounds batches of ticks and backfills by bytes", async (t) => {
+      const { db, engine, operations } = await aScheduleBench(t);
+      const input = JSON.stringify("x".repeat(1_000_000));
+      for (let index = 0; index < 20; index += 1)
+        await operations.schedulePut(hourly(`large${index}`, input));
+      const batches = () =>
+        db.query<{ count: number }>(
+          sql`select count(*) from baton.job group by xmin::text order by 1`,
+        );
+      const hasJobs = (count: number) => async () =>
+        (await batches()).reduce((sum, batch) => sum + batch.count, 0) >= count;
+
+      await engine.skipTime(HOUR_MS);
+      await until(hasJobs(20));
+      await operations.scheduleBackfill("large0", { ...day, to: new Date("2024-01-01T19:30:00Z") });
+      await until(hasJobs(40));
+
+      assert.ok(
+        (await batches()).every(({ count }) => count <= 17),
+        JSON.stringify(await batches()),
+      );
+    });
+  });
+
+  it("does not stop the retention of other tables", async (t) => {
+    const { db, trap, cleanup, hasSetAside } = await aBench(t);
+    await db.query(sql`
+      insert into baton.idempotency (namespace_id, key, fingerprint, job_id, expires_at)
+      values (1, 'spoiled', 'f', gen_random_uuid(), baton.clock() + interval '1 hour')`);
+    await db.query(sql`
+      create table baton.tick_20200101 partition of baton.tick for values from ('2020-01-01Z') to ('2020-01-02Z')`);
+    await trap.set("idempotency", "spoiled");
+    await clockSkip(db, HOUR_MS);
+
+    await anEngine(db, cleanup, { name: "second" });
+
+    await soon(
+      async () =>
+        (await db.query(sql`select where to_regclass('baton.tick_20200101') is null`)).length === 1,
+    );
+    await hasSetAside("prune", "idempotency");
+  });
+});
