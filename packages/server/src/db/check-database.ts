@@ -10,7 +10,7 @@ import { sql } from "./sql.ts";
 
 export interface CheckOptions {
   /** BATON_DATABASE_CONNECTIONS. @default 12 */
-  readonly databaseConnections?: number;
+  readonly databaseConnections?: number | undefined;
   /** The server that is about to start, which needs connections too. */
   readonly startingServer?: string;
 }

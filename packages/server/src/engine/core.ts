@@ -36,6 +36,8 @@ export interface EngineOptions {
   readonly reads: Database;
   /** For the leases of this server and its workers alone: a busy server must not be taken for dead. */
   readonly leases: Database;
+  /** The size of the pool `db`, for checks. @default that of the setting */
+  readonly databaseConnections?: number | undefined;
   readonly logger: Logger;
   /** Shown in lists of servers. */
   readonly name: string;

@@ -175,7 +175,7 @@ describe("one bad item", { concurrency: 3 }, () => {
     await soon(are(good, "cancelled"));
     const change = await operations.bulkGet(id);
     assert.deepEqual(
-      [change.state, change.changedIds.toSorted(), change.skipped],
+      [change.state, change.changedIds?.toSorted(), change.skipped],
       ["done", good.toSorted(), [{ jobId: bad, reason: "set_aside" }]],
     );
     await hasSetAside("bulk_changes", bad, false);

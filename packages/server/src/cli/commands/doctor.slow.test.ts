@@ -14,7 +14,7 @@ it("baton doctor names tasks without workers and items set aside, as text", asyn
   const connection = { connectionString: databaseUrl };
   const db = openDatabase({ connection, connectionsMax: 1, applicationName: "test", onError: () => undefined });
   const trap = await aTrap(db, ["job"]);
-  await client.putTask({ name: "mail" });
+  await client.defineTask({ name: "mail" });
   await client.enqueue("mail", 1);
   const { id } = await client.enqueue("mail", 1, { delayMs: 2_000 });
   await trap.set("job", id);

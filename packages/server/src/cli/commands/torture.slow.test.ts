@@ -29,6 +29,18 @@ it("a cluster loses and doubles nothing when a standby replaces its database", a
   assert.match(stderr, /switch the database to a standby/);
 });
 
+it("bad items hold up no others in a cluster, and go through after their repair", async (t) => {
+  const { exitCode, stdout, stderr } = await runCli(t, [
+    "torture",
+    "--only=bad items",
+    "--duration=5s",
+    "--rate=30",
+  ]);
+
+  assert.equal(exitCode, 0, `${stderr}${stdout}`);
+  assert.match(stderr, /plant bad items/);
+});
+
 it("baton torture lists its faults when --only matches none", async (t) => {
   const { exitCode, stderr } = await runCli(t, ["torture", "--only=meteor"]);
 

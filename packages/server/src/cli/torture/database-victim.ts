@@ -8,6 +8,7 @@ import {
   type EmbeddedPostgres,
   type EmbeddedPostgresOptions,
 } from "../../db/embedded/embedded.ts";
+import { damageRows } from "../../db/embedded/damage.ts";
 import { childrenOf, commandLine } from "../../db/embedded/postmaster.ts";
 import {
   makeSynchronous,
@@ -33,6 +34,8 @@ export interface DatabaseVictim {
   halt(): Promise<() => void>;
   /** To one of the processes that serve connections. @returns lets that process go on */
   signalBackend(index: number, signal: NodeJS.Signals): Promise<() => void>;
+  /** Makes every change of these jobs, runs and schedules fail. @returns what repairs them */
+  damage(ids: readonly string[]): Promise<() => Promise<void>>;
   /** Absent: it cannot be set here. */
   readonly setClock: ((seconds: number) => Promise<void>) | undefined;
   /** Absent: it has no disk of its own. */
@@ -61,9 +64,7 @@ export async function aDatabaseVictim(
     library === undefined ? undefined : await aFakeClock(library, directory, "database");
   const optionsAfter = (switchCount: number): EmbeddedPostgresOptions => ({
     dataDirectory: path.join(directory, "data", String(switchCount)),
-    isThrowAway: true,
-    // A write that fails may tear a page.
-    settings: { ...REPLICATION_SETTINGS, full_page_writes: "on" },
+    settings: REPLICATION_SETTINGS,
     ...(clock && { environment: clock.environment }),
   });
   let switchCount = 0;
@@ -113,6 +114,7 @@ export async function aDatabaseVictim(
       send(chosen, signal);
       return () => send(chosen, "SIGCONT");
     },
+    damage: (ids) => damageRows(postgres, ids),
     setClock: clock?.set,
     fillDisk: disk?.fill,
     failWrites: (await canFailWrites()) ? () => failWrites(postgres.pid) : undefined,

@@ -6,6 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import type { Client } from "@baton/sdk";
 
+import { BAD_ITEMS, plantBadItems } from "./bad-items.ts";
 import { usageError } from "../failure.ts";
 import { countText } from "../output/count-text.ts";
 import { planFaults, possibleFaults, type Faults, type Victims } from "./faults.ts";
@@ -71,8 +72,12 @@ const GENERATED_RUNS_AT_ONCE_MAX = 10;
 /** @throws Error when no fault is possible */
 export async function torture(options: TortureOptions): Promise<Verdict> {
   const { client, journals, halts, seed, ratePerSecond, say } = options;
-  const faults = chooseFaults(options);
   const tag = `torture-${seed}-${Date.now()}`;
+  const ofBadItems: (readonly string[])[] = [];
+  const faults = chooseFaults(options, async () => {
+    const planting = { client, tag, database: options.victims.database, failures: runs.failures };
+    ofBadItems.push(await plantBadItems(planting, `${tag}-planted-${ofBadItems.length}`));
+  });
   const schedules = await startSchedules(client, tag);
   const inFlightMax = ratePerSecond * 5;
   const load = new Load({ client, seed, ratePerSecond, inFlightMax, tags: [tag] });
@@ -160,6 +165,7 @@ export async function torture(options: TortureOptions): Promise<Verdict> {
       ...pauseFaults(times, ofPausable, others.pauses),
       ...runFaults(recordedRuns, runs.accepted, journal),
       ...model.violations,
+      ...ofBadItems.flat(),
       ...ledgers.flatMap((ticks, index) => tickFaults(`tick ${index}`, ticks, TICK_MS)),
     ],
     acceptedCount: new Set(acknowledged.map(({ jobId }) => jobId)).size,
@@ -186,8 +192,8 @@ async function startSchedules(client: Client, tag: string): Promise<readonly str
   return names;
 }
 
-function chooseFaults({ victims, only = "" }: TortureOptions): Faults {
-  const possible = possibleFaults(victims);
+function chooseFaults({ victims, only = "" }: TortureOptions, plant: () => Promise<void>): Faults {
+  const possible: Faults = new Map([...possibleFaults(victims), [BAD_ITEMS, plant]]);
   const chosen = new Map([...possible].filter(([kind]) => kind.includes(only)));
   if (chosen.size > 0) return chosen;
   throw usageError(

@@ -89,7 +89,8 @@ async function copyLive(from: string, to: string): Promise<void> {
   });
 }
 
-async function connected<Result>(
+/** Runs `work` on a connection of its own. */
+export async function connected<Result>(
   { connection }: EmbeddedPostgres,
   work: (client: pg.Client) => Promise<Result>,
 ): Promise<Result> {

@@ -29,6 +29,7 @@ export interface EngineParts {
   readonly holds: HoldReader;
   readonly workerDoor: WorkerDoor;
   readonly owners: JobOwners;
+  readonly databaseConnections: number | undefined;
   readonly loopReports: LoopReports;
   readonly summaries: Summaries;
   readonly sharedJobs: SharedReads<Page<JobView>>;

@@ -24,10 +24,10 @@ export const HEALTH = {
     ...READS,
     alsoNeeds: () => ["payloads:read"],
     needsAllNamespaces: true,
-    run: ({ reads, loopReports }: EngineContext): Promise<DiagnosisView> =>
+    run: ({ reads, loopReports, databaseConnections }: EngineContext): Promise<DiagnosisView> =>
       read(reads, async () => {
         const findings = [
-          ...(await checkDatabase(reads)),
+          ...(await checkDatabase(reads, { databaseConnections })),
           ...loopFindings(await loopReports.list()),
           ...setAsideFindings(await setAsideCounts(reads)),
           ...workerFindings(await laneUnserved(reads, TASKS_MAX)),
