@@ -603,6 +603,13 @@ CREATE INDEX log_line_job ON baton.log_line USING btree (job_id, number);
 alter table baton.log_line alter column message set statistics 0;
 alter table baton.log_line alter column fields set statistics 0;
 
+create table baton.loop_report (
+  server_id bigint not null,
+  at timestamp with time zone default baton.clock() not null,
+  loops json not null,
+  constraint loop_report_pkey PRIMARY KEY (server_id)
+);
+
 create table baton.migration (
   number integer not null,
   name text not null,
@@ -856,6 +863,7 @@ create table baton.schedule (
   paused_by text,
   pause_reason text,
   paused_until timestamp with time zone,
+  target_bytes integer generated always as (octet_length((target)::text)) stored,
   constraint schedule_pkey PRIMARY KEY (id),
   constraint schedule_name UNIQUE (namespace_id, name),
   constraint only_paused_schedules_have_a_pause CHECK (paused_at IS NOT NULL OR paused_by IS NULL AND pause_reason IS NULL AND paused_until IS NULL),
@@ -928,7 +936,7 @@ create table baton.set_aside (
   count integer default 1 not null,
   first_at timestamp with time zone default baton.clock() not null,
   last_at timestamp with time zone default baton.clock() not null,
-  retry_at timestamp with time zone,
+  is_retried boolean not null,
   constraint set_aside_pkey PRIMARY KEY (loop, item)
 );
 CREATE INDEX set_aside_by_time ON baton.set_aside USING btree (loop, last_at);
@@ -1134,6 +1142,7 @@ alter table baton.job_limit add constraint job_limit_namespace_id_fkey FOREIGN K
 alter table baton.lane add constraint lane_namespace_id_queue_fkey FOREIGN KEY (namespace_id, queue) REFERENCES baton.queue(namespace_id, name);
 alter table baton.limit_change add constraint limit_change_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.limit_key add constraint limit_key_limit_id_fkey FOREIGN KEY (limit_id) REFERENCES baton.job_limit(id) ON DELETE CASCADE;
+alter table baton.loop_report add constraint loop_report_server_id_fkey FOREIGN KEY (server_id) REFERENCES baton.server(id) ON DELETE CASCADE;
 alter table baton.notification_rule add constraint notification_rule_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.pause add constraint pause_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.queue add constraint queue_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);

@@ -129,6 +129,7 @@ workers list
 workers drain worker --reason test --no-wait
 servers
 cluster status
+doctor
 cluster step-down
 cluster drain second
 cluster undrain second

@@ -1,7 +1,7 @@
 -- Items that a background loop could not process. The loop goes on without them.
 create table baton.set_aside (
   loop text not null,
-  -- What users know the item by, such as "run 0194...".
+  -- What users know the item by, such as "run 0194…".
   item text not null,
   -- Null: it belongs to no namespace.
   namespace_id integer,
@@ -11,8 +11,8 @@ create table baton.set_aside (
   count integer not null default 1,
   first_at timestamptz not null default baton.clock(),
   last_at timestamptz not null default baton.clock(),
-  -- Whether the loop tries it again.
-  is_retried boolean not null,
+  -- Null: the loop does not try it again.
+  retry_at timestamptz,
   primary key (loop, item)
 );
 

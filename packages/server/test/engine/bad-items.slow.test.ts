@@ -218,8 +218,9 @@ describe("one bad item", { concurrency: 3 }, () => {
 
   it("does not keep the pauses of other namespaces", async (t) => {
     const { engine, operations, trap, hasSetAside, heals } = await aBench(t);
-    const other = await engine.entrance.enterAs(LOCAL_ADMINISTRATOR, "other");
-    await other.workflowPut({ name: "first", steps: { a: { task: "noop" } } });
+    const enter = async () => engine.entrance.enterAs(LOCAL_ADMINISTRATOR, "other");
+    await (await enter()).taskPut({ name: "noop" });
+    const other = await enter();
     await operations.holdSet(
       { kind: "queue", name: "spoiled" },
       { until: new Date(Date.now() + HOUR_MS / 2) },

@@ -3,18 +3,21 @@ import { it } from "node:test";
 
 import { createClient } from "@baton/sdk";
 
+import { suiteCleanup } from "../../../test/suite.ts";
 import { aServer, runCli } from "../../../test/cli.ts";
 import { aTrap } from "../../../test/engine/a-trap.ts";
 import { until } from "../../../test/until.ts";
 import { openDatabase } from "../../db/db.ts";
 
+const cleanup = suiteCleanup();
+
 it("baton doctor names tasks without workers and items set aside, as text", async (t) => {
-  const { address, databaseUrl } = await aServer(t);
+  const { address, databaseUrl } = await aServer(cleanup);
   const client = createClient({ address });
   const connection = { connectionString: databaseUrl };
   const db = openDatabase({ connection, connectionsMax: 1, applicationName: "test", onError: () => undefined });
   const trap = await aTrap(db, ["job"]);
-  await client.defineTask({ name: "mail" });
+  await client.tasks.put({ name: "mail" });
   await client.enqueue("mail", 1);
   const { id } = await client.enqueue("mail", 1, { delayMs: 2_000 });
   await trap.set("job", id);
@@ -31,7 +34,7 @@ it("baton doctor names tasks without workers and items set aside, as text", asyn
 });
 
 it("baton doctor checks the database by itself when no server answers", async (t) => {
-  const { databaseUrl } = await aServer(t);
+  const { databaseUrl } = await aServer(cleanup);
   const doctor = async (url: string) => {
     const { exitCode, stdout } = await runCli(t, ["doctor", "--json", "--address=127.0.0.1:1"], { env: { DATABASE_URL: url } });
     const { findings } = JSON.parse(stdout) as { findings: { check: string }[] };
@@ -48,7 +51,7 @@ it("baton doctor checks the database by itself when no server answers", async (t
 });
 
 it("baton cluster status shows each loop with its figures", async (t) => {
-  const { address } = await aServer(t);
+  const { address } = await aServer(cleanup);
 
   const { stdout } = await runCli(t, ["cluster", "status", "--address", address]);
 

@@ -5,7 +5,7 @@ import { textArray } from "../../db/array-parameter.ts";
 import { cutText, storableText } from "../../base/cut-text.ts";
 import { reasonOf } from "../../base/error-reason.ts";
 import type { Db } from "../../db/db.ts";
-import { sql } from "../../db/sql.ts";
+import { sql, type Statement } from "../../db/sql.ts";
 
 /** For each loop. The record that changed longest ago makes room. */
 const RECORDS_MAX = 1_000;
@@ -36,7 +36,9 @@ export interface SetAside {
 export async function setAsideNote(db: Db, note: SetAside): Promise<number> {
   const { loop, namespaceId, content, isRetried } = note;
   const item = storedItem(note.item);
-  const [row] = await db.query<{ count: number }>(sql`
+  const waitMs = (triesBefore: Statement): Statement =>
+    sql`case when ${isRetried}::boolean then least(${RETRY_MS_MAX}::integer, 1000 * 2 ^ least(${triesBefore}, 20)) end`;
+  const [row] = await db.query<{ wait_ms: number | null }>(sql`
     with full_up as (
       delete from baton.set_aside
        where loop = ${loop}
@@ -45,16 +47,16 @@ export async function setAsideNote(db: Db, note: SetAside): Promise<number> {
                        order by last_at desc
                       offset ${RECORDS_MAX - 1})
     )
-    insert into baton.set_aside (loop, item, namespace_id, reason, content, is_retried)
+    insert into baton.set_aside (loop, item, namespace_id, reason, content, retry_at)
     values (${loop}, ${item}, ${namespaceId ?? null},
             ${storableText(cutText(reasonOf(note.error), REASON_CHARACTERS_MAX))},
             ${content === undefined ? null : storableText(cutText(content, CONTENT_CHARACTERS_MAX))},
-            ${isRetried})
+            baton.clock() + ${waitMs(sql`0`)} * interval '1 ms')
     on conflict (loop, item) do update
        set reason = excluded.reason, content = excluded.content, count = set_aside.count + 1, last_at = baton.clock(),
-           is_retried = excluded.is_retried
-    returning count`);
-  return Math.min(RETRY_MS_MAX, 500 * 2 ** (row?.count ?? 1));
+           retry_at = baton.clock() + ${waitMs(sql`set_aside.count`)} * interval '1 ms'
+    returning ${waitMs(sql`(count - 1)`)} as wait_ms`);
+  return row?.wait_ms ?? 0;
 }
 
 /** Deletes the records of items that went through after all. */
@@ -69,15 +71,15 @@ export async function setAsidePrune(db: Db, daysKept: number): Promise<void> {
     delete from baton.set_aside where last_at < baton.clock() - ${daysKept}::integer * interval '1 day'`);
 }
 
-/** An item that no loop has tried for this long has gone through on another server, or is gone. Retention tries every 10 minutes. */
-const isOpen = sql`(is_retried and last_at > baton.clock() - interval '15 minutes')`;
+/** An item whose retry is overdue for this long has gone through on another server, or is gone. Retention tries every 10 minutes. */
+const isOpen = sql`retry_at > baton.clock() - interval '15 minutes'`;
 
 /** Items that are still retried, and those that were given up during the last day. */
 export function setAsideCounts(db: Db): Promise<readonly SetAsideCount[]> {
   return db.query(sql`
-    select loop, is_retried, count(*) as count
+    select loop, retry_at is not null as is_retried, count(*) as count
       from baton.set_aside
-     where ${isOpen} or not is_retried and last_at > baton.clock() - interval '1 day'
+     where ${isOpen} or retry_at is null and last_at > baton.clock() - interval '1 day'
      group by loop, is_retried
      order by loop, is_retried`);
 }
@@ -88,11 +90,11 @@ export async function setAsideList(db: Db): Promise<readonly SetAsideView[]> {
     Omit<SetAsideView, "namespace" | "content"> & Record<"namespace" | "content", string | null>
   >(sql`
     select loop, item, namespace.name as namespace, reason, left(content, ${LISTED_CHARACTERS_MAX}) as content, count,
-           first_at as "firstAt", last_at as "lastAt", is_retried as "isRetried"
-      from (select loop, item, namespace_id, reason, content, count, first_at, last_at, is_retried,
+           first_at as "firstAt", last_at as "lastAt", retry_at is not null as "isRetried"
+      from (select loop, item, namespace_id, reason, content, count, first_at, last_at, retry_at,
                    row_number() over (partition by loop order by last_at desc) as place
               from baton.set_aside
-             where ${isOpen} or not is_retried) as record
+             where ${isOpen} or retry_at is null) as record
       left join baton.namespace on namespace.id = namespace_id
      where place <= ${LISTED_MAX}
      order by last_at desc`);

@@ -4,3 +4,6 @@ create table baton.loop_report (
   at timestamptz not null default baton.clock(),
   loops json not null
 );
+
+-- Bounds a batch of ticks by bytes without reading the inputs.
+alter table baton.schedule add column target_bytes integer generated always as (octet_length(target::text)) stored;
