@@ -936,7 +936,7 @@ create table baton.set_aside (
   count integer default 1 not null,
   first_at timestamp with time zone default baton.clock() not null,
   last_at timestamp with time zone default baton.clock() not null,
-  is_retried boolean not null,
+  retry_at timestamp with time zone,
   constraint set_aside_pkey PRIMARY KEY (loop, item)
 );
 CREATE INDEX set_aside_by_time ON baton.set_aside USING btree (loop, last_at);

@@ -1,7 +1,7 @@
 -- Items that a background loop could not process. The loop goes on without them.
 create table baton.set_aside (
   loop text not null,
-  -- What users know the item by, such as "run 0194…".
+  -- What users know the item by, such as "run 0194...".
   item text not null,
   -- Null: it belongs to no namespace.
   namespace_id integer,
