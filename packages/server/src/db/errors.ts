@@ -80,10 +80,24 @@ export function isStatementTimeout(error: unknown): boolean {
   return errorCode(error) === "57014";
 }
 
-/** Whether an error tells of the state of the database, not of a statement or its data: a repeat may succeed. */
+/** Whether a repeat may succeed: an outage, a timeout or an internal error. No item is failed or refused for these. */
 export function isDatabaseTrouble(error: unknown): boolean {
   if (error instanceof AppError) return error.code === "unavailable";
   return isConnectionError(error) || /^(25|40|53|55|57|58|XX)...$/.test(errorCode(error));
+}
+
+/**
+ * Whether the database failed for a reason that no item causes: it is unavailable, out of resources (class 53), has I/O errors
+ * (58), or other transactions were in the way. A timeout or an internal error can come from one item, and is no outage.
+ */
+export function isOutage(error: unknown): boolean {
+  if (error instanceof AppError) return error.code === "unavailable";
+  return (
+    isUnavailable(error) ||
+    isConflictError(error) ||
+    isLockTimeout(error) ||
+    /^5[38]...$/.test(errorCode(error))
+  );
 }
 
 /** Whether an error is about the data of the statement (class 22, 23): a repeat fails again. */

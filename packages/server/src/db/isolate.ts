@@ -1,7 +1,5 @@
 /** One bad item never stops the others: every batch finds its bad items this way. */
-import { AppError } from "../base/errors.ts";
-import { isConflictError, isDatabaseTrouble, isLockTimeout, isUnavailable } from "./errors.ts";
-import { errorCode } from "./error-code.ts";
+import { isDatabaseTrouble, isOutage } from "./errors.ts";
 
 /**
  * Processes a batch. If that fails, it processes each half, until the items that fail alone are found: one bad item among n
@@ -55,18 +53,4 @@ export async function isolateCalls<Call extends { readonly reject: (error: unkno
     (call, error) => call.reject(error),
     isDatabaseTrouble,
   ).catch(rejectAll(calls));
-}
-
-/**
- * Whether the database failed for a reason that no item causes: it is unavailable, out of resources (class 53), has I/O errors
- * (58), or other transactions were in the way. A timeout or an internal error can come from one item, and is no outage.
- */
-export function isOutage(error: unknown): boolean {
-  if (error instanceof AppError) return error.code === "unavailable";
-  return (
-    isUnavailable(error) ||
-    isConflictError(error) ||
-    isLockTimeout(error) ||
-    /^5[38]...$/.test(errorCode(error))
-  );
 }

@@ -6,7 +6,7 @@ import {
   asUnavailable,
   isConflictError,
   isDatabaseDown,
-  isDatabaseTrouble,
+  isOutage,
   isUnavailable,
 } from "./errors.ts";
 
@@ -81,7 +81,7 @@ export async function withConflictRetry<Result>(
  * lock that is held, is a reason to wait, not to forget.
  *
  * @param onError told of every failure but that of an unavailable database
- * @throws what is no trouble of the database; AppError unavailable when the database is abandoned
+ * @throws what is no outage; AppError unavailable when the database is abandoned
  */
 export async function withEndlessRetry<Result>(
   database: Abandonable,
@@ -92,7 +92,7 @@ export async function withEndlessRetry<Result>(
     try {
       return await withRetry(database, work, Number.POSITIVE_INFINITY);
     } catch (error) {
-      if (!isDatabaseTrouble(error)) throw error;
+      if (!isOutage(error)) throw error;
       if (database.abandoned.aborted) throw asUnavailable(error);
       onError(error);
       await wait(WAIT_MS_MAX, database.abandoned, error);

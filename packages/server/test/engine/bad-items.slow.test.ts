@@ -104,28 +104,29 @@ describe("one bad item", { concurrency: 3 }, () => {
     await heals(are([bad], "dead"));
   });
 
-  it("does not stop the outcomes of its batch, and its own is not lost", async (t) => {
-    const { engine, trap, submit, are, hasSetAside, heals } = await aBench(t);
-    const worker = await aPlayedWorker(engine);
-    const { bad, good } = await submit();
-    await until(() => worker.waiting.length === 5);
-    await trap.set("job", bad);
+  for (const code of ["P0001", "22P05", "XX001"])
+    it(`does not stop the outcomes of its batch, and its own is not lost (${code})`, async (t) => {
+      const { engine, trap, submit, are, hasSetAside, heals } = await aBench(t);
+      const worker = await aPlayedWorker(engine);
+      const { bad, good } = await submit();
+      await until(() => worker.waiting.length === 5);
+      await trap.set("job", bad, code);
 
-    const acknowledged = worker.connection.outcomes(
-      worker.waiting.map(({ id, attempt }) => ({
-        jobId: id,
-        attempt,
-        kind: "succeeded",
-        result: "1",
-        durationMs: 1,
-      })),
-    );
+      const acknowledged = worker.connection.outcomes(
+        worker.waiting.map(({ id, attempt }) => ({
+          jobId: id,
+          attempt,
+          kind: "succeeded",
+          result: "1",
+          durationMs: 1,
+        })),
+      );
 
-    await soon(are(good, "succeeded"));
-    await hasSetAside("outcomes", bad);
-    await heals(are([bad], "succeeded"));
-    assert.deepEqual(await acknowledged, []);
-  });
+      await soon(are(good, "succeeded"));
+      await hasSetAside("outcomes", bad);
+      await heals(are([bad], "succeeded"));
+      assert.deepEqual(await acknowledged, []);
+    });
 
   it("does not keep the other jobs of a lost worker", async (t) => {
     const { db, engine, trap, submit, are, aside } = await aBench(t);
@@ -257,7 +258,11 @@ describe("one bad item", { concurrency: 3 }, () => {
       rule: { cron: ["0 * * * *"] },
       job: { task: "noop", input },
     });
-    const day = { isConfirmed: true, from: new Date("2024-01-01T00:00:00Z"), to: new Date("2024-01-01T02:30:00Z") };
+    const day = {
+      isConfirmed: true,
+      from: new Date("2024-01-01T00:00:00Z"),
+      to: new Date("2024-01-01T02:30:00Z"),
+    };
     const aScheduleBench = async (t: TestContext) => {
       const bench = await aBench(t);
       const ledger = async (schedule: string) =>

@@ -8,8 +8,8 @@ import { SLOW_POLL_MS } from "../../../base/limits.ts";
 import type { LoopTally } from "../../../base/loop-tally.ts";
 import { only, type Among, type DueItem } from "../../../db/among.ts";
 import type { Database } from "../../../db/db.ts";
-import { isDatabaseTrouble } from "../../../db/errors.ts";
-import { isolate, isOutage } from "../../../db/isolate.ts";
+import { isDatabaseTrouble, isOutage } from "../../../db/errors.ts";
+import { isolate } from "../../../db/isolate.ts";
 import { setAsideClear, setAsideNote } from "../../store/set-aside.ts";
 import type { Effects } from "../../transactions/effects.ts";
 

@@ -1,6 +1,5 @@
 import type { Database } from "../../../db/db.ts";
-import { isUnavailable } from "../../../db/errors.ts";
-import { isOutage } from "../../../db/isolate.ts";
+import { isOutage, isUnavailable } from "../../../db/errors.ts";
 import { setAsideClear, setAsideNote } from "../../store/set-aside.ts";
 
 /** Steps of a pass that do not depend on each other, by the names under which they are set aside. */
