@@ -11,7 +11,9 @@ export function isConnectionError(error: unknown): boolean {
     // 25P03, 57P05: closed after idling; 25006: read only, since the primary that it leads to was demoted.
     /^(08...|57P0[1235]|53300|25P03|25006)$/.test(code) ||
     /^(ECONN|EHOST|ENET|EPIPE|ENOENT|ENOTFOUND|ETIMEDOUT|EAI_AGAIN)/.test(code) ||
-    isCertificateError(error)
+    isCertificateError(error) ||
+    // PostgreSQL restarts, whatever the code is.
+    Reflect.get(error, "severity") === "PANIC"
   );
 }
 

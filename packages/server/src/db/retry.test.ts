@@ -48,6 +48,15 @@ describe("withRetry", () => {
     assert.equal(await withRetry(patient(), failing(full)), "done");
   });
 
+  it("repeats when PostgreSQL crashes during a commit, which may have been written", async () => {
+    const crash = Object.assign(new Error("could not write to log file"), {
+      code: "XX000",
+      severity: "PANIC",
+    });
+
+    assert.equal(await withRetry(patient(), failing(crash)), "done");
+  });
+
   it("does not repeat what would fail again", async () => {
     await assert.rejects(withRetry(patient(), failing(badData)), badData);
   });
