@@ -180,6 +180,8 @@ export type Delivery = {
   readonly rule: string | null;
   readonly title: string;
   readonly attempt: number;
+  /** The phone number or e-mail address. */
+  readonly recipient: string | null;
   readonly outcome: "delivered" | "retry" | "failed";
   readonly durationMs: number;
   readonly error: string | null;

@@ -84,6 +84,6 @@ function isRule(value: object): value is NotificationRule {
   return "name" in value && "channels" in value;
 }
 
-function toDelivery({ rule, error, ...delivery }: wire.Delivery): Delivery {
-  return { ...delivery, rule: rule || undefined, error: error || undefined };
+function toDelivery({ rule, error, recipient, ...delivery }: wire.Delivery): Delivery {
+  return { ...delivery, recipient, rule: rule || undefined, error: error || undefined };
 }

@@ -5,24 +5,37 @@ import { dropPartitions, historyDays } from "../engine/dispatch/loops/pruner.ts"
 import type { Engine } from "../engine/module.ts";
 import { provide, type Module } from "../engine/server-module.ts";
 import { NotificationService } from "./dispatch/notification-service.ts";
-import type { Send } from "./domain/notification.ts";
+import { NOTIFICATION_LOOP, type Send } from "./domain/notification.ts";
 import { CHANNELS } from "./operations/channels.ts";
 
 export interface NotificationOptions {
   /** Sends messages through channels. @default none arrives */
   readonly send?: Send | undefined;
+  /** For links, ending in a slash. @default this server's own address */
+  readonly publicUrl?: string | undefined;
+  /** Whether this server will announce an address. Messages then wait for it, to have links. @default false */
+  readonly servesHttp?: boolean | undefined;
   /** Called each minute while the database answers. */
   readonly heartbeat?: (() => Promise<void>) | undefined;
 }
 
 export function notificationModule(
   { core, parts }: Engine,
-  { send = sendNothing, heartbeat }: NotificationOptions,
+  { send = sendNothing, heartbeat, publicUrl, servesHttp = false }: NotificationOptions,
 ): Module {
-  const service = new NotificationService({ ...core, send, heartbeat });
+  const baseUrl = (): string | undefined =>
+    publicUrl ?? (core.lease.httpAddress && `${core.lease.httpAddress}/`);
+  const service = new NotificationService({
+    ...core,
+    send,
+    heartbeat,
+    baseUrl,
+    mayWrite: () => !servesHttp || baseUrl() !== undefined,
+    onLag: (lagMs) => core.loops.lags(NOTIFICATION_LOOP, lagMs),
+  });
   // Not among the passes that every write of a delayed job wakes.
   const loop = new DueService(
-    { notifications: core.loops.measured("notifications", service.passOnce) },
+    { [NOTIFICATION_LOOP]: core.loops.measured(NOTIFICATION_LOOP, service.passOnce) },
     (error, name) => logFailure(core.logger, error, name),
   );
   service.onFree(() => loop.wake(0));
@@ -38,8 +51,6 @@ export function notificationModule(
   };
 }
 
-const sendNothing: Send = async () => ({
-  kind: "failed",
-  error: "This server sends no messages.",
-  isRetryable: false,
-});
+const sendNothing: Send = async () => [
+  { kind: "failed", error: "This server sends no messages.", isRetryable: false },
+];

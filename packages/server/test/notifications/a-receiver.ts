@@ -1,6 +1,6 @@
 /** An HTTP server that notes what is posted to it. */
 import { once } from "node:events";
-import { createServer } from "node:http";
+import { createServer, type ServerResponse } from "node:http";
 import { text } from "node:stream/consumers";
 
 export interface Received {
@@ -9,12 +9,14 @@ export interface Received {
   readonly body: string;
 }
 
+export type Answer = (request: Received, response: ServerResponse) => void;
+
 export interface Receiver {
   readonly url: string;
   /** The next request, in order. */
   next(): Promise<Received>;
-  /** Answers the requests to come with this status. */
-  answer(status: number): void;
+  /** Answers the requests to come with this status, or as a function says. */
+  answer(status: number | Answer): void;
 }
 
 export async function aReceiver(t: {
@@ -22,12 +24,13 @@ export async function aReceiver(t: {
 }): Promise<Receiver> {
   const received: Received[] = [];
   const takers: ((request: Received) => void)[] = [];
-  let status = 200;
+  let status: number | Answer = 200;
   const server = createServer((request, response) => {
     void text(request).then((body) => {
       const headers = Object.entries(request.headers).map(([name, value]) => [name, String(value)]);
       const one = { url: request.url ?? "", headers: Object.fromEntries(headers), body };
-      response.writeHead(status).end();
+      if (typeof status === "number") response.writeHead(status).end();
+      else status(one, response);
       const taker = takers.shift();
       if (taker === undefined) received.push(one);
       else taker(one);

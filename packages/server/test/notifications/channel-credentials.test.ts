@@ -56,11 +56,9 @@ const CHANNELS = [
 const MESSAGE = testMessage("default", new Date(0));
 
 /** Fails as a receiver does that quotes the whole request. */
-const quote: Send = async (channel) => ({
-  kind: "failed",
-  error: JSON.stringify(channel),
-  isRetryable: true,
-});
+const quote: Send = async (channel) => [
+  { kind: "failed", error: JSON.stringify(channel), isRetryable: true },
+];
 
 interface Bench {
   readonly db: Database;
@@ -172,7 +170,7 @@ describe("the credentials of channels", () => {
 
     const retries = rows.map(({ definition }) =>
       createSend("local")(definition, randomUUID(), MESSAGE, t.signal).then(
-        (result) => result.kind === "failed" && result.isRetryable,
+        (results) => results.every((result) => result.kind === "failed" && result.isRetryable),
         // The message comes back when its lease ends.
         () => true,
       ),
@@ -191,9 +189,9 @@ describe("the credentials of channels", () => {
       (
         await notificationLease(
           db,
-          10,
-          60_000,
+          { limit: 10, leaseMs: 60_000 },
           keys.map(({ id }) => id),
+          [],
         )
       ).length;
 

@@ -13,6 +13,7 @@ import { ACCEPTED_ENCODINGS, BodyTooLarge, readBody } from "./read-body.ts";
 
 export type { NetworkOptions } from "./address-policy.ts";
 export { AddressRefused } from "./guarded-connector.ts";
+export { retryAfterMs } from "./retry-after.ts";
 
 /** How tasks introduce themselves. A site's robots.txt is asked for "baton". */
 export const USER_AGENT = `baton/${VERSION}`;

@@ -61,6 +61,7 @@ export const Delivery = resource(
     rule: optional(Type.String()),
     title: Type.String(),
     attempt: Type.Integer(),
+    recipient: optional(Type.String({ description: "The phone number or e-mail address." })),
     outcome: Type.Enum(["delivered", "retry", "failed"], { type: "string" }),
     durationMs: Type.Integer(),
     error: optional(Type.String()),

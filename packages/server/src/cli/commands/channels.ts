@@ -52,11 +52,13 @@ function testCommand(): Command {
       .argument("<channel>", "name of the channel"),
   ).action(async (name: string, flags: ClientFlags) => {
     const delivery = await useClient(flags, (client) => client.channels.test(name));
-    const { outcome, error, durationMs } = delivery;
+    const { outcome, error, durationMs, recipient } = delivery;
     if (outcome !== "delivered") process.exitCode = EXIT.failed;
     if (flags.json) return writeJson(delivery);
     await writeLine(
-      outcome === "delivered" ? `Delivered in ${durationMs} ms.` : `Not delivered: ${error}`,
+      outcome === "delivered"
+        ? `Delivered in ${durationMs} ms.`
+        : `Not delivered${recipient === undefined ? "" : ` to ${recipient}`}: ${error}`,
     );
   });
 }
@@ -89,7 +91,11 @@ function deliveriesCommand(): Command {
 
 const DELIVERY_COLUMNS: readonly Column<Delivery>[] = [
   { head: "AT", cell: ({ at }) => (at === undefined ? "" : agoText(at)) },
-  { head: "CHANNEL", cell: ({ channel }) => channel },
+  {
+    head: "CHANNEL",
+    cell: ({ channel, recipient }) =>
+      recipient === undefined ? channel : `${channel} (${recipient})`,
+  },
   { head: "TITLE", cell: ({ title }) => title },
   { head: "ATTEMPT", cell: ({ attempt }) => String(attempt) },
   {

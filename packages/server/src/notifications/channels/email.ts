@@ -1,29 +1,32 @@
 /** E-mail by SMTP. */
 import { createAddressFinder } from "@baton/tasks/network";
 
+import { reasonOf } from "../../base/error-reason.ts";
 import { SEND_MS_MAX } from "../../base/limits.ts";
 import type { ChannelAddresses } from "../domain/channel-addresses.ts";
-import type { EmailChannel } from "../domain/channel.ts";
-import type { NotificationMessage } from "../domain/notification.ts";
+import { memberOf, type EmailChannel } from "../domain/channel.ts";
+import type { NotificationMessage, SendResult } from "../domain/notification.ts";
 import { networkOptions, sendErrorOf } from "./addresses.ts";
 import { SendError } from "./send-error.ts";
 
-/** Sends a message to all recipients at once. @throws SendError */
+/** Sends a message to all recipients at once. @returns a result for each of them */
 export type SendEmail = (
   channel: EmailChannel,
   id: string,
   message: NotificationMessage,
   signal: AbortSignal,
-) => Promise<void>;
+) => Promise<readonly SendResult[]>;
 
 export function createSendEmail(addresses: ChannelAddresses): SendEmail {
   const findAddress = createAddressFinder(networkOptions(addresses));
-  return async (channel, id, message, signal) => {
+  /** @returns nodemailer's report */
+  const submit = async (
+    ...[channel, id, message, signal]: Parameters<SendEmail>
+  ): Promise<unknown> => {
     const { host, port, security, username, password } = channel;
     const address = await findAddress(host).catch((error: unknown) => {
       throw sendErrorOf(error);
     });
-    // Loaded with the first e-mail.
     const { createTransport } = await import("nodemailer");
     const transport = createTransport({
       host: address,
@@ -51,19 +54,37 @@ export function createSendEmail(addresses: ChannelAddresses): SendEmail {
         disableFileAccess: true,
         disableUrlAccess: true,
       });
-      await Promise.race([sending, end.promise]);
-    } catch (error) {
-      throw emailErrorOf(error);
+      return await Promise.race([sending, end.promise]);
     } finally {
       transport.close();
     }
   };
+  return async (channel, ...rest) => {
+    // Loaded with the first e-mail.
+    const { default: MailComposer } = await import("nodemailer/lib/mail-composer");
+    // Both the report and the error list the recipients that the server refused.
+    const report = await submit(channel, ...rest).catch((error: unknown) => error);
+    return channel.to.map((recipient) => {
+      // The server is asked for the bare address, with its domain in ASCII.
+      const [address] = new MailComposer({ to: recipient }).compile().getEnvelope().to;
+      if (listOf(report, "accepted").includes(address)) return { kind: "delivered", recipient };
+      const refusal = listOf(report, "rejectedErrors").find(
+        (error) => memberOf(error, "recipient") === address,
+      );
+      const error = refusal ?? (report instanceof Error ? report : "The address is invalid.");
+      return { kind: "failed", recipient, error: reasonOf(error), isRetryable: mayPass(error) };
+    });
+  };
 }
 
-function emailErrorOf(error: unknown): SendError {
-  const code = error instanceof Error && "responseCode" in error ? Number(error.responseCode) : 0;
-  const message = error instanceof Error ? error.message : String(error);
-  // RFC 5321 section 4.2.1: a reply of 5xx is final. Credentials may be mended, though.
-  const isFinal = code >= 500 && code !== 530 && code !== 535;
-  return new SendError(message, !isFinal, { cause: error });
+function listOf(report: unknown, name: string): readonly unknown[] {
+  const list = memberOf(report, name);
+  return Array.isArray(list) ? list : [];
+}
+
+function mayPass(error: unknown): boolean {
+  if (error instanceof SendError) return error.isRetryable;
+  const code = Number(memberOf(error, "responseCode") ?? 0);
+  // RFC 5321 section 4.2.1: a reply of 5xx is final. Credentials can be corrected, though.
+  return code < 500 || code === 530 || code === 535;
 }

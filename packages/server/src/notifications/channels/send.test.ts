@@ -71,9 +71,12 @@ describe("createSend", () => {
   it("sends e-mail through an SMTP server", async (t) => {
     const { port, mail } = await aMailServer(t);
 
-    const result = await createSend("local")(anEmailChannel(port), ID, MESSAGE, signal);
+    const results = await createSend("local")(anEmailChannel(port), ID, MESSAGE, signal);
 
-    assert.deepEqual(result, { kind: "delivered" });
+    assert.deepEqual(results, [
+      { kind: "delivered", recipient: "ops@example.com" },
+      { kind: "delivered", recipient: "boss@example.com" },
+    ]);
     const { from, to, content } = await mail;
     assert.deepEqual([from, to], ["baton@example.com", ["ops@example.com", "boss@example.com"]]);
     assert.match(content, /^Subject: 3 jobs of send-mail are dead\r$/m);
@@ -85,7 +88,7 @@ describe("createSend", () => {
     const { port } = await aMailServer(t);
     const channel = anEmailChannel(port, { password: "wrong" });
 
-    const result = await createSend("local")(channel, ID, MESSAGE, signal);
+    const [result] = await createSend("local")(channel, ID, MESSAGE, signal);
 
     assert.partialDeepStrictEqual(result, { kind: "failed", isRetryable: true });
   });
@@ -98,6 +101,15 @@ describe("createSend", () => {
 
     const { body } = await receiver.next();
     assert.deepEqual(JSON.parse(body), { text: MESSAGE.text });
+  });
+
+  it("cuts a chat message to what every chat accepts", async (t) => {
+    const receiver = await aReceiver(t);
+    const channel = { name: "chat", kind: "slack", url: receiver.url } as const;
+
+    await createSend("local")(channel, ID, { ...MESSAGE, text: "x".repeat(3_000) }, signal);
+
+    assert.equal(JSON.parse((await receiver.next()).body).text.length, 2_000);
   });
 
   it("posts one request for each number to an SMS gateway", async (t) => {
@@ -115,13 +127,14 @@ describe("createSend", () => {
 
     await createSend("local")(channel, ID, MESSAGE, signal);
 
-    const [first, second] = [await receiver.next(), await receiver.next()];
+    const both = [await receiver.next(), await receiver.next()];
+    const [first, second] = both.toSorted((a, b) => a.body.localeCompare(b.body));
     assert.equal(
-      first.body,
+      first?.body,
       "To=%2B351210000000&From=%2B1555&Body=Baton%3A+3+jobs+of+send-mail+are+dead",
     );
-    assert.match(second.body, /^To=%2B351210000001&/);
-    assert.equal(first.headers["authorization"], `Basic ${btoa("account:token")}`);
+    assert.match(second?.body ?? "", /^To=%2B351210000001&/);
+    assert.equal(first?.headers["authorization"], `Basic ${btoa("account:token")}`);
   });
 
   for (const [host, kind] of [
@@ -138,7 +151,7 @@ describe("createSend", () => {
         channels.map((channel) => createSend("private")(channel, ID, MESSAGE, signal)),
       );
 
-      for (const result of results) {
+      for (const result of results.flat()) {
         assert.partialDeepStrictEqual(result, { kind: "failed", isRetryable: false });
         assert.match(JSON.stringify(result), new RegExp(`a ${kind} address`));
       }

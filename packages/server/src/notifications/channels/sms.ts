@@ -1,21 +1,26 @@
 /** SMS through the HTTP gateway of a provider. */
 import { cutText } from "../../base/cut-text.ts";
 import type { SmsChannel } from "../domain/channel.ts";
-import type { NotificationMessage } from "../domain/notification.ts";
+import type { NotificationMessage, SendResult } from "../domain/notification.ts";
 import type { Post } from "./post.ts";
+import { resultOf } from "./send-error.ts";
 
 /** Two parts of a long message, whatever its alphabet. */
 const TEXT_CHARACTERS_MAX = 134;
 
-/** Posts one request for each number. An attempt that fails is repeated for all of them. */
-export async function sendSms(
+/** Gateways answer so for a number that is invalid or has opted out. */
+const FINAL_STATUSES = [400, 410, 422];
+
+/** Posts one request for each number, all at once: in turn they could outlast the message's lease. */
+export function sendSms(
   channel: SmsChannel,
   id: string,
-  { title }: NotificationMessage,
+  { title, jobs, runs = [] }: NotificationMessage,
   post: Post,
-): Promise<void> {
-  const text = cutText(title, TEXT_CHARACTERS_MAX);
-  for (const to of channel.to) {
+): Promise<readonly SendResult[]> {
+  const linked = `${title} ${[...jobs, ...runs][0]?.url ?? ""}`.trim();
+  const text = linked.length <= TEXT_CHARACTERS_MAX ? linked : cutText(title, TEXT_CHARACTERS_MAX);
+  const sendTo = async (to: string): Promise<SendResult> => {
     const fields = Object.entries(channel.fields).map(([name, value]): [string, string] => [
       name,
       value.replaceAll("${to}", () => to).replaceAll("${text}", () => text),
@@ -24,13 +29,15 @@ export async function sendSms(
     const body = isForm
       ? new URLSearchParams(fields).toString()
       : JSON.stringify(Object.fromEntries(fields));
-    await post(channel.url, body, {
+    const headers = {
       "content-type": isForm ? "application/x-www-form-urlencoded" : "application/json",
       // Gateways that know this header send the text once.
       "idempotency-key": `${id}-${to}`,
       ...authorization(channel),
-    });
-  }
+    };
+    return { ...(await resultOf(post(channel.url, body, headers, FINAL_STATUSES))), recipient: to };
+  };
+  return Promise.all(channel.to.map(sendTo));
 }
 
 function authorization({ username, password }: SmsChannel): Readonly<Record<string, string>> {

@@ -20,7 +20,7 @@ export function sendWebhook(
 ): Promise<void> {
   const body = JSON.stringify({
     type: data.isResolved ? `${event}.resolved` : event,
-    timestamp: new Date(nowMs).toISOString(),
+    timestamp: data.resolvedAt ?? data.lastAt,
     data,
   });
   const timestamp = Math.floor(nowMs / 1_000);

@@ -38,7 +38,7 @@ async function start(t: TestContext, rule: object, channel: object = {}): Promis
     db,
     send: async (_channel, _id, message) => {
       sent.push(message);
-      return { kind: "delivered" };
+      return [{ kind: "delivered" }];
     },
     onError: (error) => {
       throw error;

@@ -3,13 +3,17 @@
  * Every server does all of it; locks share out the work.
  */
 import { NOTIFICATION_ATTEMPTS_MAX, SEND_MS_MAX, SLOW_POLL_MS } from "../../base/limits.ts";
+import { isolate } from "../../db/isolate.ts";
 import { withPatientRetry } from "../../db/retry.ts";
-import { retryDelayMs, type RetryPolicy } from "../../engine/domain/retry.ts";
-import type { SendResult } from "../domain/notification.ts";
+import { setAsideNote } from "../../engine/store/set-aside.ts";
+import { isRetried, nextAttemptMs } from "../domain/next-attempt.ts";
+import { NOTIFICATION_LOOP, type SendResult } from "../domain/notification.ts";
 import {
+  notificationDelete,
   notificationFinish,
   notificationLease,
   notificationLook,
+  type DeliveryEnd,
   type LeasedNotification,
 } from "../store/notification.ts";
 import { collectEvents } from "../transactions/collect-events.ts";
@@ -20,22 +24,30 @@ import { sendStored, type SendParts } from "./send-stored.ts";
 
 /** Messages that one server sends at a time. */
 const SENDING_MAX = 32;
+/** A channel that sends this many gets no more, so that a receiver that hangs leaves room for the others. */
+const CHANNEL_BUSY_COUNT = 8;
 const HEARTBEAT_INTERVAL_MS = 60_000;
 /** The form of channels follows the start and stop of older servers within this time. */
 const RESEAL_INTERVAL_MS = 10_000;
 /** Behind the time limit of an attempt and of the note about its end. */
 const LEASE_MS = SEND_MS_MAX * 2 + 30_000;
-const BACK_OFF: RetryPolicy = { baseMs: 5_000, maxMs: 3 * 3_600_000, jitter: "none" };
 
 export interface NotificationServiceOptions extends SendParts {
   /** Tells an outside monitoring service that this server works. @default no service */
   readonly heartbeat?: (() => Promise<void>) | undefined;
+  /** For links; see `NotificationGroup`. */
+  readonly baseUrl?: (() => string | undefined) | undefined;
+  /** @default always */
+  readonly mayWrite?: (() => boolean) | undefined;
+  /** Gets the age of the oldest event or message that waits for this service. */
+  readonly onLag?: ((lagMs: number) => void) | undefined;
   readonly onError: (error: unknown) => void;
 }
 
 export class NotificationService {
   readonly #options: NotificationServiceOptions;
-  readonly #sending = new Set<Promise<void>>();
+  /** With the channel of each. */
+  readonly #sending = new Map<Promise<void>, string>();
   readonly #stopping = new AbortController();
   #nextBeatMs = Number.NEGATIVE_INFINITY;
   #nextResealMs = Number.NEGATIVE_INFINITY;
@@ -55,36 +67,38 @@ export class NotificationService {
     return this.#sending.size === 0;
   }
 
-  /** One pass. @returns milliseconds until the next one */
+  /** One pass. A stage that fails does not keep the later ones from running. @returns milliseconds until the next pass */
   readonly passOnce = async (): Promise<number> => {
-    const { db } = this.#options;
-    await this.#reseal();
-    while (await collectEvents(db));
-    await judgeExpectations(db);
+    const { db, baseUrl, mayWrite, onLag } = this.#options;
+    const failures: unknown[] = [];
+    const failed = (error: unknown): undefined => void failures.push(error);
+    await this.#reseal().catch(failed);
+    const uncollectedAt = await collectEvents(db).catch(failed);
+    await judgeExpectations(db).catch(failed);
     const [next] = await notificationLook(db);
-    this.#beat();
-    if ((next?.group_due_in_ms ?? 1) <= 0 && (await writeNotifications(db)) > 0) return 0;
-    const isSendDue = (next?.send_due_in_ms ?? 1) <= 0;
-    if (isSendDue && this.#sending.size < SENDING_MAX) {
-      const keyIds = (await this.#options.secretKeys()).map(({ id }) => id);
-      const leased = await notificationLease(
-        db,
-        SENDING_MAX - this.#sending.size,
-        LEASE_MS,
-        keyIds,
-      );
-      for (const notification of leased) this.#start(notification);
-    }
-    const dueInMs = [next?.group_due_in_ms, next?.send_due_in_ms].flatMap((ms) =>
-      typeof ms === "number" && ms > 0 ? [Math.ceil(ms)] : [],
+    const [groupInMs, sendInMs] = [
+      next?.group_due_in_ms ?? Infinity,
+      next?.send_due_in_ms ?? Infinity,
+    ];
+    onLag?.(
+      Math.max(-groupInMs, -sendInMs, uncollectedAt ? Date.now() - uncollectedAt.getTime() : 0),
     );
-    return Math.min(SLOW_POLL_MS, ...dueInMs);
+    const hasWritten =
+      groupInMs <= 0 &&
+      mayWrite?.() !== false &&
+      (await writeNotifications(db, baseUrl?.()).catch(failed));
+    const hasStarted =
+      (sendInMs <= 0 || hasWritten === true) && (await this.#sendDue().catch(failed));
+    if (failures.length > 0) throw failures[0];
+    this.#beat();
+    if (uncollectedAt !== undefined || hasWritten === true || hasStarted === true) return 0;
+    return Math.ceil(Math.min(SLOW_POLL_MS, ...[groupInMs, sendInMs].filter((ms) => ms > 0)));
   };
 
   /** Breaks off what is being sent; another server sends it again. */
   async stop(): Promise<void> {
     this.#stopping.abort();
-    await Promise.all(this.#sending);
+    await Promise.all(this.#sending.keys());
   }
 
   async #reseal(): Promise<void> {
@@ -102,38 +116,83 @@ export class NotificationService {
     heartbeat().catch(onError);
   }
 
+  /** @returns whether it has started to send anything */
+  async #sendDue(): Promise<boolean> {
+    const { db, secretKeys } = this.#options;
+    const keyIds = (await secretKeys()).map(({ id }) => id);
+    const limit = Math.min(CHANNEL_BUSY_COUNT, SENDING_MAX - this.#sending.size);
+    if (limit === 0) return false;
+    const leased = await notificationLease(
+      db,
+      { limit, leaseMs: LEASE_MS },
+      keyIds,
+      this.#busyChannels(),
+    );
+    for (const notification of leased) this.#start(notification);
+    return leased.length > 0;
+  }
+
+  #busyChannels(): readonly string[] {
+    return [...Map.groupBy(this.#sending.values(), (channel) => channel)]
+      .filter(([, sendings]) => sendings.length >= CHANNEL_BUSY_COUNT)
+      .map(([channel]) => channel);
+  }
+
   #start(notification: LeasedNotification): void {
-    const sending = this.#sendOne(notification)
-      .catch(this.#options.onError)
+    const channel = `${notification.namespace_id}/${notification.channel}`;
+    const sending = isolate(
+      [notification],
+      () => this.#sendOne(notification),
+      (_, error) => this.#setAside(notification, error),
+    )
+      .then(() => undefined, this.#options.onError)
       .finally(() => {
-        const wasFull = this.#sending.size >= SENDING_MAX;
+        const wasFull = this.#sending.size >= SENDING_MAX || this.#busyChannels().includes(channel);
         this.#sending.delete(sending);
         if (wasFull) this.#onFree();
       });
-    this.#sending.add(sending);
+    this.#sending.set(sending, channel);
   }
 
   async #sendOne(notification: LeasedNotification): Promise<void> {
     const { db } = this.#options;
     const { definition, message, attempt } = notification;
+    const { title } = message;
     const startMs = performance.now();
     const { signal } = this.#stopping;
-    const result: SendResult =
+    const results: readonly SendResult[] =
       definition === null
-        ? { kind: "failed", error: "The channel was deleted.", isRetryable: false }
+        ? [{ kind: "failed", error: "The channel was deleted.", isRetryable: false }]
         : await sendStored(this.#options, { ...notification, definition }, signal);
-    // Its lease brings it back.
-    if (signal.aborted && result.kind === "failed") return;
-    const isRetried =
-      result.kind === "failed" && result.isRetryable && attempt < NOTIFICATION_ATTEMPTS_MAX;
-    const delivery = {
-      ...notification,
-      title: message.title,
-      outcome: result.kind === "delivered" ? result.kind : isRetried ? "retry" : "failed",
-      durationMs: Math.round(performance.now() - startMs),
-      error: result.kind === "failed" ? result.error : undefined,
-      retryMs: retryDelayMs(BACK_OFF, attempt, 1),
-    } as const;
-    await withPatientRetry(db, () => notificationFinish(db, delivery));
+    // What a shutdown broke off is no attempt: another server takes over at once.
+    const ended = signal.aborted ? results.filter(({ kind }) => kind === "delivered") : results;
+    const retryMs =
+      ended.length < results.length ? 0 : nextAttemptMs(results, attempt, Math.random());
+    const ends = ended.map((result): DeliveryEnd => ({
+      ...result,
+      outcome: isRetried(result, attempt) ? "retry" : result.kind,
+    }));
+    const durationMs = Math.round(performance.now() - startMs);
+    await withPatientRetry(db, () =>
+      notificationFinish(db, { ...notification, title, durationMs, ends }, retryMs),
+    );
+  }
+
+  /** Its lease brings it back, until it has used up its attempts. */
+  async #setAside(notification: LeasedNotification, error: unknown): Promise<void> {
+    const { db } = this.#options;
+    const { id, namespace_id: namespaceId, channel, message, attempt } = notification;
+    const isLast = attempt >= NOTIFICATION_ATTEMPTS_MAX;
+    await setAsideNote(db, {
+      ...{
+        loop: NOTIFICATION_LOOP,
+        item: `message ${id} to channel ${channel}`,
+        namespaceId,
+        error,
+      },
+      content: JSON.stringify(message),
+      isRetried: !isLast,
+    });
+    if (isLast) await notificationDelete(db, id);
   }
 }

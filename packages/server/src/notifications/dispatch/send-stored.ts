@@ -1,5 +1,6 @@
 import { Redactor } from "@baton/sdk/contract";
 
+import { reasonOf } from "../../base/error-reason.ts";
 import { AppError } from "../../base/errors.ts";
 import { fillSecrets, secretNames } from "../../base/secret-text.ts";
 import type { Database } from "../../db/db.ts";
@@ -21,14 +22,16 @@ export interface Sending {
   readonly definition: StoredChannel;
   readonly id: string;
   readonly message: NotificationMessage;
+  /** Recipients to leave out. */
+  readonly settled_recipients?: readonly string[];
 }
 
-/** Decrypts a channel, fills in its secrets, and sends a message. The error has no credentials, even if the receiver quotes them. */
+/** Decrypts a channel, fills in its secrets, and sends a message. Errors have no credentials, even if the receiver quotes them. */
 export async function sendStored(
   { db, send, secretKeys }: SendParts,
-  { namespace_id: namespaceId, definition, id, message }: Sending,
+  { namespace_id: namespaceId, definition, id, message, settled_recipients: settled = [] }: Sending,
   signal: AbortSignal,
-): Promise<SendResult> {
+): Promise<readonly SendResult[]> {
   try {
     const text = JSON.stringify(requireChannel(await secretKeys(), namespaceId, definition));
     const names = secretNames(text);
@@ -42,14 +45,26 @@ export async function sendStored(
       const fields = checked.problems.map(({ field }) => field).join(", ");
       return failed(`With the values of the channel's secrets, ${fields} is invalid.`);
     }
-    const result = await send(checked.channel, id, message, signal);
-    if (result.kind === "delivered") return result;
-    const own = channelCredentials(checked.channel).map((value) => ({
+    const channel =
+      "to" in checked.channel
+        ? {
+            ...checked.channel,
+            to: [...new Set(checked.channel.to)].filter((to) => !settled.includes(to)),
+          }
+        : checked.channel;
+    if ("to" in channel && channel.to.length === 0) return [];
+    const results = await send(channel, id, message, signal).catch((error: unknown) =>
+      failed(reasonOf(error)),
+    );
+    const own = channelCredentials(channel).map((value) => ({
       name: "",
       value,
       reference: "[redacted]",
     }));
-    return { ...result, error: new Redactor([...filled.given, ...own]).message(result.error) };
+    const redactor = new Redactor([...filled.given, ...own]);
+    return results.map((result) =>
+      result.kind === "failed" ? { ...result, error: redactor.message(result.error) } : result,
+    );
   } catch (error) {
     if (error instanceof AppError) return failed(error.message);
     throw error;
@@ -57,6 +72,6 @@ export async function sendStored(
 }
 
 /** Retryable: the key or the secret can be added meanwhile. */
-function failed(error: string): SendResult {
-  return { kind: "failed", error, isRetryable: true };
+function failed(error: string): readonly SendResult[] {
+  return [{ kind: "failed", error, isRetryable: true }];
 }

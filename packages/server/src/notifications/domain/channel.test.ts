@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { channelView, checkChannel, type Channel } from "./channel.ts";
+import { channelView, checkChannel, type Channel, memberOf } from "./channel.ts";
 
 const SECRET = `whsec_${Buffer.alloc(24, 7).toString("base64")}`;
 const HOOK = {
@@ -62,5 +62,31 @@ describe("checkChannel", () => {
 describe("channelView", () => {
   it("shows no secret", () => {
     assert.deepEqual(channelView(HOOK, true), { name: "ops", kind: "webhook", url: HOOK.url });
+  });
+});
+
+describe("the port of an e-mail channel", () => {
+  const mail = {
+    name: "m",
+    kind: "email",
+    host: "smtp.example.com",
+    from: "a@example.com",
+    to: ["b@example.com"],
+  } as const;
+  const portOf = (security: string, known: readonly Channel[] = []): unknown => {
+    const checked = checkChannel(
+      { ...mail, security },
+      "c",
+      new Map(known.map((one) => [one.name, one])),
+    );
+    return memberOf(memberOf(checked, "channel"), "port");
+  };
+
+  it("follows from its security", () => {
+    assert.deepEqual([portOf("tls"), portOf("starttls"), portOf("none")], [465, 587, 587]);
+  });
+
+  it("stays when the channel is applied again", () => {
+    assert.equal(portOf("tls", [{ ...mail, security: "tls", port: 587 }]), 587);
   });
 });

@@ -89,7 +89,9 @@ const RECIPIENTS_MAX = 50;
 const FIELDS_MAX = 32;
 const SECRET_BYTES_MIN = 24;
 const SECRET_BYTES_MAX = 64;
-const SMTP_PORT_DEFAULT = 587;
+/** RFC 8314 section 3.3. */
+const SMTP_PORT = 587;
+const SMTP_TLS_PORT = 465;
 
 /** @param mayChange whether the caller needs all that is not secret, to apply the channel again. Others get no field that can hold a token. */
 export function channelView(channel: Channel, mayChange: boolean): ChannelView {
@@ -195,11 +197,16 @@ const READ: Readonly<Record<ChannelKind, (given: Given) => Specific<Channel>>> =
   email: ({ reader, need, known }) => {
     const host = need("host", readHost, "");
     const kept = known?.kind === "email" && known.host === host ? known : undefined;
+    const security = reader.field("security", readMember(EMAIL_SECURITIES)) ?? "starttls";
+    // 7599a007 gave every channel 587, and applying the same file again must not change that.
+    const hasPlainPort =
+      security !== "tls" || (kept?.security === "tls" && kept.port === SMTP_PORT);
     return {
       kind: "email",
       host,
-      port: reader.field("port", readInteger(1, 65_535)) ?? SMTP_PORT_DEFAULT,
-      security: reader.field("security", readMember(EMAIL_SECURITIES)) ?? "starttls",
+      port:
+        reader.field("port", readInteger(1, 65_535)) ?? (hasPlainPort ? SMTP_PORT : SMTP_TLS_PORT),
+      security,
       ...readLogin(reader, kept),
       from: need("from", readAddress, ""),
       to: need("to", readRecipients(readAddress), []),

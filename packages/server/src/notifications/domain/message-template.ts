@@ -1,14 +1,14 @@
 /** Texts that a rule gives to its messages: `${…}` in them stands for what happened. */
 import { cutText } from "../../base/cut-text.ts";
 import { checkTemplate, templateInput } from "../../base/expression/template-input.ts";
-import { isJsonObject } from "../../base/json/exact-json.ts";
 import type { SpecProblem } from "../../base/names.ts";
 import type { ChannelKind } from "./channel.ts";
+import { escaped, oneLine, printable } from "./message-markup.ts";
 
 /** Names that templates can use, each with its properties where it has some. */
 const NAMES = [
   ...["title", "text", "event", "subject", "count", "namespace", "rule", "firstAt", "lastAt"],
-  "jobs",
+  ...["jobs", "runs"],
 ];
 
 const TITLE_CHARACTERS_MAX = 200;
@@ -46,20 +46,5 @@ export function fillMessageTemplate(
 
 /** On one line, as subjects of e-mails and text messages need it. */
 export function asTitle(text: string): string {
-  return cutText(text.replace(/\s+/g, " ").trim(), TITLE_CHARACTERS_MAX);
-}
-
-/** The same with texts that the kind of channel shows as they are. */
-export function escaped<Value>(value: Value, kind: ChannelKind): Value;
-export function escaped(value: unknown, kind: ChannelKind): unknown {
-  // In Slack and those that take the same, `<!channel>` calls everybody and `<address|text>` is a link.
-  if (kind !== "slack") return value;
-  if (typeof value === "string") {
-    return value.replace(/[&<>]/g, (sign) => ({ "&": "&amp;", "<": "&lt;" })[sign] ?? "&gt;");
-  }
-  if (Array.isArray(value)) return value.map((item: unknown) => escaped(item, kind));
-  if (!isJsonObject(value)) return value;
-  return Object.fromEntries(
-    Object.entries(value).map(([name, item]) => [name, escaped(item, kind)]),
-  );
+  return cutText(printable(oneLine(text)), TITLE_CHARACTERS_MAX);
 }

@@ -1,4 +1,5 @@
 /** Which events are told through which channels. */
+import { storableText } from "../../base/cut-text.ts";
 import {
   FieldReader,
   readBoolean,
@@ -84,7 +85,8 @@ export interface Fact {
   readonly schedule?: string | undefined;
   readonly workflow?: string | undefined;
   readonly worker?: string | undefined;
-  readonly jobId?: string | undefined;
+  /** Of the job or run. */
+  readonly id?: string | undefined;
   readonly at: Date;
 }
 
@@ -213,6 +215,9 @@ function readTemplate(reader: FieldReader, value: unknown, field: string): strin
   if (typeof value !== "string" || value === "" || value.length > DESCRIPTION_CHARACTERS_MAX) {
     const expected = `text of 1 to ${DESCRIPTION_CHARACTERS_MAX} characters`;
     return reader.refuse(field, expected, value);
+  }
+  if (storableText(value) !== value) {
+    return reader.refuse(field, "text without NUL and lone surrogates", value);
   }
   const problem = checkMessageTemplate(field, value);
   if (problem === undefined) return value;

@@ -1,27 +1,25 @@
 /** Messages about events: what they say, and when they are sent. */
-import { cutText } from "../../base/cut-text.ts";
+import { cutText, storableText } from "../../base/cut-text.ts";
 import type { JobError } from "../../engine/domain/job.ts";
 import type { Channel, ChannelKind } from "./channel.ts";
-import {
-  asTitle,
-  escaped,
-  fillMessageTemplate,
-  type MessageTemplates,
-} from "./message-template.ts";
+import { escaped, oneLine, printable } from "./message-markup.ts";
+import { asTitle, fillMessageTemplate, type MessageTemplates } from "./message-template.ts";
 import type { NotificationEvent } from "./notification-rule.ts";
+
+/** Its name in metrics and among the items that were set aside. */
+export const NOTIFICATION_LOOP = "notifications";
 
 /** What a rule has collected about one subject for one channel. */
 export interface NotificationGroup {
-  readonly namespaceId: number;
+  readonly namespace: string;
   readonly rule: string;
-  readonly channel: string;
   readonly event: NotificationEvent;
   readonly subject: string;
   readonly count: number;
   readonly firstAt: Date;
   readonly lastAt: Date;
-  readonly jobIds: readonly string[];
-  readonly reason: string | undefined;
+  /** Of the dashboard's server, ending in a slash. Absent: messages have no links. */
+  readonly baseUrl?: string | undefined;
 }
 
 /** What is sent. It stays the same through all attempts to send it. */
@@ -38,76 +36,104 @@ export interface NotificationMessage {
   /** Instants as JSON has them. */
   readonly firstAt: string;
   readonly lastAt: string;
-  readonly jobs: readonly NotificationJob[];
+  readonly resolvedAt?: string | undefined;
+  readonly jobs: readonly NotificationItem[];
+  /** Absent in messages that 7599a007 wrote. */
+  readonly runs?: readonly NotificationItem[] | undefined;
 }
 
-export interface NotificationJob {
+/** A job or a run that a message names. */
+export interface NotificationItem {
   readonly id: string;
+  /** Its page in the dashboard. */
+  readonly url?: string | undefined;
+  readonly correlationId?: string | undefined;
+  /** The step at which a run failed. */
+  readonly step?: string | undefined;
   readonly error?: Pick<JobError, "code" | "message"> | undefined;
 }
 
-/** How an attempt to send a message ended. */
-export type SendResult =
+/** How an attempt to send a message ended for one destination. */
+export type SendResult = {
+  /** A phone number or an e-mail address. Absent: the result is that of the whole channel. */
+  readonly recipient?: string | undefined;
+} & (
   | { readonly kind: "delivered" }
   | {
       readonly kind: "failed";
       readonly error: string;
       /** Whether another attempt may succeed. */
       readonly isRetryable: boolean;
-    };
+      /** The wait that the receiver asked for. */
+      readonly retryAfterMs?: number | undefined;
+    }
+);
 
-/** Sends a message. Does not throw; ends within SEND_MS_MAX, and soon after `signal` aborts. */
+/** Sends a message. Ends within SEND_MS_MAX, and soon after `signal` aborts. @returns a result for each destination */
 export type Send = (
   channel: Channel,
   id: string,
   message: NotificationMessage,
   signal: AbortSignal,
-) => Promise<SendResult>;
+) => Promise<readonly SendResult[]>;
 
 const ERROR_CHARACTERS_MAX = 500;
+/** Five of them fit into one chat message with their links. */
+const CHAT_ERROR_CHARACTERS_MAX = 200;
+
+/** Whether the event is the end of a run. */
+export function isRunEvent(event: NotificationEvent): boolean {
+  return event === "run_failed" || event === "run_cancelled" || event === "run_succeeded";
+}
 
 /**
  * The message about what a group has collected.
  *
- * @param jobs those of the group that are kept still
+ * @param items the jobs or runs to name
  * @param kind of the channel: what is markup there is escaped
  */
 export function composeMessage(
   group: NotificationGroup,
-  namespace: string,
-  jobs: readonly NotificationJob[],
+  items: readonly NotificationItem[],
   kind: ChannelKind,
   templates: MessageTemplates = {},
 ): NotificationMessage {
-  const { event, subject, count, firstAt, lastAt, rule } = group;
-  const shown = jobs.map(({ id, error }) => ({
-    id,
-    ...(error && {
-      error: { code: error.code, message: cutText(error.message, ERROR_CHARACTERS_MAX) },
-    }),
-  }));
-  const usual = titleOf(event, subject, count);
-  const usualText = [usual, ...linesOf(shown, count)].join("\n");
-  const [from, to] = [firstAt.toISOString(), lastAt.toISOString()];
-  const fill = (template: string | undefined): string | undefined => {
-    if (template === undefined) return undefined;
-    const values = { event, subject, count, namespace, rule, jobs: shown, firstAt: from };
-    const more = { lastAt: to, title: usual, text: usualText };
-    return fillMessageTemplate(template, { ...values, ...more }, kind);
+  const { event, subject, count, namespace, rule } = group;
+  const shown = items.map((item) => shownItem(group, item));
+  const facts = {
+    ...{ event, namespace, rule, subject, count },
+    firstAt: group.firstAt.toISOString(),
+    lastAt: group.lastAt.toISOString(),
+    jobs: isRunEvent(event) ? [] : shown,
+    runs: isRunEvent(event) ? shown : [],
   };
+  const usual = titleOf(event, subject, count);
+  const lines = linesOf(shown, count, kind);
+  const values = { ...facts, title: usual, text: [usual, ...lines].join("\n") };
+  const fill = (template: string | undefined): string | undefined =>
+    template === undefined ? undefined : fillMessageTemplate(template, values, kind);
   const title = asTitle(fill(templates.title) ?? escaped(usual, kind));
+  const text = printable(fill(templates.text) ?? [title, ...escaped(lines, kind)].join("\n"));
+  return { ...facts, isResolved: false, title, text };
+}
+
+function shownItem(
+  { event, baseUrl, namespace }: NotificationGroup,
+  { id, correlationId, error }: NotificationItem,
+): NotificationItem {
+  const shown = (text: string): string => storableText(cutText(text, ERROR_CHARACTERS_MAX));
+  // A run stores its failed step only in this sentence, which `RunDraft.failureOf` writes.
+  const step = isRunEvent(event)
+    ? /^Step (.+?) failed: /.exec(error?.message ?? "")?.[1]
+    : undefined;
+  const page = `ui/${isRunEvent(event) ? "runs" : "jobs"}/${id}`;
+  const query = namespace === "default" ? "" : `?namespace=${encodeURIComponent(namespace)}`;
   return {
-    event,
-    isResolved: false,
-    namespace,
-    rule,
-    subject,
-    title,
-    text: fill(templates.text) ?? [title, ...escaped(linesOf(shown, count), kind)].join("\n"),
-    count,
-    firstAt: from,
-    lastAt: to,
-    jobs: shown,
+    id,
+    url: baseUrl && `${baseUrl}${page}${query}`,
+    correlationId,
+    step: step && shown(step),
+    error: error && { code: shown(error.code), message: shown(error.message) },
   };
 }
 
@@ -125,6 +151,7 @@ export function testMessage(namespace: string, now: Date): NotificationMessage {
     firstAt: at,
     lastAt: at,
     jobs: [],
+    runs: [],
   };
 }
 
@@ -164,11 +191,12 @@ function titleOf(event: NotificationEvent, subject: string, count: number): stri
 /** The message that what a group told of is over. */
 export function composeResolved(
   group: NotificationGroup,
-  namespace: string,
   kind: ChannelKind,
+  at: Date,
 ): NotificationMessage {
-  const title = escaped(`Resolved: ${resolvedText(group)}`, kind);
-  return { ...composeMessage(group, namespace, [], kind), isResolved: true, title, text: title };
+  const title = asTitle(escaped(`Resolved: ${resolvedText(group)}`, kind));
+  const resolved = { isResolved: true, resolvedAt: at.toISOString(), title, text: title };
+  return { ...composeMessage(group, [], kind), ...resolved };
 }
 
 function resolvedText({ event, subject }: NotificationGroup): string {
@@ -177,11 +205,22 @@ function resolvedText({ event, subject }: NotificationGroup): string {
   return `${subject} succeeds again`;
 }
 
-function linesOf(jobs: readonly NotificationJob[], count: number): readonly string[] {
-  const lines = jobs.map(({ id, error }) =>
-    error === undefined ? id : `${id}: ${error.code}: ${error.message}`,
-  );
-  return count > jobs.length && jobs.length > 0
-    ? [...lines, `and ${count - jobs.length} more`]
+function linesOf(
+  items: readonly NotificationItem[],
+  count: number,
+  kind: ChannelKind,
+): readonly string[] {
+  const lines = items.flatMap(({ id, url, error }) => {
+    // On one line, so that it cannot pass for another item or for its link.
+    const reason = oneLine(error === undefined ? "" : `${error.code}: ${error.message}`);
+    // Chats format nothing inside a code span.
+    const shown =
+      kind === "slack"
+        ? `\`${cutText(reason, CHAT_ERROR_CHARACTERS_MAX).replaceAll("`", "'")}\``
+        : reason;
+    return [reason === "" ? id : `${id}: ${shown}`, ...(url === undefined ? [] : [url])];
+  });
+  return count > items.length && items.length > 0
+    ? [...lines, `and ${count - items.length} more`]
     : lines;
 }

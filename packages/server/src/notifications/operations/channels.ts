@@ -1,4 +1,5 @@
 /** Operations on channels, their rules and their deliveries. */
+import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 
 import { cutText } from "../../base/cut-text.ts";
@@ -36,6 +37,8 @@ export interface DeliveryView {
   readonly rule?: string | undefined;
   readonly title: string;
   readonly attempt: number;
+  /** The phone number or e-mail address. */
+  readonly recipient?: string | undefined;
   readonly outcome: "delivered" | "retry" | "failed";
   readonly durationMs: number;
   readonly error?: string | undefined;
@@ -72,7 +75,7 @@ export const CHANNELS = {
       return listChannels(context);
     },
   }),
-  /** Sends a test message, once and now. @throws AppError channel_not_found */
+  /** Sends a test message, once and now. @returns the first recipient that failed, if any did @throws AppError channel_not_found */
   channelTest: operation({
     ...CHANGES,
     object: itself,
@@ -85,7 +88,7 @@ export const CHANNELS = {
       const message = testMessage(namespace, new Date());
       const startMs = performance.now();
       const sending = { namespace_id: namespaceId, definition: channel, id, message };
-      const result = await sendStored(context, sending, new AbortController().signal);
+      const results = await sendStored(context, sending, new AbortController().signal);
       const delivery = {
         id,
         namespace_id: namespaceId,
@@ -93,12 +96,12 @@ export const CHANNELS = {
         rule: null,
         title: message.title,
         attempt: 1,
-        outcome: result.kind,
         durationMs: Math.round(performance.now() - startMs),
-        error: result.kind === "failed" ? result.error : undefined,
-        retryMs: 0,
+        ends: results.map((result) => ({ ...result, outcome: result.kind })),
       };
-      const row = await withRetry(db, () => deliveryNote(db, delivery));
+      const rows = await withRetry(db, () => deliveryNote(db, delivery));
+      const row = rows.find(({ outcome }) => outcome !== "delivered") ?? rows[0];
+      assert(row !== undefined, "a channel has a destination");
       return deliveryView(row);
     },
   }),
@@ -145,6 +148,7 @@ function deliveryView(row: DeliveryRow): DeliveryView {
     rule: row.rule ?? undefined,
     title: row.title,
     attempt: row.attempt,
+    recipient: row.recipient ?? undefined,
     outcome: row.outcome,
     durationMs: row.duration_ms,
     error: row.error ?? undefined,

@@ -1,6 +1,6 @@
 /** Statements about channels and the rules that use them. */
 import type { Db } from "../../db/db.ts";
-import { sql } from "../../db/sql.ts";
+import { sql, type Statement } from "../../db/sql.ts";
 import { NOTIFY_EVENTS, NOTIFY_RULE, type NotificationRule } from "../domain/notification-rule.ts";
 import type { StoredChannel } from "../domain/sealed-channel.ts";
 
@@ -10,6 +10,12 @@ export async function channelList(db: Db, namespaceId: number): Promise<readonly
     select definition from baton.channel where namespace_id = ${namespaceId} order by name`);
   return rows.map((row) => row.definition);
 }
+
+/**
+ * The id of the key that encrypts `channel.definition`, or null. PostgreSQL's JSON operators fail for a document with NUL or a
+ * lone surrogate anywhere, which would fail the statement for all channels.
+ */
+export const sealingKeyId: Statement = sql`substring(channel.definition::text from '"sealed":[{]"keyId":"([^"]*)"')`;
 
 /** The release that added receipts also added the encryption of channels. */
 const plainChannelServer = sql`exists (select from baton.server where stopped_at is null and not writes_receipts)`;
@@ -34,8 +40,8 @@ export function channelListUnfit(
   return db.query(sql`
     select namespace_id as "namespaceId", definition, definition::text as text
       from baton.channel
-     where (definition->'sealed' is not null) = ${plainChannelServer}
-        or definition->'sealed'->>'keyId' <> ${keyId ?? null}::text`);
+     where (${sealingKeyId} is not null) = ${plainChannelServer}
+        or ${sealingKeyId} <> ${keyId ?? null}::text`);
 }
 
 /** Stores a channel in another form, unless it was changed meanwhile. */

@@ -2,6 +2,7 @@
  * Reads events behind the last ones that were read, and adds them to the groups of the rules that are about them. The reader's
  * place is locked and moves in the same transaction: each event is counted once, whichever server reads it.
  */
+import { storableText } from "../../base/cut-text.ts";
 import {
   NOTIFICATION_GROUP_MS_DEFAULT,
   NOTIFICATION_JOBS_MAX,
@@ -26,16 +27,17 @@ import {
   type Fact,
   type NotificationRule,
 } from "../domain/notification-rule.ts";
+import { isRunEvent } from "../domain/notification.ts";
 import { notificationRuleAll, notifyGet, type Notifying, type RuleRow } from "../store/channel.ts";
 import { taskSuccessPut } from "../store/expectation.ts";
 import {
-  groupAdd,
   groupRecover,
   laneAwaited,
   scheduleNames,
   startingSchedules,
   type GroupAddition,
-} from "../store/notification.ts";
+} from "../store/group.ts";
+import { addToGroups, describeRule, isolateIn } from "./isolate-in.ts";
 
 const READER = "notifications";
 /** Events read by one transaction. */
@@ -53,27 +55,51 @@ const KINDS: Readonly<Record<string, string>> = {
   job_succeeded: "succeeded",
 };
 
+/** A fact, with what the definitions behind it have in `notify`. */
+type NotifyingFact = Fact & { readonly notify: ReadonlySet<string> };
+
 /**
- * One transaction, or none when nothing has happened that a rule is about.
+ * Collects one page in one transaction, or none when nothing has happened that a rule is about.
  *
- * @returns whether there may be more events to collect
+ * @returns the time of the last event if more may be waiting
  */
-export async function collectEvents(db: Database): Promise<boolean> {
-  if (!(await isWorthwhile(db))) return false;
+export async function collectEvents(db: Database): Promise<Date | undefined> {
+  if (!(await isWorthwhile(db))) return undefined;
   return db.transaction(async (tx) => {
     const [reader] = await readerLock(tx, READER);
-    if (reader === undefined) return false;
+    if (reader === undefined) return undefined;
     // Read after the horizon, so that every rule that is older than these events is among them.
     const rules = await notificationRuleAll(tx);
-    const page = pageOf(reader, rules, await laneAwaited(tx));
+    const page = await pageOf(tx, reader, rules);
     const events = isEmpty(page) ? [] : await eventPage(tx, page);
-    const facts = await factsOf(tx, events, rules);
-    const additions = groupFacts(rules, facts, await notifyOf(tx, rules, facts));
-    if (additions.length > 0) await groupAdd(tx, additions);
-    await noteSuccesses(tx, facts);
+    const facts = await isolateIn(
+      tx,
+      events,
+      async (part, some) => {
+        const found = await factsOf(part, some, rules);
+        await noteSuccesses(part, found);
+        return withNotify(part, rules, found);
+      },
+      (event) => ({
+        item: `event ${event.sequence}-${event.number}`,
+        namespaceId: event.namespace_id ?? undefined,
+        content: JSON.stringify(event),
+        isRetried: false,
+      }),
+    );
+    const additions = await isolateIn(
+      tx,
+      facts.length === 0 ? [] : rules,
+      async (_, some) => groupFacts(some, facts, rules),
+      ({ namespace_id: id, definition }) => ({
+        ...describeRule(id, definition.name),
+        isRetried: false,
+      }),
+    );
+    await addToGroups(tx, additions);
     const last = events.length < PAGE_EVENTS ? undefined : events.at(-1);
     await readerAdvance(tx, READER, last?.sequence ?? reader.horizon);
-    return last !== undefined;
+    return last?.at;
   });
 }
 
@@ -83,23 +109,26 @@ async function isWorthwhile(db: Database): Promise<boolean> {
   if (reader === undefined) throw new Error(`the reader ${READER} is missing`);
   if (reader.seconds_since >= SKIP_INTERVAL_S) return true;
   if (rules.length === 0) return false;
-  const page = pageOf(reader, rules, await laneAwaited(db));
+  const page = await pageOf(db, reader, rules);
   return !isEmpty(page) && (await eventPage(db, { ...page, limit: 1 })).length > 0;
 }
 
-/** @param awaitedLaneIds whose successes are news */
-function pageOf(
-  reader: ReaderRow,
-  rules: readonly RuleRow[],
-  awaitedLaneIds: readonly number[],
-): EventPage {
+async function pageOf(db: Db, reader: ReaderRow, rules: readonly RuleRow[]): Promise<EventPage> {
   const wanted = new Set<string>(rules.flatMap(({ definition }) => definition.events));
+  const expected = rules.flatMap(
+    ({ namespace_id: namespaceId, definition: { expect, tasks = [] } }) =>
+      expect?.runEveryMs === undefined
+        ? []
+        : tasks.map((pattern) => ({ namespaceId, pattern: storableText(pattern) })),
+  );
   return {
     // A database that was restored from a dump counts anew.
     afterSequence: Math.min(reader.sequence, reader.horizon),
     upToSequence: reader.horizon,
-    kinds: [...wanted].map((event) => KINDS[event] ?? event),
-    awaitedLaneIds,
+    kinds: [...wanted]
+      .map((event) => KINDS[event] ?? event)
+      .filter((kind) => eventOf(kind) !== undefined),
+    awaitedLaneIds: await laneAwaited(db, expected),
     limit: PAGE_EVENTS,
   };
 }
@@ -143,7 +172,7 @@ async function factsOf(
         if (lane === undefined) return [];
         const { namespaceId, task, queue } = lane;
         const schedule = startedBy.get(jobId);
-        return [{ event, namespaceId, subject: task, task, queue, schedule, jobId, at }];
+        return [{ event, namespaceId, subject: task, task, queue, schedule, id: jobId, at }];
       });
     }
     const namespaceId = row.namespace_id ?? -1;
@@ -155,13 +184,14 @@ async function factsOf(
         namespaceId,
         subject: workflow,
         workflow,
+        id: row.data?.runIds?.[index],
         schedule: startedBy.get(row.data?.runIds?.[index] ?? ""),
         at,
       })),
       ...(row.data?.workers ?? []).map((worker) => ({
         event,
         namespaceId,
-        subject: worker,
+        subject: storableText(worker),
         worker,
         at,
       })),
@@ -201,14 +231,11 @@ async function noteSuccesses(tx: Db, facts: readonly Fact[]): Promise<void> {
   await groupRecover(tx, [...latest.values()]);
 }
 
-/** What the definitions behind a fact have in `notify`. */
-type NotifyOf = (fact: Fact) => ReadonlySet<string>;
-
-async function notifyOf(
+async function withNotify(
   tx: Db,
   rules: readonly RuleRow[],
   facts: readonly Fact[],
-): Promise<NotifyOf> {
+): Promise<readonly NotifyingFact[]> {
   const namespaces = new Set(
     rules
       .filter(({ definition }) => definition.name === NOTIFY_RULE)
@@ -222,7 +249,10 @@ async function notifyOf(
   );
   const found = asked.size === 0 ? [] : await notifyGet(tx, [...asked.values()]);
   const names = new Map(found.map((one) => [keyOf(one), one.notify]));
-  return (fact) => new Set(notifying(fact).flatMap((one) => names.get(keyOf(one)) ?? []));
+  return facts.map((fact) => ({
+    ...fact,
+    notify: new Set(notifying(fact).flatMap((one) => names.get(keyOf(one)) ?? [])),
+  }));
 }
 
 function notifying({ namespaceId, task, schedule, workflow }: Fact): readonly Notifying[] {
@@ -238,19 +268,21 @@ function keyOf({ namespaceId, kind, name }: Notifying): string {
   return JSON.stringify([namespaceId, kind, name]);
 }
 
-/** What each rule has to add to its groups. */
+/** What each of `rules` has to add to its groups. */
 function groupFacts(
   rules: readonly RuleRow[],
-  facts: readonly Fact[],
-  notify: NotifyOf,
+  facts: readonly NotifyingFact[],
+  allRules: readonly RuleRow[],
 ): readonly GroupAddition[] {
-  const additions = new Map<string, GroupAddition>();
+  const additions = new Map<string, GroupAddition & { readonly ids: string[] }>();
   const add = (rule: NotificationRule, channels: Iterable<string>, fact: Fact): void => {
-    const { namespaceId, event, subject, at, jobId } = fact;
-    for (const channel of channels) {
+    const { namespaceId, event, subject, at, id } = fact;
+    const idsMax = rule.repeatMs === 0 && isRunEvent(event) ? Infinity : NOTIFICATION_JOBS_MAX;
+    for (const channel of new Set(channels)) {
       const key = JSON.stringify([namespaceId, rule.name, channel, event, subject]);
       const known = additions.get(key);
-      const jobIds = [...(known?.jobIds ?? []), ...(jobId === undefined ? [] : [jobId])];
+      const ids = known?.ids ?? [];
+      if (id !== undefined && ids.length < idsMax) ids.push(id);
       additions.set(key, {
         namespaceId,
         rule: rule.name,
@@ -260,7 +292,7 @@ function groupFacts(
         count: (known?.count ?? 0) + 1,
         firstAt: known?.firstAt ?? at,
         lastAt: at,
-        jobIds: jobIds.slice(0, NOTIFICATION_JOBS_MAX),
+        ids,
         groupMs: rule.groupMs ?? NOTIFICATION_GROUP_MS_DEFAULT,
         repeatMs: rule.repeatMs ?? NOTIFICATION_REPEAT_MS_DEFAULT,
       });
@@ -268,11 +300,11 @@ function groupFacts(
   };
   for (const { namespace_id: namespaceId, created_at: createdAt, definition: rule } of rules) {
     const ruleNames = new Set(
-      rules.filter((row) => row.namespace_id === namespaceId).map((row) => row.definition.name),
+      allRules.filter((row) => row.namespace_id === namespaceId).map((row) => row.definition.name),
     );
     for (const fact of facts) {
       if (fact.namespaceId !== namespaceId || fact.at < createdAt) continue;
-      const named = notify(fact);
+      const named = fact.notify;
       if (rule.name === NOTIFY_RULE) {
         const isTold = NOTIFY_EVENTS.some((event) => event === fact.event);
         if (isTold)

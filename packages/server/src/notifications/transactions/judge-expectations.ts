@@ -4,11 +4,13 @@
  */
 import { NOTIFICATION_REPEAT_MS_DEFAULT } from "../../base/limits.ts";
 import type { Database, Db } from "../../db/db.ts";
+import type { Transaction } from "../../db/transaction.ts";
 import { readerAdvance, readerGet, readerLock } from "../../engine/store/event-reader.ts";
 import type { LateEvent } from "../domain/notification-rule.ts";
 import { notificationRuleAll, type RuleRow } from "../store/channel.ts";
 import { queueMark, scheduleLate, taskLate, type LateRow } from "../store/expectation.ts";
-import { groupAdd, groupLate, groupRecoverLate, type LateGroup } from "../store/notification.ts";
+import { groupLate, groupRecoverLate, type LateGroup } from "../store/group.ts";
+import { addToGroups, describeRule, isolateIn } from "./isolate-in.ts";
 
 const READER = "expectations";
 /** Interval between two looks of all servers together. */
@@ -26,14 +28,30 @@ export async function judgeExpectations(db: Database): Promise<void> {
     if (locked === undefined || locked.seconds_since < LOOK_INTERVAL_S) return;
     await readerAdvance(tx, READER, 0);
     const present = expecting(await notificationRuleAll(tx));
-    await queueMark(
+    const waitsMs = present.map(({ definition }) => definition.expect?.startWithinMs ?? 0);
+    await queueMark(tx, Math.max(0, ...waitsMs.filter(Number.isSafeInteger)));
+    const unjudged = new Set<string>();
+    const late = await isolateIn(
       tx,
-      Math.max(0, ...present.map(({ definition }) => definition.expect?.startWithinMs ?? 0)),
+      present,
+      lateOfAll,
+      ({ namespace_id: id, definition: { name } }) => {
+        unjudged.add(`${id}/${name}`);
+        return { ...describeRule(id, name), isRetried: true };
+      },
     );
-    const late: LateGroup[] = [];
-    for (const rule of present) late.push(...(await lateOf(tx, rule)));
-    await tell(tx, present, late);
+    // What could not be judged is not resolved.
+    const open = (await groupLate(tx)).filter(
+      ({ namespaceId, rule }) => !unjudged.has(`${namespaceId}/${rule}`),
+    );
+    await tell(tx, present, late, open);
   });
+}
+
+async function lateOfAll(tx: Db, rules: readonly RuleRow[]): Promise<readonly LateGroup[]> {
+  const late: LateGroup[] = [];
+  for (const rule of rules) late.push(...(await lateOf(tx, rule)));
+  return late;
 }
 
 /** What is late now by one rule, once for each of its channels. */
@@ -68,10 +86,14 @@ function eventsOf(late: LateRow): readonly (readonly [LateEvent, number])[] {
 }
 
 /** Opens groups for what has become late, and ends those of what is late no more. */
-async function tell(tx: Db, rules: readonly RuleRow[], late: readonly LateGroup[]): Promise<void> {
+async function tell(
+  tx: Transaction,
+  rules: readonly RuleRow[],
+  late: readonly LateGroup[],
+  open: readonly LateGroup[],
+): Promise<void> {
   const keyOf = (group: Omit<LateGroup, "count">): string =>
     JSON.stringify([group.namespaceId, group.rule, group.channel, group.event, group.subject]);
-  const open = await groupLate(tx);
   const known = new Set(open.map(keyOf));
   const still = new Set(late.map(keyOf));
   const at = new Date();
@@ -83,9 +105,9 @@ async function tell(tx: Db, rules: readonly RuleRow[], late: readonly LateGroup[
         (row) => row.namespace_id === group.namespaceId && row.definition.name === group.rule,
       );
       const repeatMs = rule?.definition.repeatMs ?? NOTIFICATION_REPEAT_MS_DEFAULT;
-      return { ...group, firstAt: at, lastAt: at, jobIds: [], groupMs: 0, repeatMs };
+      return { ...group, firstAt: at, lastAt: at, ids: [], groupMs: 0, repeatMs };
     });
-  if (additions.length > 0) await groupAdd(tx, additions);
+  await addToGroups(tx, additions);
   const over = open.filter((group) => !still.has(keyOf(group)));
   if (over.length > 0) await groupRecoverLate(tx, over);
 }

@@ -7,10 +7,18 @@ import { randomBytes } from "node:crypto";
 import { AppError } from "../../base/errors.ts";
 import { mayNameSecrets } from "../../base/secret-text.ts";
 import type { Db } from "../../db/db.ts";
+import { isolate } from "../../db/isolate.ts";
 import { NONCE_BYTES, type SecretKey } from "../../engine/domain/sealed-secret.ts";
+import { setAsideNote } from "../../engine/store/set-aside.ts";
 import type { Channel } from "../domain/channel.ts";
+import { NOTIFICATION_LOOP } from "../domain/notification.ts";
 import { openChannel, sealChannel, type StoredChannel } from "../domain/sealed-channel.ts";
-import { channelListUnfit, channelReseal, hasPlainChannelServer } from "../store/channel.ts";
+import {
+  channelListUnfit,
+  channelReseal,
+  hasPlainChannelServer,
+  type ChannelRow,
+} from "../store/channel.ts";
 
 export type ToStored = (namespaceId: number, channel: Channel) => StoredChannel;
 
@@ -39,14 +47,21 @@ export async function resealChannels(
   const rows = await channelListUnfit(db, isRotation ? newest.id : undefined);
   if (rows.length === 0) return;
   const toStored = await storedForm(db, keys);
-  for (const row of rows) {
-    const { namespaceId, definition } = row;
-    const channel = (isRotation ? requireChannel : openChannel)(keys, namespaceId, definition);
-    if (channel === undefined) continue;
-    const stored = toStored(namespaceId, channel);
-    const isSameForm = "sealed" in stored === "sealed" in definition;
-    if (isRotation || !isSameForm) await channelReseal(db, row, stored);
-  }
+  const reseal = async (some: readonly ChannelRow[]): Promise<void> => {
+    for (const row of some) {
+      const { namespaceId, definition } = row;
+      const channel = (isRotation ? requireChannel : openChannel)(keys, namespaceId, definition);
+      if (channel === undefined) continue;
+      const stored = toStored(namespaceId, channel);
+      const isSameForm = "sealed" in stored === "sealed" in definition;
+      if (isRotation || !isSameForm) await channelReseal(db, row, stored);
+    }
+  };
+  if (isRotation) return reseal(rows);
+  await isolate(rows, reseal, async ({ namespaceId, definition: { name } }, error) => {
+    const item = `channel ${name} in namespace ${namespaceId}`;
+    await setAsideNote(db, { loop: NOTIFICATION_LOOP, item, namespaceId, error, isRetried: true });
+  });
 }
 
 /** Decrypts a channel. @throws AppError secret_key_missing */

@@ -1,84 +1,130 @@
 /** Writes the messages of groups that are due. */
 import { randomUUID } from "node:crypto";
 
+import { NOTIFICATION_JOBS_MAX } from "../../base/limits.ts";
 import type { Database, Db } from "../../db/db.ts";
+import { isolate } from "../../db/isolate.ts";
+import { setAsideNote } from "../../engine/store/set-aside.ts";
+import type { ChannelKind } from "../domain/channel.ts";
 import { isLateEvent, NOTIFY_RULE } from "../domain/notification-rule.ts";
-import { composeMessage, composeResolved } from "../domain/notification.ts";
+import {
+  composeMessage,
+  composeResolved,
+  isRunEvent,
+  NOTIFICATION_LOOP,
+  type NotificationGroup,
+  type NotificationMessage,
+} from "../domain/notification.ts";
 import { quietUntilMs } from "../domain/quiet-hours.ts";
 import {
-  deliveryNote,
+  endedItems,
   groupChange,
   groupLockDue,
-  jobErrors,
-  notificationInsert,
+  type GroupKey,
   type GroupRow,
-} from "../store/notification.ts";
+} from "../store/group.ts";
+import { deliveryNote, notificationInsert } from "../store/notification.ts";
+import { describeGroup } from "./isolate-in.ts";
 
 const GROUPS_MAX = 100;
+/** Of one group in one transaction. */
+const CALLBACKS_MAX = 200;
 /** Least time until a message that it is over. */
 const REPEAT_MS_MIN = 1_000;
 /** After this time without news, the end is not announced any more. */
 const RECOVERY_MS_MAX = 7 * 86_400_000;
 
-/** One transaction. @returns how many groups were due */
-export function writeNotifications(db: Database): Promise<number> {
+type DueGroup = GroupRow & GroupKey & NotificationGroup;
+
+/** One transaction. @param baseUrl for links @returns whether any group was due */
+export function writeNotifications(db: Database, baseUrl: string | undefined): Promise<boolean> {
   return db.transaction(async (tx) => {
-    const groups = await groupLockDue(tx, GROUPS_MAX);
-    for (const group of groups) {
-      const { definition: channel, is_urgent: isUrgent, now } = group;
-      const isOver = group.count === 0 && group.recovered_at === null && !canRecover(group);
-      if (channel === null && group.rule === NOTIFY_RULE) await noteMissing(tx, group);
-      if (channel === null || isUrgent === null || isOver) {
-        await groupChange(tx, { ...group, next: "delete" });
-        continue;
-      }
-      const againAt = new Date(now.getTime() + Math.max(group.repeat_ms, REPEAT_MS_MIN));
-      if (group.count === 0 && group.recovered_at === null) {
-        await groupChange(tx, { ...group, next: "wait", dueAt: againAt });
-        continue;
-      }
-      const quietMs =
-        channel.quietHours === undefined || isUrgent
-          ? undefined
-          : quietUntilMs(channel.quietHours, now.getTime());
-      if (quietMs !== undefined) {
-        await groupChange(tx, { ...group, next: "wait", dueAt: new Date(quietMs) });
-        continue;
-      }
-      const jobs = group.job_ids.length === 0 ? [] : await jobErrors(tx, group.job_ids);
-      const isResolved = group.count === 0;
-      const message = isResolved
-        ? composeResolved(groupOf(group), group.namespace, channel.kind)
-        : composeMessage(groupOf(group), group.namespace, jobs, channel.kind, {
-            title: group.title_template ?? undefined,
-            text: group.text_template ?? undefined,
-          });
-      const { namespace_id: namespaceId, rule } = group;
-      await notificationInsert(tx, [
-        { id: randomUUID(), namespaceId, channel: group.channel, rule, message },
-      ]);
-      await groupChange(
-        tx,
-        isResolved ? { ...group, next: "delete" } : { ...group, next: "sent", dueAt: againAt },
-      );
-    }
-    return groups.length;
+    const groups = (await groupLockDue(tx, GROUPS_MAX)).map((row): DueGroup => ({
+      ...row,
+      namespaceId: row.namespace_id,
+      firstAt: row.first_at,
+      lastAt: row.last_at,
+      baseUrl,
+    }));
+    await isolate(
+      groups,
+      (some) =>
+        tx.savepoint(async (part) => {
+          for (const group of some) await writeGroup(part, group);
+        }),
+      async (group, error) => {
+        const note = { ...describeGroup(group), loop: NOTIFICATION_LOOP, error, isRetried: true };
+        const dueAt = new Date(group.now.getTime() + (await setAsideNote(tx, note)));
+        await groupChange(tx, { ...group, next: "wait", dueAt });
+      },
+    );
+    return groups.length > 0;
   });
 }
 
+async function writeGroup(tx: Db, group: DueGroup): Promise<void> {
+  const { definition: channel, rule_definition: rule, now, count } = group;
+  const isWaiting = count === 0 && group.recovered_at === null;
+  const isRuleGone = rule === null && group.rule !== NOTIFY_RULE;
+  if (channel === null && group.rule === NOTIFY_RULE) await noteMissing(tx, group);
+  if (channel === null || isRuleGone || (isWaiting && !canRecover(group))) {
+    return groupChange(tx, { ...group, next: "delete" });
+  }
+  const againAt = new Date(now.getTime() + Math.max(group.repeat_ms, REPEAT_MS_MIN));
+  if (isWaiting) return groupChange(tx, { ...group, next: "wait", dueAt: againAt });
+  const quietMs =
+    channel.quietHours === undefined || rule?.isUrgent === true
+      ? undefined
+      : quietUntilMs(channel.quietHours, now.getTime());
+  if (quietMs !== undefined)
+    return groupChange(tx, { ...group, next: "wait", dueAt: new Date(quietMs) });
+  const messages = await messagesOf(tx, group, channel.kind);
+  const { namespaceId } = group;
+  await notificationInsert(
+    tx,
+    messages.map((message) => ({
+      id: randomUUID(),
+      namespaceId,
+      channel: group.channel,
+      rule: group.rule,
+      message,
+    })),
+  );
+  const sentCount = messages.reduce((sum, message) => sum + message.count, 0);
+  if (count === 0) return groupChange(tx, { ...group, next: "delete" });
+  if (sentCount < count) return groupChange(tx, { ...group, next: "more", sentCount });
+  return groupChange(tx, { ...group, next: "sent", dueAt: againAt });
+}
+
+/** One message; or one for each run, if a webhook gets them without a wait: that is a callback. */
+async function messagesOf(
+  tx: Db,
+  group: DueGroup,
+  kind: ChannelKind,
+): Promise<readonly NotificationMessage[]> {
+  const { event, count, ids } = group;
+  if (count === 0) return [composeResolved(group, kind, group.recovered_at ?? group.now)];
+  const templates = group.rule_definition ?? {};
+  const outcome = isRunEvent(event) ? event.replace("run_", "") : undefined;
+  const isCallback =
+    outcome !== undefined && kind === "webhook" && group.repeat_ms === 0 && ids.length > 0;
+  const named = ids.slice(0, isCallback ? CALLBACKS_MAX : NOTIFICATION_JOBS_MAX);
+  const items = named.length === 0 ? [] : await endedItems(tx, named, outcome);
+  return isCallback
+    ? items.map((item) => composeMessage({ ...group, count: 1 }, [item], kind, templates))
+    : [composeMessage(group, items, kind, templates)];
+}
+
 /** A definition names a channel that does not exist: the log of deliveries is where its author looks. */
-async function noteMissing(tx: Db, group: GroupRow): Promise<void> {
+async function noteMissing(tx: Db, group: DueGroup): Promise<void> {
+  const error = `There is no channel or rule ${JSON.stringify(group.channel)}; notify of ${group.subject} names it.`;
   await deliveryNote(tx, {
+    ...group,
     id: randomUUID(),
-    namespace_id: group.namespace_id,
-    channel: group.channel,
-    rule: group.rule,
-    title: composeMessage(groupOf(group), group.namespace, [], "webhook").title,
+    title: composeMessage(group, [], "webhook").title,
     attempt: 1,
-    outcome: "failed",
     durationMs: 0,
-    error: `There is no channel or rule ${JSON.stringify(group.channel)}; notify of ${group.subject} names it.`,
-    retryMs: 0,
+    ends: [{ outcome: "failed", error }],
   });
 }
 
@@ -86,19 +132,4 @@ async function noteMissing(tx: Db, group: GroupRow): Promise<void> {
 function canRecover({ event, last_at: lastAt, now }: GroupRow): boolean {
   if (event === "job_dead") return now.getTime() - lastAt.getTime() < RECOVERY_MS_MAX;
   return isLateEvent(event);
-}
-
-function groupOf(row: GroupRow) {
-  return {
-    namespaceId: row.namespace_id,
-    rule: row.rule,
-    channel: row.channel,
-    event: row.event,
-    subject: row.subject,
-    count: row.count,
-    firstAt: row.first_at,
-    lastAt: row.last_at,
-    jobIds: row.job_ids,
-    reason: row.reason ?? undefined,
-  };
 }

@@ -50,6 +50,8 @@ export interface Delivery {
   outcome: string;
   durationMs: number;
   error: string;
+  /** The phone number or e-mail address. Absent: the result is that of the whole channel. */
+  recipient?: string | undefined;
 }
 
 export interface ListDeliveriesRequest {
@@ -240,6 +242,7 @@ function createBaseDelivery(): Delivery {
     outcome: "",
     durationMs: 0,
     error: "",
+    recipient: undefined,
   };
 }
 
@@ -271,6 +274,9 @@ export const Delivery: MessageFns<Delivery> = {
     }
     if (message.error !== "") {
       writer.uint32(74).string(message.error);
+    }
+    if (message.recipient !== undefined) {
+      writer.uint32(82).string(message.recipient);
     }
     return writer;
   },
@@ -360,6 +366,14 @@ export const Delivery: MessageFns<Delivery> = {
             message.error = reader.string();
             continue;
           }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.recipient = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -386,6 +400,7 @@ export const Delivery: MessageFns<Delivery> = {
     message.outcome = object.outcome ?? "";
     message.durationMs = object.durationMs ?? 0;
     message.error = object.error ?? "";
+    message.recipient = object.recipient ?? undefined;
     return message;
   },
 };

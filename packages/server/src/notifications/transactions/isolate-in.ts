@@ -1,0 +1,60 @@
+/** Keeps one bad event, rule or group from stopping the others in a transaction. */
+import { isolate } from "../../db/isolate.ts";
+import type { Transaction } from "../../db/transaction.ts";
+import { setAsideNote, type SetAside } from "../../engine/store/set-aside.ts";
+import { NOTIFICATION_LOOP } from "../domain/notification.ts";
+import { groupAdd, type GroupAddition, type GroupKey } from "../store/group.ts";
+
+export type Described = Omit<SetAside, "loop" | "error">;
+
+/** Does `work` for all items, and records those that fail alone. @returns the results of the others */
+export async function isolateIn<Item, Result>(
+  tx: Transaction,
+  items: readonly Item[],
+  work: (part: Transaction, some: readonly Item[]) => Promise<readonly Result[]>,
+  describe: (item: Item) => Described,
+): Promise<readonly Result[]> {
+  const results = await isolate(
+    items,
+    (some) => tx.savepoint((part) => work(part, some)),
+    async (item, error) => {
+      await setAsideNote(tx, { loop: NOTIFICATION_LOOP, error, ...describe(item) });
+      return [];
+    },
+  );
+  return results.flat();
+}
+
+/** Adds to groups, and records additions that the database refuses. */
+export async function addToGroups(
+  tx: Transaction,
+  additions: readonly GroupAddition[],
+): Promise<void> {
+  await isolateIn(
+    tx,
+    additions,
+    (part, some) => groupAdd(part, some).then(() => []),
+    (addition) => ({
+      ...describeGroup(addition),
+      content: JSON.stringify(addition),
+      isRetried: false,
+    }),
+  );
+}
+
+export function describeGroup({
+  namespaceId,
+  event,
+  subject,
+  rule,
+  channel,
+}: GroupKey): Omit<Described, "isRetried"> {
+  return {
+    item: `${event} of ${subject} by rule ${rule} to channel ${channel} in namespace ${namespaceId}`,
+    namespaceId,
+  };
+}
+
+export function describeRule(namespaceId: number, name: string): Omit<Described, "isRetried"> {
+  return { item: `rule ${name} in namespace ${namespaceId}`, namespaceId };
+}
