@@ -292,6 +292,7 @@ create table baton.delivery (
   outcome baton.delivery_outcome not null,
   duration_ms integer not null,
   error text,
+  recipient text,
   constraint failures_have_an_error CHECK ((outcome = 'delivered'::baton.delivery_outcome) = (error IS NULL))
 ) partition by range (at);
 alter table baton.delivery replica identity full;
@@ -514,6 +515,20 @@ create table baton.job_minute (
 ) with (fillfactor=70);
 CREATE INDEX job_minute_age ON baton.job_minute USING btree (minute);
 
+create table baton.kafka_installation (
+  is_only boolean default true not null,
+  has_shared_groups boolean not null,
+  id text,
+  constraint kafka_installation_pkey PRIMARY KEY (is_only),
+  constraint kafka_installation_is_only_check CHECK (is_only)
+);
+
+create table baton.kafka_topic (
+  name text not null,
+  first_id text not null,
+  constraint kafka_topic_pkey PRIMARY KEY (name)
+);
+
 create table baton.lane (
   id integer generated always as identity not null,
   namespace_id integer not null,
@@ -640,6 +655,7 @@ create table baton.notification (
   created_at timestamp with time zone default baton.clock() not null,
   attempt integer default 0 not null,
   due_at timestamp with time zone default baton.clock() not null,
+  settled_recipients text[] default '{}'::text[] not null,
   constraint notification_pkey PRIMARY KEY (id)
 );
 CREATE INDEX notification_due ON baton.notification USING btree (due_at);

@@ -199,6 +199,7 @@ export async function startServer({
       reads,
       leases,
       logger,
+      servesHttp: true,
       send: createSend(config.channelAddresses ?? "private"),
       heartbeat:
         config.heartbeatUrl === undefined
@@ -209,7 +210,13 @@ export async function startServer({
     });
     stops.push(["the engine", () => engine.stop()]);
     const kafka =
-      config.kafka && startKafka(config.kafka, { db, entrance: engine.entrance, logger });
+      config.kafka &&
+      startKafka(config.kafka, {
+        db,
+        entrance: engine.entrance,
+        loops: engine.counting.loops,
+        logger,
+      });
     if (kafka !== undefined) stops.push(["Kafka", () => kafka.stop()]);
     stops.push(["event handlers", startEventHandlers(engine, { ...config, kafka, logger })]);
 

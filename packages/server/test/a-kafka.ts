@@ -40,12 +40,16 @@ export async function kafkaMissing(): Promise<string | undefined> {
   return undefined;
 }
 
+export const SCRAM_USER = { username: "baton", password: "scram-password" } as const;
+
 export interface KafkaBroker {
   readonly address: string;
+  /** Takes only {@link SCRAM_USER}. */
+  readonly scramAddress: string;
   /** Kills it. */
   readonly kill: () => Promise<void>;
-  /** Starts it again, with what it had. */
-  readonly start: () => Promise<void>;
+  /** Starts it again, with what it had. At first it creates no topics by itself. */
+  readonly start: (options?: { readonly createsTopics: boolean }) => Promise<void>;
 }
 
 /** Starts a broker that is killed after the suite. */
@@ -54,11 +58,12 @@ export async function aKafka(cleanup: {
 }): Promise<KafkaBroker> {
   const classes = `${await jars()}/*`;
   const directory = await mkdtemp(path.join(tmpdir(), "baton-kafka-"));
-  const [port = 0, controllerPort = 0] = await freePorts(2);
+  const [port = 0, controllerPort = 0, scramPort = 0] = await freePorts(3);
   const file = path.join(directory, "server.properties");
-  await writeFile(file, settings(directory, port, controllerPort));
+  await writeFile(file, settings(directory, { port, controllerPort, scramPort }));
   const format = ["kafka.tools.StorageTool", "format", "-t", "AAAAAAAAAAAAAAAAAAAAAA", "-c", file];
-  await run("java", ["-cp", classes, ...format]);
+  const user = `SCRAM-SHA-512=[name=${SCRAM_USER.username},password=${SCRAM_USER.password}]`;
+  await run("java", ["-cp", classes, ...format, "--add-scram", user]);
   const log = aProgramLog(path.join(directory, "log"));
   let broker: ChildProcess | undefined;
   const kill = async (): Promise<void> => {
@@ -67,11 +72,20 @@ export async function aKafka(cleanup: {
     if (broker.exitCode === null && broker.kill("SIGKILL")) await ended;
     broker = undefined;
   };
-  const start = async (): Promise<void> => {
+  const start = async ({ createsTopics } = { createsTopics: false }): Promise<void> => {
     const { stdio } = log;
     const started = spawn(
       "java",
-      ["-Xmx256m", "-XX:TieredStopAtLevel=1", "-cp", classes, "kafka.Kafka", file],
+      [
+        "-Xmx256m",
+        "-XX:TieredStopAtLevel=1",
+        "-cp",
+        classes,
+        "kafka.Kafka",
+        file,
+        "--override",
+        `auto.create.topics.enable=${createsTopics}`,
+      ],
       { stdio },
     );
     broker = started;
@@ -88,7 +102,7 @@ export async function aKafka(cleanup: {
     await rm(directory, { recursive: true, force: true });
   });
   await start();
-  return { address: `127.0.0.1:${port}`, kill, start };
+  return { address: `127.0.0.1:${port}`, scramAddress: `127.0.0.1:${scramPort}`, kill, start };
 }
 
 /** Downloads Kafka once for each user. @returns the folder with its classes */
@@ -105,13 +119,19 @@ async function jars(): Promise<string> {
   return folder;
 }
 
-const settings = (directory: string, port: number, controllerPort: number): string => `
+const settings = (
+  directory: string,
+  { port, controllerPort, scramPort }: Readonly<Record<string, number>>,
+): string => `
 process.roles=broker,controller
 node.id=1
 controller.quorum.voters=1@127.0.0.1:${controllerPort}
-listeners=PLAINTEXT://127.0.0.1:${port},CONTROLLER://127.0.0.1:${controllerPort}
-advertised.listeners=PLAINTEXT://127.0.0.1:${port}
+listeners=PLAINTEXT://127.0.0.1:${port},CONTROLLER://127.0.0.1:${controllerPort},SASL_PLAINTEXT://127.0.0.1:${scramPort}
+advertised.listeners=PLAINTEXT://127.0.0.1:${port},SASL_PLAINTEXT://127.0.0.1:${scramPort}
+sasl.enabled.mechanisms=SCRAM-SHA-512
+listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;
 controller.listener.names=CONTROLLER
+listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT
 log.dirs=${path.join(directory, "data")}
 offsets.topic.replication.factor=1
 offsets.topic.num.partitions=1

@@ -1,196 +1,565 @@
-/** Events to Kafka and jobs from it, with a real broker. */
+/** Events to Kafka and jobs from it, with a real broker. Each test has installations and topics of its own. */
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
-import { before, describe, it } from "node:test";
-import { setTimeout } from "node:timers/promises";
+import { readFile } from "node:fs/promises";
+import { before, describe, it, type TestContext } from "node:test";
+import { Admin, Consumer, Producer, type Message } from "@platformatic/kafka";
 import { pino } from "pino";
 
+import { aServer } from "../../../test/server-process.ts";
+import { aStage } from "../../../test/stage.ts";
 import { createHttpApp } from "../src/api/http/http.ts";
+import type { LoopFigures } from "../src/base/loop-tally.ts";
 import { COMPATIBILITY_APIS } from "../src/compat/apis.ts";
-import { EventWorker } from "../src/compat/conductor/event-worker.ts";
+import { startEventHandlers } from "../src/compat/start-events.ts";
+import type { KafkaSettings } from "../src/config/config.ts";
 import type { Database } from "../src/db/db.ts";
+import { sql } from "../src/db/sql.ts";
+import { pruneJobs } from "../src/engine/dispatch/loops/prune-jobs.ts";
 import { readerGet } from "../src/engine/store/event-reader.ts";
-import { KafkaSender, openConsumer, type TextMessage } from "../src/kafka/connection.ts";
 import { startKafka } from "../src/kafka/start-kafka.ts";
-import { aKafka, kafkaMissing, type KafkaBroker } from "./a-kafka.ts";
+import { aKafka, kafkaMissing, SCRAM_USER, type KafkaBroker } from "./a-kafka.ts";
 import { anEngine, aPlayedWorker, type StartedEngine } from "./an-engine.ts";
-import { aDatabase } from "./database.ts";
-import { suiteCleanup } from "./suite.ts";
+import { aDatabase, aDatabaseConnection, databaseUrl } from "./database.ts";
+import { suiteCleanup, testCleanup } from "./suite.ts";
 import { until } from "./until.ts";
 
 const missing = await kafkaMissing();
 
+const DEFAULTS: KafkaSettings = {
+  ...{ brokers: [], eventsTopic: undefined, jobsTopic: undefined, group: undefined, isTls: false },
+  ...{ username: undefined, password: undefined, saslMechanism: "PLAIN" as const },
+};
+
+interface Installation extends StartedEngine {
+  readonly db: Database;
+  readonly log: readonly string[];
+  /** Connects it as main.ts does. @returns what disconnects it */
+  readonly connect: (settings?: Partial<KafkaSettings>) => Promise<() => Promise<void>>;
+  /** Of the jobs of a task, sorted. */
+  readonly inputs: (task?: string) => Promise<readonly string[]>;
+  readonly setAside: () => Promise<
+    readonly { item: string; reason: string; content: string | null }[]
+  >;
+  readonly loop: (name: string) => LoopFigures;
+  /** Calls Conductor's API. */
+  readonly post: (url: string, payload: object) => Promise<void>;
+}
+
+const job = (input: unknown, more: object = {}): string =>
+  JSON.stringify({ task: "pay", input, ...more });
+
+/** Applies the migration as an upgrade does: to a database that has had a server. */
+async function migrateBesideServer(db: Database): Promise<void> {
+  const text = await readFile(new URL("../migrations/0108-kafka.sql", import.meta.url), "utf8");
+  const client = await db.connect("test");
+  await client.query(`drop table baton.kafka_installation, baton.kafka_topic; ${text}`);
+  await client.end();
+}
+
+async function prune(db: Database): Promise<void> {
+  for (const step of Object.values(pruneJobs(db, { finishedDays: 1, deadDays: 1 }))) await step();
+}
+
+async function within5Seconds(isSo: () => Promise<boolean>): Promise<void> {
+  const startMs = performance.now();
+  await until(isSo);
+  assert.ok(performance.now() - startMs < 5_000);
+}
+
 describe("Kafka", { skip: missing }, () => {
   const cleanup = suiteCleanup();
-  let connection = { brokers: [""], isTls: false, username: undefined, password: undefined };
   let broker: KafkaBroker;
-  let engine: StartedEngine;
-  let db: Database;
+  let admin: Admin;
+  let producer: Producer;
+  const client = () => ({
+    clientId: "test",
+    bootstrapBrokers: [broker.address],
+    retries: 40,
+    retryDelay: 250,
+  });
   before(async () => {
     broker = await aKafka(cleanup);
-    connection = { ...connection, brokers: [broker.address] };
-    db = await aDatabase(cleanup);
-    engine = await anEngine(db, cleanup);
+    [admin, producer] = [new Admin(client()), new Producer(client())];
+    cleanup.after(async () => void (await Promise.all([admin.close(), producer.close()])));
   });
 
-  const start = (topics: { readonly eventsTopic?: string; readonly jobsTopic?: string }) => {
-    const settings = { eventsTopic: undefined, jobsTopic: undefined, ...connection, ...topics };
-    return startKafka(settings, {
-      db,
-      entrance: engine.entrance,
-      logger: pino({ level: "silent" }),
+  const aTopic = async ({
+    name = `t-${randomBytes(4).toString("hex")}`,
+    bytesMax = 1_000_000,
+  } = {}): Promise<string> => {
+    const configs = [{ name: "max.message.bytes", value: String(bytesMax) }];
+    const [created] = await admin.createTopics({
+      topics: [name],
+      partitions: 2,
+      replicas: 1,
+      configs,
+    });
+    // The broker learns of it after the controller has answered.
+    const knows = { topics: [name], forceUpdate: true };
+    await until(() =>
+      producer.metadata(knows).then(
+        ({ topics }) => topics.get(name)?.id === created?.id,
+        () => false,
+      ),
+    );
+    return name;
+  };
+  const produce = async (
+    topic: string,
+    partition: number,
+    ...values: readonly (string | Buffer)[]
+  ): Promise<void> => {
+    const headers = new Map([[Buffer.from("trace"), Buffer.from([0xfe])]]);
+    await producer.send({
+      messages: values.map((value) => ({ topic, partition, headers, value: Buffer.from(value) })),
     });
   };
-  /** Reads a topic from its beginning until each text has come. */
+  /** Reads a topic from its beginning until there is enough. */
   const readTopic = async (
     topic: string,
-    ...texts: readonly string[]
-  ): Promise<readonly TextMessage[]> => {
-    const left = new Set(texts);
-    const consumer = await openConsumer(connection, randomBytes(8).toString("hex"));
-    const stream = await consumer.consume({ topics: [topic], mode: "earliest" });
-    const messages: TextMessage[] = [];
-    for await (const message of stream) {
+    isEnough: (read: readonly Message[]) => boolean,
+  ): Promise<readonly Message[]> => {
+    const consumer = new Consumer({
+      ...client(),
+      groupId: randomBytes(8).toString("hex"),
+      maxWaitTime: 100,
+    });
+    const messages: Message[] = [];
+    for await (const message of await consumer.consume({
+      topics: [topic],
+      mode: "earliest",
+      autocommit: false,
+    })) {
       messages.push(message);
-      for (const text of left) if (message.value.includes(text)) left.delete(text);
-      if (left.size === 0) break;
+      if (isEnough(messages)) break;
     }
     await consumer.close(true);
     return messages;
   };
+  const anInstallation = async (
+    t: TestContext,
+    { isUpgraded = false } = {},
+  ): Promise<Installation> => {
+    const own = testCleanup(t);
+    const db = await aDatabase(own);
+    const engine = await anEngine(db, own);
+    if (isUpgraded) await migrateBesideServer(db);
+    const { entrance, operations, counting } = engine;
+    await operations.taskPut({ name: "pay" });
+    const log: string[] = [];
+    const logger = pino({}, { write: (line) => void log.push(line) });
+    const app = createHttpApp({ compat: COMPATIBILITY_APIS, entrance, version: "0.0.0" });
+    own.after(() => app.close());
+    return {
+      ...{ ...engine, db, log },
+      connect: async (settings = {}) => {
+        const config = { ...DEFAULTS, brokers: [broker.address], ...settings };
+        const kafka = startKafka(config, { db, entrance, loops: counting.loops, logger });
+        const stopHandlers = startEventHandlers(engine, {
+          kafka,
+          logger,
+          payloadBytesMax: 1_000_000,
+        });
+        let stopping: Promise<void> | undefined;
+        const stop = (): Promise<void> => (stopping ??= stopHandlers().then(kafka.stop));
+        own.after(stop);
+        const { eventsTopic } = config;
+        await until(
+          async () => !eventsTopic || (await readerGet(db, `kafka ${eventsTopic}`)).length > 0,
+        );
+        return stop;
+      },
+      inputs: async (task = "pay") =>
+        (await operations.jobList({ filter: { task }, includePayloads: true })).items
+          .map(({ input = "" }) => input)
+          .toSorted(),
+      setAside: () =>
+        db.query(sql`select item, reason, content from baton.set_aside order by item`),
+      loop: (name) =>
+        counting.loops.figures().find((loop) => loop.name === name) ??
+        assert.fail(`no loop ${name}`),
+      post: async (url, payload) => {
+        const answer = await app.inject({ method: "POST", url: `/api${url}`, payload });
+        assert.equal(answer.statusCode, 200, answer.body);
+      },
+    };
+  };
+  const hasJobs = (baton: Installation, count: number, task?: string) => async () =>
+    (await baton.inputs(task)).length >= count;
+  /** Starts the workflow "ship" for each message of a topic. */
+  const handle = async ({ post }: Pick<Installation, "post">, topic: string): Promise<void> => {
+    const start_workflow = { name: "ship", correlationId: "${order}" };
+    const actions = [{ action: "start_workflow", start_workflow }];
+    await post("/event", { name: `on-${topic}`, event: `kafka:${topic}`, active: true, actions });
+  };
+  const SHIP = { name: "ship", tasks: [{ name: "wait", taskReferenceName: "wait", type: "WAIT" }] };
+  const shipped = async ({ operations }: Installation): Promise<readonly string[]> =>
+    (await operations.runList({ filter: { workflow: "ship" } })).items
+      .map((run) => run.correlationId ?? "")
+      .toSorted();
 
-  it("gets every event of a job in order", async () => {
-    const eventsTopic = `events-${randomBytes(4).toString("hex")}`;
-    const kafka = start({ eventsTopic });
-    const worker = await aPlayedWorker(engine, { tasks: [{ name: "noop" }] });
-    await until(async () => (await readerGet(db, `kafka ${eventsTopic}`)).length > 0);
+  describe("export", () => {
+    it("sends every event of a job in order", async (t) => {
+      const [baton, eventsTopic] = [await anInstallation(t), await aTopic()];
+      await baton.connect({ eventsTopic });
+      const worker = await aPlayedWorker(baton, { tasks: [{ name: "noop" }] });
 
-    const [job] = await engine.operations.submit([{ task: "noop", input: "1" }]);
-    await worker.succeed(await worker.job());
-    const messages = await readTopic(eventsTopic, "job_succeeded");
-    await kafka.stop();
+      const [noop] = await baton.operations.submit([{ task: "noop", input: "1" }]);
+      await worker.succeed(await worker.job());
+      const messages = await readTopic(eventsTopic, (read) =>
+        String(read.at(-1)?.value).includes("job_succeeded"),
+      );
 
-    assert.ok(messages.every(({ key }) => key === job?.jobId));
-    const events = messages.map(({ value }): unknown => JSON.parse(value));
-    assert.partialDeepStrictEqual(events.slice(-2), [
-      { event: "job_running", namespace: "default", jobId: job?.jobId, task: "noop", attempt: 1 },
-      { event: "job_succeeded" },
-    ]);
+      assert.ok(messages.every(({ key }) => String(key) === noop?.jobId));
+      assert.partialDeepStrictEqual(
+        messages.map(({ value }): unknown => JSON.parse(String(value))).slice(-2),
+        [
+          {
+            event: "job_running",
+            namespace: "default",
+            jobId: noop?.jobId,
+            task: "noop",
+            attempt: 1,
+          },
+          { event: "job_succeeded" },
+        ],
+      );
+    });
+
+    it("sends a bulk that is larger than a request may be, each event once", async (t) => {
+      const [baton, eventsTopic] = [await anInstallation(t), await aTopic({ bytesMax: 300_000 })];
+      await baton.connect({ eventsTopic });
+
+      await baton.operations.submit(
+        Array.from({ length: 6_000 }, () => ({ task: "pay", input: "1" })),
+      );
+      await baton.operations.submit([{ task: "pay", input: "2" }]);
+      const messages = await readTopic(eventsTopic, (read) => read.length === 6_001);
+
+      assert.equal(new Set(messages.map(({ key }) => String(key))).size, 6_001);
+    });
+
+    it("records an event that the broker refuses with its code, and sends the others", async (t) => {
+      const [baton, eventsTopic] = [await anInstallation(t), await aTopic({ bytesMax: 2_000 })];
+      await baton.connect({ eventsTopic });
+      const workers = ["before", "x".repeat(3_000), "after"];
+
+      await baton.db.query(sql`
+        insert into baton.event (sequence, kind, namespace_id, subject, data)
+        values (baton.event_sequence('worker_left'), 'worker_left', 1, 'workers', ${JSON.stringify({ workers })}::json)`);
+
+      await within5Seconds(async () => {
+        await readTopic(
+          eventsTopic,
+          (read) => new Set(read.map(({ key }) => String(key))).size === 2,
+        );
+        return true;
+      });
+      const notes = await baton.setAside();
+      assert.equal(notes.length, 1);
+      assert.match(notes[0]?.reason ?? "", /MESSAGE_TOO_LARGE/);
+    });
+
+    it("keeps unsent events beyond their retention, and reports their age", async (t) => {
+      const [baton, eventsTopic] = [await anInstallation(t), "created-late"];
+      await baton.connect({ eventsTopic });
+      const [waiting] = await baton.operations.submit([{ task: "pay", input: "1" }]);
+
+      await baton.skipTime(3 * 86_400_000);
+      await prune(baton.db);
+      await until(
+        () =>
+          baton.loop("kafka_export").lagMs >= 3 * 86_400_000 &&
+          baton.loop("kafka_export").failedCount > 0,
+      );
+      await aTopic({ name: eventsTopic });
+
+      const [message] = await readTopic(eventsTopic, () => true);
+      assert.equal(String(message?.key), waiting?.jobId);
+      assert.match(baton.log.join(), /UNKNOWN_TOPIC_OR_PARTITION/);
+      assert.deepEqual(await baton.setAside(), []);
+    });
+
+    it("records that events were deleted while it was turned off", async (t) => {
+      const [baton, eventsTopic] = [await anInstallation(t), await aTopic()];
+      await (
+        await baton.connect({ eventsTopic })
+      )();
+      await baton.operations.submit([{ task: "pay", input: "1" }]);
+      await baton.skipTime(9 * 86_400_000);
+      await prune(baton.db);
+
+      await baton.connect({ eventsTopic });
+
+      await until(async () => (await baton.setAside()).length > 0);
+      assert.match((await baton.setAside())[0]?.reason ?? "", /^Retention deleted events/);
+    });
   });
 
-  it("gets all events and gives all jobs when it goes away in the middle", async () => {
-    const name = randomBytes(4).toString("hex");
-    const [eventsTopic, jobsTopic] = [`events-${name}`, `jobs-${name}`];
-    const { operations } = engine;
-    await operations.taskPut({ name: "later" });
-    const sender = new KafkaSender(connection);
-    const send = async (key: string) =>
-      sender.send([
-        { topic: jobsTopic, key, value: JSON.stringify({ task: "later", input: key }) },
+  describe("intake", () => {
+    it("submits each job once, and copies other messages with their bytes and headers", async (t) => {
+      const [baton, jobsTopic] = [await anInstallation(t), await aTopic()];
+      await aTopic({ name: `${jobsTopic}.refused` });
+      const [keyed, latin1] = [
+        job(7, { idempotencyKey: "order-1" }),
+        Buffer.from(job("Müller"), "latin1"),
+      ];
+      await produce(jobsTopic, 0, keyed, keyed, latin1, job(8));
+
+      await baton.connect({ jobsTopic });
+      const [refused] = await readTopic(`${jobsTopic}.refused`, () => true);
+      await until(hasJobs(baton, 2));
+
+      assert.deepEqual(await baton.inputs(), ["7", "8"]);
+      assert.deepEqual(refused?.value, latin1);
+      const headers = new Map(refused.headerEntries.map(([name, value]) => [String(name), value]));
+      assert.deepEqual(headers.get("trace"), Buffer.from([0xfe]));
+      assert.match(String(headers.get("baton-error")), /^malformed_json: /);
+    });
+
+    for (const [name, bytesMax, code] of [
+      ["is missing", undefined, /Unknown topic/],
+      ["takes only smaller messages", 1_000, /MESSAGE_TOO_LARGE/],
+    ] as const) {
+      it(`keeps a bad message and goes on when the topic for them ${name}`, async (t) => {
+        const [baton, jobsTopic] = [await anInstallation(t), await aTopic()];
+        if (bytesMax !== undefined) await aTopic({ name: `${jobsTopic}.refused`, bytesMax });
+        await baton.connect({ jobsTopic });
+        const bad = Buffer.alloc(2_000, 0xff);
+
+        await produce(jobsTopic, 0, job(1), bad, job(2));
+        await until(async () => (await baton.setAside()).length > 0);
+        await produce(jobsTopic, 0, job(3));
+
+        await within5Seconds(hasJobs(baton, 3));
+        const [note] = await baton.setAside();
+        assert.deepEqual(
+          [note?.item, note?.content],
+          [`message ${jobsTopic}/0/1`, `base64:${bad.toString("base64")}`],
+        );
+        assert.match(note?.reason ?? "", code);
+        assert.equal(baton.log.join().includes("Create it"), bytesMax === undefined);
+      });
+    }
+
+    it("takes the messages of a topic that was created again as new jobs", async (t) => {
+      const [baton, jobsTopic] = [await anInstallation(t), await aTopic()];
+      await baton.connect({ jobsTopic });
+      await produce(jobsTopic, 0, job(1), job(2));
+      await until(hasJobs(baton, 2));
+
+      await admin.deleteTopics({ topics: [jobsTopic] });
+      await aTopic({ name: jobsTopic });
+      await produce(jobsTopic, 0, job(1), job(3), job(4));
+      await until(hasJobs(baton, 5));
+
+      assert.deepEqual(await baton.inputs(), ["1", "1", "2", "3", "4"]);
+    });
+
+    it("serves two upgraded installations, which share their group", async (t) => {
+      const topics = [await aTopic(), await aTopic()];
+      const both = [
+        await anInstallation(t, { isUpgraded: true }),
+        await anInstallation(t, { isUpgraded: true }),
+      ];
+      for (const [index, baton] of both.entries())
+        await baton.connect({ jobsTopic: topics[index] });
+      await until(async () => {
+        const group = (await admin.describeGroups({ groups: ["baton"] })).get("baton");
+        return group?.members.size === 2 && group.state.toUpperCase() === "STABLE";
+      });
+
+      for (const topic of topics)
+        for (const partition of [0, 1]) await produce(topic, partition, job(partition));
+      for (const baton of both) await until(hasJobs(baton, 2));
+
+      assert.deepEqual(await Promise.all(both.map((baton) => baton.inputs())), [
+        ["0", "1"],
+        ["0", "1"],
       ]);
-    const inputs = async () =>
-      (await operations.jobList({ filter: { task: "later" }, includePayloads: true })).items
-        .map(({ input = "" }) => input)
-        .toSorted();
-    const kafka = start({ eventsTopic, jobsTopic });
-    await until(async () => (await readerGet(db, `kafka ${eventsTopic}`)).length > 0);
-    await send("before");
-    await until(async () => (await inputs()).length === 1);
+    });
+
+    for (const isUpgraded of [true, false]) {
+      it(`continues where 7599a007 has stopped, in ${isUpgraded ? "its" : "a new"} database`, async (t) => {
+        const [baton, jobsTopic] = [await anInstallation(t, { isUpgraded }), await aTopic()];
+        await produce(jobsTopic, 0, job("committed"), job("submitted"), job("new"));
+        // A member as that release configures it. It has submitted one job more than it has committed.
+        const old = new Consumer({ ...client(), groupId: "baton", maxWaitTime: 100 });
+        t.after(() => old.close(true));
+        const options = { mode: "committed", fallbackMode: "earliest", autocommit: false } as const;
+        const stream = await old.consume({ topics: [jobsTopic], ...options });
+        const first = await stream[Symbol.asyncIterator]().next();
+        await first.value?.commit();
+        await baton.operations.submit([
+          { task: "pay", input: '"submitted"', idempotencyKey: `kafka/${jobsTopic}/0/1` },
+        ]);
+
+        await baton.connect({ jobsTopic });
+        await until(async () => {
+          const group = (await admin.describeGroups({ groups: ["baton"] })).get("baton");
+          return group?.members.size === (isUpgraded ? 2 : 1);
+        });
+        await old.close(true);
+        await until(hasJobs(baton, 2));
+
+        assert.deepEqual(await baton.inputs(), ['"new"', '"submitted"']);
+        assert.deepEqual(await baton.setAside(), []);
+      });
+    }
+
+    it("signs in with SCRAM, and logs why another mechanism fails", async (t) => {
+      const [baton, jobsTopic] = [await anInstallation(t), await aTopic()];
+      const settings = { ...SCRAM_USER, brokers: [broker.scramAddress], jobsTopic };
+      await produce(jobsTopic, 0, job(1));
+
+      const stop = await baton.connect(settings);
+      await until(() => baton.log.join().includes("UNSUPPORTED_SASL_MECHANISM"));
+      await stop();
+      await baton.connect({ ...settings, saslMechanism: "SCRAM-SHA-512" });
+      await until(hasJobs(baton, 1));
+
+      assert.ok(!baton.log.join().includes(SCRAM_USER.password));
+    });
+  });
+
+  describe("event handlers", () => {
+    it("get every message in each of two new installations, beside a missing topic and a bad message", async (t) => {
+      const topic = await aTopic();
+      const both = [await anInstallation(t), await anInstallation(t)];
+      await produce(topic, 0, '{"order":"before the handler"}');
+      for (const baton of both) {
+        await baton.post("/metadata/workflow", SHIP);
+        await handle(baton, topic);
+        await handle(baton, "missing");
+        await baton.connect();
+      }
+      await produce(topic, 1, '{"order":"a"}');
+      for (const baton of both) await until(async () => (await shipped(baton)).length > 0);
+
+      await produce(topic, 0, Buffer.from([0xff]), '{"order":"b","id":9007199254740993}');
+
+      for (const baton of both) {
+        await within5Seconds(async () => (await shipped(baton)).length === 2);
+        await until(async () => (await baton.setAside()).length === 2);
+        assert.deepEqual(await shipped(baton), ["a", "b"]);
+        assert.match((await baton.inputs("conductor-event")).join(), /"id":9007199254740993/);
+        assert.deepEqual(
+          (await baton.setAside()).map(({ item }) => item),
+          [`message ${topic}/0/1 for default`, "topic missing"],
+        );
+      }
+    });
+
+    it("get what arrived on an unused partition while no server ran", async (t) => {
+      const [baton, topic] = [await anInstallation(t), await aTopic()];
+      await baton.post("/metadata/workflow", SHIP);
+      await handle(baton, topic);
+      const stop = await baton.connect();
+      await produce(topic, 0, '{"order":"a"}');
+      await until(async () => (await shipped(baton)).length === 1);
+      await stop();
+
+      // Dated back, so that only a committed offset finds it.
+      const value = Buffer.from('{"order":"b"}');
+      await producer.send({
+        messages: [{ topic, partition: 1, value, timestamp: BigInt(Date.now() - 3_600_000) }],
+      });
+      await baton.connect();
+      await until(async () => (await shipped(baton)).length === 2);
+
+      assert.deepEqual(await shipped(baton), ["a", "b"]);
+    });
+
+    it("get the messages of EVENT tasks", async (t) => {
+      const [baton, topic] = [await anInstallation(t), await aTopic()];
+      await baton.post("/metadata/workflow", SHIP);
+      await handle(baton, topic);
+      await baton.connect();
+      const tell = {
+        name: "tell",
+        taskReferenceName: "tell",
+        type: "EVENT",
+        sink: `kafka:${topic}`,
+      };
+      await baton.post("/metadata/workflow", {
+        name: "paid",
+        tasks: [{ ...tell, inputParameters: { order: "o-1" } }],
+      });
+
+      await baton.post("/workflow/paid", {});
+
+      const [message] = await readTopic(topic, () => true);
+      assert.partialDeepStrictEqual(JSON.parse(String(message?.value)), {
+        order: "o-1",
+        workflowType: "paid",
+      });
+      await until(async () => (await shipped(baton)).includes("o-1"));
+    });
+  });
+
+  it("feeds a plain `baton server`, also soon after it was killed", async (t) => {
+    const [stage, topic] = [aStage(t), await aTopic()];
+    const environment = { BATON_KAFKA_BROKERS: broker.address };
+    const server = await aServer(stage, databaseUrl(await aDatabaseConnection(stage)), {
+      environment,
+    });
+    const post = async (url: string, payload: object): Promise<void> => {
+      const request = {
+        headers: { "content-type": "application/json" },
+        body: JSON.stringify(payload),
+      };
+      assert.equal(
+        (await fetch(`${server.origin}/api${url}`, { method: "POST", ...request })).status,
+        200,
+      );
+    };
+    const hasShipped = (order: string) => async (): Promise<boolean> =>
+      (await (await fetch(`${server.origin}/api/v1/runs`)).text()).includes(`"${order}"`);
+    await post("/metadata/workflow", SHIP);
+    await handle({ post }, topic);
+    await produce(topic, 0, '{"order":"o-1"}');
+    await until(hasShipped("o-1"));
+
+    await server.kill();
+    await server.start();
+    const startMs = performance.now();
+    await produce(topic, 0, '{"order":"o-2"}');
+    await until(hasShipped("o-2"));
+
+    // The library's default session timeout is 60 s.
+    assert.ok(performance.now() - startMs < 30_000);
+  });
+
+  it("fails passes while the broker is down, then loses no event and no job", async (t) => {
+    const [baton, jobsTopic, eventsTopic] = [
+      await anInstallation(t),
+      await aTopic(),
+      "created-by-the-broker",
+    ];
+    await baton.connect({ eventsTopic, jobsTopic });
+    await produce(jobsTopic, 0, job("before"));
+    await until(hasJobs(baton, 1));
+    const { passCount, failedCount } = baton.loop("kafka_intake");
+    await within5Seconds(async () => baton.loop("kafka_intake").passCount >= passCount + 3);
 
     await broker.kill();
-    await operations.submit([{ task: "later", input: '"during"' }]);
-    await broker.start();
-    await until(async () =>
-      send("after").then(
+    await baton.operations.submit([{ task: "pay", input: '"during"' }]);
+    await until(() => baton.loop("kafka_intake").failedCount >= failedCount + 2);
+    await broker.start({ createsTopics: true });
+    // It may be sent several times while the broker starts.
+    const after = job("after", { idempotencyKey: "after" });
+    await until(() =>
+      produce(jobsTopic, 0, after).then(
         () => true,
         () => false,
       ),
     );
-    await until(async () => (await inputs()).includes('"after"'));
-    const { items } = await operations.jobList({ filter: { task: "later" } });
-    // The message after the fall may have been sent several times.
-    assert.ok(items.length >= 3);
+    await until(hasJobs(baton, 3));
 
-    // Comes to an end only when no event was lost.
-    await readTopic(eventsTopic, ...items.map(({ id }) => id));
-    await kafka.stop();
-    await sender.close();
-  });
-
-  it("submits the jobs of a topic once, however often their messages come", async () => {
-    const jobsTopic = `jobs-${randomBytes(4).toString("hex")}`;
-    const { operations } = engine;
-    await operations.taskPut({ name: "pay" });
-    const sender = new KafkaSender(connection);
-    const value = JSON.stringify({ task: "pay", input: { amount: 7 }, idempotencyKey: "order-1" });
-    const other = JSON.stringify({ task: "pay", input: { amount: 8 } });
-    await sender.send(
-      [value, value, other, "no job"].map((text) => ({ topic: jobsTopic, key: "k", value: text })),
-    );
-
-    const kafka = start({ jobsTopic });
-    const [refused] = await readTopic(`${jobsTopic}.refused`, "no job");
-    await until(
-      async () => (await operations.jobList({ filter: { task: "pay" } })).items.length >= 2,
-    );
-    await kafka.stop();
-    await sender.close();
-
-    const { items } = await operations.jobList({ filter: { task: "pay" }, includePayloads: true });
-    assert.deepEqual(items.map(({ input = "" }) => input).toSorted(), [
-      '{"amount":7}',
-      '{"amount":8}',
-    ]);
-    assert.equal(refused?.value, "no job");
-    assert.match(refused?.headers.get("baton-error") ?? "", /^malformed_json: /);
-  });
-
-  it("brings events to handlers of Conductor's API, and takes those of EVENT tasks", async () => {
-    const topic = `paid-${randomBytes(4).toString("hex")}`;
-    const app = createHttpApp({
-      compat: COMPATIBILITY_APIS,
-      entrance: engine.entrance,
-      version: "0.0.0",
-    });
-    cleanup.after(() => app.close());
-    const post = async (url: string, payload: object): Promise<string> => {
-      const answer = await app.inject({ method: "POST", url: `/api${url}`, payload });
-      assert.equal(answer.statusCode, 200, answer.body);
-      return answer.body;
-    };
-    const kafka = start({});
-    const events = new EventWorker({
-      entrance: engine.entrance,
-      sendToKafka: (record) => kafka.send([record]),
-      onError: () => undefined,
-    });
-    events.take("default");
-    cleanup.after(() => events.stop());
-    const task = { name: "tell", taskReferenceName: "tell", type: "EVENT", sink: `kafka:${topic}` };
-    const wait = { name: "wait", taskReferenceName: "wait", type: "WAIT" };
-    await post("/metadata/workflow", { name: "ship", tasks: [wait] });
-    const start_workflow = { name: "ship", correlationId: "${order}" };
-    await post("/event", {
-      ...{ name: "ship-paid", event: `kafka:${topic}`, active: true },
-      actions: [{ action: "start_workflow", start_workflow }],
-    });
-    const tell = { ...task, inputParameters: { order: "${workflow.input.n}" } };
-    await post("/metadata/workflow", { name: "pay", tasks: [tell] });
-
-    const shipped = async (): Promise<number> => {
-      const filter = { workflow: "ship" };
-      return (await engine.operations.runList({ filter })).items.length;
-    };
-    for (let n = 1; (await shipped()) === 0; n += 1) {
-      // Messages from before the first look at a topic are nothing to a handler.
-      await post("/workflow/pay", { n: `order-${n}` });
-      await Promise.race([until(async () => (await shipped()) > 0), setTimeout(1_000)]);
-    }
-    const messages = await readTopic(topic, '"order-1"');
-    await kafka.stop();
-    const sent: unknown = JSON.parse(messages.at(-1)?.value ?? "{}");
-    assert.partialDeepStrictEqual(sent, { order: "order-1", workflowType: "pay" });
-    const [run] = (await engine.operations.runList({ filter: { workflow: "ship" } })).items;
-    assert.match(run?.correlationId ?? "", /^order-\d+$/);
+    assert.deepEqual(await baton.inputs(), ['"after"', '"before"', '"during"']);
+    await until(async () => (await admin.listTopics()).includes(eventsTopic));
+    await readTopic(eventsTopic, (read) => new Set(read.map(({ key }) => String(key))).size === 3);
+    assert.deepEqual(await baton.setAside(), []);
   });
 });

@@ -3,7 +3,7 @@ import type { Logger } from "pino";
 import type { App } from "../app/start-app.ts";
 import type { Kafka } from "../kafka/start-kafka.ts";
 import { EventWorker } from "./conductor/event-worker.ts";
-import { KafkaEvents } from "./conductor/kafka-events.ts";
+import { handlerSource } from "./conductor/kafka-events.ts";
 
 interface EventOptions {
   readonly kafka: Kafka | undefined;
@@ -11,7 +11,7 @@ interface EventOptions {
   readonly logger: Logger;
 }
 
-/** Runs Conductor's event handlers, for the events of workflows and of Kafka. @returns what stops them */
+/** Runs Conductor's event handlers, for the events of workflows and of Kafka. @returns what stops them; their consumer stops with Kafka */
 export function startEventHandlers(
   app: App,
   { kafka, payloadBytesMax, logger }: EventOptions,
@@ -24,16 +24,6 @@ export function startEventHandlers(
     onError: (error) => logger.warn({ err: error }, "events cannot be handled; trying again"),
   });
   app.onEvents((namespace) => worker.take(namespace));
-  const topics =
-    kafka &&
-    new KafkaEvents({
-      entrance,
-      open: () => kafka.consumer("conductor"),
-      refuse: kafka.send,
-      onError: (error) => logger.warn({ err: error }, "Kafka"),
-    });
-  topics?.start();
-  return async () => {
-    await Promise.all([worker.stop(), topics?.stop()]);
-  };
+  kafka?.consumeForHandlers(handlerSource(entrance));
+  return () => worker.stop();
 }

@@ -83,6 +83,8 @@ const file = z.string().min(1).optional();
 export const PROFILES = ["development", "staging", "production"] as const;
 export type Profile = (typeof PROFILES)[number];
 
+const KAFKA_SASL_MECHANISMS = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"] as const;
+
 const kafkaTopic = z
   .string()
   .regex(/^[\w.-]{1,249}$/, "must be a topic: letters, digits, dots, dashes and underscores")
@@ -219,7 +221,7 @@ const SETTINGS = {
     .transform((url) => (url.endsWith("/") ? url : `${url}/`))
     .optional()
     .describe(
-      "External URL of Baton, for approval links and the OIDC redirect URI. Default: the server's own address for links, and the request's for the redirect URI.",
+      "External URL of Baton, for links in approvals and notifications, and the OIDC redirect URI. Default: the server's own address for links, and the request's for the redirect URI.",
     ),
   BATON_AUDIT: z
     .string()
@@ -409,12 +411,23 @@ const SETTINGS = {
     .describe("Kafka brokers as host:port, separated by commas. See docs/kafka.md."),
   BATON_KAFKA_EVENTS_TOPIC: kafkaTopic.describe("Topic to which all events are sent."),
   BATON_KAFKA_JOBS_TOPIC: kafkaTopic.describe("Topic whose messages are submitted as jobs."),
-  BATON_KAFKA_USERNAME: z.string().min(1).optional().describe("User for SASL PLAIN."),
+  BATON_KAFKA_USERNAME: z.string().min(1).optional().describe("User for SASL."),
   BATON_KAFKA_PASSWORD: z
     .string()
     .min(1)
     .optional()
-    .meta({ description: "Password for SASL PLAIN.", isSecret: true }),
+    .meta({ description: "Password for SASL.", isSecret: true }),
+  BATON_KAFKA_SASL_MECHANISM: z
+    .enum(KAFKA_SASL_MECHANISMS)
+    .default("PLAIN")
+    .describe("SASL mechanism: PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512."),
+  BATON_KAFKA_GROUP: z
+    .string()
+    .regex(/^[\w.-]{1,200}$/, "must be 1 to 200 letters, digits, dots, dashes or underscores")
+    .optional()
+    .describe(
+      "Consumer group for jobs; event handlers add -conductor. Default: see docs/kafka.md.",
+    ),
   BATON_KAFKA_TLS: z
     .enum(["true", "false"])
     .default("false")
@@ -465,6 +478,9 @@ export interface KafkaSettings {
   readonly jobsTopic: string | undefined;
   readonly username: string | undefined;
   readonly password: string | undefined;
+  readonly saslMechanism: (typeof KAFKA_SASL_MECHANISMS)[number];
+  /** Absent: the installation's default. */
+  readonly group: string | undefined;
   readonly isTls: boolean;
 }
 
@@ -643,6 +659,8 @@ export function readConfig(
       jobsTopic: settings.BATON_KAFKA_JOBS_TOPIC,
       username: settings.BATON_KAFKA_USERNAME,
       password: settings.BATON_KAFKA_PASSWORD,
+      saslMechanism: settings.BATON_KAFKA_SASL_MECHANISM,
+      group: settings.BATON_KAFKA_GROUP,
       isTls: settings.BATON_KAFKA_TLS === "true",
     },
     audit: audit === "off" ? undefined : audit,

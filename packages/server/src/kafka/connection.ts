@@ -1,36 +1,47 @@
 /** Connections to Kafka. The library is loaded with the first one. */
-import type { Consumer, Message, Producer } from "@platformatic/kafka";
+import type { BaseOptions, Consumer, Producer } from "@platformatic/kafka";
 
 import { VERSION } from "../base/version.ts";
+import type { KafkaSettings } from "../config/config.ts";
+import { failTo } from "./kafka-error.ts";
 
-export interface KafkaOptions {
-  /** `host:port`. */
-  readonly brokers: readonly string[];
-  readonly username?: string | undefined;
-  readonly password?: string | undefined;
-  readonly isTls: boolean;
-}
+export type KafkaOptions = Pick<
+  KafkaSettings,
+  "brokers" | "username" | "password" | "saslMechanism" | "isTls"
+>;
 
 export interface KafkaRecord {
   readonly topic: string;
   /** Records with one key stay in order. */
-  readonly key: string;
-  readonly value: string;
-  readonly headers?: Readonly<Record<string, string>> | undefined;
+  readonly key: string | Buffer | undefined;
+  readonly value: string | Buffer | undefined;
+  readonly headers?:
+    | readonly (readonly [name: string | Buffer, value: string | Buffer | undefined])[]
+    | undefined;
 }
 
-export type TextMessage = Message<string, string, string, string>;
-export type TextConsumer = Consumer<string, string, string, string>;
+/** The partitions of a server that died rest this long. Brokers allow 6 s and more by default. */
+const SESSION_MS = 10_000;
+const HEARTBEAT_MS = 2_000;
+const FETCH_BYTES_MAX = 4 * 1024 * 1024;
 
-function connectionOf({ brokers, username, password, isTls }: KafkaOptions) {
+function connectionOf({
+  brokers,
+  username,
+  password,
+  saslMechanism,
+  isTls,
+}: KafkaOptions): BaseOptions {
   return {
     clientId: `baton-${VERSION}`,
     bootstrapBrokers: [...brokers],
     // Where the brokers allow it.
     autocreateTopics: true,
+    // Loops repeat what fails; the library's own retries only bridge short gaps.
+    retryDelay: 250,
     ...(isTls && { tls: {} }),
     ...(username !== undefined && {
-      sasl: { mechanism: "PLAIN" as const, username, password: password ?? "" },
+      sasl: { mechanism: saslMechanism, username, password: password ?? "" },
     }),
   };
 }
@@ -38,36 +49,67 @@ function connectionOf({ brokers, username, password, isTls }: KafkaOptions) {
 /** Sends records, and resolves when all replicas have them. */
 export class KafkaSender {
   readonly #options: KafkaOptions;
-  #producer: Promise<Producer<string, string, string, string>> | undefined;
+  #producer: Promise<Producer> | undefined;
 
   constructor(options: KafkaOptions) {
     this.#options = options;
   }
 
+  /** @throws KafkaError */
   async send(records: readonly KafkaRecord[]): Promise<void> {
-    this.#producer ??= this.#open();
-    const producer = await this.#producer;
-    await producer.send({
-      messages: records.map(({ headers = {}, ...record }) => ({
-        ...record,
-        headers: { ...headers },
-      })),
-      acks: -1,
-    });
+    const messages = records.map(({ topic, key, value, headers = [] }) => ({
+      topic,
+      ...(key !== undefined && { key: Buffer.from(key) }),
+      value: Buffer.from(value ?? ""),
+      headers: new Map(headers.map(([name, text]) => [Buffer.from(name), Buffer.from(text ?? "")])),
+    }));
+    await (
+      await this.#open()
+    )
+      .send({ messages, acks: -1 })
+      .catch(failTo(`send to ${records[0]?.topic}`));
+  }
+
+  /** @throws KafkaError unless the topic exists, or the broker has created it */
+  async requireTopic(topic: string): Promise<void> {
+    await (
+      await this.#open()
+    )
+      .metadata({ topics: [topic] })
+      .catch(failTo(`use the topic ${topic}`));
   }
 
   async close(): Promise<void> {
     await (await this.#producer)?.close();
   }
 
-  async #open(): Promise<Producer<string, string, string, string>> {
-    const { Producer: Kafka, stringSerializers } = await import("@platformatic/kafka");
-    return new Kafka({ ...connectionOf(this.#options), serializers: stringSerializers });
+  #open(): Promise<Producer> {
+    this.#producer ??= import("@platformatic/kafka").then(
+      (library) => new library.Producer(connectionOf(this.#options)),
+    );
+    return this.#producer;
   }
 }
 
-/** All servers of one group share the partitions of a topic. */
-export async function openConsumer(options: KafkaOptions, groupId: string): Promise<TextConsumer> {
-  const { Consumer: Kafka, stringDeserializers } = await import("@platformatic/kafka");
-  return new Kafka({ ...connectionOf(options), groupId, deserializers: stringDeserializers });
+/** The members of a group share the partitions of the topics that they subscribe to. */
+export async function openConsumer(options: KafkaOptions, groupId: string): Promise<Consumer> {
+  const library = await import("@platformatic/kafka");
+  return new library.Consumer({
+    ...connectionOf(options),
+    groupId,
+    sessionTimeout: SESSION_MS,
+    heartbeatInterval: HEARTBEAT_MS,
+    maxBytes: FETCH_BYTES_MAX,
+    maxWaitTime: 1_000,
+    highWaterMark: 100,
+    // The default assigner ignores what members subscribe to. Its protocol stays, because 7599a007 knows no other. In that
+    // protocol members give up all partitions before they join.
+    partitionAssigner: (current, members, _ownTopics, metadata) =>
+      library.cooperativeStickyAssigner(
+        current,
+        new Map([...members].map(([id, member]) => [id, { ...member, ownedPartitions: [] }])),
+        new Set(metadata.topics.keys()),
+        metadata,
+      ),
+  });
 }

@@ -1,11 +1,12 @@
 /**
- * Sends all events elsewhere, in order and at least once. One server at a time does: it holds the reader's place for a while. When it
+ * Sends all events to a topic, in order and at least once. One server at a time does: it holds the reader's place for a while. When it
  * dies, the next one sends the latest events again, with the same ids.
  */
 import { randomUUID } from "node:crypto";
 
 import { SLOW_POLL_MS } from "../base/limits.ts";
 import type { Database } from "../db/db.ts";
+import { isolate } from "../db/isolate.ts";
 import {
   eventPageAll,
   readerCreate,
@@ -15,9 +16,13 @@ import {
 } from "../engine/store/event-reader.ts";
 import { laneGet } from "../engine/store/lane.ts";
 import { namespaceNames } from "../engine/store/namespace.ts";
+import { setAsideNote } from "../engine/store/set-aside.ts";
+import type { KafkaRecord } from "./connection.ts";
+import { isRecordError } from "./kafka-error.ts";
+import { exportPage, readerRelease } from "./store/kafka.ts";
 
 /** An event about one thing, for programs elsewhere. */
-export interface ExportedEvent {
+interface ExportedEvent {
   /** The same each time it is sent. */
   readonly id: string;
   readonly at: string;
@@ -30,47 +35,118 @@ export interface ExportedEvent {
 
 export interface EventExporterOptions {
   readonly db: Database;
-  /** Of its cursor. */
-  readonly name: string;
-  /** Resolves when they are safe elsewhere. */
-  readonly send: (events: readonly ExportedEvent[]) => Promise<void>;
+  readonly topic: string;
+  /** Resolves when the broker has them. */
+  readonly send: (records: readonly KafkaRecord[]) => Promise<void>;
+  readonly onLag: (lagMs: number) => void;
 }
 
-const PAGE_EVENTS = 200;
+export const EXPORT_LOOP = "kafka_export";
+
+const PAGE = { rowsMax: 200, jobsMax: 5_000 };
+/** Of one request. A quarter of what a broker takes by default; a topic that takes less gets halves of it. */
+const SEND_BYTES_MAX = 256 * 1024;
 const HOLD_MS = 30_000;
+/** Interval between looks for new events. */
+const POLL_MS = 500;
 
 export class EventExporter {
   readonly #options: EventExporterOptions;
+  /** Of its cursor. */
+  readonly #name: string;
   readonly #holder = randomUUID();
   #isCreated = false;
 
   constructor(options: EventExporterOptions) {
     this.#options = options;
+    this.#name = `kafka ${options.topic}`;
   }
 
-  /** One pass. @returns milliseconds until the next one */
+  /** Sends one page. @returns milliseconds until the next pass */
   readonly passOnce = async (): Promise<number> => {
-    const { db, name, send } = this.#options;
-    if (!this.#isCreated) await readerCreate(db, name);
+    const { db, onLag } = this.#options;
+    if (!this.#isCreated) await readerCreate(db, this.#name);
     this.#isCreated = true;
-    const [reader] = await readerHold(db, name, this.#holder, HOLD_MS);
-    if (reader === undefined) return SLOW_POLL_MS;
-    const page = {
+    const [reader] = await readerHold(db, this.#name, this.#holder, HOLD_MS);
+    if (reader === undefined) {
+      onLag(0);
+      return SLOW_POLL_MS;
+    }
+    const range = {
       afterSequence: Math.min(reader.sequence, reader.horizon),
       upToSequence: reader.horizon,
-      limit: PAGE_EVENTS,
     };
-    const rows = await eventPageAll(db, page);
-    if (rows.length > 0) await send(await exportedOf(db, rows));
-    const isFull = rows.length >= PAGE_EVENTS;
-    const sequence = isFull ? (rows.at(-1)?.sequence ?? reader.horizon) : reader.horizon;
-    if (sequence !== reader.sequence) await readerMove(db, name, this.#holder, sequence);
-    return isFull ? 0 : POLL_MS;
+    const [page] = await exportPage(db, range, PAGE);
+    onLag(page?.age_ms ?? 0);
+    if (page !== undefined && page.floor > reader.sequence)
+      await this.#noteDeleted(reader.sequence);
+    const end = page?.end_sequence ?? undefined;
+    const rows =
+      end === undefined
+        ? []
+        : await eventPageAll(db, { ...range, upToSequence: end, limit: PAGE.rowsMax });
+    const events = await isolate(
+      rows,
+      (some) => exportedOf(db, some),
+      (row, error) => this.#setAside(`${row.sequence}-${row.number}`, row, error).then(() => []),
+    );
+    for (const chunk of chunksOf(events.flat())) {
+      await isolate(
+        chunk,
+        (some) => this.#send(some),
+        (event, error) => this.#setAside(event.id, event, error),
+        (error) => !isRecordError(error),
+      );
+      // A slow broker must not let another server take over unnoticed.
+      if ((await readerHold(db, this.#name, this.#holder, HOLD_MS)).length === 0)
+        return SLOW_POLL_MS;
+    }
+    const sequence = end ?? reader.horizon;
+    if (sequence !== reader.sequence) await readerMove(db, this.#name, this.#holder, sequence);
+    return rows.length >= PAGE.rowsMax || events.flat().length >= PAGE.jobsMax ? 0 : POLL_MS;
   };
+
+  /** Lets the next server continue at once. */
+  async close(): Promise<void> {
+    // Without the database, the hold ends by itself.
+    await readerRelease(this.#options.db, this.#name, this.#holder).catch(() => undefined);
+  }
+
+  #send(events: readonly ExportedEvent[]): Promise<void> {
+    const { send, topic } = this.#options;
+    return send(
+      events.map(({ key, fields, ...event }) => ({
+        topic,
+        key,
+        value: JSON.stringify({ ...event, ...fields }),
+      })),
+    );
+  }
+
+  async #setAside(id: string, event: object, error: unknown): Promise<void> {
+    const note = { item: `event ${id}`, content: JSON.stringify(event), error };
+    await setAsideNote(this.#options.db, { ...note, loop: EXPORT_LOOP, isRetried: false });
+  }
+
+  /** Retention waits for a running export, but not for one that was off for long, and 7599a007 does not wait. */
+  async #noteDeleted(sequence: number): Promise<void> {
+    const { db, topic } = this.#options;
+    const error = `Retention deleted events before they were sent to ${topic}.`;
+    await setAsideNote(db, {
+      loop: EXPORT_LOOP,
+      item: `events after ${sequence}`,
+      error,
+      isRetried: false,
+    });
+  }
 }
 
-/** Interval between looks for new events. */
-const POLL_MS = 500;
+function chunksOf(events: readonly ExportedEvent[]): readonly (readonly ExportedEvent[])[] {
+  let bytes = 0;
+  const chunkOf = (event: ExportedEvent): number =>
+    Math.floor((bytes += Buffer.byteLength(JSON.stringify(event))) / SEND_BYTES_MAX);
+  return [...Map.groupBy(events, chunkOf).values()];
+}
 
 async function exportedOf(
   db: Database,

@@ -150,7 +150,11 @@ describe("notifications", () => {
 
     await failRun();
 
-    await until(() => (engine.counting.loops.byName.get("notifications")?.failedCount ?? 0) > 0);
+    await until(
+      () =>
+        (engine.counting.loops.figures().find(({ name }) => name === "notifications")
+          ?.failedCount ?? 0) > 0,
+    );
   });
 
   it("have their channels encrypted beside one that cannot be", async (t) => {

@@ -141,3 +141,16 @@ export async function readerMove(
     "reader_move",
   );
 }
+
+/**
+ * For how many days events must be kept, so that every export gets those that it has not sent. An export that no server has run
+ * for a week counts as turned off.
+ */
+export async function readerUnsentDays(db: Db): Promise<number> {
+  const [row] = await db.query<{ days: number | null }>(sql`
+    select ceil(date_part('epoch', baton.clock() - min(unsent.at)) / 86400)::integer + 1 as days
+      from baton.event_reader as reader
+     cross join lateral (select at from baton.event where sequence > reader.sequence order by sequence limit 1) as unsent
+     where reader.held_until > baton.clock() - interval '7 days'`);
+  return row?.days ?? 0;
+}

@@ -45,7 +45,7 @@ export function eventRoutes(app: HttpApp): void {
 }
 
 /** All handlers, by name. */
-export async function handlers(operations: Operations): Promise<readonly EventHandler[]> {
+async function handlers(operations: Operations): Promise<readonly EventHandler[]> {
   const records = await operations.recordList("event_handler");
   return records.flatMap(({ value }) => EventHandler.safeParse(value).data ?? []);
 }

@@ -1,6 +1,7 @@
 import { setAsidePrune } from "../../store/set-aside.ts";
 import { PARTITION_DAYS_AHEAD } from "../../../base/limits.ts";
-import { partitionEnsure } from "../../store/event.ts";
+import { readerUnsentDays } from "../../store/event-reader.ts";
+import { partitionDrop, partitionEnsure } from "../../store/event.ts";
 import { bulkChangePrune } from "../../store/jobs/bulk-change.ts";
 import { idempotencyPrune } from "../../store/jobs/job-enqueue.ts";
 import { jobMinutePrune } from "../../store/jobs/job-minute.ts";
@@ -18,7 +19,9 @@ export const pruneJobs: Prune = (db, retention) => {
   const days = historyDays(retention);
   return {
     "new partitions": () => partitionEnsure(db, PARTITION_DAYS_AHEAD),
-    ...dropPartitions(db, retention.finishedDays, "job_ended", "event"),
+    ...dropPartitions(db, retention.finishedDays, "job_ended"),
+    event: async () =>
+      partitionDrop(db, "event", Math.max(retention.finishedDays, await readerUnsentDays(db))),
     ...dropPartitions(db, retention.deadDays, "job_dead"),
     ...dropPartitions(db, days, "attempt", "log_line"),
     idempotency: () => untilDone((limit) => idempotencyPrune(db, limit)),

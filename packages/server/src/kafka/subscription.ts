@@ -1,0 +1,128 @@
+/** One membership in a consumer group, for a fixed set of topics. After any failure it is closed and replaced. */
+import type { Consumer, Message, MessagesStream } from "@platformatic/kafka";
+
+import { failTo, KafkaError } from "./kafka-error.ts";
+
+export interface Topic {
+  readonly name: string;
+  /** Another one after the topic was deleted and created again. */
+  readonly id: string;
+  readonly partitionCount: number;
+}
+
+/** Where the partitions of a topic start if the group has no offset for them, by their numbers. Negative: at the earliest message. */
+export type StartOffsets = (topic: Topic, consumer: Consumer) => Promise<readonly bigint[]>;
+
+type Stream = MessagesStream<Buffer, Buffer, Buffer, Buffer>;
+
+const BATCH_MESSAGES = 500;
+const BATCH_BYTES = 8 * 1024 * 1024;
+
+export class Subscription {
+  readonly topics: readonly Topic[];
+  readonly #consumer: Consumer;
+  #stream: Stream | undefined;
+  #failure: KafkaError | undefined;
+  #isClosed = false;
+
+  /** Joins in the background, since a rebalance can take a minute. @param wake called when {@link take} has news */
+  constructor(
+    consumer: Consumer,
+    topics: readonly Topic[],
+    startOffsets: StartOffsets,
+    wake: () => void,
+  ) {
+    this.topics = topics;
+    this.#consumer = consumer;
+    const fail = (error: unknown): void => {
+      this.#failure ??= new KafkaError(`consume as group ${consumer.groupId}`, error);
+      wake();
+    };
+    consumer.on("error", fail).on("consumer:heartbeat:error", ({ error }) => fail(error));
+    void this.#join(startOffsets).then((stream) => {
+      this.#stream = stream.on("error", fail).on("readable", wake);
+      if (this.#isClosed) stream.destroy();
+    }, fail);
+  }
+
+  /** The next batch of what has arrived. @throws KafkaError */
+  take(): readonly Message[] {
+    if (this.#failure !== undefined) throw this.#failure;
+    const stream: { read(): Message | null } | undefined = this.#stream;
+    const messages: Message[] = [];
+    for (let bytes = 0; messages.length < BATCH_MESSAGES && bytes < BATCH_BYTES;) {
+      const message = stream?.read() ?? null;
+      if (message === null) break;
+      messages.push(message);
+      bytes += message.value?.length ?? 0;
+    }
+    return messages;
+  }
+
+  /** Commits the offsets behind a batch. @throws KafkaError */
+  async commit(messages: readonly Message[]): Promise<void> {
+    const last = new Map(
+      messages.map((message) => [`${message.topic}/${message.partition}`, message]),
+    );
+    const offsets = [...last.values()].map(({ topic, partition, offset, leaderEpoch }) => ({
+      ...{ topic, partition, leaderEpoch },
+      offset: offset + 1n,
+    }));
+    // Not `message.commit()`, which never settles when the membership has ended meanwhile.
+    await this.#consumer.commit({ offsets }).catch(failTo("commit offsets"));
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#stream?.destroy();
+    // If the broker cannot be told, it ends the membership after the session timeout.
+    await this.#consumer.close(true).catch(() => this.#consumer.close(true).catch(() => undefined));
+  }
+
+  async #join(startOffsets: StartOffsets): Promise<Stream> {
+    const consumer = this.#consumer;
+    const names = this.topics.map(({ name }) => name);
+    consumer.topics.trackAll(...names);
+    await consumer.joinGroup({});
+    for (const topic of this.topics) {
+      const committed = await committedOffsets(consumer, topic);
+      if (committed.every((offset) => offset >= 0n)) continue;
+      // Committed before the first message, so that a restart continues from the same place.
+      const offsets = (await startOffsets(topic, consumer))
+        .map((offset, partition) => ({ topic: topic.name, partition, offset, leaderEpoch: -1 }))
+        .filter(({ offset, partition }) => offset >= 0n && (committed[partition] ?? -1n) < 0n);
+      if (offsets.length > 0) await consumer.commit({ offsets });
+    }
+    return consumer.consume({
+      topics: names,
+      mode: "committed",
+      fallbackMode: "earliest",
+      autocommit: false,
+    });
+  }
+}
+
+/** The offsets of the consumer's group, by partition. Negative: it has none. */
+export async function committedOffsets(
+  consumer: Consumer,
+  { name, partitionCount }: Topic,
+): Promise<readonly bigint[]> {
+  const partitions = Array.from({ length: partitionCount }, (_, partition) => partition);
+  const committed = await consumer.listCommittedOffsets({ topics: [{ topic: name, partitions }] });
+  return partitions.map((partition) => committed.get(name)?.[partition] ?? -1n);
+}
+
+/** The offsets of the first messages since an instant, or of the next ones, by partition. */
+export async function offsetsSince(
+  consumer: Consumer,
+  { name }: Topic,
+  sinceMs: number,
+): Promise<readonly bigint[]> {
+  // In this order, so that a message that arrives in between is not skipped.
+  const ends = await consumer.listOffsets({ topics: [name] });
+  const firsts = await consumer.listOffsets({ topics: [name], timestamp: BigInt(sinceMs) });
+  return (ends.get(name) ?? []).map((end, partition) => {
+    const first = firsts.get(name)?.[partition] ?? -1n;
+    return first < 0n ? end : first;
+  });
+}

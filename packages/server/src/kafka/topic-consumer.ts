@@ -1,0 +1,219 @@
+/**
+ * Turns the messages of topics into jobs. An offset is committed when every message before it is a job, or was refused. A
+ * message that comes again leads to the same job, by an idempotency key that is made of its position.
+ */
+import { isUtf8 } from "node:buffer";
+import { isDeepStrictEqual } from "node:util";
+
+import type { Consumer, Message } from "@platformatic/kafka";
+
+import { cutText } from "../base/cut-text.ts";
+import { reasonOf } from "../base/error-reason.ts";
+import { AppError, ERRORS } from "../base/errors.ts";
+import type { Database } from "../db/db.ts";
+import { isOutage } from "../db/errors.ts";
+import { isolate } from "../db/isolate.ts";
+import { setAsideClear, setAsideNote } from "../engine/store/set-aside.ts";
+import type { KafkaSender } from "./connection.ts";
+import { failTo, isRecordError, isTopicError } from "./kafka-error.ts";
+import { topicFirstId } from "./store/kafka.ts";
+import { Subscription, type StartOffsets, type Topic } from "./subscription.ts";
+
+/** What a consumer reads, and what it makes of it. */
+export interface MessageSource {
+  /** Asked every few seconds. */
+  readonly topics: () => Promise<readonly string[]>;
+  readonly startOffsets: StartOffsets;
+  /** @param key the message's position, as an idempotency key */
+  readonly submitsOf: (message: Message, key: string) => readonly Submit[];
+}
+
+/** One job that a message asks for. */
+export interface Submit {
+  /** For the header of a refused copy, if the message does not name it. */
+  readonly namespace?: string | undefined;
+  /** Safe to repeat. */
+  readonly run: () => Promise<unknown>;
+}
+
+export interface TopicConsumerOptions {
+  readonly loop: string;
+  readonly db: Database;
+  readonly source: MessageSource;
+  readonly open: () => Promise<Consumer>;
+  readonly sender: KafkaSender;
+  readonly wake: () => void;
+  readonly onLag: (lagMs: number) => void;
+  readonly warn: (message: string) => void;
+}
+
+/** Interval between looks at which topics are wanted and usable. */
+const LOOK_MS = 2_000;
+const IDLE_MS = 1_000;
+const REASON_CHARACTERS_MAX = 1_000;
+
+interface Batch {
+  readonly subscription: Subscription;
+  readonly messages: readonly Message[];
+  /** What is neither submitted nor refused yet. */
+  readonly open: Map<Submit, Message>;
+}
+
+export class TopicConsumer {
+  readonly #options: TopicConsumerOptions;
+  /** Reads metadata, and joins no group. */
+  #probe: Consumer | undefined;
+  #lookAtMs = 0;
+  #topics: readonly string[] = [];
+  #subscription: Subscription | undefined;
+  /** By topic: what its idempotency keys begin with. */
+  readonly #keyPrefixes = new Map<string, string>();
+  /** Stays through an outage. */
+  #batch: Batch | undefined;
+
+  constructor(options: TopicConsumerOptions) {
+    this.#options = options;
+  }
+
+  /** Handles one batch. @returns milliseconds until the next pass */
+  readonly passOnce = async (): Promise<number> => {
+    this.#batch ??= await this.#take().catch(this.#leaveAndThrow);
+    const batch = this.#batch;
+    const ages = batch?.messages.map(({ timestamp }) => Date.now() - Number(timestamp)) ?? [];
+    this.#options.onLag(Math.max(0, ...ages));
+    if (batch === undefined) return IDLE_MS;
+    const ends = await Promise.allSettled(
+      [...batch.open].map(async ([submit, message]) => {
+        const refuse = (_: Submit, error: unknown): Promise<void> =>
+          this.#refuse(message, submit, error);
+        await isolate([submit], submit.run, refuse, isTransient);
+        batch.open.delete(submit);
+      }),
+    );
+    for (const end of ends) if (end.status === "rejected") throw end.reason;
+    this.#batch = undefined;
+    await batch.subscription.commit(batch.messages).catch(this.#leaveAndThrow);
+    return 0;
+  };
+
+  async close(): Promise<void> {
+    await Promise.all([this.#subscription?.close(), this.#probe?.close(true)]);
+  }
+
+  async #take(): Promise<Batch | undefined> {
+    if (performance.now() >= this.#lookAtMs) await this.#look();
+    const subscription = this.#subscription;
+    const messages = subscription?.take() ?? [];
+    // Asked after the fetch, so that the messages of a topic that was created again never get the keys of the old one.
+    const topics = await this.#describe(this.#topics);
+    if (subscription === undefined || !isDeepStrictEqual(topics, subscription.topics)) {
+      await this.#subscribe(topics);
+      return undefined;
+    }
+    if (messages.length === 0) return undefined;
+    const submits = messages.flatMap((message) => {
+      const key = `${this.#keyPrefixes.get(message.topic)}/${message.partition}/${message.offset}`;
+      return this.#options.source
+        .submitsOf(message, key)
+        .map((submit) => [submit, message] as const);
+    });
+    return { subscription, messages, open: new Map(submits) };
+  }
+
+  /** A topic that cannot be read is recorded, and does not stop the others. */
+  async #look(): Promise<void> {
+    const { db, loop, source } = this.#options;
+    const problems: unknown[] = [];
+    const usable = await isolate(
+      (await source.topics()).toSorted(),
+      (names) => this.#describe(names).then(() => names),
+      async (name, error) => {
+        problems.push(error);
+        await setAsideNote(db, { loop, item: `topic ${name}`, error, isRetried: true });
+        return [];
+      },
+      (error) => !isTopicError(error),
+    );
+    this.#topics = usable.flat();
+    if (this.#topics.length === 0 && problems.length > 0) throw problems[0];
+    this.#lookAtMs = performance.now() + LOOK_MS;
+  }
+
+  /** Always asks the broker, so that passes fail while it is unreachable. */
+  async #describe(names: readonly string[]): Promise<readonly Topic[]> {
+    if (names.length === 0) return [];
+    this.#probe ??= await this.#options.open();
+    const { topics } = await this.#probe
+      .metadata({ topics: [...names], forceUpdate: true })
+      .catch(failTo(`read ${names.join(", ")}`));
+    return names.map((name) => ({
+      name,
+      id: topics.get(name)?.id ?? "",
+      partitionCount: topics.get(name)?.partitionsCount ?? 0,
+    }));
+  }
+
+  async #subscribe(topics: readonly Topic[]): Promise<void> {
+    const { db, loop, open, source, wake } = this.#options;
+    await this.#leave();
+    for (const { name, id } of topics) {
+      // 7599a007 makes keys without the id, and both must make the same ones during an upgrade.
+      const isFirst = (await topicFirstId(db, name, id)) === id;
+      await setAsideClear(db, loop, [`topic ${name}`]);
+      this.#keyPrefixes.set(name, `kafka/${isFirst ? name : id}`);
+    }
+    if (topics.length > 0)
+      this.#subscription = new Subscription(await open(), topics, source.startOffsets, wake);
+  }
+
+  /** What was not committed comes again. */
+  async #leave(): Promise<void> {
+    const subscription = this.#subscription;
+    this.#subscription = undefined;
+    await subscription?.close();
+  }
+
+  readonly #leaveAndThrow = async (error: unknown): Promise<never> => {
+    this.#lookAtMs = 0;
+    await this.#leave();
+    throw error;
+  };
+
+  /** Records a message, and copies it to the topic with the suffix `.refused`. If that fails for good, the record has its content. */
+  async #refuse(message: Message, { namespace }: Submit, error: unknown): Promise<void> {
+    const { db, loop, sender, warn } = this.#options;
+    const { topic, partition, offset, key, value, headerEntries } = message;
+    const item = `message ${topic}/${partition}/${offset}${namespace === undefined ? "" : ` for ${namespace}`}`;
+    const reason = `${error instanceof AppError ? error.code : "internal"}: ${reasonOf(error)}`;
+    const own = {
+      "baton-error": cutText(reason, REASON_CHARACTERS_MAX),
+      ...(namespace && { "baton-namespace": namespace }),
+    };
+    const headers = [
+      ...headerEntries.filter(([name]) => !Object.hasOwn(own, String(name))),
+      ...Object.entries(own),
+    ];
+    const [failure] = await isolate(
+      [{ topic: `${topic}.refused`, key, value, headers }],
+      (copies) => sender.send(copies).then(() => undefined),
+      (_, sendError) => reasonOf(sendError),
+      (sendError) => !isRecordError(sendError) && !isTopicError(sendError),
+    );
+    const text =
+      value === undefined || isUtf8(value)
+        ? value?.toString()
+        : `base64:${value.toString("base64")}`;
+    await setAsideNote(db, {
+      ...{ loop, item, isRetried: false },
+      error: failure === undefined ? reason : `${failure} ${reason}`,
+      content: failure === undefined ? undefined : text,
+    });
+    warn(`Refused ${item}. ${failure ?? `It was copied to ${topic}.refused.`}`);
+  }
+}
+
+/** A limit that refuses jobs concerns this message; waiting for it would hold up all behind it. */
+function isTransient(error: unknown): boolean {
+  if (!(error instanceof AppError)) return isOutage(error);
+  return ERRORS[error.code].isRetryable && error.code !== "job_limit_reached";
+}
