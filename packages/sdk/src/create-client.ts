@@ -114,6 +114,7 @@ const PASSING_HOLDS: ReadonlySet<string> = new Set([
   "rate_limited",
   "limit_reached",
   "slots_busy",
+  "crash_suspected",
 ]);
 
 /**

@@ -69,6 +69,7 @@ export function aDelivery(lane: Lane, different: Partial<JobDelivery> = {}): Job
     maxAttempts: 3,
     failureCount: 0,
     lostCount: 0,
+    crashCount: 0,
     createdAt: new Date(0),
     tags: [],
     options: undefined,

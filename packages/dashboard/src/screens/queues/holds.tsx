@@ -121,6 +121,7 @@ const SHORT_REASONS: Readonly<Record<string, string>> = {
   labels_missing: "No worker has its labels",
   slots_missing: "No worker has enough slots",
   slots_busy: "All slots are busy",
+  crash_suspected: "It runs apart after worker crashes",
   limit_reached: "Its limit is reached",
 };
 

@@ -153,6 +153,9 @@ const FORECAST_MS_MAX = 100 * 365 * 86_400_000;
 const TIMED: ReadonlySet<string> = new Set(["scheduled", "retry_delayed"]);
 
 function blockedForecast(holds: readonly Hold[]): Forecast {
+  if (holds.every(({ kind }) => kind === "crash_suspected")) {
+    return { kind: "unknown", reason: "Not known: it depends on when other jobs end." };
+  }
   const ends = holds.map(({ until }) => until?.getTime());
   const last = Math.max(...ends.map((end) => end ?? Number.POSITIVE_INFINITY));
   const reason = Number.isFinite(last)

@@ -40,13 +40,14 @@ export const EXPLANATIONS = {
     run: async (context: EngineContext, jobId: string): Promise<Explanation> => {
       const { holds, namespaceId } = context;
       const job = await requireJob(context, jobId);
-      const [facts, limits, queue] = await Promise.all([
+      const [facts, limits, crashes, queue] = await Promise.all([
         holds.facts(namespaceId, [job]),
         holds.limits([job]),
+        holds.crashes([job]),
         aheadOf(context, job),
       ]);
       const lane = facts.get(laneKey(job));
-      const known = lane && { ...lane, limits: limits.get(job.id) };
+      const known = lane && { ...lane, limits: limits.get(job.id), crashCount: crashes.get(job.id) };
       return explainJob(job, known, queue, Date.now());
     },
   }),

@@ -3,9 +3,11 @@ import type { Database } from "../../db/db.ts";
 import { holdsOf, type Hold, type LaneFacts, type LimitFacts } from "../domain/holds.ts";
 import type { JobSpec, SubmitResult } from "../domain/job-spec.ts";
 import { queueOf } from "../domain/new-job.ts";
+import { SUSPECT_CRASHES } from "../domain/suspects.ts";
 import type { JobView } from "../domain/views/job-view.ts";
 import { ANYWHERE, hasLabels, readWants, wantsText } from "../domain/wants.ts";
 import { laneFacts, limitFacts, workerOffers, type LaneFactsRow } from "../store/hold.ts";
+import { suspectCrashes } from "../store/jobs/suspect.ts";
 import type { LaneName } from "../store/lane.ts";
 import { laneKey } from "../transactions/make-lanes.ts";
 import type { Lane } from "./lane.ts";
@@ -48,14 +50,16 @@ export class HoldReader {
   async explain(namespaceId: number, jobs: readonly JobView[]): Promise<readonly JobView[]> {
     const waiting = jobs.filter(isWaiting);
     if (waiting.length === 0 || jobs.length > HOLD_LIST_MAX) return jobs;
-    const [facts, limits] = await Promise.all([
+    const [facts, limits, crashes] = await Promise.all([
       this.#factsOf(namespaceId, waiting, FACTS_MS_MAX),
       this.limits(waiting),
+      this.crashes(waiting),
     ]);
     return jobs.map((job) => {
       const lane = facts.get(laneKey(job));
       if (lane === undefined || !isWaiting(job)) return job;
-      return { ...job, holds: holdsOf(job, { ...lane, limits: limits.get(job.id) }) };
+      const own = { limits: limits.get(job.id), crashCount: crashes.get(job.id) };
+      return { ...job, holds: holdsOf(job, { ...lane, ...own }) };
     });
   }
 
@@ -144,6 +148,17 @@ export class HoldReader {
     return limitFacts(this.#options.db, ids).catch((error: unknown) => {
       this.#options.onError(error);
       return new Map<string, readonly LimitFacts[]>();
+    });
+  }
+
+  /** The crashes of waiting suspects, by their ids. What cannot be read is left out. */
+  async crashes(jobs: readonly JobView[]): Promise<ReadonlyMap<string, number>> {
+    const lost = jobs.filter((job) => isWaiting(job) && job.attempt >= SUSPECT_CRASHES);
+    if (lost.length === 0) return new Map();
+    const ids = lost.map(({ id }) => id);
+    return suspectCrashes(this.#options.db, ids).catch((error: unknown) => {
+      this.#options.onError(error);
+      return new Map<string, number>();
     });
   }
 

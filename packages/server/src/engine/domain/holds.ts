@@ -24,6 +24,7 @@ export const HOLD_KINDS = [
   "labels_missing",
   "slots_missing",
   "slots_busy",
+  "crash_suspected",
   "limit_reached",
   "rate_limited",
   // Of runs.
@@ -76,6 +77,10 @@ export interface LaneFacts {
   readonly workerSeenAt: Date | undefined;
   /** The limits that keep this job waiting. */
   readonly limits?: readonly LimitFacts[] | undefined;
+  /** Whether workers for these jobs are reserved for suspects, which they run or which wait for them. */
+  readonly isReserved?: boolean | undefined;
+  /** Of this job, if it is a suspect. */
+  readonly crashCount?: number | undefined;
 }
 
 /** A limit that is reached, or whose key is paused. */
@@ -261,7 +266,23 @@ function workerHold(job: HeldJob, lane: LaneFacts): Hold | undefined {
       command: start,
     };
   }
+  if (lane.crashCount !== undefined) {
+    return {
+      kind: "crash_suspected",
+      message:
+        `The job was lost with its worker ${lane.crashCount} times. To find the job that crashes workers, such jobs run apart. ` +
+        "It starts when a worker has finished enough other jobs. More workers make that faster.",
+    };
+  }
   if (lane.freeSlotsMax >= slots) {
+    if (lane.isReserved === true) {
+      return {
+        kind: "slots_busy",
+        message:
+          "Workers for this task are reserved for jobs that were lost with their workers repeatedly. " +
+          "The job starts after those. More workers make that faster.",
+      };
+    }
     // The job is on its way to them.
     if (slotsKept === undefined) return undefined;
     return {

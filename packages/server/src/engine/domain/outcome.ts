@@ -15,6 +15,8 @@ export interface EndedAttempt {
   /** Milliseconds until the job's total deadline, negative when it has passed; absent without a deadline. */
   readonly deadlineInMs?: number | undefined;
   readonly retry: RetryPolicy;
+  /** The error of an earlier attempt whose handler blocked its worker. Another loss ends the job with it. */
+  readonly blockedError?: JobError | undefined;
 }
 
 /** What the worker, or the server in its place, says of the attempt. */
@@ -99,6 +101,10 @@ export function decideOutcome(
     case "snoozed":
       return again(reported.delayMs ?? 0);
     case "lost":
+      if (ended.blockedError !== undefined && error?.code !== "worker_stopped") {
+        const state = ended.isCancelRequested ? "cancelled" : "dead";
+        return finish(state, { lostCount: lostCount + 1 }, ended.blockedError);
+      }
       return lostCount + 1 >= LOST_ATTEMPTS_MAX
         ? finish("dead", { lostCount: lostCount + 1 }, because(LOST_ERROR, error))
         : again(0, { lostCount: lostCount + 1 });

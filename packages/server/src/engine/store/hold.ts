@@ -8,6 +8,7 @@ import type { Pause } from "../domain/pause.ts";
 import { ANYWHERE, readWants, type Labels } from "../domain/wants.ts";
 import { runsWith } from "./jobs/lease-batch.ts";
 import { slotsTaken, type LaneName } from "./lane.ts";
+import { isSuspect } from "./jobs/suspect.ts";
 import { isWorkerPaused } from "./pause.ts";
 
 /** Facts about jobs of one task in one queue. */
@@ -88,6 +89,7 @@ export async function laneFacts(
     slot_count: number;
     free_slots_max: number;
     slots_kept: number | null;
+    is_reserved: boolean;
     task_queues: readonly string[];
     paused_workers: readonly string[];
     worker_seen_at: Date | null;
@@ -150,6 +152,15 @@ export async function laneFacts(
                              from baton.worker
                             where worker.id = any(serving.worker_ids) and worker.slots >= large.slots
                               and large.task = any(worker.tasks) and large.queue = any(worker.queues))) as slots_kept,
+           exists (select
+                     from (select distinct job.lane_id, job.worker_id
+                             from baton.job
+                            where ${isSuspect} and job.crash_count > 2 and job.state in ('queued', 'running')) as suspect
+                     join baton.lane on lane.id = suspect.lane_id and not lane.is_held
+                     join baton.worker on worker.id = coalesce(suspect.worker_id, worker.id)
+                    where worker.id = any(serving.worker_ids)
+                      and lane.namespace_id = worker.namespace_id
+                      and lane.task = any(worker.tasks) and lane.queue = any(worker.queues)) as is_reserved,
            array(select distinct unnest(worker.queues) as queue
                    from baton.worker
                   where worker.namespace_id = ${namespaceId} and serving.task = any(worker.tasks) and ${takesJobs}
@@ -165,6 +176,7 @@ export async function laneFacts(
       requires: readWants(row.wants).requires,
       slots: readWants(row.wants).slots,
       slotsKept: row.slots_kept ?? undefined,
+      isReserved: row.is_reserved,
       pauses: (row.pauses ?? []).map(toPause),
       workerCount: row.worker_count,
       slotCount: row.slot_count,

@@ -10,6 +10,7 @@ import type { Permits } from "../domain/job-limit.ts";
 import { fenceOf, type AttemptRef, type Owner } from "../domain/job.ts";
 import type { EndedAttempt } from "../domain/outcome.ts";
 import type { RetryPolicy } from "../domain/retry.ts";
+import { SUSPECT_CRASHES } from "../domain/suspects.ts";
 import type { AttemptKey } from "../store/jobs/fence.ts";
 import {
   attemptOwned,
@@ -68,6 +69,7 @@ export function endedAttempt(row: HeldJob, retry: RetryPolicy): EndedAttempt {
     isCancelRequested: row.is_cancel_requested,
     deadlineInMs: row.deadline_in_ms ?? undefined,
     retry,
+    blockedError: row.blocked_error ?? undefined,
   };
 }
 
@@ -292,6 +294,8 @@ async function reschedule(
       queuedLaneIds:
         delays.length === ends.length ? [] : [...new Set(rows.flatMap((row) => row.lane_id ?? []))],
       dueInMs: delays.length === 0 ? undefined : Math.min(...delays),
+      // All servers must reserve workers for suspects.
+      ...(ends.some(mayBeSuspect) && { isHoldChanged: true }),
     },
   };
 }
@@ -316,6 +320,10 @@ function isLimitedFinish(end: AttemptEnd): end is Finish {
 
 function isOwnedAlone(end: AttemptEnd): end is OwnedFinish {
   return isFinish(end) && end.permits === undefined && hasOwner(end);
+}
+
+function mayBeSuspect({ outcome, lostCount }: Reschedule): boolean {
+  return outcome === "lost" && lostCount >= SUSPECT_CRASHES;
 }
 
 function isFinish(end: AttemptEnd): end is Finish {

@@ -21,6 +21,7 @@ import type { Lanes } from "../lanes.ts";
 import type { WorkerGroup } from "../workers/worker-group.ts";
 import { toDelivery } from "../workers/worker-session.ts";
 import { reservedSlot, type ReservedSlot, type Workers } from "../workers/workers.ts";
+import { SuspectLeaser } from "./suspect-leaser.ts";
 
 /** Behind a lease that the database refused. */
 const ERROR_WAIT_MS = 500;
@@ -41,6 +42,7 @@ export class Leaser {
   emptyCount = 0;
   failedCount = 0;
   readonly #options: LeaserOptions;
+  readonly #suspects: SuspectLeaser;
   readonly #woken = new Set<WorkerGroup>();
   #isScheduled = false;
   #turn = 0;
@@ -51,6 +53,10 @@ export class Leaser {
 
   constructor(options: LeaserOptions) {
     this.#options = options;
+    this.#suspects = new SuspectLeaser({
+      ...options,
+      lease: (lane, crashCount, slots) => this.#leaseSuspects(lane, crashCount, slots),
+    });
     options.workers.onFree((group) => this.wake(group));
   }
 
@@ -68,14 +74,16 @@ export class Leaser {
   wakeLanes(lanes: Iterable<Lane>): void {
     for (const lane of lanes) {
       lane.markBacklog();
+      this.#suspects.wakeLane(lane);
       for (const group of this.#options.workers.groupsOf(lane)) this.wake(group);
     }
   }
 
-  /** Reads what is paused, and looks for jobs in the other lanes. */
+  /** Reads what is paused, and looks for jobs in the other lanes, suspects included. */
   async pollHolds(): Promise<void> {
     const { lanes, workers } = this.#options;
     await Promise.all([lanes.loadHeld(), workers.loadPaused()]);
+    this.#suspects.wake();
     this.wakeLanes([...lanes.all()].filter((lane) => lane.hasBacklog));
   }
 
@@ -98,7 +106,7 @@ export class Leaser {
     this.#woken.clear();
     for (const timer of this.#restingHeads.values()) clearTimeout(timer);
     this.#restingHeads.clear();
-    await Promise.all(this.#running);
+    await Promise.all([...this.#running, this.#suspects.stop()]);
   }
 
   #run(): void {
@@ -132,18 +140,21 @@ export class Leaser {
 
   /** @returns whether another pass makes sense */
   async #leaseOnce(group: WorkerGroup): Promise<boolean> {
-    const { lanes, workers, now } = this.#options;
+    const { workers, now } = this.#options;
     const turn = group.nextLease(LEASE_LANES_MAX, LEASE_BATCH_MAX);
     if (turn === undefined) return false;
     const looked = this.#inTurn(turn.lanes);
     const slots = turn.workers.map((session) => reservedSlot(session, turn.slots));
     const wakeUps = looked.map((lane) => lane.wakeUps);
     const startMs = now();
-    const looks = looked.map((lane) => ({
+    // A worker that polls stands for many clients, which cannot be kept apart.
+    const crashes = turn.workers.every((session) => session.isPolling) ? "any" : undefined;
+    const looks = looked.map((lane): LaneShare => ({
       laneId: lane.id,
       // Jobs that waited for a limit return to their old places.
       from: lane.isLimited ? LANE_HEAD : lane.leaseStart.next(startMs),
       most: slots.length,
+      crashes,
     }));
     let shares;
     let leased;
@@ -162,14 +173,7 @@ export class Leaser {
     // The database measures by a clock that may be set: never more than what passed here.
     const searchMs = Math.min(shares.searchMs + leased.searchMs, now() - startMs);
     this.#notePlaces(looks, byLane, Math.max(0, searchMs));
-    const jobs = inSlots(rows, slots).map((row) => {
-      const lane = row && lanes.byId(row.lane_id);
-      if (row === undefined || lane === undefined) return undefined;
-      lane.countReady(-1);
-      return toDelivery(row, lane);
-    });
-    workers.deliver(jobs, slots);
-    this.#options.announce({ changedJobIds: rows.map((row) => row.id) });
+    this.#deliver(rows, slots);
     // Whether the inputs of more would have been too much for one answer.
     const isCut = inputBytes(rows) >= BATCH_BYTES_MAX;
     if (rows.length < slots.length && !isCut) {
@@ -181,6 +185,27 @@ export class Leaser {
       });
     }
     return true;
+  }
+
+  async #leaseSuspects(lane: Lane, crashes: number, slots: readonly ReservedSlot[]): Promise<void> {
+    const share = { laneId: lane.id, from: LANE_HEAD, most: slots.length, crashes };
+    const { rows } = await this.#lease([share], slots).catch((error: unknown) => {
+      this.#options.workers.unreserve(slots);
+      throw error;
+    });
+    this.#deliver(rows, slots);
+  }
+
+  #deliver(rows: readonly LeaseRow[], slots: readonly ReservedSlot[]): void {
+    const { lanes, workers, announce } = this.#options;
+    const jobs = inSlots(rows, slots).map((row) => {
+      const lane = row && lanes.byId(row.lane_id);
+      if (row === undefined || lane === undefined) return undefined;
+      lane.countReady(-1);
+      return toDelivery(row, lane);
+    });
+    workers.deliver(jobs, slots);
+    announce({ changedJobIds: rows.map((row) => row.id) });
   }
 
   /**

@@ -5,8 +5,10 @@ import type { JobOptions } from "../../domain/check-spec.ts";
 import { fenceOf, type AttemptRef } from "../../domain/job.ts";
 import { decideOutcome, type EndedAttempt, type ReportedOutcome } from "../../domain/outcome.ts";
 import type { RetryPolicy } from "../../domain/retry.ts";
+import { BLOCKED, BLOCKED_TOGETHER } from "../../domain/suspects.ts";
 import { jobRunning } from "../../store/jobs/job-lease.ts";
 import { ownerOf } from "../../store/jobs/owner.ts";
+import { attemptExplainLoss } from "../../store/jobs/suspect.ts";
 import type { StopNotice } from "../../transactions/effects.ts";
 import { endedAttempt, type AttemptEnd } from "../../transactions/end-jobs.ts";
 import type { JobSpans } from "../job-spans.ts";
@@ -72,6 +74,12 @@ export class Outcomes {
         continue;
       }
       this.#options.workers.letGo(session, held, nowMs);
+      if (outcome.kind === "lost" && outcome.error?.code === BLOCKED) {
+        // Only the job's row says whether it has blocked a worker before.
+        unknown.push(outcome);
+        session.ending.deleteAll([held]);
+        continue;
+      }
       ended.push(held);
       ends.push(this.#decide(held, outcome, held.lane.id));
     }
@@ -147,6 +155,9 @@ export class Outcomes {
     const stale = await this.#writer.write(ends);
     // The server that gave them out still counts them as running.
     if (elsewhere.length > 0) this.#options.announce({ stops: elsewhere });
+    // A blocked worker can say so only after its lease has expired.
+    const losses = over.filter(isBlocked);
+    if (losses.length > 0) await withRetry(db, () => attemptExplainLoss(db, session.id, losses));
     const refused = await this.#writer.unrecorded(over, (outcome) => outcome.kind);
     return [...stale, ...[...foreign, ...refused].map(refOf)];
   }
@@ -191,6 +202,10 @@ export class Outcomes {
 }
 
 const NONE: readonly AttemptRef[] = [];
+
+function isBlocked({ kind, error }: AttemptOutcome): boolean {
+  return kind === "lost" && (error?.code === BLOCKED || error?.code === BLOCKED_TOGETHER);
+}
 
 function refOf({ jobId, attempt }: AttemptRef): AttemptRef {
   return { jobId, attempt };

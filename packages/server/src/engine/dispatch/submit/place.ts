@@ -143,6 +143,7 @@ function toDelivery(job: CheckedJob, createdAt: Date): JobDelivery {
     maxAttempts: job.maxAttempts,
     failureCount: 0,
     lostCount: 0,
+    crashCount: 0,
     createdAt,
     tags: job.extra?.tags ?? NO_TAGS,
     options: job.extra?.options,

@@ -7,6 +7,7 @@ import type { JobOptions } from "../../domain/check-spec.ts";
 import { idleSilenceMsMax } from "../../domain/heartbeat.ts";
 import type { Permits } from "../../domain/job-limit.ts";
 import { fenceOf, type AttemptRef, type Owner } from "../../domain/job.ts";
+import { SUSPECT_CRASHES } from "../../domain/suspects.ts";
 import type { Labels } from "../../domain/wants.ts";
 import type { HeldJob, LeasedJob } from "../../store/jobs/job-lease.ts";
 import { ownerOf } from "../../store/jobs/owner.ts";
@@ -33,6 +34,7 @@ export interface Assignment {
   readonly maxAttempts: number;
   readonly failureCount: number;
   readonly lostCount: number;
+  readonly crashCount: number;
   readonly createdAt: Date;
   readonly tags: readonly string[];
   readonly options: JobOptions | undefined;
@@ -74,6 +76,7 @@ export interface HeldAttempt {
   readonly maxAttempts: number;
   readonly failureCount: number;
   readonly lostCount: number;
+  readonly crashCount: number;
   readonly options: JobOptions | undefined;
   readonly owner: Owner | undefined;
   readonly permits: Permits | undefined;
@@ -131,6 +134,8 @@ export class WorkerSession {
   readonly sink: WorkerSink;
   readonly accessEnded: AbortSignal | undefined;
   readonly held = new Map<string, HeldAttempt>();
+  /** Those of them whose jobs may crash it. */
+  readonly suspects = new Set<HeldAttempt>();
   /** Attempts that are over but may still stand as running in the table. */
   readonly ending = new EndingAttempts();
   group: SlotCounter | undefined;
@@ -142,6 +147,7 @@ export class WorkerSession {
   isReady = false;
   isClosed = false;
   readonly isPolling: boolean;
+  #isReserved = false;
   /** Jobs that it holds at most. */
   #capacity: number;
   /** Found silent and being booked out: whatever it says now prolongs nothing. */
@@ -223,7 +229,24 @@ export class WorkerSession {
     return this.isPolling ? 1 : slots;
   }
 
+  /** Whether it gets only suspects, see lease/suspect-leaser.ts. */
+  get isReserved(): boolean {
+    return this.#isReserved;
+  }
+
+  setReserved(isReserved: boolean): void {
+    if (this.#isReserved === isReserved) return;
+    this.#isReserved = isReserved;
+    this.group?.recount();
+  }
+
+  /** Whether it gets ordinary jobs. */
   get takesJobs(): boolean {
+    return this.isAvailable && !this.#isReserved;
+  }
+
+  /** Whether it gets any jobs. */
+  get isAvailable(): boolean {
     return (
       this.isReady &&
       !this.isDraining &&
@@ -270,6 +293,7 @@ export class WorkerSession {
       maxAttempts: job.maxAttempts,
       failureCount: job.failureCount,
       lostCount: job.lostCount,
+      crashCount: job.crashCount,
       options: job.options,
       owner: job.owner,
       permits: job.permits,
@@ -286,6 +310,7 @@ export class WorkerSession {
       this.#owesAnswerSinceMs = nowMs;
     }
     this.held.set(job.id, held);
+    if (held.crashCount >= SUSPECT_CRASHES && !this.isPolling) this.suspects.add(held);
     const slots = this.#taken(held.lane.slots);
     this.#heldSlots += slots;
     if (slots > 1) this.#largeSlots += slots;
@@ -311,6 +336,7 @@ export class WorkerSession {
   /** Frees the slots of an attempt that is over. @returns attempts that can have started in its place */
   letGo(held: HeldAttempt, nowMs: number): readonly HeldAttempt[] {
     if (!this.held.delete(held.jobId)) return NO_ATTEMPTS;
+    if (held.crashCount > 0) this.suspects.delete(held);
     const slots = this.#taken(held.lane.slots);
     this.#heldSlots -= slots;
     if (slots > 1) this.#largeSlots -= slots;
@@ -461,6 +487,7 @@ export function toDelivery(row: LeasedJob, lane: Lane): JobDelivery {
     maxAttempts: row.max_attempts,
     failureCount: row.failure_count,
     lostCount: row.lost_count,
+    crashCount: row.crash_count,
     createdAt: new Date(row.created_ms),
     tags: row.tags ?? [],
     options: row.options ?? undefined,

@@ -6,6 +6,7 @@ import type { Database } from "../../../db/db.ts";
 import { withRetry } from "../../../db/retry.ts";
 import { fenceOf, type AttemptRef } from "../../domain/job.ts";
 import type { SchedulingPolicy } from "../../domain/scheduling-policy.ts";
+import { SUSPECT_CRASHES } from "../../domain/suspects.ts";
 import { hasLabels } from "../../domain/wants.ts";
 import type { PresentedAttempt } from "../../domain/worker-hello.ts";
 import { jobHeldBy, jobHeldLong, jobInputs } from "../../store/jobs/job-lease.ts";
@@ -66,6 +67,7 @@ export class Workers {
 
   #onFree: (group: WorkerGroup) => void = () => undefined;
   #onHeld: (held: HeldAttempt) => void = () => undefined;
+  #onSuspects: (session: WorkerSession) => void = () => undefined;
 
   constructor(options: WorkersOptions) {
     this.#options = options;
@@ -80,6 +82,11 @@ export class Workers {
   /** Calls `listener` for each attempt that a worker holds, or that can have started, from now on. */
   onHeld(listener: (held: HeldAttempt) => void): void {
     this.#onHeld = listener;
+  }
+
+  /** Calls `listener` when a worker may have room for suspects, or may be reserved for no reason. */
+  onSuspects(listener: (session: WorkerSession) => void): void {
+    this.#onSuspects = listener;
   }
 
   /** Reads which workers are paused. Those get no jobs from now on, and the others do. */
@@ -209,7 +216,10 @@ export class Workers {
     }
     welcome(presented.filter((ref) => !own.has(fenceOf(ref.jobId, ref.attempt))));
     await this.#deliverMissing(session, jobs);
+    // It may have brought suspects along from another connection.
+    session.setReserved(session.suspects.size > 0);
     session.isReady = true;
+    this.#onSuspects(session);
     // Now that it was welcomed it can be told to end.
     this.#pause(session);
     session.group?.recount();
@@ -289,6 +299,7 @@ export class Workers {
   letGo(session: WorkerSession, held: HeldAttempt, nowMs: number): void {
     session.ending.add(held);
     for (const started of session.letGo(held, nowMs)) this.#onHeld(started);
+    if (session.isReserved || held.crashCount >= SUSPECT_CRASHES) this.#onSuspects(session);
   }
 
   /** Takes promises back whose statement failed; what it may have leased all the same is found and delivered. */

@@ -3,14 +3,17 @@
  * Those about running jobs are fenced by (job id, attempt): what matches no running row changes nothing.
  */
 import { integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
+import { LOST_ATTEMPTS_MAX } from "../../../base/limits.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import type { Permits } from "../../domain/job-limit.ts";
 import type { FinalState, JobError, Outcome } from "../../domain/job.ts";
 import { FATAL_TIMEOUT } from "../../domain/retry.ts";
+import { ALONE_CRASHES } from "../../domain/suspects.ts";
 import { insertJobEvents } from "../event.ts";
 import { fenceRows, runsUnder, type AttemptKey } from "./fence.ts";
 import { hasNoOwner, isPlain, ownerColumns, type OwnerColumns } from "./owner.ts";
+import { hasCode } from "./suspect.ts";
 
 export interface SucceededAttempt {
   readonly jobId: string;
@@ -330,6 +333,13 @@ const moveBack: Statement = sql`
              run_at = case when held.delay_ms > 0 then baton.clock() + held.delay_ms * interval '1 ms' end,
              worker_id = null, leased_at = null, progress = null,
              failure_count = held.failure_count, lost_count = held.lost_count,
+             crash_count = case
+               when held.outcome = 'lost' then job.crash_count + (not ${hasCode(sql`held.error`, "worker_stopped")})::integer
+               -- Given back: it has not run.
+               when held.outcome = 'snoozed' and held.delay_ms = 0 then job.crash_count
+               -- It has run without a crash. It stays a suspect if it has too few losses left to meet another culprit.
+               when held.lost_count < ${LOST_ATTEMPTS_MAX - ALONE_CRASHES} then 0
+               else job.crash_count end,
              error = coalesce(held.error, job.error)
         from held
        where job.id = held.id

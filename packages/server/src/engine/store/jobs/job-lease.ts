@@ -15,10 +15,13 @@ import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import type { JobOptions } from "../../domain/check-spec.ts";
 import type { Permits } from "../../domain/job-limit.ts";
+import type { JobError } from "../../domain/job.ts";
+import { BLOCKED } from "../../domain/suspects.ts";
 import { insertJobEvents } from "../event.ts";
 import { fenceRows, runsUnder, type AttemptKey } from "./fence.ts";
 import { insertBatches, runsLongWith, runsWith } from "./lease-batch.ts";
 import { ownerColumn, type OwnerColumns } from "./owner.ts";
+import { hasCode, isSuspect } from "./suspect.ts";
 
 /** What its worker is told of a job, without its input. */
 interface JobRow {
@@ -30,6 +33,7 @@ interface JobRow {
   readonly max_attempts: number;
   readonly failure_count: number;
   readonly lost_count: number;
+  readonly crash_count: number;
   /** Milliseconds since 1970: a number, as `pg` takes 2 µs to read an instant. */
   readonly created_ms: number;
   readonly tags: readonly string[] | null;
@@ -44,6 +48,8 @@ interface JobRow {
 export interface HeldJob extends JobRow {
   readonly worker_id: number;
   readonly is_cancel_requested: boolean;
+  /** Its error, if that says that its handler has blocked a worker. */
+  readonly blocked_error: JobError | null;
 }
 
 /** A job as handed to a worker. */
@@ -53,11 +59,12 @@ export interface LeasedJob extends JobRow {
 
 export const jobColumns = sql`
     job.id, job.attempt, job.lane_id, job.input_content_type, job.priority, job.max_attempts,
-    job.failure_count, job.lost_count, date_part('epoch', job.created_at) * 1000 as created_ms, job.tags, job.options, job.permits, ${ownerColumn},
+    job.failure_count, job.lost_count, job.crash_count, date_part('epoch', job.created_at) * 1000 as created_ms, job.tags, job.options, job.permits, ${ownerColumn},
     date_part('epoch', job.finish_by - baton.clock()) * 1000 as deadline_in_ms`;
 
 const heldColumns = sql`${jobColumns},
-    job.worker_id, job.cancel_requested_at is not null as is_cancel_requested`;
+    job.worker_id, job.cancel_requested_at is not null as is_cancel_requested,
+    case when ${hasCode(sql`job.error`, BLOCKED)} then job.error end as blocked_error`;
 
 /** A place in the order in which a lane's jobs are leased. */
 export interface LanePlace {
@@ -75,6 +82,8 @@ export interface LaneShare {
   readonly from: LanePlace;
   /** Jobs to take from it, at most. */
   readonly most: number;
+  /** Only suspects with so many crashes, or any job. The same in all shares of a statement. Absent: no suspects. */
+  readonly crashes?: number | "any" | undefined;
 }
 
 /** What a statement found that looks for ready jobs, and what the search cost. */
@@ -114,7 +123,7 @@ export async function laneShares(
                cross join lateral (
                        select job.lane_id, job.priority, job.queue_position
                          from baton.job
-                        where ${isReadyInOpenLane}
+                        where ${isReadyIn(shares)}
                         order by - job.priority, job.queue_position
                         limit open_lane.most
                      ) as ready
@@ -125,7 +134,7 @@ export async function laneShares(
     )
     -- One row at least: what the search cost counts also when it found nothing.
     select counted.*, ${searchCost} from (select) as always left join counted on true`,
-    "lane_shares",
+    nameFor(shares, "lane_shares"),
   );
   return {
     rows: rows.filter((row) => row.lane_id !== null),
@@ -169,7 +178,7 @@ export async function jobLease(
        cross join lateral (
                select job.ctid as place, job.priority, job.queue_position, octet_length(job.input) as input_bytes
                  from baton.job
-                where ${isReadyInOpenLane}
+                where ${isReadyIn(shares)}
                 order by - job.priority, job.queue_position
                 limit open_lane.most
                   for update skip locked
@@ -196,7 +205,7 @@ export async function jobLease(
       left join (select * from leased limit 0) as empty on true
     union all
     select leased.*, null from leased`,
-    isForOne ? "job_lease" : "job_lease_slots",
+    nameFor(shares, isForOne ? "job_lease" : "job_lease_slots"),
   );
   const leased: LeaseRow[] = [];
   let searchMs = 0;
@@ -299,7 +308,21 @@ export function openLane(shares: readonly LaneShare[]): Statement {
 }
 
 /** The condition that a row called `job` can be leased from {@link openLane}. */
-export const isReadyInOpenLane = sql`job.lane_id = open_lane.id
+export function isReadyIn(shares: readonly LaneShare[]): Statement {
+  const crashes = shares[0]?.crashes;
+  if (crashes === undefined) return sql`${isReady} and not ${isSuspect}`;
+  if (crashes === "any") return isReady;
+  return sql`${isReady} and ${isSuspect} and job.crash_count = ${crashes}`;
+}
+
+/** The name of a prepared statement that contains {@link isReadyIn}. */
+export function nameFor(shares: readonly LaneShare[], name: string): string {
+  const crashes = shares[0]?.crashes;
+  if (crashes === undefined) return name;
+  return crashes === "any" ? `${name}_any` : `${name}_suspects`;
+}
+
+const isReady = sql`job.lane_id = open_lane.id
                   and job.is_in_line
                   and job.state = 'queued'
                   and (- job.priority, job.queue_position) >= (open_lane.urgency::smallint, open_lane.position)`;

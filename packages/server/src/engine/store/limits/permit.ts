@@ -13,8 +13,9 @@ import { sql } from "../../../db/sql.ts";
 import type { Permits } from "../../domain/job-limit.ts";
 import { insertJobEvents } from "../event.ts";
 import {
-  isReadyInOpenLane,
+  isReadyIn,
   jobColumns,
+  nameFor,
   openLane,
   type LaneShare,
   type LeaseRow,
@@ -43,14 +44,14 @@ export function readyLock(
      cross join lateral (
              select job.id, job.lane_id, job.priority, job.queue_position, job.permits, octet_length(job.input) as input_bytes
                from baton.job
-              where ${isReadyInOpenLane}
+              where ${isReadyIn(shares)}
               order by - job.priority, job.queue_position
               limit open_lane.most
                 for update skip locked
            ) as ready
      order by - ready.priority, ready.queue_position
      limit ${limit}`,
-    "ready_lock",
+    nameFor(shares, "ready_lock"),
   );
 }
 

@@ -1,0 +1,161 @@
+/**
+ * Leases suspects (engine/domain/suspects.ts), which ordinary leases pass over, and reserves workers for them: a reserved worker
+ * gets no ordinary jobs. A worker is connected to one server, so servers need no agreement.
+ *
+ * Each pass decides anew which workers are reserved, so none stays reserved for a job that has gone elsewhere.
+ */
+import { LEASE_BATCH_MAX } from "../../../base/limits.ts";
+import type { Database } from "../../../db/db.ts";
+import { drainMs, reservedMs, suspectsMax } from "../../domain/suspects.ts";
+import { suspectWaiting, type SuspectRow } from "../../store/jobs/suspect.ts";
+import type { Lane } from "../lane.ts";
+import type { Lanes } from "../lanes.ts";
+import type { WorkerGroup } from "../workers/worker-group.ts";
+import type { WorkerSession } from "../workers/worker-session.ts";
+import { reservedSlot, type ReservedSlot, type Workers } from "../workers/workers.ts";
+
+export interface SuspectLeaserOptions {
+  readonly db: Database;
+  readonly lanes: Lanes;
+  readonly workers: Workers;
+  readonly now: () => number;
+  readonly onError: (error: unknown) => void;
+  /** Leases and delivers suspects with so many crashes, one for each slot at most. */
+  readonly lease: (lane: Lane, crashCount: number, slots: readonly ReservedSlot[]) => Promise<void>;
+}
+
+/** What one pass has decided so far. */
+interface Plan {
+  readonly reserved: Set<WorkerSession>;
+  /** Since when workers wait to start suspects. */
+  readonly draining: Map<WorkerSession, number>;
+}
+
+export class SuspectLeaser {
+  readonly #options: SuspectLeaserOptions;
+  #waiting: readonly SuspectRow[] = [];
+  #draining: ReadonlyMap<WorkerSession, number> = new Map();
+  #running: Promise<void> | undefined;
+  #isWoken = false;
+  #isStopped = false;
+
+  constructor(options: SuspectLeaserOptions) {
+    this.#options = options;
+    options.workers.onSuspects((session) => {
+      if (session.isReserved || this.#waiting.length > 0) this.wake();
+    });
+  }
+
+  /** Runs a pass soon. One runs at a time. */
+  wake(): void {
+    this.#isWoken = true;
+    this.#running ??= this.#run();
+  }
+
+  /** Runs a pass if suspects of this lane wait for a limit: it may have let them go. */
+  wakeLane(lane: Lane): void {
+    if (this.#waiting.some((row) => row.lane_id === lane.id && row.queued_count === 0)) this.wake();
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await this.#running;
+  }
+
+  async #run(): Promise<void> {
+    do {
+      this.#isWoken = false;
+      await this.#passOnce().catch(this.#options.onError);
+    } while (this.#isWoken && !this.#isStopped);
+    this.#running = undefined;
+  }
+
+  async #passOnce(): Promise<void> {
+    const { db, lanes, workers, now } = this.#options;
+    if (this.#isStopped || workers.count === 0) return;
+    this.#waiting = await suspectWaiting(db);
+    await lanes.resolve(this.#waiting.map((row) => row.lane_id));
+    const reserved = new Set([...workers.all()].filter((session) => isGuarded(session, now())));
+    const plan: Plan = { reserved, draining: new Map() };
+    for (const row of this.#waiting) {
+      const lane = lanes.byId(row.lane_id);
+      if (lane !== undefined) await this.#place(lane, row, plan);
+    }
+    this.#draining = plan.draining;
+    for (const session of workers.all()) {
+      session.setReserved(reserved.has(session) || isGuarded(session, now()));
+    }
+  }
+
+  /** Starts the suspects of one row where they can start, and reserves workers for the others. */
+  async #place(lane: Lane, row: SuspectRow, plan: Plan): Promise<void> {
+    const { workers, now, lease } = this.#options;
+    const { crash_count: crashCount, queued_count: queuedCount } = row;
+    const candidates = workers
+      .groupsOf(lane)
+      .flatMap((group) => group.workers.map((session) => ({ group, session })))
+      .toSorted((a, b) => ordinarySlots(a.session) - ordinarySlots(b.session));
+    let leftCount = Math.max(1, queuedCount);
+    for (const { group, session } of candidates) {
+      if (leftCount <= 0) return;
+      const room = Math.min(leftCount, roomOf(session, crashCount), LEASE_BATCH_MAX);
+      if (room <= 0 || !session.isAvailable || session.isPolling) continue;
+      const sinceMs = this.#draining.get(session);
+      const hasWaited = now() - (sinceMs ?? now()) >= drainMs(crashCount);
+      // A worker that was drained for a suspect waits a while for its limit. Otherwise new jobs would always get the permit first.
+      if (queuedCount === 0 && (sinceMs === undefined || hasWaited)) continue;
+      const fitCount = Math.floor((session.capacity - session.loadCount) / lane.slots);
+      // A full worker idles no slot, and may be the first to have a free one.
+      if (fitCount <= 0) {
+        plan.reserved.add(session);
+        session.setReserved(true);
+        continue;
+      }
+      if (drainMs(crashCount) > 0 && !mayDrain(session, group, plan)) continue;
+      leftCount -= room;
+      const canStart = queuedCount > 0 && (hasWaited || ordinarySlots(session) === 0);
+      const heldCount = session.suspects.size;
+      session.setReserved(true);
+      if (canStart) {
+        const slots = Array.from({ length: Math.min(room, fitCount) }, () => {
+          session.reserve(lane.slots);
+          return reservedSlot(session, lane.slots);
+        });
+        await lease(lane, crashCount, slots);
+        // For what is left of the row, and for what its limit has put aside.
+        if (lane.isLimited || session.suspects.size > heldCount) this.#isWoken = true;
+      }
+      plan.reserved.add(session);
+      if (session.suspects.size <= heldCount) plan.draining.set(session, sinceMs ?? now());
+    }
+  }
+}
+
+/** Whether it runs a suspect that ordinary jobs are kept away from. */
+function isGuarded(session: WorkerSession, nowMs: number): boolean {
+  for (const { crashCount, startedAtMs = nowMs } of session.suspects) {
+    if (nowMs - startedAtMs < reservedMs(crashCount)) return true;
+  }
+  return false;
+}
+
+/** How many more suspects with so many crashes it may hold. */
+function roomOf({ suspects, slots }: WorkerSession, crashCount: number): number {
+  let highest = crashCount;
+  for (const held of suspects) highest = Math.max(highest, held.crashCount);
+  return suspectsMax(highest, slots) - suspects.size;
+}
+
+/** Slots of jobs that are no suspects, and of leases under way. */
+function ordinarySlots(session: WorkerSession): number {
+  let slots = session.loadCount;
+  for (const { lane } of session.suspects) slots -= lane.slots;
+  return slots;
+}
+
+/** Half of a group's workers stay free for ordinary jobs. */
+function mayDrain(session: WorkerSession, { workers }: WorkerGroup, plan: Plan): boolean {
+  const isIdling = (other: WorkerSession): boolean =>
+    other !== session && plan.reserved.has(other) && other.loadCount < other.capacity;
+  return workers.filter(isIdling).length < workers.length / 2;
+}

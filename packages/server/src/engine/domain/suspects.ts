@@ -1,0 +1,37 @@
+/**
+ * Suspects: jobs that were lost with their workers repeatedly. One of them may be what crashes the workers.
+ *
+ * After one crash nothing changes, because most crashes have other causes. With each further one a job shares its worker with
+ * fewer suspects, and after the fourth with none. So one culprit costs a healthy job at most four of its LOST_ATTEMPTS_MAX.
+ */
+
+/** Crashes that make a job a suspect. Also in the index `job_suspect`. */
+export const SUSPECT_CRASHES = 2;
+/** Crashes after which a job runs alone. */
+export const ALONE_CRASHES = 4;
+
+/** The error of an attempt whose handler blocked its worker's event loop for longer than the lease, while no other one ran. */
+export const BLOCKED = "event_loop_blocked";
+/** The same while several handlers ran. */
+export const BLOCKED_TOGETHER = "worker_blocked";
+
+const RESERVED_MS_MIN = 60_000;
+
+/** How many suspects may share a worker with so many slots, this one included. */
+export function suspectsMax(crashCount: number, slots: number): number {
+  if (crashCount >= ALONE_CRASHES) return 1;
+  return Math.max(1, Math.floor(slots / (crashCount === SUSPECT_CRASHES ? 4 : 32)));
+}
+
+/**
+ * For how long after a suspect's start its worker gets no ordinary jobs. Bounded, so that a healthy job of hours does not idle
+ * the only worker. Doubled with each crash, so that it outgrows the delay of a culprit that crashes late.
+ */
+export function reservedMs(crashCount: number): number {
+  return crashCount <= SUSPECT_CRASHES ? 0 : RESERVED_MS_MIN * 2 ** (crashCount - 3);
+}
+
+/** How long a suspect waits for the ordinary jobs of a worker to end. Then it starts beside them. */
+export function drainMs(crashCount: number): number {
+  return Math.min(RESERVED_MS_MIN, reservedMs(crashCount));
+}

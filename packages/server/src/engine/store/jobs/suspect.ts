@@ -1,0 +1,80 @@
+/** Statements about jobs that were lost with their workers, see engine/domain/suspects.ts. */
+import type { Db } from "../../../db/db.ts";
+import { sql, type Statement } from "../../../db/sql.ts";
+import type { AttemptRef, JobError } from "../../domain/job.ts";
+
+/** The condition that a row called `job` is a suspect. A literal, so that prepared statements use the index `job_suspect`. */
+export const isSuspect: Statement = sql`job.crash_count >= 2`;
+
+/** The suspects of one lane that have the same number of crashes, and do not run. */
+export interface SuspectRow {
+  readonly lane_id: number;
+  readonly crash_count: number;
+  /** The others wait for a key of a limit. */
+  readonly queued_count: number;
+}
+
+/** Suspects that wait in lanes without a pause, those with the fewest crashes first. */
+export function suspectWaiting(db: Db): Promise<readonly SuspectRow[]> {
+  return db.query(
+    sql`
+    select job.lane_id, job.crash_count, count(*) filter (where job.state = 'queued') as queued_count
+      from baton.job
+     where ${isSuspect}
+       and job.state in ('queued', 'waiting')
+       and job.lane_id <> all(array(select id from baton.lane where is_held))
+     group by job.lane_id, job.crash_count
+     order by job.crash_count, min(job.queue_position)`,
+    "suspect_waiting",
+  );
+}
+
+/** The crashes of those of these jobs that are suspects, by their ids. */
+export async function suspectCrashes(
+  db: Db,
+  jobIds: readonly string[],
+): Promise<ReadonlyMap<string, number>> {
+  const rows = await db.query<{ readonly id: string; readonly crash_count: number }>(sql`
+    select job.id, job.crash_count from baton.job where job.id = any(${jobIds}::uuid[]) and ${isSuspect}`);
+  return new Map(rows.map((row) => [row.id, row.crash_count]));
+}
+
+/**
+ * Replaces the error `worker_lost` of attempts by the cause that their worker reports afterwards. Their jobs get it too, unless
+ * they have ended or have another error by now.
+ */
+export async function attemptExplainLoss(
+  db: Db,
+  workerId: number,
+  losses: readonly (AttemptRef & { readonly error?: JobError | undefined })[],
+): Promise<void> {
+  await db.query(sql`
+    with explained as (
+      update baton.attempt
+         set error = told.error
+        from unnest(
+               ${losses.map(({ jobId }) => jobId)}::uuid[],
+               ${losses.map(({ attempt }) => attempt)}::integer[],
+               ${losses.map(({ error }) => JSON.stringify(error))}::json[]
+             ) as told(job_id, attempt, error)
+       where attempt.job_id = told.job_id and attempt.attempt = told.attempt
+         and attempt.worker_id = ${workerId} and attempt.outcome = 'lost' and ${hasCode(sql`attempt.error`, "worker_lost")}
+      returning attempt.job_id, attempt.error
+    ),
+    locked as materialized (
+      select job.id
+        from baton.job
+       where job.id = any(array(select job_id from explained)) and ${hasCode(sql`job.error`, "worker_lost")}
+       order by job.id
+         for no key update
+    )
+    update baton.job
+       set error = explained.error
+      from explained
+     where job.id = any(array(select id from locked)) and job.id = explained.job_id`);
+}
+
+/** The condition that an error has this code. By its text: `->>` fails for JSON that contains a NUL anywhere. */
+export function hasCode(error: Statement, code: string): Statement {
+  return sql`coalesce(strpos(${error}::text, ${`"code":"${code}"`}) > 0, false)`;
+}
