@@ -16,11 +16,14 @@ export interface Site {
   readonly client: Client;
 }
 
-/** Makes it. After the test nothing of it is left. */
-export async function aSite(stage: Stage): Promise<Site> {
+/** Makes it. After the test nothing of it is left. @param environment settings of the server */
+export async function aSite(
+  stage: Stage,
+  environment: Readonly<Record<string, string>> = {},
+): Promise<Site> {
   const database = await aDatabaseConnection(stage);
   const url = databaseUrl(database);
-  const server = await aServer(stage, url, { name: "first" });
+  const server = await aServer(stage, url, { name: "first", environment });
   return { database, url, server, address: server.address, client: aClient(stage, server.address) };
 }
 

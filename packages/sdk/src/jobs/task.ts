@@ -48,6 +48,13 @@ export interface TaskSettings extends WorkerWants {
   readonly inputSchema?: Readonly<Record<string, unknown>> | undefined;
   /** How many of its jobs run at the same time, on all workers together. @default as many as there are slots */
   readonly limits?: readonly TaskLimit[] | undefined;
+  /**
+   * Runs each attempt in a process of its own, so that it can block the event loop or crash without harm to other jobs. The value
+   * is `import.meta.url` or `__filename` of the module that defines the task; each process imports it.
+   *
+   * @default in the worker's process
+   */
+  readonly isolate?: string | undefined;
 }
 
 /** A task with a validator: the input's type flows from it. */
@@ -146,7 +153,22 @@ export function task(options: LooseTaskOptions): Task {
     },
     [TASK]: steps,
   });
+  if (settings.isolate !== undefined) shared[COLLECTED]?.set(settings.name, made);
   return made;
+}
+
+/** Global, so that it works across two copies of this package. */
+const COLLECTED: unique symbol = Symbol.for("@baton/sdk isolated tasks");
+const shared: typeof globalThis & { [COLLECTED]?: Map<string, Task> } = globalThis;
+
+/** The isolated tasks that are defined from now on, by name. For the process of an isolated attempt. */
+export function collectTasks(): ReadonlyMap<string, Task> {
+  return (shared[COLLECTED] ??= new Map());
+}
+
+/** Whether this is the process of an isolated attempt. */
+export function isCollectingTasks(): boolean {
+  return shared[COLLECTED] !== undefined;
 }
 
 /** Tells whether a value was made by {@link task}. */
@@ -187,6 +209,7 @@ const OPTION_NAMES = optionNames<LooseTaskOptions>({
   notify: true,
   inputSchema: true,
   limits: true,
+  isolate: true,
 });
 
 function checkOptions(options: LooseTaskOptions): void {

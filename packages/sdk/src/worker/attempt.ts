@@ -1,3 +1,4 @@
+import type { JobError } from "../gen/baton/v1/job.ts";
 import type { LeasedJob } from "../gen/baton/v1/worker.ts";
 import {
   Cancelled,
@@ -9,6 +10,14 @@ import {
 
 /** Why an attempt shall end before its handler does. */
 export type StopReason = "cancelled" | TimeoutReason | "worker_stopped" | "lease_lost";
+
+/** How an attempt ended, before it knows whose it is. Kinds are those of the wire. */
+export type Ending =
+  | { readonly kind: "succeeded"; readonly result: Buffer | undefined }
+  | { readonly kind: "retry"; readonly error: JobError; readonly delayMs?: number }
+  | { readonly kind: "failed"; readonly error: JobError }
+  | { readonly kind: "snoozed"; readonly delayMs: number; readonly closesLimits?: true }
+  | { readonly kind: "cancelled" | "timed_out" | "lost"; readonly error: JobError };
 
 /**
  * ready: waits for a slot. running: its handler was called. reported: its outcome waits for its acknowledgement. lost:
@@ -28,6 +37,10 @@ export class Attempt {
   stopReason: StopReason | undefined;
   /** Takes the grace timer back. */
   cancelGrace: (() => void) | undefined;
+  /** Kills the process of an isolated attempt. */
+  onEnd: (() => void) | undefined;
+  /** Set when a blocked event loop has cost the lease while it ran. */
+  blocked: JobError | undefined;
   #controller: AbortController | undefined;
   #abortReason: Error | undefined;
 
@@ -57,6 +70,8 @@ export class Attempt {
     this.phase = phase;
     this.cancelGrace?.();
     this.cancelGrace = undefined;
+    this.onEnd?.();
+    this.onEnd = undefined;
   }
 }
 

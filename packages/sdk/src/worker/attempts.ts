@@ -15,12 +15,14 @@ import type {
 } from "../gen/baton/v1/worker.ts";
 import { controlOf } from "../jobs/control-errors.ts";
 import { AttemptContext, toJobInfo, type ReportSink } from "./attempt-context.ts";
-import { Attempt, type StopReason } from "./attempt.ts";
-import { classifyOutcome, endingOfStop, type Ending } from "./classify-outcome.ts";
+import { Attempt, type Ending, type StopReason } from "./attempt.ts";
+import { BlockWatch } from "./block-watch.ts";
+import { classifyOutcome, endingOfStop } from "./classify-outcome.ts";
 import type { Clock } from "./clock.ts";
 import { execute, type Settlement } from "./execute.ts";
 import type { FailureLog } from "./failure-log.ts";
-import { messageOf } from "./job-error.ts";
+import { runIsolated } from "./isolate/run-isolated.ts";
+import { messageOf, wireError } from "./job-error.ts";
 import type { WorkerSettings } from "./options.ts";
 import type { Outbox } from "./outbox.ts";
 import type { WorkerFigures } from "./worker-figures.ts";
@@ -44,7 +46,13 @@ export class Attempts {
   /** In the order in which they came, which is the order in which the server counts them as started. */
   readonly #ready = new Set<Attempt>();
   readonly #knownTasks: readonly string[];
+  readonly #blocks = new BlockWatch(() => {
+    this.#noteBlock();
+    return this.#runningCount > 0;
+  });
   #runningCount = 0;
+  /** Handlers in this process that have not ended, abandoned ones included. */
+  #handlerCount = 0;
   /** Slots that are taken by what runs, and by what waits. */
   #runningSlots = 0;
   #readySlots = 0;
@@ -107,9 +115,10 @@ export class Attempts {
   /** Starts what there is room for: free slots, and an outbox that is not full. Without a lease nothing. */
   pump(): void {
     const { settings, outbox, hasLease } = this.#options;
-    if (this.#ready.size === 0 || !hasLease()) return;
     // One walk: looking for the first anew costs a step for each that left from the head before.
     for (const next of this.#ready) {
+      // For each: the handler before may have blocked the process past the lease.
+      if (!hasLease()) return;
       // The others wait behind it: the server counts on this order.
       if (this.#runningSlots + slotsOf(next) > settings.slots && this.#runningCount > 0) return;
       if (outbox.count >= OUTCOMES_WAITING_MAX || outbox.bytes >= OUTCOME_BYTES_WAITING_MAX) return;
@@ -138,6 +147,11 @@ export class Attempts {
       if (attempt.phase === "reported") this.#tellStale({ jobId, attempt: number });
       this.#abandon(attempt, "the server reports that this worker no longer owns the attempt");
       this.#byJob.delete(jobId);
+      // The server knows only that the worker was silent.
+      const { blocked: error } = attempt;
+      if (error === undefined) continue;
+      const outcome = { jobId, attempt: number, kind: "lost", error };
+      this.#options.outbox.add({ ...outcome, durationMs: 0, closesLimits: false });
     }
   }
 
@@ -165,13 +179,15 @@ export class Attempts {
    * @returns how many were running
    */
   fence(): number {
+    this.#noteBlock();
     const running = [...this.#byJob.values()].filter(({ phase }) => phase === "running");
     for (const attempt of this.#ready) this.#byJob.delete(attempt.job.jobId);
     this.#clearReady();
     for (const attempt of running) {
       attempt.stop("lease_lost", LEASE_LOST_MESSAGE);
       this.#freeSlots(attempt);
-      this.#report(attempt, endingOfStop("lease_lost", LEASE_LOST_MESSAGE));
+      const error = attempt.blocked ?? wireError("lease_lost", LEASE_LOST_MESSAGE);
+      this.#report(attempt, { kind: "lost", error });
       attempt.end("lost");
     }
     return running.length;
@@ -223,16 +239,45 @@ export class Attempts {
     attempt.startedAt = clock.now();
     this.#runningCount += 1;
     this.#runningSlots += slotsOf(attempt);
-    const context = new AttemptContext(attempt, sink);
-    const run = (): Promise<Settlement> => execute(settings.tasks, attempt.job, context);
+    this.#blocks.start();
+    const file = settings.isolatedFiles.get(attempt.job.task);
+    if (file === undefined) this.#handlerCount += 1;
+    const run = (): Promise<Settlement> =>
+      file === undefined
+        ? execute(settings.tasks, attempt.job, new AttemptContext(attempt, sink))
+        : runIsolated(attempt, file, { settings, sink, resultBytesMax: this.#resultBytesMax });
     const span = startHandlerSpan(attempt.job);
     void (span === undefined ? run() : span.run(run)).then((settlement) => {
-      span?.end(settlement.kind === "threw" ? settlement.error : undefined);
-      this.#settle(attempt, settlement);
+      const thrown = thrownBy(settlement);
+      span?.end(thrown?.error);
+      this.#noteBlock();
+      if (file === undefined) this.#handlerCount -= 1;
+      this.#settle(attempt, settlement, thrown);
     });
   }
 
-  #settle(attempt: Attempt, settlement: Settlement): void {
+  /** If a blocked event loop has cost the lease, says so in the log and in the attempts that run. */
+  #noteBlock(): void {
+    const { settings, hasLease } = this.#options;
+    if (this.#runningCount === 0 || hasLease()) return;
+    const blockedMs = Math.round(this.#blocks.blockedMs);
+    if (blockedMs < settings.leaseMs / 2) return;
+    const running = [...this.#byJob.values()].filter(
+      ({ phase, blocked }) => phase === "running" && blocked === undefined,
+    );
+    if (running.length === 0) return;
+    const message =
+      `the worker's event loop was blocked for ${blockedMs} ms, and its lease of ${settings.leaseMs} ms expired; ` +
+      "run the task that blocks in a process of its own, with the task option isolate: import.meta.url";
+    for (const attempt of running) {
+      const isCause = this.#handlerCount === 1 && !settings.isolatedFiles.has(attempt.job.task);
+      attempt.blocked = wireError(isCause ? "event_loop_blocked" : "worker_blocked", message);
+    }
+    const tasks = [...new Set(running.map(({ job }) => job.task))].join(", ");
+    settings.logger.error(message, { blockedMs, tasks });
+  }
+
+  #settle(attempt: Attempt, settlement: Settlement, thrown: Thrown | undefined): void {
     // An attempt that was given up is over, whatever its handler does.
     if (attempt.phase !== "running") return;
     const { secrets } = attempt.job;
@@ -247,8 +292,8 @@ export class Attempts {
     this.#freeSlots(attempt);
     this.#report(attempt, ending);
     if (ending.kind !== "succeeded") this.#options.failures.add(attempt.job, ending);
-    if (settlement.kind === "threw" && attempt.stopReason === undefined) {
-      if (controlOf(settlement.error) === undefined) this.#tellError(settlement.error, attempt);
+    if (thrown !== undefined && attempt.stopReason === undefined) {
+      if (controlOf(thrown.error) === undefined) this.#tellError(thrown.error, attempt);
     }
     this.pump();
   }
@@ -279,7 +324,9 @@ export class Attempts {
   #giveUp(attempt: Attempt, message: string): void {
     const { jobId, attempt: number, task } = attempt.job;
     this.#options.settings.logger.warn(
-      "an attempt was abandoned; its handler is still running and its result will be ignored",
+      attempt.onEnd === undefined
+        ? "an attempt was abandoned; its handler is still running and its result will be ignored"
+        : "an attempt did not stop in time; its process is killed",
       {
         jobId,
         attempt: number,
@@ -323,6 +370,20 @@ export class Attempts {
     attempt.end("reported");
     onChange();
   }
+}
+
+interface Thrown {
+  readonly error: unknown;
+}
+
+/** What the handler threw. Of an isolated one, a copy of an error that is no control error. */
+function thrownBy(settlement: Settlement): Thrown | undefined {
+  if (settlement.kind === "threw") return settlement;
+  if (settlement.kind !== "ended") return undefined;
+  const { ending } = settlement;
+  if (ending.kind !== "retry" || ending.delayMs !== undefined) return undefined;
+  const { code, message, stack } = ending.error;
+  return { error: Object.assign(new Error(message), { name: code, stack }) };
 }
 
 /** Redacts the error, which the worker logs itself. The server redacts results. */

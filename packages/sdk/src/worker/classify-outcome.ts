@@ -1,19 +1,10 @@
 /** Decides what a settlement means for the job. */
 import { jsonFault } from "../base/json-fault.ts";
 import { invalidInput } from "../base/schema.ts";
-import type { JobError } from "../gen/baton/v1/job.ts";
 import { controlOf } from "../jobs/control-errors.ts";
-import type { StopReason } from "./attempt.ts";
+import type { Ending, StopReason } from "./attempt.ts";
 import type { Settlement } from "./execute.ts";
 import { messageOf, toWireError, wireError } from "./job-error.ts";
-
-/** How an attempt ended, before it knows whose it is. Kinds are those of the wire. */
-export type Ending =
-  | { readonly kind: "succeeded"; readonly result: Buffer | undefined }
-  | { readonly kind: "retry"; readonly error: JobError; readonly delayMs?: number }
-  | { readonly kind: "failed"; readonly error: JobError }
-  | { readonly kind: "snoozed"; readonly delayMs: number; readonly closesLimits?: true }
-  | { readonly kind: "cancelled" | "timed_out" | "lost"; readonly error: JobError };
 
 /** What the decision depends on beside the settlement. */
 export interface EndingFacts {
@@ -31,6 +22,8 @@ export interface EndingFacts {
  */
 export function classifyOutcome(settlement: Settlement, facts: EndingFacts): Ending {
   switch (settlement.kind) {
+    case "ended":
+      return settlement.ending;
     case "returned":
       return encodeResult(settlement.value, facts);
     case "threw":

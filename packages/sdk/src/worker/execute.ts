@@ -4,11 +4,14 @@ import type { LeasedJob } from "../gen/baton/v1/worker.ts";
 import type { TaskContext } from "../jobs/context.ts";
 import { toInput } from "../jobs/from-wire.ts";
 import { stepsOf, type Task, type TaskSteps } from "../jobs/task.ts";
+import type { Ending } from "./attempt.ts";
 
 /** How the handler ended, or why it was not called. */
 export type Settlement =
   | { readonly kind: "returned"; readonly value: unknown }
   | { readonly kind: "threw"; readonly error: unknown }
+  /** In a process of its own, which has classified it. */
+  | { readonly kind: "ended"; readonly ending: Ending }
   | { readonly kind: "unknown_task" }
   | { readonly kind: "unreadable_input"; readonly error: unknown }
   | ({ readonly kind: "invalid_input" } & Refusal);

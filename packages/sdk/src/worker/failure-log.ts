@@ -2,7 +2,7 @@
 import type { WorkerLogger } from "../base/logger.ts";
 import { traceIdOf } from "../base/tracing.ts";
 import type { LeasedJob } from "../gen/baton/v1/worker.ts";
-import type { Ending } from "./classify-outcome.ts";
+import type { Ending } from "./attempt.ts";
 import type { Clock } from "./clock.ts";
 
 const WINDOW_MS = 10_000;

@@ -4,13 +4,13 @@ import {
   ERROR_MESSAGE_CHARACTERS_MAX,
   ERROR_STACK_CHARACTERS_MAX,
 } from "../base/limits.ts";
-import { inspected } from "../base/shown.ts";
+import { inspected, shown } from "../base/shown.ts";
 import type { JobError } from "../gen/baton/v1/job.ts";
 import { truncateCharacters } from "./truncate.ts";
 
 /**
  * A thrown value as it is kept with the attempt. The code is the class's name, or the `code` of errors that carry a
- * stable one of ours. Causes follow the stack.
+ * stable one of ours. Any other `code`, the members of an `AggregateError` and causes follow the stack.
  */
 export function toWireError(thrown: unknown, code = textOf(() => codeOf(thrown))): JobError {
   return wireError(
@@ -32,7 +32,7 @@ export function wireError(code: string, message: string, stack = ""): JobError {
 /** The message of anything that can be thrown. */
 export function messageOf(thrown: unknown): string {
   return textOf(() =>
-    thrown instanceof Error ? thrown.message : `thrown: ${inspected(thrown, { depth: 2 })}`,
+    thrown instanceof Error ? errorMessage(thrown) : `thrown: ${inspected(thrown, { depth: 2 })}`,
   );
 }
 
@@ -52,14 +52,37 @@ function codeOf(thrown: unknown): string {
   return "Error";
 }
 
-const CAUSES_MAX = 5;
+/** Errors that are told beside the thrown one. */
+const CAUSES_MAX = 10;
+
+/** An `AggregateError` often has no message of its own, as when no address of a host accepts a connection. */
+function errorMessage(error: Error): string {
+  if (error.message !== "") return error.message;
+  const messages = errorsOf(error).map((one) => (one instanceof Error ? one.message : shown(one)));
+  return messages.join("; ");
+}
+
+function errorsOf(error: Error): readonly unknown[] {
+  return "errors" in error && Array.isArray(error.errors) ? error.errors.slice(0, CAUSES_MAX) : [];
+}
 
 function stackOf(thrown: unknown): string {
-  const parts: string[] = [];
-  let error = thrown;
-  while (error instanceof Error && parts.length < CAUSES_MAX) {
-    parts.push(error.stack ?? `${error.name}: ${error.message}`);
-    error = error.cause;
+  if (!(thrown instanceof Error)) return "";
+  const errors: unknown[] = [thrown];
+  // The loop also visits what it appends.
+  for (const error of errors) {
+    if (!(error instanceof Error)) continue;
+    for (const cause of [...errorsOf(error), error.cause]) {
+      const isNew = cause !== undefined && !errors.includes(cause);
+      if (isNew && errors.length <= CAUSES_MAX) errors.push(cause);
+    }
   }
-  return parts.join("\ncaused by: ");
+  return errors.map(stackOfOne).join("\ncaused by: ");
+}
+
+function stackOfOne(error: unknown): string {
+  if (!(error instanceof Error)) return inspected(error, { depth: 2 });
+  const stack = error.stack ?? `${error.name}: ${error.message}`;
+  const code = "code" in error ? error.code : undefined;
+  return typeof code === "string" || typeof code === "number" ? `${stack}\n  code: ${code}` : stack;
 }

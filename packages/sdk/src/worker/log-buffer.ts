@@ -43,10 +43,7 @@ export class LogBuffer {
     if (share.gap !== undefined) {
       share.gap.count += 1;
     } else if (this.#hasRoom(share)) {
-      const text = truncateBytes(
-        typeof message === "string" ? message : inspected(message),
-        LOG_MESSAGE_BYTES_MAX,
-      );
+      const text = encodeMessage(message);
       const encoded = encodeFields(fields);
       const bytes = Buffer.byteLength(text) + encoded.length;
       this.#push({ share, at, level, message: text, fields: encoded, bytes });
@@ -143,7 +140,14 @@ type Waiting = WaitingLine | { readonly share: Share; readonly at: Date; readonl
 
 const EMPTY = Buffer.alloc(0);
 
-function encodeFields(fields: Readonly<Record<string, unknown>> | undefined): Buffer {
+/** The text of a log line, whatever it is given. */
+export function encodeMessage(message: unknown): string {
+  const text = typeof message === "string" ? message : inspected(message);
+  return truncateBytes(text, LOG_MESSAGE_BYTES_MAX);
+}
+
+/** The fields of a log line as JSON, or a note why they were left out. */
+export function encodeFields(fields: Readonly<Record<string, unknown>> | undefined): Buffer {
   if (fields === undefined || fields === null) return EMPTY;
   try {
     const text = JSON.stringify({ ...fields });

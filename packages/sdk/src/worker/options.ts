@@ -14,7 +14,7 @@ import { checkOptionNames, optionNames } from "../base/option-names.ts";
 import { shown } from "../base/shown.ts";
 import type { HandlerJobInfo } from "../jobs/context.ts";
 import { toWireTaskDefinition } from "../jobs/job-spec.ts";
-import { isTask, type Task } from "../jobs/task.ts";
+import { isCollectingTasks, isTask, type Task } from "../jobs/task.ts";
 import { checkMessage, checkText } from "../transport/check-message.ts";
 import {
   resolveConnection,
@@ -22,6 +22,7 @@ import {
   type ConnectionOptions,
 } from "../transport/connection.ts";
 import { isWorkflow, type Workflow } from "../workflows/workflow-builder.ts";
+import { isolatedFile } from "./isolate/run-isolated.ts";
 
 export interface WorkerOptions extends ConnectionOptions {
   /** 1 to 500, with different names. */
@@ -70,6 +71,11 @@ export interface WorkerOptions extends ConnectionOptions {
    * (then without a job). Must not throw.
    */
   readonly onError?: ((error: unknown, job: HandlerJobInfo | undefined) => void) | undefined;
+  /**
+   * URL of a module that exports `loadTasks(path)`, such as `import.meta.resolve("@baton/tasks")`. Processes of isolated tasks load
+   * their modules through it. @default Node imports them
+   */
+  readonly loader?: string | undefined;
   /** @default warnings and errors to stderr */
   readonly logger?: WorkerLogger | undefined;
 }
@@ -80,6 +86,9 @@ export interface WorkerSettings {
   /** For clients that reach the same place. */
   readonly connectionOptions: ConnectionOptions;
   readonly tasks: ReadonlyMap<string, Task>;
+  /** Modules of isolated tasks, by task. */
+  readonly isolatedFiles: ReadonlyMap<string, string>;
+  readonly loader: string | undefined;
   readonly workflows: readonly Workflow[];
   readonly queues: readonly string[];
   /** Changed by `Worker.setSlots`. */
@@ -107,6 +116,7 @@ const OPTION_NAMES = optionNames<WorkerOptions>({
   version: true,
   onError: true,
   logger: true,
+  loader: true,
   address: true,
   namespace: true,
   apiKey: true,
@@ -118,6 +128,10 @@ const OPTION_NAMES = optionNames<WorkerOptions>({
 /** @throws BatonError invalid_argument that names the option and what it was */
 export function resolveWorkerOptions(options: WorkerOptions): WorkerSettings {
   checkOptionNames(options, OPTION_NAMES);
+  if (isCollectingTasks()) {
+    const message = "the module of an isolated task must not make a worker; move the task out";
+    throw new BatonError("invalid_argument", message);
+  }
   const slots = options.slots ?? WORKER_SLOTS_DEFAULT;
   const prefetch = options.prefetch ?? 0;
   const leaseMs = options.leaseMs ?? WORKER_LEASE_MS_DEFAULT;
@@ -138,6 +152,7 @@ export function resolveWorkerOptions(options: WorkerOptions): WorkerSettings {
     leaseMs: _leaseMs,
     onError,
     logger,
+    loader,
     ...connectionOptions
   } = options;
   const other = workflows.findIndex((one) => !isWorkflow(one));
@@ -155,6 +170,12 @@ export function resolveWorkerOptions(options: WorkerOptions): WorkerSettings {
     connection: resolveConnection(options),
     connectionOptions,
     tasks,
+    isolatedFiles: new Map(
+      [...tasks.values()].flatMap((task) =>
+        task.isolate === undefined ? [] : [[task.name, isolatedFile(task)]],
+      ),
+    ),
+    loader,
     workflows,
     queues,
     slots,

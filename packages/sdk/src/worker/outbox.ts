@@ -5,8 +5,21 @@ import {
   OUTCOME_MESSAGES_MAX,
 } from "../base/limits.ts";
 import type { AttemptRef, Outcome, Outcomes } from "../gen/baton/v1/worker.ts";
+import { wireError } from "./job-error.ts";
 
-/** In the order in which they came; nothing is lost and nothing is sent twice on one stream. */
+/** So many bytes of outcomes pass every proxy. */
+const WINDOW_BYTES_MIN = 64 * 1024;
+/** A stream that has carried so many bytes is taken to have no limit. */
+const UNLIMITED_BYTES = 4 * OUTCOME_BATCH_BYTES_MAX;
+/** Streams that may break with nothing but one large outcome on its way, until it counts as undeliverable. */
+const CUTS_MAX = 5;
+
+/**
+ * In the order in which they came; nothing is lost and nothing is sent twice on one stream.
+ *
+ * Proxies may cut a stream after so many bytes, as nginx does at 1 MB by default. So each stream that breaks halves the bytes that
+ * may be on their way, until whole messages pass.
+ */
 export class Outbox {
   /** Not yet sent on this stream. */
   #waiting: Outcome[] = [];
@@ -15,6 +28,12 @@ export class Outbox {
   #sequence = 0;
   #count = 0;
   #bytes = 0;
+  /** Bytes that may be without acknowledgement; one outcome always may. */
+  #windowBytes = Number.POSITIVE_INFINITY;
+  #sentBytes = 0;
+  #acknowledgedBytes = 0;
+  /** A large outcome that was the first and only one of streams that broke, and how many these were. */
+  #cut: { readonly outcome: Outcome; readonly count: number } | undefined;
 
   /** Outcomes that are not acknowledged. */
   get count(): number {
@@ -28,6 +47,11 @@ export class Outbox {
 
   get hasWaiting(): boolean {
     return this.#waiting.length > 0;
+  }
+
+  /** Whether the next outcome should go before all other messages: streams have broken while it was sent. */
+  get isResending(): boolean {
+    return this.#cut !== undefined && this.#cut.outcome === this.#waiting[0];
   }
 
   add(outcome: Outcome): void {
@@ -45,6 +69,7 @@ export class Outbox {
     this.#waiting = size === outcomes.length ? [] : outcomes.splice(size);
     this.#sequence += 1;
     this.#sent.set(this.#sequence, outcomes);
+    for (const outcome of outcomes) this.#sentBytes += bytesOf(outcome);
     return { sequence: this.#sequence, outcomes };
   }
 
@@ -52,15 +77,46 @@ export class Outbox {
   acknowledge(sequence: number): readonly Outcome[] {
     const outcomes = this.#sent.get(sequence) ?? [];
     this.#sent.delete(sequence);
+    const before = this.#bytes;
     for (const outcome of outcomes) this.#forget(outcome);
+    this.#sentBytes -= before - this.#bytes;
+    this.#acknowledgedBytes += before - this.#bytes;
+    if (this.#acknowledgedBytes >= UNLIMITED_BYTES) this.#windowBytes = Number.POSITIVE_INFINITY;
     return outcomes;
   }
 
   /** A new stream: everything that is not acknowledged waits again, in the old order; sequences start anew. */
   restart(): void {
-    this.#waiting = [...[...this.#sent.values()].flat(), ...this.#waiting];
+    const sent = [...this.#sent.values()].flat();
+    const [outcome] = sent;
+    if (outcome !== undefined && this.#sentBytes > WINDOW_BYTES_MIN) {
+      const halfBytes = Math.min(this.#windowBytes, this.#sentBytes, OUTCOME_BATCH_BYTES_MAX) / 2;
+      this.#windowBytes = Math.max(WINDOW_BYTES_MIN, halfBytes);
+      if (sent.length === 1 && this.#sequence === 1) {
+        this.#cut = { outcome, count: this.#cut?.outcome === outcome ? this.#cut.count + 1 : 1 };
+      }
+    }
+    this.#waiting = [...sent, ...this.#waiting];
     this.#sent.clear();
     this.#sequence = 0;
+    this.#sentBytes = 0;
+    this.#acknowledgedBytes = 0;
+  }
+
+  /** Replaces an outcome that no stream carries by a failure that says so. A retry would repeat the work. @returns that failure */
+  failUndeliverable(): Outcome | undefined {
+    if (this.#cut === undefined || this.#cut.count < CUTS_MAX || !this.isResending)
+      return undefined;
+    const { outcome } = this.#cut;
+    const message =
+      `the handler has ended, but its result of ${bytesOf(outcome)} bytes did not reach a server on ${CUTS_MAX} connections; ` +
+      "raise the size limit of the proxy in between (nginx: client_max_body_size 0), or return less";
+    const error = wireError("result_undeliverable", message);
+    const failed = { ...outcome, kind: "failed", result: undefined, error };
+    this.#waiting[0] = failed;
+    this.#bytes += bytesOf(failed) - bytesOf(outcome);
+    this.#cut = undefined;
+    return failed;
   }
 
   /** Takes out outcomes that wait, because the server has said that they are this worker's no more. */
@@ -77,6 +133,7 @@ export class Outbox {
     for (const outcome of this.#waiting) {
       bytes += bytesOf(outcome);
       if (size === OUTCOME_BATCH_MAX || (size > 0 && bytes > OUTCOME_BATCH_BYTES_MAX)) return size;
+      if (this.#sentBytes + bytes > this.#windowBytes && size + this.#sent.size > 0) return size;
       size += 1;
     }
     return size;

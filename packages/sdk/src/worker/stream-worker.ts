@@ -17,7 +17,6 @@ import { status as Rpc } from "@grpc/grpc-js";
 import { deferred } from "../base/deferred.ts";
 import { BatonError } from "../base/errors.ts";
 import { RESULT_BYTES_MAX_DEFAULT, STOP_GRACE_MS } from "../base/limits.ts";
-import { shown } from "../base/shown.ts";
 import { SDK } from "../base/version.ts";
 import { BatonClient } from "../create-client.ts";
 import type {
@@ -27,15 +26,11 @@ import type {
   Welcome,
   WorkerMessage,
 } from "../gen/baton/v1/worker.ts";
-import type { NextTask } from "../jobs/context.ts";
-import type { EnqueueOptions } from "../jobs/enqueue-options.ts";
-import type { JobHandle } from "../jobs/job-handle.ts";
 import { toWireTaskDefinition } from "../jobs/job-spec.ts";
-import { isTask } from "../jobs/task.ts";
 import { isServiceError, toBatonError } from "../transport/rpc-error.ts";
-import type { Attempt } from "./attempt.ts";
 import { Attempts } from "./attempts.ts";
 import type { Clock } from "./clock.ts";
+import { enqueueNext } from "./enqueue-next.ts";
 import { FailureLog } from "./failure-log.ts";
 import { Lease } from "./lease.ts";
 import { LogBuffer } from "./log-buffer.ts";
@@ -120,7 +115,7 @@ class StreamWorker implements Worker {
           this.#logs.add(attempt, level, message, fields);
           this.#planFlush();
         },
-        enqueue: (...given) => this.#enqueue(...given),
+        enqueue: enqueueNext(() => this.#ownClient()),
       },
       hasLease: () => !this.#lease.isOver(environment.clock.now()),
       onChange: () => this.#planFlush(),
@@ -253,8 +248,14 @@ class StreamWorker implements Worker {
     this.#isWelcomed = true;
     this.#wasEverWelcomed = true;
     this.#attempts.setResultBytesMax(welcome.payloadBytesMax || RESULT_BYTES_MAX_DEFAULT);
-    this.#attempts.abandon(welcome.stale);
     this.#outbox.discard(welcome.stale);
+    this.#attempts.abandon(welcome.stale);
+    // Only now it is known that no server has stored it.
+    const failed = this.#outbox.failUndeliverable();
+    if (failed?.error !== undefined) {
+      const { jobId, attempt, error } = failed;
+      this.#settings.logger.error(error.message, { jobId, attempt });
+    }
     this.#settings.logger.info("connected", { server: welcome.server });
     // Workflows first: a schedule may start one at once.
     void sendWorkflows(this.#settings).then(() => sendSchedules(this.#settings));
@@ -377,6 +378,8 @@ class StreamWorker implements Worker {
 
   /** What an attempt said comes before how it ended. */
   #nextMessage(now: number): NonNullable<WorkerMessage["message"]> | undefined {
+    const first = this.#outbox.isResending ? this.#outbox.take() : undefined;
+    if (first !== undefined) return { $case: "outcomes", value: first };
     const logs = this.#logs.take();
     if (logs !== undefined) return { $case: "logs", value: logs };
     if (this.#outbox.hasWaiting || this.#progress.dueAt <= now) {
@@ -429,21 +432,9 @@ class StreamWorker implements Worker {
   }
 
   /** Its own connection: the worker's carries one stream. Made for the first handler that submits. */
-  async #enqueue(
-    { job }: Attempt,
-    next: NextTask<never, unknown> | string,
-    input: unknown,
-    options: EnqueueOptions,
-  ): Promise<JobHandle<never>> {
+  #ownClient(): BatonClient {
     const { connectionOptions, logger } = this.#settings;
-    this.#client ??= new BatonClient({ ...connectionOptions, logger });
-    if (typeof next === "string" || isTask(next)) {
-      return this.#client.enqueueChild<never>({ task: next, input, options }, job.secrets?.secrets);
-    }
-    throw new BatonError(
-      "invalid_argument",
-      `expected a task made by task() or a task's name, got ${shown(next)}`,
-    );
+    return (this.#client ??= new BatonClient({ ...connectionOptions, logger }));
   }
 
   #close(): void {

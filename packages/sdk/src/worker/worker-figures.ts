@@ -2,7 +2,7 @@
 import { Histogram } from "../metrics/histogram.ts";
 import { metricsText } from "../metrics/metrics-text.ts";
 import type { MetricFamily, Sample } from "../metrics/metrics-text.ts";
-import type { Ending } from "./classify-outcome.ts";
+import type { Ending } from "./attempt.ts";
 
 type OutcomeKind = Ending["kind"];
 

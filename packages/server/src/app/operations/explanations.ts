@@ -47,7 +47,11 @@ export const EXPLANATIONS = {
         aheadOf(context, job),
       ]);
       const lane = facts.get(laneKey(job));
-      const known = lane && { ...lane, limits: limits.get(job.id), crashCount: crashes.get(job.id) };
+      const known = lane && {
+        ...lane,
+        limits: limits.get(job.id),
+        crashCount: crashes.get(job.id),
+      };
       return explainJob(job, known, queue, Date.now());
     },
   }),

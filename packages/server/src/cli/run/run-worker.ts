@@ -88,6 +88,7 @@ export async function runWorker(options: RunWorkerOptions): Promise<ExitCode> {
     leaseMs: options.leaseMs,
     source: options.source,
     version: options.version,
+    loader: import.meta.resolve("@baton/tasks"),
     logger: workerLogger(logger),
   });
   const metrics = await startMetrics(worker, options.metrics, logger);

@@ -1,0 +1,37 @@
+/** What a worker and the process of an isolated attempt send each other. */
+import type { LeasedJob } from "../../gen/baton/v1/worker.ts";
+import type { LogLevel } from "../../jobs/views.ts";
+import type { ConnectionOptions } from "../../transport/connection.ts";
+import type { Ending, StopReason } from "../attempt.ts";
+
+export interface RunMessage {
+  readonly kind: "run";
+  readonly job: LeasedJob;
+  readonly namespace: string;
+  /** Path of the module that defines the task. */
+  readonly file: string;
+  readonly loader: string | undefined;
+  readonly resultBytesMax: number;
+  /** For `ctx.enqueue`. Absent: the worker has gRPC credentials, which cannot be copied. */
+  readonly connection: ConnectionOptions | undefined;
+}
+
+export type ToProcess =
+  | RunMessage
+  | { readonly kind: "stop"; readonly reason: StopReason; readonly message: string };
+
+export type FromProcess =
+  | { readonly kind: "progress"; readonly value: Buffer | undefined }
+  | {
+      readonly kind: "log";
+      readonly level: LogLevel;
+      readonly message: string;
+      /** JSON of an object, or empty. */
+      readonly fields: string;
+    }
+  | { readonly kind: "ended"; readonly ending: Ending };
+
+/** Keeps apart what a handler sends with `process.send` itself. */
+export interface Envelope {
+  readonly baton?: FromProcess;
+}

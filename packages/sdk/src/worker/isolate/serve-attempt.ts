@@ -1,0 +1,85 @@
+/** The inside of an isolated attempt's process: loads the task, runs it once, and waits to be killed. */
+import { pathToFileURL } from "node:url";
+import { Worker } from "node:worker_threads";
+
+import { BatonError } from "../../base/errors.ts";
+import { BatonClient } from "../../create-client.ts";
+import { collectTasks, type Task } from "../../jobs/task.ts";
+import { AttemptContext, type ReportSink } from "../attempt-context.ts";
+import { Attempt } from "../attempt.ts";
+import { classifyOutcome } from "../classify-outcome.ts";
+import { enqueueNext } from "../enqueue-next.ts";
+import { execute, type Settlement } from "../execute.ts";
+import { encodeFields, encodeMessage } from "../log-buffer.ts";
+import type { FromProcess, RunMessage, ToProcess } from "./messages.ts";
+
+/** A thread, because the handler may block this one. On Windows, children end with their parent. */
+const KILL_ORPHAN = `
+  const { workerData: workerPid } = require("node:worker_threads");
+  setInterval(() => {
+    if (process.ppid !== workerPid) process.kill(-process.pid, "SIGKILL");
+  }, 200);`;
+
+export function serveAttempt(): void {
+  const workerData = Number(process.argv[2]);
+  new Worker(KILL_ORPHAN, { eval: true, workerData, execArgv: [] }).unref();
+  // Service managers signal all processes of a service. The worker decides when its jobs stop.
+  for (const signal of ["SIGTERM", "SIGINT", "SIGHUP"]) process.on(signal, () => undefined);
+  process.on("disconnect", () => process.kill(-process.pid, "SIGKILL"));
+  let attempt: Attempt | undefined;
+  process.on("message", (told: ToProcess) => {
+    if (told.kind === "stop") return attempt?.stop(told.reason, told.message);
+    attempt = new Attempt(told.job, told.namespace);
+    void run(attempt, told);
+  });
+}
+
+async function run(attempt: Attempt, told: RunMessage): Promise<void> {
+  const { job, resultBytesMax } = told;
+  const settlement = await new Promise<Settlement>((resolve, reject) => {
+    // Not left to Node, which would print it with its secrets.
+    process.on("uncaughtException", reject);
+    const context = new AttemptContext(attempt, sinkOf(told));
+    load(told)
+      .then((tasks) => execute(tasks, job, context))
+      .then(resolve, reject);
+  }).catch((error: unknown): Settlement => ({ kind: "threw", error }));
+  const { stopReason } = attempt;
+  const facts = { task: job.task, knownTasks: [], stopReason, resultBytesMax };
+  send({ kind: "ended", ending: classifyOutcome(settlement, facts) });
+}
+
+async function load({ job, file, loader }: RunMessage): Promise<ReadonlyMap<string, Task>> {
+  const tasks = collectTasks();
+  // Not `import()` itself, which the build turns into `require`.
+  // oxlint-disable-next-line typescript/no-implied-eval
+  const importUrl = new Function("url", "return import(url)");
+  if (loader === undefined) await importUrl(pathToFileURL(file).href);
+  else await (await importUrl(loader)).loadTasks(file, { mayBeEmpty: true });
+  if (tasks.has(job.task)) return tasks;
+  const message = `importing ${file}, which isolate names, does not define the task "${job.task}"`;
+  throw new BatonError("invalid_argument", message);
+}
+
+function sinkOf({ connection }: RunMessage): ReportSink {
+  let client: BatonClient | undefined;
+  return {
+    progress: (_, value) => send({ kind: "progress", value }),
+    log: (_, level, message, fields) =>
+      send({
+        kind: "log",
+        level,
+        message: encodeMessage(message),
+        fields: String(encodeFields(fields)),
+      }),
+    enqueue: enqueueNext(() => {
+      if (connection !== undefined) return (client ??= new BatonClient(connection));
+      const message = "ctx.enqueue of an isolated task needs the option tls instead of credentials";
+      throw new BatonError("invalid_argument", message);
+    }),
+  };
+}
+
+function send(baton: FromProcess): void {
+  process.send?.({ baton });
+}
