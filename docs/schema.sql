@@ -394,6 +394,7 @@ create table baton.job (
   permits json,
   waits_for text collate "C",
   heard_at timestamp with time zone,
+  crash_count smallint default 0 not null,
   constraint job_pkey PRIMARY KEY (id),
   constraint attempts_count_up CHECK (attempt >= 0 AND failure_count >= 0 AND lost_count >= 0),
   constraint leased_jobs_know_since_when CHECK ((worker_id IS NULL) = (leased_at IS NULL)),
@@ -409,6 +410,7 @@ CREATE INDEX job_expiring ON baton.job USING btree (LEAST(start_by, finish_by)) 
 CREATE INDEX job_of_namespace ON baton.job USING btree (((lane_id >> 17)), id) WHERE (lane_id >= 262144000);
 CREATE INDEX job_ready ON baton.job USING btree (lane_id, ((- priority)), queue_position) WHERE is_in_line;
 CREATE INDEX job_run ON baton.job USING btree (run_id) WHERE (run_id IS NOT NULL);
+CREATE INDEX job_suspect ON baton.job USING btree (lane_id, crash_count) WHERE (crash_count >= 2);
 CREATE INDEX job_tags ON baton.job USING gin (tags) WHERE (tags IS NOT NULL);
 CREATE UNIQUE INDEX job_unique ON baton.job USING btree (unique_key) WHERE (unique_key IS NOT NULL);
 CREATE INDEX job_waits_for ON baton.job USING btree (waits_for, lane_id, ((- priority)), queue_position) WHERE (waits_for IS NOT NULL);
