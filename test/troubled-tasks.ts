@@ -7,7 +7,7 @@ import { Fatal, task, workflow, type HandlerContext } from "@baton/sdk";
 interface Input {
   readonly file: string;
   readonly ms?: number;
-  readonly then?: "crash" | "throw" | "wait" | "enqueue";
+  readonly next?: "crash" | "throw" | "wait" | "enqueue";
   readonly secret?: string;
 }
 
@@ -55,10 +55,10 @@ export const isolated = task({
     ctx.progress({ done: 1 });
     note("isolated", input);
     blockFor(input.ms);
-    if (input.then === "crash") process.exit(3);
-    if (input.then === "throw") throw new Fatal(`refused ${input.secret}`, { code: "refused" });
-    if (input.then === "wait") await sleep(600_000, null, { signal: ctx.signal }).catch(() => null);
-    if (input.then === "enqueue") return (await ctx.enqueue(mail, input)).result();
+    if (input.next === "crash") process.exit(3);
+    if (input.next === "throw") throw new Fatal(`refused ${input.secret}`, { code: "refused" });
+    if (input.next === "wait") await sleep(600_000, null, { signal: ctx.signal }).catch(() => null);
+    if (input.next === "enqueue") return (await ctx.enqueue(mail, input)).result();
     return ctx.signal.aborted ? "aborted" : "done";
   },
 });

@@ -117,7 +117,7 @@ describe("a worker process", { concurrency: 2 }, () => {
     const lines = JSON.stringify(await Array.fromAsync(blocking.logs()));
     assert.match(lines, /"started".*"secret"/);
 
-    const waiting = await client.enqueue(isolated, { file, then: "wait" });
+    const waiting = await client.enqueue(isolated, { file, next: "wait" });
     await until("progress", WAIT_MS, async () => (await waiting.get()).progress ?? undefined);
     await waiting.cancel();
     assert.equal(await waiting.result(WAIT), "aborted");
@@ -130,11 +130,11 @@ describe("a worker process", { concurrency: 2 }, () => {
 
     const late = await client.enqueue(isolated, { file, ms: 600_000 }, { attemptTimeoutMs: 1_000 });
     assert.match(await errorOf(late), /^dead timed_out/);
-    const crashing = await client.enqueue(isolated, { file, then: "crash" });
+    const crashing = await client.enqueue(isolated, { file, next: "crash" });
     assert.match(await errorOf(crashing), /^dead process_crashed: .*exited with code 3/);
-    const refused = await errorOf(await client.enqueue(isolated, { file, then: "throw", secret }));
+    const refused = await errorOf(await client.enqueue(isolated, { file, next: "throw", secret }));
     assert.match(refused, /^dead refused: refused /);
-    const parent = await client.enqueue(isolated, { file, then: "enqueue" });
+    const parent = await client.enqueue(isolated, { file, next: "enqueue" });
     assert.equal(await parent.result(WAIT), "sent");
     assert.doesNotMatch(lines + refused + (await log()), /hunter2/);
     assert.ok(worker.isRunning);

@@ -424,3 +424,22 @@ describe("a worker whose lease passes", () => {
     );
   });
 });
+
+describe("a worker whose handler blocks it past its lease", () => {
+  it("does not start the jobs that arrived with it", async (t) => {
+    const manual = new ManualTask();
+    const blocking = task({ name: "blocking", run: (): void => clock.jump(600_000) });
+    const { server, clock, worker } = await aWorker(t, { tasks: [blocking, manual.task] });
+    void worker.start();
+    const connection = await server.connection();
+    await connection.welcome();
+
+    connection.jobs(
+      aLeasedJob({ jobId: jobId(1), task: "blocking" }),
+      aLeasedJob({ jobId: jobId(2), task: "manual" }),
+    );
+    await connection.next("outcomes");
+
+    assert.equal(manual.startedCount, 0);
+  });
+});

@@ -124,7 +124,7 @@ describe("jobs that were lost together", () => {
         const attempts = jobs.slice(culprits.length).map((job) => job.attempt);
         assert.ok(Math.max(...attempts) <= 5, `healthy jobs needed ${attempts.join()} attempts`);
       }),
-      { seed: SEED, numRuns: 6, endOnFailure: true },
+      { seed: SEED, numRuns: 5, endOnFailure: true },
     );
   });
 

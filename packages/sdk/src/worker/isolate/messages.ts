@@ -20,14 +20,15 @@ export type ToProcess =
   | RunMessage
   | { readonly kind: "stop"; readonly reason: StopReason; readonly message: string };
 
+export type Fields = Readonly<Record<string, unknown>> | undefined;
+
 export type FromProcess =
   | { readonly kind: "progress"; readonly value: Buffer | undefined }
   | {
       readonly kind: "log";
       readonly level: LogLevel;
       readonly message: string;
-      /** JSON of an object, or empty. */
-      readonly fields: string;
+      readonly fields: Fields;
     }
   | { readonly kind: "ended"; readonly ending: Ending };
 

@@ -84,10 +84,7 @@ export function runIsolated(
       const told = envelope?.baton;
       if (told?.kind === "ended") resolve(told.ending);
       if (told?.kind === "progress") sink.progress(attempt, told.value);
-      if (told?.kind === "log") {
-        const fields = told.fields === "" ? undefined : JSON.parse(told.fields);
-        sink.log(attempt, told.level, told.message, fields);
-      }
+      if (told?.kind === "log") sink.log(attempt, told.level, told.message, told.fields);
     });
     // A message fails only when the process has ended, which "close" tells.
     const send = (message: ToProcess): void => void child.send(message, () => undefined);

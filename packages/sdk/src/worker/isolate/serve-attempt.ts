@@ -11,7 +11,7 @@ import { classifyOutcome } from "../classify-outcome.ts";
 import { enqueueNext } from "../enqueue-next.ts";
 import { execute, type Settlement } from "../execute.ts";
 import { encodeFields, encodeMessage } from "../log-buffer.ts";
-import type { FromProcess, RunMessage, ToProcess } from "./messages.ts";
+import type { Fields, FromProcess, RunMessage, ToProcess } from "./messages.ts";
 
 /** A thread, because the handler may block this one. On Windows, children end with their parent. */
 const KILL_ORPHAN = `
@@ -49,11 +49,15 @@ async function run(attempt: Attempt, told: RunMessage): Promise<void> {
   send({ kind: "ended", ending: classifyOutcome(settlement, facts) });
 }
 
+interface Loader {
+  loadTasks(path: string, options: { readonly mayBeEmpty: true }): Promise<unknown>;
+}
+
 async function load({ job, file, loader }: RunMessage): Promise<ReadonlyMap<string, Task>> {
   const tasks = collectTasks();
-  // Not `import()` itself, which the build turns into `require`.
-  // oxlint-disable-next-line typescript/no-implied-eval
-  const importUrl = new Function("url", "return import(url)");
+  const importUrl = (url: string): Promise<Loader> =>
+    // oxlint-disable-next-line typescript/no-implied-eval, typescript/no-unsafe-call, typescript/no-unsafe-return -- The build would turn `import()` into `require`.
+    new Function("url", "return import(url)")(url);
   if (loader === undefined) await importUrl(pathToFileURL(file).href);
   else await (await importUrl(loader)).loadTasks(file, { mayBeEmpty: true });
   if (tasks.has(job.task)) return tasks;
@@ -70,7 +74,7 @@ function sinkOf({ connection }: RunMessage): ReportSink {
         kind: "log",
         level,
         message: encodeMessage(message),
-        fields: String(encodeFields(fields)),
+        fields: plainFields(fields),
       }),
     enqueue: enqueueNext(() => {
       if (connection !== undefined) return (client ??= new BatonClient(connection));
@@ -78,6 +82,12 @@ function sinkOf({ connection }: RunMessage): ReportSink {
       throw new BatonError("invalid_argument", message);
     }),
   };
+}
+
+/** As they are logged, so that they can be copied whatever they contain. */
+function plainFields(fields: Fields): Fields {
+  const plain: unknown = JSON.parse(String(encodeFields(fields)) || "null");
+  return typeof plain === "object" && plain !== null ? { ...plain } : undefined;
 }
 
 function send(baton: FromProcess): void {

@@ -134,6 +134,8 @@ export class Leaser {
 
   async #leaseUntilEmpty(group: WorkerGroup): Promise<void> {
     while (!this.#isStopped && group.canLease) {
+      const pass = this.#suspects.passForPermits;
+      if (pass !== undefined) await pass;
       if (!(await this.#leaseOnce(group))) return;
     }
   }
@@ -174,6 +176,8 @@ export class Leaser {
     const searchMs = Math.min(shares.searchMs + leased.searchMs, now() - startMs);
     this.#notePlaces(looks, byLane, Math.max(0, searchMs));
     this.#deliver(rows, slots);
+    // Reserved during this lease, when its slots seemed taken.
+    if (turn.workers.some((session) => session.isReserved)) this.#suspects.wake();
     // Whether the inputs of more would have been too much for one answer.
     const isCut = inputBytes(rows) >= BATCH_BYTES_MAX;
     if (rows.length < slots.length && !isCut) {

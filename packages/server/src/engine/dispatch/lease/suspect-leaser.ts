@@ -36,6 +36,7 @@ export class SuspectLeaser {
   #waiting: readonly SuspectRow[] = [];
   #draining: ReadonlyMap<WorkerSession, number> = new Map();
   #running: Promise<void> | undefined;
+  #pass: Promise<void> | undefined;
   #isWoken = false;
   #isStopped = false;
 
@@ -54,7 +55,12 @@ export class SuspectLeaser {
 
   /** Runs a pass if suspects of this lane wait for a limit: it may have let them go. */
   wakeLane(lane: Lane): void {
-    if (this.#waiting.some((row) => row.lane_id === lane.id && row.queued_count === 0)) this.wake();
+    if (lane.isLimited && this.#waiting.some((row) => row.lane_id === lane.id)) this.wake();
+  }
+
+  /** The pass under way, if suspects wait for a limit. Ordinary leases wait for it, or they would take every free permit. */
+  get passForPermits(): Promise<void> | undefined {
+    return this.#waiting.some((row) => row.queued_count === 0) ? this.#pass : undefined;
   }
 
   async stop(): Promise<void> {
@@ -65,7 +71,8 @@ export class SuspectLeaser {
   async #run(): Promise<void> {
     do {
       this.#isWoken = false;
-      await this.#passOnce().catch(this.#options.onError);
+      this.#pass = this.#passOnce().catch(this.#options.onError);
+      await this.#pass;
     } while (this.#isWoken && !this.#isStopped);
     this.#running = undefined;
   }
@@ -104,6 +111,7 @@ export class SuspectLeaser {
       const hasWaited = now() - (sinceMs ?? now()) >= drainMs(crashCount);
       // A worker that was drained for a suspect waits a while for its limit. Otherwise new jobs would always get the permit first.
       if (queuedCount === 0 && (sinceMs === undefined || hasWaited)) continue;
+      if (drainMs(crashCount) > 0 && !mayDrain(session, group, plan)) continue;
       const fitCount = Math.floor((session.capacity - session.loadCount) / lane.slots);
       // A full worker idles no slot, and may be the first to have a free one.
       if (fitCount <= 0) {
@@ -111,7 +119,6 @@ export class SuspectLeaser {
         session.setReserved(true);
         continue;
       }
-      if (drainMs(crashCount) > 0 && !mayDrain(session, group, plan)) continue;
       leftCount -= room;
       const canStart = queuedCount > 0 && (hasWaited || ordinarySlots(session) === 0);
       const heldCount = session.suspects.size;
@@ -122,8 +129,8 @@ export class SuspectLeaser {
           return reservedSlot(session, lane.slots);
         });
         await lease(lane, crashCount, slots);
-        // For what is left of the row, and for what its limit has put aside.
-        if (lane.isLimited || session.suspects.size > heldCount) this.#isWoken = true;
+        // The next pass lets ordinary jobs in again, where they may run beside these.
+        if (session.suspects.size > heldCount) this.#isWoken = true;
       }
       plan.reserved.add(session);
       if (session.suspects.size <= heldCount) plan.draining.set(session, sinceMs ?? now());

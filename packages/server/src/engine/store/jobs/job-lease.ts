@@ -64,7 +64,7 @@ export const jobColumns = sql`
 
 const heldColumns = sql`${jobColumns},
     job.worker_id, job.cancel_requested_at is not null as is_cancel_requested,
-    case when ${hasCode(sql`job.error`, BLOCKED)} then job.error end as blocked_error`;
+    case when job.lost_count > 0 and ${hasCode(sql`job.error`, BLOCKED)} then job.error end as blocked_error`;
 
 /** A place in the order in which a lane's jobs are leased. */
 export interface LanePlace {
