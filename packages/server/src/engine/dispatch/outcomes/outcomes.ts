@@ -157,7 +157,8 @@ export class Outcomes {
     if (elsewhere.length > 0) this.#options.announce({ stops: elsewhere });
     // A blocked worker can say so only after its lease has expired.
     const losses = over.filter(isBlocked);
-    if (losses.length > 0) await withPatientRetry(db, () => attemptExplainLoss(db, session.id, losses));
+    if (losses.length > 0)
+      await withPatientRetry(db, () => attemptExplainLoss(db, session.id, losses));
     const refused = await this.#writer.unrecorded(over, (outcome) => outcome.kind);
     return [...stale, ...[...foreign, ...refused].map(refOf)];
   }
