@@ -7,7 +7,9 @@ import { sql } from "../../src/db/sql.ts";
 import { applyLimitsOf } from "../../src/engine/dispatch/apply-limits.ts";
 import { Lanes } from "../../src/engine/dispatch/lanes.ts";
 import { limitPut } from "../../src/engine/store/limits/job-limit.ts";
-import { aDatabaseConnection } from "../database.ts";
+import { anEngine } from "../an-engine.ts";
+import { aDatabase, aDatabaseConnection } from "../database.ts";
+import { suiteCleanup } from "../suite.ts";
 import { aLane, aQueuedJob } from "./a-job.ts";
 
 describe("limits that are defined at the same time", () => {
@@ -34,5 +36,28 @@ describe("limits that are defined at the same time", () => {
 
     const keys = await db.query(sql`select json_object_keys(permits) from baton.job`);
     assert.equal(keys.length, 12);
+  });
+});
+
+describe("more changes of limits than there are connections", () => {
+  const cleanup = suiteCleanup();
+
+  it("all succeed, and hold for the jobs that wait", async () => {
+    // Its only pool also makes the lanes, so the changes must leave a connection free.
+    const db = await aDatabase(cleanup);
+    const { operations } = await anEngine(db, cleanup);
+    await operations.taskPut({ name: "t" });
+    await operations.submit([{ task: "t", input: "1" }]);
+
+    await Promise.all(
+      Array.from({ length: 20 }, (_, number) => [
+        operations.limitPut({ name: `limit${number}`, count: 1 }),
+        operations.quotaPut({ runningMax: number + 1 }),
+        operations.taskPut({ name: `t${number}`, limits: [{ name: "own", count: 1 }] }),
+      ]).flat(),
+    );
+
+    const keys = await db.query(sql`select json_object_keys(permits) from baton.job`);
+    assert.equal(keys.length, 21);
   });
 });

@@ -48,8 +48,9 @@ export async function applyLimitsOf(
   announce: Announce,
 ): Promise<void> {
   const lock = (tx: Db) => store.limitChangeLockOf(tx, namespaceId);
+  const next = (): Promise<boolean> => applyBatch(db, lanes, announce, lock);
   for (let left = AWAITED_MAX; left > 0; left -= 1) {
-    if (!(await applyBatch(db, lanes, announce, lock))) return;
+    if (!(await lanes.limits.inTurn(namespaceId, next))) return;
   }
 }
 

@@ -18,6 +18,8 @@ export class JobLimits {
   readonly #db: Database;
   #limits: ReadonlyMap<number, readonly StoredLimit[]> = new Map();
   readonly #found = new Map<string, LimitedJobs>();
+  /** The end of the last change of each namespace. */
+  readonly #turns = new Map<number, Promise<unknown>>();
   #hasShares = false;
   #readCount = 0;
   /** The number of the read that gave the limits. */
@@ -45,6 +47,16 @@ export class JobLimits {
   }
 
   /**
+   * Runs a statement or transaction that changes a namespace's limits, after those before it. They all lock one row: waiting
+   * for it in PostgreSQL, a few of them would take all connections from the jobs.
+   */
+  inTurn<Result>(namespaceId: number, change: () => Promise<Result>): Promise<Result> {
+    const result = (this.#turns.get(namespaceId) ?? Promise.resolve()).then(change);
+    this.#turns.set(namespaceId, Promise.allSettled([result]));
+    return result;
+  }
+
+  /**
    * Makes the limits that definitions of tasks bring what they are now. Costs nothing when they are so already.
    *
    * @returns what to announce
@@ -58,7 +70,9 @@ export class JobLimits {
     );
     if (signOf(known) === signOf(wanted)) return NO_EFFECTS;
     requireRoom(await limitList(this.#db, namespaceId), names, wanted);
-    const ids = await taskLimitPut(this.#db, namespaceId, [...names], wanted);
+    const ids = await this.inTurn(namespaceId, () =>
+      taskLimitPut(this.#db, namespaceId, [...names], wanted),
+    );
     const effects: Effects[] = [];
     for (const id of ids) effects.push(await this.changed(id, JOB_LIMIT_MAX));
     return mergeEffects(effects);

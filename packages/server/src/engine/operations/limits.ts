@@ -73,7 +73,9 @@ async function put(
   { db, lanes, namespaceId, announce }: EngineContext,
   limit: JobLimit,
 ): Promise<StoredLimit> {
-  const written = await withRetry(db, () => limitPut(db, namespaceId, limit, JOB_LIMITS_MAX));
+  const written = await withRetry(db, () =>
+    lanes.limits.inTurn(namespaceId, () => limitPut(db, namespaceId, limit, JOB_LIMITS_MAX)),
+  );
   if (written === undefined) throw noRoom(limit.name);
   const { id, count = JOB_LIMIT_MAX } = written;
   announce(await withRetry(db, () => lanes.limits.changed(id, count)));
