@@ -23,7 +23,10 @@ export async function runCommand(
   for (const name of ["stdout", "stderr"] as const) {
     // Each run adds a listener.
     process[name].setMaxListeners(0);
-    mock.method(process[name], "write", (text: string) => {
+    const write = process[name].write.bind(process[name]);
+    mock.method(process[name], "write", (text: string | Uint8Array) => {
+      // The test runner's own reports.
+      if (typeof text !== "string") return write(text);
       output[name] += text;
       return true;
     });

@@ -2,7 +2,13 @@
 import { CommanderError } from "commander";
 
 import { EXIT, exitCodeOf, type ExitCode } from "./exit-codes.ts";
-import { commandName, paint, printableLines, withCommandName } from "./output/terminal.ts";
+import {
+  commandName,
+  forTerminal,
+  paint,
+  printableJson,
+  withCommandName,
+} from "./output/terminal.ts";
 
 /** A failure that the command itself finds: wrong usage, a file that cannot be read … */
 export class CliError extends Error {
@@ -64,18 +70,18 @@ export function describeFailure(error: unknown, command = ""): Failure {
 /** The lines for standard error. */
 export function failureText(told: Failure): string {
   const lines = [
-    `${paint("red", "error:", process.stderr)} ${printableLines(withCommandName(told.message))} ` +
+    `${paint("red", "error:", process.stderr)} ${withCommandName(told.message)} ` +
       paint("dim", `(${told.code})`, process.stderr),
     ...itemLines(told.details),
   ];
   if (told.hint !== undefined) lines.push(paint("dim", told.hint, process.stderr));
   if (told.stack !== undefined) lines.push(paint("dim", told.stack, process.stderr));
-  return lines.join("\n");
+  return forTerminal(lines.join("\n"));
 }
 
 /** The same for programs. */
 export function failureJson({ code, message, details }: Failure): string {
-  return JSON.stringify({ error: { code, message, details } });
+  return printableJson(JSON.stringify({ error: { code, message, details } }));
 }
 
 function failure(
@@ -182,5 +188,5 @@ function itemText(item: unknown): string {
   if (typeof item !== "object" || item === null) return valueText(item);
   const { line, index, code, message }: Partial<Record<string, unknown>> = { ...item };
   const place = line === undefined ? `item ${valueText(index)}` : `line ${valueText(line)}`;
-  return printableLines(`${place}: ${valueText(message)} (${valueText(code)})`);
+  return `${place}: ${valueText(message)} (${valueText(code)})`;
 }

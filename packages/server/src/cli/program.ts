@@ -4,7 +4,7 @@ import { Command } from "commander";
 import { VERSION } from "../base/version.ts";
 import { EXIT_MEANINGS } from "./exit-codes.ts";
 import { groupItems } from "./help-groups.ts";
-import { paint } from "./output/terminal.ts";
+import { forTerminal, paint } from "./output/terminal.ts";
 
 interface CommandModule {
   readonly createCommand: () => Command;
@@ -85,9 +85,9 @@ export async function createProgram(argv: readonly string[]): Promise<Command> {
     .configureOutput({ outputError: () => undefined })
     .configureHelp({
       groupItems,
-      styleTitle: (text) => paint("bold", text),
-      styleSubcommandTerm: (text) => paint("cyan", text),
-      styleOptionTerm: (text) => paint("cyan", text),
+      styleTitle: (text) => forTerminal(paint("bold", text)),
+      styleSubcommandTerm: (text) => forTerminal(paint("cyan", text)),
+      styleOptionTerm: (text) => forTerminal(paint("cyan", text)),
     })
     .addHelpText("after", () => `\n${exitCodesText()}`);
   const isAlone = argv[0] !== "completion" && Object.hasOwn(COMMANDS, argv[0] ?? "");
@@ -111,5 +111,5 @@ function inherit(command: Command, from: Command): void {
 
 function exitCodesText(): string {
   const lines = EXIT_MEANINGS.map(([code, meaning]) => `  ${String(code).padEnd(4)}${meaning}`);
-  return [paint("bold", "Exit codes:"), ...lines].join("\n");
+  return [forTerminal(paint("bold", "Exit codes:")), ...lines].join("\n");
 }

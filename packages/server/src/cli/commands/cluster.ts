@@ -19,7 +19,7 @@ import { parseInteger, parseOneMore } from "../input/option-values.ts";
 import { countText } from "../output/count-text.ts";
 import { note, writeLine, writeView } from "../output/output.ts";
 import { tableText, type Column } from "../output/table.ts";
-import { printable } from "../output/terminal.ts";
+import { forTerminal, printable } from "../output/terminal.ts";
 import { agoText } from "../output/time-text.ts";
 import { openSteps } from "../run/dev-screen.ts";
 
@@ -195,7 +195,9 @@ function startCommand(): Command {
       const startMs = performance.now() - startedAtMs;
       const directoryOption =
         flags.directory === undefined ? "" : ` --directory ${flags.directory}`;
-      process.stderr.write(clusterText({ plan, processes, directory, directoryOption, startMs }));
+      process.stderr.write(
+        forTerminal(clusterText({ plan, processes, directory, directoryOption, startMs })),
+      );
     } finally {
       steps.end();
     }

@@ -1,7 +1,8 @@
 /** YAML whose numbers keep all digits, as those of JSON do. */
-import { stringify, visit, type Document, type ScalarTag } from "yaml";
+import { Document, visit, type ScalarTag } from "yaml";
 
 import { canonicalJson, isExactNumber, readNumber } from "../../base/json/exact-json.ts";
+import { printableLines } from "../output/terminal.ts";
 
 const DECIMAL = /^(?:\+|(-))?(\d*)(?:(\.\d+)|\.)?([eE][-+]?\d+)?$/;
 
@@ -35,6 +36,14 @@ const EXACT_NUMBER: ScalarTag = {
   stringify: ({ value }) => JSON.stringify(value),
 };
 
+/** Text that could steer a terminal is in double quotes, where its printable form means the same. */
 export function yamlText(value: unknown): string {
-  return stringify(value, { lineWidth: 0, customTags: [EXACT_NUMBER] }).trimEnd();
+  const document = new Document(value, { customTags: [EXACT_NUMBER] });
+  visit(document, {
+    Scalar: (_role, node) => {
+      const text = node.value;
+      if (typeof text === "string" && printableLines(text) !== text) node.type = "QUOTE_DOUBLE";
+    },
+  });
+  return document.toString({ lineWidth: 0 }).trimEnd();
 }

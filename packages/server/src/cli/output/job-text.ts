@@ -3,8 +3,8 @@ import type { Attempt, ErrorGroup, Hold, Job, JobError, JobState } from "@baton/
 
 import { rounded } from "../../base/json/exact-json.ts";
 import { countText } from "./count-text.ts";
-import { paintedSheetText, tableText, type Column } from "./table.ts";
-import { paint, printable, printableLines, type Style, withCommandName } from "./terminal.ts";
+import { sheetText, tableText, type Column } from "./table.ts";
+import { paint, printable, type Style, withCommandName } from "./terminal.ts";
 import { agoText, durationText } from "./time-text.ts";
 
 const STYLE_OF_STATE: Readonly<Record<JobState, Style>> = {
@@ -43,7 +43,7 @@ export function errorGroupsText(groups: readonly ErrorGroup[]): string {
 
 /** Everything about one job, with all attempts and what came of them. */
 export function jobText(job: Job): string {
-  const sheet = paintedSheetText([
+  const sheet = sheetText([
     ["job", job.id],
     ["task", printable(job.task)],
     ["queue", printable(job.queue)],
@@ -183,7 +183,7 @@ function spanText(from: Date | undefined, to: Date | undefined): string {
 
 function errorText(error: JobError | undefined): string | undefined {
   if (error === undefined) return undefined;
-  const head = paint("red", printableLines(`${error.code}: ${error.message}`));
+  const head = paint("red", `${error.code}: ${error.message}`);
   const places = (error.stack ?? "")
     .split("\n")
     .filter((line) => line.trimStart().startsWith("at "))

@@ -1,7 +1,7 @@
 /** Lines of job logs for people. */
 import type { LogLevel, LogLine } from "@baton/sdk";
 
-import { paint, printable, printableLines, type Style } from "./terminal.ts";
+import { paint, printable, type Style } from "./terminal.ts";
 import { clockText } from "./time-text.ts";
 
 const STYLE_OF_LEVEL: Readonly<Record<LogLevel, Style>> = {
@@ -16,5 +16,5 @@ export function logLineText({ at, attempt, level, message, fields }: LogLine): s
   const head = `${paint("dim", clockText(at))}  ${paint("dim", `#${attempt}`)}`;
   const name = paint(STYLE_OF_LEVEL[level], level.padEnd(LEVEL_CHARACTERS));
   const rest = fields === undefined ? "" : `  ${paint("dim", printable(JSON.stringify(fields)))}`;
-  return `${head}  ${name}  ${printableLines(message)}${rest}`;
+  return `${head}  ${name}  ${message}${rest}`;
 }

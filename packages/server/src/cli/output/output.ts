@@ -2,32 +2,39 @@
 import { once } from "node:events";
 
 import { EXIT } from "../exit-codes.ts";
-import { withCommandName } from "./terminal.ts";
+import { forTerminal, printableJson, withCommandName } from "./terminal.ts";
 
-/** Writes one line, and waits while the reader is slow. */
+/** Writes one line for people, and waits while the reader is slow. */
 export async function writeLine(line: string): Promise<void> {
+  await writeRawLine(forTerminal(line));
+}
+
+/** The same for a line that moves the cursor, or is JSON. The caller must make it printable. */
+export async function writeRawLine(line: string): Promise<void> {
   if (!process.stdout.write(`${line}\n`)) await once(process.stdout, "drain");
 }
 
 /** One document: indented for people, on one line for programs. */
 export async function writeJson(value: unknown): Promise<void> {
   const indent = process.stdout.isTTY ? 2 : undefined;
-  await writeLine(JSON.stringify(value, undefined, indent));
+  await writeRawLine(printableJson(JSON.stringify(value, undefined, indent)));
 }
 
 /** One of a stream of documents, a line each. */
 export async function writeJsonLine(value: unknown): Promise<void> {
-  await writeLine(JSON.stringify(value));
+  await writeRawLine(printableJson(JSON.stringify(value)));
 }
 
 /** Like {@link writeJson}, for views of the SDK: absent values are null, as in the REST API. */
 export async function writeView(view: object): Promise<void> {
-  await writeLine(JSON.stringify(view, absentAsNull, process.stdout.isTTY ? 2 : undefined));
+  await writeRawLine(
+    printableJson(JSON.stringify(view, absentAsNull, process.stdout.isTTY ? 2 : undefined)),
+  );
 }
 
 /** Like {@link writeJsonLine}, for views of the SDK. */
 export async function writeViewLine(view: object): Promise<void> {
-  await writeLine(JSON.stringify(view, absentAsNull));
+  await writeRawLine(printableJson(JSON.stringify(view, absentAsNull)));
 }
 
 /** An absent payload is omitted, because null is a valid payload. */
@@ -39,7 +46,12 @@ function absentAsNull(name: string, value: unknown): unknown {
 
 /** A remark for people, on standard error. */
 export function note(text: string): void {
-  process.stderr.write(`${withCommandName(text)}\n`);
+  process.stderr.write(`${forTerminal(withCommandName(text))}\n`);
+}
+
+/** Replaces the terminal's last line, on standard error. */
+export function redrawNote(text: string): void {
+  process.stderr.write(`\r\u001b[K${forTerminal(text)}`);
 }
 
 /** Ends the process quietly when nobody reads any more: `baton list --all | head` is no failure. */

@@ -1,7 +1,8 @@
 /** Long work, on standard error: a bar on a terminal, a line now and then elsewhere. */
 import cliProgress from "cli-progress";
 
-import { paint } from "./terminal.ts";
+import { note, redrawNote } from "./output.ts";
+import { forTerminal, paint } from "./terminal.ts";
 
 export interface Progress {
   /** @param done of the total, or so far when there is none */
@@ -39,7 +40,9 @@ function barProgress({ label, unit }: ProgressOptions, total: number): Progress 
   const startedAtMs = performance.now();
   const bar = new cliProgress.SingleBar({
     stream: process.stderr,
-    format: `${label} ${paint("cyan", "{bar}", process.stderr)} {percentage} %  {value}/{total} ${unit}  {rate}{remark}`,
+    format: forTerminal(
+      `${label} ${paint("cyan", "{bar}", process.stderr)} {percentage} %  {value}/{total} ${unit}  {rate}{remark}`,
+    ),
     barCompleteChar: "█",
     barIncompleteChar: "░",
     barsize: 30,
@@ -69,11 +72,9 @@ function countProgress({ label, unit }: ProgressOptions): Progress {
     update: (done) => {
       if (performance.now() - drawnAtMs < REDRAW_MS) return;
       drawnAtMs = performance.now();
-      process.stderr.write(
-        `\r\u001b[K${label} ${done} ${unit}  ${rateText(done, startedAtMs, unit)}`,
-      );
+      redrawNote(`${label} ${done} ${unit}  ${rateText(done, startedAtMs, unit)}`);
     },
-    end: () => void process.stderr.write("\r\u001b[K"),
+    end: () => redrawNote(""),
   };
 }
 
@@ -87,7 +88,7 @@ function lineProgress({ label, unit, total }: ProgressOptions): Progress {
       const all = more?.total ?? total;
       const of = all === undefined ? "" : ` of ${all}`;
       const rest = more?.remark ?? rateText(done, startedAtMs, unit);
-      process.stderr.write(`${label}: ${done}${of} ${unit}, ${rest}\n`);
+      note(`${label}: ${done}${of} ${unit}, ${rest}`);
     },
     end: () => undefined,
   };

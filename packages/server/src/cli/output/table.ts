@@ -1,7 +1,7 @@
 /** Tables without lines around every cell: they can be read by people, and cut up by other programs. */
 import CliTable3 from "cli-table3";
 
-import { columnsOf, paint, printable, printableLines, type Style } from "./terminal.ts";
+import { columnsOf, paint, printable, type Style } from "./terminal.ts";
 
 export interface Column<Row> {
   readonly head: string;
@@ -63,25 +63,15 @@ export function tableText<Row>(columns: readonly Column<Row>[], rows: readonly R
 /** A line of a sheet; absent without a value. */
 export type SheetRow = readonly [name: string, value: string | undefined, style?: Style];
 
-/** Pairs of a name and a value, one below the other. Values are made printable, and their further lines are indented. */
+/** Pairs of a name and a value, one below the other. Further lines of a value are indented. */
 export function sheetText(rows: readonly SheetRow[]): string {
-  return paintedSheetText(
-    rows.map(([name, value, style]) => {
-      const text = value && printableLines(value);
-      return [name, text && style ? paint(style, text) : text];
-    }),
-  );
-}
-
-/** The same for values that have their own colours. The caller must make them printable. */
-export function paintedSheetText(
-  pairs: readonly (readonly [string, string | undefined])[],
-): string {
-  const shown = pairs.filter(([, value]) => value !== undefined);
+  const shown = rows.filter(([, value]) => value !== undefined);
   const width = Math.max(0, ...shown.map(([name]) => name.length)) + GAP;
   return shown
-    .map(([name, value = ""]) => {
-      const lines = value.split("\n").join(`\n${" ".repeat(width)}`);
+    .map(([name, value = "", style]) => {
+      const lines = (value && style ? paint(style, value) : value)
+        .split("\n")
+        .join(`\n${" ".repeat(width)}`);
       return `${paint("dim", name.padEnd(width))}${lines}`;
     })
     .join("\n");

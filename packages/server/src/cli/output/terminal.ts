@@ -1,15 +1,37 @@
 /** What people see: colours where they are wanted, and text of others made harmless. */
+import { randomInt } from "node:crypto";
 import { styleText } from "node:util";
 
 export type Style = Parameters<typeof styleText>[0];
 
-/** Colours a text, unless the stream is no terminal or NO_COLOR is set. */
+/**
+ * Tells this process's colours from those in users' text. It is a further parameter of the escape sequence, where it has no
+ * width for the layout of tables.
+ */
+const OWN = `;${randomInt(2 ** 47)}`;
+const OWN_COLOUR = new RegExp(`(\u001b\\[\\d+)${OWN}m`);
+
+/** Colours a text, unless the stream is no terminal or NO_COLOR is set. Write the result with {@link forTerminal}. */
 export function paint(
   style: Style,
   text: string,
   stream: NodeJS.WriteStream = process.stdout,
 ): string {
-  return styleText(style, text, { stream });
+  const painted = styleText(style, printableLines(text), { stream });
+  return painted.replaceAll(/\u001b\[\d+/g, `$&${OWN}`);
+}
+
+/** The last step of all text for people: the colours of {@link paint} stay, and all else that could steer becomes visible. */
+export function forTerminal(text: string): string {
+  return text
+    .split(OWN_COLOUR)
+    .map((part, at) => (at % 2 === 0 ? printableLines(part) : `${part}m`))
+    .join("");
+}
+
+/** JSON with the same values that cannot steer a terminal: `JSON.stringify` escapes only the characters below the space. */
+export function printableJson(json: string): string {
+  return json.replace(UNSAFE_BUT_LINES, unicodeEscaped);
 }
 
 /** Width of the terminal in characters; `undefined` where nothing needs to fit. */
@@ -18,9 +40,8 @@ export function columnsOf(stream: NodeJS.WriteStream): number | undefined {
 }
 
 // Control characters steer terminals, and bidirectional ones make text look like other text.
-const UNSAFE = /[\u0000-\u001f\u007f-\u009f\u200e\u200f\u202a-\u202e\u2066-\u2069]/g;
-const UNSAFE_BUT_LINES =
-  /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u200e\u200f\u202a-\u202e\u2066-\u2069]/g;
+const UNSAFE = /[\p{Cc}\p{Bidi_Control}]/gu;
+const UNSAFE_BUT_LINES = /(?![\n\t])[\p{Cc}\p{Bidi_Control}]/gu;
 
 /** Text from a job, a worker or a file on one line: what could steer the terminal becomes visible. */
 export function printable(text: string): string {
@@ -36,9 +57,11 @@ function escaped(character: string): string {
   if (character === "\n") return "\\n";
   if (character === "\t") return "\\t";
   const code = character.charCodeAt(0);
-  return code < 0x100
-    ? `\\x${code.toString(16).padStart(2, "0")}`
-    : `\\u${code.toString(16).padStart(4, "0")}`;
+  return code < 0x100 ? `\\x${code.toString(16).padStart(2, "0")}` : unicodeEscaped(character);
+}
+
+function unicodeEscaped(character: string): string {
+  return `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
 }
 
 /** How to type this command again: by npx when npm started it, in a clone or in a project, and by its name elsewhere. */

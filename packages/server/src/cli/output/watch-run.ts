@@ -1,9 +1,9 @@
 /** Follows a run: a picture that changes on a terminal, a line for each change elsewhere. */
 import { BatonError, type Client, type Run } from "@baton/sdk";
 
-import { writeJsonLine, writeLine } from "./output.ts";
+import { writeJsonLine, writeLine, writeRawLine } from "./output.ts";
 import { runStateText, runText } from "./run-text.ts";
-import { printable } from "./terminal.ts";
+import { forTerminal, printable } from "./terminal.ts";
 import { clockText } from "./time-text.ts";
 
 /** @returns the run as it ended */
@@ -36,7 +36,7 @@ function pictureOf(): (run: Run) => Promise<void> {
     const up = lineCount === 0 ? "" : `\u001b[${lineCount}A\u001b[J`;
     lineCount = lines.length;
     // Long lines are cut instead of wrapped: a wrapped one would count twice.
-    await writeLine(`${up}\u001b[?7l${lines.join("\n")}\u001b[?7h`);
+    await writeRawLine(`${up}\u001b[?7l${forTerminal(lines.join("\n"))}\u001b[?7h`);
   };
 }
 

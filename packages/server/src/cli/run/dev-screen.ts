@@ -1,4 +1,5 @@
 /** What `baton dev` tells the person who typed it, on standard error; logs go to standard output. */
+import { redrawNote } from "../output/output.ts";
 import { commandName, paint } from "../output/terminal.ts";
 import { durationText } from "../output/time-text.ts";
 
@@ -35,7 +36,7 @@ export function openSteps(): Steps {
     if (current === undefined) return;
     const took = performance.now() - current.startedAtMs;
     const time = took < 200 && end === "" ? "" : paint("dim", durationText(took), stderr);
-    stderr.write(`\r\u001b[K  ${mark} ${current.step} ${time}${end}`);
+    redrawNote(`  ${mark} ${current.step} ${time}${end}`);
   };
   const move = () => {
     const frame = FRAMES[Math.floor(performance.now() / REDRAW_MS) % FRAMES.length] ?? "";

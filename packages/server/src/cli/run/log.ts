@@ -2,7 +2,7 @@
 import { pino, type Logger } from "pino";
 
 import { traceLogFields } from "../../telemetry/tracing.ts";
-import { paint, printable, printableLines, type Style } from "../output/terminal.ts";
+import { forTerminal, paint, printable, type Style } from "../output/terminal.ts";
 import { clockText } from "../output/time-text.ts";
 
 /** Fields that every line has and nobody reads. */
@@ -53,10 +53,10 @@ export function logText(json: string): string {
   const fields = Object.entries(entry)
     .filter(([field, value]) => !FIELDS_HIDDEN.has(field) && value !== undefined)
     .map(([field, value]) => `${field}=${valueText(value)}`);
-  const message = typeof msg === "string" ? printableLines(msg) : "";
+  const message = typeof msg === "string" ? msg : "";
   const parts = [paint("dim", at), name, message];
   if (fields.length > 0) parts.push(paint("dim", printable(fields.join(" "))));
-  return parts.join("  ") + errorText(err, level);
+  return forTerminal(parts.join("  ") + errorText(err, level));
 }
 
 type Entry = Partial<Record<string, unknown>>;

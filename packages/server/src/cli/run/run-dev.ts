@@ -11,6 +11,7 @@ import { startServer, type RunningServer } from "../../main.ts";
 import { explainingDatabaseErrors } from "../database-error.ts";
 import { EXIT, type ExitCode } from "../exit-codes.ts";
 import { note } from "../output/output.ts";
+import { forTerminal } from "../output/terminal.ts";
 import { boundHeap } from "./bound-heap.ts";
 import { openSteps, welcomeText, type Steps } from "./dev-screen.ts";
 import { firstKeyText } from "./first-key-text.ts";
@@ -79,7 +80,7 @@ export async function runDev(given: RunDevOptions): Promise<ExitCode> {
     const filesDirectory = filesDirectoryOf();
     if (server.firstKey !== undefined) note(firstKeyText(server.firstKey));
     process.stderr.write(
-      welcomeText({ ...config, ...server, version: VERSION, filesDirectory, startMs }),
+      forTerminal(welcomeText({ ...config, ...server, version: VERSION, filesDirectory, startMs })),
     );
   }
   const { reason, exitCode } = await end;

@@ -8,7 +8,7 @@ import { enqueueOptionsOf, withJobOptions, type JobFlags } from "../../input/job
 import { parseDuration } from "../../input/option-values.ts";
 import { progressText, stateText } from "../../output/job-text.ts";
 import { parseJsonText } from "../../output/json-text.ts";
-import { note, writeJson, writeLine, writeView } from "../../output/output.ts";
+import { note, redrawNote, writeJson, writeLine, writeView } from "../../output/output.ts";
 import { commandName } from "../../output/terminal.ts";
 import { warn } from "../../output/warnings.ts";
 import { endsWithin } from "../../run/lifetime.ts";
@@ -131,14 +131,13 @@ async function waitFor(client: Client, id: string, flags: Flags): Promise<void> 
 
 /** State and progress on one line of the terminal; nothing elsewhere. */
 function waitLine(): { show(job: Job): void; end(): void } {
-  const { stderr } = process;
-  if (!stderr.isTTY) return { show: () => undefined, end: () => undefined };
+  if (!process.stderr.isTTY) return { show: () => undefined, end: () => undefined };
   return {
     show: (job) => {
       const progress = job.progress === undefined ? "" : `  ${progressText(job.progress)}`;
       const attempt = job.attempt > 1 ? `  attempt ${job.attempt}` : "";
-      stderr.write(`\r\u001b[K${stateText(job.state)}${attempt}${progress}`);
+      redrawNote(`${stateText(job.state)}${attempt}${progress}`);
     },
-    end: () => void stderr.write("\r\u001b[K"),
+    end: () => redrawNote(""),
   };
 }
