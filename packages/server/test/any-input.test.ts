@@ -52,8 +52,9 @@ const ODD: readonly unknown[] = [
   JSON.parse('{"__proto__": {"isAdmin": true}}'),
   JSON.parse(`${"[".repeat(200)}${"]".repeat(200)}`),
 ];
+const NO_ID = "00000000-0000-7000-8000-000000000000";
 /** What there is, so that requests come further than to a 404. */
-const KNOWN = ["t", "q", "w", "ops", "viewer", "default", "00000000-0000-7000-8000-000000000000"];
+const KNOWN = ["t", "q", "w", "ops", "viewer", "default", NO_ID];
 
 const METHODS = ["GET", "PUT", "POST", "DELETE", "PATCH"] as const;
 
@@ -157,6 +158,20 @@ describe(`REST with any input (BATON_TEST_SEED=${SEED})`, () => {
     const isFine = statusCode < 500 && (statusCode < 400 || !INTERNALS.test(body));
     return isFine ? undefined : `${statusCode} ${body}\n  ${JSON.stringify(request)}`;
   };
+
+  it("never fails for a number in a query that PostgreSQL cannot hold", async () => {
+    const urls = Object.entries(document.paths).flatMap(([path, { get }]) =>
+      (get?.parameters ?? [])
+        .filter(({ schema }) => schema?.type === "integer")
+        .flatMap(({ name }) => [2 ** 15, 2 ** 31, 2 ** 63, 1e30].map((n) => `${name}=${BigInt(n)}`))
+        .map((query) => `${path.replace("{id}", NO_ID).replace("{name}", "w")}?${query}`),
+    );
+
+    const faults = await Promise.all(urls.map((url) => faultOf({ url })));
+
+    assert(urls.length > 40);
+    assert.deepEqual(faults.filter(Boolean), []);
+  });
 
   it("never fails, and tells nothing of what is behind it", async () => {
     const faults: (string | undefined)[] = [];

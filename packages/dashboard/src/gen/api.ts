@@ -187,6 +187,34 @@ export type Delivery = {
   readonly error: string | null;
 };
 
+export type Diagnosis = {
+  /** Errors first. Empty: no problem was found. */
+  readonly findings: readonly ({
+    readonly severity: "error" | "warning";
+    /** What was checked. */
+    readonly check: string;
+    readonly message: string;
+    /** What to do. */
+    readonly remedy: string;
+  })[];
+  /** The latest first; at most 100 of each loop. */
+  readonly setAside: readonly ({
+    readonly loop: string;
+    /** Its kind and id. */
+    readonly item: string;
+    readonly namespace: string | null;
+    readonly reason: string;
+    /** The start of the item, if nothing else keeps it. */
+    readonly content: string | null;
+    /** Failed tries. */
+    readonly count: number;
+    readonly firstAt: string;
+    readonly lastAt: string;
+    /** Whether the loop tries it again. */
+    readonly isRetried: boolean;
+  })[];
+};
+
 /** Dead jobs by task and error code. */
 export type ErrorGroups = {
   readonly items: readonly ({
@@ -225,6 +253,15 @@ export type Explanation = {
   readonly startedPerSecond: number | null;
   /** Recent arrival rate of the queue. */
   readonly arrivedPerSecond: number | null;
+};
+
+export type Finding = {
+  readonly severity: "error" | "warning";
+  /** What was checked. */
+  readonly check: string;
+  readonly message: string;
+  /** What to do. */
+  readonly remedy: string;
 };
 
 /** A wait reason. */
@@ -524,6 +561,21 @@ export type LogLine = {
 export type LogPage = {
   readonly items: readonly (LogLine)[];
   readonly nextCursor: string | null;
+};
+
+/** A background loop of one server. */
+export type Loop = {
+  readonly server: string;
+  readonly name: string;
+  /** Since the start of the server. */
+  readonly passCount: number;
+  readonly failedCount: number;
+  /** Mean duration of a pass. */
+  readonly durationMs: number;
+  /** How long its oldest due item has waited, or its next successful pass is overdue. */
+  readonly lagMs: number;
+  /** The lag is above 120 s. */
+  readonly isStalled: boolean;
 };
 
 export type Namespace = {
@@ -1017,6 +1069,23 @@ export type Server = {
   readonly httpAddress: string | null;
   /** Clock skew relative to the database; negative if the server is behind. */
   readonly clockAheadMs: number;
+};
+
+/** An item that a background loop could not process. */
+export type SetAsideItem = {
+  readonly loop: string;
+  /** Its kind and id. */
+  readonly item: string;
+  readonly namespace: string | null;
+  readonly reason: string;
+  /** The start of the item, if nothing else keeps it. */
+  readonly content: string | null;
+  /** Failed tries. */
+  readonly count: number;
+  readonly firstAt: string;
+  readonly lastAt: string;
+  /** Whether the loop tries it again. */
+  readonly isRetried: boolean;
 };
 
 /** The server's retention periods and size limits. */

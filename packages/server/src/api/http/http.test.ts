@@ -276,6 +276,13 @@ describe("errors", () => {
     );
   });
 
+  it("refuses the method QUERY without a content type", async () => {
+    // The types of `inject` lack this method.
+    const response = await anHttpApp().inject(JSON.parse('{"method": "QUERY", "url": "/health"}'));
+
+    assert.match(problemLine(response), /^415 unsupported_media_type/);
+  });
+
   it("answers a path with broken percent-encoding with a problem", async () => {
     const response = await anHttpApp().inject("/api/v1/jobs/%zz");
 

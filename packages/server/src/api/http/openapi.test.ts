@@ -19,6 +19,7 @@ interface Schema {
   readonly properties?: Record<string, Schema>;
 }
 interface RequestBody {
+  readonly required: boolean;
   readonly content: { readonly "application/json": { readonly schema: Schema } };
 }
 interface Operation {
@@ -262,6 +263,23 @@ function fullOperations(): Operations {
       ],
       nextCursor: "c",
     }),
+    loopList: async () => [
+      {
+        server: "s",
+        name: "l",
+        passCount: 2,
+        failedCount: 1,
+        durationMs: 0.5,
+        lagMs: 0,
+        isStalled: false,
+      },
+    ],
+    diagnose: async () => ({
+      findings: [{ severity: "error", check: "c", message: "m", remedy: "r" }],
+      setAside: [
+        { loop: "l", item: "i", reason: "r", count: 1, firstAt: AT, lastAt: AT, isRetried: true },
+      ],
+    }),
     namespaceList: async () => [{ name: "default", createdAt: AT }],
     refusalList: async () => [
       { kind: "server", name: "s", code: "clock_wrong", message: "m", count: 1, lastAt: AT },
@@ -395,6 +413,30 @@ describe("the OpenAPI document", () => {
 
       assert.match(problemLine(response), /^400 invalid_argument: unknown property zzz;/, path);
     }
+  });
+
+  it("is true about bodies: a route refuses a missing one only if it is required", async () => {
+    const app = anHttpApp();
+    const untrue: string[] = [];
+
+    for (const [url, method, { requestBody }] of await operations()) {
+      if (requestBody === undefined) continue;
+      const { body } = await app.inject({ method, url });
+      if (body.includes("must be an object, got none") !== requestBody.required) untrue.push(url);
+    }
+
+    assert.deepEqual(untrue, []);
+  });
+
+  it("says for each route but those of health that any error is a problem document", async () => {
+    const without = (await operations()).filter(
+      ([, , { responses }]) => !responses["default"]?.content?.["application/problem+json"],
+    );
+
+    assert.deepEqual(
+      without.map(([path]) => path),
+      ["/health", "/ready"],
+    );
   });
 
   it("is true about queries: every route that has one refuses an unknown parameter", async () => {

@@ -38,7 +38,9 @@ export function serveOpenApi(app: HttpApp, version: string): void {
       ],
     },
     transformObject: (document) =>
-      "openapiObject" in document ? withNamespaces(document.openapiObject) : document.swaggerObject,
+      "openapiObject" in document
+        ? withConventions(document.openapiObject)
+        : document.swaggerObject,
     refResolver: {
       buildLocalReference: (schema, _baseUri, _fragment, index) =>
         typeof schema["$id"] === "string" ? schema["$id"] : `def-${index}`,
@@ -73,19 +75,46 @@ const NAMESPACE_PARAMETERS = {
   NamespaceQuery: { in: "query", name: "namespace", ...NAMESPACE },
 } as const;
 
-/** Refers to the namespace's parameters for each path, except those about this server's health. */
-function withNamespaces<Document extends { readonly paths?: Paths | undefined }>(
+/** Marks the schema of a route whose body may be left out: the plugin calls every body required. */
+export const OPTIONAL_BODY = "x-optional-body";
+
+const ANY_PROBLEM = {
+  description: "Any other error, such as a missing permission, an unknown namespace or an outage.",
+  content: { "application/problem+json": { schema: { $ref: "#/components/schemas/Problem" } } },
+} as const;
+
+/** Adds what all paths share, except those about this server's health: the namespace's parameters, and errors. */
+function withConventions<Document extends { readonly paths?: Paths | undefined }>(
   document: Document,
 ): Document {
   const parameters = Object.keys(NAMESPACE_PARAMETERS).map((name) => ({
     $ref: `#/components/parameters/${name}`,
   }));
-  const paths: Record<string, object> = {};
-  for (const [path, operations] of Object.entries(document.paths ?? {})) {
-    paths[path] = HEALTH_PATHS.has(path) ? { ...operations } : { ...operations, parameters };
+  const paths = { ...document.paths };
+  for (const [path, operations = {}] of Object.entries(paths)) {
+    if (HEALTH_PATHS.has(path)) continue;
+    const all = Object.entries(operations).map(
+      ([method, one]: [string, Operation]) => [method, completed(one)] as const,
+    );
+    paths[path] = { ...Object.fromEntries(all), parameters };
   }
   return { ...document, paths };
 }
+
+interface Operation {
+  readonly [OPTIONAL_BODY]?: true;
+  readonly requestBody?: object;
+  readonly responses?: object;
+}
+
+function completed({ [OPTIONAL_BODY]: isBodyOptional, ...operation }: Operation): Operation {
+  return {
+    ...operation,
+    ...(isBodyOptional && { requestBody: { ...operation.requestBody, required: false } }),
+    responses: { ...operation.responses, default: ANY_PROBLEM },
+  };
+}
+
 type Paths = Readonly<Record<string, object | undefined>>;
 const HEALTH_PATHS: ReadonlySet<string> = new Set(["/health", "/ready"]);
 

@@ -78,6 +78,7 @@ function fromFastify(error: FastifyError, request: FastifyRequest): AppError | u
     case "FST_ERR_CTP_BODY_TOO_LARGE":
       return bodyTooLarge(request);
     case "FST_ERR_CTP_INVALID_MEDIA_TYPE":
+    case "FST_ERR_ROUTE_MISSING_CONTENT_TYPE":
       return new AppError(
         "unsupported_media_type",
         `expected a body with content-type application/json, got ${

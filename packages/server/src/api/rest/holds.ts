@@ -34,7 +34,12 @@ export function holdRoutes(app: HttpApp): void {
     calls: ["holdSet"],
     body: closed({
       reason,
-      until: optional(Type.String({ description: "When to resume automatically. RFC 3339." })),
+      until: optional(
+        Type.String({
+          format: "date-time",
+          description: "When to resume automatically. RFC 3339.",
+        }),
+      ),
       thenStops: optional(
         Type.Boolean({
           description: "Workers only: exit after the running jobs finish.",

@@ -26,6 +26,7 @@ import type { OperationName } from "../../app/operations.ts";
 import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../base/limits.ts";
 import type { HttpApp } from "../http/app.ts";
 import { memberOf } from "../http/json-body.ts";
+import { OPTIONAL_BODY } from "../http/openapi.ts";
 
 type Line = `${"GET" | "POST" | "PUT" | "DELETE"} /${string}`;
 
@@ -86,6 +87,7 @@ export function routesOf(app: HttpApp, tag: string): AddRoute {
     const schema: FastifySchema = {
       ...given,
       tags: [tag],
+      ...(isBodyOptional && given.body && { [OPTIONAL_BODY]: true }),
       ...(names.length > 0 && { params: params ?? Type.Object(Object.fromEntries(names)) }),
       ...(query && { querystring: closed(query) }),
     };

@@ -75,6 +75,7 @@ const RunBody = closed({
   ),
   runAt: optional(
     Type.String({
+      format: "date-time",
       description: "When the first steps and the timeout start: RFC 3339 with an offset.",
       examples: ["2026-11-22T14:00:00Z"],
     }),

@@ -27,8 +27,12 @@ import {
 } from "./schedule-json.ts";
 
 const range = {
-  from: optional(Type.String({ description: "RFC 3339 with an offset. Default: now." })),
-  to: optional(Type.String({ description: "Default: four weeks after from." })),
+  from: optional(
+    Type.String({ format: "date-time", description: "RFC 3339 with an offset. Default: now." }),
+  ),
+  to: optional(
+    Type.String({ format: "date-time", description: "Default: four weeks after from." }),
+  ),
 };
 
 export function scheduleRoutes(app: HttpApp): void {
@@ -100,7 +104,12 @@ export function scheduleRoutes(app: HttpApp): void {
     calls: ["schedulePause"],
     body: closed({
       reason,
-      until: optional(Type.String({ description: "When to resume automatically. RFC 3339." })),
+      until: optional(
+        Type.String({
+          format: "date-time",
+          description: "When to resume automatically. RFC 3339.",
+        }),
+      ),
     }),
     isBodyOptional: true,
     response: { 200: viewOf(Schedule), ...refusals(400, 404) },
@@ -145,8 +154,8 @@ export function scheduleRoutes(app: HttpApp): void {
     description: "Each tick uses the rule that was in effect at its time.",
     calls: ["scheduleBackfill"],
     body: closed({
-      from: Type.String({ description: "RFC 3339 with an offset." }),
-      to: Type.String({ description: "Exclusive." }),
+      from: Type.String({ format: "date-time", description: "RFC 3339 with an offset." }),
+      to: Type.String({ format: "date-time", description: "Exclusive." }),
       isConfirmed: optional(Type.Boolean({ description: "Needed for more than 1000 ticks." })),
     }),
     response: {

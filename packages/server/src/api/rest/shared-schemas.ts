@@ -4,6 +4,7 @@ import { ExplanationSchema } from "../../app/domain/explanation.ts";
 import { BulkChange, BulkChangeWithJobs } from "../../engine/domain/bulk-change.ts";
 import { HoldSchema } from "../../engine/domain/holds.ts";
 import { PauseSchema } from "../../engine/domain/pause.ts";
+import { Diagnosis, Loop } from "../../engine/domain/views/health-view.ts";
 import {
   ErrorGroupsSchema,
   JobCountsSchema,
@@ -62,6 +63,7 @@ export const SHARED_SCHEMAS: readonly TSchema[] = [
   Attempt,
   Channels,
   Delivery,
+  Diagnosis,
   AuditEntry,
   ErrorGroupsSchema,
   Identity,
@@ -76,6 +78,7 @@ export const SHARED_SCHEMAS: readonly TSchema[] = [
   Key,
   LogLine,
   LogPage,
+  Loop,
   Namespace,
   Problem,
   CalendarBody,

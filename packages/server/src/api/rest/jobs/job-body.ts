@@ -49,6 +49,7 @@ export const JobBody = Type.Object(
     ),
     runAt: optional(
       Type.String({
+        format: "date-time",
         description: "Earliest start: RFC 3339 with an offset.",
         examples: ["2026-11-22T14:00:00Z"],
       }),

@@ -27,7 +27,9 @@ import { JobBody, jobBodyText } from "./job-body.ts";
 import { filterOfQuery, filterQuery } from "./job-filter.ts";
 import { withJsonInput } from "./job-json.ts";
 
-export const JobParams = Type.Object({ id: Type.String({ description: "A job's UUID." }) });
+export const JobParams = Type.Object({
+  id: Type.String({ format: "uuid", description: "A job's UUID." }),
+});
 export function jobRoutes(app: HttpApp, { longRequests }: RouteOptions): void {
   const route = routesOf(app, "jobs");
   route("GET /jobs", {

@@ -349,7 +349,7 @@ export async function logList(
     select number, attempt, at, level, message, fields::text
       from baton.log_line
      where job_id = ${options.jobId}
-       and (${options.attempt}::integer = 0 or attempt = ${options.attempt})
+       and ${options.attempt}::numeric in (0, attempt)
        and number > ${options.afterNumber}::bigint
        and ${isJobOf(namespaceId, options.jobId)}
      order by number
