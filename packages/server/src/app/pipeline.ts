@@ -2,6 +2,7 @@
  * Applies the policy of an operation's declaration to each call, in this order: credential, permission, namespaces, tasks,
  * permissions that depend on the arguments, handler, audit record, standbys, payloads. No API reaches a handler in another way.
  */
+import { textFault } from "./text-fault.ts";
 import type { AuditLog } from "../access/dispatch/audit-log.ts";
 import { cutText } from "../base/cut-text.ts";
 import { AppError, ERRORS } from "../base/errors.ts";
@@ -96,7 +97,8 @@ export class Pipeline {
       const answer = await run(isFirst ? await this.#place.create() : context, ...given);
       if (isRecorded) this.record("ok", { object: this.#objectOf(asked), ...audited?.(answer) });
       return this.#shown(answer);
-    } catch (error) {
+    } catch (cause) {
+      const error = textFault(cause, asked) ?? cause;
       this.#recordFailure(error, asked, isRecorded);
       throw error;
     }

@@ -1,5 +1,5 @@
 /** The checks of names that all modules share. */
-import { cutText } from "./cut-text.ts";
+import { cutText, storableText } from "./cut-text.ts";
 import { NAME_CHARACTERS_MAX } from "./limits.ts";
 
 /** Something wrong with a spec: which field, what was expected, what came. */
@@ -37,6 +37,20 @@ export function checkWorkName(field: string, name: string): SpecProblem | undefi
     message:
       `${field} must be 1 to ${NAME_CHARACTERS_MAX} characters with a letter or digit, ` +
       `without * and \${, a dash at its beginning and spaces at its ends, got ${show(name)}`,
+  };
+}
+
+/** Problem with a free text that is stored as `text`, or undefined. */
+export function checkText(
+  field: string,
+  text: string | undefined,
+  charactersMax: number,
+): SpecProblem | undefined {
+  if (text === undefined || (text.length <= charactersMax && text === storableText(text)))
+    return undefined;
+  return {
+    field,
+    message: `${field} must be at most ${charactersMax} characters, without NUL and halves of surrogate pairs, got ${show(text)}`,
   };
 }
 

@@ -38,6 +38,14 @@ export function sql(strings: TemplateStringsArray, ...values: readonly unknown[]
   return new Statement(strings, values);
 }
 
+/**
+ * A `json` document with users' values, for operators such as `->`: they refuse the whole document if any string in it has NUL or a
+ * lone surrogate. Those become U+FFFD, so take no user's value from it.
+ */
+export function readableJson(document: Statement): Statement {
+  return sql`regexp_replace(${document}::text, '\\\\u(0000|d[89a-f]..)', '\\\\ufffd', 'gi')::json`;
+}
+
 /** Runs statements: the pool, or one transaction. */
 export interface Db {
   /**

@@ -1,9 +1,9 @@
 /** Operations on roles, which belong to no namespace. */
+import { refuse } from "../../base/pages.ts";
 import { AppError } from "../../base/errors.ts";
 import { DESCRIPTION_CHARACTERS_MAX, ROLES_MAX } from "../../base/limits.ts";
-import { checkName } from "../../base/names.ts";
+import { checkName, checkText } from "../../base/names.ts";
 import { GLOBAL, itself, itsName, operation } from "../../base/operation.ts";
-import { refuse } from "../../base/pages.ts";
 import { PERMISSIONS, type Caller, type Permission } from "../../base/scope.ts";
 import { withRetry } from "../../db/retry.ts";
 import {
@@ -99,11 +99,7 @@ function checkRole(role: NewRole, known: ReadonlyMap<string, RoleView>): readonl
   if (!known.has(name) && custom.length >= ROLES_MAX) {
     throw new AppError("resource_exhausted", `Cannot create a role: the limit is ${ROLES_MAX}.`);
   }
-  if (description.length > DESCRIPTION_CHARACTERS_MAX || description.includes("\0")) {
-    throw invalidRole(
-      `description must be at most ${DESCRIPTION_CHARACTERS_MAX} characters without NUL`,
-    );
-  }
+  refuse(checkText("description", description, DESCRIPTION_CHARACTERS_MAX));
   const unknown = permissions.find((permission) => permissionsNamed(permission).length === 0);
   if (unknown !== undefined) {
     throw invalidRole(

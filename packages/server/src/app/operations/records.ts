@@ -1,4 +1,6 @@
 /** What compatibility APIs keep for their clients. */
+import { refuse } from "../../base/pages.ts";
+import { checkText } from "../../base/names.ts";
 import { AppError } from "../../base/errors.ts";
 import { DOOR_RECORDS_MAX, NAME_CHARACTERS_MAX } from "../../base/limits.ts";
 import { DEFINES, IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.ts";
@@ -28,10 +30,11 @@ export const RECORDS = {
       record: DoorRecordKey & Pick<DoorRecord, "value">,
     ): Promise<DoorRecord> => {
       const { name, kind } = record;
-      if (name === "" || name.length > NAME_CHARACTERS_MAX) {
-        const message = `name must have 1 to ${NAME_CHARACTERS_MAX} characters, got ${name.length}`;
-        throw new AppError("invalid_argument", message, { field: "name" });
-      }
+      refuse(
+        name === ""
+          ? { field: "name", message: "name must not be empty" }
+          : checkText("name", name, NAME_CHARACTERS_MAX),
+      );
       const written = await withRetry(db, () =>
         doorRecordPut(db, namespaceId, record, caller.name, DOOR_RECORDS_MAX),
       );

@@ -22,7 +22,14 @@ import {
   WANTED_LABELS_MAX,
   WORKER_SLOTS_MAX,
 } from "../../base/limits.ts";
-import { checkName, checkWorkName, isPlain, show, type SpecProblem } from "../../base/names.ts";
+import {
+  checkName,
+  checkText,
+  checkWorkName,
+  isPlain,
+  show,
+  type SpecProblem,
+} from "../../base/names.ts";
 import { validTraceParent } from "../../base/trace-parent.ts";
 import type { JobSpec } from "./job-spec.ts";
 import { RETRY_JITTERS, RETRY_STRATEGIES, type RetryPolicy } from "./retry.ts";
@@ -190,19 +197,6 @@ function checkInteger(
   return {
     field,
     message: `${field} must be a whole number from ${least} to ${most}, got ${show(value)}`,
-  };
-}
-
-function checkText(
-  field: string,
-  text: string | undefined,
-  charactersMax: number,
-): SpecProblem | undefined {
-  if (text === undefined) return undefined;
-  if (text.length <= charactersMax && !text.includes("\0") && text.isWellFormed()) return undefined;
-  return {
-    field,
-    message: `${field} must be at most ${charactersMax} characters, without NUL and halves of surrogate pairs, got ${show(text)}`,
   };
 }
 

@@ -18,7 +18,7 @@ import {
   UNFINISHED_MAX,
   WEIGHT_MAX,
 } from "../../base/limits.ts";
-import { checkName, checkWorkName, type SpecProblem } from "../../base/names.ts";
+import { checkName, checkText, checkWorkName, type SpecProblem } from "../../base/names.ts";
 import type { Share } from "./fair-share.ts";
 import type { JobSpec } from "./job-spec.ts";
 import { RUNNING_QUOTA } from "./running-quota.ts";
@@ -54,9 +54,9 @@ export function checkJobLimit(limit: JobLimit): SpecProblem | undefined {
     (task === undefined ? undefined : checkWorkName("task", task)) ??
     checkCounts(count, rate, weight) ??
     checkWhenFull(limit) ??
-    checkText("key", key) ??
-    checkText("permits", permits) ??
-    checkText("weight", weight) ??
+    checkLimitTemplate("key", key) ??
+    checkLimitTemplate("permits", permits) ??
+    checkLimitTemplate("weight", weight) ??
     checkWeight(Number(weight ?? 1)) ??
     (Number.isNaN(whole) ? undefined : checkPermits(whole, permitsMax(limit)))
   );
@@ -126,14 +126,11 @@ function checkWhole(
   };
 }
 
-function checkText(field: string, template: string | undefined): SpecProblem | undefined {
+function checkLimitTemplate(field: string, template: string | undefined): SpecProblem | undefined {
   if (template === undefined) return undefined;
-  if (template.length === 0 || template.length > EXPRESSION_CHARACTERS_MAX) {
-    return {
-      field,
-      message: `${field} must be 1 to ${EXPRESSION_CHARACTERS_MAX} characters, got ${template.length}`,
-    };
-  }
+  if (template === "") return { field, message: `${field} must not be empty` };
+  const badText = checkText(field, template, EXPRESSION_CHARACTERS_MAX);
+  if (badText !== undefined) return badText;
   const problem = checkTemplate(template, NAMES);
   return problem && { field, message: `${field}${problem.message.slice("input".length)}` };
 }

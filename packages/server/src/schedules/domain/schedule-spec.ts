@@ -1,7 +1,7 @@
 /** What a schedule consists of, and the check of one that comes from outside. */
 import { checkTemplate } from "../../base/expression/template-input.ts";
 import { DESCRIPTION_CHARACTERS_MAX } from "../../base/limits.ts";
-import { checkName, type SpecProblem } from "../../base/names.ts";
+import { checkText, checkName, type SpecProblem } from "../../base/names.ts";
 import { checkRunOptions, checkSpec } from "../../engine/domain/check-spec.ts";
 import type { JobTarget, RunOptions } from "../../engine/domain/job-target.ts";
 import { checkPolicy, checkRule } from "./check-rule.ts";
@@ -51,12 +51,7 @@ export function checkSchedule(
   const policy = checkPolicy(request.policy ?? {});
   const problems = [
     checkName("name", name),
-    description === undefined || description.length <= DESCRIPTION_CHARACTERS_MAX
-      ? undefined
-      : {
-          field: "description",
-          message: `description must be at most ${DESCRIPTION_CHARACTERS_MAX} characters, got ${description.length}`,
-        },
+    checkText("description", description, DESCRIPTION_CHARACTERS_MAX),
     ...(rule.kind === "problems" ? rule.problems : []),
     ...(policy.kind === "problems" ? policy.problems : []),
     inJob(checkSpec(job)),

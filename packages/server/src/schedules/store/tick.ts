@@ -1,7 +1,7 @@
 /** Statements about the ledger of ticks. */
 import { bigintArray, integerArray, textArray, uuidArray } from "../../db/array-parameter.ts";
 import type { Db } from "../../db/db.ts";
-import { sql } from "../../db/sql.ts";
+import { readableJson, sql } from "../../db/sql.ts";
 import type { JobState } from "../../engine/domain/job.ts";
 import type { TickCause } from "../domain/advance-schedule.ts";
 import type { TickOutcome } from "../domain/schedule-view.ts";
@@ -129,7 +129,7 @@ export function tickStarts(
              order by number desc
              limit ${limitEach}) as tick
      where schedule.namespace_id = ${namespaceId}
-       and ${schedules === undefined ? sql`starts_with(schedule.target #>> '{job,task}', 'workflow:')` : sql`schedule.name = any(${schedules}::text[])`}
+       and ${schedules === undefined ? sql`starts_with(${readableJson(sql`schedule.target`)} #>> '{job,task}', 'workflow:')` : sql`schedule.name = any(${schedules}::text[])`}
      order by tick.at desc, tick.number desc
      limit ${limit}`);
 }

@@ -25,3 +25,17 @@ describe("the limit of a workflow", () => {
     assert.equal(new Set(keys).size, keys.length);
   });
 });
+
+it("keys that are too long or that PostgreSQL cannot store stay different", () => {
+  const long = "x".repeat(300);
+  const values = ["ab", "a\0b", "a\ud800b", "a\ud801b", "a\ufffdb", `${long}1`, `${long}2`];
+  const limit = { count: 1, key: "${input}" };
+
+  const keys = values.map(
+    (value) => limitOfRun({ limit }, "w", JSON.stringify(value))?.limit.key ?? "",
+  );
+
+  assert.equal(new Set(keys).size, values.length);
+  assert.equal(keys[0], "w ab");
+  assert.ok(keys.every((key) => key.length <= 255 && key.isWellFormed() && !key.includes("\0")));
+});

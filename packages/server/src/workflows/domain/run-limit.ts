@@ -1,7 +1,9 @@
 /** The limit that a workflow brings for its own runs. */
+import { cutText } from "../../base/cut-text.ts";
+import { hashText } from "../../base/hash-text.ts";
 import { readJson } from "../../base/json/exact-json.ts";
 import { KEY_CHARACTERS_MAX } from "../../base/limits.ts";
-import { checkName } from "../../base/names.ts";
+import { checkName, checkText } from "../../base/names.ts";
 import { textOf } from "../../engine/domain/job-limit.ts";
 import type { WhenFull } from "../../engine/domain/when-full.ts";
 import type { Program } from "./program.ts";
@@ -24,9 +26,15 @@ export function limitOfRun(
   // A space ends the name, so names that may have spaces are quoted.
   const name = checkName("name", workflow) === undefined ? workflow : JSON.stringify(workflow);
   const text = value === "" ? name : `${name} ${value}`;
-  // Longer texts that begin with the same characters share a limit.
-  const whole = text.slice(0, KEY_CHARACTERS_MAX).replaceAll("\0", "").toWellFormed();
-  return { limit: { key: whole, count }, whenFull };
+  return { limit: { key: storableKey(text), count }, whenFull };
+}
+
+/** Different texts keep different keys: with `whenFull`, a run would otherwise drop or replace that of another key. */
+function storableKey(text: string): string {
+  if (checkText("key", text, KEY_CHARACTERS_MAX) === undefined) return text;
+  const escaped = JSON.stringify(text);
+  const hash = hashText(escaped);
+  return `${cutText(escaped, KEY_CHARACTERS_MAX - hash.length - 1)} ${hash}`;
 }
 
 /** A run that has a limit key, with the limits that runs of its steps wait for. */

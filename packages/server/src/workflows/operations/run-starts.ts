@@ -11,7 +11,7 @@ import {
   RUN_DEPTH_MAX,
   RUN_LIMIT_MAX,
 } from "../../base/limits.ts";
-import { checkWorkName, type SpecProblem } from "../../base/names.ts";
+import { checkText, checkWorkName, type SpecProblem } from "../../base/names.ts";
 import { DEFINES, itself, itsName, namesText, operation } from "../../base/operation.ts";
 import { refuse } from "../../base/pages.ts";
 import { validTraceParent } from "../../base/trace-parent.ts";
@@ -325,9 +325,11 @@ function checkRequest(request: RunRequest): SpecProblem | undefined {
     ["idempotencyKey", idempotencyKey],
   ] as const;
   for (const [field, key] of keys) {
-    if (key === undefined || (key.length >= 1 && key.length <= KEY_CHARACTERS_MAX)) continue;
-    const message = `${field} must be 1 to ${KEY_CHARACTERS_MAX} characters, got ${key.length}`;
-    return { field, message };
+    const problem =
+      key === ""
+        ? { field, message: `${field} must not be empty` }
+        : checkText(field, key, KEY_CHARACTERS_MAX);
+    if (problem !== undefined) return problem;
   }
   const count = limit?.count ?? 1;
   if (Number.isInteger(count) && count >= 1 && count <= RUN_LIMIT_MAX)

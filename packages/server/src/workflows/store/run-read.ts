@@ -2,7 +2,7 @@
 import { STEP_NUMBERS } from "../../base/limits.ts";
 import { uuidArray } from "../../db/array-parameter.ts";
 import type { Db } from "../../db/db.ts";
-import { sql, type Statement } from "../../db/sql.ts";
+import { readableJson, sql, type Statement } from "../../db/sql.ts";
 import type { JobError } from "../../engine/domain/job.ts";
 import type { StepChange } from "../domain/decision.ts";
 import type { JobDefaults, RunState } from "../domain/run-state.ts";
@@ -77,7 +77,7 @@ export function runList(
        ${runIds === undefined ? sql`` : sql`and id = any(${uuidArray(runIds)}::uuid[])`}`;
   const payloads = (output: Statement): Statement =>
     page.hasPayloads === true
-      ? sql`, input, ${output} as output, state -> 'jobDefaults' as job_defaults`
+      ? sql`, input, ${output} as output, ${readableJson(sql`state`)} -> 'jobDefaults' as job_defaults`
       : sql``;
   const isWanted = (state: RunOutcome): boolean => states?.includes(state) ?? true;
   const newest = sql`order by id desc limit ${page.limit}`;
@@ -229,7 +229,7 @@ export function runPlaces(
 ): Promise<readonly RunPlaceRow[]> {
   return db.query<RunPlaceRow>(
     sql`
-    select id, program_id, workflow, workflow_version, correlation_id, state -> 'loops' as loops
+    select id, program_id, workflow, workflow_version, correlation_id, ${readableJson(sql`state`)} -> 'loops' as loops
       from baton.run
      where id = any(${uuidArray(ids)}::uuid[]) and namespace_id = ${namespaceId}`,
     "run_places",

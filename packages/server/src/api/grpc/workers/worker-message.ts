@@ -5,7 +5,7 @@ import type {
   Outcome as OutcomeMessage,
   ProgressReport as ProgressMessage,
 } from "@baton/sdk/contract";
-import { cutText } from "../../../base/cut-text.ts";
+import { cutText, storableText } from "../../../base/cut-text.ts";
 import { AppError } from "../../../base/errors.ts";
 import { isUuid } from "../../../base/job-id.ts";
 import { parseJsonText } from "../../../base/json/json-text.ts";
@@ -165,8 +165,7 @@ function errorOf(error: {
 
 /** Text that PostgreSQL can keep: without NUL, and of bounded length. */
 function storable(text: string, charactersMax: number): string {
-  const plain = text.includes("\0") ? text.replaceAll("\0", "\uFFFD") : text;
-  return cutText(plain, charactersMax);
+  return storableText(cutText(text, charactersMax));
 }
 
 /** Whether PostgreSQL can keep an instant; what a wrong clock says is kept as it is. */

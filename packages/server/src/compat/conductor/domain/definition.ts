@@ -197,12 +197,18 @@ export function mapTasks(
   };
 }
 
+/** A reference to the output of a step must fit into an expression. */
+const STEP_NAME_CHARACTERS_MAX = 980;
+
 /** The name of the step that each task becomes, by reference: Baton's templates allow fewer characters, and use some names. */
 export function stepNames(tasks: readonly ConductorTask[]): ReadonlyMap<string, string> {
   const names = new Map<string, string>();
   const used = new Set(["input", "variables", "run", "item", "index"]);
   for (const { taskReferenceName: reference } of allTasks(tasks)) {
-    const plain = reference.replaceAll(/[^\w-]/g, "_").replace(/^(?![A-Za-z_])/, "_");
+    const plain = reference
+      .replaceAll(/[^\w-]/g, "_")
+      .replace(/^(?![A-Za-z_])/, "_")
+      .slice(0, STEP_NAME_CHARACTERS_MAX);
     let name = plain;
     for (let number = 2; used.has(name); number += 1) name = `${plain}_${number}`;
     used.add(name);

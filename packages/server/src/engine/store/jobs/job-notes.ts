@@ -1,4 +1,5 @@
 /** Statements that keep what handlers say while they run: progress, heartbeats and log lines. */
+import { storableText } from "../../../base/cut-text.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import type { NewLogLine } from "../../domain/job.ts";
@@ -79,7 +80,7 @@ export async function logAppend(db: Db, lines: readonly NewLogLine[]): Promise<v
              ${lines.map((line) => line.attempt)}::integer[],
              ${lines.map((line) => line.at)}::timestamptz[],
              ${lines.map((line) => line.level)}::text[],
-             ${lines.map((line) => line.message)}::text[],
+             ${lines.map((line) => storableText(line.message))}::text[],
              ${lines.map((line) => line.fields ?? null)}::json[]
            ) with ordinality as line(job_id, attempt, at, level, message, fields, n)
      order by line.n`);

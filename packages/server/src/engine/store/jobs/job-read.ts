@@ -1,7 +1,7 @@
 /** Statements that look at jobs. */
 import { STEP_NUMBERS } from "../../../base/limits.ts";
 import type { Db } from "../../../db/db.ts";
-import { sql, type Statement } from "../../../db/sql.ts";
+import { readableJson, sql, type Statement } from "../../../db/sql.ts";
 import type { JobOptions } from "../../domain/check-spec.ts";
 import type { JobSpec } from "../../domain/job-spec.ts";
 import {
@@ -110,7 +110,7 @@ export async function jobStep(
   runId: string,
 ): Promise<{ readonly name: string; readonly branch: number | null } | undefined> {
   const [step] = await db.query<{ readonly name: string; readonly branch: number | null }>(sql`
-    select program.program -> 'steps' -> (job.step % ${STEP_NUMBERS}::integer) ->> 'name' as name, job.branch
+    select ${readableJson(sql`program.program`)} -> 'steps' -> (job.step % ${STEP_NUMBERS}::integer) ->> 'name' as name, job.branch
       from (select step, branch from baton.job where id = ${jobId}
             union all
             select step, branch from baton.job_finished where id = ${jobId}) as job,

@@ -10,13 +10,13 @@ import {
   TaskDefinition,
   TaskServiceService,
 } from "@baton/sdk/contract";
-import { createHttpApp } from "../src/api/http/http.ts";
-import { memberOf } from "../src/api/http/json-body.ts";
-import { COMPATIBILITY_APIS } from "../src/compat/apis.ts";
-import { anEngine, aPlayedWorker, type StartedEngine } from "./an-engine.ts";
-import { aDatabase } from "./database.ts";
-import { JOB_ID, startGrpc, type UnaryDefinition } from "./grpc.ts";
-import { suiteCleanup } from "./suite.ts";
+import { createHttpApp } from "../../src/api/http/http.ts";
+import { memberOf } from "../../src/api/http/json-body.ts";
+import { COMPATIBILITY_APIS } from "../../src/compat/apis.ts";
+import { anEngine, aPlayedWorker, type StartedEngine } from "../an-engine.ts";
+import { aDatabase } from "../database.ts";
+import { JOB_ID, startGrpc, type UnaryDefinition } from "../grpc.ts";
+import { suiteCleanup } from "../suite.ts";
 
 describe("text", () => {
   const cleanup = suiteCleanup();
