@@ -84,23 +84,69 @@ describe("tracing", () => {
     });
   }
 
-  it("stays off without a collector, and when it is turned off", async () => {
-    const options = { service: "baton-server", onWarning: assert.ifError } as const;
-    const off = { OTEL_TRACE_ENABLED: "false", OTEL_EXPORTER_OTLP_ENDPOINT: "localhost:4318" };
+  for (const [name, value] of [
+    ["OTEL_EXPORTER_OTLP_ENDPOINT", ""],
+    ["OTEL_TRACE_ENABLED", "false"],
+    ["OTEL_SDK_DISABLED", "True"],
+    ["OTEL_TRACES_EXPORTER", "None"],
+  ] as const) {
+    it(`stays off with ${name}=${value}`, async (t) => {
+      const { address, bodies } = await anHttpCollector(t);
 
-    assert.equal(await startTracing({ ...options, environment: {} }), undefined);
-    assert.equal(await startTracing({ ...options, environment: off }), undefined);
-  });
+      const warnings = await sendSpan({ OTEL_EXPORTER_OTLP_ENDPOINT: address, [name]: value });
 
-  it("refuses a sampler that does not exist", async () => {
-    const environment = { OTEL_TRACE_ENABLED: "true", OTEL_TRACES_SAMPLER: "often" };
+      assert.deepEqual([bodies, warnings], [[], []]);
+    });
+  }
 
-    await assert.rejects(
-      startTracing({ service: "baton-server", onWarning: assert.ifError, environment }),
-      { code: "invalid_config", message: /OTEL_TRACES_SAMPLER must be .*got "often"/ },
-    );
-  });
+  for (const [name, value] of [
+    ["OTEL_SDK_DISABLED", "yes"],
+    ["OTEL_TRACES_EXPORTER", "zipkin"],
+    ["OTEL_TRACES_SAMPLER", "parentbased_jaeger_remote"],
+    ["OTEL_TRACES_SAMPLER_ARG", "2"],
+    ["OTEL_EXPORTER_OTLP_PROTOCOL", "http/json"],
+  ] as const) {
+    it(`warns of ${name}=${value}, and goes on with the default`, async (t) => {
+      const { address, bodies } = await anHttpCollector(t);
+
+      const warnings = await sendSpan({
+        OTEL_EXPORTER_OTLP_ENDPOINT: address,
+        OTEL_TRACES_SAMPLER: "TraceIdRatio",
+        [name]: value,
+      });
+
+      assert.deepEqual([bodies.length, warnings.length], [1, 1]);
+      assert.match(warnings.join(), new RegExp(`^${name} must be .*, got "${value}"`));
+    });
+  }
+
+  for (const [protocol, aCollector, path] of [
+    ["http/protobuf", anHttpCollector, "/v1/traces"],
+    ["GRPC", aGrpcCollector, ""],
+  ] as const) {
+    it(`prefers the endpoint for traces to the general one, by ${protocol}`, async (t) => {
+      const [general, own] = await Promise.all([aCollector(t), aCollector(t)]);
+
+      await sendSpan({
+        OTEL_EXPORTER_OTLP_TRACES_PROTOCOL: protocol,
+        OTEL_EXPORTER_OTLP_ENDPOINT: general.address,
+        OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: `http://${own.address}${path}`,
+      });
+
+      assert.deepEqual([general.bodies.length, own.bodies.length], [0, 1]);
+    });
+  }
 });
+
+/** Records one span under these variables. @returns the warnings */
+async function sendSpan(environment: Readonly<Record<string, string>>): Promise<string[]> {
+  const warnings: string[] = [];
+  const onWarning = (message: string): void => void warnings.push(message);
+  const tracing = await startTracing({ service: "baton-server", onWarning, environment });
+  trace.getTracer("test").startSpan("one").end();
+  await tracing?.stop();
+  return warnings;
+}
 
 /** Takes what exporters send, and keeps it. */
 interface Collector {

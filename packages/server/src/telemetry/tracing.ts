@@ -1,14 +1,9 @@
-/**
- * Traces by OpenTelemetry. Its SDK is loaded only when tracing is on. The settings are those of OpenTelemetry, and
- * `OTEL_TRACE_ENABLED`: docs/tracing.md lists them.
- */
+/** Traces by OpenTelemetry. Its SDK is loaded only when tracing is on. */
 import type * as Sdk from "@opentelemetry/sdk-trace";
 
-import { AppError } from "../base/errors.ts";
 import { VERSION } from "../base/version.ts";
 import type { JobSpans } from "../engine/dispatch/job-spans.ts";
-
-type Environment = Readonly<Record<string, string | undefined>>;
+import { readOtelSettings, type Environment, type OtelSettings } from "./otel-settings.ts";
 
 export interface TracingOptions {
   readonly environment: Environment;
@@ -34,10 +29,11 @@ export function traceLogFields(): object {
   return activeFields?.() ?? {};
 }
 
-/** Starts tracing for this process, if it is on. @throws AppError invalid_config */
+/** Starts tracing for this process, if it is on. */
 export async function startTracing(options: TracingOptions): Promise<Tracing | undefined> {
   const { environment, service, onWarning } = options;
-  if (!isOn(environment)) return undefined;
+  const settings = readOtelSettings(environment, onWarning);
+  if (settings === undefined) return undefined;
   const [api, sdk, resources, hooks, { createJobSpans }] = await Promise.all([
     import("@opentelemetry/api"),
     import("@opentelemetry/sdk-trace"),
@@ -45,8 +41,8 @@ export async function startTracing(options: TracingOptions): Promise<Tracing | u
     import("@opentelemetry/context-async-hooks"),
     import("./job-tracer.ts"),
   ]);
-  const sampler = samplerOf(environment, sdk);
-  const exporter = await exporterOf(environment);
+  const sampler = samplerOf(settings, sdk);
+  const exporter = await exporterOf(settings);
   const tell = (message: string): void => onWarning(message);
   const ignore = (): void => undefined;
   api.diag.setLogger(
@@ -89,64 +85,16 @@ export async function startTracing(options: TracingOptions): Promise<Tracing | u
   };
 }
 
-function isOn(environment: Environment): boolean {
-  if (environment["OTEL_SDK_DISABLED"] === "true") return false;
-  const said = environment["OTEL_TRACE_ENABLED"];
-  if (said !== undefined && said !== "") return said === "true";
-  return Boolean(
-    environment["OTEL_EXPORTER_OTLP_ENDPOINT"] || environment["OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"],
-  );
-}
-
-const PROTOCOLS = ["http/protobuf", "grpc"];
-
-async function exporterOf(environment: Environment): Promise<Sdk.SpanExporter> {
-  const protocol =
-    environment["OTEL_EXPORTER_OTLP_TRACES_PROTOCOL"] ||
-    environment["OTEL_EXPORTER_OTLP_PROTOCOL"] ||
-    "http/protobuf";
-  if (protocol === "grpc") {
-    const { OTLPTraceExporter } = await import("@opentelemetry/exporter-trace-otlp-grpc");
-    return new OTLPTraceExporter({ url: endpointOf(environment, "localhost:4317") });
-  }
-  if (protocol !== "http/protobuf") {
-    throw new AppError(
-      "invalid_config",
-      `OTEL_EXPORTER_OTLP_PROTOCOL must be one of ${PROTOCOLS.join(", ")}, got ${JSON.stringify(protocol)}`,
-    );
-  }
-  const { OTLPTraceExporter } = await import("@opentelemetry/exporter-trace-otlp-proto");
-  const own = environment["OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"];
-  const url = endpointOf(environment, "localhost:4318").replace(/\/$/, "");
-  return new OTLPTraceExporter({ url: own || `${url}/v1/traces` });
-}
-
-/** The address of the collector; a bare `host:port`, as other schedulers write it, gets its scheme. */
-function endpointOf(environment: Environment, fallback: string): string {
-  const given = environment["OTEL_EXPORTER_OTLP_ENDPOINT"] || fallback;
-  if (given.includes("://")) return given;
-  const isSecure =
-    environment["OTEL_EXPORTER_OTLP_INSECURE"] === "false" ||
-    Boolean(environment["OTEL_EXPORTER_OTLP_CERTIFICATE"]);
-  return `${isSecure ? "https" : "http"}://${given}`;
+async function exporterOf({ protocol, url }: OtelSettings): Promise<Sdk.SpanExporter> {
+  const { OTLPTraceExporter } = await (protocol === "grpc"
+    ? import("@opentelemetry/exporter-trace-otlp-grpc")
+    : import("@opentelemetry/exporter-trace-otlp-proto"));
+  return new OTLPTraceExporter({ url });
 }
 
 /** The start of a trace decides whether it is recorded; this is for traces that begin here. */
-function samplerOf(environment: Environment, sdk: typeof Sdk): Sdk.Sampler {
-  const name = environment["OTEL_TRACES_SAMPLER"] || "parentbased_always_on";
-  const ratio = Number(environment["OTEL_TRACES_SAMPLER_ARG"] || 1);
-  const roots: Readonly<Record<string, () => Sdk.Sampler>> = {
-    always_on: () => new sdk.AlwaysOnSampler(),
-    always_off: () => new sdk.AlwaysOffSampler(),
-    traceidratio: () => new sdk.TraceIdRatioBasedSampler(ratio),
-  };
-  const root = roots[name.replace(/^parentbased_/, "")]?.();
-  if (root === undefined || !(ratio >= 0 && ratio <= 1)) {
-    throw new AppError(
-      "invalid_config",
-      "OTEL_TRACES_SAMPLER must be always_on, always_off or traceidratio, or one of these after parentbased_, and " +
-        `OTEL_TRACES_SAMPLER_ARG a number from 0 to 1, got ${JSON.stringify(name)} and ${ratio}`,
-    );
-  }
-  return name.startsWith("parentbased_") ? new sdk.ParentBasedSampler({ root }) : root;
+function samplerOf({ sampler, ratio }: OtelSettings, sdk: typeof Sdk): Sdk.Sampler {
+  const always = sampler.endsWith("off") ? new sdk.AlwaysOffSampler() : new sdk.AlwaysOnSampler();
+  const root = sampler.endsWith("ratio") ? new sdk.TraceIdRatioBasedSampler(ratio) : always;
+  return sampler.startsWith("parentbased_") ? new sdk.ParentBasedSampler({ root }) : root;
 }
