@@ -57,6 +57,11 @@ export function isUnavailable(error: unknown): boolean {
   return isConnectionError(error) || errorCode(error) === "53100";
 }
 
+/** Whether the database answers and cannot write: it is read-only (25006), or its disk is full. */
+export function isUnwritable(error: unknown): boolean {
+  return /^(25006|53100)$/.test(errorCode(error));
+}
+
 /** Whether an error means that two transactions stood in each other's way (class 40): a repeat succeeds. */
 export function isConflictError(error: unknown): boolean {
   return /^40...$/.test(errorCode(error));
@@ -112,9 +117,14 @@ export function isDuplicateError(error: unknown): boolean {
   return errorCode(error) === "23505";
 }
 
+const REASONS: Readonly<Record<string, string>> = {
+  "25006": "is read-only",
+  "53100": "has no disk space left",
+};
+
 /** Turns the failure of an unavailable database into `unavailable`; passes every other error on. */
 export function asUnavailable(error: unknown): unknown {
   if (!isUnavailable(error)) return error;
-  const reason = errorCode(error) === "53100" ? "has no disk space left" : "does not answer";
+  const reason = REASONS[errorCode(error)] ?? "does not answer";
   return new AppError("unavailable", `The database ${reason}. Try again.`, {}, { cause: error });
 }

@@ -48,6 +48,15 @@ describe("withRetry", () => {
     assert.equal(await withRetry(patient(), failing(full)), "done");
   });
 
+  it("gives a full disk up soon for a caller, and not for work that must be done", async () => {
+    const sixTimes = Array.from({ length: 6 }, () => full);
+
+    await Promise.all([
+      assert.rejects(withRetry(patient(), failing(...sixTimes)), { code: "unavailable" }),
+      assert.doesNotReject(withRetry(patient(), failing(...sixTimes), Number.POSITIVE_INFINITY)),
+    ]);
+  });
+
   it("repeats when PostgreSQL crashes during a commit, which may have been written", async () => {
     const crash = Object.assign(new Error("could not write to log file"), {
       code: "XX000",

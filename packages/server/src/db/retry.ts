@@ -8,10 +8,13 @@ import {
   isDatabaseDown,
   isOutage,
   isUnavailable,
+  isUnwritable,
 } from "./errors.ts";
 
 const FIRST_WAIT_MS = 50;
 const WAIT_MS_MAX = 500;
+/** 350 ms of waits between them: a caller whose batch is in line behind others still hears within 2 s. */
+const UNWRITABLE_TRIES_MAX = 4;
 
 /** Ends all waiting: a server that stops does not wait for its database to come back. */
 interface Abandonable {
@@ -22,7 +25,8 @@ interface Abandonable {
  * Runs work that may be repeated, again and again while the database is unavailable or broke a deadlock at its cost.
  *
  * @param work must be safe to repeat even when an earlier run was committed; it is told whether there was one
- * @param patienceMs absent: a caller waits, so it gives up as soon as the database is down, or after DATABASE_WAIT_MS_MAX
+ * @param patienceMs absent: a caller waits, so it gives up as soon as the database is down or keeps refusing
+ *   writes, or after DATABASE_WAIT_MS_MAX
  * @throws AppError unavailable when it gives up, also while `work` still waits for an answer, or when the database is
  *   abandoned; everything else at once
  */
@@ -34,12 +38,15 @@ export async function withRetry<Result>(
   const waitMsMax = patienceMs ?? DATABASE_WAIT_MS_MAX;
   const startMs = performance.now();
   let isRepeat = false;
+  let unwritableCount = 0;
   for (let waitMs = FIRST_WAIT_MS; ; waitMs = Math.min(waitMs * 2, WAIT_MS_MAX)) {
     try {
       return await withinMs(work(isRepeat), waitMsMax - (performance.now() - startMs));
     } catch (error) {
       if (!isUnavailable(error) && !isConflictError(error)) throw error;
-      if (patienceMs === undefined && isDatabaseDown(error)) throw asUnavailable(error);
+      if (isUnwritable(error)) unwritableCount += 1;
+      const isOut = isDatabaseDown(error) || unwritableCount >= UNWRITABLE_TRIES_MAX;
+      if (patienceMs === undefined && isOut) throw asUnavailable(error);
       if (performance.now() - startMs + waitMs > waitMsMax) throw asUnavailable(error);
       await wait(waitMs, abandoned, error);
       isRepeat = true;

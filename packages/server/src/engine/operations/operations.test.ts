@@ -7,6 +7,8 @@ import { suiteCleanup } from "../../../test/suite.ts";
 import { openDatabase } from "../../db/db.ts";
 import { sql } from "../../db/sql.ts";
 
+const BUSY_MACHINE_MS = 3_000;
+
 describe("operations while the database is unreachable", () => {
   const cleanup = suiteCleanup();
 
@@ -44,15 +46,22 @@ describe("operations while the database is unreachable", () => {
 describe("a server whose database was demoted to a read-only standby", () => {
   const cleanup = suiteCleanup();
 
-  it("is not ready", async () => {
+  it("is not ready, refuses writes within 2 s, and still reads", async () => {
     const db = await aDatabase(cleanup);
     const { operations } = await anEngine(db, cleanup);
+    await operations.taskPut({ name: "noop" });
+    const submit = (): Promise<unknown> => operations.submit([{ task: "noop", input: "1" }]);
+    await submit();
     assert.equal(await operations.isReady(), true);
 
     await db.query(sql`
       do $$
       begin
         execute format('alter database %I set default_transaction_read_only = on', current_database());
+      end $$`);
+    await db.query(sql`
+      do $$
+      begin
         perform set_config('default_transaction_read_only', 'on', false);
         perform pg_terminate_backend(pid, 5000)
            from pg_stat_activity
@@ -60,6 +69,11 @@ describe("a server whose database was demoted to a read-only standby", () => {
       end $$`);
 
     assert.equal(await operations.isReady(), false);
+    const startMs = performance.now();
+    const writes = [submit(), submit(), submit(), operations.taskPut({ name: "other" })];
+    await Promise.all(writes.map((write) => assert.rejects(write, { code: "unavailable" })));
+    assert.ok(performance.now() - startMs < 2_000 + BUSY_MACHINE_MS);
+    assert.equal((await operations.taskGet("noop")).name, "noop");
   });
 });
 
