@@ -67,7 +67,7 @@ describe("deploy/", { skip: !hasPrometheus && "there is no Prometheus" }, () => 
     }
   });
 
-  it("has a dashboard of which every panel shows data", async (t) => {
+  it("has a dashboard of which every panel shows data, and metrics that promtool accepts", async (t) => {
     const stage = aStage(t);
     const server = await anEmbeddedServer(stage);
     const worker = createWorker({
@@ -95,6 +95,19 @@ describe("deploy/", { skip: !hasPrometheus && "there is no Prometheus" }, () => 
     }
 
     assert.deepEqual(missing, []);
+    const scraped = await (await fetch(`http://${server.metricsAddress}/metrics`)).text();
+    const objected = [scraped, worker.metrics()].flatMap((input) => {
+      const { stdout, stderr } = spawnSync("promtool", ["check", "metrics"], {
+        input,
+        encoding: "utf8",
+      });
+      return (stdout + stderr).match(/^\S+/gm) ?? [];
+    });
+    // docs/metrics.md names them.
+    assert.deepEqual(
+      new Set(objected),
+      new Set(["baton_event_loop_lag_seconds", "baton_jobs_dlq_total"]),
+    );
   });
 });
 

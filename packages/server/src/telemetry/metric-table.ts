@@ -100,11 +100,12 @@ export const METRICS: readonly Metric[] = [
     ({ counts }) => counts.waiting_count,
   ),
   cluster(
-    "jobs_dlq_total",
+    "jobs_dlq",
     [],
     "Jobs in the dead-letter queue, up to 100,000.",
     ({ counts }) => counts.dead_count,
   ),
+  cluster("jobs_dlq_total", [], "The same as jobs_dlq.", ({ counts }) => counts.dead_count),
   counter("dlq_movements_total", [], "Jobs moved to the dead-letter queue.", ({ tally }) =>
     endedCount(tally, "dead"),
   ),
