@@ -1,21 +1,14 @@
 /** Workers behind Debian's nginx. */
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { existsSync } from "node:fs";
-import { chmod, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import path from "node:path";
 import { describe, it, type TestContext } from "node:test";
 
 import { createWorker, task } from "@baton/sdk";
 
 import { freePorts } from "../packages/server/src/cli/cluster/free-ports.ts";
-import { installPackage } from "../packages/server/test/install-package.ts";
+import { aNginx, documentedBlocks, lacksNginx } from "./a-nginx.ts";
 import { aSite } from "./a-site.ts";
 import { aStage } from "./stage.ts";
 
-const NGINX = "/usr/sbin/nginx";
 const WAIT = { timeoutMs: 120_000 };
 /** The largest result that a server accepts: with its message it is above nginx's default limit of 1 MiB. */
 const LARGEST = 1024 * 1024 - 2;
@@ -23,37 +16,21 @@ const DEFAULTS = "server { listen 9000 http2; location / { grpc_pass grpc://bato
 
 const large = task({ name: "large", run: (bytes: number) => "x".repeat(bytes) });
 
-if (!existsSync(NGINX)) installPackage("nginx");
-const skip = existsSync(NGINX) ? false : "nginx is not installed: apt-get install nginx";
-
 /** A server, nginx with this part of its `http` block, and a worker behind it. */
 async function behindNginx(t: TestContext, block: string) {
   const stage = aStage(t);
   const { client, address } = await aSite(stage);
-  const directory = await mkdtemp(path.join(tmpdir(), "baton-nginx-"));
-  stage.after(() => rm(directory, { recursive: true }));
-  await chmod(directory, 0o711);
   const proxy = `127.0.0.1:${(await freePorts(1)).join()}`;
   const local = block
     .replace("listen 9000", `listen ${proxy}`)
     .replaceAll(/baton-\d:9000/g, address);
-  const paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(
-    (name) => `${name}_temp_path ${name};`,
-  );
-  await writeFile(
-    path.join(directory, "nginx.conf"),
-    `daemon off; pid nginx.pid; events {} http { access_log off; ${paths.join(" ")} ${local} }`,
-  );
-  const options = ["-p", directory, "-c", "nginx.conf", "-e", "error.log"];
-  const nginx = spawn(NGINX, options, { stdio: "inherit" });
-  const exited = once(nginx, "exit");
-  stage.after(() => (nginx.kill() ? exited : undefined));
+  await aNginx(stage, local);
   const log: string[] = [];
   const write = (message: string): void => void log.push(message);
   const logger = { debug: write, info: write, warn: write, error: write };
   const worker = createWorker({ address: proxy, tasks: [large], logger });
   stage.after(() => worker.stop());
-  await Promise.race([worker.start(), exited.then(() => assert.fail("nginx has ended"))]);
+  await worker.start();
   const run = async (sizes: readonly number[]) => {
     const jobs = await Promise.all(sizes.map((bytes) => client.enqueue(large, bytes)));
     await Promise.allSettled(jobs.map((job) => job.result(WAIT)));
@@ -63,7 +40,7 @@ async function behindNginx(t: TestContext, block: string) {
   return { run, log };
 }
 
-describe("a worker behind nginx", { skip }, () => {
+describe("a worker behind nginx", { skip: lacksNginx() }, () => {
   const sizes = [LARGEST, ...Array.from({ length: 20 }, () => 200_000)];
   const succeeded = ["succeeded", 1, undefined];
 
@@ -78,8 +55,7 @@ describe("a worker behind nginx", { skip }, () => {
   });
 
   it("with the documented settings delivers all results on one connection", async (t) => {
-    const page = await readFile(new URL("../docs/deploying.md", import.meta.url), "utf8");
-    const block = /```nginx.*\n([^`]+)```/.exec(page)?.[1] ?? assert.fail("no nginx block");
+    const [block = ""] = await documentedBlocks();
     const { run, log } = await behindNginx(t, block);
 
     const ends = await run(sizes);

@@ -1,4 +1,5 @@
 /** The server from start to stop. Reads as a table of contents. */
+import { addAbortListener } from "node:events";
 import { hostname } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 
@@ -12,11 +13,13 @@ import { makeFirstKey } from "./access/transactions/make-credential.ts";
 import { CallTally } from "./api/call-tally.ts";
 import { certifiedEntrance } from "./api/certified-entrance.ts";
 import { createGrpcServer } from "./api/grpc/server.ts";
-import { openPrivateDoor } from "./api/grpc/workers/private-door.ts";
+import { openPrivateDoor, socketFolder } from "./api/grpc/workers/private-door.ts";
 import { workerStream } from "./api/grpc/workers/worker-stream.ts";
 import { createHttpApp } from "./api/http/http.ts";
+import { listenDuringStartup } from "./api/http/startup-listener.ts";
 import { asAddressInUse, requireFreePorts } from "./api/ports.ts";
 import { ServerTls } from "./api/server-tls.ts";
+import { proxiedEntrance, TrustedProxies } from "./api/trusted-proxies.ts";
 import { limitedEntrance } from "./app/limited-entrance.ts";
 import { appModule } from "./app/module.ts";
 import { startApp, type App } from "./app/start-app.ts";
@@ -93,6 +96,8 @@ export interface StartOptions {
   readonly logger: Logger;
   /** Called for each step of a start that takes its time. */
   readonly onStep?: ((step: string) => void) | undefined;
+  /** Makes the start fail if it has not migrated yet. The migration under way is rolled back. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 export interface ModuleOptions
@@ -119,6 +124,7 @@ export async function startServer({
   config,
   logger,
   onStep,
+  signal,
 }: StartOptions): Promise<RunningServer> {
   const stops: (readonly [part: string, stop: () => Promise<void>])[] = [];
   const stop = async (onStopStep?: (step: string) => void): Promise<void> => {
@@ -132,6 +138,11 @@ export async function startServer({
   };
   try {
     await requireFreePorts(config);
+    // Not fatal: an installation without such steps needs no folder.
+    if (config.hasSystemWorker)
+      await socketFolder().catch((err: unknown) =>
+        logger.error({ err }, "the system worker cannot start"),
+      );
     const tracing = await startTracing({
       environment: process.env,
       service: "baton-server",
@@ -140,6 +151,8 @@ export async function startServer({
     if (tracing !== undefined) stops.push(["the traces", () => tracing.stop()]);
     const tls = config.tls && (await openTls(config.tls, config.profile, logger));
     if (tls !== undefined) stops.push(["the watch over certificates", async () => tls.close()]);
+    const freeHttpPort = await listenDuringStartup(config, tls);
+    stops.push(["the startup listener", async () => freeHttpPort()]);
     onStep?.("starting PostgreSQL");
     const postgres = await startPostgres(config, logger);
     if (postgres !== undefined) stops.push(["PostgreSQL", () => postgres.stop()]);
@@ -150,7 +163,7 @@ export async function startServer({
       onError: (error: Error) => outages.failed(error),
     };
     onStep?.("migrating the schema");
-    await joinCluster(openDatabase({ ...database, connectionsMax: 1 }), config, logger);
+    await joinCluster(openDatabase({ ...database, connectionsMax: 1 }), { config, logger, signal });
 
     const measures = { engine: new DatabaseMeasure(), reads: new DatabaseMeasure() };
     const db = openDatabase({
@@ -223,7 +236,9 @@ export async function startServer({
     const firstKey = config.access?.makesFirstKey === true ? await makeFirstKey(db) : undefined;
 
     const limited = limitedEntrance(engine.entrance, () => callLimit);
-    const entrance = tls === undefined ? limited : certifiedEntrance(limited, tls);
+    const proxies = config.trustedProxies && new TrustedProxies(config.trustedProxies);
+    const proxied = proxies === undefined ? limited : proxiedEntrance(limited, proxies);
+    const entrance = tls === undefined ? proxied : certifiedEntrance(proxied, tls);
     const calls = new CallTally();
     const metrics = await startMetrics({
       config,
@@ -258,6 +273,7 @@ export async function startServer({
       serverId: engine.serverId,
       tls,
       allowedHosts: config.allowedHosts,
+      proxies,
       publicUrl: config.publicUrl,
       singleSignOn:
         config.access?.singleSignOn &&
@@ -269,6 +285,8 @@ export async function startServer({
       retention: config.retention,
     });
     stops.push(["HTTP", () => http.close()]);
+    await http.ready();
+    freeHttpPort();
     const httpPort = await listen(http, config);
     stops.push([
       "new traffic",
@@ -355,7 +373,8 @@ function connectionOf(config: Config): pg.ClientConfig {
 }
 
 /** Brings the schema up to date, on a connection of its own: that may take its time. @throws AppError invalid_config, schema_too_new, clock_wrong */
-async function joinCluster(db: Database, config: Config, logger: Logger): Promise<void> {
+async function joinCluster(db: Database, { config, logger, signal }: StartOptions): Promise<void> {
+  using _ = signal && addAbortListener(signal, () => db.abandon());
   try {
     // The settings of the embedded PostgreSQL are Baton's own.
     if (config.databaseUrl !== undefined) {

@@ -197,6 +197,8 @@ export const RESULT_WAIT_MS_MAX = MINUTE_MS;
 export const REQUEST_ENVELOPE_BYTES = 64 * 1024;
 /** Time limit for an HTTP request to arrive, body included: 64 MiB at 5 Mbit/s. */
 export const REQUEST_RECEIVE_MS_MAX = 2 * MINUTE_MS;
+/** How long an idle HTTP connection stays open. Load balancers reuse theirs for 60 s, and answer 502 when one closes under them. */
+export const HTTP_KEEP_ALIVE_MS = 72 * SECOND_MS;
 /** How long shutdown waits for running requests; the longest ordinary one waits for its commit. */
 export const HTTP_CLOSE_MS_MAX = 10 * SECOND_MS;
 /** Shortest interval between two updates of a dashboard. */

@@ -58,6 +58,7 @@ const nameList = z
   .string()
   .transform((text) => text.split(",").map((name) => name.trim()))
   .refine((parts) => parts.every((part) => part !== ""), "must be names separated by commas");
+const addressRange = z.union([z.ipv4(), z.ipv6(), z.cidrv4(), z.cidrv6()]);
 const port = whole(0, 65_535);
 const UNIT_MS: Readonly<Record<string, number>> = {
   "": 1,
@@ -249,6 +250,15 @@ const SETTINGS = {
     .optional()
     .describe(
       "Comma-separated host names that HTTP accepts, and whose web pages may call it. Loopback names and BATON_HOST are always accepted. * accepts any name.",
+    ),
+  BATON_TRUSTED_PROXIES: nameList
+    .refine(
+      (ranges) => ranges.every((range) => addressRange.safeParse(range).success),
+      "must be IP addresses or CIDR ranges such as 10.0.0.0/8, separated by commas",
+    )
+    .optional()
+    .describe(
+      "Comma-separated addresses and CIDR ranges of proxies whose X-Forwarded-For and X-Forwarded-Prefix are trusted. Default: none.",
     ),
   BATON_TLS_CERT_FILE: file.meta({
     description:
@@ -491,6 +501,8 @@ export interface Config {
   readonly host: string;
   /** Names and addresses that HTTP answers to besides the loopback ones. */
   readonly allowedHosts: readonly string[];
+  /** Addresses and CIDR ranges. Absent: no forwarded header is believed. */
+  readonly trustedProxies: readonly string[] | undefined;
   /** Absent: callers need no identity. */
   readonly access: AccessConfig | undefined;
   /** Address at which browsers reach this server, ending with a slash. Absent: that of their requests. */
@@ -575,11 +587,11 @@ export function readConfig(
   placeOf: (name: string) => string = (name) => name,
 ): Config {
   const given = Object.entries(environment).filter(
-    ([, value]) => value !== undefined && value !== "",
+    ([name, value = ""]) => value !== "" && !isServiceVariable(name, value),
   );
   const known = Object.fromEntries(given.filter(([name]) => name in SETTINGS));
   const parsed = Settings.safeParse(known);
-  const unknown = given.flatMap(([name, value = ""]) => (isUnknown(name, value) ? [name] : []));
+  const unknown = given.flatMap(([name]) => (isUnknown(name) ? [name] : []));
   if (!parsed.success || unknown.length > 0) {
     const secrets = new Set(settingDocs().flatMap((doc) => (doc.isSecret ? [doc.name] : [])));
     const wrong = (parsed.error?.issues ?? []).map((issue) => {
@@ -627,6 +639,7 @@ export function readConfig(
         : [new URL(settings.BATON_PUBLIC_URL).hostname]),
       ...(settings.BATON_ALLOWED_HOSTS ?? []),
     ],
+    trustedProxies: settings.BATON_TRUSTED_PROXIES,
     access,
     publicUrl: settings.BATON_PUBLIC_URL,
     tls,
@@ -780,13 +793,15 @@ export function nearestText(name: string, known: readonly string[]): string {
 /** Variables that begin like settings and are not for the server: of clients, of built-in tasks, of tests. */
 const OTHERS =
   /^BATON_(ADDRESS$|NAMESPACE$|API_KEY$|TLS$|CA_FILE$|CERT_FILE$|KEY_FILE$|WORKER_|TASKS_|TEST_|TORTURE_)/;
-/** Kubernetes tells every container of every service; one called "baton" begins like our settings. */
-const SERVICE_NAME = /_SERVICE_(HOST|PORT)|_PORT_\d+_(TCP|UDP|SCTP)/;
-const SERVICE_VALUE = /^(tcp|udp|sctp):\/\//;
 
-function isUnknown(name: string, value: string): boolean {
-  if (!name.startsWith("BATON_") || name in SETTINGS || OTHERS.test(name)) return false;
-  return !SERVICE_NAME.test(name) && !SERVICE_VALUE.test(value);
+function isUnknown(name: string): boolean {
+  return name.startsWith("BATON_") && !(name in SETTINGS) && !OTHERS.test(name);
+}
+
+/** Kubernetes tells every container of every service: one called baton-grpc sets `BATON_GRPC_PORT=tcp://10.0.0.1:9000`. */
+export function isServiceVariable(name: string, value = ""): boolean {
+  if (/_SERVICE_(HOST|PORT)|_PORT_\d+_(TCP|UDP|SCTP)/.test(name)) return true;
+  return name.endsWith("_PORT") && /^(tcp|udp|sctp):\/\//.test(value);
 }
 
 /** Whether a host is this machine for certain. Names other than localhost may lead anywhere, tomorrow if not today. */

@@ -18,6 +18,24 @@ function aDirectory(t: TestContext, files: Readonly<Record<string, string>>): st
 }
 
 describe("loadConfig", () => {
+  it("ignores the variables of Kubernetes services that are named like settings", (t) => {
+    const directory = aDirectory(t, { "baton.yaml": "grpc_port: 1\n" });
+    const environment = {
+      BATON_HTTP_PORT: "tcp://10.0.0.1:80",
+      BATON_GRPC_PORT: "tcp://[fd00::1]:90",
+      BATON_METRICS_PORT: "tcp://10.0.0.1:91",
+      CONDUCTOR_METRICS_PORT: "tcp://10.0.0.1:92",
+    };
+
+    const { config } = loadConfig({ environment, directory });
+
+    assert.deepEqual([config.httpPort, config.grpcPort, config.metricsPort], [8080, 1, undefined]);
+    assert.throws(
+      () => loadConfig({ environment: { BATON_KAFKA_BROKERS: "tcp://10.0.0.1:9092" }, directory }),
+      { code: "invalid_config" },
+    );
+  });
+
   it("takes options over variables, variables over the file, and the file over defaults", (t) => {
     const directory = aDirectory(t, {
       "baton.yaml": "http_port: 1\ngrpc_port: 1\nserver_name: 1.10\n",

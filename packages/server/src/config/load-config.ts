@@ -3,7 +3,14 @@ import { existsSync } from "node:fs";
 import path from "node:path";
 
 import { readConfigFile } from "./config-file.ts";
-import { PROFILES, readConfig, settingDocs, type Config, type Profile } from "./config.ts";
+import {
+  isServiceVariable,
+  PROFILES,
+  readConfig,
+  settingDocs,
+  type Config,
+  type Profile,
+} from "./config.ts";
 import { OtherSettings, otherVariablesOf } from "./other-settings.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -70,8 +77,11 @@ export function configFileOf(environment: Environment, directory = "."): string 
 
 function givenBy(
   options: Readonly<Record<string, string>>,
-  environment: Environment,
+  variables: Environment,
 ): Map<string, Given> {
+  const environment = Object.fromEntries(
+    Object.entries(variables).filter(([name, value]) => !isServiceVariable(name, value)),
+  );
   const given = new Map<string, Given>();
   for (const [name, value] of Object.entries(options)) {
     if (value !== "") given.set(name, { value, from: `option --${optionOf(name)}` });

@@ -29,6 +29,8 @@ export interface ConnectionFacts {
   readonly address?: string | undefined;
   /** The same with its port, which names the connection. */
   readonly peer?: string | undefined;
+  /** `X-Forwarded-For`, which any caller can make up. */
+  readonly forwardedFor?: string | undefined;
   /** A read with at most a session cookie, by which a browser finds out that it has to sign in. */
   readonly isBrowsing?: boolean | undefined;
 }

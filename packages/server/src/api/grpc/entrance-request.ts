@@ -18,6 +18,8 @@ export function requestOf(call: IncomingCall): EntranceRequest {
       authorization: text("authorization") ?? text("x-api-key"),
       address: hostOf(peer),
       peer,
+      // All of them: the first may be the client's own.
+      forwardedFor: call.metadata.get("x-forwarded-for").join(","),
     },
   };
 }

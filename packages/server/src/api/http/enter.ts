@@ -31,6 +31,7 @@ export function factsOf(request: FastifyRequest): ConnectionFacts {
     authorization: authorization?.toString() ?? sessionOf(request),
     address: ip,
     peer: `${socket.remoteAddress}:${socket.remotePort}`,
+    forwardedFor: headers["x-forwarded-for"]?.toString(),
     isBrowsing: authorization === undefined && request.method === "GET",
   };
 }

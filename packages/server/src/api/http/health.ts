@@ -3,7 +3,7 @@ import type { Entrance } from "../../app/entrance.ts";
 import { LOCAL_ADMINISTRATOR } from "../../base/scope.ts";
 import type { HttpApp } from "./app.ts";
 
-const PLAIN_TEXT = "text/plain; charset=utf-8";
+export const PLAIN_TEXT = "text/plain; charset=utf-8";
 
 /** `/health` and `/ready` for load balancers and probes, with the answers that clients of `proto.MasterService` expect. */
 export function healthDoor(app: HttpApp, entrance: Entrance): void {

@@ -489,6 +489,33 @@ describe("headers", () => {
 });
 
 describe("connections", () => {
+  it("stay open for longer than the 60 s of load balancers", async (t) => {
+    const [, origin] = await aListeningHttpApp(t);
+
+    const { headers } = await fetch(`${origin}/health`);
+
+    assert.equal(headers.get("keep-alive"), "timeout=72");
+  });
+
+  it("do not delay a shutdown after their last answer", { timeout: 30_000 }, async (t) => {
+    const [arrived, answer] = [Promise.withResolvers<void>(), Promise.withResolvers<boolean>()];
+    const isReady = (): Promise<boolean> => {
+      arrived.resolve();
+      return answer.promise;
+    };
+    const [app, origin] = await aListeningHttpApp(t, { isReady }, { closeMsMax: TIMEOUT_MS });
+    const socket = aConnection(t, origin);
+    socket.write("GET /ready HTTP/1.1\r\nhost: localhost\r\n\r\n");
+    await arrived.promise;
+
+    const closed = app.close();
+    while (app.server.listening) await nextTurn();
+    answer.resolve(true);
+
+    assert.match(await answerOf(socket), /^HTTP\/1.1 200 .*READY$/s);
+    await closed;
+  });
+
   it("serve several requests", async (t) => {
     const [, origin] = await aListeningHttpApp(t, { submit });
     const agent = new Agent({ keepAlive: true, maxSockets: 1 });

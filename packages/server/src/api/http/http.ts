@@ -1,7 +1,6 @@
 /** The HTTP server: public pages, the native API and the compatibility APIs in their scopes. */
 import { randomUUID } from "node:crypto";
-import http, { type IncomingMessage, type RequestListener, type Server } from "node:http";
-import https from "node:https";
+import type { IncomingMessage } from "node:http";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { TypeBoxTypeProvider } from "@fastify/type-provider-typebox";
 import fastify, { type FastifyBaseLogger, type FastifyInstance, LogController } from "fastify";
@@ -12,7 +11,6 @@ import {
   HTTP_CLOSE_MS_MAX,
   PAYLOAD_BYTES_MAX_DEFAULT,
   REQUEST_ENVELOPE_BYTES,
-  REQUEST_RECEIVE_MS_MAX,
   WATCHERS_PER_SERVER_MAX,
 } from "../../base/limits.ts";
 import type { CallTally } from "../call-tally.ts";
@@ -48,10 +46,12 @@ import { approvalPage } from "./approval-page.ts";
 import { answerBrokenRequest, checkHost } from "./broken-request.ts";
 import { dashboard } from "./dashboard.ts";
 import { enterNamespaces } from "./enter.ts";
+import { restoreForwardedPrefix } from "./forwarded-prefix.ts";
 import { frontPage } from "./front-page.ts";
 import { healthDoor } from "./health.ts";
 import { acceptJson } from "./json-body.ts";
 import { LongRequests } from "./long-requests.ts";
+import { createNodeServer } from "./node-server.ts";
 import { serveOpenApi } from "./openapi.ts";
 import { answerError, answerRouteNotFound } from "./problem.ts";
 import { checkQueryText } from "./query-text.ts";
@@ -105,7 +105,7 @@ const SECURITY_HEADERS = {
  * requests finish for a while, and refuses new connections.
  */
 export function createHttpApp(options: HttpAppOptions): FastifyInstance {
-  const { logger, compat, receiveMsMax = REQUEST_RECEIVE_MS_MAX } = options;
+  const { logger, compat, receiveMsMax } = options;
   const app = fastify({
     ...(logger === undefined ? { logger: false } : { loggerInstance: logger }),
     logController: new LogController({
@@ -113,7 +113,7 @@ export function createHttpApp(options: HttpAppOptions): FastifyInstance {
       requestIdLogLabel: "requestId",
     }),
     bodyLimit: (options.payloadBytesMax ?? PAYLOAD_BYTES_MAX_DEFAULT) + REQUEST_ENVELOPE_BYTES,
-    serverFactory: (handler) => createServer(handler, options.tls, receiveMsMax),
+    serverFactory: (handler) => createNodeServer(handler, options.tls, receiveMsMax),
     exposeHeadRoutes: false,
     // A machine that is busy is slow to add routes, and that is no reason to fail.
     pluginTimeout: 0,
@@ -142,6 +142,7 @@ export function createHttpApp(options: HttpAppOptions): FastifyInstance {
     checkAllowed(request);
     checkQueryText(request.url);
   });
+  if (options.proxies !== undefined) restoreForwardedPrefix(app, options.proxies);
   // HTTP lets a server ignore what it does not know; Node would refuse it without a word.
   app.server.on("checkExpectation", (request, response) =>
     app.server.emit("request", request, response),
@@ -161,6 +162,9 @@ export function createHttpApp(options: HttpAppOptions): FastifyInstance {
   const longRequests = new LongRequests(options.longRequestsMax ?? WATCHERS_PER_SERVER_MAX);
   app.addHook("preClose", async () => {
     longRequests.abortAll();
+    // Node closes only the connections that are idle now. The others would be kept alive after their answers.
+    app.server.keepAliveTimeout = 1;
+    app.server.keepAliveTimeoutBuffer = 0;
     // A request whose body never comes must not hold a stop for ever.
     const closeMsMax = options.closeMsMax ?? HTTP_CLOSE_MS_MAX;
     setTimeout(() => app.server.closeAllConnections(), closeMsMax).unref();
@@ -202,24 +206,6 @@ function addPart(app: HttpApp, add: (scope: HttpApp) => void, prefix = ""): void
     },
     { prefix },
   );
-}
-
-/** @param receiveMsMax time limit for a request to arrive completely */
-function createServer(
-  handler: RequestListener,
-  tls: ServerTls | undefined,
-  receiveMsMax: number,
-): Server {
-  const options = {
-    requireHostHeader: false,
-    requestTimeout: receiveMsMax,
-    // Interval between checks for timeouts.
-    connectionsCheckingInterval: Math.min(receiveMsMax, 10_000),
-  };
-  if (tls === undefined) return http.createServer(options, handler);
-  const server = https.createServer({ ...options, ...tls.options }, handler);
-  tls.attach(server, "HTTP");
-  return server;
 }
 
 function nativeApi(app: HttpApp, options: RouteOptions): void {

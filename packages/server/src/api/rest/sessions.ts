@@ -13,6 +13,7 @@ import type { HttpApp } from "../http/app.ts";
 import { factsOf } from "../http/enter.ts";
 import { begunOf, setBegun, setSession } from "../http/session-cookie.ts";
 import { viewOf } from "../http/view-json.ts";
+import type { TrustedProxies } from "../trusted-proxies.ts";
 import { refusals } from "./refusals.ts";
 import { closed, routesOf } from "./route.ts";
 
@@ -23,6 +24,8 @@ export interface SessionOptions {
   readonly singleSignOn?: SingleSignOn | undefined;
   /** Address at which browsers reach this server, ending with a slash. @default that of the request */
   readonly publicUrl?: string | undefined;
+  /** Absent: no forwarded header is believed. */
+  readonly proxies?: TrustedProxies | undefined;
 }
 
 export function sessionRoutes(app: HttpApp, entrance: Entrance, options: SessionOptions): void {
@@ -72,7 +75,7 @@ function signInRoutes(app: HttpApp, enterWith: EnterWith): void {
 
 /** For the dashboard: not part of the API. */
 function singleSignOnRoutes(app: HttpApp, entrance: Entrance, options: SessionOptions): void {
-  const { singleSignOn, publicUrl } = options;
+  const { singleSignOn, publicUrl, proxies } = options;
   const hide = { schema: { hide: true } };
   const addressOf = (request: FastifyRequest, path: string): URL =>
     new URL(path, publicUrl ?? `${request.protocol}://${request.host}/`);
@@ -98,7 +101,7 @@ function singleSignOnRoutes(app: HttpApp, entrance: Entrance, options: SessionOp
       roles,
       permissions: new Set(),
       namespaces: namespaces && new Set(namespaces),
-      address: request.ip,
+      address: proxies?.clientOf(request.ip, factsOf(request).forwardedFor) ?? request.ip,
     });
     const session = await operations.sessionOpen(SESSION_MS_MAX);
     setSession(request, reply, session, answer.protocol === "https:");

@@ -170,7 +170,8 @@ async function startServer(
   if (before !== undefined) {
     // It may be starting still. One that was drained is not ready, and runs all the same.
     const running = { pid: before, logFile, ended: new Promise<never>(() => undefined) };
-    await untilReady(running, name, () => isServing(`http://127.0.0.1:${httpPort}/health`));
+    // The front page: `/health` answers already while the server migrates.
+    await untilReady(running, name, () => isServing(`http://127.0.0.1:${httpPort}/`));
     return { name, pid: before, places, logFile, isOld: true };
   }
   await requireFreePorts({ host: "127.0.0.1", httpPort, grpcPort }).catch((error: unknown) => {

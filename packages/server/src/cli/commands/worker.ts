@@ -1,5 +1,6 @@
 import { Command, Option } from "commander";
 
+import { isServiceVariable } from "../../config/config.ts";
 import { tlsOf, withConnectionOptions, type ConnectionFlags } from "../client.ts";
 import {
   parseDuration,
@@ -10,6 +11,8 @@ import {
 } from "../input/option-values.ts";
 import { runWorker } from "../run/run-worker.ts";
 import { LOG_LEVELS, readWorkerSettings, SLOTS_MAX } from "../run/worker-settings.ts";
+
+const METRICS_PORT = "BATON_WORKER_METRICS_PORT";
 
 interface Flags extends ConnectionFlags {
   readonly tasks?: readonly string[];
@@ -31,6 +34,7 @@ interface Flags extends ConnectionFlags {
 
 /** `baton worker` */
 export function createCommand(): Command {
+  if (isServiceVariable(METRICS_PORT, process.env[METRICS_PORT])) delete process.env[METRICS_PORT];
   const command = new Command("worker")
     .description("Runs a worker until Ctrl-C: the built-in tasks, and your own.")
     .option(
@@ -77,7 +81,7 @@ export function createCommand(): Command {
         "--metrics-port <port>",
         "Prometheus metrics port; 0 picks a free port, off disables metrics (default: 9091, or a free port if that is in use)",
       )
-        .env("BATON_WORKER_METRICS_PORT")
+        .env(METRICS_PORT)
         .argParser((text) => (text === "off" ? text : parseInteger(0, 65_535)(text))),
     )
     .addOption(

@@ -59,7 +59,12 @@ export async function runDev(given: RunDevOptions): Promise<ExitCode> {
     running.systemWorker?.kill();
     void endHard(running.server?.dataDirectory);
   });
-  const server = await startQuietly(config, logger, steps);
+  const server = await startQuietly(config, logger, steps, lifetime.stopping);
+  if (server === undefined) {
+    note(`\nStopping: ${await lifetime.stopRequested}.`);
+    lifetime.release();
+    return EXIT.ok;
+  }
   running.server = server;
   steps.begin("starting the worker");
   const { ready, worker } = startWorker(options, server, logger);
@@ -104,8 +109,13 @@ function withWorkerKey(options: RunDevOptions): RunDevOptions {
   };
 }
 
-/** On a terminal the steps say enough; troubles are told in any case. */
-async function startQuietly(config: Config, logger: Logger, steps: Steps): Promise<RunningServer> {
+/** On a terminal the steps say enough; troubles are told in any case. @returns undefined when `signal` has ended the start */
+async function startQuietly(
+  config: Config,
+  logger: Logger,
+  steps: Steps,
+  signal: AbortSignal,
+): Promise<RunningServer | undefined> {
   if (process.stdout.isTTY && config.logLevel === "info") logger.level = "warn";
   try {
     return await explainingDatabaseErrors(() =>
@@ -113,8 +123,12 @@ async function startQuietly(config: Config, logger: Logger, steps: Steps): Promi
         config: { ...config, channelAddresses: config.channelAddresses ?? "local" },
         logger,
         onStep: (step) => steps.begin(step),
+        signal,
       }),
     );
+  } catch (error) {
+    if (signal.aborted) return undefined;
+    throw error;
   } finally {
     steps.end();
     logger.level = config.logLevel;

@@ -54,8 +54,20 @@ export async function runServer(
     },
   );
   const server = await explainingDatabaseErrors(() =>
-    startServer({ config, logger, onStep: (step) => logger.debug(step) }),
-  );
+    startServer({
+      config,
+      logger,
+      onStep: (step) => logger.debug(step),
+      signal: lifetime.stopping,
+    }),
+  ).catch((error: unknown) => {
+    if (!lifetime.stopping.aborted) throw error;
+  });
+  if (server === undefined) {
+    logger.info({ reason: await lifetime.stopRequested }, "stopped during the start");
+    lifetime.release();
+    return EXIT.ok;
+  }
   running.server = server;
   if (config.hasSystemWorker) running.systemWorker = startSystemWorker(server, logger);
   if (server.firstKey !== undefined) note(firstKeyText(server.firstKey));

@@ -3,12 +3,13 @@
  * certificates and no key, whatever the public doors ask for.
  */
 import { randomUUID } from "node:crypto";
-import { mkdtemp, rm } from "node:fs/promises";
+import { access, constants, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { Server, ServerCredentials } from "@grpc/grpc-js";
 
 import type { Entrance } from "../../../app/entrance.ts";
+import { AppError } from "../../../base/errors.ts";
 import { MESSAGE_BYTES_MAX } from "../../../base/limits.ts";
 import type { Caller } from "../../../base/scope.ts";
 import { CallTally } from "../../call-tally.ts";
@@ -35,7 +36,7 @@ export async function openPrivateDoor(options: WorkerStreamOptions): Promise<Pri
   const context = { entrance, logger, openStreams: new Set<never>(), calls: new CallTally() };
   const methods = workerMethods(context, workerStream({ ...options, entrance }));
   for (const method of Object.values(methods)) method(server);
-  const directory = await mkdtemp(path.join(tmpdir(), "baton-"));
+  const directory = await mkdtemp(path.join(await socketFolder(), "baton-"));
   const address = privateAddress(directory, process.platform);
   const close = async (): Promise<void> => {
     server.forceShutdown();
@@ -52,6 +53,31 @@ export async function openPrivateDoor(options: WorkerStreamOptions): Promise<Pri
     throw error;
   }
   return { address, close };
+}
+
+/**
+ * Where the door's folder can be made. Containers with a read-only root still have /dev/shm.
+ *
+ * @throws AppError invalid_config
+ */
+export async function socketFolder(
+  candidates: readonly string[] = [tmpdir(), "/dev/shm"],
+): Promise<string> {
+  for (const folder of candidates) {
+    const writable = access(folder, constants.W_OK | constants.X_OK);
+    if (
+      await writable.then(
+        () => true,
+        () => false,
+      )
+    )
+      return folder;
+  }
+  throw new AppError(
+    "invalid_config",
+    `Workflow steps with script, jq or http cannot run: the system worker needs a socket, and ${candidates.join(" and ")} ` +
+      "cannot be written. Set TMPDIR to a writable folder, or BATON_SYSTEM_WORKER=off.",
+  );
 }
 
 /** Node has no socket files on Windows. A named pipe is writable only by its creator and administrators. */
