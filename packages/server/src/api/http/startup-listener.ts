@@ -10,7 +10,7 @@ import { conductorHealth, PLAIN_TEXT } from "./health.ts";
 import { createNodeServer } from "./node-server.ts";
 import { problemJson, RETRY_AFTER_SECONDS } from "./problem.ts";
 
-/** @returns a function that frees the port at once, and may be called again @throws AppError address_in_use */
+/** @returns a function that frees the port at once @throws AppError address_in_use */
 export async function listenDuringStartup(
   { host, httpPort }: Pick<Config, "host" | "httpPort">,
   tls: ServerTls | undefined,
