@@ -160,6 +160,8 @@ describe("users' text in the terminal", () => {
       unsafe.map(([line]) => line),
       [],
     );
+    // Baton's own colours are neither escaped nor left with their mark.
+    assert.doesNotMatch([...outputs.values()].join(), /\\x1b\[(?!35m)/);
     assert.match(outputs.get("schedules show s") ?? "", /x\\u202e\\u2066\\u061cy\\x1b\[35m/);
     assert.match(outputs.get("runs status $RUN") ?? "", OWN_COLOURS);
   });

@@ -1,7 +1,13 @@
 /** What happened: the last thing that the demo shows. */
 import CliTable3 from "cli-table3";
 
-import { columnsOf, paint, printable } from "../../packages/server/src/cli/output/terminal.ts";
+import {
+  columnsOf,
+  forTerminal,
+  paint,
+  printable,
+  type Style,
+} from "../../packages/server/src/cli/output/terminal.ts";
 import { durationText } from "../../packages/server/src/cli/output/time-text.ts";
 import type { ActResult } from "./play.ts";
 
@@ -20,7 +26,7 @@ export function resultText(results: readonly ActResult[]): string {
     Math.min(columnsOf(process.stdout) ?? COLUMNS_DEFAULT, COLUMNS_DEFAULT),
   );
   const table = new CliTable3({
-    head: ["", "WHAT", "EXPECTED", "CAME OUT", "TOOK"].map((text) => paint("bold", text)),
+    head: ["", "WHAT", "EXPECTED", "CAME OUT", "TOOK"].map((text) => colour("bold", text)),
     colWidths: [
       NAME_COLUMNS,
       ...SHARES.map((share) => Math.floor(share * (width - NAME_COLUMNS - TOOK_COLUMNS - LINES))),
@@ -32,10 +38,10 @@ export function resultText(results: readonly ActResult[]): string {
   });
   for (const { act, isGood, came, tookMs } of results) {
     table.push([
-      `${isGood ? paint("green", "✔") : paint("red", "✘")} ${act.name}`,
+      `${isGood ? colour("green", "✔") : colour("red", "✘")} ${act.name}`,
       act.what,
       act.expected,
-      isGood ? printable(came) : paint("red", printable(came)),
+      isGood ? printable(came) : colour("red", printable(came)),
       durationText(tookMs),
     ]);
   }
@@ -46,10 +52,14 @@ function summary(results: readonly ActResult[]): string {
   const bad = results.filter(({ isGood }) => !isGood);
   if (bad.length > 0) {
     const names = bad.map(({ act }) => act.name).join(", ");
-    return `  ${paint("red", `Not as it should be: ${names}.`)}`;
+    return `  ${colour("red", `Not as it should be: ${names}.`)}`;
   }
   return (
-    `  ${paint("green", `All ${results.length} came out as they should.`)} The data are gone; nothing was left behind.\n\n` +
-    `  Next: ${paint("cyan", "npm start")} runs Baton for you to try.`
+    `  ${colour("green", `All ${results.length} came out as they should.`)} The data are gone; nothing was left behind.\n\n` +
+    `  Next: ${colour("cyan", "npm start")} runs Baton for you to try.`
   );
+}
+
+function colour(style: Style, text: string): string {
+  return forTerminal(paint(style, text));
 }

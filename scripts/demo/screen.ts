@@ -1,5 +1,5 @@
 /** What the demo says while it runs: a line for each thing that happens. */
-import { paint, printable } from "../../packages/server/src/cli/output/terminal.ts";
+import { forTerminal, paint, printable } from "../../packages/server/src/cli/output/terminal.ts";
 import { clockText, durationText } from "../../packages/server/src/cli/output/time-text.ts";
 import type { Act } from "./act.ts";
 
@@ -22,7 +22,7 @@ export function greet(): void {
 }
 
 export function say(line: string): void {
-  process.stdout.write(`${line}\n`);
+  process.stdout.write(`${forTerminal(line)}\n`);
 }
 
 /** Tells of a step of the start. */

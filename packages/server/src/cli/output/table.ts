@@ -1,7 +1,9 @@
 /** Tables without lines around every cell: they can be read by people, and cut up by other programs. */
+import { styleText } from "node:util";
+
 import CliTable3 from "cli-table3";
 
-import { columnsOf, paint, printable, type Style } from "./terminal.ts";
+import { columnsOf, paint, printable, withOwnColours, type Style } from "./terminal.ts";
 
 export interface Column<Row> {
   readonly head: string;
@@ -37,7 +39,7 @@ export function tableText<Row>(columns: readonly Column<Row>[], rows: readonly R
   const cells = rows.map((row) => columns.map((column) => printable(column.cell(row))));
   const available = columnsOf(process.stdout);
   const table = new CliTable3({
-    head: columns.map(({ head }) => paint("bold", head)),
+    head: columns.map(({ head }) => styleText("bold", head)),
     chars: NO_LINES,
     style: { head: [], border: [], compact: true, "padding-left": 0, "padding-right": GAP },
     colAligns: columns.map(({ align }) => align ?? "left"),
@@ -49,12 +51,12 @@ export function tableText<Row>(columns: readonly Column<Row>[], rows: readonly R
       columns.map((column, at) => {
         const text = cells[index]?.[at] ?? "";
         const style = column.style?.(row);
-        return style === undefined || text === "" ? text : paint(style, text);
+        return style === undefined || text === "" ? text : styleText(style, text);
       }),
     );
   }
-  return table
-    .toString()
+  // The library adds colour codes of its own to the cells, so all are marked at the end.
+  return withOwnColours(table.toString())
     .split("\n")
     .map((line) => line.trimEnd())
     .join("\n");

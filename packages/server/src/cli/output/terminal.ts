@@ -5,8 +5,7 @@ import { styleText } from "node:util";
 export type Style = Parameters<typeof styleText>[0];
 
 /**
- * Tells this process's colours from those in users' text. It is a further parameter of the escape sequence, where it has no
- * width for the layout of tables.
+ * Tells this process's colours from those in users' text. It is a further parameter of the escape sequence.
  */
 const OWN = `;${randomInt(2 ** 47)}`;
 const OWN_COLOUR = new RegExp(`(\u001b\\[\\d+)${OWN}m`);
@@ -17,8 +16,12 @@ export function paint(
   text: string,
   stream: NodeJS.WriteStream = process.stdout,
 ): string {
-  const painted = styleText(style, printableLines(text), { stream });
-  return painted.replaceAll(/\u001b\[\d+/g, `$&${OWN}`);
+  return withOwnColours(styleText(style, printableLines(text), { stream }));
+}
+
+/** Marks all colours of a text as this process's. Users' text in it must be printable already. */
+export function withOwnColours(text: string): string {
+  return text.replaceAll(/\u001b\[\d+/g, `$&${OWN}`);
 }
 
 /** The last step of all text for people: the colours of {@link paint} stay, and all else that could steer becomes visible. */
