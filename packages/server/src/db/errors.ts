@@ -87,10 +87,14 @@ export function isStatementTimeout(error: unknown): boolean {
   return errorCode(error) === "57014";
 }
 
+/** Whether no new connection can be made, while older ones may work: the login is refused, or this process has no sockets left. */
+function cannotConnect(error: unknown): boolean {
+  return /^(28...|3D000|E[MN]FILE|EADDRNOTAVAIL)$/.test(errorCode(error));
+}
+
 /** Whether a repeat may succeed: an outage, a timeout or an internal error. No item is failed or refused for these. */
 export function isDatabaseTrouble(error: unknown): boolean {
-  if (error instanceof AppError) return error.code === "unavailable";
-  return isConnectionError(error) || /^(25|40|53|55|57|58|XX)...$/.test(errorCode(error));
+  return isOutage(error) || /^(25|55|57|XX)...$/.test(errorCode(error));
 }
 
 /**
@@ -101,6 +105,7 @@ export function isOutage(error: unknown): boolean {
   if (error instanceof AppError) return error.code === "unavailable";
   return (
     isUnavailable(error) ||
+    cannotConnect(error) ||
     isConflictError(error) ||
     isLockTimeout(error) ||
     /^5[38]...$/.test(errorCode(error))

@@ -41,6 +41,8 @@ describe("isolate", () => {
   it("blames no item for an outage", async () => {
     const outages = [
       ...["08006", "57P01", "40P01", "53100", "55P03", "ECONNRESET"].map(failing),
+      // A new connection fails while older ones work, as after a change of the password.
+      ...["28P01", "28000", "3D000", "EMFILE", "EADDRNOTAVAIL"].map(failing),
       new AppError("unavailable", "x"),
     ];
     for (const outage of outages) {
