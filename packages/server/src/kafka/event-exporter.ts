@@ -6,6 +6,7 @@ import { randomUUID } from "node:crypto";
 
 import { SLOW_POLL_MS } from "../base/limits.ts";
 import type { Database } from "../db/db.ts";
+import { isDatabaseTrouble } from "../db/errors.ts";
 import { isolate } from "../db/isolate.ts";
 import {
   eventPageAll,
@@ -89,6 +90,7 @@ export class EventExporter {
       rows,
       (some) => exportedOf(db, some),
       (row, error) => this.#setAside(`${row.sequence}-${row.number}`, row, error).then(() => []),
+      isDatabaseTrouble,
     );
     for (const chunk of chunksOf(events.flat())) {
       await isolate(

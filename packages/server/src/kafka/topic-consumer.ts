@@ -11,7 +11,7 @@ import { cutText } from "../base/cut-text.ts";
 import { reasonOf } from "../base/error-reason.ts";
 import { AppError, ERRORS } from "../base/errors.ts";
 import type { Database } from "../db/db.ts";
-import { isOutage } from "../db/errors.ts";
+import { isDatabaseTrouble } from "../db/errors.ts";
 import { isolate } from "../db/isolate.ts";
 import { setAsideClear, setAsideNote } from "../engine/store/set-aside.ts";
 import type { KafkaSender } from "./connection.ts";
@@ -214,6 +214,6 @@ export class TopicConsumer {
 
 /** A limit that refuses jobs concerns this message; waiting for it would hold up all behind it. */
 function isTransient(error: unknown): boolean {
-  if (!(error instanceof AppError)) return isOutage(error);
+  if (!(error instanceof AppError)) return isDatabaseTrouble(error);
   return ERRORS[error.code].isRetryable && error.code !== "job_limit_reached";
 }
