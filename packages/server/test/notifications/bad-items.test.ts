@@ -130,6 +130,23 @@ describe("notifications", () => {
     assert.deepEqual(await setAside(), []);
   });
 
+  it("are not lost when a statement times out", async (t) => {
+    const { db, failRun, setAside } = await start(t);
+    await db.query(sql`create sequence tries`);
+    await db.query(sql`
+      create function time_out() returns trigger language plpgsql as $$
+      begin
+        if nextval('tries') = 1 then raise query_canceled; end if;
+        return new;
+      end $$`);
+    await db.query(sql`
+      create trigger time_out before insert on baton.notification_group for each row execute function time_out()`);
+
+    await failRun();
+
+    assert.deepEqual(await setAside(), []);
+  });
+
   it("refuse a template with half an emoji", async (t) => {
     const { engine } = await start(t);
 

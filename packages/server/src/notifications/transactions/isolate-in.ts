@@ -1,4 +1,5 @@
 /** Keeps one bad event, rule or group from stopping the others in a transaction. */
+import { isDatabaseTrouble } from "../../db/errors.ts";
 import { isolate } from "../../db/isolate.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import { setAsideNote, type SetAside } from "../../engine/store/set-aside.ts";
@@ -18,7 +19,10 @@ export async function isolateIn<Item, Result>(
     items,
     (some) => tx.savepoint((part) => work(part, some)),
     async (item, error) => {
-      await setAsideNote(tx, { loop: NOTIFICATION_LOOP, error, ...describe(item) });
+      const described = describe(item);
+      // Nothing is given up for a timeout: the next pass repeats the transaction.
+      if (!described.isRetried && isDatabaseTrouble(error)) throw error;
+      await setAsideNote(tx, { loop: NOTIFICATION_LOOP, error, ...described });
       return [];
     },
   );
