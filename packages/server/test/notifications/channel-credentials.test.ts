@@ -142,6 +142,22 @@ describe("the credentials of channels", () => {
     assert.equal((await receiver.next()).url, "/hook?token=t0ken");
   });
 
+  it("stay hidden when they are part of a recipient", async () => {
+    const asked: string[] = [];
+    const { operations } = await start(cleanup, async (channel) => {
+      const to = "to" in channel ? channel.to : [];
+      asked.push(...to);
+      return to.map((recipient) => ({ kind: "delivered", recipient }));
+    });
+    const to = ["${secret.pager}@example.com"];
+    await operations.secretPut({ name: "pager", value: "hidden-key" });
+    await operations.channelApply({ channels: [{ ...CHANNELS[2], to }], rules: [] });
+
+    const { recipient } = await operations.channelTest("mail");
+
+    assert.deepEqual([asked, [recipient]], [["hidden-key@example.com"], to]);
+  });
+
   it("are readable for a server without encryption while it runs", async () => {
     const { db, operations, stored } = await start(cleanup);
     const referring = { name: "referring", kind: "slack", url: "${secret.url}" };

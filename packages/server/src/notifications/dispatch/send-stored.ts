@@ -6,7 +6,7 @@ import { fillSecrets, secretNames } from "../../base/secret-text.ts";
 import type { Database } from "../../db/db.ts";
 import { withPatientRetry } from "../../db/retry.ts";
 import { readSecrets, type SecretKeys } from "../../engine/transactions/secrets.ts";
-import { channelCredentials, checkChannel } from "../domain/channel.ts";
+import { channelCredentials, checkChannel, type Channel } from "../domain/channel.ts";
 import type { NotificationMessage, Send, SendResult } from "../domain/notification.ts";
 import type { StoredChannel } from "../domain/sealed-channel.ts";
 import { requireChannel } from "../transactions/seal-channels.ts";
@@ -33,7 +33,8 @@ export async function sendStored(
   signal: AbortSignal,
 ): Promise<readonly SendResult[]> {
   try {
-    const text = JSON.stringify(requireChannel(await secretKeys(), namespaceId, definition));
+    const written = requireChannel(await secretKeys(), namespaceId, definition);
+    const text = JSON.stringify(written);
     const names = secretNames(text);
     const secrets = await withPatientRetry(db, () =>
       readSecrets(db, secretKeys, namespaceId, names),
@@ -45,13 +46,12 @@ export async function sendStored(
       const fields = checked.problems.map(({ field }) => field).join(", ");
       return failed(`With the values of the channel's secrets, ${fields} is invalid.`);
     }
-    const channel =
-      "to" in checked.channel
-        ? {
-            ...checked.channel,
-            to: [...new Set(checked.channel.to)].filter((to) => !settled.includes(to)),
-          }
-        : checked.channel;
+    // Recipients are stored and shown as they are written, without the values of secrets.
+    const shown = new Map(
+      recipientsOf(checked.channel).map((to, index) => [to, recipientsOf(written)[index] ?? ""]),
+    );
+    const open = [...shown].filter(([, name]) => !settled.includes(name)).map(([to]) => to);
+    const channel = "to" in checked.channel ? { ...checked.channel, to: open } : checked.channel;
     if ("to" in channel && channel.to.length === 0) return [];
     const results = await send(channel, id, message, signal).catch((error: unknown) =>
       failed(reasonOf(error)),
@@ -62,13 +62,19 @@ export async function sendStored(
       reference: "[redacted]",
     }));
     const redactor = new Redactor([...filled.given, ...own]);
-    return results.map((result) =>
-      result.kind === "failed" ? { ...result, error: redactor.message(result.error) } : result,
-    );
+    return results.map((result) => ({
+      ...result,
+      ...(result.recipient !== undefined && { recipient: shown.get(result.recipient) }),
+      ...(result.kind === "failed" && { error: redactor.message(result.error) }),
+    }));
   } catch (error) {
     if (error instanceof AppError) return failed(error.message);
     throw error;
   }
+}
+
+function recipientsOf(channel: Channel): readonly string[] {
+  return "to" in channel ? channel.to : [];
 }
 
 /** Retryable: the key or the secret can be added meanwhile. */
