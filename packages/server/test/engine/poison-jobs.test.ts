@@ -59,7 +59,7 @@ describe("jobs that were lost together", () => {
   async function lose(
     worker: PlayedWorker,
     jobs: readonly JobDelivery[],
-    code = "lease_lost",
+    code = "worker_lost",
   ): Promise<void> {
     const error = { code, message: "" };
     await worker.connection.outcomes(jobs.map((job) => ({ ...refOf(job), kind: "lost", error })));
@@ -144,17 +144,16 @@ describe("jobs that were lost together", () => {
     assert.match(await holdsOf(waiting), /^crash_suspected: .*2 times/);
   });
 
-  it("stay together when their workers were stopped", async () => {
-    await aNamespace();
-    const worker = await connect(4);
-    await submit(4);
+  for (const code of ["worker_stopped", "lease_lost"])
+    it(`stay together when their worker lives to report ${code}`, async () => {
+      await aNamespace();
+      const worker = await connect(4);
+      await submit(4);
 
-    for (let stop = 0; stop < 5; stop += 1) {
-      await lose(worker, await take(worker, 4), "worker_stopped");
-    }
+      for (let loss = 0; loss < 5; loss += 1) await lose(worker, await take(worker, 4), code);
 
-    assert.equal((await take(worker, 4)).length, 4);
-  });
+      assert.equal((await take(worker, 4)).length, 4);
+    });
 
   it("keep new jobs off their worker, and leave the other workers to them", async () => {
     await aNamespace();

@@ -86,6 +86,14 @@ describe("decideOutcome", () => {
     assert.deepEqual([decision.kind, decision.failureCount], ["reschedule", 0]);
   });
 
+  it("ends a job that has blocked a worker with the next crash, but not with an outage", () => {
+    const blocked = { ...FIRST, blockedError: { code: "event_loop_blocked", message: "" } };
+    const ends = (code: string): boolean =>
+      decideOutcome(blocked, { kind: "lost", error: { code, message: "" } }, 0).kind === "finish";
+
+    assert.deepEqual(["worker_lost", "lease_lost"].map(ends), [true, false]);
+  });
+
   it("queues a lost attempt's job at once, and gives up when too many were lost", () => {
     const once = decideOutcome(FIRST, { kind: "lost" }, 0);
     const often = decideOutcome(

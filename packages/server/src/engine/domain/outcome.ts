@@ -2,6 +2,7 @@
 import { ATTEMPTS_MAX, LOST_ATTEMPTS_MAX } from "../../base/limits.ts";
 import type { FinalState, JobError, Outcome } from "./job.ts";
 import { FATAL_TIMEOUT, retryDelayMs, type RetryPolicy } from "./retry.ts";
+import { HARMLESS_LOSSES } from "./suspects.ts";
 
 /** What is known of the attempt that ended. */
 export interface EndedAttempt {
@@ -101,7 +102,7 @@ export function decideOutcome(
     case "snoozed":
       return again(reported.delayMs ?? 0);
     case "lost":
-      if (ended.blockedError !== undefined && error?.code !== "worker_stopped") {
+      if (ended.blockedError !== undefined && !HARMLESS_LOSSES.includes(error?.code ?? "")) {
         const state = ended.isCancelRequested ? "cancelled" : "dead";
         return finish(state, { lostCount: lostCount + 1 }, ended.blockedError);
       }

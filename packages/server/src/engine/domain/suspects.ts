@@ -15,6 +15,9 @@ export const BLOCKED = "event_loop_blocked";
 /** The same while several handlers ran. */
 export const BLOCKED_TOGETHER = "worker_blocked";
 
+/** Errors of attempts that a living worker gave up, for a reason that no job causes. They count as no crash. */
+export const HARMLESS_LOSSES: readonly string[] = ["worker_stopped", "lease_lost"];
+
 const RESERVED_MS_MIN = 60_000;
 
 /** How many suspects may share a worker with so many slots, this one included. */

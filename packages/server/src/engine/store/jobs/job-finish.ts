@@ -9,7 +9,7 @@ import { sql, type Statement } from "../../../db/sql.ts";
 import type { Permits } from "../../domain/job-limit.ts";
 import type { FinalState, JobError, Outcome } from "../../domain/job.ts";
 import { FATAL_TIMEOUT } from "../../domain/retry.ts";
-import { ALONE_CRASHES } from "../../domain/suspects.ts";
+import { ALONE_CRASHES, HARMLESS_LOSSES } from "../../domain/suspects.ts";
 import { insertJobEvents } from "../event.ts";
 import { fenceRows, runsUnder, type AttemptKey } from "./fence.ts";
 import { hasNoOwner, isPlain, ownerColumns, type OwnerColumns } from "./owner.ts";
@@ -334,7 +334,7 @@ const moveBack: Statement = sql`
              worker_id = null, leased_at = null, progress = null,
              failure_count = held.failure_count, lost_count = held.lost_count,
              crash_count = case
-               when held.outcome = 'lost' then job.crash_count + (not ${hasCode(sql`held.error`, "worker_stopped")})::integer
+               when held.outcome = 'lost' then job.crash_count + (not ${hasCode(sql`held.error`, ...HARMLESS_LOSSES)})::integer
                -- Given back: it has not run.
                when held.outcome = 'snoozed' and held.delay_ms = 0 then job.crash_count
                -- It has run without a crash. It stays a suspect if it has too few losses left to meet another culprit.

@@ -74,7 +74,7 @@ export async function attemptExplainLoss(
      where job.id = any(array(select id from locked)) and job.id = explained.job_id`);
 }
 
-/** The condition that an error has this code. By its text: `->>` fails for JSON that contains a NUL anywhere. */
-export function hasCode(error: Statement, code: string): Statement {
-  return sql`coalesce(strpos(${error}::text, ${`"code":"${code}"`}) > 0, false)`;
+/** The condition that an error has one of these codes. By its text: `->>` fails for JSON that contains a NUL anywhere. */
+export function hasCode(error: Statement, ...codes: readonly string[]): Statement {
+  return sql`coalesce(${error}::text ~ ${`"code":"(${codes.join("|")})"`}, false)`;
 }
