@@ -201,7 +201,7 @@ describe(`awkward text (BATON_TEST_SEED=${SEED})`, () => {
   it("is in notifications, and stops none", async () => {
     const { operations } = present(tenants[0]);
     await operations.channelApply({
-      channels: [{ name: "hook", kind: "webhook", url: server.doors.hookUrl }],
+      channels: [{ name: "hook", kind: "slack", url: server.doors.hookUrl }],
       rules: [
         { name: "each", events: ["run_failed"], channels: ["hook"], groupMs: 0, repeatMs: 0 },
       ],
