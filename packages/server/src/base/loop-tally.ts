@@ -46,6 +46,10 @@ export class LoopTally {
     }));
   }
 
+  get isAnyStalled(): boolean {
+    return this.figures().some(({ lagMs }) => lagMs > STALLED_MS);
+  }
+
   /** Notes how long the oldest due item of a loop has waited; 0 or less without one. */
   lags(name: string, lagMs: number): void {
     const counts = this.#byName.get(name);

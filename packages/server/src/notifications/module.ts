@@ -15,7 +15,7 @@ export interface NotificationOptions {
   readonly publicUrl?: string | undefined;
   /** Whether this server will announce an address. Messages then wait for it, to have links. @default false */
   readonly servesHttp?: boolean | undefined;
-  /** Called each minute while the database answers. */
+  /** Called each minute while the database answers and no loop is stalled. */
   readonly heartbeat?: (() => Promise<void>) | undefined;
 }
 
@@ -28,7 +28,7 @@ export function notificationModule(
   const service = new NotificationService({
     ...core,
     send,
-    heartbeat,
+    heartbeat: heartbeat && (async () => (core.loops.isAnyStalled ? undefined : heartbeat())),
     baseUrl,
     mayWrite: () => !servesHttp || baseUrl() !== undefined,
     onLag: (lagMs) => core.loops.lags(NOTIFICATION_LOOP, lagMs),

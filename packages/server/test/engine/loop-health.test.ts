@@ -26,26 +26,39 @@ it("a loop lags while its passes fail or hang, until one succeeds", async () => 
   next = Promise.withResolvers();
   next.resolve();
   await pass();
-  assert.deepEqual(state(), [[0, undefined]]);
+  assert.deepEqual([state(), tally.isAnyStalled], [[[0, undefined]], false]);
+  tally.lags("loop", STALLED_MS + 1);
+  assert.ok(tally.isAnyStalled);
 });
 
 it("any server tells of the stalled loops of all", async () => {
   const db = await aDatabase(cleanup);
-  const [one, two] = [await anEngine(db, cleanup, { name: "one" }), await anEngine(db, cleanup, { name: "two" })];
-  const stalled = async () => (await one.operations.loopList()).filter(({ isStalled }) => isStalled);
+  const [one, two] = [
+    await anEngine(db, cleanup, { name: "one" }),
+    await anEngine(db, cleanup, { name: "two" }),
+  ];
+  const stalled = async () =>
+    (await one.operations.loopList()).filter(({ isStalled }) => isStalled);
   await until(async () => (await one.operations.loopList()).some(({ server }) => server === "two"));
   assert.deepEqual(await stalled(), []);
 
   one.counting.loops.lags("prune", STALLED_MS + 1_000);
-  assert.deepEqual((await stalled()).map(({ server, name }) => [server, name]), [["one", "prune"]]);
+  assert.deepEqual(
+    (await stalled()).map(({ server, name }) => [server, name]),
+    [["one", "prune"]],
+  );
   const { findings } = await one.operations.diagnose();
   assert.deepEqual(
-    findings.filter(({ check }) => check === "loops").map(({ severity, message }) => [severity, message]),
+    findings
+      .filter(({ check }) => check === "loops")
+      .map(({ severity, message }) => [severity, message]),
     [["error", "The loop prune on one is 121 s behind."]],
   );
 
   await until(async () => {
-    await db.query(sql`update baton.loop_report set at = at - interval '1 hour' where server_id = ${two.serverId()}`);
+    await db.query(
+      sql`update baton.loop_report set at = at - interval '1 hour' where server_id = ${two.serverId()}`,
+    );
     return (await stalled()).some(({ server }) => server === "two");
   });
 });

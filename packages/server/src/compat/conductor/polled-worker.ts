@@ -15,7 +15,7 @@ import type {
   WorkerSink,
 } from "../../engine/dispatch/workers/worker-session.ts";
 import { fenceOf, type AttemptRef } from "../../engine/domain/job.ts";
-import { GIVEN_BACK } from "../../engine/domain/outcome.ts";
+import { GIVEN_BACK, type ReportedOutcome } from "../../engine/domain/outcome.ts";
 import type { TaskDefinition } from "../../engine/domain/views/task-view.ts";
 import type { WorkerHello } from "../../engine/domain/worker-hello.ts";
 
@@ -153,10 +153,10 @@ export class PolledWorker {
   }
 
   /** Gives jobs back whose client has gone. */
-  giveBack(jobs: readonly AttemptRef[]): void {
+  giveBack(jobs: readonly AttemptRef[], outcome: ReportedOutcome = GIVEN_BACK): void {
     if (jobs.length === 0) return;
     for (const ref of jobs) this.forget(ref);
-    const outcomes = jobs.map((ref) => ({ ...ref, ...GIVEN_BACK }));
+    const outcomes = jobs.map((ref) => ({ ...ref, ...outcome }));
     this.#connected().outcomes(outcomes).catch(ignore);
   }
 

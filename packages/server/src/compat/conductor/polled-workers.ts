@@ -2,7 +2,7 @@
 import type { Operations } from "../../app/operations.ts";
 import type { WorkerConnection } from "../../engine/dispatch/workers/worker-connection.ts";
 import type { JobDelivery } from "../../engine/dispatch/workers/worker-session.ts";
-import { fenceOf, type AttemptRef } from "../../engine/domain/job.ts";
+import { fenceOf, type AttemptRef, type JobError } from "../../engine/domain/job.ts";
 import { PolledWorker, type PolledOptions, type PolledTask } from "./polled-worker.ts";
 
 export interface PollRequest extends PolledTask {
@@ -78,6 +78,11 @@ export class PolledWorkers {
     for (const { id: jobId, attempt } of jobs) {
       this.#holderOf({ jobId, attempt })?.giveBack([{ jobId, attempt }]);
     }
+  }
+
+  /** Fails the attempt of a job that its client will not get. */
+  fail({ id: jobId, attempt }: JobDelivery, error: JobError): void {
+    this.#holderOf({ jobId, attempt })?.giveBack([{ jobId, attempt }], { kind: "retry", error });
   }
 
   /** Ends the attempt of a job whose time is up before its client gets it. */

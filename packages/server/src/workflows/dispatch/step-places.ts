@@ -2,6 +2,7 @@
  * Where jobs belong that are given to workers which poll. All calls of one moment make one statement, and what does not change
  * while a run goes on is remembered: a step of a chain needs none.
  */
+import { isolate } from "../../db/isolate.ts";
 import { unpackStep, type Program } from "../domain/program.ts";
 import type { StepPlace } from "../domain/run-view.ts";
 import type { RunPlaceRow } from "../store/run-read.ts";
@@ -15,10 +16,16 @@ interface RememberedRun extends PlacedRun {
   readonly readAtMs: number;
 }
 
+interface ReadRuns {
+  readonly runs: ReadonlyMap<string, PlacedRun>;
+  /** Of the runs that could not be read. */
+  readonly errors: ReadonlyMap<string, unknown>;
+}
+
 /** A statement that will be sent at the end of this turn of the event loop. */
 interface Reading {
   readonly runIds: Set<string>;
-  readonly runs: Promise<ReadonlyMap<string, PlacedRun>>;
+  readonly runs: Promise<ReadRuns>;
 }
 
 const REMEMBERED_MAX = 10_000;
@@ -42,7 +49,8 @@ export class StepPlaces {
     const missing = jobs.filter((_, index) => found[index] === undefined);
     const read = missing.length === 0 ? undefined : await this.#read(missing);
     return jobs.map(({ runId, step }, index) => {
-      const run = found[index] ?? read?.get(runId);
+      if (read?.errors.has(runId) === true) throw read.errors.get(runId);
+      const run = found[index] ?? read?.runs.get(runId);
       return run && placeOf(run, step);
     });
   }
@@ -54,7 +62,7 @@ export class StepPlaces {
     return undefined;
   }
 
-  #read(jobs: readonly { readonly runId: string }[]): Promise<ReadonlyMap<string, PlacedRun>> {
+  #read(jobs: readonly { readonly runId: string }[]): Promise<ReadRuns> {
     const { runIds, runs } = (this.#next ??= this.#open());
     for (const { runId } of jobs) runIds.add(runId);
     return runs;
@@ -66,9 +74,14 @@ export class StepPlaces {
       setImmediate(resolve);
     }).then(async () => {
       this.#next = undefined;
-      const loaded = await this.#load([...runIds]);
+      const errors = new Map<string, unknown>();
+      const parts = await isolate([...runIds], this.#load, (runId, error) => {
+        errors.set(runId, error);
+        return [];
+      });
+      const loaded = parts.flat();
       for (const run of loaded) this.#remember(run);
-      return new Map(loaded.map((run) => [run.row.id, run]));
+      return { runs: new Map(loaded.map((run) => [run.row.id, run])), errors };
     });
     return { runIds, runs };
   }

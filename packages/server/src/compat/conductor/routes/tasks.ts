@@ -2,6 +2,7 @@
 import type { FastifyReply, FastifyRequest } from "fastify";
 import { z } from "zod";
 
+import { reasonOf } from "../../../base/error-reason.ts";
 import type { HttpApp } from "../../../api/http/app.ts";
 import type { LongRequests } from "../../../api/http/long-requests.ts";
 import type { Operations } from "../../../app/operations.ts";
@@ -44,36 +45,45 @@ const TaskId = z.object({ taskId: z.string() });
 
 export function taskRoutes(app: HttpApp, { longRequests, workers }: TaskRoutesOptions): void {
   const definitions = new PolledDefinitions();
-  /** Jobs as the tasks that a worker polls. Those that cannot be told go back to their queue. */
+  /** @returns undefined when its time is up */
+  const taskOf = async (
+    operations: Operations,
+    job: JobDelivery,
+    workerId: string | undefined,
+  ): Promise<object | undefined> => {
+    const { owner } = job;
+    const [[place], definition] = await Promise.all([
+      owner?.kind === "run" ? operations.stepPlaces([{ runId: owner.id, step: owner.step }]) : [],
+      definitions.find(operations, job.lane.task),
+    ]);
+    const task = polledTask(job, place, definition, workerId);
+    if (job.attempt - 1 <= job.failureCount + job.lostCount) return task;
+    // It was put off.
+    const timeoutMs = job.options?.attemptTimeoutMs ?? definition.timeoutMs;
+    if (timeoutMs > 0 && (await timeSoFarMs(operations, job)) >= timeoutMs) {
+      workers.timeOut(job);
+      return undefined;
+    }
+    return { ...task, ...(await outputSoFar(operations, job)) };
+  };
+  /** Jobs as the tasks that a worker polls. One that cannot be read fails its attempt; after a refusal or an outage all go back. */
   const polledTasks = async (
     operations: Operations,
     jobs: readonly JobDelivery[],
     workerId: string | undefined,
   ): Promise<readonly object[]> => {
-    const [first] = jobs;
-    if (first === undefined) return [];
+    const reading = jobs.map((job) =>
+      taskOf(operations, job, workerId).catch((error: unknown) => {
+        if (error instanceof AppError) throw error;
+        app.log.error({ err: error, jobId: job.id }, "a polled task cannot be read");
+        workers.fail(job, {
+          code: "task_unreadable",
+          message: `The task could not be handed out: ${reasonOf(error)}`,
+        });
+      }),
+    );
     try {
-      const owned = jobs.flatMap(({ owner }) => (owner?.kind === "run" ? [owner] : []));
-      const [places, definition] = await Promise.all([
-        operations.stepPlaces(owned.map(({ id: runId, step }) => ({ runId, step }))),
-        // All are of the type that was polled.
-        definitions.find(operations, first.lane.task),
-      ]);
-      const placeOfOwner = new Map(owned.map((owner, index) => [owner, places[index]]));
-      const tasks: object[] = [];
-      for (const job of jobs) {
-        const { owner } = job;
-        const place = owner?.kind === "run" ? placeOfOwner.get(owner) : undefined;
-        const task = polledTask(job, place, definition, workerId);
-        const wasPutOff = job.attempt - 1 > job.failureCount + job.lostCount;
-        const timeoutMs = job.options?.attemptTimeoutMs ?? definition.timeoutMs;
-        if (wasPutOff && timeoutMs > 0 && (await timeSoFarMs(operations, job)) >= timeoutMs) {
-          workers.timeOut(job);
-          continue;
-        }
-        tasks.push(wasPutOff ? { ...task, ...(await outputSoFar(operations, job)) } : task);
-      }
-      return tasks;
+      return (await Promise.all(reading)).filter((task) => task !== undefined);
     } catch (error) {
       workers.giveBack(jobs);
       throw error;

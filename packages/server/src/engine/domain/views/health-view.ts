@@ -38,7 +38,7 @@ export const SetAsideItem = resource(
 );
 export type SetAsideView = View<typeof SetAsideItem>;
 
-export const Finding = resource(
+const Finding = resource(
   {
     severity: Type.Enum(["error", "warning"], { type: "string" }),
     check: Type.String({ description: "What was checked." }),
