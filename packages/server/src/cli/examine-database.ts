@@ -12,7 +12,11 @@ export async function examineDatabase(connectionString: string): Promise<readonl
       applicationName: "baton doctor",
       onError: () => undefined,
     });
-try { return await checkDatabase(db); } finally { await db.close(); }
+    try {
+      return await checkDatabase(db);
+    } finally {
+      await db.close();
+    }
   } catch (error) {
     const message = `Cannot use the database: ${reasonOf(error)}`;
     const remedy = "Check DATABASE_URL, and that PostgreSQL runs there and accepts this user.";

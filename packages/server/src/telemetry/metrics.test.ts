@@ -56,7 +56,9 @@ describe("the metrics of a server", () => {
   it("tell how often each background loop has run and failed", async (t) => {
     const failing = engine.counting.loops.measured("broken", () => Promise.reject(new Error("no")));
     await assert.rejects(failing);
-    await until(() => engine.counting.loops.figures().some((loop) => loop.name === "ticks" && loop.passCount > 0));
+    await until(() =>
+      engine.counting.loops.figures().some((loop) => loop.name === "ticks" && loop.passCount > 0),
+    );
 
     const metrics = await read(t, db, engine);
 

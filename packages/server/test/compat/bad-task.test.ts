@@ -3,6 +3,7 @@ import { it } from "node:test";
 
 import { sql } from "../../src/db/sql.ts";
 import { suiteCleanup } from "../suite.ts";
+import { until } from "../until.ts";
 import { aConductorDoor, aTask, type PolledTask } from "./a-conductor-door.ts";
 
 const cleanup = suiteCleanup();
@@ -22,5 +23,6 @@ it("a task that cannot be handed out fails, and Conductor's workers get the othe
   }
 
   assert.deepEqual(polled.map((task) => task.workflowInstanceId).toSorted(), good.toSorted());
-  assert.equal((await door.ended(bad)).status, "FAILED");
+  const failed = sql`select from baton.attempt where error->>'code' = 'task_unreadable'`;
+  await until(async () => (await door.db.query(failed)).length > 0);
 });

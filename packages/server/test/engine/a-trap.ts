@@ -11,7 +11,11 @@ export interface Trap {
 export async function aTrap(db: Database, tables: readonly string[]): Promise<Trap> {
   const run = async (text: string, values?: string[]) => {
     const client = await db.connect("trap");
-    try { await client.query(text, values); } finally { await client.end(); }
+    try {
+      await client.query(text, values);
+    } finally {
+      await client.end();
+    }
   };
   await run(`
     create table public.trap (on_table text, mark text, code text);

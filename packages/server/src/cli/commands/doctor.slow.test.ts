@@ -15,7 +15,12 @@ it("baton doctor names tasks without workers and items set aside, as text", asyn
   const { address, databaseUrl } = await aServer(cleanup);
   const client = createClient({ address });
   const connection = { connectionString: databaseUrl };
-  const db = openDatabase({ connection, connectionsMax: 1, applicationName: "test", onError: () => undefined });
+  const db = openDatabase({
+    connection,
+    connectionsMax: 1,
+    applicationName: "test",
+    onError: () => undefined,
+  });
   const trap = await aTrap(db, ["job"]);
   await client.tasks.put({ name: "mail" });
   await client.enqueue("mail", 1);
@@ -28,20 +33,31 @@ it("baton doctor names tasks without workers and items set aside, as text", asyn
   const { exitCode, stdout } = await runCli(t, ["doctor", "--address", address]);
 
   assert.equal(exitCode, 1);
-  assert.match(stdout, /error \(set aside\): The loop promote_jobs cannot process 1 item\.\n {2}Fix the reason/);
+  assert.match(
+    stdout,
+    /error \(set aside\): The loop promote_jobs cannot process 1 item\.\n {2}Fix the reason/,
+  );
   assert.match(stdout, /warning \(workers\): Jobs of the task mail wait in the queue default/);
-  assert.match(stdout, new RegExp(`job ${id} \\(namespace default, .*will be retried\\)\n {4}trapped`));
+  assert.match(
+    stdout,
+    new RegExp(`job ${id} \\(namespace default, .*will be retried\\)\n {4}trapped`),
+  );
 });
 
 it("baton doctor checks the database by itself when no server answers", async (t) => {
   const { databaseUrl } = await aServer(cleanup);
   const doctor = async (url: string) => {
-    const { exitCode, stdout } = await runCli(t, ["doctor", "--json", "--address=127.0.0.1:1"], { env: { DATABASE_URL: url } });
+    const { exitCode, stdout } = await runCli(t, ["doctor", "--json", "--address=127.0.0.1:1"], {
+      env: { DATABASE_URL: url },
+    });
     const { findings } = JSON.parse(stdout) as { findings: { check: string }[] };
     return { exitCode, stdout, checks: findings.map(({ check }) => check) };
   };
 
-  const [reached, missing] = await Promise.all([doctor(databaseUrl), doctor("postgres://u:hunter2@127.0.0.1:1/x")]);
+  const [reached, missing] = await Promise.all([
+    doctor(databaseUrl),
+    doctor("postgres://u:hunter2@127.0.0.1:1/x"),
+  ]);
 
   assert.equal(reached.exitCode, 1);
   // Test databases run without it.

@@ -72,7 +72,10 @@ async function plant(
       wait: { wait: { forMs: DUE_IN_MS } },
       work: { task: TICK_TASK, input: "${input}" },
     };
-    const { id } = await client.runs.start({ definition: { name: "torture-planted", steps } }, input);
+    const { id } = await client.runs.start(
+      { definition: { name: "torture-planted", steps } },
+      input,
+    );
     return {
       what: "run",
       id,
@@ -87,7 +90,9 @@ async function plant(
       every: { intervalMs: DUE_IN_MS },
     });
     const isThrough = async (): Promise<boolean> =>
-      (await Array.fromAsync(client.schedules.ticks(name))).some(({ outcome }) => outcome === "fired");
+      (await Array.fromAsync(client.schedules.ticks(name))).some(
+        ({ outcome }) => outcome === "fired",
+      );
     return { what: "schedule", id, isThrough };
   };
   const items = await Promise.all(

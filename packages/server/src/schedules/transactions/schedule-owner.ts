@@ -34,5 +34,10 @@ async function settle(
     const settled = settleTicks(advancing(locked), bySchedule.get(locked.row.id) ?? []);
     return { ...locked, advance: { ...settled, dueMs: locked.row.due_ms ?? undefined } };
   });
-  return writeSchedules(tx, parts, changes, failure === undefined ? undefined : { reason: failure, isFailure: true });
+  return writeSchedules(
+    tx,
+    parts,
+    changes,
+    failure === undefined ? undefined : { reason: failure, isFailure: true },
+  );
 }
