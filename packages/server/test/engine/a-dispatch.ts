@@ -1,6 +1,7 @@
 /** The rooms of dispatch/ wired together on a test database, without the loops and doors around them. */
 import assert from "node:assert/strict";
 
+import { LoopTally } from "../../src/base/loop-tally.ts";
 import type { Database, Db } from "../../src/db/db.ts";
 import { Announcer } from "../../src/engine/dispatch/announcer.ts";
 import type { Lane } from "../../src/engine/dispatch/lane.ts";
@@ -75,7 +76,7 @@ export async function aDispatch(
   const owners = options.owners ?? NO_OWNERS;
   const workers = new Workers({ db, lanes, now, onError });
   const placement = new Placement(workers);
-  const leaser = new Leaser({ db, lanes, workers, announce, now, onError });
+  const leaser = new Leaser({ loops: new LoopTally(), db, lanes, workers, announce, now, onError });
   const random = (): number => 0.5;
   const outcomes = new Outcomes({ db, owners, lanes, workers, announce, now, random, onError });
   const stops = new Stops({ db, lanes, workers, outcomes, now, onError });

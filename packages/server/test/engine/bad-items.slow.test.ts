@@ -92,6 +92,22 @@ describe("one bad item", { concurrency: 3 }, () => {
     });
   }
 
+  for (const limit of [undefined, { name: "some", task: "noop", count: 10 }]) {
+    it(`does not keep the jobs behind it from workers${limit ? ", under a limit" : ""}`, async (t) => {
+      const { engine, operations, trap, submit, are, hasSetAside, heals } = await aBench(t);
+      if (limit) await operations.limitPut(limit);
+      const { bad, good } = await submit();
+      await trap.set("job", bad);
+
+      await aPlayedWorker(engine);
+
+      await soon(are(good, "running"));
+      await hasSetAside("poll_jobs", bad);
+      await heals(are([bad], "running"));
+      assert.equal((await operations.jobGet(bad)).attempt, 1);
+    });
+  }
+
   it("does not stop the expiry of jobs", async (t) => {
     const { engine, trap, submit, are, hasSetAside, heals } = await aBench(t);
     const { bad, good } = await submit({ deadlineMs: HOUR_MS });

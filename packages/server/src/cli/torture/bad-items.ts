@@ -37,11 +37,11 @@ export async function plantBadItems(
   name: string,
 ): Promise<readonly string[]> {
   const { client, database, failures, tag } = options;
-  const running = await failures.tolerate(
-    client.listJobs({ tag, task: LOAD_TASK, states: ["running"] }, { limit: 3 }),
+  const live = await failures.tolerate(
+    client.listJobs({ tag, task: LOAD_TASK, states: ["queued", "running"] }, { limit: 3 }),
   );
   const bad = await plant(options, `${name}-bad`, AWKWARD);
-  const repair = await database?.damage([...bad, ...(running?.jobs ?? [])].map(({ id }) => id));
+  const repair = await database?.damage([...bad, ...(live?.jobs ?? [])].map(({ id }) => id));
   const held = await notThrough(options, await plant(options, `${name}-good`, "good"));
   await repair?.();
   const stuck = await notThrough(options, bad);

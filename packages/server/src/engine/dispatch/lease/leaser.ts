@@ -1,9 +1,11 @@
 /** Leases ready jobs for groups of workers with free slots: one statement at a time for each group. */
 import { setTimeout as sleep } from "node:timers/promises";
 
+import { isOutage } from "../../../db/errors.ts";
+import type { LoopParts } from "../loops/due-batches.ts";
+import { BadJobs } from "./bad-jobs.ts";
 import { BatchMeasure } from "../../../base/batch-measure.ts";
 import { BATCH_BYTES_MAX, LEASE_BATCH_MAX, LEASE_LANES_MAX } from "../../../base/limits.ts";
-import type { Database } from "../../../db/db.ts";
 import {
   jobLease,
   LANE_HEAD,
@@ -14,7 +16,6 @@ import {
   type LeaseRow,
   type Search,
 } from "../../store/jobs/job-lease.ts";
-import type { Effects } from "../../transactions/effects.ts";
 import { leaseLimited } from "../../transactions/permits.ts";
 import type { Lane } from "../lane.ts";
 import type { Lanes } from "../lanes.ts";
@@ -26,13 +27,10 @@ import { SuspectLeaser } from "./suspect-leaser.ts";
 /** Behind a lease that the database refused. */
 const ERROR_WAIT_MS = 500;
 
-export interface LeaserOptions {
-  readonly db: Database;
+export interface LeaserOptions extends LoopParts {
   readonly lanes: Lanes;
   readonly workers: Workers;
   readonly now: () => number;
-  readonly announce: (effects: Effects) => void;
-  readonly onError: (error: unknown) => void;
 }
 
 export class Leaser {
@@ -43,6 +41,7 @@ export class Leaser {
   failedCount = 0;
   readonly #options: LeaserOptions;
   readonly #suspects: SuspectLeaser;
+  readonly #bad: BadJobs;
   readonly #woken = new Set<WorkerGroup>();
   #isScheduled = false;
   #turn = 0;
@@ -53,6 +52,7 @@ export class Leaser {
 
   constructor(options: LeaserOptions) {
     this.#options = options;
+    this.#bad = new BadJobs(options);
     this.#suspects = new SuspectLeaser({
       ...options,
       lease: (lane, crashCount, slots) => this.#leaseSuspects(lane, crashCount, slots),
@@ -89,6 +89,7 @@ export class Leaser {
 
   /** Finds lanes with ready jobs that nobody told this server of. */
   async pollOnce(): Promise<void> {
+    await this.#bad.retry();
     const large = [...this.#options.lanes.all()].filter((lane) => lane.slots > 1);
     const wakeUps = large.map((lane) => lane.wakeUps);
     const rows = await laneReady(this.#options.db);
@@ -151,12 +152,14 @@ export class Leaser {
     const startMs = now();
     // A worker that polls stands for many clients, which cannot be kept apart.
     const crashes = turn.workers.every((session) => session.isPolling) ? "any" : undefined;
+    const among = this.#bad.others;
     const looks = looked.map((lane): LaneShare => ({
       laneId: lane.id,
       // Jobs that waited for a limit return to their old places.
       from: lane.isLimited ? LANE_HEAD : lane.leaseStart.next(startMs),
       most: slots.length,
       crashes,
+      among,
     }));
     let shares;
     let leased;
@@ -166,6 +169,7 @@ export class Leaser {
     } catch (error) {
       workers.unreserve(slots);
       this.failedCount += 1;
+      if (!isOutage(error) && (await this.#bad.findIn(looked.map(({ id }) => id)))) return true;
       throw error;
     }
     const { rows } = leased;
@@ -192,9 +196,16 @@ export class Leaser {
   }
 
   async #leaseSuspects(lane: Lane, crashes: number, slots: readonly ReservedSlot[]): Promise<void> {
-    const share = { laneId: lane.id, from: LANE_HEAD, most: slots.length, crashes };
-    const { rows } = await this.#lease([share], slots).catch((error: unknown) => {
+    const share = {
+      laneId: lane.id,
+      from: LANE_HEAD,
+      most: slots.length,
+      crashes,
+      among: this.#bad.others,
+    };
+    const { rows } = await this.#lease([share], slots).catch(async (error: unknown) => {
       this.#options.workers.unreserve(slots);
+      if (!isOutage(error)) await this.#bad.findIn([lane.id]);
       throw error;
     });
     this.#deliver(rows, slots);

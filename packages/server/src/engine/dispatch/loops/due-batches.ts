@@ -64,6 +64,11 @@ export class DueBatches {
     this.#work = work;
   }
 
+  /** All items but those that are set aside. */
+  get others(): Among {
+    return { ids: [...this.#aside.keys()], isOnly: false };
+  }
+
   /** One pass. @returns milliseconds until the next one */
   readonly passOnce = async (): Promise<number> => {
     await this.retry();
@@ -78,7 +83,7 @@ export class DueBatches {
 
   /** @returns at most SLOW_POLL_MS: another server may write something earlier */
   async dueInMs(): Promise<number> {
-    const [first] = await this.#work.next(1, this.#others());
+    const [first] = await this.#work.next(1, this.others);
     const dueInMs = Math.min(SLOW_POLL_MS, Math.ceil(first?.due_in_ms ?? Infinity));
     this.#parts.loops.lags(this.#work.loop, -dueInMs);
     return dueInMs;
@@ -89,7 +94,7 @@ export class DueBatches {
     const { batchMax, next } = this.#work;
     const isTransient = this.#outageCount < OUTAGES_MAX ? isOutage : () => false;
     try {
-      const batch = await this.#take(batchMax, this.#others());
+      const batch = await this.#take(batchMax, this.others);
       this.#outageCount = 0;
       return batch;
     } catch (error) {
@@ -99,7 +104,7 @@ export class DueBatches {
       }
     }
     this.#outageCount = 0;
-    const due = (await next(batchMax, this.#others())).filter((item) => item.due_in_ms <= 0);
+    const due = (await next(batchMax, this.others)).filter((item) => item.due_in_ms <= 0);
     const items = [...new Map(due.map((item) => [item.id, item])).values()];
     let startMs = 0;
     await isolate<DueItem, unknown>(
@@ -158,10 +163,6 @@ export class DueBatches {
       onError(new Error(`${loop} set ${name} aside`, { cause: error }));
     const retryAtMs = performance.now() + Math.max(waitMs, tookMs * REST_TIMES);
     if (isRetried) this.#aside.set(item.id, { item, retryAtMs });
-  }
-
-  #others(): Among {
-    return { ids: [...this.#aside.keys()], isOnly: false };
   }
 
   #nameOf({ id, name }: DueItem): string {

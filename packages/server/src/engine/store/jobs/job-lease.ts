@@ -9,8 +9,9 @@
  * that, to any server, changes one row, its own, and keeps every job it holds. A server that finds itself declared dead (its
  * renewal matches no row) drops its workers, which connect anew.
  */
+import { isAmong, type Among, type DueItem } from "../../../db/among.ts";
 import { PRIORITY_MAX } from "../../../base/limits.ts";
-import { bigintArray, integerArray } from "../../../db/array-parameter.ts";
+import { bigintArray, integerArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import type { JobOptions } from "../../domain/check-spec.ts";
@@ -84,6 +85,8 @@ export interface LaneShare {
   readonly most: number;
   /** Only suspects with so many crashes, or any job. The same in all shares of a statement. Absent: no suspects. */
   readonly crashes?: number | "any" | undefined;
+  /** The same in all shares of a statement. Absent: all jobs. */
+  readonly among?: Among | undefined;
 }
 
 /** What a statement found that looks for ready jobs, and what the search cost. */
@@ -309,17 +312,60 @@ export function openLane(shares: readonly LaneShare[]): Statement {
 
 /** The condition that a row called `job` can be leased from {@link openLane}. */
 export function isReadyIn(shares: readonly LaneShare[]): Statement {
-  const crashes = shares[0]?.crashes;
-  if (crashes === undefined) return sql`${isReady} and not ${isSuspect}`;
-  if (crashes === "any") return isReady;
-  return sql`${isReady} and ${isSuspect} and job.crash_count = ${crashes}`;
+  const { crashes, among } = shares[0] ?? {};
+  const isTaken =
+    among === undefined ? isReady : sql`${isReady} and ${isAmong(sql`job.id`, among)}`;
+  if (crashes === undefined) return sql`${isTaken} and not ${isSuspect}`;
+  if (crashes === "any") return isTaken;
+  return sql`${isTaken} and ${isSuspect} and job.crash_count = ${crashes}`;
 }
 
 /** The name of a prepared statement that contains {@link isReadyIn}. */
-export function nameFor(shares: readonly LaneShare[], name: string): string {
-  const crashes = shares[0]?.crashes;
+export function nameFor(shares: readonly LaneShare[], statement: string): string {
+  const { crashes, among } = shares[0] ?? {};
+  const name = among === undefined ? statement : `${statement}_among`;
   if (crashes === undefined) return name;
   return crashes === "any" ? `${name}_any` : `${name}_suspects`;
+}
+
+/** The queued jobs that come first in these lanes. Locks nothing. */
+export function jobsFirstInLine(
+  db: Db,
+  laneIds: readonly number[],
+  most: number,
+  among: Among,
+): Promise<readonly DueItem[]> {
+  const shares = laneIds.map((laneId): LaneShare => ({
+    laneId,
+    from: LANE_HEAD,
+    most,
+    crashes: "any",
+    among,
+  }));
+  return db.query(sql`
+    with ${openLane(shares)}
+    select ready.id, (select namespace_id from baton.lane where lane.id = open_lane.id) as namespace_id, 0 as due_in_ms
+      from open_lane
+     cross join lateral (
+             select job.id, job.priority, job.queue_position
+               from baton.job
+              where ${isReadyIn(shares)}
+              order by - job.priority, job.queue_position
+              limit open_lane.most
+           ) as ready
+     order by - ready.priority, ready.queue_position
+     limit ${most}`);
+}
+
+/** Changes and reads queued jobs as a lease does, for no worker. The transaction must be rolled back. */
+export async function jobLeaseProbe(tx: Db, jobIds: readonly string[]): Promise<void> {
+  await tx.query(sql`
+    update baton.job
+       set state = 'running', attempt = job.attempt + 1, worker_id = 0, leased_at = baton.clock(), start_by = null
+     where id = any(array(select id from baton.job
+                           where id = any(${uuidArray(jobIds)}::uuid[]) and state = 'queued'
+                             for update skip locked))
+    returning ${jobColumns}, length(job.input)`);
 }
 
 const isReady = sql`job.lane_id = open_lane.id

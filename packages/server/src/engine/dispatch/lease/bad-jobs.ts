@@ -1,0 +1,57 @@
+/** Queued jobs that cannot be leased, such as damaged rows. Leases leave them out: they would stop their lanes. */
+import { LEASE_BATCH_MAX } from "../../../base/limits.ts";
+import type { Among } from "../../../db/among.ts";
+import { jobLeaseProbe, jobsFirstInLine } from "../../store/jobs/job-lease.ts";
+import { NO_EFFECTS } from "../../transactions/effects.ts";
+import { DueBatches, type LoopParts } from "../loops/due-batches.ts";
+
+const ROLLED_BACK = new Error("the probe is rolled back");
+
+export class BadJobs {
+  readonly #batches: DueBatches;
+  /** Of the latest lease that failed. */
+  #laneIds: readonly number[] = [];
+
+  constructor(parts: LoopParts) {
+    const { db } = parts;
+    const next = (most: number, among: Among): ReturnType<typeof jobsFirstInLine> =>
+      jobsFirstInLine(db, this.#laneIds, most, among);
+    this.#batches = new DueBatches(parts, {
+      loop: "poll_jobs",
+      noun: "job",
+      batchMax: LEASE_BATCH_MAX,
+      next,
+      take: async (most, among) => {
+        const ids = among.isOnly ? among.ids : (await next(most, among)).map(({ id }) => id);
+        await db
+          .transaction(async (tx) => {
+            await jobLeaseProbe(tx, ids);
+            throw ROLLED_BACK;
+          })
+          .catch((error: unknown) => {
+            if (error !== ROLLED_BACK) throw error;
+          });
+        return { count: ids.length, effects: NO_EFFECTS };
+      },
+    });
+  }
+
+  /** The jobs that leases may take. Undefined: all. */
+  get others(): Among | undefined {
+    const { others } = this.#batches;
+    return others.ids.length === 0 ? undefined : others;
+  }
+
+  /** Looks for the cause of a failed lease. @returns whether it has set a job aside */
+  async findIn(laneIds: readonly number[]): Promise<boolean> {
+    const before = this.#batches.others.ids.length;
+    this.#laneIds = laneIds;
+    await this.#batches.takeBatch();
+    return this.#batches.others.ids.length > before;
+  }
+
+  /** Lets jobs back into their lanes that can be leased again. */
+  retry(): Promise<void> {
+    return this.#batches.retry();
+  }
+}
