@@ -151,8 +151,8 @@ export async function startServer({
     if (tracing !== undefined) stops.push(["the traces", () => tracing.stop()]);
     const tls = config.tls && (await openTls(config.tls, config.profile, logger));
     if (tls !== undefined) stops.push(["the watch over certificates", async () => tls.close()]);
-    using startup = new DisposableStack();
-    startup.defer(await listenDuringStartup(config, tls));
+    const freeHttpPort = await listenDuringStartup(config, tls);
+    stops.push(["the startup listener", async () => freeHttpPort()]);
     onStep?.("starting PostgreSQL");
     const postgres = await startPostgres(config, logger);
     if (postgres !== undefined) stops.push(["PostgreSQL", () => postgres.stop()]);
@@ -286,7 +286,7 @@ export async function startServer({
     });
     stops.push(["HTTP", () => http.close()]);
     await http.ready();
-    startup.dispose();
+    freeHttpPort();
     const httpPort = await listen(http, config);
     stops.push([
       "new traffic",
