@@ -446,6 +446,7 @@ alter table baton.job alter column schedule_id set statistics 10;
 alter table baton.job alter column permits set statistics 0;
 alter table baton.job alter column waits_for set statistics 10;
 alter table baton.job alter column heard_at set statistics 0;
+alter table baton.job alter column crash_count set statistics 0;
 alter index baton.job_expiring alter column 1 set statistics 10;
 alter index baton.job_of_namespace alter column 1 set statistics 10;
 alter index baton.job_ready alter column 2 set statistics 10;

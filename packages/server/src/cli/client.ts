@@ -81,11 +81,13 @@ export function withClientOptions(command: Command): Command {
  * Runs `work` with a client and closes it.
  *
  * @param connectTimeoutMs how long to wait for a server that cannot be reached
+ * @param timeoutMs of each call, with its retries; absent: the default of the SDK
  */
 export async function useClient<Result>(
   flags: ClientFlags,
   work: (client: Client) => Promise<Result>,
   connectTimeoutMs = CONNECT_TIMEOUT_MS,
+  timeoutMs?: number,
 ): Promise<Result> {
   const { address, namespace } = flags;
   const client = createClient({
@@ -94,6 +96,7 @@ export async function useClient<Result>(
     apiKey: await apiKeyFor(address),
     tls: tlsOf(flags),
     connectTimeoutMs,
+    timeoutMs,
     logger: warningLogger,
     parseJson: readJson,
   });

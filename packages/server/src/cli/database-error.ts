@@ -17,11 +17,18 @@ export async function explainingDatabaseErrors<Result>(
     if (reason === undefined) throw error;
     throw new CliError(
       "database_unusable",
-      `Cannot use the database: ${reason}. Check DATABASE_URL, and that PostgreSQL runs there and accepts this user.`,
+      `Cannot use the database: ${reason}. ${remedyFor(error)}`,
       {},
       { cause: error },
     );
   }
+}
+
+/** What to do about an error of a connection. */
+export function remedyFor(error: unknown): string {
+  return isCertificateError(error)
+    ? "Check the spelling of sslmode in DATABASE_URL, and name a private CA with sslrootcert."
+    : "Check DATABASE_URL, and that PostgreSQL runs there and accepts this user.";
 }
 
 function reasonOf(error: unknown): string | undefined {

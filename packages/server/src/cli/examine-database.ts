@@ -1,3 +1,4 @@
+import { remedyFor } from "./database-error.ts";
 import { reasonOf } from "../base/error-reason.ts";
 import type { Finding } from "../base/finding.ts";
 import { checkDatabase } from "../db/check-database.ts";
@@ -6,6 +7,8 @@ import { openDatabase } from "../db/db.ts";
 /** Checks a database without a server. One that cannot be reached is a finding, too. */
 export async function examineDatabase(connectionString: string): Promise<readonly Finding[]> {
   try {
+    if (!/^postgres(ql)?:\/\//.test(connectionString))
+      throw new Error("DATABASE_URL must begin with postgres://");
     const db = openDatabase({
       connection: { connectionString },
       connectionsMax: 1,
@@ -19,7 +22,6 @@ export async function examineDatabase(connectionString: string): Promise<readonl
     }
   } catch (error) {
     const message = `Cannot use the database: ${reasonOf(error)}`;
-    const remedy = "Check DATABASE_URL, and that PostgreSQL runs there and accepts this user.";
-    return [{ severity: "error", check: "connection", message, remedy }];
+    return [{ severity: "error", check: "connection", message, remedy: remedyFor(error) }];
   }
 }

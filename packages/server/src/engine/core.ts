@@ -1,8 +1,9 @@
 /** What all parts of the engine need, and the dispatch that is wired from it. */
 import type { Logger } from "pino";
 
+import { logFailure } from "./log-failure.ts";
 import { DueService } from "../base/due-service.ts";
-import { AppError } from "../base/errors.ts";
+import type { AppError } from "../base/errors.ts";
 import { PARTITION_DAYS_AHEAD, SLOW_POLL_MS } from "../base/limits.ts";
 import { LoopTally } from "../base/loop-tally.ts";
 import type { Database } from "../db/db.ts";
@@ -143,14 +144,4 @@ export function wireDispatch(core: Core) {
   const workerDoor = new WorkerDoor({ ...core, ...parts, serverId, renewedAgoMs });
   const { insert: insertJobs } = new OwnedJobs(lanes, placement);
   return { ...parts, watchers, holds, dueService, notifier, workerDoor, insertJobs };
-}
-
-/** @param loop absent: a batch or a callback failed */
-export function logFailure(logger: Logger, error: unknown, loop?: string): void {
-  // The outage itself is in the log already, once for all passes: see outage-log.ts.
-  const isOutage =
-    isUnavailable(error) || (error instanceof AppError && error.code === "unavailable");
-  if (isOutage)
-    logger.debug({ err: error, loop }, "a background pass found the database unavailable");
-  else logger.error({ err: error, loop }, "a background pass failed");
 }

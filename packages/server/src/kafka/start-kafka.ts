@@ -7,7 +7,7 @@ import { reasonOf } from "../base/error-reason.ts";
 import type { LoopTally } from "../base/loop-tally.ts";
 import type { KafkaSettings } from "../config/config.ts";
 import type { Database } from "../db/db.ts";
-import { logFailure } from "../engine/core.ts";
+import { logFailure } from "../engine/log-failure.ts";
 import { KafkaSender, openConsumer } from "./connection.ts";
 import { EventExporter, EXPORT_LOOP } from "./event-exporter.ts";
 import { isTopicError, KafkaError } from "./kafka-error.ts";

@@ -103,6 +103,7 @@ describe("one bad item", { concurrency: 3 }, () => {
 
       await soon(are(good, "running"));
       await hasSetAside("poll_jobs", bad);
+      assert.match((await operations.jobExplain(bad)).summary, /set aside.*baton doctor/);
       await heals(are([bad], "running"));
       assert.equal((await operations.jobGet(bad)).attempt, 1);
     });
@@ -265,6 +266,7 @@ describe("one bad item", { concurrency: 3 }, () => {
 
     await soon(hasSucceeded(good));
     await hasSetAside("timers", bad);
+    assert.match((await operations.runExplain(bad)).summary, /set aside/);
     await heals(hasSucceeded(bad));
   });
 

@@ -99,6 +99,12 @@ export function explainJob(
   return { ...about, summary, holds, waitingCount, forecast };
 }
 
+/** Without the error, which can quote payloads. */
+export function explainSetAside(kind: "job" | "run", name: string): Explanation {
+  const summary = `The ${kind} is set aside: the server fails to process it, and retries. To see the error, run: baton doctor`;
+  return { kind, name, summary, holds: [] };
+}
+
 /** Also what will hold a scheduled job when its time has come. */
 function allHolds(job: JobView, lane: LaneFacts): readonly Hold[] {
   const now = holdsOf(job, lane);
@@ -107,16 +113,28 @@ function allHolds(job: JobView, lane: LaneFacts): readonly Hold[] {
   return [...now, ...then.filter(({ kind }) => kind !== "slots_busy")];
 }
 
-function endText({ state, worker }: JobView): string {
+/** By error code: deaths that a redrive alone would repeat. */
+const DEATHS: ReadonlyMap<string, string> = new Map([
+  [
+    "lost_too_often",
+    "its worker crashed whenever it ran. Fix the handler, or give its task the option isolate.",
+  ],
+  [
+    "event_loop_blocked",
+    "it blocked the event loop of its worker. Give its task the option isolate.",
+  ],
+]);
+
+function endText({ id, state, worker, attempt, error }: JobView): string {
   switch (state) {
     case "running":
-      return worker === undefined ? "The job runs." : `The job runs on the worker "${worker}".`;
+      return `The job runs${worker === undefined ? "" : ` on the worker "${worker}"`}${attempt > 1 ? `, in attempt ${attempt}` : ""}.`;
     case "succeeded":
       return "The job has succeeded.";
     case "cancelled":
       return "The job was cancelled.";
     case "dead":
-      return "The job is dead: it used all its attempts, or failed permanently. Run it again: baton dlq redrive";
+      return `The job is dead: ${DEATHS.get(error?.code ?? "") ?? "it used all its attempts, or failed permanently."} Run it again: baton dlq redrive ${id}`;
     case "waiting":
     case "queued":
     case "scheduled":

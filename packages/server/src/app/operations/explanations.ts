@@ -1,4 +1,6 @@
 /** Operations that say why jobs, runs and queues do not go on, and when they will. */
+import { isFinal } from "../../engine/domain/job.ts";
+import { setAsideHas } from "../../engine/store/set-aside.ts";
 import { IN_NAMESPACE, itself, operation } from "../../base/operation.ts";
 import { read } from "../../db/read.ts";
 import type { Hold } from "../../engine/domain/holds.ts";
@@ -16,6 +18,7 @@ import {
   explainJob,
   explainQueue,
   explainRun,
+  explainSetAside,
   type Explanation,
   type QueueFacts,
 } from "../domain/explanation.ts";
@@ -40,6 +43,8 @@ export const EXPLANATIONS = {
     run: async (context: EngineContext, jobId: string): Promise<Explanation> => {
       const { holds, namespaceId } = context;
       const job = await requireJob(context, jobId);
+      if (!isFinal(job.state) && (await isSetAside(context, `job ${job.id}`)))
+        return explainSetAside("job", job.id);
       const [facts, limits, crashes, queue] = await Promise.all([
         holds.facts(namespaceId, [job]),
         holds.limits([job]),
@@ -62,6 +67,8 @@ export const EXPLANATIONS = {
     run: async (context: WorkflowContext, runId: string): Promise<Explanation> => {
       const { reads, namespaceId } = context;
       const run = await runGet(context, runId);
+      if (run.state === "running" && (await isSetAside(context, `run ${run.id}`)))
+        return explainSetAside("run", run.id);
       const jobIds = run.steps.flatMap(({ state, kind, jobId }) =>
         state === "running" && kind === "job" && jobId !== undefined ? [jobId] : [],
       );
@@ -104,6 +111,10 @@ export const EXPLANATIONS = {
     },
   }),
 };
+
+function isSetAside({ reads }: EngineContext, item: string): Promise<boolean> {
+  return read(reads, () => setAsideHas(reads, item));
+}
 
 async function aheadOf(
   { reads, namespaceId }: EngineContext,

@@ -12,6 +12,19 @@ import { agoText } from "../output/time-text.ts";
 /** Of each loop; `--json` has more. */
 const ITEMS_SHOWN_MAX = 5;
 
+/** Calls are retried while the database is down, which is what the user wants to hear. */
+const ANSWER_MS_MAX = 8_000;
+
+/** By error code. */
+const REMEDIES: ReadonlyMap<string, string> = new Map([
+  ["connection_failed", "Check --address, and read the server's log."],
+  ["unavailable", "Check that PostgreSQL runs and accepts writes, and read the server's log."],
+  [
+    "deadline_exceeded",
+    "Check the load of the server and of PostgreSQL, and read the server's log.",
+  ],
+]);
+
 /** `baton doctor` */
 export function createCommand(): Command {
   return withClientOptions(
@@ -19,7 +32,12 @@ export function createCommand(): Command {
       "Checks the database, background loops and workers, and says what to do. Without a server, it checks DATABASE_URL.",
     ),
   ).action(async (flags: ClientFlags) => {
-    const diagnosis = await useClient(flags, (client) => client.diagnose()).catch(withoutServer);
+    const diagnosis = await useClient(
+      flags,
+      (client) => client.diagnose(),
+      undefined,
+      ANSWER_MS_MAX,
+    ).catch(withoutServer);
     await (flags.json ? writeView(diagnosis) : writeLine(diagnosisText(diagnosis)));
     if (diagnosis.findings.some(({ severity }) => severity === "error"))
       process.exitCode = EXIT.failed;
@@ -28,15 +46,14 @@ export function createCommand(): Command {
 
 /** The database may be the reason why no server runs or answers. */
 async function withoutServer(error: unknown): Promise<Diagnosis> {
-  const isDown =
-    error instanceof BatonError && ["connection_failed", "unavailable"].includes(error.code);
-  if (!isDown) throw error;
+  const remedy = error instanceof BatonError ? REMEDIES.get(error.code) : undefined;
+  if (remedy === undefined) throw error;
   const url = process.env["DATABASE_URL"] || undefined;
   const server: Finding = {
     severity: "error",
     check: "server",
     message: reasonOf(error),
-    remedy: `Check --address, and read the server's log.${url === undefined ? " To check its database from here, set DATABASE_URL." : ""}`,
+    remedy: `${remedy}${url === undefined ? " To check its database from here, set DATABASE_URL." : ""}`,
   };
   if (url === undefined) return { findings: [server], setAside: [] };
   const { examineDatabase } = await import("../examine-database.ts");

@@ -151,7 +151,7 @@ const ATTEMPTS_ERROR: JobError = {
 };
 const LOST_ERROR: JobError = {
   code: "lost_too_often",
-  message: `${LOST_ATTEMPTS_MAX} attempts were lost together with their worker. Does the job make its worker crash?`,
+  message: `${LOST_ATTEMPTS_MAX} attempts were lost together with their worker. Does the job make its worker crash? The task option isolate confines a crash to the attempt.`,
 };
 
 /** An attempt that no handler got to see ends as if its worker had given it back: it counts for nothing. */

@@ -74,6 +74,14 @@ export async function setAsidePrune(db: Db, daysKept: number): Promise<void> {
 /** An item whose retry is overdue for this long has gone through on another server, or is gone. Retention tries every 10 minutes. */
 const isOpen = sql`retry_at > baton.clock() - interval '15 minutes'`;
 
+/** Whether a loop is failing on an item. @param item such as `job 0194…` */
+export async function setAsideHas(db: Db, item: string): Promise<boolean> {
+  const rows = await db.query(
+    sql`select from baton.set_aside where item = ${item} and ${isOpen} limit 1`,
+  );
+  return rows.length > 0;
+}
+
 /** Items that are still retried, and those that were given up during the last day. */
 export function setAsideCounts(db: Db): Promise<readonly SetAsideCount[]> {
   return db.query(sql`

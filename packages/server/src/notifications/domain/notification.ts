@@ -122,9 +122,9 @@ function shownItem(
   { id, correlationId, error }: NotificationItem,
 ): NotificationItem {
   const shown = (text: string): string => storableText(cutText(text, ERROR_CHARACTERS_MAX));
-  // A run stores its failed step only in this sentence, which `RunDraft.failureOf` writes.
+  // A run stores its failed step only in this sentence, which `RunDraft.failureOf` writes, once for each level of nesting.
   const step = isRunEvent(event)
-    ? /^Step (.+?) failed: /.exec(error?.message ?? "")?.[1]
+    ? /^(?:Step (.+?) failed: )+/.exec(error?.message ?? "")?.[1]
     : undefined;
   const page = `ui/${isRunEvent(event) ? "runs" : "jobs"}/${id}`;
   const query = namespace === "default" ? "" : `?namespace=${encodeURIComponent(namespace)}`;
