@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { EXIT } from "../exit-codes.ts";
 import { forTerminal, printableJson, withCommandName } from "./terminal.ts";
 
-/** Writes one line for people, and waits while the reader is slow. */
+/** Writes one human-readable line, and waits while the reader is slow. */
 export async function writeLine(line: string): Promise<void> {
   await writeRawLine(forTerminal(line));
 }

@@ -24,7 +24,7 @@ export function withOwnColours(text: string): string {
   return text.replaceAll(/\u001b\[\d+/g, `$&${OWN}`);
 }
 
-/** The last step of all text for people: the colours of {@link paint} stay, and all else that could steer becomes visible. */
+/** The last step of all human-readable output: the colours of {@link paint} stay, and all else that could steer becomes visible. */
 export function forTerminal(text: string): string {
   return text
     .split(OWN_COLOUR)
