@@ -1,4 +1,5 @@
 /** What people do to runs. */
+import { runFull } from "../store/run-read.ts";
 import { AppError } from "../../base/errors.ts";
 import type { Database, Db } from "../../db/db.ts";
 import type { Transaction } from "../../db/transaction.ts";
@@ -50,7 +51,23 @@ export function changeRun(
       const effects = await advanceRuns(tx, parts, [item ?? row], () => [happening]);
       return mergeEffects([effects, await handSignals(tx, parts, runId)]);
     })
-    .catch((error: unknown) => unlessRefused(error, runId));
+    .catch(async (error: unknown) => {
+      const isOver = error instanceof AppError && error.code === "run_finished";
+      if (isOver && (await hasSeen(database, namespaceId, runId, happening))) return NO_EFFECTS;
+      return unlessRefused(error, runId);
+    });
+}
+
+/** Whether a signal is a repeat. The first one may have ended the run, and its answer been lost. */
+async function hasSeen(
+  db: Db,
+  namespaceId: number,
+  runId: string,
+  happening: Happening,
+): Promise<boolean> {
+  if (happening.kind !== "signalled" || happening.id === undefined) return false;
+  if (approvedStep(happening.signal) !== undefined) return false;
+  return (await runFull(db, namespaceId, runId))?.state.signalIds?.includes(happening.id) === true;
 }
 
 /**

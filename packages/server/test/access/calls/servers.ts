@@ -2,10 +2,19 @@
 import { ServerServiceService } from "@baton/sdk/contract";
 
 import { MasterServiceService } from "../../../src/gen/conductor/master.ts";
-import { named, nothing, refused, rest, rpc, type Cases } from "./call.ts";
+import { named, nothing, refused, rest, rpc, type Call, type Cases } from "./call.ts";
 
 /** The name of a second server, which can be drained and can take over. */
 export const OTHER_SERVER = "other-server";
+
+/** For answers whose numbers move by themselves. */
+function withoutFigures(call: Call): Call {
+  const ask: Call["ask"] = async (...given) => {
+    const answer = await call.ask(...given);
+    return { ...answer, text: answer.text.replaceAll(/(?<=":)[\d.]+/g, "0") };
+  };
+  return { ...call, ask };
+}
 
 export const SERVER_CASES = {
   isReady: { same: [rest("GET /ready")], others: [rest("HEAD /ready"), rest("GET /api/health")] },
@@ -20,10 +29,12 @@ export const SERVER_CASES = {
     ],
   },
   loopList: {
-    others: [rest("GET /api/v1/loops"), rpc(ServerServiceService.listLoops, nothing)],
+    same: [rest("GET /api/v1/loops"), rpc(ServerServiceService.listLoops, nothing)].map(
+      withoutFigures,
+    ),
   },
   diagnose: {
-    same: [rest("GET /api/v1/diagnosis"), rpc(ServerServiceService.diagnose, nothing)].map(refused),
+    same: [rest("GET /api/v1/diagnosis"), rpc(ServerServiceService.diagnose, nothing)],
   },
   leaderStepDown: {
     same: [rest("POST /api/v1/cluster/step-down"), rpc(ServerServiceService.stepDown, nothing)],

@@ -53,7 +53,7 @@ export function taskRoutes(app: HttpApp, { longRequests, workers }: TaskRoutesOp
   ): Promise<object | undefined> => {
     const { owner } = job;
     const [[place], definition] = await Promise.all([
-      owner?.kind === "run" ? operations.stepPlaces([{ runId: owner.id, step: owner.step }]) : [],
+      operations.stepPlaces(owner?.kind === "run" ? [{ runId: owner.id, step: owner.step }] : []),
       definitions.find(operations, job.lane.task),
     ]);
     const task = polledTask(job, place, definition, workerId);
