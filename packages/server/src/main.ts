@@ -136,6 +136,7 @@ export async function startServer({
     }
     if (failures.length > 0) throw failures[0];
   };
+  let freeHttpPort: (() => void) | undefined;
   try {
     await requireFreePorts(config);
     // Not fatal: an installation without such steps needs no folder.
@@ -151,8 +152,7 @@ export async function startServer({
     if (tracing !== undefined) stops.push(["the traces", () => tracing.stop()]);
     const tls = config.tls && (await openTls(config.tls, config.profile, logger));
     if (tls !== undefined) stops.push(["the watch over certificates", async () => tls.close()]);
-    const freeHttpPort = await listenDuringStartup(config, tls);
-    stops.push(["the startup listener", async () => freeHttpPort()]);
+    freeHttpPort = await listenDuringStartup(config, tls);
     onStep?.("starting PostgreSQL");
     const postgres = await startPostgres(config, logger);
     if (postgres !== undefined) stops.push(["PostgreSQL", () => postgres.stop()]);
@@ -326,6 +326,7 @@ export async function startServer({
       stop,
     };
   } catch (error) {
+    freeHttpPort?.();
     await stop(onStep).catch((stopError: unknown) =>
       logger.warn({ err: stopError }, "a component did not shut down cleanly"),
     );
