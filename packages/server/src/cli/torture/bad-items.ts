@@ -76,11 +76,12 @@ async function plant(
       { definition: { name: "torture-planted", steps } },
       input,
     );
-    return {
-      what: "run",
-      id,
-      isThrough: async () => (await client.runs.get(id)).state === "succeeded",
+    const isThrough = async (): Promise<boolean> => {
+      const { state, error } = await client.runs.get(id);
+      // A server may fail a run whose repair comes between its failed wake-up and that decision.
+      return state === "succeeded" || (input === AWKWARD && error?.code === "run_broken");
     };
+    return { what: "run", id, isThrough };
   };
   const schedule = async (): Promise<Item> => {
     const { id } = await client.schedules.put({

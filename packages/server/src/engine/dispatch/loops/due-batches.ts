@@ -147,7 +147,8 @@ export class DueBatches {
     const { db, announce, onError } = this.#parts;
     const { loop, fail } = this.#work;
     const tookMs = performance.now() - startMs;
-    const mayPass = isDatabaseTrouble(error);
+    // One that is set aside stays so: `fail` would succeed only when the cause has just been removed.
+    const mayPass = isDatabaseTrouble(error) || this.#aside.has(item.id);
     const effects = mayPass ? undefined : await fail?.(item.id, error).catch(() => undefined);
     const isRetried = effects === undefined;
     if (!isRetried) {
