@@ -7,9 +7,9 @@ import {
 import type { AttemptRef, Outcome, Outcomes } from "../gen/baton/v1/worker.ts";
 import { wireError } from "./job-error.ts";
 
-/** So many bytes of outcomes pass every proxy. */
+/** The smallest send window, which passes every proxy. */
 const WINDOW_BYTES_MIN = 64 * 1024;
-/** A stream that has carried so many bytes is taken to have no limit. */
+/** Acknowledged bytes after which a stream is assumed to have no size limit. */
 const UNLIMITED_BYTES = 4 * OUTCOME_BATCH_BYTES_MAX;
 /** Streams that may break with nothing but one large outcome on its way, until it counts as undeliverable. */
 const CUTS_MAX = 5;
@@ -17,7 +17,7 @@ const CUTS_MAX = 5;
 /**
  * In the order in which they came; nothing is lost and nothing is sent twice on one stream.
  *
- * Proxies may cut a stream after so many bytes, as nginx does at 1 MB by default. So each stream that breaks halves the bytes that
+ * Proxies may cut a stream at a size limit, as nginx does at 1 MB by default. So each stream that breaks halves the bytes that
  * may be on their way, until whole messages pass.
  */
 export class Outbox {

@@ -8,7 +8,7 @@ import type pg from "pg";
 
 import { answerWithin } from "./connection-watch.ts";
 
-/** A new connection, and the wait for a free one, may take so long. */
+/** Timeout for a new connection, and for the wait for a free one. */
 export const CONNECT_MS_MAX = 5_000;
 
 export interface SessionOptions {

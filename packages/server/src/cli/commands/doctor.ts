@@ -12,7 +12,7 @@ import { agoText } from "../output/time-text.ts";
 /** Of each loop; `--json` has more. */
 const ITEMS_SHOWN_MAX = 5;
 
-/** Calls are retried while the database is down, which is what the user wants to hear. */
+/** Timeout of the call. With the SDK's default, an outage would be reported only after long retries. */
 const ANSWER_MS_MAX = 8_000;
 
 /** By error code. */

@@ -20,7 +20,7 @@ export interface SuspectLeaserOptions {
   readonly workers: Workers;
   readonly now: () => number;
   readonly onError: (error: unknown) => void;
-  /** Leases and delivers suspects with so many crashes, one for each slot at most. */
+  /** Leases and delivers suspects with this crash count, one for each slot at most. */
   readonly lease: (lane: Lane, crashCount: number, slots: readonly ReservedSlot[]) => Promise<void>;
 }
 
@@ -146,7 +146,7 @@ function isGuarded(session: WorkerSession, nowMs: number): boolean {
   return false;
 }
 
-/** How many more suspects with so many crashes it may hold. */
+/** How many more suspects with this crash count it may hold. */
 function roomOf({ suspects, slots }: WorkerSession, crashCount: number): number {
   let highest = crashCount;
   for (const held of suspects) highest = Math.max(highest, held.crashCount);

@@ -148,12 +148,11 @@ export class DueBatches {
     const { loop, fail } = this.#work;
     const tookMs = performance.now() - startMs;
     // One that is set aside stays so: `fail` would succeed only when the cause has just been removed.
-    const mayPass = isDatabaseTrouble(error) || this.#aside.has(item.id);
-    const effects = mayPass ? undefined : await fail?.(item.id, error).catch(() => undefined);
+    const mustRetry = isDatabaseTrouble(error) || this.#aside.has(item.id);
+    const effects = mustRetry ? undefined : await fail?.(item.id, error).catch(() => undefined);
     const isRetried = effects === undefined;
     if (!isRetried) {
       announce(effects);
-      this.#aside.delete(item.id);
       // An ordinary refusal, such as by a limit.
       if (error instanceof AppError) return;
     } else if (!this.#aside.has(item.id) && this.#aside.size >= SET_ASIDE_MAX) throw error;

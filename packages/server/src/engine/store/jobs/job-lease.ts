@@ -83,7 +83,7 @@ export interface LaneShare {
   readonly from: LanePlace;
   /** Jobs to take from it, at most. */
   readonly most: number;
-  /** Only suspects with so many crashes, or any job. The same in all shares of a statement. Absent: no suspects. */
+  /** Only suspects with this crash count, or any job. The same in all shares of a statement. Absent: no suspects. */
   readonly crashes?: number | "any" | undefined;
   /** The same in all shares of a statement. Absent: all jobs. */
   readonly among?: Among | undefined;
