@@ -47,9 +47,11 @@ describe("a job that takes several slots", () => {
     await aNamespace();
     const worker = await connect(6);
     const large = [await submit("large"), await submit("large")];
+    // Sizes take turns, so small jobs that are ready at the same time may come first.
+    const first = [await worker.job()];
     const small = [await submit("small"), await submit("small"), await submit("small")];
 
-    const first = [await worker.job(), await worker.job(), await worker.job()];
+    first.push(await worker.job(), await worker.job());
 
     const started = first.map(({ id }) => id);
     assert.deepEqual(new Set(started), new Set([large[0], ...small.slice(0, 2)]));
