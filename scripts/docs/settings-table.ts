@@ -1,4 +1,4 @@
-import { settingDocs } from "../../packages/server/src/config/config.ts";
+import { settingDocs } from "../../packages/server/src/config/settings.ts";
 
 /** The settings of the server as a table, from the rows of config.ts. */
 export function settingsTable(): string {

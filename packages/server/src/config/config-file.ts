@@ -4,7 +4,8 @@ import { readFileSync } from "node:fs";
 import { parse, YAMLParseError } from "yaml";
 
 import { AppError } from "../base/errors.ts";
-import { keyOf, nearestText, settingDocs } from "./config.ts";
+import { nearestText } from "./config.ts";
+import { keyOf, settingDocs } from "./settings.ts";
 import { isWithoutMeaning, OtherSettings } from "./other-settings.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;

@@ -1,7 +1,7 @@
 /** The JSON Schema of configuration files, from the table of settings. */
 import { z } from "zod";
 
-import { keyOf, settingDocs, Settings } from "./config.ts";
+import { keyOf, settingDocs, Settings } from "./settings.ts";
 import { OTHER_GROUPS } from "./other-settings.ts";
 
 const OF_WORKERS = {

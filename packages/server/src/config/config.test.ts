@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { readConfig, settingDocs, type Config } from "./config.ts";
+import { readConfig, type Config } from "./config.ts";
+import { settingDocs } from "./settings.ts";
 
 type Bounds = readonly [name: string, least: number, most: number, (config: Config) => number];
 

@@ -1,459 +1,15 @@
-/**
- * Settings: one row each. Names of variables, options and keys of files, their checks, the JSON Schema and the table in
- * docs/configuration.md all come from here.
- */
-import { isIPv4, isIPv6 } from "node:net";
+/** Builds the `Config` of a server from its settings, and refuses combinations that are unsafe. */
+import { isIPv4 } from "node:net";
 import { hostname } from "node:os";
-import { z } from "zod";
 
 import type { ClaimRules, SingleSignOnConfig, TokenRules } from "../access/domain/access.ts";
 import { AppError } from "../base/errors.ts";
-import {
-  ATTEMPT_TIMEOUT_MS_DEFAULT,
-  AUDIT_DAYS_DEFAULT,
-  CALLS_PER_SECOND_DEFAULT,
-  CALLS_PER_SECOND_MAX,
-  CLOCK_DIFFERENCE_MS_MAX,
-  IDEMPOTENCY_MS_DEFAULT,
-  IDENTITIES_PER_ADDRESS,
-  PAYLOAD_BYTES_MAX_DEFAULT,
-  RETENTION_DAYS_MAX,
-  RETENTION_DEAD_DAYS_DEFAULT,
-  RETENTION_FINISHED_DAYS_DEFAULT,
-  TIMEOUT_MS_MAX,
-} from "../base/limits.ts";
+import { CALLS_PER_SECOND_DEFAULT, IDENTITIES_PER_ADDRESS } from "../base/limits.ts";
 import { nearestName } from "../base/nearest-name.ts";
 import type { CallLimits } from "../base/token-bucket.ts";
-import { SCHEDULING_POLICIES, type SchedulingPolicy } from "../engine/domain/scheduling-policy.ts";
-import { readSecretKeys } from "../engine/domain/sealed-secret.ts";
-import {
-  CHANNEL_ADDRESSES,
-  type ChannelAddresses,
-} from "../notifications/domain/channel-addresses.ts";
-
-declare module "zod" {
-  interface GlobalMeta {
-    /** Keys by which configuration files of other schedulers name the setting. */
-    readonly otherKeys?: readonly string[];
-    /** Its value is never shown. */
-    readonly isSecret?: boolean;
-    /** SIGHUP applies a new value; others need a restart. */
-    readonly isReloadable?: boolean;
-  }
-}
-
-const DAY_MS = 86_400_000;
-/** Digits only: `Number` would take a blank for 0 and "0x50" for 80. */
-const whole = (least: number, most: number) =>
-  z
-    .string()
-    .refine(
-      (text) => /^\d{1,15}$/.test(text) && Number(text) >= least && Number(text) <= most,
-      `must be a whole number from ${least} to ${most}`,
-    )
-    .meta({ type: "integer", minimum: least, maximum: most })
-    .transform(Number);
-/** Names separated by commas. */
-const nameList = z
-  .string()
-  .transform((text) => text.split(",").map((name) => name.trim()))
-  .refine((parts) => parts.every((part) => part !== ""), "must be names separated by commas");
-const addressRange = z.union([z.ipv4(), z.ipv6(), z.cidrv4(), z.cidrv6()]);
-const port = whole(0, 65_535);
-const UNIT_MS: Readonly<Record<string, number>> = {
-  "": 1,
-  ms: 1,
-  s: 1_000,
-  m: 60_000,
-  h: 3_600_000,
-};
-/** Milliseconds, or a number with a unit: configuration files of other schedulers have `5m`. */
-const duration = (most: number) =>
-  z
-    .string()
-    .transform((text) => {
-      const [, number, unit = ""] = /^(\d{1,15})(ms|s|m|h)?$/.exec(text) ?? [];
-      return Number(number) * (UNIT_MS[unit] ?? Number.NaN);
-    })
-    .refine((ms) => ms <= most, "must be milliseconds, or a number with a unit such as 90s or 5m")
-    .meta({ type: ["integer", "string"] });
-const days = whole(1, RETENTION_DAYS_MAX);
-export const SECRET_KEYS_RULE = "must be keys of 64 hexadecimal digits, separated by commas";
-const file = z.string().min(1).optional();
-
-export const PROFILES = ["development", "staging", "production"] as const;
-export type Profile = (typeof PROFILES)[number];
-
-const KAFKA_SASL_MECHANISMS = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"] as const;
-
-const kafkaTopic = z
-  .string()
-  .regex(/^[\w.-]{1,249}$/, "must be a topic: letters, digits, dots, dashes and underscores")
-  .optional();
-
-/** Name of the variable, what it takes, its default, what it means. */
-const SETTINGS = {
-  BATON_PROFILE: z
-    .enum(PROFILES)
-    .default("development")
-    .describe(
-      "development, staging or production. It selects the configuration file, and production refuses unsafe settings.",
-    ),
-  BATON_CONFIG_FILE: z
-    .string()
-    .min(1)
-    .optional()
-    .describe(
-      "YAML file with settings. Default: baton.PROFILE.yaml or baton.yaml in the current directory, if it exists.",
-    ),
-  DATABASE_URL: z
-    .string()
-    .regex(/^postgres(ql)?:\/\//, "must begin with postgres:// or postgresql://")
-    .optional()
-    .meta({
-      description:
-        "Connection string of your PostgreSQL (15 to 18). With several hosts, as in postgres://baton@a:5432,b:5432/baton, connections follow the primary. Without it, Baton uses the embedded one.",
-      isSecret: true,
-    }),
-  BATON_DATA_DIRECTORY: z
-    .string()
-    .min(1)
-    .optional()
-    .meta({
-      description:
-        "Data directory of the embedded PostgreSQL. Default: .baton in the current directory.",
-      otherKeys: ["cluster.data_dir"],
-    }),
-  BATON_HOST: z
-    .string()
-    .min(1)
-    .default("127.0.0.1")
-    .describe("Address on which HTTP and gRPC listen."),
-  BATON_ACCESS: z
-    .enum(["on", "off"])
-    .optional()
-    .describe(
-      "on: callers need an API key or a token, see docs/access.md. off: everyone who reaches the server has full access. Default: off in the profile development, otherwise on.",
-    ),
-  BATON_ADMIN_KEY: z.string().min(32, "must have at least 32 characters").optional().meta({
-    description:
-      "An API key with all permissions. Without it, the first start with access control prints one.",
-    isSecret: true,
-  }),
-  BATON_POLICY_FILE: file.meta({
-    description: "File with roles and their permissions, see docs/access.md.",
-    otherKeys: ["security.rbac.policy_file"],
-    isReloadable: true,
-  }),
-  BATON_JWT_SECRET: z
-    .string()
-    .min(32, "must have at least 32 characters")
-    .optional()
-    .meta({
-      description:
-        "Shared secret for JWTs signed with HS256, HS384 or HS512. Enables JWT authentication.",
-      otherKeys: ["security.jwt.secret_key"],
-      isSecret: true,
-    }),
-  BATON_JWT_KEY_FILE: z
-    .string()
-    .min(1)
-    .optional()
-    .meta({
-      description:
-        "File with the public keys of your identity provider, PEM or JWKS. It may change while the server runs.",
-      otherKeys: ["security.jwt.public_key_path"],
-    }),
-  BATON_JWT_KEYS_URL: z
-    .url({ protocol: /^https?$/ })
-    .optional()
-    .describe("JWKS URL of your identity provider."),
-  BATON_JWT_ISSUER: z
-    .string()
-    .min(1)
-    .optional()
-    .meta({
-      description: "Required issuer (iss) of tokens. Default: any.",
-      otherKeys: ["security.jwt.issuer"],
-    }),
-  BATON_JWT_AUDIENCE: z
-    .string()
-    .min(1)
-    .default("baton")
-    .meta({
-      description: "Required audience (aud) of tokens.",
-      otherKeys: ["security.jwt.audience"],
-    }),
-  BATON_JWT_TOLERANCE_MS: whole(0, 600_000)
-    .default(30_000)
-    .describe("Allowed clock skew between the identity provider and Baton."),
-  BATON_JWT_ROLES_CLAIM: nameList
-    .default(["roles"])
-    .describe("Claims that name the roles, separated by commas. For Keycloak: realm_access.roles."),
-  BATON_JWT_NAMESPACES_CLAIM: z
-    .string()
-    .min(1)
-    .default("namespaces")
-    .describe("The claim that lists the namespaces. * means all."),
-  BATON_JWT_NAMESPACES: nameList
-    .default(["default"])
-    .describe("Namespaces of tokens without that claim, separated by commas. * means all."),
-  BATON_OIDC_ISSUER: z
-    .url({ protocol: /^https?$/ })
-    .optional()
-    .describe("OpenID Connect (OIDC) issuer URL, for single sign-on to the dashboard."),
-  BATON_OIDC_CLIENT_ID: z.string().min(1).default("baton").describe("OIDC client id."),
-  BATON_OIDC_CLIENT_SECRET: z.string().min(1).optional().meta({
-    description: "OIDC client secret. Public clients have none.",
-    isSecret: true,
-  }),
-  BATON_OIDC_CLIENT_AUTH: z
-    .enum(["client_secret_basic", "client_secret_post"])
-    .optional()
-    .describe(
-      "How the client secret is sent: client_secret_basic or client_secret_post. Default: client_secret_post if the provider's discovery document lists it.",
-    ),
-  BATON_OIDC_SCOPES: z
-    .string()
-    .default("openid profile email")
-    .describe("OIDC scopes to request, separated by spaces or commas. openid is always requested."),
-  BATON_PUBLIC_URL: z
-    .url({ protocol: /^https?$/ })
-    .transform((url) => (url.endsWith("/") ? url : `${url}/`))
-    .optional()
-    .describe(
-      "External URL of Baton, for links in approvals and notifications, and the OIDC redirect URI. Default: the server's own address for links, and the request's for the redirect URI.",
-    ),
-  BATON_AUDIT: z
-    .string()
-    .min(1)
-    .optional()
-    .describe(
-      "Where the audit log goes: database, stdout, the path of a file, or off. Default: database with access control, otherwise off.",
-    ),
-  BATON_AUDIT_DAYS: days
-    .default(AUDIT_DAYS_DEFAULT)
-    .describe("Number of days to keep the audit log in the database."),
-  BATON_ALLOW_UNAUTHENTICATED: z
-    .enum(["true", "false"])
-    .default("false")
-    .describe(
-      "true allows a BATON_HOST that other machines can reach without access control. Everyone who reaches it has full access.",
-    ),
-  BATON_ALLOWED_HOSTS: z
-    .string()
-    .transform((text) => text.split(",").map((name) => name.trim()))
-    .refine(
-      (names) => names.every((name) => /^(\*|[\w.-]+)$/.test(name) || isIPv6(name)),
-      "must be host names or addresses without scheme and port, separated by commas",
-    )
-    .optional()
-    .describe(
-      "Comma-separated host names that HTTP accepts, and whose web pages may call it. Loopback names and BATON_HOST are always accepted. * accepts any name.",
-    ),
-  BATON_TRUSTED_PROXIES: nameList
-    .refine(
-      (ranges) => ranges.every((range) => addressRange.safeParse(range).success),
-      "must be IP addresses or CIDR ranges such as 10.0.0.0/8, separated by commas",
-    )
-    .optional()
-    .describe(
-      "Comma-separated addresses and CIDR ranges of proxies whose X-Forwarded-For and X-Forwarded-Prefix are trusted. Default: none.",
-    ),
-  BATON_TLS_CERT_FILE: file.meta({
-    description:
-      "PEM file with the server's certificate, followed by intermediate ones. HTTP and gRPC then accept only TLS. A renewed file is used within seconds.",
-    otherKeys: ["security.tls.cert_file"],
-  }),
-  BATON_TLS_KEY_FILE: file.meta({
-    description: "PEM file with the server's private key.",
-    otherKeys: ["security.tls.key_file"],
-  }),
-  BATON_TLS_CLIENT_CA_FILE: file.meta({
-    description: "PEM file with the CAs that sign client certificates. Enables mutual TLS.",
-    otherKeys: ["security.tls.ca_file"],
-  }),
-  BATON_TLS_CLIENT_CERTIFICATES: z
-    .enum(["required", "optional"])
-    .default("required")
-    .describe(
-      "required: every client needs a certificate. optional: an API key or token is enough, for example for browsers.",
-    ),
-  BATON_CALLS_PER_SECOND: whole(0, CALLS_PER_SECOND_MAX)
-    .optional()
-    .meta({
-      description: `API rate limit per identity on this server, in calls per second. 0: no limit. Default: ${CALLS_PER_SECOND_DEFAULT}, and no limit for local clients.`,
-      otherKeys: ["security.rate_limit.requests_per_sec"],
-      isReloadable: true,
-    }),
-  BATON_CALLS_BURST: whole(1, CALLS_PER_SECOND_MAX)
-    .optional()
-    .meta({
-      description: "Burst size of the API rate limit. Default: twice BATON_CALLS_PER_SECOND.",
-      otherKeys: ["security.rate_limit.burst"],
-      isReloadable: true,
-    }),
-  BATON_ADDRESS_CALLS_PER_SECOND: whole(0, CALLS_PER_SECOND_MAX)
-    .optional()
-    .meta({
-      description: `API rate limit for all identities at one address, such as a proxy, with a burst of twice that. 0: no limit. Default: ${IDENTITIES_PER_ADDRESS} times the limit per identity.`,
-      isReloadable: true,
-    }),
-  BATON_SECRETS_KEY: z
-    .string()
-    .refine((text) => readSecretKeys(text) !== undefined, SECRET_KEYS_RULE)
-    .optional()
-    .meta({
-      description:
-        "Key that encrypts secrets: 64 hexadecimal digits, the same on all servers. Several keys are separated by commas; the first one encrypts. Default: a generated key in the data directory.",
-      isSecret: true,
-    }),
-  BATON_SECRETS_KEY_FILE: file.describe(
-    "File with the keys, one on each line, instead of BATON_SECRETS_KEY. A changed file is used at once.",
-  ),
-  BATON_HTTP_PORT: port
-    .default(8080)
-    .meta({ description: "HTTP port. 0 picks a free port.", otherKeys: ["cluster.http_port"] }),
-  BATON_GRPC_PORT: port
-    .default(9000)
-    .meta({ description: "gRPC port. 0 picks a free port.", otherKeys: ["grpc.master_port"] }),
-  BATON_METRICS_PORT: port
-    .or(z.literal("off"))
-    .optional()
-    .meta({
-      description:
-        "Prometheus metrics port. 0 picks a free port, off disables metrics. Default: 9090, or a free port if that is in use.",
-      otherKeys: ["metrics.port", "scheduler.metrics_port"],
-    }),
-  BATON_METRICS_HOST: z
-    .string()
-    .min(1)
-    .default("127.0.0.1")
-    .describe("Address on which metrics listen. Everyone who reaches it can read them."),
-  BATON_METRICS_PREFIX: z
-    .string()
-    .regex(/^[a-zA-Z_][a-zA-Z0-9_]{0,63}$/, "must be 1 to 64 letters, digits or _")
-    .default("baton")
-    .describe(
-      "Prefix of metric names. conductor selects the names of proto.MasterService servers, see docs/compatibility.md.",
-    ),
-  BATON_SERVER_NAME: z
-    .string()
-    .min(1)
-    .max(128)
-    .optional()
-    .meta({
-      description: "Name of this server. Default: host name and process id.",
-      otherKeys: ["cluster.node_id"],
-    }),
-  BATON_SCHEDULING_POLICY: z
-    .enum(SCHEDULING_POLICIES)
-    .default("least-loaded")
-    .meta({
-      description:
-        "How a server chooses among its workers with free slots: least-loaded, round-robin, capacity-aware (most free slots), priority (least-loaded for priority 7 and above, otherwise random) or random.",
-      otherKeys: ["scheduler.scheduling_policy"],
-    }),
-  BATON_STOP_DELAY_MS: whole(0, 30_000)
-    .default(0)
-    .describe(
-      "Shutdown delay: how long a stopping server keeps serving while /ready returns 503, so that load balancers can remove it.",
-    ),
-  BATON_CLOCK_DIFFERENCE_MS_MAX: whole(1_000, 31 * 24 * 60 * 60 * 1_000)
-    .default(CLOCK_DIFFERENCE_MS_MAX)
-    .describe(
-      "Maximum clock skew between a server and the database. A server with more does not start.",
-    ),
-  BATON_DATABASE_CONNECTIONS: whole(4, 500)
-    .default(12)
-    .describe(
-      "Maximum number of PostgreSQL connections for running jobs. Baton uses 7 more: 4 for lists, 1 for leases, 1 for notifications, 1 for vacuum.",
-    ),
-  BATON_PAYLOAD_BYTES_MAX: whole(1_024, 16 * 1024 * 1024)
-    .default(PAYLOAD_BYTES_MAX_DEFAULT)
-    .meta({
-      description: "Maximum size of a job's input or result, in bytes.",
-      otherKeys: ["grpc.max_msg_size"],
-    }),
-  BATON_ATTEMPT_TIMEOUT_MS: duration(TIMEOUT_MS_MAX)
-    .default(ATTEMPT_TIMEOUT_MS_DEFAULT)
-    .meta({
-      description:
-        "Attempt timeout when neither the job nor its task sets one: milliseconds, or a number with a unit such as 5m. 0 means none.",
-      otherKeys: ["scheduler.job_timeout"],
-      isReloadable: true,
-    }),
-  BATON_IDEMPOTENCY_MS: whole(60_000, 365 * DAY_MS)
-    .default(IDEMPOTENCY_MS_DEFAULT)
-    .describe("How long idempotency keys are kept, in milliseconds."),
-  BATON_RETENTION_FINISHED_DAYS: days
-    .default(RETENTION_FINISHED_DAYS_DEFAULT)
-    .describe("Number of days to keep succeeded and cancelled jobs with their results."),
-  BATON_RETENTION_DEAD_DAYS: days
-    .default(RETENTION_DEAD_DAYS_DEFAULT)
-    .describe("Number of days to keep dead jobs."),
-  BATON_CHANNEL_ADDRESSES: z
-    .enum(CHANNEL_ADDRESSES)
-    .optional()
-    .describe(
-      "Addresses that notification channels may connect to: public; private, which adds private networks; local, which adds this machine. Default: private, and local in baton dev.",
-    ),
-  BATON_SYSTEM_WORKER: z
-    .enum(["on", "off"])
-    .default("on")
-    .describe(
-      "Whether the server runs the steps script, jq and http of workflows, in a process of its own. off: run `baton worker --queues system` instead.",
-    ),
-  BATON_HEARTBEAT_URL: z
-    .url({ protocol: /^https?$/, error: "must be an http or https URL" })
-    .optional()
-    .describe(
-      "URL that each server calls every minute while it works. A monitoring service can raise an alarm when the calls stop.",
-    ),
-  BATON_KAFKA_BROKERS: z
-    .string()
-    .transform((text) => text.split(",").map((broker) => broker.trim()))
-    .refine(
-      (brokers) => brokers.every((broker) => /^[\w.-]+:\d{1,5}$/.test(broker)),
-      "must be host:port, separated by commas",
-    )
-    .optional()
-    .describe("Kafka brokers as host:port, separated by commas. See docs/kafka.md."),
-  BATON_KAFKA_EVENTS_TOPIC: kafkaTopic.describe("Topic to which all events are sent."),
-  BATON_KAFKA_JOBS_TOPIC: kafkaTopic.describe("Topic whose messages are submitted as jobs."),
-  BATON_KAFKA_USERNAME: z.string().min(1).optional().describe("User for SASL."),
-  BATON_KAFKA_PASSWORD: z
-    .string()
-    .min(1)
-    .optional()
-    .meta({ description: "Password for SASL.", isSecret: true }),
-  BATON_KAFKA_SASL_MECHANISM: z
-    .enum(KAFKA_SASL_MECHANISMS)
-    .default("PLAIN")
-    .describe("SASL mechanism: PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512."),
-  BATON_KAFKA_GROUP: z
-    .string()
-    .regex(/^[\w.-]{1,200}$/, "must be 1 to 200 letters, digits, dots, dashes or underscores")
-    .optional()
-    .describe(
-      "Consumer group for jobs; event handlers add -conductor. Default: see docs/kafka.md.",
-    ),
-  BATON_KAFKA_TLS: z
-    .enum(["true", "false"])
-    .default("false")
-    .describe("true encrypts the connections to Kafka."),
-  BATON_LOG_LEVEL: z
-    .enum(["trace", "debug", "info", "warn", "error", "silent"])
-    .default("info")
-    .meta({
-      description: "Lowest level that is logged: trace, debug, info, warn, error or silent.",
-      otherKeys: ["log.level", "logging.level"],
-      isReloadable: true,
-    }),
-} as const;
-
-/** Settings as texts, by the names of their variables. */
-export const Settings = z.object(SETTINGS);
+import type { SchedulingPolicy } from "../engine/domain/scheduling-policy.ts";
+import type { ChannelAddresses } from "../notifications/domain/channel-addresses.ts";
+import { settingDocs, Settings, type Profile, type Values } from "./settings.ts";
 
 /** Organization of the authority that `baton certs init` makes. */
 export const GENERATED_ORGANIZATION = "Baton generated certificates";
@@ -488,7 +44,7 @@ export interface KafkaSettings {
   readonly jobsTopic: string | undefined;
   readonly username: string | undefined;
   readonly password: string | undefined;
-  readonly saslMechanism: (typeof KAFKA_SASL_MECHANISMS)[number];
+  readonly saslMechanism: Values["BATON_KAFKA_SASL_MECHANISM"];
   /** Absent: the installation's default. */
   readonly group: string | undefined;
   readonly isTls: boolean;
@@ -544,38 +100,6 @@ export interface Config {
   readonly logLevel: string;
 }
 
-/** What is known of a setting besides its check. */
-export interface SettingDoc {
-  /** Of its variable. */
-  readonly name: string;
-  readonly description: string;
-  readonly defaultText: string;
-  readonly otherKeys: readonly string[];
-  readonly isSecret: boolean;
-  readonly isReloadable: boolean;
-}
-
-/** All settings, in the order of their table. */
-export function settingDocs(): readonly SettingDoc[] {
-  const defaults: Readonly<Record<string, unknown>> = Settings.parse({});
-  return Object.entries(SETTINGS).map(([name, schema]) => {
-    const { description = "", otherKeys = [], isSecret, isReloadable } = schema.meta() ?? {};
-    return {
-      name,
-      description,
-      defaultText: textOf(defaults[name]),
-      otherKeys,
-      isSecret: isSecret === true,
-      isReloadable: isReloadable === true,
-    };
-  });
-}
-
-/** The key of a setting in a file: its variable in small letters, without `BATON_`. */
-export function keyOf(name: string): string {
-  return name.replace(/^BATON_/, "").toLowerCase();
-}
-
 /**
  * Reads settings from variables. An empty variable counts as absent.
  *
@@ -589,7 +113,7 @@ export function readConfig(
   const given = Object.entries(environment).filter(
     ([name, value = ""]) => value !== "" && !isServiceVariable(name, value),
   );
-  const known = Object.fromEntries(given.filter(([name]) => name in SETTINGS));
+  const known = Object.fromEntries(given.filter(([name]) => name in Settings.shape));
   const parsed = Settings.safeParse(known);
   const unknown = given.flatMap(([name]) => (isUnknown(name) ? [name] : []));
   if (!parsed.success || unknown.length > 0) {
@@ -603,7 +127,7 @@ export function readConfig(
       ...wrong,
       // Without its value, which may be anything.
       ...unknown.map(
-        (name) => `${name}: unknown setting (${nearestText(name, Object.keys(SETTINGS))})`,
+        (name) => `${name}: unknown setting (${nearestText(name, Object.keys(Settings.shape))})`,
       ),
     ];
     throw new AppError("invalid_config", `Invalid settings. ${problems.join(". ")}`);
@@ -680,8 +204,6 @@ export function readConfig(
     logLevel: settings.BATON_LOG_LEVEL,
   };
 }
-
-type Values = z.infer<typeof Settings>;
 
 function accessOf(settings: Values): AccessConfig | undefined {
   const { BATON_PROFILE: profile, BATON_ADMIN_KEY: key } = settings;
@@ -795,7 +317,7 @@ const OTHERS =
   /^BATON_(ADDRESS$|NAMESPACE$|API_KEY$|TLS$|CA_FILE$|CERT_FILE$|KEY_FILE$|WORKER_|TASKS_|TEST_|TORTURE_)/;
 
 function isUnknown(name: string): boolean {
-  return name.startsWith("BATON_") && !(name in SETTINGS) && !OTHERS.test(name);
+  return name.startsWith("BATON_") && !(name in Settings.shape) && !OTHERS.test(name);
 }
 
 /** Kubernetes tells every container of every service: one called baton-grpc sets `BATON_GRPC_PORT=tcp://10.0.0.1:9000`. */
@@ -807,10 +329,4 @@ export function isServiceVariable(name: string, value = ""): boolean {
 /** Whether a host is this machine for certain. Names other than localhost may lead anywhere, tomorrow if not today. */
 export function isLoopback(host: string): boolean {
   return host === "localhost" || host === "::1" || (isIPv4(host) && host.startsWith("127."));
-}
-
-function textOf(value: unknown): string {
-  return typeof value === "string" || typeof value === "number" || Array.isArray(value)
-    ? String(value)
-    : "";
 }

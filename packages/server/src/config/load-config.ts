@@ -3,14 +3,8 @@ import { existsSync } from "node:fs";
 import path from "node:path";
 
 import { readConfigFile } from "./config-file.ts";
-import {
-  isServiceVariable,
-  PROFILES,
-  readConfig,
-  settingDocs,
-  type Config,
-  type Profile,
-} from "./config.ts";
+import { isServiceVariable, readConfig, type Config } from "./config.ts";
+import { PROFILES, settingDocs, type Profile } from "./settings.ts";
 import { OtherSettings, otherVariablesOf } from "./other-settings.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;

@@ -1,9 +1,9 @@
 /**
  * Settings by the names that other schedulers have for them, so that their files and variables can be used as they are:
- * `cluster.http_port` is `BATON_HTTP_PORT`. Most are in the table of config.ts; here is what takes more than a name.
+ * `cluster.http_port` is `BATON_HTTP_PORT`. Most are in the table of settings.ts; here is what takes more than a name.
  */
 import { AppError } from "../base/errors.ts";
-import { settingDocs } from "./config.ts";
+import { settingDocs } from "./settings.ts";
 
 /** What exists there, and has no meaning here: either nothing needs it, or the definition of a task says it. */
 const WITHOUT_MEANING = new Set([

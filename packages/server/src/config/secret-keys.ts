@@ -8,7 +8,8 @@ import type { Logger } from "pino";
 import { AppError } from "../base/errors.ts";
 import { readSecretKeys } from "../engine/domain/sealed-secret.ts";
 import { NO_SECRET_KEYS, type SecretKeys } from "../engine/transactions/secrets.ts";
-import { SECRET_KEYS_RULE, type Config } from "./config.ts";
+import type { Config } from "./config.ts";
+import { SECRET_KEYS_RULE } from "./settings.ts";
 
 const KEY_BYTES = 32;
 

@@ -1,7 +1,7 @@
 import { Command } from "commander";
 
 import { configFileSchema } from "../../config/config-schema.ts";
-import { keyOf, settingDocs, type SettingDoc } from "../../config/config.ts";
+import { keyOf, settingDocs, type SettingDoc } from "../../config/settings.ts";
 import type { LoadedConfig } from "../../config/load-config.ts";
 import { loadedConfigOf, withSettingOptions, type SettingFlags } from "../input/setting-options.ts";
 import { note, writeJson, writeLine } from "../output/output.ts";

@@ -1,7 +1,8 @@
 /** The settings of a server as options: `BATON_HTTP_PORT` is `--http-port`. */
 import { Option, type Command } from "commander";
 
-import { settingDocs, type Config } from "../../config/config.ts";
+import type { Config } from "../../config/config.ts";
+import { settingDocs } from "../../config/settings.ts";
 import { loadConfig, optionOf, type LoadedConfig } from "../../config/load-config.ts";
 import { note } from "../output/output.ts";
 

@@ -3,7 +3,7 @@ import path from "node:path";
 
 import type { Logger } from "pino";
 
-import { keyOf, settingDocs } from "../../config/config.ts";
+import { keyOf, settingDocs } from "../../config/settings.ts";
 import type { LoadedConfig } from "../../config/load-config.ts";
 import { runningPostmaster } from "../../db/embedded/postmaster.ts";
 import { startServer, type RunningServer } from "../../main.ts";
