@@ -1,24 +1,31 @@
-/** Reads a configuration file: its settings by the names of their variables. */
+/** Reads a configuration file. */
 import { readFileSync } from "node:fs";
 
 import { parse, YAMLParseError } from "yaml";
 
 import { AppError } from "../base/errors.ts";
 import { nearestText } from "./config.ts";
+import { decodeText } from "./decode-text.ts";
+import { OTHER_GROUPS, OTHER_KEYS, type Entry, type Environment } from "./other-keys.ts";
 import { keyOf, settingDocs } from "./settings.ts";
-import { isWithoutMeaning, OtherSettings } from "./other-settings.ts";
-
-type Environment = Readonly<Record<string, string | undefined>>;
 
 export interface FileSettings {
-  /** The value of each setting, and its key in the file. */
-  readonly settings: ReadonlyMap<string, { readonly value: string; readonly key: string }>;
-  /** Keys of other schedulers that have no meaning here. */
-  readonly ignoredKeys: readonly string[];
+  /** By Baton's own keys, of servers and workers. */
+  readonly own: ReadonlyMap<string, Entry>;
+  /** By the keys of other schedulers, known or not. Empty values are left out. */
+  readonly others: ReadonlyMap<string, Entry>;
+  /** Keys of other schedulers that the file has, also with an empty value. */
+  readonly otherKeys: ReadonlySet<string>;
+  /** What a server refuses, as messages. */
+  readonly unknown: readonly string[];
 }
 
-/** For this setting the file would have to be read before. */
-const NOT_IN_FILES = "BATON_CONFIG_FILE";
+const OWN_KEYS: readonly string[] = [
+  // For this setting the file would have to be read before.
+  ...settingDocs().flatMap(({ name }) => (name === "BATON_CONFIG_FILE" ? [] : keyOf(name))),
+  "worker_slots",
+  "worker_drain_timeout_ms",
+];
 
 /**
  * Reads a file. `${NAME}` in a value is replaced by that variable, `${NAME:-text}` by the text if it is not set.
@@ -26,79 +33,36 @@ const NOT_IN_FILES = "BATON_CONFIG_FILE";
  * @throws AppError invalid_config
  */
 export function readConfigFile(file: string, environment: Environment): FileSettings {
-  const byKey = new Map(
-    settingDocs().flatMap(({ name }) => (name === NOT_IN_FILES ? [] : [[keyOf(name), name]])),
+  const leaves = [...leavesOf(contentOf(file), file)];
+  const otherKeys = new Set(
+    leaves.map(([key]) => key.toLowerCase()).filter((key) => OTHER_KEYS.has(key)),
   );
-  const settings = new Map<string, { readonly value: string; readonly key: string }>();
-  const ignoredKeys: string[] = [];
-  const others = new OtherSettings();
-  const unknownKeys: string[] = [];
-  const set = (name: string, key: string, value: string): void => {
-    const known = settings.get(name);
-    if (known !== undefined) {
-      throw invalid(file, `${known.key} and ${key} are the same setting; remove one`);
-    }
-    settings.set(name, { value, key });
-  };
-  for (const [key, value] of leavesOf(contentOf(file), file)) {
-    if (isOfWorker(key)) continue;
-    if (isWithoutMeaning(key)) {
-      ignoredKeys.push(key);
-      continue;
-    }
-    const name = byKey.get(key);
-    const expand = () => expanded(value, environment, `${file}: ${key}`);
-    if (name !== undefined) set(name, key, expand());
-    else if (others.knows(key)) others.add(key, expand());
-    else unknownKeys.push(key);
-  }
-  if (unknownKeys.length > 0) {
-    const known = [...byKey.keys(), ...others.keys, ...Object.keys(WORKER_KEYS)];
-    const problems = unknownKeys.map(
-      (key) => `${key}: unknown setting (${nearestText(key, known)})`,
+  // Among Baton's own keys, an unknown one is a mistake. Another scheduler's file may have any.
+  const isForeign = otherKeys.size > 0 && !leaves.some(([key]) => OWN_KEYS.includes(key));
+  const own = new Map<string, Entry>();
+  const others = new Map<string, Entry>();
+  const unknown: string[] = [];
+  for (const [key, text] of leaves) {
+    const read = (): string => expanded(text, environment, `${file}: ${key}`);
+    const entry = { key, from: `${key} in ${file}`, isOfFile: true, read };
+    const lower = key.toLowerCase();
+    // `cluster:` without keys is an empty group.
+    const isInOtherGroup = OTHER_GROUPS.some(
+      (group) => lower.startsWith(`${group}.`) || (lower === group && text === ""),
     );
-    throw invalid(file, problems.join(". "));
+    if (OWN_KEYS.includes(key)) own.set(key, entry);
+    else if (!isForeign && !isInOtherGroup) {
+      unknown.push(`${key}: unknown setting (${nearestText(key, [...OWN_KEYS, ...OTHER_KEYS])})`);
+    } else if (others.has(lower)) throw invalid(file, `${key} is there twice; remove one`);
+    else if (!["", "~", "null"].includes(text)) others.set(lower, entry);
   }
-  for (const { name, key, value } of others.translate()) set(name, key, value);
-  return { settings, ignoredKeys };
-}
-
-/** Keys of the settings of workers, which may stand in the same file, and what they set. */
-const WORKER_KEYS: Readonly<Record<string, keyof WorkerFileSettings>> = {
-  worker_slots: "slots",
-  "worker.max_concurrent_jobs": "slots",
-  "worker.concurrency": "slots",
-  worker_drain_timeout_ms: "drainTimeoutMs",
-};
-
-/** Keys that a server and its workers share. */
-const LOG_LEVEL_KEYS = ["log_level", "log.level", "logging.level"];
-
-/** Settings of a worker, as texts. */
-export interface WorkerFileSettings {
-  slots?: string;
-  drainTimeoutMs?: string;
-  logLevel?: string;
-}
-
-function isOfWorker(key: string): boolean {
-  return Object.hasOwn(WORKER_KEYS, key);
-}
-
-/** Reads what a file says to workers. @throws AppError invalid_config */
-export function readWorkerFile(file: string, environment: Environment): WorkerFileSettings {
-  const settings: WorkerFileSettings = {};
-  for (const [key, value] of leavesOf(contentOf(file), file)) {
-    const name = LOG_LEVEL_KEYS.includes(key) ? "logLevel" : WORKER_KEYS[key];
-    if (name !== undefined) settings[name] = expanded(value, environment, `${file}: ${key}`);
-  }
-  return settings;
+  return { own, others, otherKeys, unknown };
 }
 
 function contentOf(file: string): unknown {
   try {
     // All values as they are written: 1.10 is a name, and no number.
-    return parse(readFileSync(file, "utf8"), { schema: "failsafe" });
+    return parse(decodeText(readFileSync(file)), { schema: "failsafe", merge: true });
   } catch (error) {
     if (error instanceof YAMLParseError) {
       // The lines below the first show the text of the file, where secrets may stand.
@@ -121,7 +85,7 @@ function* leavesOf(
   prefix = "",
 ): Generator<readonly [key: string, value: string]> {
   if (content === null || content === "") return;
-  if (typeof content !== "object" || Array.isArray(content)) {
+  if (typeof content !== "object" || (Array.isArray(content) && prefix === "")) {
     throw invalid(
       file,
       `expected settings such as "http_port: 8080", got ${JSON.stringify(content)}`,

@@ -2,7 +2,7 @@
 import { z } from "zod";
 
 import { keyOf, settingDocs, Settings } from "./settings.ts";
-import { OTHER_GROUPS } from "./other-settings.ts";
+import { OTHER_GROUPS } from "./other-keys.ts";
 
 const OF_WORKERS = {
   worker_slots: {
@@ -24,7 +24,7 @@ export function configFileSchema(): object {
       ? []
       : [[keyOf(name), inFile(schema, defaults.get(name) ?? "")] as const],
   );
-  const description = "Settings in the format of proto.MasterService servers.";
+  const description = "Settings of other schedulers, see docs/compatibility.md.";
   const groups = OTHER_GROUPS.map(
     (group) => [group, { type: "object", deprecated: true, description }] as const,
   );

@@ -50,7 +50,22 @@ export interface KafkaSettings {
   readonly isTls: boolean;
 }
 
+/** What only the keys of other schedulers can set, see docs/compatibility.md. */
+export interface CompatibilityConfig {
+  /** The embedded PostgreSQL is removed when the server stops, unless its data directory exists. */
+  readonly isTemporary?: boolean | undefined;
+  /** A further port for gRPC. It may be the HTTP port. */
+  readonly grpcPort?: number | undefined;
+  /** For jobs of the orchestrator's API whose task does not say. */
+  readonly maxAttempts?: number | undefined;
+  readonly retryBaseMs?: number | undefined;
+  readonly retryMaxMs?: number | undefined;
+  /** Where access decisions about calls of the compatibility services go: `stdout`, `stderr`, the path of a file, or `off`. */
+  readonly decisionLog?: string | undefined;
+}
+
 export interface Config {
+  readonly compatibility: CompatibilityConfig;
   readonly profile: Profile;
   readonly databaseUrl: string | undefined;
   readonly dataDirectory: string | undefined;
@@ -152,6 +167,7 @@ export function readConfig(
     );
   }
   return {
+    compatibility: {},
     profile: settings.BATON_PROFILE,
     databaseUrl: settings.DATABASE_URL,
     dataDirectory: settings.BATON_DATA_DIRECTORY,

@@ -1,21 +1,9 @@
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
 import path from "node:path";
-import { describe, it, type TestContext } from "node:test";
+import { describe, it } from "node:test";
 
+import { aDirectory } from "../../test/a-directory.ts";
 import { loadConfig } from "./load-config.ts";
-
-/** A directory with these files, removed after the test. */
-function aDirectory(t: TestContext, files: Readonly<Record<string, string>>): string {
-  const directory = mkdtempSync(path.join(tmpdir(), "baton-config-"));
-  t.after(() => rmSync(directory, { recursive: true }));
-  for (const [name, text] of Object.entries(files)) {
-    mkdirSync(path.dirname(path.join(directory, name)), { recursive: true });
-    writeFileSync(path.join(directory, name), text);
-  }
-  return directory;
-}
 
 describe("loadConfig", () => {
   it("ignores the variables of Kubernetes services that are named like settings", (t) => {
@@ -90,7 +78,7 @@ describe("loadConfig", () => {
 
   for (const [text, message] of [
     ["htp_port: 1", /baton\.yaml: htp_port: unknown setting \(did you mean http_port\?\)$/],
-    ["cluster: {htp_port: 1}", /cluster\.htp_port: unknown .*did you mean cluster\.http_port\?\)$/],
+    ["log: {level: info}\nhost: localhost\nacess: on", /acess: unknown .*did you mean access\?\)$/],
     ["http_port: many", /http_port in .*baton\.yaml: must be a whole number .*, got "many"$/],
     ["server_name: ${NAME}", /server_name: the variable NAME is not set\..*\$\{NAME:-\}/],
     ["http_port: 1\ncluster: {http_port: 1}", /http_port and cluster\.http_port are the same/],
@@ -107,6 +95,46 @@ describe("loadConfig", () => {
       });
     });
   }
+
+  it("does not read a value of the file that a variable replaces", (t) => {
+    const directory = aDirectory(t, { "baton.yaml": "server_name: ${UNSET}" });
+
+    const { config } = loadConfig({ environment: { BATON_SERVER_NAME: "a" }, directory });
+
+    assert.equal(config.serverName, "a");
+  });
+
+  it("warns of credentials that do nothing without access control", () => {
+    const environment = { BATON_JWT_SECRET: "s".repeat(32), BATON_ADMIN_KEY: "k".repeat(32) };
+
+    assert.deepEqual(loadConfig({ environment, directory: "/nowhere" }).warnings, [
+      "These settings have no effect, because access control is off (BATON_ACCESS): BATON_ADMIN_KEY, BATON_JWT_SECRET.",
+    ]);
+  });
+
+  const TEXT = "# Zürich\nserver_name: münchen\nhttp_port: 81\n";
+  for (const [form, bytes] of Object.entries({
+    "a byte order mark and CRLF": Buffer.from(`\uFEFF${TEXT.replaceAll("\n", "\r\n")}`),
+    CR: Buffer.from(TEXT.replaceAll("\n", "\r")),
+    "UTF-16LE": Buffer.from(`\uFEFF${TEXT}`, "utf16le"),
+    "UTF-16LE without a mark": Buffer.from(TEXT, "utf16le"),
+    "UTF-16BE": Buffer.from(`\uFEFF${TEXT}`, "utf16le").swap16(),
+    "Latin-1 in a comment": Buffer.concat([Buffer.from("# Köln\n", "latin1"), Buffer.from(TEXT)]),
+  })) {
+    it(`reads a file with ${form}`, (t) => {
+      const directory = aDirectory(t, { "baton.yaml": bytes });
+
+      const { config } = loadConfig({ environment: {}, directory });
+
+      assert.deepEqual([config.serverName, config.httpPort], ["münchen", 81]);
+    });
+  }
+
+  it("does not guess the encoding of a value", (t) => {
+    const directory = aDirectory(t, { "baton.yaml": Buffer.from(TEXT, "latin1") });
+
+    assert.throws(() => loadConfig({ environment: {}, directory }), /line 2 is not UTF-8/);
+  });
 
   it("names a file that does not exist", () => {
     assert.throws(() => loadConfig({ environment: { BATON_CONFIG_FILE: "/nowhere.yaml" } }), {

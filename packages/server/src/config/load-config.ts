@@ -1,13 +1,13 @@
 /** Puts the settings of a server together: from options, variables, a file and defaults, in this order. */
-import { existsSync } from "node:fs";
-import path from "node:path";
-
-import { readConfigFile } from "./config-file.ts";
+import { AppError } from "../base/errors.ts";
+import { nearestName } from "../base/nearest-name.ts";
+import { readSources } from "./config-sources.ts";
 import { isServiceVariable, readConfig, type Config } from "./config.ts";
-import { PROFILES, settingDocs, type Profile } from "./settings.ts";
-import { OtherSettings, otherVariablesOf } from "./other-settings.ts";
-
-type Environment = Readonly<Record<string, string | undefined>>;
+import { OTHER_KEYS, variableEntry, type Entry, type Environment } from "./other-keys.ts";
+import { COMPATIBILITY_KEYS, translateOthers, type SettingSink } from "./other-settings.ts";
+import { OtherValues } from "./other-values.ts";
+import { keyOf, settingDocs } from "./settings.ts";
+import { OTHER_WORKER_KEYS } from "./worker-file.ts";
 
 /** A value with the place that it comes from. */
 interface Given {
@@ -28,124 +28,156 @@ export interface LoadedConfig {
   readonly config: Config;
   /** Of every setting that is not at its default. */
   readonly given: ReadonlyMap<string, Given>;
+  /** The same for what `config.compatibility` comes from, by key. */
+  readonly givenOthers: ReadonlyMap<string, Given>;
   /** Absent: no file was read. */
   readonly file: string | undefined;
   readonly warnings: readonly string[];
 }
 
+/** Settings that do nothing without access control. */
+const OF_ACCESS = /^BATON_(ADMIN_KEY|POLICY_FILE|JWT_|OIDC_)/;
+
 /** @throws AppError invalid_config that names each wrong setting and where it stands */
-export function loadConfig({
-  options = {},
-  environment,
-  directory = ".",
-}: LoadOptions): LoadedConfig {
-  const given = givenBy(options, environment);
-  const file = fileOf(given, environment, directory);
-  const ignored: string[] = [];
-  if (file !== undefined) {
-    const { settings, ignoredKeys } = readConfigFile(file, environment);
-    for (const [name, { value, key }] of settings) {
-      if (value !== "" && !given.has(name)) given.set(name, { value, from: `${key} in ${file}` });
+export function loadConfig({ options = {}, environment, directory }: LoadOptions): LoadedConfig {
+  const chosen = Object.entries(options).filter(([, value]) => value !== "");
+  const sources = readSources({ ...environment, ...Object.fromEntries(chosen) }, directory);
+  const { file } = sources;
+  if (sources.unknown.length > 0) {
+    throw new AppError("invalid_config", `${file}: ${sources.unknown.join(". ")}`, { file });
+  }
+  const settings = new GivenSettings(file);
+  for (const [name, value] of chosen) {
+    const key = `--${optionOf(name)}`;
+    settings.put(name, { key, from: `option ${key}`, isOfFile: false, read: () => value });
+  }
+  const putVariable = (name: string, variable: string): void => {
+    const value = environment[variable];
+    if (value && !isServiceVariable(variable, value)) {
+      settings.put(name, variableEntry(variable, environment));
     }
-    ignored.push(...ignoredKeys);
-  }
-  const values = Object.fromEntries([...given].map(([name, { value }]) => [name, value]));
-  const config = readConfig({ ...environment, ...values }, (name) => {
-    const from = given.get(name)?.from ?? name;
-    // Variables and options have the name of the setting; a key of a file may be another.
-    return / in /.test(from) ? from : name;
-  });
-  const warnings =
-    ignored.length === 0
-      ? []
-      : [
-          `These settings in ${file} have no meaning for Baton and are ignored: ${ignored.join(", ")}.`,
-        ];
-  return { config, given, file, warnings };
-}
-
-/** The configuration file that the variables name, or the usual one in the directory, if it exists. */
-export function configFileOf(environment: Environment, directory = "."): string | undefined {
-  return fileOf(givenBy({}, environment), environment, directory);
-}
-
-function givenBy(
-  options: Readonly<Record<string, string>>,
-  variables: Environment,
-): Map<string, Given> {
-  const environment = Object.fromEntries(
-    Object.entries(variables).filter(([name, value]) => !isServiceVariable(name, value)),
-  );
-  const given = new Map<string, Given>();
-  for (const [name, value] of Object.entries(options)) {
-    if (value !== "") given.set(name, { value, from: `option --${optionOf(name)}` });
-  }
+  };
   for (const { name } of settingDocs()) {
-    const value = environment[name];
-    if (value && !given.has(name)) given.set(name, { value, from: `variable ${name}` });
+    putVariable(name, name);
+    const entry = sources.own.get(keyOf(name));
+    if (entry !== undefined) settings.put(name, entry);
   }
-  for (const { name, value, from } of otherVariables(environment)) {
-    if (!given.has(name)) given.set(name, { value, from });
+  putVariable("BATON_PROFILE", "CONDUCTOR_PROFILE");
+  if (file === environment["CONFIG_PATH"]) putVariable("BATON_CONFIG_FILE", "CONFIG_PATH");
+  const others = new OtherValues(sources.others);
+  const compatibility = translateOthers(others, settings);
+  const given = settings.readAll();
+  if (environment["CONDUCTOR_PROFILE"] && !given.has("BATON_METRICS_PREFIX")) {
+    given.set("BATON_METRICS_PREFIX", { value: "conductor", from: "variable CONDUCTOR_PROFILE" });
   }
-  return given;
-}
-
-function fileOf(
-  given: ReadonlyMap<string, Given>,
-  environment: Environment,
-  directory: string,
-): string | undefined {
-  const named = given.get("BATON_CONFIG_FILE")?.value;
-  return named ?? findFile(profileOf(given), environment, directory);
+  const config = configOf(given, environment, others.peek("scheduler.host"), settings);
+  const withoutAccess = [...given].filter(([name]) => !config.access && OF_ACCESS.test(name));
+  const warnings = [
+    ...sources.warnings,
+    ...settings.warnings,
+    ...unusedWarnings(others),
+    ...listed(
+      "These settings have no effect, because access control is off (BATON_ACCESS)",
+      withoutAccess.map(([name]) => settings.keyOf(name)),
+    ),
+  ];
+  const givenOthers = new Map(
+    [...sources.others]
+      .filter(([key]) => COMPATIBILITY_KEYS.includes(key) && others.isTaken(key))
+      .map(([key, { read, from }]) => [key, { value: read(), from }]),
+  );
+  return { config: { ...config, compatibility }, given, givenOthers, file, warnings };
 }
 
 /** The option of a setting, without its dashes. */
 export function optionOf(name: string): string {
-  return name
-    .replace(/^BATON_/, "")
-    .toLowerCase()
-    .replaceAll("_", "-");
+  return keyOf(name).replaceAll("_", "-");
 }
 
-function* otherVariables(environment: Environment): Generator<Given & { readonly name: string }> {
-  const profile = environment["CONDUCTOR_PROFILE"];
-  if (profile) yield { name: "BATON_PROFILE", value: profile, from: "variable CONDUCTOR_PROFILE" };
-  const file = environment["CONFIG_PATH"];
-  if (file && /\.ya?ml$/.test(file)) {
-    yield { name: "BATON_CONFIG_FILE", value: file, from: "variable CONFIG_PATH" };
+/** Of several entries for a setting, the first that is not from the file counts. */
+class GivenSettings implements SettingSink {
+  readonly warnings: string[] = [];
+  readonly #file: string | undefined;
+  readonly #entries = new Map<string, Entry>();
+
+  constructor(file: string | undefined) {
+    this.#file = file;
   }
-  const others = new OtherSettings();
-  const variables = new Map<string, string>();
-  for (const key of others.keys) {
-    const variable = otherVariablesOf(key, environment).find((name) => environment[name]);
-    const value = variable === undefined ? undefined : environment[variable];
-    if (variable === undefined || value === undefined) continue;
-    others.add(key, value);
-    variables.set(key, variable);
+
+  put(name: string, entry: Entry): void {
+    const known = this.#entries.get(name);
+    if (known?.isOfFile === true && entry.isOfFile) {
+      const message = `${this.#file}: ${known.key} and ${entry.key} are the same setting; remove one`;
+      throw new AppError("invalid_config", message, { file: this.#file });
+    }
+    if (known === undefined || known.isOfFile) this.#entries.set(name, entry);
   }
-  for (const { name, key, value } of others.translate()) {
-    yield { name, value, from: `variable ${variables.get(key) ?? key}` };
+
+  textOf(name: string): string | undefined {
+    return this.#entries.get(name)?.read() || undefined;
+  }
+
+  keyOf(name: string): string {
+    return this.#entries.get(name)?.key ?? name;
+  }
+
+  warn(message: string): void {
+    this.warnings.push(message);
+  }
+
+  readAll(): Map<string, Given> {
+    const all = Array.from(
+      this.#entries,
+      ([name, { read, from }]) => [name, { value: read(), from }] as const,
+    );
+    return new Map(all.filter(([, { value }]) => value !== ""));
   }
 }
 
-function profileOf(given: ReadonlyMap<string, Given>): Profile {
-  const name = given.get("BATON_PROFILE")?.value;
-  return PROFILES.find((profile) => profile === name) ?? "development";
-}
-
-/** How the files of the scheduler are called that reads CONDUCTOR_PROFILE. */
-const CONDUCTOR_FILES = {
-  development: "config/dev.yaml",
-  staging: "config/staging.yaml",
-  production: "config/prod.yaml",
-} as const satisfies Readonly<Record<Profile, string>>;
-
-function findFile(
-  profile: Profile,
+/** @param address of the orchestrator, whose files have 0.0.0.0 and no access control: that becomes loopback in `given` */
+function configOf(
+  given: Map<string, Given>,
   environment: Environment,
-  directory: string,
-): string | undefined {
-  const names = [`baton.${profile}.yaml`, "baton.yaml"];
-  if (environment["CONDUCTOR_PROFILE"]) names.push(CONDUCTOR_FILES[profile]);
-  return names.map((name) => path.join(directory, name)).find((file) => existsSync(file));
+  address: Entry | undefined,
+  sink: SettingSink,
+): Config {
+  const read = (): Config => {
+    const values = Object.fromEntries([...given].map(([name, { value }]) => [name, value]));
+    return readConfig({ ...environment, ...values }, (name) => {
+      const from = given.get(name)?.from ?? name;
+      return from.startsWith("option ") ? name : from.replace(/^variable /, "");
+    });
+  };
+  try {
+    return read();
+  } catch (error) {
+    const host = error instanceof AppError ? error.details["host"] : undefined;
+    const isAny = host === "0.0.0.0" || host === "::";
+    if (!isAny || address === undefined || given.get("BATON_HOST")?.from !== address.from) {
+      throw error;
+    }
+    sink.warn(
+      `${address.from} names all addresses, but access control is off: the server listens on 127.0.0.1 only. ` +
+        "Set BATON_ACCESS=on, or BATON_ALLOW_UNAUTHENTICATED=true in a private network.",
+    );
+    given.delete("BATON_HOST");
+    return read();
+  }
+}
+
+function unusedWarnings({ untaken }: OtherValues): readonly string[] {
+  const namesOf = (isSecurity: boolean): readonly string[] =>
+    untaken.flatMap(([key, entry]) => {
+      if (OTHER_WORKER_KEYS.includes(key) || key.startsWith("security.") !== isSecurity) return [];
+      const nearest = OTHER_KEYS.has(key) ? undefined : nearestName(key, [...OTHER_KEYS]);
+      return nearest === undefined ? entry.key : `${entry.key} (did you mean ${nearest}?)`;
+    });
+  return [
+    ...listed("These settings have no meaning for Baton and are ignored", namesOf(false)),
+    ...listed("These security settings have no effect", namesOf(true)),
+  ];
+}
+
+function listed(head: string, names: readonly string[]): readonly string[] {
+  return names.length === 0 ? [] : [`${head}: ${names.join(", ")}.`];
 }

@@ -1,148 +1,193 @@
 /**
- * Settings by the names that other schedulers have for them, so that their files and variables can be used as they are:
- * `cluster.http_port` is `BATON_HTTP_PORT`. Most are in the table of settings.ts; here is what takes more than a name.
+ * Translates the keys of other schedulers to settings: `cluster.http_port` is `BATON_HTTP_PORT`. It gets the values of the file
+ * with those of the variables in their place, so both always mean the same.
  */
+import { z } from "zod";
+
 import { AppError } from "../base/errors.ts";
-import { settingDocs } from "./settings.ts";
+import { MAX_ATTEMPTS_MAX, RETRY_BASE_MS_MAX, RETRY_MAX_MS_MAX } from "../base/limits.ts";
+import type { CompatibilityConfig } from "./config.ts";
+import { RENAMED_KEYS, type Entry } from "./other-keys.ts";
+import type { OtherValues } from "./other-values.ts";
+import { duration, JWT_SECRET_CHARACTERS_MIN, whole } from "./settings.ts";
 
-/** What exists there, and has no meaning here: either nothing needs it, or the definition of a task says it. */
-const WITHOUT_MEANING = new Set([
-  ...["bind_addr", "raft_dir", "bootstrap", "join_addr"].map((key) => `cluster.${key}`),
-  ...["worker_port", "dial_timeout", "connection_wait"].map((key) => `grpc.${key}`),
-  ...[
-    ...["worker_id", "master_addr", "heartbeat_interval", "heartbeat_timeout", "result_timeout"],
-    ...["max_concurrent_jobs", "shutdown_delay", "host", "concurrency", "metrics_port"],
-  ].map((key) => `worker.${key}`),
-  ...[
-    ...["scheduling_policy", "job_timeout", "assignment_timeout", "max_retries", "retry_delay"],
-    ...["rebalance_interval", "max_pending_jobs", "metrics_port"],
-  ].map((key) => `scheduler.${key}`),
-  ...["max_attempts", "initial_backoff", "max_backoff"].map((key) => `retry.${key}`),
-  ...["format", "output", "audit_enabled", "audit_output"].map((key) => `log.${key}`),
-  "logging.format",
-  ...["enabled", "port", "path", "collect_interval"].map((key) => `metrics.${key}`),
-  ...["enabled", "auto_generate", "skip_verify", "cert_file", "key_file", "ca_file"].map(
-    (key) => `security.raft_tls.${key}`,
-  ),
-  ...["auto_generate", "skip_verify", "server_name"].map((key) => `security.tls.${key}`),
-  ...[
-    ...["secret_key", "public_key_path", "issuer", "audience", "access_token_ttl"],
-    ...["refresh_token_ttl", "skip_expiry"],
-  ].map((key) => `security.jwt.${key}`),
-  ...["cleanup_interval", "client_ttl"].map((key) => `security.rate_limit.${key}`),
-]);
-
-/** Whether a key is known from another scheduler and can be left out. A setting that claims it wins. */
-export function isWithoutMeaning(key: string): boolean {
-  if (key.startsWith("raft.")) return true;
-  return WITHOUT_MEANING.has(key) && !OTHER_KEYS.has(key);
+/** The settings so far, by the names of their variables. */
+export interface SettingSink {
+  /** Undefined: not given. */
+  textOf(name: string): string | undefined;
+  /** Keeps the entry, unless one with a higher precedence is there. */
+  put(name: string, entry: Entry): void;
+  warn(message: string): void;
 }
 
-const OTHER_KEYS: ReadonlyMap<string, string> = new Map(
-  settingDocs().flatMap(({ name, otherKeys }) => otherKeys.map((key) => [key, name] as const)),
-);
+const LOG_LEVELS: Readonly<Record<string, string>> = {
+  warning: "warn",
+  fatal: "error",
+  panic: "error",
+};
 
-/** Keys of which several make one setting, or one makes several. */
-const HOST = "scheduler.host";
-const BACKEND = "storage.backend";
-const TLS = "security.tls.";
-const RATE_LIMIT_ENABLED = "security.rate_limit.enabled";
-const TLS_ENABLED = `${TLS}enabled`;
-const ACCESS_ENABLED = "security.rbac.enabled";
-const POSTGRES = ["host", "port", "database", "user", "password"].map(
-  (part) => `storage.postgres.${part}`,
-);
-
-/** The first parts of all those keys. */
-export const OTHER_GROUPS: readonly string[] = [
-  ...new Set(
-    ["raft.", HOST, BACKEND, ...WITHOUT_MEANING, ...OTHER_KEYS.keys()].map(
-      (key) => key.split(".")[0] ?? key,
-    ),
-  ),
+/** Keys that no setting of Baton stands for: they make the {@link CompatibilityConfig}. */
+export const COMPATIBILITY_KEYS: readonly string[] = [
+  ...["storage.backend", "scheduler.host", "log.audit_enabled", "log.audit_output"],
+  ...["retry.max_attempts", "retry.initial_backoff", "retry.max_backoff"],
 ];
 
-/** A setting that was given under another name. */
-export interface TranslatedSetting {
-  readonly name: string;
-  readonly key: string;
-  readonly value: string;
+/** Puts the settings that the values mean. @returns what only the compatibility APIs need. @throws AppError invalid_config */
+export function translateOthers(values: OtherValues, sink: SettingSink): CompatibilityConfig {
+  const off = [...translateTls(values, sink), ...translateRateLimit(values, sink)];
+  translateAccess(values, sink);
+  for (const [key, name] of RENAMED_KEYS) {
+    const entry = off.some((group) => key.startsWith(group)) ? undefined : values.take(key);
+    if (entry !== undefined) sink.put(name, { ...entry, read: () => respell(name, entry, sink) });
+  }
+  const isTemporary = translateStorage(values, sink);
+  checkJoin(values, sink);
+  return {
+    isTemporary,
+    grpcPort: translateAddress(values, sink),
+    maxAttempts: values.parsed("retry.max_attempts", whole(1, MAX_ATTEMPTS_MAX)),
+    retryBaseMs: values.parsed("retry.initial_backoff", duration(RETRY_BASE_MS_MAX)),
+    retryMaxMs: values.parsed("retry.max_backoff", duration(RETRY_MAX_MS_MAX)),
+    decisionLog:
+      values.flag("log.audit_enabled") === false ? "off" : values.text("log.audit_output"),
+  };
 }
 
-/** Collects values by foreign keys, then gives the settings that they mean. */
-export class OtherSettings {
-  readonly #values = new Map<string, string>();
+/** A log level as Baton spells it. */
+export function logLevelOf(text: string): string {
+  const level = text.toLowerCase();
+  return Object.hasOwn(LOG_LEVELS, level) ? (LOG_LEVELS[level] ?? level) : level;
+}
 
-  readonly keys: readonly string[] = [
-    ...OTHER_KEYS.keys(),
-    HOST,
-    BACKEND,
-    TLS_ENABLED,
-    ACCESS_ENABLED,
-    RATE_LIMIT_ENABLED,
-    ...POSTGRES,
-  ];
-
-  knows(key: string): boolean {
-    return this.keys.includes(key);
+/** The value of a setting that has another name there, and may have another form. */
+function respell(name: string, entry: Entry, sink: SettingSink): string {
+  if (name === "BATON_SERVER_NAME") return nameOrNone(entry, sink);
+  const text = entry.read();
+  if (name === "BATON_LOG_LEVEL") return logLevelOf(text);
+  if (name === "BATON_CALLS_PER_SECOND" && /^\d*\.\d+$/.test(text)) {
+    return String(Math.ceil(Number(text)));
   }
+  const isShortSecret =
+    name === "BATON_JWT_SECRET" && text !== "" && text.length < JWT_SECRET_CHARACTERS_MIN;
+  // `$NAME` is a variable that was not replaced, and would be a secret that everyone knows.
+  if (!isShortSecret || isProduction(sink) || text.startsWith("$")) return text;
+  sink.warn(
+    `${entry.from} has fewer than ${JWT_SECRET_CHARACTERS_MIN} characters, so tokens can be forged. Production refuses it.`,
+  );
+  // HMAC fills a short key with zeros (RFC 2104 §2), so this is the same key.
+  return text.padEnd(JWT_SECRET_CHARACTERS_MIN, "\0");
+}
 
-  add(key: string, value: string): void {
-    this.#values.set(key, value);
+/** A server needs no name, so an unset variable in it stops no start. */
+function nameOrNone(entry: Entry, sink: SettingSink): string {
+  try {
+    return entry.read();
+  } catch (error) {
+    if (!(error instanceof AppError)) throw error;
+    sink.warn(`${error.message} The server uses its default name.`);
+    return "";
   }
+}
 
-  *translate(): Generator<TranslatedSetting> {
-    const isUnlimited = this.#values.get(RATE_LIMIT_ENABLED) === "false";
-    if (isUnlimited) {
-      yield { name: "BATON_CALLS_PER_SECOND", key: RATE_LIMIT_ENABLED, value: "0" };
-    }
-    const isAccessOn = this.#values.get(ACCESS_ENABLED);
-    if (isAccessOn === "true" || isAccessOn === "false") {
-      const value = isAccessOn === "true" ? "on" : "off";
-      yield { name: "BATON_ACCESS", key: ACCESS_ENABLED, value };
-    }
-    const isTlsOff = this.#values.get(TLS_ENABLED) === "false";
-    if (this.#values.get(TLS_ENABLED) === "true" && !this.#values.get(`${TLS}cert_file`)) {
-      throw new AppError(
-        "invalid_config",
-        `${TLS_ENABLED} is true, and ${TLS}cert_file is missing. \`baton certs init\` makes certificates for a test.`,
-      );
-    }
-    for (const [key, value] of this.#values) {
-      const name = OTHER_KEYS.get(key);
-      if (name === undefined || (isTlsOff && key.startsWith(TLS))) continue;
-      if (isUnlimited && key.startsWith("security.rate_limit.")) continue;
-      yield { name, key, value };
-    }
-    const address = this.#values.get(HOST);
-    if (address !== undefined) {
-      const at = address.lastIndexOf(":");
-      yield { name: "BATON_HOST", key: HOST, value: at < 0 ? address : address.slice(0, at) };
-      if (at >= 0) yield { name: "BATON_HTTP_PORT", key: HOST, value: address.slice(at + 1) };
-    }
-    const url = this.#postgresUrl();
-    if (url !== undefined) yield { name: "DATABASE_URL", key: "storage.postgres", value: url };
+/** Puts a value that follows from a key. */
+function derive(sink: SettingSink, name: string, entry: Entry | undefined, value: string): void {
+  if (entry !== undefined) sink.put(name, { ...entry, read: () => value });
+}
+
+function isProduction(sink: SettingSink): boolean {
+  return sink.textOf("BATON_PROFILE") === "production";
+}
+
+/** @returns the groups of keys that are switched off */
+function translateTls(values: OtherValues, sink: SettingSink): readonly string[] {
+  const isOn = values.flag("security.tls.enabled");
+  const { key, from } = values.peek("security.tls.enabled") ?? {};
+  const hasOwnCertificate = sink.textOf("BATON_TLS_CERT_FILE") !== undefined;
+  if (isOn === false) {
+    if (hasOwnCertificate) sink.warn(`${from} is false, but tls_cert_file is set: TLS stays on.`);
+    return ["security.tls."];
   }
+  if (isOn === true && !hasOwnCertificate && values.text("security.tls.cert_file") === undefined) {
+    throw new AppError(
+      "invalid_config",
+      `${key} is true, and security.tls.cert_file is missing. \`baton certs init\` makes certificates for a test.`,
+    );
+  }
+  const skip = "security.tls.skip_verify";
+  // Without a CA among these keys, it stays untaken.
+  if (values.peek("security.tls.ca_file") === undefined || values.flag(skip) !== true) return [];
+  const entry = values.peek(skip);
+  if (isProduction(sink) || sink.textOf("BATON_TLS_CLIENT_CERTIFICATES") === "required") {
+    sink.warn(`${entry?.from} is ignored: client certificates stay required.`);
+  } else {
+    derive(sink, "BATON_TLS_CLIENT_CERTIFICATES", entry, "optional");
+    sink.warn(`${entry?.from} is true: clients need no certificate.`);
+  }
+  return [];
+}
 
-  /** Only for the backend "postgres": files name the parts also where they choose another one. */
-  #postgresUrl(): string | undefined {
-    if (this.#values.get(BACKEND) !== "postgres") return undefined;
+/** @returns the groups of keys that are switched off */
+function translateRateLimit(values: OtherValues, sink: SettingSink): readonly string[] {
+  const key = "security.rate_limit.enabled";
+  if (values.flag(key) !== false) return [];
+  derive(sink, "BATON_CALLS_PER_SECOND", values.peek(key), "0");
+  return ["security.rate_limit."];
+}
+
+function translateAccess(values: OtherValues, sink: SettingSink): void {
+  const key = "security.rbac.enabled";
+  const isOn = values.flag(key);
+  if (isOn !== undefined) derive(sink, "BATON_ACCESS", values.peek(key), isOn ? "on" : "off");
+}
+
+/** @returns whether the database is temporary */
+function translateStorage(values: OtherValues, sink: SettingSink): boolean {
+  const key = "storage.backend";
+  const backend = values.parsed(key, z.enum(["memory", "postgres"], "must be memory or postgres"));
+  const chosen = values.peek(key);
+  if (backend === undefined || chosen === undefined) return false;
+  if (backend === "memory") {
+    if (sink.textOf("DATABASE_URL") === undefined) return true;
+    sink.warn(`${chosen.from} is memory, but DATABASE_URL is set: jobs are stored there.`);
+    return false;
+  }
+  const parts = ["host", "port", "database", "user", "password"].map((part) =>
+    values.take(`storage.postgres.${part}`),
+  );
+  const read = (): string => {
     const [host = "localhost", port = "5432", database = "postgres", user = "", password = ""] =
-      POSTGRES.map((key) => this.#values.get(key) || undefined);
+      parts.map((part) => part?.read() || undefined);
     const login = [user, password].map(encodeURIComponent).join(":");
     return `postgres://${login}@${host}:${port}/${encodeURIComponent(database)}`;
+  };
+  sink.put("DATABASE_URL", { ...chosen, read });
+  return false;
+}
+
+/** Servers join through the database: one that bootstraps may have its own, one that joins needs the cluster's. */
+function checkJoin(values: OtherValues, sink: SettingSink): void {
+  const isFirst = values.flag("cluster.bootstrap") !== false;
+  const joining =
+    values.take("cluster.join_addr") ?? (isFirst ? undefined : values.peek("cluster.bootstrap"));
+  if (joining === undefined || sink.textOf("DATABASE_URL") !== undefined) return;
+  sink.warn(
+    `Despite ${joining.from}, this server joins no cluster: it has a database and jobs of its own. ` +
+      "To form a cluster, give all servers the same DATABASE_URL.",
+  );
+}
+
+/** @returns the port at which the orchestrator's programs expect gRPC */
+function translateAddress(values: OtherValues, sink: SettingSink): number | undefined {
+  const key = "scheduler.host";
+  const address = values.text(key);
+  if (address === undefined) return undefined;
+  const [, host = address, portText] = /^(.*):([^:\]]*)$/.exec(address) ?? [];
+  derive(sink, "BATON_HOST", values.peek(key), host.replace(/^\[(.*)\]$/, "$1"));
+  if (!portText) return undefined;
+  const port = whole(0, 65_535).safeParse(portText).data ?? values.refuse(key, "must be host:port");
+  // A file that tells clients a gRPC address leaves HTTP where it is. In the others, this is the address of both.
+  if (values.take("client.scheduler_addr") === undefined) {
+    derive(sink, "BATON_HTTP_PORT", values.peek(key), portText);
   }
+  return port === 0 ? undefined : port;
 }
-
-/**
- * The variables by which other schedulers override a key: `CONDUCTOR_` and the key always. The short ones, such as
- * `HTTP_PORT`, could be anybody's, so they count only for a process that is started the way of such a scheduler.
- */
-export function otherVariablesOf(key: string, environment: Environment): readonly string[] {
-  const long = key.toUpperCase().replaceAll(".", "_");
-  const isStartedTheirWay = Boolean(environment["CONDUCTOR_PROFILE"] || environment["CONFIG_PATH"]);
-  const short = long.replace(/^CLUSTER_|^SECURITY_(?=JWT_|RBAC_)|(?<=^SCHEDULER_)SCHEDULING_/, "");
-  return isStartedTheirWay ? [`CONDUCTOR_${long}`, short] : [`CONDUCTOR_${long}`];
-}
-
-type Environment = Readonly<Record<string, string | undefined>>;

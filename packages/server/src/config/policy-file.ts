@@ -9,6 +9,7 @@ import { FieldReader, readText } from "../base/field-reader.ts";
 import { DESCRIPTION_CHARACTERS_MAX, ROLES_MAX } from "../base/limits.ts";
 import { checkName, type SpecProblem } from "../base/names.ts";
 import { PERMISSIONS } from "../base/scope.ts";
+import { decodeText } from "./decode-text.ts";
 
 const PROBLEMS_SHOWN_MAX = 5;
 
@@ -40,10 +41,12 @@ const ADMINISTRATOR_PERMISSIONS = [
  * @throws AppError invalid_config that names the wrong lines and fields
  */
 export async function readPolicyFile(file: string): Promise<readonly RoleView[]> {
-  const text = await readFile(file, "utf8").catch((error: unknown) => {
-    const reason = error instanceof Error ? error.message : String(error);
-    throw invalid(`Cannot read the policy file ${file}: ${reason}`, error);
-  });
+  const text = await readFile(file)
+    .then(decodeText)
+    .catch((error: unknown) => {
+      const reason = error instanceof Error ? error.message : String(error);
+      throw invalid(`Cannot read the policy file ${file}: ${reason}`, error);
+    });
   const lines = new LineCounter();
   const document = parseDocument(text, { lineCounter: lines });
   const [mistake] = document.errors;

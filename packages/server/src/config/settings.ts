@@ -36,7 +36,7 @@ declare module "zod" {
 
 const DAY_MS = 86_400_000;
 /** Digits only: `Number` would take a blank for 0 and "0x50" for 80. */
-const whole = (least: number, most: number) =>
+export const whole = (least: number, most: number) =>
   z
     .string()
     .refine(
@@ -53,22 +53,25 @@ const nameList = z
 const addressRange = z.union([z.ipv4(), z.ipv6(), z.cidrv4(), z.cidrv6()]);
 const port = whole(0, 65_535);
 const UNIT_MS: Readonly<Record<string, number>> = {
-  "": 1,
   ms: 1,
   s: 1_000,
   m: 60_000,
   h: 3_600_000,
 };
-/** Milliseconds, or a number with a unit: configuration files of other schedulers have `5m`. */
-const duration = (most: number) =>
+/** Milliseconds, or numbers with units such as `5m` and `1m30s`. */
+export const duration = (most: number) =>
   z
     .string()
     .transform((text) => {
-      const [, number, unit = ""] = /^(\d{1,15})(ms|s|m|h)?$/.exec(text) ?? [];
-      return Number(number) * (UNIT_MS[unit] ?? Number.NaN);
+      if (/^\d{1,15}$/.test(text)) return Number(text);
+      const parts = [...text.matchAll(/(\d{1,15}(?:\.\d+)?)(ms|s|m|h)/gy)];
+      if (text === "" || parts.map(([part]) => part).join("") !== text) return Number.NaN;
+      const each = parts.map(([, number, unit = ""]) => Number(number) * (UNIT_MS[unit] ?? 0));
+      return Math.ceil(each.reduce((sum, ms) => sum + ms));
     })
     .refine((ms) => ms <= most, "must be milliseconds, or a number with a unit such as 90s or 5m")
     .meta({ type: ["integer", "string"] });
+export const JWT_SECRET_CHARACTERS_MIN = 32;
 const days = whole(1, RETENTION_DAYS_MAX);
 export const SECRET_KEYS_RULE = "must be keys of 64 hexadecimal digits, separated by commas";
 const file = z.string().min(1).optional();
@@ -139,7 +142,7 @@ const SETTINGS = {
   }),
   BATON_JWT_SECRET: z
     .string()
-    .min(32, "must have at least 32 characters")
+    .min(JWT_SECRET_CHARACTERS_MIN, `must have at least ${JWT_SECRET_CHARACTERS_MIN} characters`)
     .optional()
     .meta({
       description:
@@ -326,9 +329,7 @@ const SETTINGS = {
     .string()
     .regex(/^[a-zA-Z_][a-zA-Z0-9_]{0,63}$/, "must be 1 to 64 letters, digits or _")
     .default("baton")
-    .describe(
-      "Prefix of metric names. conductor selects the names of proto.MasterService servers, see docs/compatibility.md.",
-    ),
+    .describe("Prefix of metric names."),
   BATON_SERVER_NAME: z
     .string()
     .min(1)

@@ -27,6 +27,8 @@ function printCommand(): Command {
     const loaded = loadedConfigOf(flags);
     for (const warning of loaded.warnings) note(`warning: ${warning}`);
     const rows = settingDocs().map((doc) => rowOf(doc, loaded));
+    for (const [key, { value, from }] of loaded.givenOthers)
+      rows.push({ key, value, source: from });
     if (flags.json) return writeJson({ file: loaded.file ?? null, settings: rows });
     await writeLine(tableText(COLUMNS, rows));
   });

@@ -10,7 +10,7 @@ import {
   parsePair,
 } from "../input/option-values.ts";
 import { runWorker } from "../run/run-worker.ts";
-import { LOG_LEVELS, readWorkerSettings, SLOTS_MAX } from "../run/worker-settings.ts";
+import { LOG_LEVELS, readWorkerSettings, SLOTS_MAX, workerLabels } from "../run/worker-settings.ts";
 
 const METRICS_PORT = "BATON_WORKER_METRICS_PORT";
 
@@ -114,7 +114,7 @@ export function createCommand(): Command {
       queues: flags.queues,
       prefetch: flags.prefetch,
       name: flags.name,
-      labels: flags.label,
+      labels: workerLabels(flags.label),
       leaseMs: flags.leaseMs,
       source: flags.source,
       version: flags.sourceVersion,

@@ -1,7 +1,7 @@
 /** Settings that may change while a worker runs: options of its command win over its configuration file. */
 import { AppError } from "../../base/errors.ts";
-import { readWorkerFile } from "../../config/config-file.ts";
-import { configFileOf } from "../../config/load-config.ts";
+import type { Entry } from "../../config/other-keys.ts";
+import { readWorkerEntries } from "../../config/worker-file.ts";
 import { parseDuration, parseInteger } from "../input/option-values.ts";
 
 export interface WorkerSettings {
@@ -17,24 +17,31 @@ export const LOG_LEVELS = ["trace", "debug", "info", "warn", "error", "silent"];
 
 /** @throws AppError invalid_config */
 export function readWorkerSettings(given: Partial<WorkerSettings>): WorkerSettings {
-  const file = configFileOf(process.env);
-  const settings = file === undefined ? {} : readWorkerFile(file, process.env);
-  const read = <Value>(what: string, text: string | undefined, parse: (text: string) => Value) => {
-    if (text === undefined || text === "") return undefined;
-    try {
-      return parse(text);
-    } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
-      const problem = `${file}: the ${what} of workers: ${reason}`;
-      throw new AppError("invalid_config", problem, { file }, { cause: error });
-    }
-  };
+  const entries = readWorkerEntries(process.env);
   return {
-    slots: given.slots ?? read("slots", settings.slots, parseInteger(1, SLOTS_MAX)),
-    drainTimeoutMs:
-      given.drainTimeoutMs ?? read("drain timeout", settings.drainTimeoutMs, parseDuration),
-    logLevel: given.logLevel ?? read("log level", settings.logLevel, parseLogLevel) ?? "info",
+    slots: given.slots ?? read(entries.slots, parseInteger(1, SLOTS_MAX)),
+    drainTimeoutMs: given.drainTimeoutMs ?? read(entries.drainTimeoutMs, parseDuration),
+    logLevel: given.logLevel ?? read(entries.logLevel, parseLogLevel) ?? "info",
   };
+}
+
+/** The labels of a worker: those of its options, and `host` from the key `worker.host`. */
+export function workerLabels(
+  given: Readonly<Record<string, string>> | undefined,
+): Readonly<Record<string, string>> | undefined {
+  const host = readWorkerEntries(process.env).host?.read();
+  return host ? { host, ...given } : given;
+}
+
+function read<Value>(entry: Entry | undefined, parse: (text: string) => Value): Value | undefined {
+  const text = entry?.read();
+  if (entry === undefined || !text) return undefined;
+  try {
+    return parse(text);
+  } catch (error) {
+    const reason = error instanceof Error ? error.message : String(error);
+    throw new AppError("invalid_config", `${entry.from}: ${reason}`, {}, { cause: error });
+  }
 }
 
 function parseLogLevel(text: string): string {

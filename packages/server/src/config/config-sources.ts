@@ -1,0 +1,79 @@
+/** Finds the configuration file, and reads it together with the variables of other schedulers. */
+import { existsSync } from "node:fs";
+import path from "node:path";
+
+import { readConfigFile, type FileSettings } from "./config-file.ts";
+import { withOtherVariables, type Entry, type Environment } from "./other-keys.ts";
+import { PROFILES, type Profile } from "./settings.ts";
+
+export interface ConfigSources extends Pick<FileSettings, "own" | "unknown"> {
+  /** Absent: no file was read. */
+  readonly file: string | undefined;
+  /** By the keys of other schedulers, from the file and from variables. */
+  readonly others: ReadonlyMap<string, Entry>;
+  readonly warnings: readonly string[];
+}
+
+const NO_FILE: FileSettings = {
+  own: new Map(),
+  others: new Map(),
+  otherKeys: new Set(),
+  unknown: [],
+};
+
+/** Where the other schedulers keep their files. */
+const OTHER_FILES = {
+  development: "config/dev.yaml",
+  staging: "config/staging.yaml",
+  production: "config/prod.yaml",
+} as const satisfies Readonly<Record<Profile, string>>;
+
+/** Many programs have a config/dev.yaml. That of a scheduler has one of these. */
+const TELLING_KEYS = ["scheduler.host", "client.scheduler_addr", "grpc.master_port"];
+
+/**
+ * @param environment with the options of the command in place of their variables
+ * @throws AppError invalid_config
+ */
+export function readSources(environment: Environment, directory = "."): ConfigSources {
+  const { CONDUCTOR_PROFILE: otherProfile, CONFIG_PATH: otherPath } = environment;
+  const name = environment["BATON_PROFILE"] || otherProfile;
+  const profile = PROFILES.find((one) => one === name) ?? "development";
+  const usual = [`baton.${profile}.yaml`, "baton.yaml"];
+  if (otherProfile) usual.push(OTHER_FILES[profile]);
+  const chosen =
+    environment["BATON_CONFIG_FILE"] ||
+    (/\.ya?ml$/.test(otherPath ?? "") ? otherPath : undefined) ||
+    usual.map((one) => path.join(directory, one)).find((one) => existsSync(one));
+  const warnings: string[] = [];
+  const found =
+    chosen === undefined && profile === "development"
+      ? otherDefaultFile(directory, warnings)
+      : undefined;
+  const file = chosen ?? found;
+  const content = file === undefined ? NO_FILE : readConfigFile(file, environment);
+  const takesShort = Boolean(otherProfile || otherPath || found);
+  const { entries, unusedVariables } = withOtherVariables(content, environment, takesShort);
+  if (unusedVariables.length > 0) {
+    warnings.push(
+      `These security variables are ignored without CONDUCTOR_PROFILE: ${unusedVariables.join(", ")}.`,
+    );
+  }
+  return { ...content, file, others: entries, warnings };
+}
+
+/** The file that the other schedulers read when nothing names one. */
+function otherDefaultFile(directory: string, warnings: string[]): string | undefined {
+  const file = path.join(directory, OTHER_FILES.development);
+  try {
+    const { otherKeys } = readConfigFile(file, {});
+    if (!TELLING_KEYS.some((key) => otherKeys.has(key))) return undefined;
+  } catch (error) {
+    if (existsSync(file) && error instanceof Error) warnings.push(`Not used: ${error.message}`);
+    return undefined;
+  }
+  if (!existsSync(path.join(directory, ".baton"))) return file;
+  // It could name another database, and the jobs in this one would seem lost.
+  warnings.push(`${file} is not read, because .baton exists. To use it, set CONFIG_PATH=${file}.`);
+  return undefined;
+}
