@@ -67,6 +67,8 @@ export async function aPodman(stage: Pick<Stage, "after">): Promise<Podman> {
   const socket = path.join(directory, "podman.sock");
   const service = spawn(PODMAN, ["system", "service", "--time", "0", `unix://${socket}`], {
     env: environment,
+    // conmon leaves a file `oom` in its working directory.
+    cwd: directory,
     stdio: "ignore",
   });
   const exited = once(service, "exit");

@@ -52,6 +52,44 @@ describe("optionsFromEnvironment", () => {
     });
   });
 
+  it("reads the variables of containers", () => {
+    const { container } = optionsFromEnvironment({
+      BATON_TASKS_CONTAINER_IMAGES: "busybox, acme/*",
+      BATON_TASKS_CONTAINER_MOUNTS: "/srv/in,/srv/out:rw",
+      BATON_TASKS_CONTAINER_NETWORKS: "host",
+      BATON_TASKS_CONTAINER_CPUS: "1.5",
+      BATON_TASKS_CONTAINER_MEMORY_MB: "256",
+      BATON_TASKS_CONTAINER_RUNNER: "kubernetes",
+      BATON_TASKS_CONTAINER_NAMESPACE: "jobs",
+    });
+
+    assert.deepEqual(JSON.parse(JSON.stringify(container)), {
+      allowedImages: ["busybox", "acme/*"],
+      allowedMounts: ["/srv/in", "/srv/out:rw"],
+      allowedNetworks: ["host"],
+      allowPrivileged: false,
+      cpusMax: 1.5,
+      memoryMegabytesMax: 256,
+      kubernetes: { namespace: "jobs" },
+    });
+  });
+
+  for (const [name, value, message] of [
+    ["IMAGES", "acme*", /got "acme\*"/],
+    ["MOUNTS", "srv", /got "srv"/],
+    ["INSTALLATION", "a,b", /got "a,b"/],
+    ["CPUS", "0", /_CPUS must be a number/],
+    ["MEMORY_MB", "1g", /_MEMORY_MB must be a number/],
+    ["RUNNER", "k8s", /must be docker or kubernetes/],
+    ["NAMESPACE", "jobs", /must be kubernetes/],
+  ] as const) {
+    it(`refuses ${value} for the ${name} of containers`, () => {
+      const given = { BATON_TASKS_CONTAINER_IMAGES: "*", [`BATON_TASKS_CONTAINER_${name}`]: value };
+
+      assert.throws(() => optionsFromEnvironment(given), message);
+    });
+  }
+
   it("takes * among the commands for all of them", () => {
     const { shell } = optionsFromEnvironment({ BATON_TASKS_SHELL_COMMANDS: "git,*" });
 

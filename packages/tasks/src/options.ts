@@ -1,3 +1,11 @@
+import { messageOf } from "./container/failures.ts";
+import {
+  CPUS_MAX,
+  CPUS_MIN,
+  MEMORY_MEGABYTES_MAX,
+  MEMORY_MEGABYTES_MIN,
+} from "./container/input.ts";
+import { permissionCheck, type ContainerOptions } from "./container/permissions.ts";
 import { ANALYSIS_MEGABYTES_MAX_DEFAULT } from "./data-analysis.ts";
 import { createAddressPolicy, type NetworkOptions } from "./network/address-policy.ts";
 import type { ShellOptions } from "./shell.ts";
@@ -12,6 +20,8 @@ export interface BuiltInTasksOptions {
   readonly analysis?: AnalysisOptions | undefined;
   /** Absent: the worker has no task `shell`, and its jobs wait for one that has. */
   readonly shell?: ShellOptions | undefined;
+  /** Absent: the worker has no task `container`. */
+  readonly container?: ContainerOptions | undefined;
 }
 
 export interface AnalysisOptions {
@@ -25,18 +35,14 @@ const ANALYSIS_MEGABYTES_MIN = 64;
 const ANALYSIS_MEGABYTES_MAX = 1_048_576;
 
 /**
- * Reads the options from environment variables; docs/tasks.md lists them. An empty one counts as absent.
+ * Reads the options from environment variables; docs/tasks.md and docs/containers.md list them. An empty one counts as absent.
  *
  * @throws Error that names the variable, what it expects and what it got
  */
 export function optionsFromEnvironment(environment: Environment): BuiltInTasksOptions {
-  const text = (name: string) => environment[name]?.trim() || undefined;
-  const list = (name: string) =>
-    text(name)
-      ?.split(",")
-      .map((entry) => entry.trim())
-      .filter((entry) => entry !== "");
+  const { text, list } = readerOf(environment);
   const commands = list("BATON_TASKS_SHELL_COMMANDS");
+  const images = list("BATON_TASKS_CONTAINER_IMAGES");
   return {
     filesDirectory: text("BATON_TASKS_FILES_DIRECTORY"),
     outputDirectory: text("BATON_TASKS_OUTPUT_DIRECTORY"),
@@ -49,7 +55,71 @@ export function optionsFromEnvironment(environment: Environment): BuiltInTasksOp
       allowedCommands: commands.includes("*") ? "all" : commands,
       allowedEnvironment: list("BATON_TASKS_SHELL_ENVIRONMENT"),
     },
+    ...(images && { container: readContainerOptions(environment, images) }),
   };
+}
+
+function readerOf(environment: Environment) {
+  const text = (name: string) => environment[name]?.trim() || undefined;
+  const list = (name: string) =>
+    text(name)
+      ?.split(",")
+      .map((entry) => entry.trim())
+      .filter((entry) => entry !== "");
+  return { text, list };
+}
+
+function readContainerOptions(
+  environment: Environment,
+  images: readonly string[],
+): ContainerOptions {
+  const { text, list } = readerOf(environment);
+  const limit = (name: string, form: RegExp, min: number, max: number): number | undefined => {
+    const given = text(name);
+    if (given === undefined) return undefined;
+    if (form.test(given) && Number(given) >= min && Number(given) <= max) return Number(given);
+    throw new Error(`${name} must be a number from ${min} to ${max}; it is "${given}".`);
+  };
+  const runner = text("BATON_TASKS_CONTAINER_RUNNER") ?? "docker";
+  if (runner !== "docker" && runner !== "kubernetes") {
+    throw new Error(
+      `BATON_TASKS_CONTAINER_RUNNER must be docker or kubernetes; it is "${runner}".`,
+    );
+  }
+  const kubernetes = {
+    kubeconfig: text("BATON_TASKS_CONTAINER_KUBECONFIG"),
+    namespace: text("BATON_TASKS_CONTAINER_NAMESPACE"),
+    serviceAccount: text("BATON_TASKS_CONTAINER_SERVICE_ACCOUNT"),
+  };
+  if (runner === "docker" && Object.values(kubernetes).some(Boolean)) {
+    throw new Error(
+      "BATON_TASKS_CONTAINER_RUNNER must be kubernetes if settings for it are given.",
+    );
+  }
+  const options: ContainerOptions = {
+    allowedImages: images,
+    allowedMounts: list("BATON_TASKS_CONTAINER_MOUNTS"),
+    allowedNetworks: list("BATON_TASKS_CONTAINER_NETWORKS"),
+    allowPrivileged: readBoolean(environment, "BATON_TASKS_CONTAINER_ALLOW_PRIVILEGED"),
+    cpusMax: limit("BATON_TASKS_CONTAINER_CPUS", /^[\d.]+$/, CPUS_MIN, CPUS_MAX),
+    memoryMegabytesMax: limit(
+      "BATON_TASKS_CONTAINER_MEMORY_MB",
+      /^\d+$/,
+      MEMORY_MEGABYTES_MIN,
+      MEMORY_MEGABYTES_MAX,
+    ),
+    socket: text("BATON_TASKS_CONTAINER_SOCKET"),
+    kubernetes: runner === "kubernetes" ? kubernetes : undefined,
+    installation: text("BATON_TASKS_CONTAINER_INSTALLATION"),
+  };
+  try {
+    permissionCheck(options);
+    return options;
+  } catch (cause) {
+    throw new Error(`A variable BATON_TASKS_CONTAINER_… cannot be used. ${messageOf(cause)}`, {
+      cause,
+    });
+  }
 }
 
 function checkedAddresses(blocks: readonly string[] | undefined): readonly string[] | undefined {
@@ -57,8 +127,7 @@ function checkedAddresses(blocks: readonly string[] | undefined): readonly strin
     createAddressPolicy({ allowedAddresses: blocks });
     return blocks;
   } catch (cause) {
-    const message = cause instanceof Error ? cause.message : String(cause);
-    throw new Error(`BATON_TASKS_ALLOWED_ADDRESSES cannot be used. ${message}`, { cause });
+    throw new Error(`BATON_TASKS_ALLOWED_ADDRESSES cannot be used. ${messageOf(cause)}`, { cause });
   }
 }
 

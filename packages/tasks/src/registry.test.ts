@@ -20,12 +20,18 @@ describe("builtInTasks", () => {
   const names = (options?: Parameters<typeof builtInTasks>[0]) =>
     builtInTasks(options).map(({ name }) => name);
 
-  it("lists all tasks but shell", () => {
+  it("lists all tasks but shell and container", () => {
     assert.deepEqual(names(), ALWAYS);
   });
 
   it("adds shell when its commands are allowed", () => {
     assert.deepEqual(names({ shell: { allowedCommands: ["true"] } }), [...ALWAYS, "shell"]);
+  });
+
+  it("adds container when its images are allowed", () => {
+    const container = { allowedImages: ["busybox"], signal: AbortSignal.abort() };
+
+    assert.deepEqual(names({ container }), [...ALWAYS, "container"]);
   });
 
   it("refuses addresses that are none when it is made, not when a job runs", () => {
@@ -35,11 +41,11 @@ describe("builtInTasks", () => {
   it("loads no heavy library before a job needs it", async () => {
     const program = `
       const { builtInTasks } = await import(${JSON.stringify(new URL("./registry.ts", import.meta.url))});
-      builtInTasks({ shell: { allowedCommands: "all" } });
+      builtInTasks({ shell: { allowedCommands: "all" }, container: { allowedImages: ["*"], socket: "/nonexistent" } });
       const { createRequire } = await import("node:module");
       const loaded = Object.keys(createRequire(import.meta.url).cache).join();
       const native = process.report.getReport().sharedObjects.join();
-      const heavy = ["/sharp/", "/undici/", "/iconv-lite/", "duckdb", "libvips", "quickjs", "jq-wasm"];
+      const heavy = ["/sharp/", "/undici/", "/iconv-lite/", "duckdb", "libvips", "quickjs", "jq-wasm", "dockerode", "tar-stream"];
       console.log(JSON.stringify(heavy.filter((name) => (loaded + native).includes(name))));`;
 
     const { stdout } = await promisify(execFile)(process.execPath, [

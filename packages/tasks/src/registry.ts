@@ -1,5 +1,6 @@
 import type { Task } from "@baton/sdk";
 
+import { containerTask } from "./container.ts";
 import { dataAnalysisTask } from "./data-analysis.ts";
 import { echoTask } from "./echo.ts";
 import type { AllowedFolder } from "./files/allowed-folder.ts";
@@ -29,7 +30,7 @@ export function builtInTasks(options: BuiltInTasksOptions = {}): readonly Task[]
     setting: "BATON_TASKS_OUTPUT_DIRECTORY (outputDirectory)",
     directory: options.outputDirectory,
   };
-  const { shell, analysis } = options;
+  const { shell, analysis, container } = options;
   return [
     echoTask(),
     testSleepTask(),
@@ -39,5 +40,6 @@ export function builtInTasks(options: BuiltInTasksOptions = {}): readonly Task[]
     webScrapingTask(network),
     dataAnalysisTask({ files, memoryMegabytesMax: analysis?.memoryMegabytesMax }),
     ...(shell === undefined ? [] : [shellTask({ shell, files, environment: process.env })]),
+    ...(container === undefined ? [] : [containerTask(container)]),
   ];
 }

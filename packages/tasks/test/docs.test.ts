@@ -21,10 +21,11 @@ describe("docs/tasks.md", () => {
   });
 
   it("names every environment variable that is read, and no other", async () => {
-    const document = await readFile(TASKS_DOCUMENT, "utf8");
+    const pages = [TASKS_DOCUMENT, new URL("containers.md", TASKS_DOCUMENT)];
+    const document = (await Promise.all(pages.map((page) => readFile(page, "utf8")))).join();
     const read = new Set<string>();
     const environment = new Proxy(
-      { BATON_TASKS_SHELL_COMMANDS: "true" },
+      { BATON_TASKS_SHELL_COMMANDS: "true", BATON_TASKS_CONTAINER_IMAGES: "*" },
       {
         get: (target, name) => {
           read.add(String(name));

@@ -26,7 +26,10 @@ type JsonSchema = z.output<typeof jsonSchema>;
 
 /** The document with every table as its schema says. */
 export function withTables(document: string): string {
-  const tasks = builtInTasks({ shell: { allowedCommands: [] } });
+  const tasks = builtInTasks({
+    shell: { allowedCommands: [] },
+    container: { allowedImages: [], signal: AbortSignal.abort() },
+  });
   return tasks.reduce((text, task) => {
     const start = `<!-- input of ${task.name} -->\n`;
     const end = "<!-- end -->";

@@ -5,6 +5,8 @@ export interface TestContext {
   readonly ctx: TaskContext;
   /** Every progress value, in order. */
   readonly progress: readonly unknown[];
+  /** Every message of the log, in order. */
+  readonly log: readonly string[];
   /** Resolves at the first progress or heartbeat: the handler is in the middle of its work. */
   readonly underWay: Promise<void>;
 }
@@ -13,15 +15,18 @@ export interface TestContextOptions {
   readonly signal?: AbortSignal;
   /** @default 1 */
   readonly attempt?: number;
+  readonly jobId?: string;
 }
 
 export function testContext(options: TestContextOptions = {}): TestContext {
   const { signal = new AbortController().signal, attempt = 1 } = options;
   const progress: unknown[] = [];
   const underWay = Promise.withResolvers<void>();
-  const id = "01936d5e-0000-7000-8000-000000000001";
-  const log = () => {};
+  const id = options.jobId ?? "01936d5e-0000-7000-8000-000000000001";
+  const messages: string[] = [];
+  const log = (message: string) => void messages.push(message);
   return {
+    log: messages,
     progress,
     underWay: underWay.promise,
     ctx: {

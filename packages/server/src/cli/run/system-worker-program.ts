@@ -18,7 +18,8 @@ const tracing = await startTracing({
   service: "baton-worker",
   onWarning: (message) => logger.warn(message),
 });
-const builtIn = builtInTasks(optionsFromEnvironment(process.env));
+// A server never talks to a container runtime, not even to remove the containers of dead workers.
+const builtIn = builtInTasks({ ...optionsFromEnvironment(process.env), container: undefined });
 const workers: Worker[] = [];
 const lifetime = openLifetime(() => process.exit(EXIT.interrupted));
 

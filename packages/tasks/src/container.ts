@@ -1,0 +1,71 @@
+import { task, type TaskContext } from "@baton/sdk";
+
+import { exactInput, resultReader, type ReadJson } from "./all-digits.ts";
+import { containerInput, START_TIMEOUT_MS_MAX, TIMEOUT_MS_MAX } from "./container/input.ts";
+import { permissionCheck, type ContainerOptions } from "./container/permissions.ts";
+import { runContainer } from "./container/run-container.ts";
+import { containerSpec } from "./container/spec.ts";
+import { sweepOrphans } from "./container/sweep-orphans.ts";
+import type { Runner } from "./container/runner.ts";
+import { fatal } from "./faults.ts";
+
+const LEASE_MS_DEFAULT = 60_000;
+const REQUEST_TIMEOUT_MS_DEFAULT = 30_000;
+/** The job's own timeouts end the container; the attempt's, which would say less, comes after them. */
+const OVERHEAD_MS = 10 * 60_000;
+/** SIGTERM, SIGKILL and the removal, on a busy host. */
+const CANCEL_GRACE_MS = 30_000;
+
+/**
+ * Runs a container of an allowed image. From this call on, it also removes the containers of dead workers.
+ *
+ * @throws Error when an option cannot be used
+ */
+export function containerTask(options: ContainerOptions) {
+  const { installation = "default", leaseMs = LEASE_MS_DEFAULT } = options;
+  const permitted = permissionCheck(options);
+  let loaded: Runner | undefined;
+  const runner = async (): Promise<Runner> => (loaded ??= await loadRunner(options));
+  void sweepOrphans(runner, { installation, leaseMs, signal: options.signal });
+  return task({
+    name: "container",
+    description: "Runs a container of an image that the worker allows.",
+    attemptTimeoutMs: START_TIMEOUT_MS_MAX + TIMEOUT_MS_MAX + OVERHEAD_MS,
+    cancelGraceMs: CANCEL_GRACE_MS,
+    input: containerInput,
+    async run(request, ctx: TaskContext) {
+      ctx.signal.throwIfAborted();
+      const input = exactInput(ctx, request.input, "input");
+      const spec = containerSpec({ ...permitted(request), input }, ctx, { installation, leaseMs });
+      const { bytes, durationMs } = await runContainer(await runner(), spec, ctx);
+      const read = resultReader(ctx, "container");
+      return { result: bytes === undefined ? null : parseResult(bytes, read), durationMs };
+    },
+  });
+}
+
+async function loadRunner(options: ContainerOptions): Promise<Runner> {
+  const { kubernetes, socket, requestTimeoutMs = REQUEST_TIMEOUT_MS_DEFAULT } = options;
+  if (kubernetes === undefined) {
+    const { dockerRunner } = await import("./container/docker/docker-runner.ts");
+    return dockerRunner(socket ?? "/var/run/docker.sock", requestTimeoutMs);
+  }
+  const { kubernetesRunner } = await import("./container/kubernetes/kubernetes-runner.ts");
+  return kubernetesRunner(kubernetes, requestTimeoutMs);
+}
+
+/** The container has done its work, so these errors are not retried. */
+function parseResult(bytes: Buffer, read: ReadJson): unknown {
+  if (bytes.length === 0) {
+    throw fatal("result_missing", "The container exited with 0, but wrote no result.");
+  }
+  try {
+    return read(new TextDecoder("utf-8", { fatal: true }).decode(bytes));
+  } catch {
+    // The parser's message would quote the result, with too little of a secret to be redacted.
+    throw fatal(
+      "result_unreadable",
+      `The container exited with 0, but its result of ${bytes.length} bytes is not JSON in UTF-8.`,
+    );
+  }
+}

@@ -1,0 +1,33 @@
+import type { ContainerOutput } from "../container-output.ts";
+
+const HEADER_BYTES = 8;
+const STDOUT = 1;
+
+/**
+ * Splits an attached stream into stdout and stderr. A frame has its stream in byte 0 and its length in bytes 4 to 7.
+ * dockerode's `demuxStream` recurses and copies its buffer for each frame, so many short lines overflow its stack.
+ */
+export async function demultiplex(
+  chunks: AsyncIterable<Buffer | string>,
+  output: Pick<ContainerOutput, "write">,
+): Promise<void> {
+  const header = Buffer.alloc(HEADER_BYTES);
+  let headerBytes = 0;
+  let frameBytesLeft = 0;
+  for await (const chunk of chunks) {
+    let rest = typeof chunk === "string" ? Buffer.from(chunk) : chunk;
+    while (rest.length > 0) {
+      if (frameBytesLeft > 0) {
+        const part = rest.subarray(0, frameBytesLeft);
+        output.write(header[0] === STDOUT ? "stdout" : "stderr", part);
+        frameBytesLeft -= part.length;
+        rest = rest.subarray(part.length);
+      } else {
+        const copied = rest.copy(header, headerBytes);
+        headerBytes = (headerBytes + copied) % HEADER_BYTES;
+        if (headerBytes === 0) frameBytesLeft = header.readUInt32BE(4);
+        rest = rest.subarray(copied);
+      }
+    }
+  }
+}

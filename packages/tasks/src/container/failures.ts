@@ -1,0 +1,92 @@
+/** Errors of container jobs. docs/containers.md explains each. */
+import { fatal } from "../faults.ts";
+import { untilAborted } from "../until-aborted.ts";
+
+/** Why an attempt failed that is retried. */
+type FailureCode =
+  | "container_exited"
+  | "container_lost"
+  | "container_not_started"
+  | "container_out_of_memory"
+  | "container_timed_out"
+  | "image_pull_failed"
+  | "runner_unavailable";
+
+export class ContainerFailure extends Error {
+  constructor(code: FailureCode, message: string) {
+    super(message);
+    // Workers report the name as the error's code.
+    this.name = code;
+  }
+}
+
+/** A request to the daemon or the API server failed. It has no cause, because those of the libraries can hold the request. */
+export class RunnerError extends ContainerFailure {
+  /** The HTTP status. Undefined: there was no answer, so the request may have taken effect. */
+  readonly status: number | undefined;
+
+  constructor(message: string, status?: number) {
+    super("runner_unavailable", message);
+    this.status = status;
+  }
+}
+
+/** For `catch`: turns answers with these statuses into undefined. */
+export function ignoring(...statuses: readonly number[]): (error: unknown) => undefined {
+  return (error) => {
+    if (error instanceof RunnerError && statuses.includes(error.status ?? 0)) return undefined;
+    throw error;
+  };
+}
+
+/** Limits the time until `send` resolves. A stream that it returns stays open. */
+export async function withTimeout<Answer>(
+  timeoutMs: number,
+  send: (signal: AbortSignal) => Promise<Answer>,
+): Promise<Answer> {
+  const controller = new AbortController();
+  const timer = setTimeout(
+    () => controller.abort(new Error(`no answer within ${timeoutMs} ms`)),
+    timeoutMs,
+  );
+  try {
+    return await untilAborted(send(controller.signal), controller.signal);
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+export function messageOf(error: unknown): string {
+  return (error instanceof Error ? error.message : String(error)).trim();
+}
+
+/** Registries and runtimes tell a missing image from an outage only in words. */
+export function pullError(image: string, message: string): Error {
+  return /manifest unknown|name unknown|repository does not exist|(?<!host|command) not found/i.test(
+    message,
+  )
+    ? fatal("image_not_found", `The registry has no image ${image}: ${message}`)
+    : new ContainerFailure("image_pull_failed", `Cannot pull ${image}: ${message}`);
+}
+
+export function notPulledError(image: string): Error {
+  return fatal("image_not_found", `The host has no image ${image}, and pull is "never".`);
+}
+
+/** The error for a container that the runtime refused to start. */
+export function startError(message: string): Error {
+  return /exec: ".*": |executable file .*not found/.test(message)
+    ? fatal("command_unusable", `The image cannot run the command: ${message}`)
+    : new ContainerFailure("container_not_started", `Cannot start the container: ${message}`);
+}
+
+export function lostError(reason: string): Error {
+  return new ContainerFailure("container_lost", `The container was lost: ${reason}.`);
+}
+
+export function resultTooLarge(bytesMax: number): Error {
+  return fatal(
+    "result_too_large",
+    `The container exited with 0, but its result has more than ${bytesMax} bytes. Store it elsewhere and return a reference.`,
+  );
+}
