@@ -111,6 +111,12 @@ export interface Flow {
     request: Readonly<Record<string, unknown>>,
     options?: TaskStepOptions,
   ): Step<{ readonly status: number; readonly body: unknown }>;
+  /** Runs a container; `container` is the input of the built-in task. Needs a worker that allows its image. */
+  container<Result = unknown>(
+    name: string,
+    container: Readonly<Record<string, unknown>>,
+    options?: TaskStepOptions,
+  ): Step<{ readonly result: Result; readonly durationMs: number }>;
   /** Runs another workflow, and waits for its end. */
   workflow<Output = unknown>(
     name: string,

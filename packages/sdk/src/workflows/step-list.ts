@@ -120,6 +120,14 @@ class StepList implements Flow {
     return this.#add(name, { http: request }, options);
   }
 
+  container(
+    name: string,
+    container: Readonly<Record<string, unknown>>,
+    options?: StepOptions,
+  ): UntypedStep {
+    return this.#add(name, { container }, options);
+  }
+
   workflow(name: string, called: Named, input?: unknown, options?: StepOptions): UntypedStep {
     return this.#add(name, { workflow: nameOf(called), input: inputOf(input, options) }, options);
   }

@@ -71,13 +71,13 @@ export interface StepBranchLimits {
   readonly failuresMax?: number | undefined;
 }
 
-/** What undoes a step. Has exactly one of `task`, `script`, `jq`, `http` and `workflow`; its templates can read the step's output. */
+/** What undoes a step. Has exactly one of `task`, `script`, `jq`, `http`, `container` and `workflow`; its templates can read the step's output. */
 export interface Compensation
   extends
     StepJobOptions,
     Pick<
       StepDefinition,
-      "task" | "script" | "jq" | "http" | "workflow" | "workflowVersion" | "input"
+      "task" | "script" | "jq" | "http" | "container" | "workflow" | "workflowVersion" | "input"
     > {}
 
 /** Has exactly one member that says what the step does: task, workflow, steps, switch, loop, wait, approval, set, end or pass. */
@@ -94,6 +94,8 @@ export interface StepDefinition extends StepJobOptions, StepOrder, StepBranchLim
   readonly jq?: string | undefined;
   /** A request: the input of the built-in task `http`, as a template. */
   readonly http?: Readonly<Record<string, unknown>> | undefined;
+  /** The input of the built-in task `container`, as a template. */
+  readonly container?: Readonly<Record<string, unknown>> | undefined;
   readonly workflow?: string | undefined;
   /** @default its latest */
   readonly workflowVersion?: number | undefined;

@@ -35,17 +35,17 @@ describe("checkWorkflow", () => {
     [
       "a step without an action",
       { a: {} },
-      "steps.a must have exactly one action: task, script, jq, http, workflow, steps, switch, loop, wait, approval, set, end, pass; got none",
+      "steps.a must have exactly one action: task, script, jq, http, container, workflow, steps, switch, loop, wait, approval, set, end, pass; got none",
     ],
     [
       "two actions",
       { a: { task: "t", pass: null } },
-      "steps.a must have exactly one action: task, script, jq, http, workflow, steps, switch, loop, wait, approval, set, end, pass; got task and pass",
+      "steps.a must have exactly one action: task, script, jq, http, container, workflow, steps, switch, loop, wait, approval, set, end, pass; got task and pass",
     ],
     [
       "an option that would do nothing",
       { a: { pass: 1, queue: "q" } },
-      "steps.a.queue is only for steps with task or script or jq or http",
+      "steps.a.queue is only for steps with task or script or jq or http or container",
     ],
     [
       "a step whose name means a value",
@@ -103,7 +103,7 @@ describe("checkWorkflow", () => {
     [
       "a compensation that does nothing",
       { a: { ...pass, compensate: { input: 1 } } },
-      "steps.a.compensate must have one action: task, script, jq, http or workflow; got none",
+      "steps.a.compensate must have one action: task, script, jq, http, container or workflow; got none",
     ],
     [
       "a compensation that reads a later step",

@@ -443,6 +443,7 @@ class Compiler {
     const templates: readonly (readonly [unknown, string, boolean])[] = [
       [task, "task", isForEach],
       [definition.http, "http", isForEach],
+      [definition.container, "container", isForEach],
       [workflow, "workflow", isForEach],
       [definition.definitionFrom, "definitionFrom", isForEach],
       [input, "input", isForEach],

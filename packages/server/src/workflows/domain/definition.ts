@@ -73,6 +73,8 @@ export interface StepDefinition extends Partial<Omit<JobTarget, "task" | "input"
   readonly jq?: string | undefined;
   /** A request: the input of the built-in task `http`, as a template. */
   readonly http?: Readonly<Record<string, unknown>> | undefined;
+  /** The input of the built-in task `container`, as a template. */
+  readonly container?: Readonly<Record<string, unknown>> | undefined;
   readonly workflow?: string | undefined;
   /** Its latest version, unless this says another. */
   readonly workflowVersion?: number | undefined;

@@ -75,6 +75,7 @@ const ACTION_FIELDS = [
   "script",
   "jq",
   "http",
+  "container",
   "workflow",
   "steps",
   "switch",
@@ -134,7 +135,7 @@ const STEP_FIELDS = [
 ] as const satisfies readonly (keyof StepDefinition)[];
 
 /** What runs a job. */
-const JOB_ACTIONS = ["task", "script", "jq", "http"];
+const JOB_ACTIONS = ["task", "script", "jq", "http", "container"];
 
 /** Fields that mean nothing without one of others. */
 const BELONGS_TO: Readonly<Record<string, readonly string[]>> = {
@@ -272,6 +273,7 @@ function readStep(
     script: reader.field("script", readText),
     jq: reader.field("jq", readText),
     http: reader.field("http", readObject),
+    container: reader.field("container", readObject),
     workflow: reader.field("workflow", readText),
     workflowVersion: reader.field("workflowVersion", readInteger(1, 2 ** 31 - 1)),
     workflowVersionFrom: reader.field("workflowVersionFrom", readText),

@@ -5,13 +5,14 @@ import type { StepDefinition } from "./definition.ts";
 
 /** The job of a step: of its task, or of the built-in task that does what the step says. */
 export function jobOf(definition: StepDefinition): JobTarget | undefined {
-  const { task, script, jq, http, input = null } = definition;
+  const { task, script, jq, http, container, input = null } = definition;
   const jobFor = (name: string, given: unknown): JobTarget => ({
     ...jobOptionsOf(definition),
     task: name,
     input: JSON.stringify(given),
   });
   if (task !== undefined) return jobFor(task, input);
+  if (container !== undefined) return jobFor("container", container);
   const systemJobFor = (name: string, given: unknown): JobTarget => ({
     queue: SYSTEM_QUEUE,
     ...jobFor(name, given),
