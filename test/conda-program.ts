@@ -10,6 +10,7 @@ const PACKAGES = {
   etcd: "etcd",
   helm: "kubernetes-helm",
   "kube-apiserver": "kubernetes-server",
+  "kube-controller-manager": "kubernetes-server",
   kubectl: "kubernetes-client",
 } as const;
 
