@@ -713,6 +713,20 @@ create table baton.pause (
 );
 CREATE INDEX pause_until ON baton.pause USING btree (until) WHERE (until IS NOT NULL);
 
+create table baton.pending_tick (
+  job_id uuid not null,
+  schedule_id uuid not null,
+  nominal_at timestamp with time zone not null,
+  previous_at timestamp with time zone,
+  cause baton.tick_cause not null,
+  job text not null,
+  plugins text[] not null,
+  created_at timestamp with time zone default baton.clock() not null,
+  held_until timestamp with time zone not null,
+  constraint pending_tick_pkey PRIMARY KEY (job_id)
+);
+CREATE INDEX pending_tick_schedule ON baton.pending_tick USING btree (schedule_id);
+
 create table baton.program (
   id integer generated always as identity not null,
   hash text not null,
@@ -1164,6 +1178,7 @@ alter table baton.limit_key add constraint limit_key_limit_id_fkey FOREIGN KEY (
 alter table baton.loop_report add constraint loop_report_server_id_fkey FOREIGN KEY (server_id) REFERENCES baton.server(id) ON DELETE CASCADE;
 alter table baton.notification_rule add constraint notification_rule_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.pause add constraint pause_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
+alter table baton.pending_tick add constraint pending_tick_schedule_id_fkey FOREIGN KEY (schedule_id) REFERENCES baton.schedule(id) ON DELETE CASCADE;
 alter table baton.queue add constraint queue_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.schedule add constraint schedule_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.schedule_backfill add constraint schedule_backfill_schedule_id_fkey FOREIGN KEY (schedule_id) REFERENCES baton.schedule(id) ON DELETE CASCADE;

@@ -2,7 +2,7 @@
  * `npm run contracts`: fails when a public surface has lost something; otherwise records what it has gained. With `--check` it
  * writes nothing. See contracts/README.md.
  */
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync, writeSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 
@@ -32,11 +32,20 @@ for (const name of Object.keys(process.env)) {
 }
 process.env["XDG_CONFIG_HOME"] = scratch;
 process.chdir(scratch);
+// Sample commands run in this process. One that ends it must not pass for a success.
+process.once("exit", failEarlyExit);
 try {
   await compare();
+  process.off("exit", failEarlyExit);
 } finally {
   process.chdir(root);
   rmSync(scratch, { recursive: true, force: true });
+}
+
+function failEarlyExit(): void {
+  // The console is captured while a sample command runs.
+  writeSync(2, "The check has not run to its end.\n");
+  process.exitCode = 1;
 }
 
 async function readSurfaces() {

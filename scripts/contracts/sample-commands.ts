@@ -12,6 +12,7 @@
  */
 export const SAMPLE_COMMANDS = `
 config print
+plugins
 certs init --directory certs
 migrate
 migrate --status

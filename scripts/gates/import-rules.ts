@@ -38,18 +38,23 @@ export const IMPORT_RULES: readonly ImportRule[] = [
   { files: ["config"], only: [...MODULES, "config"], why: "it only reads settings" },
   { files: ["app"], only: [...MODULES, "config", "app"], why: "it knows no API" },
   {
-    files: ["api", "kafka", "telemetry"],
+    files: ["api", "plugins", "kafka", "telemetry"],
     never: ["compat", "gen/*/*.ts", "main.ts", "cli"],
     why: "the server compiles without the compatibility APIs",
   },
-  { files: ["api", "telemetry"], never: ["kafka"], why: "main.ts connects them" },
-  { files: ["api", "kafka", "compat"], never: ["telemetry"], why: "main.ts connects them" },
+  { files: ["api", "plugins", "telemetry"], never: ["kafka"], why: "main.ts connects them" },
+  {
+    files: ["api", "kafka", "compat"],
+    never: ["telemetry", "plugins"],
+    why: "main.ts connects them",
+  },
   { files: ["compat"], never: ["main.ts", "cli"], why: "main.ts mounts it" },
   { files: ["main.ts"], never: ["cli"], why: "the CLI starts the server" },
   {
     files: ["cli"],
     only: [
       ...["cli", "main.ts", "base", "config", "telemetry/tracing.ts", "api/ports.ts"],
+      "plugins/start-plugins.ts",
       ...["db/{check-database,db,errors,migrate}.ts", "db/embedded", "workflows/domain"],
     ],
     why: "it is a client of the SDK, which also starts servers and checks files",
@@ -84,7 +89,7 @@ export const IMPORT_RULES: readonly ImportRule[] = [
     why: "APIs call operations",
   },
   {
-    files: ["api", "compat", "kafka"],
+    files: ["api", "compat", "plugins", "kafka"],
     never: OPERATIONS,
     allowsTypes: true,
     why: "calls must pass the pipeline",

@@ -8,6 +8,7 @@ import server from "../../packages/server/package.json" with { type: "json" };
 import tasks from "../../packages/tasks/package.json" with { type: "json" };
 import { asNormalUser, emptyProject, isRoot, onNode, run } from "./project.ts";
 import { addExamples, checkInstalled, tryBundles, tryDev, trySdk } from "./try-in-project.ts";
+import { tryPlugin } from "./try-plugin.ts";
 
 /** Also the lowest one for an install from git. */
 const SDK_NODE = sdk.engines.node.replace(">=", "");
@@ -55,6 +56,8 @@ export async function tryTarballs(folder: string, tarballs: readonly string[]): 
     "greet.suite.test.ts",
   );
   console.log(`tarballs: Jest on Node ${SDK_NODE}, node:test on ${SERVER_NODE}`);
+  await tryPlugin(project);
+  console.log("tarballs: the example plugin");
 }
 
 /** @param sources a working tree, which is committed as it is */

@@ -32,6 +32,7 @@ import type {
   TaskDefinition,
   WorkerView,
 } from "./jobs/views.ts";
+import type { Middleware } from "./middleware/middleware.ts";
 import type { Channels } from "./notifications/channels.ts";
 import type { Calendars, Schedules } from "./schedules/schedules.ts";
 import type { ConnectionOptions } from "./transport/connection.ts";
@@ -52,6 +53,8 @@ export interface ClientOptions extends ConnectionOptions {
    * for numbers that a double cannot hold. @default JSON.parse
    */
   readonly parseJson?: ((text: string) => unknown) | undefined;
+  /** `enqueue` wraps each call that submits jobs. */
+  readonly middleware?: readonly Middleware[] | undefined;
 }
 
 /** Options of all jobs of a bulk, or of each. */

@@ -8,14 +8,7 @@ export { TextReader } from "./base/text-reader.ts";
 export { issueText } from "./base/issue-text.ts";
 // Servers redact secrets by the same rules as workers.
 export { redactJson, Redactor, SHORT_SECRET_CHARACTERS_MAX } from "./base/redactor.ts";
-export * from "./gen/baton/v1/access.ts";
-export * from "./gen/baton/v1/admin.ts";
-export * from "./gen/baton/v1/bulk_change.ts";
-export * from "./gen/baton/v1/channel.ts";
-export * from "./gen/baton/v1/hold.ts";
-export * from "./gen/baton/v1/job.ts";
-export * from "./gen/baton/v1/limit.ts";
-export * from "./gen/baton/v1/schedule.ts";
-export * from "./gen/baton/v1/secret.ts";
-export * from "./gen/baton/v1/worker.ts";
-export * from "./gen/baton/v1/workflow.ts";
+// Servers call the middleware and the validators of plugins by the same rules as the SDK.
+export { aroundEnqueue, type EnqueueLayer } from "./middleware/around-enqueue.ts";
+export { readFields } from "./plugins/read-fields.ts";
+export * from "./transport/wire.ts";

@@ -1,3 +1,5 @@
+import assert from "node:assert/strict";
+
 import { makeKeys, makeRoles, toIdentity, type IdentityView } from "./access/access.ts";
 import { makeAudit } from "./access/audit.ts";
 import { BatonError, hasItemCode } from "./base/errors.ts";
@@ -72,6 +74,7 @@ import type {
   WorkerView,
 } from "./jobs/views.ts";
 import { watchEvents, watchJob, type WatchTarget } from "./jobs/watch.ts";
+import { clientMiddleware } from "./middleware/client-middleware.ts";
 import { makeChannels } from "./notifications/channels.ts";
 import { makeCalendars, makeSchedules } from "./schedules/schedules.ts";
 import { checkMessage } from "./transport/check-message.ts";
@@ -92,6 +95,7 @@ const OPTION_NAMES = optionNames<ClientOptions>({
   connectTimeoutMs: true,
   logger: true,
   parseJson: true,
+  middleware: true,
 });
 
 /** A misspelt quota would remove the real one. */
@@ -136,6 +140,7 @@ export class BatonClient implements Client {
   readonly #jobCalls: JobCalls;
   readonly #batchCalls: BatchCalls;
   readonly #warnings: Warnings;
+  readonly #throughMiddleware: ReturnType<typeof clientMiddleware>;
   readonly bulkChanges: Client["bulkChanges"];
   readonly queues: Client["queues"];
   readonly tasks: Client["tasks"];
@@ -153,12 +158,15 @@ export class BatonClient implements Client {
 
   constructor(options: ClientOptions) {
     const timeoutMs = checkedTimeoutMs(options.timeoutMs ?? CALL_TIMEOUT_MS_DEFAULT);
-    this.#services = openServices(resolveConnection(options), options.parseJson);
+    const connection = resolveConnection(options);
+    const { middleware = [], logger = stderrLogger } = options;
+    this.#throughMiddleware = clientMiddleware(middleware, connection.namespace, logger);
+    this.#services = openServices(connection, options.parseJson);
     this.#streams = { ...this.#services, jobs: this.#services.raw };
     const connectTimeoutMs = options.connectTimeoutMs ?? CONNECT_TIMEOUT_MS_DEFAULT;
     this.#safe = { timeoutMs, connectTimeoutMs, repeat: "safe" };
     this.#once = { timeoutMs, connectTimeoutMs, repeat: "once" };
-    this.#warnings = new Warnings(options.logger ?? stderrLogger);
+    this.#warnings = new Warnings(logger);
     this.#batchCalls = {
       countJobs: (filter) => this.countJobs(filter),
       pollJobs: (filter, signal) => this.#count(filter, { ...THROUGH_OUTAGES, signal }),
@@ -226,8 +234,10 @@ export class BatonClient implements Client {
     if (secrets.length > 0 && isJson(options?.inputContentType)) {
       spec.input = Buffer.from(redactJson(String(spec.input), new Redactor(secrets).input));
     }
-    const submit = () => submitJob(this.#services, spec, this.#once);
-    const submitted = await this.#withDefinitions([task], submit);
+    const [submitted] = await this.#throughMiddleware([spec], async ([job = spec]) => [
+      await this.#withDefinitions([task], () => submitJob(this.#services, job, this.#once)),
+    ]);
+    assert(submitted !== undefined);
     if (submitted.warning !== undefined) this.#warnings.tell(submitted.warning);
     return this.#handle<Output>(submitted);
   }
@@ -245,9 +255,10 @@ export class BatonClient implements Client {
       jobs.push(spec instanceof Promise ? await spec : spec);
     }
     checkBulkBytes(jobs);
-    const submit = () => submitJobs(this.#services, jobs, this.#once);
     const tasks = new Set(requests.map((request) => request.task));
-    const submitted = await this.#withDefinitions([...tasks], submit);
+    const submitted = await this.#throughMiddleware(jobs, (specs) =>
+      this.#withDefinitions([...tasks], () => submitJobs(this.#services, specs, this.#once)),
+    );
     const handles = submitted.map((job) => {
       if (job.warning !== undefined) this.#warnings.tell(job.warning);
       return this.#handle<Output>(job);
@@ -260,7 +271,8 @@ export class BatonClient implements Client {
     options: SubmitStreamOptions = {},
   ): Promise<SubmitStreamResult> {
     const limits = { ...this.#once, signal: options.signal, waitsForRateLimit: true };
-    return submitStream((jobs) => submitJobs(this.#services, jobs, limits), requests, options);
+    const submit = (jobs: JobSpec[]) => submitJobs(this.#services, jobs, limits);
+    return submitStream((jobs) => this.#throughMiddleware(jobs, submit), requests, options);
   }
 
   job<Output>(id: string): JobHandle<Output> {

@@ -192,3 +192,32 @@ export { createWorker } from "./worker/create-worker.ts";
 export type { WorkerLogger } from "./base/logger.ts";
 export type { WorkerOptions } from "./worker/options.ts";
 export type { Worker, WorkerState } from "./worker/worker.ts";
+export type {
+  AcceptedJob,
+  EnqueueMiddleware,
+  Middleware,
+  PendingJob,
+  RunMiddleware,
+} from "./middleware/middleware.ts";
+export { channelKind, ruleKind } from "./plugins/extensions.ts";
+export type {
+  BatonEvent,
+  CallContext,
+  ChannelDelivery,
+  ChannelKind,
+  ChannelMessage,
+  DueTick,
+  EndedTick,
+  EventListener,
+  EventSource,
+  Extensions,
+  RecipientResult,
+  RuleKind,
+  SourceContext,
+  SourceJob,
+  SourceMessage,
+  TickChange,
+  TickVerdict,
+} from "./plugins/extensions.ts";
+export { definePlugin, isPlugin } from "./plugins/plugin.ts";
+export type { Plugin, PluginContext, PluginOptions } from "./plugins/plugin.ts";

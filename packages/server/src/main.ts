@@ -3,6 +3,7 @@ import { addAbortListener } from "node:events";
 import { hostname } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 
+import type { Plugin } from "@baton/sdk";
 import type pg from "pg";
 import type { Logger } from "pino";
 
@@ -28,6 +29,7 @@ import { DATABASE_ANSWER_MS_MAX, READ_CONNECTIONS_MAX, READ_MS_MAX } from "./bas
 import { VERSION } from "./base/version.ts";
 import { COMPATIBILITY_APIS } from "./compat/apis.ts";
 import { CONDUCTOR_TRANSLATIONS } from "./compat/conductor/domain/dialect.ts";
+import { handlerSource } from "./compat/conductor/kafka-events.ts";
 import { startEventHandlers } from "./compat/start-events.ts";
 import type { Config, TlsFiles } from "./config/config.ts";
 import type { Profile } from "./config/settings.ts";
@@ -44,11 +46,14 @@ import type { Retention } from "./engine/dispatch/loops/pruner.ts";
 import { SYSTEM_QUEUE, SYSTEM_TASKS } from "./engine/domain/new-job.ts";
 import { engineModule } from "./engine/module.ts";
 import { noteRefusedServer, requireRightClock } from "./engine/transactions/refuse-server.ts";
-import { startKafka } from "./kafka/start-kafka.ts";
+import { kafkaPlugin, type Kafka, type KafkaParts } from "./kafka/kafka-plugin.ts";
+import { channelPlugin } from "./notifications/channels/channel-plugin.ts";
 import { createHeartbeat } from "./notifications/channels/heartbeat.ts";
-import { createSend } from "./notifications/channels/send.ts";
 import { notificationModule, type NotificationOptions } from "./notifications/module.ts";
-import { scheduleModule } from "./schedules/module.ts";
+import { moduleOptionsOf } from "./plugins/module-options.ts";
+import { startPluginLoops } from "./plugins/plugin-loops.ts";
+import { startPlugins, type Plugins } from "./plugins/start-plugins.ts";
+import { scheduleModule, type ScheduleOptions } from "./schedules/module.ts";
 import { DatabaseMeasure } from "./telemetry/database-measure.ts";
 import { startMetrics } from "./telemetry/start-metrics.ts";
 import { startTracing } from "./telemetry/tracing.ts";
@@ -102,7 +107,12 @@ export interface StartOptions {
 }
 
 export interface ModuleOptions
-  extends EngineOptions, AccessOptions, NotificationOptions, Pick<WorkflowOptions, "publicUrl"> {
+  extends
+    EngineOptions,
+    AccessOptions,
+    NotificationOptions,
+    ScheduleOptions,
+    Pick<WorkflowOptions, "publicUrl"> {
   readonly retention: Retention;
 }
 
@@ -114,7 +124,7 @@ export async function startModules(options: ModuleOptions): Promise<App> {
     ...options,
     translations: CONDUCTOR_TRANSLATIONS,
   });
-  const schedules = scheduleModule(engine, workflows.work);
+  const schedules = scheduleModule(engine, workflows.work, options);
   const notifications = notificationModule(engine, options);
   const others = [workflows, schedules, notifications, appModule(engine, workflows, schedules)];
   return startApp(engine, access, others, options.retention);
@@ -154,6 +164,11 @@ export async function startServer({
     const tls = config.tls && (await openTls(config.tls, config.profile, logger));
     if (tls !== undefined) stops.push(["the watch over certificates", async () => tls.close()]);
     freeHttpPort = await listenDuringStartup(config, tls);
+    const { kafka, ...plugins } = await startServerPlugins(config, logger, () => ({
+      db,
+      handlers: handlerSource(engine.entrance),
+    }));
+    stops.push(["plugins", plugins.close]);
     onStep?.("starting PostgreSQL");
     const postgres = await startPostgres(config, logger);
     if (postgres !== undefined) stops.push(["PostgreSQL", () => postgres.stop()]);
@@ -214,7 +229,7 @@ export async function startServer({
       leases,
       logger,
       servesHttp: true,
-      send: createSend(config.channelAddresses ?? "private"),
+      ...moduleOptionsOf(plugins.all),
       heartbeat:
         config.heartbeatUrl === undefined
           ? undefined
@@ -223,15 +238,8 @@ export async function startServer({
       spans: tracing?.spans,
     });
     stops.push(["the engine", () => engine.stop()]);
-    const kafka =
-      config.kafka &&
-      startKafka(config.kafka, {
-        db,
-        entrance: engine.entrance,
-        loops: engine.counting.loops,
-        logger,
-      });
-    if (kafka !== undefined) stops.push(["Kafka", () => kafka.stop()]);
+    const loopParts = { db, entrance: engine.entrance, loops: engine.counting.loops };
+    stops.push(["the loops of plugins", await startPluginLoops(plugins.all, loopParts)]);
     stops.push(["event handlers", startEventHandlers(engine, { ...config, kafka, logger })]);
 
     const firstKey = config.access?.makesFirstKey === true ? await makeFirstKey(db) : undefined;
@@ -333,6 +341,22 @@ export async function startServer({
     );
     throw error;
   }
+}
+
+/** Starts Baton's own plugins for servers, and those of the configuration. @throws AppError invalid_config */
+export async function startServerPlugins(
+  config: Config,
+  logger: Logger,
+  kafkaParts: () => KafkaParts,
+  more: readonly Plugin[] = [],
+): Promise<Plugins & { readonly kafka: Kafka | undefined }> {
+  const kafka = config.kafka && kafkaPlugin(config.kafka, kafkaParts);
+  const own = [
+    ...more,
+    channelPlugin(config.channelAddresses ?? "private"),
+    ...(kafka ? [kafka.plugin] : []),
+  ];
+  return { ...(await startPlugins(own, config.plugins, logger)), kafka };
 }
 
 async function startPostgres(

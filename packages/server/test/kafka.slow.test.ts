@@ -11,13 +11,15 @@ import { aStage } from "../../../test/stage.ts";
 import { createHttpApp } from "../src/api/http/http.ts";
 import type { LoopFigures } from "../src/base/loop-tally.ts";
 import { COMPATIBILITY_APIS } from "../src/compat/apis.ts";
+import { handlerSource } from "../src/compat/conductor/kafka-events.ts";
 import { startEventHandlers } from "../src/compat/start-events.ts";
 import type { KafkaSettings } from "../src/config/config.ts";
 import type { Database } from "../src/db/db.ts";
 import { sql } from "../src/db/sql.ts";
 import { pruneJobs } from "../src/engine/dispatch/loops/prune-jobs.ts";
-import { readerGet } from "../src/engine/store/event-reader.ts";
-import { startKafka } from "../src/kafka/start-kafka.ts";
+import { kafkaPlugin } from "../src/kafka/kafka-plugin.ts";
+import { startPluginLoops } from "../src/plugins/plugin-loops.ts";
+import { startPlugins } from "../src/plugins/start-plugins.ts";
 import { aKafka, kafkaMissing, SCRAM_USER, type KafkaBroker } from "./a-kafka.ts";
 import { anEngine, aPlayedWorker, type StartedEngine } from "./an-engine.ts";
 import { aDatabase, aDatabaseConnection, databaseUrl } from "./database.ts";
@@ -155,19 +157,22 @@ describe("Kafka", { skip: missing }, () => {
       ...{ ...engine, db, log },
       connect: async (settings = {}) => {
         const config = { ...DEFAULTS, brokers: [broker.address], ...settings };
-        const kafka = startKafka(config, { db, entrance, loops: counting.loops, logger });
+        const kafka = kafkaPlugin(config, () => ({ db, handlers: handlerSource(entrance) }));
+        const plugins = await startPlugins([kafka.plugin], [], logger);
+        const stopLoops = await startPluginLoops(plugins.all, {
+          db,
+          entrance,
+          loops: counting.loops,
+        });
         const stopHandlers = startEventHandlers(engine, {
           kafka,
           logger,
           payloadBytesMax: 1_000_000,
         });
         let stopping: Promise<void> | undefined;
-        const stop = (): Promise<void> => (stopping ??= stopHandlers().then(kafka.stop));
+        const stop = (): Promise<void> =>
+          (stopping ??= stopHandlers().then(stopLoops).then(plugins.close));
         own.after(stop);
-        const { eventsTopic } = config;
-        await until(
-          async () => !eventsTopic || (await readerGet(db, `kafka ${eventsTopic}`)).length > 0,
-        );
         return stop;
       },
       inputs: async (task = "pay") =>

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { stat } from "node:fs/promises";
-import { resolve } from "node:path";
+import { isAbsolute, resolve } from "node:path";
+import { fileURLToPath, pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 
 import { isTask, isWorkflow, type Task, type Workflow } from "@baton/sdk";
@@ -77,6 +78,40 @@ export async function loadWorkflows(path: string): Promise<readonly Workflow[]> 
   await assertFile(path, file);
   const values: readonly unknown[] = (await importModule(path, file)).map(([, value]) => value);
   return [...new Set(values.flat().filter(isWorkflow))];
+}
+
+/**
+ * The default export of a file, or of a package that is installed in the working directory or beside Baton.
+ *
+ * @throws Error that says what is wrong
+ */
+export async function importDefault(specifier: string): Promise<unknown> {
+  const file = await fileOf(specifier);
+  const module = await importFile(file).catch(async (cause: unknown) => {
+    throw new Error(await importProblem(file, cause), { cause });
+  });
+  return new Map(exportsOf(module)).get("default");
+}
+
+async function fileOf(specifier: string): Promise<string> {
+  const path = resolve(specifier);
+  if ((await stat(path).catch(() => undefined))?.isFile() === true) return path;
+  if (specifier.startsWith(".") || isAbsolute(specifier))
+    throw new Error(`there is no such file (${path}).`);
+  // Node's own `import.meta.resolve` has no stable way to name the importing file.
+  const { moduleResolve } = await import("import-meta-resolve");
+  const problems: unknown[] = [];
+  for (const from of [pathToFileURL(resolve("baton.yaml")), new URL(import.meta.url)]) {
+    try {
+      return fileURLToPath(moduleResolve(specifier, from, new Set(["node", "import"])));
+    } catch (error) {
+      problems.push(error);
+    }
+  }
+  const [cause] = problems;
+  const isMissing = cause instanceof Error && cause.message.startsWith("Cannot find package");
+  const missing = `there is no such file or package in ${process.cwd()}. Install a package with npm first.`;
+  throw new Error(isMissing ? missing : String(cause), { cause });
 }
 
 function slowMessage(path: string): string {

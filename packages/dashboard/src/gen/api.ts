@@ -143,7 +143,8 @@ export type CalendarBody = {
 export type Channels = {
   readonly channels: readonly ({
     readonly name?: string;
-    readonly kind?: "webhook" | "slack" | "email" | "sms";
+    /** webhook, slack, email, sms, or a kind that a plugin adds. */
+    readonly kind?: string;
     readonly quietHours?: {
       /** Local time, such as 22:00. */
       readonly from: string;
@@ -844,7 +845,7 @@ export type Schedule = {
   readonly updatedAt: string;
   /** Warnings about valid but probably unintended settings. */
   readonly warnings: readonly (string)[];
-  /** When a schedule ticks. One of cron, every and at is given. */
+  /** When a schedule ticks. One of cron, every, at and custom is given. */
   readonly rule: {
     /** One or more cron expressions, such as 0 9 * * 1-5. */
     readonly cron?: readonly (string)[] | string | null;
@@ -858,6 +859,12 @@ export type Schedule = {
     } | null;
     /** Timestamps: RFC 3339 with an offset. */
     readonly at?: readonly (string)[] | string | null;
+    readonly custom?: {
+      /** A kind of rule that a plugin adds. */
+      readonly kind: string;
+      /** JSON, as the kind defines it. */
+      readonly options?: unknown;
+    } | null;
     /** IANA name, such as Europe/Lisbon. Default: UTC. */
     readonly timeZone?: string | null;
     readonly clockChange?: {
@@ -940,7 +947,7 @@ export type Schedule = {
 
 export type ScheduleBody = {
   readonly description?: string | null;
-  /** When a schedule ticks. One of cron, every and at is given. */
+  /** When a schedule ticks. One of cron, every, at and custom is given. */
   readonly rule: {
     /** One or more cron expressions, such as 0 9 * * 1-5. */
     readonly cron?: readonly (string)[] | string | null;
@@ -954,6 +961,12 @@ export type ScheduleBody = {
     } | null;
     /** Timestamps: RFC 3339 with an offset. */
     readonly at?: readonly (string)[] | string | null;
+    readonly custom?: {
+      /** A kind of rule that a plugin adds. */
+      readonly kind: string;
+      /** JSON, as the kind defines it. */
+      readonly options?: unknown;
+    } | null;
     /** IANA name, such as Europe/Lisbon. Default: UTC. */
     readonly timeZone?: string | null;
     readonly clockChange?: {

@@ -106,7 +106,7 @@ function isConverter(value: unknown): value is Converter {
   );
 }
 
-function toIssue(issue: StandardSchemaV1.Issue): InputIssue {
+export function toIssue(issue: StandardSchemaV1.Issue): InputIssue {
   const path = (issue.path ?? []).map((part) => {
     const key = typeof part === "object" ? part.key : part;
     return typeof key === "symbol" ? String(key) : key;

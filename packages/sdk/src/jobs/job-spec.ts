@@ -124,7 +124,8 @@ function taskName(task: Task | string): string {
   );
 }
 
-function encodeInput(
+/** @throws BatonError invalid_argument */
+export function encodeInput(
   task: string,
   input: unknown,
   contentType: string | undefined,

@@ -66,7 +66,7 @@ export async function toWireSchedule({ task, ...schedule }: ScheduleRequest): Pr
 }
 
 export function toWireRule(rule: ScheduleRule): WireRule {
-  const { every, calendars, clockChange } = rule;
+  const { every, custom, calendars, clockChange } = rule;
   return {
     cron: listOf("cron", rule.cron).map(String),
     dialect: rule.dialect ?? "",
@@ -75,6 +75,7 @@ export function toWireRule(rule: ScheduleRule): WireRule {
       anchorAt: instantText("every.anchorAt", every.anchorAt),
     },
     at: listOf("at", rule.at).map((instant) => instantText("at", instant)),
+    custom: custom && { kind: custom.kind, options: JSON.stringify(custom.options) ?? "" },
     timeZone: rule.timeZone ?? "",
     skippedTimes: clockChange?.skipped ?? "",
     doubledTimes: clockChange?.doubled ?? "",
@@ -154,7 +155,7 @@ export function toSchedule(schedule: WireSchedule, parse: ParseJson = JSON.parse
 }
 
 function toRule(rule: WireRule): Schedule["rule"] {
-  const { every, calendars } = rule;
+  const { every, custom, calendars } = rule;
   const clockChange = withoutAbsent({
     skipped: present(rule.skippedTimes),
     doubled: present(rule.doubledTimes),
@@ -165,6 +166,10 @@ function toRule(rule: WireRule): Schedule["rule"] {
     every:
       every && withoutAbsent({ intervalMs: every.intervalMs, anchorAt: present(every.anchorAt) }),
     at: rule.at.length === 0 ? undefined : rule.at,
+    custom: custom && {
+      kind: custom.kind,
+      ...(custom.options !== "" && { options: JSON.parse(custom.options) as unknown }),
+    },
     timeZone: present(rule.timeZone),
     clockChange: Object.keys(clockChange).length === 0 ? undefined : clockChange,
     calendars:

@@ -6,7 +6,7 @@ import type { EnqueueOptions } from "../jobs/enqueue-options.ts";
 /** An instant: a `Date`, or RFC 3339 text with an offset. */
 export type Instant = Date | string;
 
-/** When a schedule ticks. Exactly one of `cron`, `every` and `at` is given. */
+/** When a schedule ticks. Exactly one of `cron`, `every`, `at` and `custom` is given. */
 export interface ScheduleRule {
   /** One line or several, such as `0 9 * * 1-5`; the schedule ticks when any of them does. */
   readonly cron?: string | readonly string[] | undefined;
@@ -17,6 +17,8 @@ export interface ScheduleRule {
     | { readonly intervalMs: number; readonly anchorAt?: Instant | undefined }
     | undefined;
   readonly at?: Instant | readonly Instant[] | undefined;
+  /** A kind of rule that a plugin of the server adds. */
+  readonly custom?: { readonly kind: string; readonly options?: unknown } | undefined;
   /** IANA name, such as `Europe/Lisbon`. @default "UTC" */
   readonly timeZone?: string | undefined;
   readonly clockChange?:
@@ -90,6 +92,7 @@ const RULE_NAMES = optionNames<ScheduleRule>({
   dialect: true,
   every: true,
   at: true,
+  custom: true,
   timeZone: true,
   clockChange: true,
   calendars: true,

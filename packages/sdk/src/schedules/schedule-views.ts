@@ -1,6 +1,6 @@
 /** Schedules, ticks and calendars as the client gives them. */
 import type { View } from "../base/view.ts";
-import type * as wire from "../contract.ts";
+import type * as wire from "../transport/wire.ts";
 import type { RetryPolicy } from "../jobs/retry-policy.ts";
 import type { WantedLabels } from "../jobs/wants.ts";
 
@@ -17,6 +17,7 @@ export interface Schedule {
       | { readonly intervalMs: number; readonly anchorAt?: string | undefined }
       | undefined;
     readonly at?: readonly string[] | undefined;
+    readonly custom?: { readonly kind: string; readonly options?: unknown } | undefined;
     readonly timeZone?: string | undefined;
     readonly clockChange?:
       | { readonly skipped?: string | undefined; readonly doubled?: string | undefined }

@@ -1,6 +1,7 @@
 import { BatonError } from "../base/errors.ts";
 import { jsonFault } from "../base/json-fault.ts";
 import { PROGRESS_BYTES_MAX } from "../base/limits.ts";
+import type { LeasedJob } from "../gen/baton/v1/worker.ts";
 import type {
   EnqueueNext,
   HandlerJobInfo,
@@ -40,10 +41,13 @@ export interface ReportSink {
 export class AttemptContext implements HandlerContext {
   readonly #attempt: Attempt;
   readonly #sink: ReportSink;
+  readonly #leased: LeasedJob;
   #job: HandlerJobInfo | undefined;
   #log: TaskLog | undefined;
 
-  constructor(attempt: Attempt, sink: ReportSink) {
+  /** @param leased the job with the input that middleware has passed on */
+  constructor(attempt: Attempt, sink: ReportSink, leased: LeasedJob = attempt.job) {
+    this.#leased = leased;
     this.#attempt = attempt;
     this.#sink = sink;
   }
@@ -54,7 +58,7 @@ export class AttemptContext implements HandlerContext {
   }
 
   get inputText(): string | undefined {
-    const { input, inputContentType } = this.#attempt.job;
+    const { input, inputContentType } = this.#leased;
     return input.length > 0 && isJson(inputContentType || undefined) ? String(input) : undefined;
   }
 

@@ -14,6 +14,7 @@ import type {
   StopAttempt,
 } from "../gen/baton/v1/worker.ts";
 import { controlOf } from "../jobs/control-errors.ts";
+import { aroundRun } from "../middleware/around-run.ts";
 import { AttemptContext, toJobInfo, type ReportSink } from "./attempt-context.ts";
 import { Attempt, type Ending, type StopReason } from "./attempt.ts";
 import { BlockWatch } from "./block-watch.ts";
@@ -242,10 +243,17 @@ export class Attempts {
     this.#blocks.start();
     const file = settings.isolatedFiles.get(attempt.job.task);
     if (file === undefined) this.#handlerCount += 1;
-    const run = (): Promise<Settlement> =>
+    const handle = (job: LeasedJob): Promise<Settlement> =>
       file === undefined
-        ? execute(settings.tasks, attempt.job, new AttemptContext(attempt, sink))
-        : runIsolated(attempt, file, { settings, sink, resultBytesMax: this.#resultBytesMax });
+        ? execute(settings.tasks, job, new AttemptContext(attempt, sink, job))
+        : runIsolated(attempt, file, { job, settings, sink, resultBytesMax: this.#resultBytesMax });
+    const run = (): Promise<Settlement> =>
+      settings.runLayers.length === 0
+        ? handle(attempt.job)
+        : aroundRun(settings.runLayers, attempt.job, {
+            contextOf: (job) => new AttemptContext(attempt, sink, job),
+            run: handle,
+          });
     const span = startHandlerSpan(attempt.job);
     void (span === undefined ? run() : span.run(run)).then((settlement) => {
       const thrown = thrownBy(settlement);

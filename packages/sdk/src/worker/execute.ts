@@ -48,15 +48,15 @@ function handle(
   return Promise.resolve(steps.handle(validation.value, context)).then(returned, threw);
 }
 
-function returned(value: unknown): Settlement {
+export function returned(value: unknown): Settlement {
   return { kind: "returned", value };
 }
 
-function threw(error: unknown): Settlement {
+export function threw(error: unknown): Settlement {
   return { kind: "threw", error };
 }
 
-function readInput(
+export function readInput(
   job: LeasedJob,
 ):
   | { readonly kind: "read"; readonly value: unknown }

@@ -15,6 +15,7 @@ import { shown } from "../base/shown.ts";
 import type { HandlerJobInfo } from "../jobs/context.ts";
 import { toWireTaskDefinition } from "../jobs/job-spec.ts";
 import { isCollectingTasks, isTask, type Task } from "../jobs/task.ts";
+import { layersOf, type Middleware, type RunMiddleware } from "../middleware/middleware.ts";
 import { checkMessage, checkText } from "../transport/check-message.ts";
 import {
   resolveConnection,
@@ -76,6 +77,8 @@ export interface WorkerOptions extends ConnectionOptions {
    * their modules through it. @default Node imports them
    */
   readonly loader?: string | undefined;
+  /** `run` wraps each attempt, and `enqueue` each `ctx.enqueue`. */
+  readonly middleware?: readonly Middleware[] | undefined;
   /** @default warnings and errors to stderr */
   readonly logger?: WorkerLogger | undefined;
 }
@@ -89,6 +92,8 @@ export interface WorkerSettings {
   /** Modules of isolated tasks, by task. */
   readonly isolatedFiles: ReadonlyMap<string, string>;
   readonly loader: string | undefined;
+  readonly middleware: readonly Middleware[];
+  readonly runLayers: readonly RunMiddleware[];
   readonly workflows: readonly Workflow[];
   readonly queues: readonly string[];
   /** Changed by `Worker.setSlots`. */
@@ -117,6 +122,7 @@ const OPTION_NAMES = optionNames<WorkerOptions>({
   onError: true,
   logger: true,
   loader: true,
+  middleware: true,
   address: true,
   namespace: true,
   apiKey: true,
@@ -153,6 +159,7 @@ export function resolveWorkerOptions(options: WorkerOptions): WorkerSettings {
     onError,
     logger,
     loader,
+    middleware = [],
     ...connectionOptions
   } = options;
   const other = workflows.findIndex((one) => !isWorkflow(one));
@@ -176,6 +183,8 @@ export function resolveWorkerOptions(options: WorkerOptions): WorkerSettings {
       ),
     ),
     loader,
+    middleware,
+    runLayers: layersOf(middleware, "run"),
     workflows,
     queues,
     slots,

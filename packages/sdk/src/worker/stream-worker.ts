@@ -433,8 +433,8 @@ class StreamWorker implements Worker {
 
   /** Its own connection: the worker's carries one stream. Made for the first handler that submits. */
   #ownClient(): BatonClient {
-    const { connectionOptions, logger } = this.#settings;
-    return (this.#client ??= new BatonClient({ ...connectionOptions, logger }));
+    const { connectionOptions, logger, middleware } = this.#settings;
+    return (this.#client ??= new BatonClient({ ...connectionOptions, logger, middleware }));
   }
 
   #close(): void {

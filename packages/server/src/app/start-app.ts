@@ -40,7 +40,7 @@ export interface App extends Pick<Engine, "retire" | "drain"> {
   /** Calls `listener` once for each namespace whose workflows publish events, or have done so. */
   onEvents(listener: (namespace: string) => void): void;
   /** Moves the clock of a throw-away database forward, and looks for what is due then. */
-  skipTime(ms: number): Promise<void>;
+  readonly skipTime: (ms: number) => Promise<void>;
   /** Publishes this server's addresses in the list of servers. */
   announce(addresses: ServerAddresses): void;
   /** Resolves when this server must not go on. */

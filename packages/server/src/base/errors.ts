@@ -57,6 +57,8 @@ export const ERRORS = {
   approval_not_waiting: { http: 409, rpc: Rpc.FAILED_PRECONDITION, isRetryable: false },
   job_limit_reached: { http: 409, rpc: Rpc.FAILED_PRECONDITION, isRetryable: true },
   run_limit_reached: { http: 409, rpc: Rpc.FAILED_PRECONDITION, isRetryable: true },
+  plugin_refused: { http: 409, rpc: Rpc.FAILED_PRECONDITION, isRetryable: false },
+  plugin_failed: { http: 500, rpc: Rpc.INTERNAL, isRetryable: false },
   change_refused: { http: 409, rpc: Rpc.FAILED_PRECONDITION, isRetryable: false },
   run_finished: { http: 409, rpc: Rpc.FAILED_PRECONDITION, isRetryable: false },
   calendar_in_use: { http: 409, rpc: Rpc.FAILED_PRECONDITION, isRetryable: false },

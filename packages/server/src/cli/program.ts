@@ -20,6 +20,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<CommandModule>>> = {
   torture: () => import("./commands/torture.ts"),
   migrate: () => import("./commands/migrate.ts"),
   config: () => import("./commands/config.ts"),
+  plugins: () => import("./commands/plugins.ts"),
   certs: () => import("./commands/access/certs.ts"),
   submit: () => import("./commands/jobs/submit.ts"),
   status: () => import("./commands/jobs/status.ts"),
@@ -66,6 +67,7 @@ const GROUPS: Readonly<Record<string, string>> = {
   torture: "Run:",
   migrate: "Run:",
   config: "Run:",
+  plugins: "Run:",
   certs: "Run:",
   completion: "Other:",
 };

@@ -1,9 +1,8 @@
 import type { Logger } from "pino";
 
 import type { App } from "../app/start-app.ts";
-import type { Kafka } from "../kafka/start-kafka.ts";
+import type { Kafka } from "../kafka/kafka-plugin.ts";
 import { EventWorker } from "./conductor/event-worker.ts";
-import { handlerSource } from "./conductor/kafka-events.ts";
 
 interface EventOptions {
   readonly kafka: Kafka | undefined;
@@ -24,6 +23,5 @@ export function startEventHandlers(
     onError: (error) => logger.warn({ err: error }, "events cannot be handled; trying again"),
   });
   app.onEvents((namespace) => worker.take(namespace));
-  kafka?.consumeForHandlers(handlerSource(entrance));
   return () => worker.stop();
 }

@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { parse, YAMLParseError } from "yaml";
 
 import { AppError } from "../base/errors.ts";
+import { isJsonObject } from "../base/json/exact-json.ts";
 import { nearestText } from "./config.ts";
 import { decodeText } from "./decode-text.ts";
 import { OTHER_GROUPS, OTHER_KEYS, type Entry, type Environment } from "./other-keys.ts";
@@ -33,7 +34,7 @@ const OWN_KEYS: readonly string[] = [
  * @throws AppError invalid_config
  */
 export function readConfigFile(file: string, environment: Environment): FileSettings {
-  const leaves = [...leavesOf(contentOf(file), file)];
+  const leaves = [...leavesOf(contentOf(file, "failsafe"), file)];
   const otherKeys = new Set(
     leaves.map(([key]) => key.toLowerCase()).filter((key) => OTHER_KEYS.has(key)),
   );
@@ -43,7 +44,8 @@ export function readConfigFile(file: string, environment: Environment): FileSett
   const others = new Map<string, Entry>();
   const unknown: string[] = [];
   for (const [key, text] of leaves) {
-    const read = (): string => expanded(text, environment, `${file}: ${key}`);
+    const expand = (one: string): string => expanded(one, environment, `${file}: ${key}`);
+    const read = (): string => (key === PLUGINS ? pluginsOf(file, expand) : expand(text));
     const entry = { key, from: `${key} in ${file}`, isOfFile: true, read };
     const lower = key.toLowerCase();
     // `cluster:` without keys is an empty group.
@@ -59,10 +61,21 @@ export function readConfigFile(file: string, environment: Environment): FileSett
   return { own, others, otherKeys, unknown };
 }
 
-function contentOf(file: string): unknown {
+const PLUGINS = "plugins";
+
+/** As JSON. Settings of plugins keep their structure, and have the types of YAML. */
+function pluginsOf(file: string, expand: (text: string) => string): string {
+  const content = contentOf(file, "core");
+  const plugins = isJsonObject(content) ? content[PLUGINS] : undefined;
+  return JSON.stringify(plugins ?? [], (_name, value: unknown) =>
+    typeof value === "string" ? expand(value) : value,
+  );
+}
+
+/** @param schema `failsafe` keeps all values as they are written: 1.10 is a name, and no number */
+function contentOf(file: string, schema: "failsafe" | "core"): unknown {
   try {
-    // All values as they are written: 1.10 is a name, and no number.
-    return parse(decodeText(readFileSync(file)), { schema: "failsafe", merge: true });
+    return parse(decodeText(readFileSync(file)), { schema, merge: true });
   } catch (error) {
     if (error instanceof YAMLParseError) {
       // The lines below the first show the text of the file, where secrets may stand.
@@ -93,7 +106,8 @@ function* leavesOf(
   }
   for (const [name, value] of Object.entries(content)) {
     const key = `${prefix}${name}`;
-    if (typeof value === "string") yield [key, value];
+    if (key === PLUGINS) yield [key, ""];
+    else if (typeof value === "string") yield [key, value];
     else if (isTextList(value)) yield [key, value.join(",")];
     else yield* leavesOf(value, file, `${key}.`);
   }

@@ -9,6 +9,7 @@ import { nearestName } from "../base/nearest-name.ts";
 import type { CallLimits } from "../base/token-bucket.ts";
 import type { SchedulingPolicy } from "../engine/domain/scheduling-policy.ts";
 import type { ChannelAddresses } from "../notifications/domain/channel-addresses.ts";
+import type { PluginEntry } from "./plugin-entries.ts";
 import { settingDocs, Settings, type Profile, type Values } from "./settings.ts";
 
 /** Organization of the authority that `baton certs init` makes. */
@@ -102,6 +103,7 @@ export interface Config {
   readonly channelAddresses: ChannelAddresses | undefined;
   /** Whether the server starts a worker for the queue `system`. */
   readonly hasSystemWorker: boolean;
+  readonly plugins: readonly PluginEntry[];
   readonly heartbeatUrl: string | undefined;
   /** Absent: no Kafka. */
   readonly kafka: KafkaSettings | undefined;
@@ -205,6 +207,7 @@ export function readConfig(
     },
     channelAddresses: settings.BATON_CHANNEL_ADDRESSES,
     hasSystemWorker: settings.BATON_SYSTEM_WORKER === "on",
+    plugins: settings.BATON_PLUGINS ?? [],
     heartbeatUrl: settings.BATON_HEARTBEAT_URL,
     kafka: settings.BATON_KAFKA_BROKERS && {
       brokers: settings.BATON_KAFKA_BROKERS,

@@ -22,6 +22,7 @@ import {
 import { SCHEDULING_POLICIES } from "../engine/domain/scheduling-policy.ts";
 import { readSecretKeys } from "../engine/domain/sealed-secret.ts";
 import { CHANNEL_ADDRESSES } from "../notifications/domain/channel-addresses.ts";
+import { PluginEntries } from "./plugin-entries.ts";
 
 declare module "zod" {
   interface GlobalMeta {
@@ -397,6 +398,11 @@ const SETTINGS = {
     .describe(
       "Whether the server runs the steps script, jq and http of workflows, in a process of its own. off: run `baton worker --queues system` instead.",
     ),
+  BATON_PLUGINS: PluginEntries.optional()
+    .describe(
+      "Packages or files of plugins, separated by commas, or JSON with their settings. See docs/plugins.md.",
+    )
+    .meta({ isSecret: true, type: ["string", "array", "object"] }),
   BATON_HEARTBEAT_URL: z
     .url({ protocol: /^https?$/, error: "must be an http or https URL" })
     .optional()

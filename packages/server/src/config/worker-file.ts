@@ -1,7 +1,9 @@
 /** What the configuration file, and the variables of other schedulers, say to workers. */
+import { AppError } from "../base/errors.ts";
 import { readSources } from "./config-sources.ts";
-import type { Entry, Environment } from "./other-keys.ts";
+import { variableEntry, type Entry, type Environment } from "./other-keys.ts";
 import { logLevelOf } from "./other-settings.ts";
+import { PluginEntries, type PluginEntry } from "./plugin-entries.ts";
 
 /** The keys of each setting. */
 const KEYS = {
@@ -30,4 +32,14 @@ export function readWorkerEntries(environment: Environment, directory?: string):
     logLevel: level && { ...level, read: () => logLevelOf(level.read()) },
     host: entryOf(KEYS.host),
   };
+}
+
+/** The plugins of a worker are named like those of a server. @throws AppError invalid_config */
+export function readWorkerPlugins(environment: Environment): readonly PluginEntry[] {
+  const entry = environment["BATON_PLUGINS"]
+    ? variableEntry("BATON_PLUGINS", environment)
+    : readSources(environment, undefined).own.get("plugins");
+  const { data, error } = PluginEntries.safeParse(entry?.read() ?? "[]");
+  if (data !== undefined) return data;
+  throw new AppError("invalid_config", `${entry?.from} ${error?.issues[0]?.message}.`);
 }

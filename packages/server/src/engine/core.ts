@@ -1,6 +1,7 @@
 /** What all parts of the engine need, and the dispatch that is wired from it. */
 import type { Logger } from "pino";
 
+import type { AroundSubmit } from "./domain/job-spec.ts";
 import { logFailure } from "./log-failure.ts";
 import { DueService } from "../base/due-service.ts";
 import type { AppError } from "../base/errors.ts";
@@ -53,6 +54,8 @@ export interface EngineOptions {
   readonly spans?: JobSpans | undefined;
   /** Encrypt secrets. @default none: there can be no secrets */
   readonly secretKeys?: SecretKeys | undefined;
+  /** The enqueue middleware of plugins. */
+  readonly aroundSubmit?: AroundSubmit | undefined;
 }
 
 /** How long a start waits for a database that is unavailable for a moment, or for a machine that is busy. */

@@ -79,6 +79,7 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
   const parts: EngineParts = {
     ...{ db, reads, owners, secretKeys, spans, quotas },
     ...{ lanes, submissions, watchers, holds, workerDoor, announce },
+    aroundSubmit: options.aroundSubmit,
     databaseConnections: core.databaseConnections,
     loopReports: new LoopReports(core),
     summaries: summariesOf(core),

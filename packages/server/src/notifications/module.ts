@@ -5,12 +5,15 @@ import { dropPartitions, historyDays } from "../engine/dispatch/loops/pruner.ts"
 import type { Engine } from "../engine/module.ts";
 import { provide, type Module } from "../engine/server-module.ts";
 import { NotificationService } from "./dispatch/notification-service.ts";
+import type { ChannelKinds } from "./domain/channel.ts";
 import { NOTIFICATION_LOOP, type Send } from "./domain/notification.ts";
 import { CHANNELS } from "./operations/channels.ts";
 
 export interface NotificationOptions {
   /** Sends messages through channels. @default none arrives */
   readonly send?: Send | undefined;
+  /** The kinds of channels that plugins add. */
+  readonly channelKinds?: ChannelKinds | undefined;
   /** For links, ending in a slash. @default this server's own address */
   readonly publicUrl?: string | undefined;
   /** Whether this server will announce an address. Messages then wait for it, to have links. @default false */
@@ -21,13 +24,20 @@ export interface NotificationOptions {
 
 export function notificationModule(
   { core, parts }: Engine,
-  { send = sendNothing, heartbeat, publicUrl, servesHttp = false }: NotificationOptions,
+  {
+    send = sendNothing,
+    channelKinds,
+    heartbeat,
+    publicUrl,
+    servesHttp = false,
+  }: NotificationOptions,
 ): Module {
   const baseUrl = (): string | undefined =>
     publicUrl ?? (core.lease.httpAddress && `${core.lease.httpAddress}/`);
   const service = new NotificationService({
     ...core,
     send,
+    channelKinds,
     heartbeat: heartbeat && (async () => (core.loops.isAnyStalled ? undefined : heartbeat())),
     baseUrl,
     mayWrite: () => !servesHttp || baseUrl() !== undefined,
@@ -41,7 +51,7 @@ export function notificationModule(
   service.onFree(() => loop.wake(0));
   loop.start();
   return {
-    operations: provide(CHANNELS, { ...parts, send }),
+    operations: provide(CHANNELS, { ...parts, send, channelKinds }),
     prune: (db, retention) => dropPartitions(db, historyDays(retention), "delivery"),
     wake: () => loop.wake(0),
     stop: async () => {

@@ -1,9 +1,13 @@
 /** Schedules and calendars. Schedules own the jobs of their ticks. */
+import { DueService } from "../base/due-service.ts";
 import { dropPartitions, historyDays } from "../engine/dispatch/loops/pruner.ts";
+import { logFailure } from "../engine/log-failure.ts";
 import type { Engine } from "../engine/module.ts";
 import { provide, type Module } from "../engine/server-module.ts";
 import type { OwnedWork } from "../engine/transactions/job-owner.ts";
+import { GATE_LOOP, HOLD_MARGIN_MS, TickGate, type TickHook } from "./dispatch/tick-gate.ts";
 import { backfillPass, tickPass } from "./dispatch/ticker.ts";
+import { NO_KINDS, type CustomKinds } from "./domain/custom-ticks.ts";
 import { loadTimeZones } from "./domain/zone-offsets.ts";
 import { SCHEDULE_CHANGES } from "./operations/schedule-changes.ts";
 import { SCHEDULE_READS } from "./operations/schedule-reads.ts";
@@ -13,17 +17,39 @@ import { scheduleOwner } from "./transactions/schedule-owner.ts";
 export const SCHEDULE_OPERATIONS = { ...SCHEDULE_READS, ...SCHEDULE_CHANGES };
 
 export interface Schedules extends Module {
-  readonly parts: { readonly schedules: ScheduleParts };
+  readonly parts: { readonly schedules: ScheduleParts; readonly tickGate: TickGate };
+}
+
+/** What plugins add. */
+export interface ScheduleOptions {
+  readonly ruleKinds?: CustomKinds | undefined;
+  readonly tickHook?: TickHook | undefined;
 }
 
 /** @param work starts what ticks ask for */
-export function scheduleModule({ core, parts: engine }: Engine, work: OwnedWork): Schedules {
+export function scheduleModule(
+  { core, parts: engine }: Engine,
+  work: OwnedWork,
+  { ruleKinds: kinds = NO_KINDS, tickHook }: ScheduleOptions,
+): Schedules {
   const { owners, announce } = engine;
-  const schedules: ScheduleParts = { owners, payloadBytesMax: core.payloadBytesMax, ...work };
+  // Not among the passes that every write of a delayed job wakes.
+  const gateLoop = new DueService({}, (error, name) => logFailure(core.logger, error, name));
+  const wake = (): void => gateLoop.wake(0);
+  const gate = tickHook && {
+    plugins: tickHook.plugins,
+    holdMs: tickHook.timeoutMs + HOLD_MARGIN_MS,
+    wake,
+  };
+  const { payloadBytesMax } = core;
+  const schedules: ScheduleParts = { owners, payloadBytesMax, kinds, gate, ...work };
+  const tickGate = new TickGate({ ...core, announce }, schedules, tickHook);
+  gateLoop.add(GATE_LOOP, core.loops.measured(GATE_LOOP, tickGate.passOnce));
+  gateLoop.start();
   loadTimeZones();
   return {
-    parts: { schedules },
-    operations: provide(SCHEDULE_OPERATIONS, { ...engine, schedules }),
+    parts: { schedules, tickGate },
+    operations: provide(SCHEDULE_OPERATIONS, { ...engine, schedules, tickGate }),
     due: {
       ticks: tickPass({ ...core, announce }, schedules),
       backfills: backfillPass({ ...core, announce }, schedules),
@@ -31,5 +57,7 @@ export function scheduleModule({ core, parts: engine }: Engine, work: OwnedWork)
     owners: { schedule: scheduleOwner(schedules) },
     // Longer than the jobs that they started, so that a backfill of a month can be compared with it.
     prune: (from, retention) => dropPartitions(from, historyDays(retention), "tick"),
+    wake,
+    stop: () => gateLoop.stop().then(() => tickGate.stop()),
   };
 }

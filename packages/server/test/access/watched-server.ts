@@ -13,12 +13,12 @@ import type { Operations } from "../../src/app/operations.ts";
 import { startEventHandlers } from "../../src/compat/start-events.ts";
 import type { Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
-import { createSend } from "../../src/notifications/channels/send.ts";
 import { DatabaseMeasure } from "../../src/telemetry/database-measure.ts";
 import { startMetrics } from "../../src/telemetry/start-metrics.ts";
 import { anEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { present } from "../engine/a-job.ts";
+import { aSend } from "../plugins/a-plugin.ts";
 import type { suiteCleanup } from "../suite.ts";
 import { until } from "../until.ts";
 import type { Sink } from "./audiences.ts";
@@ -51,7 +51,7 @@ export async function aWatchedServer(cleanup: Cleanup): Promise<WatchedServer> {
     access: {},
     audit: "database",
     secretKeys: SECRET_KEYS,
-    send: createSend("local"),
+    send: aSend("local"),
   };
   const engine = await anEngine(db, cleanup, options);
   await anEngine(db, cleanup, { ...options, name: OTHER_SERVER });

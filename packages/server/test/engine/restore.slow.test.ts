@@ -11,11 +11,11 @@ import { sql } from "../../src/db/sql.ts";
 import { eventPageAll, readerCreate, readerGet } from "../../src/engine/store/event-reader.ts";
 import { eventHorizon, eventLatest } from "../../src/engine/store/event.ts";
 import { originAdopt } from "../../src/engine/store/server.ts";
-import { createSend } from "../../src/notifications/channels/send.ts";
 import { anEngine, aPlayedWorker, refOf, type StartedEngine } from "../an-engine.ts";
 import { databaseUrl } from "../database.ts";
 import { aDebianPostgres, lacksDebianPostgres, runClient } from "../debian-postgres.ts";
 import { aReceiver } from "../notifications/a-receiver.ts";
+import { aSend } from "../plugins/a-plugin.ts";
 import { startTestPostgres } from "../run-postgres.ts";
 import { suiteCleanup } from "../suite.ts";
 import { until } from "../until.ts";
@@ -43,7 +43,7 @@ describe("a dump that is restored", { skip: lacksDebianPostgres() }, () => {
   });
 
   const start = (db: Database): Promise<StartedEngine> =>
-    anEngine(db, cleanup, { send: createSend("local") });
+    anEngine(db, cleanup, { send: aSend("local") });
   const dump = (): Promise<string> =>
     runClient("pg_dump", [url, "--schema=baton", "--format=custom", `--file=${dumpFile}`]);
 

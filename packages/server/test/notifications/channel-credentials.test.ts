@@ -8,7 +8,6 @@ import type { Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
 import { readSecretKeys, type SecretKey } from "../../src/engine/domain/sealed-secret.ts";
 import type { NewSecret } from "../../src/engine/transactions/secrets.ts";
-import { createSend } from "../../src/notifications/channels/send.ts";
 import type { Channel } from "../../src/notifications/domain/channel.ts";
 import { testMessage, type Send } from "../../src/notifications/domain/notification.ts";
 import { openChannel } from "../../src/notifications/domain/sealed-channel.ts";
@@ -22,6 +21,7 @@ import { resealChannels } from "../../src/notifications/transactions/seal-channe
 import { anEngine, type StartedEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { present } from "../engine/a-job.ts";
+import { aSend } from "../plugins/a-plugin.ts";
 import { suiteCleanup } from "../suite.ts";
 import { until } from "../until.ts";
 import { aReceiver } from "./a-receiver.ts";
@@ -112,7 +112,7 @@ describe("the credentials of channels", () => {
   });
 
   it("can be secrets, unless these are missing, invalid or restricted to tasks", async (t) => {
-    const { operations } = await start(cleanup, createSend("local"));
+    const { operations } = await start(cleanup, aSend("local"));
     const receiver = await aReceiver(t);
     const channel = {
       name: "hook",
@@ -185,7 +185,7 @@ describe("the credentials of channels", () => {
     const rows = await db.query<{ definition: Channel }>(sql`select definition from baton.channel`);
 
     const retries = rows.map(({ definition }) =>
-      createSend("local")(definition, randomUUID(), MESSAGE, t.signal).then(
+      aSend("local")(definition, randomUUID(), MESSAGE, t.signal).then(
         (results) => results.every((result) => result.kind === "failed" && result.isRetryable),
         // The message comes back when its lease ends.
         () => true,

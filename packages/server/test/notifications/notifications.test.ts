@@ -10,10 +10,10 @@ import { Webhook } from "standardwebhooks";
 import type { Operations } from "../../src/app/operations.ts";
 import type { Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
-import { createSend } from "../../src/notifications/channels/send.ts";
 import type { DeliveryView } from "../../src/notifications/operations/channels.ts";
 import { anEngine, aPlayedWorker, refOf, type StartedEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
+import { aSend } from "../plugins/a-plugin.ts";
 import { suiteCleanup } from "../suite.ts";
 import { until } from "../until.ts";
 import { aReceiver, type Receiver } from "./a-receiver.ts";
@@ -34,7 +34,7 @@ describe("notifications", () => {
   let engine: StartedEngine;
   before(async () => {
     db = await aDatabase(cleanup);
-    engine = await anEngine(db, cleanup, { send: createSend("local") });
+    engine = await anEngine(db, cleanup, { send: aSend("local") });
     engine.announce({ grpcAddress: undefined, httpAddress: "http://baton.test:7700" });
   });
 

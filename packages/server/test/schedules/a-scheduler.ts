@@ -54,7 +54,13 @@ export async function aScheduler(
   const { lanes, placement, announcer } = dispatch;
   const { announce } = announcer;
   const { insert: insertJobs } = new OwnedJobs(lanes, placement);
-  const parts: ScheduleParts = { owners, payloadBytesMax: 1_000, insertJobs };
+  const parts: ScheduleParts = {
+    kinds: new Map(),
+    gate: undefined,
+    owners,
+    payloadBytesMax: 1_000,
+    insertJobs,
+  };
   owners.schedule = scheduleOwner(parts);
   const needed = { db, reads: db, lanes, schedules: parts, announce };
   const operations = await createEntrance({

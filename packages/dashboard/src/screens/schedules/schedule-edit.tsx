@@ -204,8 +204,8 @@ interface RuleFieldsProps {
 
 /** The parts of a rule that most people change. What else a rule says, stays. */
 function RuleFields({ rule, onChange }: RuleFieldsProps) {
-  const { cron: _cron, every: _every, at: _at, ...others } = rule;
-  const kind = rule.every ? "every" : rule.at ? "at" : "cron";
+  const { cron: _cron, every: _every, at: _at, custom, ...others } = rule;
+  const kind = custom ? "custom" : rule.every ? "every" : rule.at ? "at" : "cron";
   const setKind = (next: string) => {
     if (next === "every") onChange({ ...others, every: { intervalMs: 3_600_000 } });
     else if (next === "at")
@@ -226,6 +226,7 @@ function RuleFields({ rule, onChange }: RuleFieldsProps) {
             <option value="cron">by cron lines</option>
             <option value="every">at an interval</option>
             <option value="at">at given times</option>
+            {custom && <option value="custom">by the plugin rule {custom.kind}</option>}
           </select>
         </label>
         <label>

@@ -12,7 +12,7 @@ export interface RunMessage {
   readonly file: string;
   readonly loader: string | undefined;
   readonly resultBytesMax: number;
-  /** For `ctx.enqueue`. Absent: the worker has gRPC credentials, which cannot be copied. */
+  /** For `ctx.enqueue`. Absent: the worker has gRPC credentials or enqueue middleware, which cannot be copied. */
   readonly connection: ConnectionOptions | undefined;
 }
 

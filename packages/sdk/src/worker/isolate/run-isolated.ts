@@ -9,7 +9,9 @@ import { fileURLToPath } from "node:url";
 
 import { BatonError } from "../../base/errors.ts";
 import { shown } from "../../base/shown.ts";
+import type { LeasedJob } from "../../gen/baton/v1/worker.ts";
 import type { Task } from "../../jobs/task.ts";
+import type { Middleware } from "../../middleware/middleware.ts";
 import type { ConnectionOptions } from "../../transport/connection.ts";
 import type { ReportSink } from "../attempt-context.ts";
 import type { Attempt, Ending } from "../attempt.ts";
@@ -53,7 +55,9 @@ export function runIsolated(
   attempt: Attempt,
   file: string,
   options: {
+    readonly job: LeasedJob;
     readonly settings: {
+      readonly middleware: readonly Middleware[];
       readonly connectionOptions: ConnectionOptions;
       readonly loader: string | undefined;
     };
@@ -61,7 +65,7 @@ export function runIsolated(
     readonly resultBytesMax: number;
   },
 ): Promise<Settlement> {
-  const { settings, sink, resultBytesMax } = options;
+  const { job, settings, sink, resultBytesMax } = options;
   return new Promise<Ending>((resolve, reject) => {
     const { token, credentials, ...others } = settings.connectionOptions;
     const connection = { ...others, token: typeof token === "function" ? token() : token };
@@ -88,7 +92,8 @@ export function runIsolated(
     });
     // A message fails only when the process has ended, which "close" tells.
     const send = (message: ToProcess): void => void child.send(message, () => undefined);
-    const { job, namespace, signal } = attempt;
+    const { namespace, signal } = attempt;
+    const canCopy = credentials === undefined && !settings.middleware.some((one) => one.enqueue);
     send({
       kind: "run",
       job,
@@ -96,7 +101,7 @@ export function runIsolated(
       file,
       loader: settings.loader,
       resultBytesMax,
-      connection: credentials === undefined ? connection : undefined,
+      connection: canCopy ? connection : undefined,
     });
     signal.addEventListener("abort", () => {
       const reason = attempt.stopReason ?? "lease_lost";

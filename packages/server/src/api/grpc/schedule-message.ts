@@ -7,6 +7,7 @@ import type {
   ScheduleSpec as SpecMessage,
 } from "@baton/sdk/contract";
 import { AppError } from "../../base/errors.ts";
+import { parseJsonText } from "../../base/json/json-text.ts";
 import type { ScheduleRequest } from "../../schedules/domain/schedule-spec.ts";
 import type { ScheduleView } from "../../schedules/domain/schedule-view.ts";
 import type { Tick } from "../../schedules/domain/tick.ts";
@@ -38,13 +39,14 @@ export function scheduleFromMessage(
 /** A rule as its JSON form has it. What protobuf cannot tell from absent, is absent. */
 export function ruleFromMessage(rule: RuleMessage | undefined): unknown {
   if (rule === undefined) return {};
-  const { every, calendars } = rule;
+  const { every, custom, calendars } = rule;
   const clockChange = present({ skipped: rule.skippedTimes, doubled: rule.doubledTimes });
   return present({
     cron: rule.cron,
     dialect: rule.dialect,
     every: every && present({ intervalMs: every.intervalMs, anchorAt: every.anchorAt }),
     at: rule.at,
+    custom: custom && { kind: custom.kind, options: optionsOf(custom.options) },
     timeZone: rule.timeZone,
     clockChange: Object.keys(clockChange).length === 0 ? undefined : clockChange,
     calendars:
@@ -61,6 +63,15 @@ export function ruleFromMessage(rule: RuleMessage | undefined): unknown {
   });
 }
 
+function optionsOf(text: string): unknown {
+  if (text === "") return undefined;
+  const json = parseJsonText(Buffer.from(text));
+  if (json.kind !== "invalid") return json.value;
+  throw new AppError(json.code, `rule.custom.options: ${json.message}`, {
+    field: "rule.custom.options",
+  });
+}
+
 export function scheduleMessage(view: ScheduleView): Fields<ScheduleMessage> {
   const {
     rule,
@@ -68,9 +79,10 @@ export function scheduleMessage(view: ScheduleView): Fields<ScheduleMessage> {
     source,
   } = view;
   const { skipped: skippedTimes, doubled: doubledTimes } = rule.clockChange ?? {};
+  const custom = rule.custom && { ...rule.custom, options: JSON.stringify(rule.custom.options) };
   const spec = {
     ...view,
-    rule: { ...rule, skippedTimes, doubledTimes },
+    rule: { ...rule, skippedTimes, doubledTimes, custom },
     job: {
       ...job,
       input: Buffer.from(job.input),

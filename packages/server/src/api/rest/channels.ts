@@ -22,7 +22,9 @@ export const Channels = Type.Object(
     channels: entries(
       {
         name: Type.String(),
-        kind: Type.Enum(CHANNEL_KINDS, { type: "string" }),
+        kind: Type.String({
+          description: `${CHANNEL_KINDS.join(", ")}, or a kind that a plugin adds.`,
+        }),
         quietHours: Type.Object({
           from: Type.String({ description: "Local time, such as 22:00." }),
           to: Type.String(),

@@ -40,6 +40,12 @@ export const RuleBody = Type.Object(
       }),
     ),
     at: textOrList("Timestamps: RFC 3339 with an offset."),
+    custom: optional(
+      closed({
+        kind: Type.String({ description: "A kind of rule that a plugin adds." }),
+        options: Type.Optional(Type.Unknown({ description: "JSON, as the kind defines it." })),
+      }),
+    ),
     timeZone: optional(text("IANA name, such as Europe/Lisbon. Default: UTC.")),
     clockChange: optional(
       closed({
@@ -79,7 +85,7 @@ export const RuleBody = Type.Object(
   },
   {
     additionalProperties: false,
-    description: "When a schedule ticks. One of cron, every and at is given.",
+    description: "When a schedule ticks. One of cron, every, at and custom is given.",
   },
 );
 

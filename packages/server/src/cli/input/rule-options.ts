@@ -1,7 +1,8 @@
 /** When a schedule ticks, and what it does when it is busy or late: options of `baton schedules`. */
 import type { SchedulePolicy, ScheduleRule } from "@baton/sdk";
-import { Option, type Command } from "commander";
+import { InvalidArgumentError, Option, type Command } from "commander";
 
+import { reasonOf } from "../../base/error-reason.ts";
 import { usageError } from "../failure.ts";
 import {
   parseDuration,
@@ -25,6 +26,8 @@ export interface RuleFlags {
   readonly every?: number;
   readonly anchorAt?: Date;
   readonly at?: readonly Date[];
+  readonly custom?: string;
+  readonly customOptions?: unknown;
   readonly timeZone?: string;
   readonly skippedTimes?: (typeof SKIPPED_TIMES)[number];
   readonly doubledTimes?: (typeof DOUBLED_TIMES)[number];
@@ -46,7 +49,7 @@ export interface PolicyFlags {
   readonly notify?: readonly string[];
 }
 
-const RULE_GROUP = "When (one of --cron, --every and --at):";
+const RULE_GROUP = "When (one of --cron, --every, --at and --custom):";
 
 export function withRuleOptions(command: Command): Command {
   const options = [
@@ -62,6 +65,8 @@ export function withRuleOptions(command: Command): Command {
         parseInstant(text),
       ],
     ),
+    new Option("--custom <kind>", "a kind of rule that a plugin adds"),
+    new Option("--custom-options <json>", "its options").argParser(parseOptions),
     new Option("--time-zone <name>", "such as Europe/Lisbon (default: UTC)"),
     new Option(
       "--skipped-times <what>",
@@ -94,6 +99,14 @@ export function withRuleOptions(command: Command): Command {
   return command;
 }
 
+function parseOptions(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch (error) {
+    throw new InvalidArgumentError(`Expected JSON: ${reasonOf(error)}`);
+  }
+}
+
 const POLICY_GROUP = "Overlap and catch-up:";
 
 export function withPolicyOptions(command: Command): Command {
@@ -123,8 +136,8 @@ export function withPolicyOptions(command: Command): Command {
   return command;
 }
 
-export function isRuleGiven({ cron, every, at }: RuleFlags): boolean {
-  return (cron ?? every ?? at) !== undefined;
+export function isRuleGiven({ cron, every, at, custom }: RuleFlags): boolean {
+  return (cron ?? every ?? at ?? custom) !== undefined;
 }
 
 /** The rule that the command line says. @throws CliError invalid_usage: it says none */
@@ -142,6 +155,8 @@ export function ruleOf(flags: RuleFlags): ScheduleRule {
     every:
       flags.every === undefined ? undefined : { intervalMs: flags.every, anchorAt: flags.anchorAt },
     at: flags.at,
+    custom:
+      flags.custom === undefined ? undefined : { kind: flags.custom, options: flags.customOptions },
     timeZone: flags.timeZone,
     clockChange: hasPolicy ? { skipped: skippedTimes, doubled: doubledTimes } : undefined,
     calendars:

@@ -20,6 +20,7 @@ const Rule = z.strictObject({
   dialect: z.enum(["standard", "quartz", "spring"]).optional(),
   every: z.strictObject({ intervalMs: count, anchorAt: z.string().optional() }).optional(),
   at: oneOrMore.optional(),
+  custom: z.strictObject({ kind: z.string(), options: z.unknown().optional() }).optional(),
   timeZone: z.string().optional(),
   clockChange: z
     .strictObject({

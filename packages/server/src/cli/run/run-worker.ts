@@ -10,6 +10,8 @@ import {
 import { serveMetrics, type MetricsServer } from "@baton/sdk/metrics";
 import type { Logger } from "pino";
 
+import { readWorkerPlugins } from "../../config/worker-file.ts";
+import { startPlugins } from "../../plugins/start-plugins.ts";
 import { startTracing } from "../../telemetry/tracing.ts";
 import { EXIT, type ExitCode } from "../exit-codes.ts";
 import { CliError, usageError } from "../failure.ts";
@@ -72,7 +74,15 @@ export async function runWorker(options: RunWorkerOptions): Promise<ExitCode> {
     service: "baton-worker",
     onWarning: (message) => logger.warn(message),
   });
-  const tasks = await tasksOf(options, logger);
+  const { taskPlugin } = await import("@baton/tasks");
+  const own = options.withBuiltIn ? [taskPlugin] : [];
+  const plugins = await startPlugins(own, readWorkerPlugins(process.env), logger);
+  const extensions = plugins.all.map((plugin) => plugin.extensions);
+  const tasks = await tasksOf(
+    options,
+    extensions.flatMap((one) => one.tasks ?? []),
+    logger,
+  );
   const worker = createWorker({
     address: options.address,
     tls: options.tls,
@@ -88,6 +98,8 @@ export async function runWorker(options: RunWorkerOptions): Promise<ExitCode> {
     leaseMs: options.leaseMs,
     source: options.source,
     version: options.version,
+    // Servers apply the enqueue middleware of plugins, also to the jobs of handlers.
+    middleware: extensions.flatMap((one) => one.middleware ?? []).map(({ run }) => ({ run })),
     loader: import.meta.resolve("@baton/tasks"),
     logger: workerLogger(logger),
   });
@@ -112,6 +124,7 @@ export async function runWorker(options: RunWorkerOptions): Promise<ExitCode> {
   });
   if (!lifetime.stopping.aborted && !isBroken) process.send?.({ kind: "ready" });
   await worker.closed;
+  await plugins.close();
   await metrics?.close();
   await tracing?.stop();
   lifetime.release();
@@ -159,13 +172,16 @@ async function startMetrics(
   return server;
 }
 
-async function tasksOf(options: RunWorkerOptions, logger: Logger): Promise<readonly Task[]> {
-  if (!options.withBuiltIn && options.taskFiles.length === 0) {
+async function tasksOf(
+  options: RunWorkerOptions,
+  ofPlugins: readonly Task[],
+  logger: Logger,
+): Promise<readonly Task[]> {
+  if (ofPlugins.length === 0 && options.taskFiles.length === 0) {
     throw usageError("A worker needs tasks: --no-built-in requires --tasks.");
   }
-  const { builtInTasks, loadTasks, optionsFromEnvironment } = await import("@baton/tasks");
-  const tasks: Task[] = [];
-  if (options.withBuiltIn) tasks.push(...builtInTasks(builtInOptions(optionsFromEnvironment)));
+  const { loadTasks } = await import("@baton/tasks");
+  const tasks = [...ofPlugins];
   for (const file of options.taskFiles) {
     for (const task of await loadTasks(file, { onSlow: (message) => logger.warn(message) })) {
       if (tasks.some(({ name }) => name === task.name)) {
@@ -185,18 +201,6 @@ async function workflowsOf(files: readonly string[]): Promise<readonly Workflow[
   if (files.length === 0) return [];
   const { loadWorkflows } = await import("@baton/tasks");
   return (await Promise.all(files.map(loadWorkflows))).flat();
-}
-
-/** A wrong variable is a wrong setting, not a fault of this program. */
-function builtInOptions<Options>(
-  read: (environment: Readonly<Record<string, string | undefined>>) => Options,
-): Options {
-  try {
-    return read(process.env);
-  } catch (error) {
-    const message = error instanceof Error ? error.message : String(error);
-    throw new CliError("invalid_config", message, {}, { cause: error });
-  }
 }
 
 /** Where nobody has said how long: for other reasons there is no limit. */

@@ -43,3 +43,10 @@ export interface SubmitResult {
   /** Why the job will wait, when no connected worker serves it. Only on the first job of a queue and task. */
   readonly warning?: string | undefined;
 }
+
+/** Wraps the submits of callers. It calls `submit` at most once, with as many specs, and returns its results. */
+export type AroundSubmit = (
+  namespace: string,
+  specs: readonly JobSpec[],
+  submit: (specs: readonly JobSpec[]) => Promise<readonly SubmitResult[]>,
+) => Promise<readonly SubmitResult[]>;

@@ -11,6 +11,7 @@ import type { Submissions } from "../dispatch/submit/submit.ts";
 import type { Summaries } from "../dispatch/summaries.ts";
 import type { Watchers } from "../dispatch/watchers.ts";
 import type { WorkerDoor } from "../dispatch/workers/worker-door.ts";
+import type { AroundSubmit } from "../domain/job-spec.ts";
 import type { ErrorGroups } from "../domain/views/job-statistics.ts";
 import type { JobView } from "../domain/views/job-view.ts";
 import type { Effects } from "../transactions/effects.ts";
@@ -24,6 +25,7 @@ export interface EngineParts {
   readonly reads: Database;
   readonly lanes: Lanes;
   readonly submissions: Submissions;
+  readonly aroundSubmit: AroundSubmit | undefined;
   readonly quotas: Quotas;
   readonly watchers: Watchers;
   readonly holds: HoldReader;

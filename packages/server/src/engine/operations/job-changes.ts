@@ -34,19 +34,17 @@ export const JOB_CHANGES = {
     tasks: { named: tasksOf },
     object: (specs) => namesText(tasksOf(specs), "jobs"),
     payloads: "none",
-    run: async (
+    run: (
       context: EngineContext,
       specs: readonly JobSpec[],
       unread?: readonly BadJob[],
       requestId?: string,
     ): Promise<readonly SubmitResult[]> => {
-      const { db, namespaceId, submissions, quotas, spans, holds } = context;
-      const submit = (traced = specs): Promise<readonly SubmitResult[]> =>
-        submissions.submit(context, traced, unread, requestId);
-      const results = await withRequestId(db, { namespaceId, requestId }, () =>
-        quotas.submit(namespaceId, specs.length, () => spans?.submit(specs, submit) ?? submit()),
-      );
-      return holds.warn(namespaceId, specs, results);
+      const { aroundSubmit, namespace } = context;
+      // A call with unread jobs is refused as a whole.
+      if (aroundSubmit === undefined || (unread?.length ?? 0) > 0)
+        return submitJobs(context, specs, unread, requestId);
+      return aroundSubmit(namespace, specs, (jobs) => submitJobs(context, jobs, unread, requestId));
     },
   }),
   /** The jobs of a submit, in their current states. See {@link settleRequest}. */
@@ -161,4 +159,19 @@ export const JOB_CHANGES = {
 
 function tasksOf(specs: readonly JobSpec[]): readonly string[] {
   return specs.map(({ task }) => task);
+}
+
+async function submitJobs(
+  context: EngineContext,
+  specs: readonly JobSpec[],
+  unread: readonly BadJob[] | undefined,
+  requestId: string | undefined,
+): Promise<readonly SubmitResult[]> {
+  const { db, namespaceId, submissions, quotas, spans, holds } = context;
+  const submit = (traced = specs): Promise<readonly SubmitResult[]> =>
+    submissions.submit(context, traced, unread, requestId);
+  const results = await withRequestId(db, { namespaceId, requestId }, () =>
+    quotas.submit(namespaceId, specs.length, () => spans?.submit(specs, submit) ?? submit()),
+  );
+  return holds.warn(namespaceId, specs, results);
 }

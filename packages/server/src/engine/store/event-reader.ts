@@ -143,7 +143,7 @@ export async function readerMove(
 }
 
 /**
- * For how many days events must be kept, so that every export gets those that it has not sent. An export that no server has run
+ * For how many days events must be kept, so that every listener gets those that it has not seen. A listener that no server has run
  * for a week counts as turned off.
  */
 export async function readerUnsentDays(db: Db): Promise<number> {
@@ -153,4 +153,41 @@ export async function readerUnsentDays(db: Db): Promise<number> {
      cross join lateral (select at from baton.event where sequence > reader.sequence order by sequence limit 1) as unsent
      where reader.held_until > baton.clock() - interval '7 days'`);
   return row?.days ?? 0;
+}
+
+export interface PageEnd {
+  /** The last position of the page. Null: no event waits. */
+  readonly end_sequence: number | null;
+  /** Of its oldest event. */
+  readonly age_ms: number | null;
+  /** Events up to here were deleted. */
+  readonly floor: number;
+}
+
+/** Ends a page after `rowsMax` rows, or with the row that reaches `jobsMax` jobs. @returns one row */
+export function eventPageEnd(
+  db: Db,
+  range: { readonly afterSequence: number; readonly upToSequence: number },
+  { rowsMax, jobsMax }: { readonly rowsMax: number; readonly jobsMax: number },
+): Promise<readonly PageEnd[]> {
+  return db.query<PageEnd>(
+    sql`
+    select max(sequence) as end_sequence, date_part('epoch', baton.clock() - min(at)) * 1000 as age_ms,
+           (select sequence from baton.event_floor) as floor
+      from (select sequence, at, sum(count) over (order by sequence rows unbounded preceding) - count as before
+              from (select sequence, at, coalesce(cardinality(job_ids), 1) as count
+                      from baton.event
+                     where sequence > ${range.afterSequence}::bigint and sequence <= ${range.upToSequence}::bigint
+                     order by sequence
+                     limit ${rowsMax}) as first) as counted
+     where before < ${jobsMax}::integer`,
+    "event_page_end",
+  );
+}
+
+/** Lets another server take a reader's place at once. */
+export async function readerRelease(db: Db, name: string, holder: string): Promise<void> {
+  await db.query(
+    sql`update baton.event_reader set holder = null where name = ${name} and holder = ${holder}`,
+  );
 }

@@ -1,11 +1,13 @@
 /** E-mail by SMTP. */
 import { createAddressFinder } from "@baton/tasks/network";
 
+import type { ChannelMessage } from "@baton/sdk";
+
 import { reasonOf } from "../../base/error-reason.ts";
 import { SEND_MS_MAX } from "../../base/limits.ts";
 import type { ChannelAddresses } from "../domain/channel-addresses.ts";
 import { memberOf, type EmailChannel } from "../domain/channel.ts";
-import type { NotificationMessage, SendResult } from "../domain/notification.ts";
+import type { SendResult } from "../domain/notification.ts";
 import { networkOptions, sendErrorOf } from "./addresses.ts";
 import { SendError } from "./send-error.ts";
 
@@ -13,7 +15,7 @@ import { SendError } from "./send-error.ts";
 export type SendEmail = (
   channel: EmailChannel,
   id: string,
-  message: NotificationMessage,
+  message: ChannelMessage,
   signal: AbortSignal,
 ) => Promise<readonly SendResult[]>;
 

@@ -1,7 +1,9 @@
 /** SMS through the HTTP gateway of a provider. */
+import type { ChannelMessage } from "@baton/sdk";
+
 import { cutText } from "../../base/cut-text.ts";
 import type { SmsChannel } from "../domain/channel.ts";
-import type { NotificationMessage, SendResult } from "../domain/notification.ts";
+import type { SendResult } from "../domain/notification.ts";
 import type { Post } from "./post.ts";
 import { resultOf } from "./send-error.ts";
 
@@ -15,7 +17,7 @@ const FINAL_STATUSES = [400, 410, 422];
 export function sendSms(
   channel: SmsChannel,
   id: string,
-  { title, jobs, runs = [] }: NotificationMessage,
+  { title, jobs, runs = [] }: ChannelMessage,
   post: Post,
 ): Promise<readonly SendResult[]> {
   const linked = `${title} ${[...jobs, ...runs][0]?.url ?? ""}`.trim();

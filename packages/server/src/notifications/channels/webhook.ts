@@ -6,15 +6,16 @@
  */
 import { createHmac } from "node:crypto";
 
+import type { ChannelMessage } from "@baton/sdk";
+
 import type { WebhookChannel } from "../domain/channel.ts";
-import type { NotificationMessage } from "../domain/notification.ts";
 import type { Post } from "./post.ts";
 
 /** @param nowMs of this process: receivers compare it with their own clock */
 export function sendWebhook(
   { url, secret }: WebhookChannel,
   id: string,
-  { event, ...data }: NotificationMessage,
+  { event, ...data }: ChannelMessage,
   post: Post,
   nowMs: number = Date.now(),
 ): Promise<void> {

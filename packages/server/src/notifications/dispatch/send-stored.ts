@@ -6,7 +6,13 @@ import { fillSecrets, secretNames } from "../../base/secret-text.ts";
 import type { Database } from "../../db/db.ts";
 import { withPatientRetry } from "../../db/retry.ts";
 import { readSecrets, type SecretKeys } from "../../engine/transactions/secrets.ts";
-import { channelCredentials, checkChannel, type Channel } from "../domain/channel.ts";
+import {
+  channelCredentials,
+  checkChannel,
+  fieldsOf,
+  type Channel,
+  type ChannelKinds,
+} from "../domain/channel.ts";
 import type { NotificationMessage, Send, SendResult } from "../domain/notification.ts";
 import type { StoredChannel } from "../domain/sealed-channel.ts";
 import { requireChannel } from "../transactions/seal-channels.ts";
@@ -14,6 +20,7 @@ import { requireChannel } from "../transactions/seal-channels.ts";
 export interface SendParts {
   readonly db: Database;
   readonly send: Send;
+  readonly channelKinds?: ChannelKinds | undefined;
   readonly secretKeys: SecretKeys;
 }
 
@@ -28,20 +35,23 @@ export interface Sending {
 
 /** Decrypts a channel, fills in its secrets, and sends a message. Errors have no credentials, even if the receiver quotes them. */
 export async function sendStored(
-  { db, send, secretKeys }: SendParts,
+  { db, send, secretKeys, channelKinds = new Map() }: SendParts,
   { namespace_id: namespaceId, definition, id, message, settled_recipients: settled = [] }: Sending,
   signal: AbortSignal,
 ): Promise<readonly SendResult[]> {
   try {
     const written = requireChannel(await secretKeys(), namespaceId, definition);
-    const text = JSON.stringify(written);
+    const { name, kind } = written;
+    const text = JSON.stringify({ name, kind, ...fieldsOf(written) });
+    if ("shown" in written && !channelKinds.has(kind))
+      return failed(`No plugin of this server adds channels of the kind ${kind}.`);
     const names = secretNames(text);
     const secrets = await withPatientRetry(db, () =>
       readSecrets(db, secretKeys, namespaceId, names),
     );
     const filled = fillSecrets(text, secrets, undefined);
     if (filled.kind === "refused") return failed(filled.error.message);
-    const checked = checkChannel(JSON.parse(filled.input), "channel", new Map());
+    const checked = checkChannel(JSON.parse(filled.input), "channel", new Map(), channelKinds);
     if (checked.kind === "problems") {
       const fields = checked.problems.map(({ field }) => field).join(", ");
       return failed(`With the values of the channel's secrets, ${fields} is invalid.`);
@@ -50,9 +60,9 @@ export async function sendStored(
     const shown = new Map(
       recipientsOf(checked.channel).map((to, index) => [to, recipientsOf(written)[index] ?? ""]),
     );
-    const open = [...shown].filter(([, name]) => !settled.includes(name)).map(([to]) => to);
-    const channel = "to" in checked.channel ? { ...checked.channel, to: open } : checked.channel;
-    if ("to" in channel && channel.to.length === 0) return [];
+    const open = [...shown].filter(([, to]) => !settled.includes(to)).map(([to]) => to);
+    if (shown.size > 0 && open.length === 0) return [];
+    const channel = shown.size === 0 ? checked.channel : withRecipients(checked.channel, open);
     const results = await send(channel, id, message, signal).catch((error: unknown) =>
       failed(reasonOf(error)),
     );
@@ -74,7 +84,13 @@ export async function sendStored(
 }
 
 function recipientsOf(channel: Channel): readonly string[] {
-  return "to" in channel ? channel.to : [];
+  const { to } = fieldsOf(channel);
+  return Array.isArray(to) && to.every((one) => typeof one === "string") ? to : [];
+}
+
+function withRecipients(channel: Channel, to: readonly string[]): Channel {
+  if ("shown" in channel) return { ...channel, shown: { ...channel.shown, to } };
+  return "to" in channel ? { ...channel, to } : channel;
 }
 
 /** Retryable: the key or the secret can be added meanwhile. */

@@ -1,4 +1,6 @@
 /** Channels: ways to tell people or systems about events. */
+import { isDeepStrictEqual } from "node:util";
+
 import {
   FieldReader,
   readInteger,
@@ -6,6 +8,7 @@ import {
   readText,
   withoutUndefined,
 } from "../../base/field-reader.ts";
+import { isJsonObject } from "../../base/json/exact-json.ts";
 import { SECRET_CHARACTERS_MIN } from "../../base/limits.ts";
 import { checkName, isPlain, type SpecProblem } from "../../base/names.ts";
 import { secretNames } from "../../base/secret-text.ts";
@@ -60,10 +63,32 @@ export interface SmsChannel extends ChannelBase {
   readonly password?: string | undefined;
 }
 
-export type Channel = WebhookChannel | SlackChannel | EmailChannel | SmsChannel;
-export type ChannelKind = Channel["kind"];
+export type BuiltInChannel = WebhookChannel | SlackChannel | EmailChannel | SmsChannel;
+type BuiltInKind = BuiltInChannel["kind"];
 
-export const CHANNEL_KINDS = ["webhook", "slack", "email", "sms"] as const satisfies ChannelKind[];
+export const CHANNEL_KINDS = ["webhook", "slack", "email", "sms"] as const satisfies BuiltInKind[];
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/** Of a kind that a plugin adds. Its secrets are stored apart, so that they stay hidden when the plugin is gone. */
+export interface PluginChannel extends ChannelBase {
+  readonly kind: string;
+  readonly shown: Fields;
+  readonly secrets: Fields;
+}
+
+export type Channel = BuiltInChannel | PluginChannel;
+export type ChannelKind = string;
+
+/** What a plugin says about the fields of a kind of channel. */
+export interface ChannelFields {
+  readonly secretFields: readonly string[];
+  /** @throws AppError plugin_failed */
+  readonly problemsOf: (fields: Fields, path: string) => readonly SpecProblem[];
+}
+
+/** By kind. */
+export type ChannelKinds = ReadonlyMap<string, ChannelFields>;
 
 /** A channel as callers see it: without its secrets. */
 export type ChannelView = ChannelBase & {
@@ -76,7 +101,7 @@ export type CheckedChannel =
   | { readonly kind: "problems"; readonly problems: readonly SpecProblem[] };
 
 /** Fields that are never shown. */
-const SECRET_FIELDS: Readonly<Record<ChannelKind, readonly string[]>> = {
+export const SECRET_FIELDS: Readonly<Record<BuiltInKind, readonly string[]>> = {
   webhook: ["secret"],
   slack: ["url"],
   email: ["password"],
@@ -85,6 +110,7 @@ const SECRET_FIELDS: Readonly<Record<ChannelKind, readonly string[]>> = {
 
 const URL_CHARACTERS_MAX = 2_000;
 const TEXT_CHARACTERS_MAX = 1_000;
+const PLUGIN_FIELDS_CHARACTERS_MAX = 16_384;
 const RECIPIENTS_MAX = 50;
 const FIELDS_MAX = 32;
 const SECRET_BYTES_MIN = 24;
@@ -95,6 +121,10 @@ const SMTP_TLS_PORT = 465;
 
 /** @param mayChange whether the caller needs all that is not secret, to apply the channel again. Others get no field that can hold a token. */
 export function channelView(channel: Channel, mayChange: boolean): ChannelView {
+  if ("shown" in channel) {
+    const { shown, secrets: _secrets, ...base } = channel;
+    return { ...base, ...(mayChange && shown) };
+  }
   const secrets = [...SECRET_FIELDS[channel.kind], ...(mayChange ? [] : ["username", "fields"])];
   const shown = Object.entries(channel)
     .filter(([name]) => !secrets.includes(name))
@@ -113,11 +143,19 @@ export function channelCredentials(channel: Channel): readonly string[] {
     ...(url?.searchParams.values() ?? []),
     url?.search,
     ...("fields" in channel ? Object.values(channel.fields) : []),
+    ...("secrets" in channel ? Object.values(channel.secrets).flat() : []),
     ...["secret", "username", "password"].map((name) => memberOf(channel, name)),
   ];
   return texts.filter(
     (text): text is string => typeof text === "string" && text.length >= SECRET_CHARACTERS_MIN,
   );
+}
+
+/** The fields of a channel's kind, secrets included. */
+export function fieldsOf(channel: Channel): Fields {
+  if ("shown" in channel) return { ...channel.shown, ...channel.secrets };
+  const { name: _name, kind: _kind, quietHours: _hours, ...fields } = channel;
+  return fields;
 }
 
 /**
@@ -130,13 +168,16 @@ export function checkChannel(
   value: unknown,
   path: string,
   known: ReadonlyMap<string, Channel>,
+  kinds: ChannelKinds = new Map(),
 ): CheckedChannel {
-  const kind = CHANNEL_KINDS.find((one) => one === memberOf(value, "kind"));
+  const given = String(memberOf(value, "kind"));
+  const kind = CHANNEL_KINDS.find((one) => one === given);
+  const own = Object.entries(isJsonObject(value) ? value : {}).filter(
+    ([name]) => !BASE_FIELDS.includes(name),
+  );
   const reader = new FieldReader(value, path, [
-    "name",
-    "kind",
-    "quietHours",
-    ...(kind === undefined ? ALL_FIELDS : FIELDS[kind]),
+    ...BASE_FIELDS,
+    ...(kind === undefined ? own.map(([name]) => name) : FIELDS[kind]),
   ]);
   const { problems } = reader;
   const need: Need = (name, read, fallback) =>
@@ -149,13 +190,58 @@ export function checkChannel(
       checkQuietHours(hours, field, problems),
     ),
   };
-  if (kind === undefined) {
-    need("kind", readMember(CHANNEL_KINDS), "webhook");
+  const before = known.get(base.name);
+  const added = kinds.get(given);
+  let channel: Specific<Channel>;
+  if (kind !== undefined) {
+    channel = READ[kind]({ reader, need, known: before && "shown" in before ? undefined : before });
+  } else if (added === undefined) {
+    need("kind", readMember([...new Set([...CHANNEL_KINDS, ...kinds.keys()])]), "webhook");
     return { kind: "problems", problems };
+  } else {
+    channel = pluginChannel(given, own, added, before);
+    problems.push(...pluginProblems({ ...channel, ...base }, added, path));
   }
-  const channel = READ[kind]({ reader, need, known: known.get(base.name) });
   if (problems.length > 0) return { kind: "problems", problems };
   return { kind: "channel", channel: withoutUndefined({ ...channel, ...base }) };
+}
+
+const BASE_FIELDS = ["name", "kind", "quietHours"];
+
+function pluginChannel(
+  kind: string,
+  given: readonly (readonly [string, unknown])[],
+  { secretFields }: ChannelFields,
+  before: Channel | undefined,
+): Specific<PluginChannel> {
+  const shown = Object.fromEntries(given.filter(([name]) => !secretFields.includes(name)));
+  const secrets = Object.fromEntries(given.filter(([name]) => secretFields.includes(name)));
+  // Any other field may say where the secrets go.
+  const isSame =
+    before?.kind === kind && "shown" in before && isDeepStrictEqual(before.shown, shown);
+  return { kind, shown, secrets: { ...(isSame && before.secrets), ...secrets } };
+}
+
+function pluginProblems(
+  channel: Channel,
+  kind: ChannelFields,
+  path: string,
+): readonly SpecProblem[] {
+  const fields = fieldsOf(channel);
+  if (JSON.stringify(fields).length > PLUGIN_FIELDS_CHARACTERS_MAX) {
+    const message = `${path} must have at most ${PLUGIN_FIELDS_CHARACTERS_MAX} characters of JSON`;
+    return [{ field: path, message }];
+  }
+  const nameOf = ({ field }: SpecProblem): string => field.slice(path.length).split(".")[1] ?? "";
+  return kind
+    .problemsOf(fields, path)
+    .filter((problem) => !hasReference(JSON.stringify(fields[nameOf(problem)])))
+    .map((problem) =>
+      // A validator may quote the value.
+      kind.secretFields.includes(nameOf(problem)) && nameOf(problem) in fields
+        ? { ...problem, message: `${problem.field} is invalid` }
+        : problem,
+    );
 }
 
 type Read<T> = (reader: FieldReader, value: unknown, field: string) => T | undefined;
@@ -166,7 +252,7 @@ interface Given {
   readonly reader: FieldReader;
   readonly need: Need;
   /** The channel of the same name. */
-  readonly known: Channel | undefined;
+  readonly known: BuiltInChannel | undefined;
 }
 
 type Specific<Each> = Each extends Channel ? Omit<Each, keyof ChannelBase> : never;
@@ -176,11 +262,9 @@ const FIELDS = {
   slack: ["url"],
   email: ["host", "port", "security", "username", "password", "from", "to"],
   sms: ["url", "format", "fields", "to", "username", "password"],
-} as const satisfies Readonly<Record<ChannelKind, readonly string[]>>;
+} as const satisfies Readonly<Record<BuiltInKind, readonly string[]>>;
 
-const ALL_FIELDS = Object.values(FIELDS).flat();
-
-const READ: Readonly<Record<ChannelKind, (given: Given) => Specific<Channel>>> = {
+const READ: Readonly<Record<BuiltInKind, (given: Given) => Specific<BuiltInChannel>>> = {
   webhook: ({ reader, need, known }) => {
     const url = need("url", readHttpUrl, "");
     const kept = known?.kind === "webhook" && known.url === url ? known.secret : undefined;

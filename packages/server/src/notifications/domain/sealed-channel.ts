@@ -5,7 +5,7 @@ import {
   type SecretKey,
   type SecretPlace,
 } from "../../engine/domain/sealed-secret.ts";
-import { checkChannel, type Channel } from "./channel.ts";
+import { checkChannel, memberOf, type Channel, type PluginChannel } from "./channel.ts";
 
 /**
  * What writing a message needs stays readable. A server of a release without encryption finds no destination in it, so its
@@ -42,8 +42,15 @@ export function openChannel(
   const sealed = Buffer.from(data, "base64");
   const text = openSecret(keys, placeOf(namespaceId, stored.name), { keyId, sealed });
   if (text === undefined) return undefined;
-  const checked = checkChannel(JSON.parse(text), "channel", new Map());
+  const channel: unknown = JSON.parse(text);
+  if (isPluginChannel(channel)) return channel;
+  const checked = checkChannel(channel, "channel", new Map());
   return checked.kind === "channel" ? checked.channel : undefined;
+}
+
+/** It was checked before it was sealed, and must open without its plugin. */
+function isPluginChannel(value: unknown): value is PluginChannel {
+  return memberOf(value, "shown") !== undefined;
 }
 
 /** No secret has a space in its name, so a channel cannot be copied into one. */

@@ -12,10 +12,10 @@ import { isPermitted } from "../../base/scope.ts";
 import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
-import { sendStored } from "../dispatch/send-stored.ts";
+import { sendStored, type SendParts } from "../dispatch/send-stored.ts";
 import { channelView, type ChannelView } from "../domain/channel.ts";
 import type { NotificationRule } from "../domain/notification-rule.ts";
-import { testMessage, type Send } from "../domain/notification.ts";
+import { testMessage } from "../domain/notification.ts";
 import { openChannel } from "../domain/sealed-channel.ts";
 import { channelList, notificationRuleList } from "../store/channel.ts";
 import { deliveryList, deliveryNote, type DeliveryRow } from "../store/notification.ts";
@@ -44,7 +44,7 @@ export interface DeliveryView {
   readonly error?: string | undefined;
 }
 
-type ChannelContext = EngineContext & { readonly send: Send };
+type ChannelContext = EngineContext & SendParts;
 
 const READS = {
   ...IN_NAMESPACE,
@@ -71,7 +71,7 @@ export const CHANNELS = {
     ) => {
       const { db, namespaceId } = context;
       const keys = await context.secretKeys();
-      await withRetry(db, () => applyChannels(db, namespaceId, wanted, keys));
+      await withRetry(db, () => applyChannels(db, namespaceId, wanted, keys, context.channelKinds));
       return listChannels(context);
     },
   }),

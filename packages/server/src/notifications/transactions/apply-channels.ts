@@ -3,7 +3,7 @@ import { CHANNELS_MAX, NOTIFICATION_RULES_MAX } from "../../base/limits.ts";
 import type { SpecProblem } from "../../base/names.ts";
 import type { Database } from "../../db/db.ts";
 import type { SecretKey } from "../../engine/domain/sealed-secret.ts";
-import { checkChannel, memberOf, type Channel } from "../domain/channel.ts";
+import { checkChannel, memberOf, type Channel, type ChannelKinds } from "../domain/channel.ts";
 import { checkNotificationRule, type NotificationRule } from "../domain/notification-rule.ts";
 import {
   channelList,
@@ -19,6 +19,7 @@ export function applyChannels(
   namespaceId: number,
   wanted: { readonly channels: readonly unknown[]; readonly rules: readonly unknown[] },
   keys: readonly SecretKey[],
+  kinds?: ChannelKinds,
 ): Promise<void> {
   return db.transaction(async (tx) => {
     await channelLock(tx, namespaceId);
@@ -27,7 +28,7 @@ export function applyChannels(
     const known = (await channelList(tx, namespaceId))
       .filter(({ name }) => names.has(name))
       .map((stored) => requireChannel(keys, namespaceId, stored));
-    const { channels, rules } = readWanted(wanted, known);
+    const { channels, rules } = readWanted(wanted, known, kinds);
     const toStored = await storedForm(tx, keys);
     await channelReplace(
       tx,
@@ -41,12 +42,13 @@ export function applyChannels(
 function readWanted(
   wanted: { readonly channels: readonly unknown[]; readonly rules: readonly unknown[] },
   known: readonly Channel[],
+  kinds: ChannelKinds | undefined,
 ): { readonly channels: readonly Channel[]; readonly rules: readonly NotificationRule[] } {
   refuseMany("channels", wanted.channels, CHANNELS_MAX);
   refuseMany("rules", wanted.rules, NOTIFICATION_RULES_MAX);
   const byName = new Map(known.map((channel) => [channel.name, channel]));
   const checkedChannels = wanted.channels.map((channel, index) =>
-    checkChannel(channel, `channels[${index}]`, byName),
+    checkChannel(channel, `channels[${index}]`, byName, kinds),
   );
   const channels = checkedChannels.flatMap((one) => (one.kind === "channel" ? one.channel : []));
   const names = new Set(channels.map(({ name }) => name));

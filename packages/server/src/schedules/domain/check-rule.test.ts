@@ -93,9 +93,9 @@ describe("checkRule", () => {
     ],
     [
       { cron: ["@daily"], at: ["2026-01-01T00:00Z"] },
-      "rule must have one of cron, every and at, got cron and at",
+      "rule must have one of cron, every, at and custom, got cron and at",
     ],
-    [{}, "rule must have one of cron, every and at, got none"],
+    [{}, "rule must have one of cron, every, at and custom, got none"],
     ["@daily", 'rule must be an object, got "@daily"'],
   ] as const) {
     it(`refuses ${JSON.stringify(value)}: ${problem}`, () => {

@@ -26,8 +26,9 @@ import {
 } from "../../base/limits.ts";
 import { checkName, type SpecProblem } from "../../base/names.ts";
 import { nearestName } from "../../base/nearest-name.ts";
-import { compileRule } from "./compile-rule.ts";
+import { compileRule, type CompiledRule } from "./compile-rule.ts";
 import { daysOfLine } from "./cron-search.ts";
+import { NO_KINDS, orRuleFailure, type CustomKinds } from "./custom-ticks.ts";
 import { CATCH_UPS, OVERLAPS, type SchedulePolicy } from "./decide-ticks.ts";
 import { parseCron, splitZone, type CronLine } from "./parse-cron.ts";
 import {
@@ -55,6 +56,7 @@ export type CheckedPolicy =
 export interface RuleBounds {
   /** All that a rule may name. */
   readonly calendars?: readonly Calendar[];
+  readonly kinds?: CustomKinds;
   /** Least time between two ticks. */
   readonly tickIntervalMsMin?: number;
 }
@@ -64,6 +66,7 @@ const RULE_FIELDS = [
   "dialect",
   "every",
   "at",
+  "custom",
   "timeZone",
   "clockChange",
   "calendars",
@@ -73,6 +76,9 @@ const RULE_FIELDS = [
   "spreadMs",
 ] as const satisfies readonly (keyof ScheduleRule)[];
 
+const FORMS = ["cron", "every", "at", "custom"] as const;
+
+const CUSTOM_OPTIONS_CHARACTERS_MAX = 16_384;
 /** Ticks that are looked at for the least time between two of them: a day of minutes. */
 const SAMPLE_TICKS = 1_500;
 /** A Monday in a leap year. */
@@ -80,14 +86,14 @@ const SAMPLE_START_MS = Date.UTC(2024, 0, 1);
 
 /** The rule in a JSON value, without fields that are null; or everything that is wrong with it. */
 export function checkRule(value: unknown, bounds: RuleBounds = {}): CheckedRule {
-  const { calendars = [], tickIntervalMsMin = TICK_INTERVAL_MS_MIN } = bounds;
+  const { calendars = [], kinds = NO_KINDS, tickIntervalMsMin = TICK_INTERVAL_MS_MIN } = bounds;
   const reader = new FieldReader(value, "rule", RULE_FIELDS);
   const { problems } = reader;
-  const kinds = ["cron", "every", "at"].filter((name) => reader.has(name));
-  if (problems.length === 0 && kinds.length !== 1) {
+  const forms = FORMS.filter((name) => reader.has(name));
+  if (problems.length === 0 && forms.length !== 1) {
     reader.note(
       "rule",
-      `must have one of cron, every and at, got ${kinds.join(" and ") || "none"}`,
+      `must have one of cron, every, at and custom, got ${forms.join(" and ") || "none"}`,
     );
   }
   const dialect = reader.field("dialect", readMember(CRON_DIALECTS));
@@ -100,6 +106,9 @@ export function checkRule(value: unknown, bounds: RuleBounds = {}): CheckedRule 
       readEvery(every, field, problems, tickIntervalMsMin),
     ),
     at: reader.list("at", SCHEDULE_INSTANTS_MAX, readInstant),
+    custom: reader.field("custom", (_, custom, field) =>
+      readCustom(custom, field, problems, kinds),
+    ),
     timeZone: reader.field("timeZone", readTimeZone),
     clockChange: reader.field("clockChange", (_, policy, field) => {
       const fields = new FieldReader(policy, field, ["skipped", "doubled"], problems);
@@ -116,7 +125,11 @@ export function checkRule(value: unknown, bounds: RuleBounds = {}): CheckedRule 
     tickCount: reader.field("tickCount", readInteger(1, SCHEDULE_TICKS_MAX)),
     spreadMs: reader.field("spreadMs", readInteger(0, SCHEDULE_SPREAD_MS_MAX)),
   };
-  if (problems.length === 0) checkWhole(reader, rule, calendars, tickIntervalMsMin);
+  if (problems.length === 0) {
+    const compiled = compileRule(rule, calendars, "", kinds);
+    const failure = orRuleFailure(() => checkWhole(reader, rule, compiled, tickIntervalMsMin));
+    if (failure !== undefined) reader.note("rule.custom", `cannot be used. ${failure.message}`);
+  }
   return problems.length > 0
     ? { kind: "problems", problems }
     : { kind: "rule", rule: withoutUndefined(rule) };
@@ -185,9 +198,9 @@ export function checkCalendar(value: unknown): CheckedCalendar {
 function checkWhole(
   reader: FieldReader,
   rule: ScheduleRule,
-  calendars: readonly Calendar[],
+  compiled: CompiledRule,
   tickIntervalMsMin: number,
-): void {
+): undefined {
   const { cron, at, startAt, endAt, tickCount } = rule;
   if (startAt !== undefined && endAt !== undefined && Date.parse(endAt) <= Date.parse(startAt)) {
     reader.note("rule.endAt", `must be after rule.startAt (${startAt}), got ${endAt}`);
@@ -204,8 +217,7 @@ function checkWhole(
     reader.note("rule.calendars.isMovedToNextDay", "must be false without rule.cron, got true");
     return;
   }
-  const field = cron !== undefined ? "rule.cron" : at !== undefined ? "rule.at" : "rule.every";
-  const compiled = compileRule(rule, calendars, "");
+  const field = `rule.${FORMS.find((form) => rule[form] !== undefined)}`;
   if (compiled.next(0) === undefined) {
     reader.note(
       field,
@@ -284,6 +296,37 @@ function readEvery(
   const anchorAt = fields.field("anchorAt", readInstant);
   if (!fields.has("intervalMs")) fields.note(`${path}.intervalMs`, "must be given, got nothing");
   return intervalMs === undefined ? undefined : withoutUndefined({ intervalMs, anchorAt });
+}
+
+function readCustom(
+  value: unknown,
+  path: string,
+  problems: SpecProblem[],
+  kinds: CustomKinds,
+): ScheduleRule["custom"] {
+  const fields = new FieldReader(value, path, ["kind", "options"], problems);
+  const kind = fields.field("kind", readText) ?? "";
+  const options = fields.field("options", (_, given) => given);
+  const added = kinds.get(kind);
+  if (added === undefined) {
+    const known = [...kinds.keys()].join(", ") || "it has none";
+    return fields.refuse(
+      `${path}.kind`,
+      `a kind that a plugin of the server adds (${known})`,
+      kind,
+    );
+  }
+  const text = JSON.stringify(options ?? {});
+  // PostgreSQL compares rules as jsonb, which has neither NUL nor lone surrogates.
+  if (
+    text.length > CUSTOM_OPTIONS_CHARACTERS_MAX ||
+    /(?<!\\)(?:\\\\)*\\u(?:0000|d[89a-f])/.test(text)
+  ) {
+    const expected = `at most ${CUSTOM_OPTIONS_CHARACTERS_MAX} characters of JSON without NUL and lone surrogates`;
+    return fields.refuse(`${path}.options`, expected, options);
+  }
+  problems.push(...added.problemsOf(JSON.parse(text), `${path}.options`));
+  return withoutUndefined({ kind, options });
 }
 
 /** Reads the name of a time zone. */

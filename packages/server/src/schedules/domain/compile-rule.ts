@@ -17,6 +17,7 @@ import {
   skippedTimes,
   type CronTicks,
 } from "./cron-ticks.ts";
+import { customTicks, NO_KINDS, type CustomKinds } from "./custom-ticks.ts";
 import { countOfInterval, nextOfInterval, type IntervalTicks } from "./interval-ticks.ts";
 import { parseCron, splitZone } from "./parse-cron.ts";
 import type { Calendar, ScheduleRule } from "./rule.ts";
@@ -61,19 +62,23 @@ const COUNT_STEPS_MAX = 1_000;
  * @param rule      one that `checkRule` accepted
  * @param calendars at least those that the rule names
  * @param seed      the schedule's id: decides its place in the spread window
+ * @param kinds     of custom rules. Compiling does not call them, so only questions can fail
  */
 export function compileRule(
   rule: ScheduleRule,
   calendars: readonly Calendar[],
   seed: string,
+  kinds: CustomKinds = NO_KINDS,
 ): CompiledRule {
-  const source = sourceOf(rule, calendars);
+  const source = sourceOf(rule, calendars, kinds);
   const startMs = Math.max(instantOf(rule.startAt) ?? 0, FIRST_SECOND * 1_000);
-  const endMs = endOf(rule, source, startMs);
+  let knownEndMs: number | undefined;
+  const bounded = (ms: number): number =>
+    Math.min(ms, (knownEndMs ??= endOf(rule, source, startMs)));
   const spreadOffsetMs = spreadOffset(rule.spreadMs ?? 0, seed);
 
   const find = (fromMs: number, untilMs: number): number | undefined =>
-    source.next(Math.max(fromMs, startMs), Math.min(untilMs, endMs));
+    source.next(Math.max(fromMs, startMs), bounded(untilMs));
   const tickAt = (nominalMs: number): Tick => {
     const clockChange = source.clockChangeAt(nominalMs);
     const tick = { nominalMs, dueMs: nominalMs + spreadOffsetMs };
@@ -87,7 +92,7 @@ export function compileRule(
       return foundMs === undefined ? undefined : tickAt(foundMs);
     },
     previous(beforeMs) {
-      const foundMs = findLast(find, startMs, Math.min(beforeMs, endMs));
+      const foundMs = findLast(find, startMs, bounded(beforeMs));
       return foundMs === undefined ? undefined : tickAt(foundMs);
     },
     between(fromMs, toMs, limit) {
@@ -100,7 +105,7 @@ export function compileRule(
       return ticks;
     },
     count(fromMs, toMs) {
-      const exact = source.count(Math.max(fromMs, startMs), Math.min(toMs, endMs));
+      const exact = source.count(Math.max(fromMs, startMs), bounded(toMs));
       if (exact !== undefined) return { count: exact, isExact: true };
       let count = 0;
       let nominalMs = find(fromMs, toMs);
@@ -111,11 +116,11 @@ export function compileRule(
       return { count, isExact: nominalMs === undefined };
     },
     skippedTimes: (fromMs, toMs, limit) =>
-      source.skippedTimes(Math.max(fromMs, startMs), Math.min(toMs, endMs), limit),
+      source.skippedTimes(Math.max(fromMs, startMs), bounded(toMs), limit),
   };
 }
 
-function sourceOf(rule: ScheduleRule, calendars: readonly Calendar[]): Source {
+function sourceOf(rule: ScheduleRule, calendars: readonly Calendar[], kinds: CustomKinds): Source {
   const zone = zoneOffsets(rule.timeZone ?? "UTC");
   const openHours = openHoursOf(rule.calendars, calendars);
   if (rule.cron !== undefined) return cronSource(rule, rule.cron, zone, openHours);
@@ -123,7 +128,15 @@ function sourceOf(rule: ScheduleRule, calendars: readonly Calendar[]): Source {
     const { intervalMs, anchorAt } = rule.every;
     return intervalSource({ intervalMs, anchorMs: instantOf(anchorAt) ?? 0, openHours, zone });
   }
-  return instantSource((rule.at ?? []).map(Date.parse), zone, openHours);
+  const isOpen = (ms: number): boolean => {
+    const second = Math.floor(ms / 1_000);
+    const local = second + zone.spanAt(second).offset;
+    return openHours === undefined || openHours.nextOpen(local, local + 1) === local;
+  };
+  if (rule.custom === undefined)
+    return instantSource((rule.at ?? []).map(Date.parse).filter(isOpen));
+  const next = customTicks(rule.custom, kinds, rule.timeZone ?? "UTC", isOpen);
+  return { ...instantSource([]), next, count: () => undefined };
 }
 
 function cronSource(
@@ -213,17 +226,8 @@ function intervalSource(ticks: IntervalTicks): Source {
   };
 }
 
-function instantSource(
-  instants: readonly number[],
-  zone: ZoneOffsets,
-  openHours: OpenHours | undefined,
-): Source {
-  const isOpen = (ms: number): boolean => {
-    const second = Math.floor(ms / 1_000);
-    const local = second + zone.spanAt(second).offset;
-    return openHours === undefined || openHours.nextOpen(local, local + 1) === local;
-  };
-  const sorted = [...new Set(instants)].filter(isOpen).sort((a, b) => a - b);
+function instantSource(instants: readonly number[]): Source {
+  const sorted = [...new Set(instants)].sort((a, b) => a - b);
   return {
     next: (fromMs, untilMs) => sorted.find((ms) => ms >= fromMs && ms < untilMs),
     count: (fromMs, untilMs) => sorted.filter((ms) => ms >= fromMs && ms < untilMs).length,

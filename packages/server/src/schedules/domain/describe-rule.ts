@@ -29,7 +29,7 @@ export function describeRule(rule: ScheduleRule): string {
 }
 
 function describeTimes(
-  { cron, dialect = "standard", every, at = [] }: ScheduleRule,
+  { cron, dialect = "standard", every, custom, at = [] }: ScheduleRule,
   show: (instant: string) => string,
 ): string {
   if (cron !== undefined) {
@@ -40,6 +40,8 @@ function describeTimes(
     };
     return cron.map(describe).join(", and ");
   }
+  if (custom !== undefined)
+    return `by ${custom.kind} ${JSON.stringify(custom.options) ?? ""}`.trim();
   if (every !== undefined) return `every ${showDuration(every.intervalMs)}`;
   return at.length <= 3
     ? `at ${joinWords(at.map(show), "and")}`

@@ -1,4 +1,5 @@
 import { compileRule } from "./compile-rule.ts";
+import type { CustomKinds } from "./custom-ticks.ts";
 import type { Calendar, ScheduleRule } from "./rule.ts";
 import type { Tick } from "./tick.ts";
 
@@ -18,6 +19,7 @@ export interface PlannedEdit {
   /** Those that either rule names. */
   readonly calendars: readonly Calendar[];
   readonly seed: string;
+  readonly kinds?: CustomKinds;
   readonly fromMs: number;
   readonly toMs: number;
   /** Ticks in the plan, all three kinds together. */
@@ -26,9 +28,9 @@ export interface PlannedEdit {
 
 /** Compares the ticks of two rules from `fromMs` on and before `toMs`, by their nominal instants. */
 export function planChange(edit: PlannedEdit): ChangePlan {
-  const { calendars, seed, fromMs, toMs, limit } = edit;
-  const before = compileRule(edit.oldRule, calendars, seed).between(fromMs, toMs, limit + 1);
-  const after = compileRule(edit.newRule, calendars, seed).between(fromMs, toMs, limit + 1);
+  const { calendars, seed, kinds, fromMs, toMs, limit } = edit;
+  const before = compileRule(edit.oldRule, calendars, seed, kinds).between(fromMs, toMs, limit + 1);
+  const after = compileRule(edit.newRule, calendars, seed, kinds).between(fromMs, toMs, limit + 1);
   const planned = new Map<number, { tick: Tick; kind: "removed" | "added" | "kept" }>();
   for (const tick of before) planned.set(tick.nominalMs, { tick, kind: "removed" });
   for (const tick of after) {

@@ -35,6 +35,12 @@ export interface IntervalRule {
   readonly anchorAt?: string | undefined;
 }
 
+/** A rule of a kind that a plugin adds. */
+export interface CustomRule {
+  readonly kind: string;
+  readonly options?: unknown;
+}
+
 /** Calendars of a rule, by name, read in the rule's time zone. */
 export interface RuleCalendars {
   /** Ticks inside of any of these are left out. */
@@ -46,7 +52,7 @@ export interface RuleCalendars {
 }
 
 /**
- * When a schedule ticks. Exactly one of `cron`, `every` and `at` is given. Instants are ISO 8601 with an offset.
+ * When a schedule ticks. Exactly one of `cron`, `every`, `at` and `custom` is given. Instants are ISO 8601 with an offset.
  *
  * @example { "cron": ["0 9 * * 1-5"], "timeZone": "Europe/Lisbon", "calendars": { "leaveOut": ["holidays"] } }
  */
@@ -58,6 +64,7 @@ export interface ScheduleRule {
   readonly every?: IntervalRule | undefined;
   /** Instants; a one-shot has one. */
   readonly at?: readonly string[] | undefined;
+  readonly custom?: CustomRule | undefined;
   /** IANA name. Default: `UTC`. */
   readonly timeZone?: string | undefined;
   readonly clockChange?: ClockChangePolicy | undefined;

@@ -1,6 +1,6 @@
 /** The ticks of a past range, by the rules that were in force then. */
-import { compileRule, type TickCount } from "./compile-rule.ts";
-import type { Calendar, ScheduleRule } from "./rule.ts";
+import type { CompiledRule, TickCount } from "./compile-rule.ts";
+import type { ScheduleRule } from "./rule.ts";
 import type { Tick } from "./tick.ts";
 
 /** A rule and until when it was in force; the present one has no end. */
@@ -16,14 +16,12 @@ export interface PastTick extends Tick {
 
 export class RulesInForce {
   readonly #rules: readonly PastRule[];
-  readonly #calendars: readonly Calendar[];
-  readonly #seed: string;
+  readonly #compile: (rule: ScheduleRule) => CompiledRule;
 
   /** @param rules the oldest first; it also applies to the time before the schedule existed */
-  constructor(rules: readonly PastRule[], calendars: readonly Calendar[], seed: string) {
+  constructor(rules: readonly PastRule[], compile: (rule: ScheduleRule) => CompiledRule) {
     this.#rules = rules;
-    this.#calendars = calendars;
-    this.#seed = seed;
+    this.#compile = compile;
   }
 
   /** The first `limit` ticks from `fromMs` on and before `toMs`. */
@@ -54,7 +52,7 @@ export class RulesInForce {
       const part = { startMs, endMs: Math.min(untilMs, toMs) };
       if (part.endMs <= part.startMs) return [];
       startMs = part.endMs;
-      return [{ ...part, compiled: compileRule(rule, this.#calendars, this.#seed) }];
+      return [{ ...part, compiled: this.#compile(rule) }];
     });
   }
 }

@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 
 import { compileRule, type CompiledRule } from "./compile-rule.ts";
+import type { CustomKinds } from "./custom-ticks.ts";
 import type { Calendar, ScheduleRule } from "./rule.ts";
 import type { Tick } from "./tick.ts";
 
@@ -18,13 +19,19 @@ export class SharedRules {
    * @param calendars gives those of the schedule's namespace, if the rule names any
    * @param seed      the schedule's id
    */
-  compile(text: string, calendars: () => readonly Calendar[], seed: string): CompiledRule {
+  compile(
+    text: string,
+    calendars: () => readonly Calendar[],
+    seed: string,
+    kinds?: CustomKinds,
+  ): CompiledRule {
     const known = this.#compiled.get(text);
     if (known !== undefined) return known;
     const rule: unknown = JSON.parse(text);
     assert(isRule(rule), "A rule that is not an object was stored.");
     // What depends on more than the text belongs to one schedule.
-    if (rule.calendars !== undefined) return compileRule(rule, calendars(), seed);
+    if ((rule.calendars ?? rule.custom) !== undefined)
+      return compileRule(rule, calendars(), seed, kinds);
     if (rule.spreadMs !== undefined) return compileRule(rule, [], seed);
     const compiled = rememberNext(compileRule(rule, [], seed));
     if (this.#compiled.size === RULES_MAX) this.#compiled.clear();

@@ -90,8 +90,8 @@ export const SCHEDULE_CHANGES = {
   }),
   scheduleDelete: operation({
     ...CHANGES,
-    run: ({ db, namespaceId }: ScheduleContext, name: string) =>
-      withConflictRetry(db, () => change.deleteSchedule(db, namespaceId, name)),
+    run: ({ db, schedules, namespaceId }: ScheduleContext, name: string) =>
+      withConflictRetry(db, () => change.deleteSchedule(db, schedules, namespaceId, name)),
   }),
   schedulePause: operation({
     ...CHANGES,
@@ -122,14 +122,16 @@ export const SCHEDULE_CHANGES = {
       return scheduleOf(context, name);
     },
   }),
-  /** Starts its job now. */
+  /** Starts its job now. @throws AppError plugin_refused, plugin_failed */
   scheduleRun: operation({
     ...STARTS,
-    run: async ({ db, schedules, namespaceId, announce }: ScheduleContext, name: string) => {
+    run: async (context: ScheduleContext, name: string) => {
+      const { db, schedules, namespaceId, announce, tickGate } = context;
       const { jobId, effects } = await withConflictRetry(db, () =>
         change.runSchedule(db, schedules, namespaceId, name),
       );
       announce(effects);
+      if (schedules.gate !== undefined) await tickGate.decideNow(jobId);
       return { jobId };
     },
   }),
@@ -137,12 +139,12 @@ export const SCHEDULE_CHANGES = {
   scheduleBackfill: operation({
     ...STARTS,
     run: async (
-      { db, namespaceId, announce }: ScheduleContext,
+      { db, schedules, namespaceId, announce }: ScheduleContext,
       name: string,
       range: { readonly from: Date; readonly to: Date; readonly isConfirmed: boolean },
     ) => {
       const { tickCount, isCountExact, effects } = await withConflictRetry(db, () =>
-        change.backfillSchedule(db, namespaceId, name, range),
+        change.backfillSchedule(db, schedules, namespaceId, name, range),
       );
       announce(effects);
       return { tickCount, isCountExact };

@@ -116,7 +116,7 @@ export const SCHEDULE_READS = {
       const shownZone = timeZone === undefined ? {} : { timeZone };
       if (timeZone !== undefined)
         await checkedRule(context, { at: "2026-01-01T00:00:00Z", timeZone });
-      const compiled = compileRule(rule, calendars, row?.id ?? "");
+      const compiled = compileRule(rule, calendars, row?.id ?? "", context.schedules.kinds);
       const fromMs = from?.getTime() ?? Date.now();
       const ticks = compiled.between(fromMs, Infinity, limit);
       const lastMs = ticks.at(-1)?.nominalMs ?? fromMs;
@@ -147,6 +147,7 @@ export const SCHEDULE_READS = {
         newRule: rule,
         calendars: all,
         seed: row.id,
+        kinds: context.schedules.kinds,
         fromMs,
         toMs,
         limit: LIST_LIMIT_MAX,
@@ -207,7 +208,7 @@ async function checkedRule(
   value: unknown,
 ): Promise<{ readonly rule: ScheduleRule; readonly calendars: readonly Calendar[] }> {
   const calendars = await calendarsOf(context, value);
-  const checked = checkRule(withLists(value), { calendars });
+  const checked = checkRule(withLists(value), { calendars, kinds: context.schedules.kinds });
   if (checked.kind === "problems") throw change.badSchedule(checked.problems);
   return { rule: checked.rule, calendars };
 }

@@ -1,10 +1,13 @@
 /** Reads schedules as callers see them. */
+import { AppError } from "../../base/errors.ts";
 import { checkName } from "../../base/names.ts";
 import { nullText, omitted, type Payloads } from "../../base/payloads.ts";
 import { withRetry } from "../../db/retry.ts";
 import { workflowOf } from "../../engine/domain/job-target.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
-import { compileRule } from "../domain/compile-rule.ts";
+import type { TickGate } from "../dispatch/tick-gate.ts";
+import { compileRule, type CompiledRule } from "../domain/compile-rule.ts";
+import { orRuleFailure } from "../domain/custom-ticks.ts";
 import { describeRule } from "../domain/describe-rule.ts";
 import type { Calendar } from "../domain/rule.ts";
 import type { ScheduleView } from "../domain/schedule-view.ts";
@@ -12,7 +15,10 @@ import * as store from "../store/schedule.ts";
 import type { ScheduleParts } from "../transactions/advance-schedules.ts";
 import * as change from "../transactions/change-schedules.ts";
 
-export type ScheduleContext = EngineContext & { readonly schedules: ScheduleParts };
+export type ScheduleContext = EngineContext & {
+  readonly schedules: ScheduleParts;
+  readonly tickGate: TickGate;
+};
 
 /** The origin contains the input once more. */
 export const SCHEDULE_PAYLOADS = {
@@ -58,22 +64,28 @@ export async function viewsOf(
     context.lanes.requireTasks(context.namespaceId, tasks),
     calendarsOf(context, rows.find((row) => row.rule.calendars !== undefined)?.rule),
   ]);
-  return rows.map((row) => scheduleView(row, calendars, unknownTasks));
+  return rows.map((row) =>
+    scheduleView(
+      row,
+      compileRule(row.rule, calendars, row.id, context.schedules.kinds),
+      unknownTasks,
+    ),
+  );
 }
 
 function scheduleView(
   row: store.ScheduleRow,
-  calendars: readonly Calendar[],
+  compiled: CompiledRule,
   unknownTasks: ReadonlyMap<string, unknown>,
 ): ScheduleView {
   const { running, buffered, handledMs } = store.stateOf(row);
-  const next = compileRule(row.rule, calendars, row.id).next(
-    Math.max(handledMs, row.paused_until_ms ?? 0),
-  );
+  const found = orRuleFailure(() => compiled.next(Math.max(handledMs, row.paused_until_ms ?? 0)));
+  const next = found instanceof AppError ? undefined : found;
   const isStopped = row.paused_ms !== null && row.paused_until_ms === null;
   const { task } = row.target.job;
   const warnings: string[] = [];
-  if (next === undefined) warnings.push("Its rule has no tick left.");
+  if (found instanceof AppError) warnings.push(found.message);
+  if (found === undefined) warnings.push("Its rule has no tick left.");
   if (unknownTasks.has(task)) {
     warnings.push(`No worker has registered the task ${JSON.stringify(task)} yet.`);
   }

@@ -133,3 +133,52 @@ export function tickStarts(
      order by tick.at desc, tick.number desc
      limit ${limit}`);
 }
+
+/** An entry of the ledger whose tick has ended. */
+export interface EndRow extends Pick<
+  TickRow,
+  "number" | "at" | "nominal_at" | "tick_count" | "cause" | "job_id" | "reason"
+> {
+  readonly schedule_id: string;
+  /** The id, if it was deleted. */
+  readonly schedule: string;
+  readonly error?: { readonly message: string } | null;
+}
+
+const endColumns = sql`tick.number, tick.at, tick.nominal_at, tick.tick_count, tick.cause, tick.job_id, tick.reason, tick.schedule_id,
+           coalesce((select name from baton.schedule where id = tick.schedule_id), tick.schedule_id::text) as schedule`;
+
+/** The ticks that have started these jobs or runs, where there are any. One that is tried again is among the live ones. */
+export function tickOfJobs(db: Db, ids: readonly string[]): Promise<readonly EndRow[]> {
+  return db.query<EndRow>(sql`
+    select ${endColumns}, work.error
+      from unnest(${uuidArray(ids)}::uuid[]) as given(id)
+     cross join lateral
+           (select schedule_id, error from baton.job_finished where id = given.id
+             union all select schedule_id, error from baton.run_finished where id = given.id
+             union all select schedule_id, null from baton.job where id = given.id
+             union all select schedule_id, null from baton.run where id = given.id
+             limit 1) as work
+     cross join lateral
+           (select number, at, nominal_at, tick_count, cause, job_id, reason, schedule_id
+              from baton.tick
+             where schedule_id = work.schedule_id and job_id = given.id
+             order by number desc
+             limit 1) as tick
+     where work.schedule_id is not null`);
+}
+
+/** What schedules have skipped in these milliseconds, in order. */
+export function tickSkipped(
+  db: Db,
+  skips: readonly { readonly scheduleId: string; readonly atMs: number }[],
+): Promise<readonly EndRow[]> {
+  return db.query<EndRow>(sql`
+    select ${endColumns}
+      from (select distinct id, to_timestamp(0) + ms * interval '1 ms' as at
+              from unnest(${uuidArray(skips.map(({ scheduleId }) => scheduleId))}::uuid[],
+                          ${bigintArray(skips.map(({ atMs }) => atMs))}::bigint[]) as skip(id, ms)) as given
+      join baton.tick on tick.schedule_id = given.id and tick.at >= given.at and tick.at < given.at + interval '1 ms'
+     where tick.outcome = 'skipped'
+     order by tick.number`);
+}

@@ -28,9 +28,11 @@ import {
   type StartedTick,
 } from "../domain/advance-schedule.ts";
 import type { CompiledRule } from "../domain/compile-rule.ts";
+import { orRuleFailure, type CustomKinds } from "../domain/custom-ticks.ts";
 import type { Calendar } from "../domain/rule.ts";
 import { SharedRules } from "../domain/shared-rules.ts";
 import { tickContext } from "../domain/tick-context.ts";
+import { pendingTickInsert } from "../store/pending-tick.ts";
 import * as store from "../store/schedule.ts";
 import { tickInsert, type NewTick } from "../store/tick.ts";
 
@@ -38,6 +40,17 @@ import { tickInsert, type NewTick } from "../store/tick.ts";
 export interface ScheduleParts extends OwnedWork {
   readonly owners: JobOwners;
   readonly payloadBytesMax: number;
+  readonly kinds: CustomKinds;
+  /** Absent: no plugin is asked before a tick fires. */
+  readonly gate: Gate | undefined;
+}
+
+/** Where ticks wait for the `beforeTick` hooks of plugins, see pending-ticks.ts. */
+export interface Gate {
+  readonly plugins: readonly string[];
+  /** How long a server may take to decide about one. */
+  readonly holdMs: number;
+  readonly wake: () => void;
 }
 
 /** A locked schedule with what follows from its rule. */
@@ -81,23 +94,25 @@ export function skipDueTicks(
   id: string,
   error: unknown,
 ): Promise<Effects> {
-  const isFailure = !(error instanceof AppError && error.code === "run_limit_reached");
   return database.transaction(async (tx) => {
-    const [locked] = await lockSchedules(tx, [id]);
+    const [locked] = await lockSchedules(tx, parts, [id]);
     if (locked === undefined || (locked.row.due_ms ?? Infinity) > locked.row.now_ms)
       return NO_EFFECTS;
-    return writeSchedules(tx, parts, [advanceLocked(locked)], {
-      reason: reasonOf(error),
-      isFailure,
-    });
+    return writeSchedules(tx, parts, [advanceLocked(locked)], skipOf(error));
   });
 }
 
 /** Why no job of a schedule can start. */
-interface Skip {
+export interface Skip {
   readonly reason: string;
-  /** Whether it counts for `pauseAfterFailures`; a full limit does not. */
+  /** Whether it counts for `pauseAfterFailures`; a full limit and a plugin's refusal do not. */
   readonly isFailure: boolean;
+}
+
+export function skipOf(error: unknown): Skip {
+  const code = error instanceof AppError ? error.code : undefined;
+  const isFailure = code !== "run_limit_reached" && code !== "plugin_refused";
+  return { reason: reasonOf(error), isFailure };
 }
 
 async function advanceRows(
@@ -108,7 +123,7 @@ async function advanceRows(
 ): Promise<Omit<FiredSchedules, "count">> {
   // A change that was committed between the look and the lock shows in one of the two tables only: the next pass sees both.
   const whole = rows.filter((row) => row.revision === row.due_revision);
-  const locked = await withRules(tx, whole);
+  const locked = await withRules(tx, parts, whole);
   const [effects, [next]] = await Promise.all([
     locked.length === 0 ? NO_EFFECTS : writeSchedules(tx, parts, locked.map(advanceLocked)),
     // Travels behind the writes, and so costs no round trip.
@@ -120,10 +135,11 @@ async function advanceRows(
 /** Locks schedules and reads them as they are now; those that are gone are missing. */
 export async function lockSchedules(
   tx: Transaction,
+  parts: ScheduleParts,
   ids: readonly string[],
 ): Promise<readonly LockedSchedule<store.ScheduleRow>[]> {
   const [, rows] = await Promise.all([store.scheduleLock(tx, ids), store.scheduleRead(tx, ids)]);
-  return withRules(tx, rows);
+  return withRules(tx, parts, rows);
 }
 
 const rules = new SharedRules();
@@ -131,6 +147,7 @@ const rules = new SharedRules();
 /** Compiles the rules of schedules; only those that name calendars cost a statement. */
 export async function withRules<Row extends store.DueSchedule>(
   tx: Transaction,
+  { kinds }: ScheduleParts,
   rows: readonly Row[],
 ): Promise<readonly LockedSchedule<Row>[]> {
   const calendars = new Map<number, readonly Calendar[]>();
@@ -141,7 +158,12 @@ export async function withRules<Row extends store.DueSchedule>(
   }
   return rows.map((row) => ({
     row,
-    compiled: rules.compile(row.rule_text, () => calendars.get(row.namespace_id) ?? [], row.id),
+    compiled: rules.compile(
+      row.rule_text,
+      () => calendars.get(row.namespace_id) ?? [],
+      row.id,
+      kinds,
+    ),
   }));
 }
 
@@ -204,7 +226,7 @@ export async function writeSchedules(
 ): Promise<Effects> {
   const written = changes.map((change) => withJobs(parts, change, skip));
   const ticks = written.flatMap((change) => change.ticks);
-  const jobs = written.flatMap((change) => change.jobs);
+  const starts = written.flatMap((change) => change.starts);
   const pauses = written.flatMap(({ row, advance }) =>
     advance.pauseReason === undefined
       ? []
@@ -212,7 +234,7 @@ export async function writeSchedules(
   );
   const resumedIds = written.flatMap(({ row, isResumed }) => (isResumed === true ? [row.id] : []));
   const [inserted] = await Promise.all([
-    jobs.length === 0 ? NO_EFFECTS : parts.insertJobs(tx, jobs),
+    starts.length === 0 ? NO_EFFECTS : startTicks(tx, parts, starts),
     store.scheduleAdvance(tx, written.map(advancedRow)),
     ticks.length === 0 ? undefined : tickInsert(tx, ticks),
     resumedIds.length === 0 ? undefined : store.scheduleResume(tx, resumedIds),
@@ -232,6 +254,28 @@ export async function writeSchedules(
   return mergeEffects([inserted, cancelled, DUE_NOW]);
 }
 
+/** A tick with its job. */
+export interface Start {
+  readonly tick: StartedTick;
+  readonly job: OwnedJob;
+}
+
+/** Inserts the jobs of ticks, or leaves them at the gate. Only in the first case does the caller write them into the ledger. */
+export async function startTicks(
+  tx: Transaction,
+  { gate, insertJobs }: ScheduleParts,
+  starts: readonly Start[],
+): Promise<Effects> {
+  if (gate === undefined)
+    return insertJobs(
+      tx,
+      starts.map(({ job }) => job),
+    );
+  tx.onCommit(gate.wake);
+  await pendingTickInsert(tx, starts, gate);
+  return NO_EFFECTS;
+}
+
 function advancedRow({ row, advance, isResumed }: ScheduleChange): store.AdvancedSchedule {
   const isPaused = advance.pauseReason !== undefined;
   return {
@@ -243,7 +287,7 @@ function advancedRow({ row, advance, isResumed }: ScheduleChange): store.Advance
 }
 
 interface Written extends ScheduleChange {
-  readonly jobs: readonly OwnedJob[];
+  readonly starts: readonly Start[];
   readonly ticks: readonly NewTick[];
 }
 
@@ -251,17 +295,15 @@ interface Written extends ScheduleChange {
 function withJobs(parts: ScheduleParts, change: ScheduleChange, skip?: Skip): Written {
   const { row, compiled } = change;
   const { advance } = change;
-  const jobs: OwnedJob[] = [];
+  const starts: Start[] = [];
   const entries: LedgerEntry[] = [...advance.entries];
-  const fired: StartedTick[] = [];
   let { state, pauseReason } = advance;
   const waiting = [...advance.started];
   for (let tick = waiting.shift(); tick !== undefined; tick = waiting.shift()) {
     const made = makeJob(parts, row, tick, () => compiled.previous(tick.nominalMs)?.nominalMs);
     const problem = skip?.reason ?? (made.kind === "problem" ? made.problem : undefined);
     if (made.kind === "job" && problem === undefined) {
-      jobs.push(made.job);
-      fired.push(tick);
+      starts.push({ tick, job: made.job });
       continue;
     }
     entries.push(skippedTick(tick.nominalMs, problem ?? "failed"));
@@ -275,10 +317,10 @@ function withJobs(parts: ScheduleParts, change: ScheduleChange, skip?: Skip): Wr
   return {
     ...change,
     advance: { ...advance, state, pauseReason },
-    jobs,
+    starts,
     ticks: [
       ...entries.map((entry) => skippedRow(row, entry)),
-      ...fired.map((tick) => firedRow(row, tick)),
+      ...(parts.gate === undefined ? starts.map(({ tick }) => firedRow(row, tick)) : []),
     ],
   };
 }
@@ -313,11 +355,14 @@ export function makeJob(
   });
   // Most inputs refer to nothing, and stay exactly as they came.
   if (!spec.input.includes("${")) return made(spec.input);
-  const filled = templateInput(
-    readJson(spec.input),
-    { ...tickContext({ ...tick, ruleText }, nowMs, intervalStart) },
-    { charactersMax: payloadBytesMax, isPlainData: workflowOf(spec) !== undefined },
+  const filled = orRuleFailure(() =>
+    templateInput(
+      readJson(spec.input),
+      { ...tickContext({ ...tick, ruleText }, nowMs, intervalStart) },
+      { charactersMax: payloadBytesMax, isPlainData: workflowOf(spec) !== undefined },
+    ),
   );
+  if (filled instanceof AppError) return { kind: "problem", problem: filled.message };
   if (filled.kind === "problem") return { kind: "problem", problem: filled.problem.message };
   const input = JSON.stringify(filled.input);
   if (Buffer.byteLength(input) <= payloadBytesMax) return made(input);
@@ -329,14 +374,14 @@ type Ledger = Pick<store.DueSchedule, "id" | "namespace_id">;
 
 export function firedRow(
   { id: scheduleId, namespace_id: namespaceId }: Ledger,
-  { nominalMs, jobId, cause }: StartedTick,
+  { nominalMs, jobId, cause }: Pick<StartedTick, "nominalMs" | "jobId" | "cause">,
 ): NewTick {
   const range = { lastNominalMs: nominalMs, count: 1, isCountExact: true };
   const common = { scheduleId, namespaceId, cause, reason: undefined };
   return { ...common, outcome: "fired", nominalMs, ...range, jobId };
 }
 
-function skippedRow(
+export function skippedRow(
   { id: scheduleId, namespace_id: namespaceId }: Ledger,
   entry: LedgerEntry,
 ): NewTick {

@@ -6,11 +6,20 @@ import { newJobId } from "../../base/job-id.ts";
 import { BATCH_BYTES_MAX, TICK_BATCH_MAX } from "../../base/limits.ts";
 import type { Db, Database } from "../../db/db.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
-import type { OwnedJob } from "../../engine/transactions/job-owner.ts";
+import { compileRule } from "../domain/compile-rule.ts";
 import { RulesInForce } from "../domain/rules-in-force.ts";
+import { pendingTickHasBackfill } from "../store/pending-tick.ts";
 import * as store from "../store/schedule.ts";
 import { tickInsert, type NewTick } from "../store/tick.ts";
-import { firedRow, makeJob, type ScheduleParts } from "./advance-schedules.ts";
+import {
+  firedRow,
+  makeJob,
+  startTicks,
+  type ScheduleParts,
+  type Start,
+} from "./advance-schedules.ts";
+
+const GATED_TICKS_MAX = 100;
 
 /** One part of a backfill. @returns undefined when it is over, or another server works on it */
 export function backfillOnce(
@@ -23,12 +32,14 @@ export function backfillOnce(
     if (backfill === undefined) return undefined;
     const [row] = await store.scheduleRead(tx, [backfill.schedule_id]);
     if (row === undefined) return undefined;
-    const rules = await rulesInForce(tx, row);
+    // One part at a time, so that the gate's table stays small.
+    if (parts.gate !== undefined && (await pendingTickHasBackfill(tx, row.id))) return undefined;
+    const rules = await rulesInForce(tx, parts, row);
     const fitting = Math.ceil(BATCH_BYTES_MAX / Buffer.byteLength(row.target.job.input));
-    const most = Math.min(TICK_BATCH_MAX, fitting);
+    const most = Math.min(parts.gate === undefined ? TICK_BATCH_MAX : GATED_TICKS_MAX, fitting);
     const ticks = rules.between(backfill.from_ms, backfill.to_ms, most);
     const last = ticks.length < most ? undefined : ticks.at(-1);
-    const jobs: OwnedJob[] = [];
+    const starts: Start[] = [];
     const entries = ticks.map(({ nominalMs, intervalStartMs }) => {
       const tick = {
         jobId: newJobId(row.now_ms),
@@ -40,23 +51,30 @@ export function backfillOnce(
       const made = makeJob(parts, row, tick, () => intervalStartMs);
       const entry = firedRow(row, tick);
       if (made.kind === "problem") return skipped(entry, made.problem);
-      jobs.push(made.job);
+      starts.push({ tick, job: made.job });
       return entry;
     });
-    const refusals = new Map(await parts.refusals?.(tx, jobs));
+    const refusals = new Map(
+      await parts.refusals?.(
+        tx,
+        starts.map(({ job }) => job),
+      ),
+    );
     const effects = await isolate(
-      jobs.filter((job) => !refusals.has(job.id)),
-      (some) => tx.savepoint((part) => parts.insertJobs(part, some)),
-      (job, error) => {
+      starts.filter(({ job }) => !refusals.has(job.id)),
+      (some) => tx.savepoint((part) => startTicks(part, parts, some)),
+      ({ job }, error) => {
         refusals.set(job.id, reasonOf(error));
         return NO_EFFECTS;
       },
       isDatabaseTrouble,
     );
-    const ledger = entries.map((entry) => {
-      const reason = refusals.get(entry.jobId ?? "");
-      return reason === undefined ? entry : skipped(entry, reason);
-    });
+    const ledger = entries
+      .map((entry) => {
+        const reason = refusals.get(entry.jobId ?? "");
+        return reason === undefined ? entry : skipped(entry, reason);
+      })
+      .filter(({ outcome }) => parts.gate === undefined || outcome === "skipped");
     await Promise.all([
       ledger.length === 0 ? undefined : tickInsert(tx, ledger),
       store.backfillAdvance(tx, id, last && last.nominalMs + 1),
@@ -70,7 +88,11 @@ function skipped(entry: NewTick, reason: string): NewTick {
 }
 
 /** The rules of a schedule, each for its time. */
-export async function rulesInForce(db: Db, row: store.ScheduleRow): Promise<RulesInForce> {
+export async function rulesInForce(
+  db: Db,
+  { kinds }: ScheduleParts,
+  row: store.ScheduleRow,
+): Promise<RulesInForce> {
   const past = await store.schedulePastRules(db, row.id);
   const rules = [
     ...past.map(({ until_ms: untilMs, rule }) => ({ untilMs, rule })),
@@ -78,5 +100,5 @@ export async function rulesInForce(db: Db, row: store.ScheduleRow): Promise<Rule
   ];
   const hasCalendars = rules.some(({ rule }) => rule.calendars !== undefined);
   const calendars = hasCalendars ? await store.calendarList(db, row.namespace_id) : [];
-  return new RulesInForce(rules, calendars, row.id);
+  return new RulesInForce(rules, (rule) => compileRule(rule, calendars, row.id, kinds));
 }

@@ -13,6 +13,7 @@ import { namespaceLock } from "../../engine/store/namespace.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
 import { advanceSchedule, runTickNow } from "../domain/advance-schedule.ts";
 import { compileRule } from "../domain/compile-rule.ts";
+import { orRuleFailure } from "../domain/custom-ticks.ts";
 import type { Calendar } from "../domain/rule.ts";
 import { checkSchedule, type ScheduleRequest, type ScheduleSpec } from "../domain/schedule-spec.ts";
 import type { AppliedSchedule, ApplyResult } from "../domain/schedule-view.ts";
@@ -51,17 +52,20 @@ export function putSchedule(
   { keepsInput = false }: { readonly keepsInput?: boolean } = {},
 ): Promise<ChangedSchedule & { readonly isNew: boolean }> {
   return database.transaction(async (tx) => {
-    const checked = await checkIn(tx, namespaceId, request);
+    const checked = await checkIn(tx, parts, namespaceId, request);
     const made = await insert(tx, parts, namespaceId, checked);
     const replaceStored = async (): Promise<ChangedSchedule> => {
-      const stored = await requireLocked(tx, namespaceId, request.name);
+      const stored = await requireLocked(tx, parts, namespaceId, request.name);
       const { task, input } = stored.row.target.job;
       if (!keepsInput || task !== request.job.task) return replace(tx, parts, stored, checked);
-      const kept = await checkIn(tx, namespaceId, { ...request, job: { ...request.job, input } });
+      const kept = await checkIn(tx, parts, namespaceId, {
+        ...request,
+        job: { ...request.job, input },
+      });
       return replace(tx, parts, stored, kept);
     };
     const changed = made ?? (await replaceStored());
-    await keepCalendars(tx, namespaceId, request, checked);
+    await keepCalendars(tx, parts, namespaceId, request, checked);
     return { ...changed, isNew: made !== undefined };
   });
 }
@@ -112,6 +116,7 @@ export async function applySchedules(
   const news = sent.filter((one) => !isKnown(one));
   const checked = await checkAll(
     database,
+    parts,
     namespaceId,
     news.map(({ request }) => request),
   );
@@ -124,7 +129,7 @@ export async function applySchedules(
     if (spec === undefined) continue;
     const one = await database.transaction(async (tx) => {
       const written = await applyOne(tx, parts, namespaceId, { ...spec, source });
-      await keepCalendars(tx, namespaceId, request, spec);
+      await keepCalendars(tx, parts, namespaceId, request, spec);
       return written;
     });
     results.set(request.name, one.result);
@@ -134,7 +139,7 @@ export async function applySchedules(
     name,
     result: results.get(name) ?? "unchanged",
   }));
-  if (isPruning) applied.push(...(await prune(database, namespaceId, program, requests)));
+  if (isPruning) applied.push(...(await prune(database, parts, namespaceId, program, requests)));
   return { applied, effects: mergeEffects(effects) };
 }
 
@@ -146,13 +151,14 @@ export async function applySchedules(
  */
 async function keepCalendars(
   tx: Transaction,
+  parts: ScheduleParts,
   namespaceId: number,
   request: ScheduleRequest,
   { calendars }: CheckedSpec,
 ): Promise<void> {
   if (calendars.length === 0) return;
   await namespaceLock(tx, namespaceId);
-  await checkIn(tx, namespaceId, request);
+  await checkIn(tx, parts, namespaceId, request);
 }
 
 async function applyOne(
@@ -164,7 +170,7 @@ async function applyOne(
   const { spec, source } = written;
   const made = await insert(tx, parts, namespaceId, written);
   if (made !== undefined) return { result: "created", effects: made.effects };
-  const locked = await requireLocked(tx, namespaceId, spec.name);
+  const locked = await requireLocked(tx, parts, namespaceId, spec.name);
   const { row } = locked;
   if (row.source !== source.name) return { result: "foreign", effects: NO_EFFECTS };
   if (compareVersions(source.version, row.source_version ?? "") < 0) {
@@ -179,6 +185,7 @@ async function applyOne(
 /** Deletes what a program does not say any more, unless a newer version of it did. */
 function prune(
   database: Database,
+  parts: ScheduleParts,
   namespaceId: number,
   program: ScheduleProgram,
   requests: readonly ScheduleRequest[],
@@ -188,7 +195,7 @@ function prune(
     const page = { afterName: "", limit: Number.MAX_SAFE_INTEGER };
     const own = await store.scheduleList(tx, namespaceId, { source: program.name }, page);
     const left = own.filter(({ name }) => !names.has(name)).map(({ id }) => id);
-    const locked = await lockSchedules(tx, left);
+    const locked = await lockSchedules(tx, parts, left);
     const older = locked
       .map(({ row }) => row)
       .filter((row) => compareVersions(row.source_version ?? "", program.version) <= 0);
@@ -203,11 +210,12 @@ function prune(
 /** Deletes a schedule. Jobs of its ticks go on. @throws AppError schedule_not_found */
 export function deleteSchedule(
   database: Database,
+  parts: ScheduleParts,
   namespaceId: number,
   name: string,
 ): Promise<void> {
   return database.transaction(async (tx) => {
-    const { row } = await requireLocked(tx, namespaceId, name);
+    const { row } = await requireLocked(tx, parts, namespaceId, name);
     await store.scheduleDelete(tx, [row.id]);
   });
 }
@@ -227,7 +235,7 @@ export function pauseSchedule(
   { by, reason, until }: PauseRequest,
 ): Promise<ChangedSchedule> {
   return database.transaction(async (tx) => {
-    const locked = await requireLocked(tx, namespaceId, name);
+    const locked = await requireLocked(tx, parts, namespaceId, name);
     const { id, now_ms: nowMs } = locked.row;
     const untilMs = until?.getTime();
     if (untilMs !== undefined && untilMs <= nowMs) {
@@ -256,7 +264,7 @@ export function resumeSchedule(
   name: string,
 ): Promise<ChangedSchedule> {
   return database.transaction(async (tx) => {
-    const { row, compiled } = await requireLocked(tx, namespaceId, name);
+    const { row, compiled } = await requireLocked(tx, parts, namespaceId, name);
     if (row.paused_ms === null) return { id: row.id, effects: NO_EFFECTS };
     const over = { ...row, paused_until_ms: row.now_ms };
     const effects = await writeSchedules(tx, parts, [advanceLocked({ row: over, compiled })]);
@@ -272,7 +280,7 @@ export function runSchedule(
   name: string,
 ): Promise<ChangedSchedule & { readonly jobId: string }> {
   return database.transaction(async (tx) => {
-    const locked = await requireLocked(tx, namespaceId, name);
+    const locked = await requireLocked(tx, parts, namespaceId, name);
     const { row } = locked;
     const { state, started } = runTickNow(advancing(locked));
     const advance = { ...still(state), started, dueMs: row.due_ms ?? undefined };
@@ -296,16 +304,17 @@ export interface BackfillRequest {
  */
 export function backfillSchedule(
   database: Database,
+  parts: ScheduleParts,
   namespaceId: number,
   name: string,
   { from, to, isConfirmed }: BackfillRequest,
 ): Promise<ChangedSchedule & { readonly tickCount: number; readonly isCountExact: boolean }> {
   return database.transaction(async (tx) => {
-    const { row } = await requireLocked(tx, namespaceId, name);
+    const { row } = await requireLocked(tx, parts, namespaceId, name);
     const [fromMs, toMs] = [from.getTime(), to.getTime()];
     if (fromMs >= toMs) throw badRange("to", `after from (${from.toISOString()})`, to);
     if (toMs > row.now_ms) throw badRange("to", "in the past", to);
-    const { count, isExact } = (await rulesInForce(tx, row)).count(fromMs, toMs);
+    const { count, isExact } = (await rulesInForce(tx, parts, row)).count(fromMs, toMs);
     const most = isConfirmed ? BACKFILL_TICKS_MAX : BACKFILL_UNCONFIRMED_TICKS_MAX;
     if (count > most || (!isExact && !isConfirmed)) {
       throw new AppError(
@@ -344,11 +353,12 @@ interface SpecToWrite extends CheckedSpec {
 /** @throws AppError invalid_argument, with every problem */
 async function checkIn(
   db: Db,
+  parts: ScheduleParts,
   namespaceId: number,
   request: ScheduleRequest,
 ): Promise<CheckedSpec> {
   const calendars = await calendarsFor(db, namespaceId, request.rule);
-  const checked = checkSchedule(request, calendars);
+  const checked = checkSchedule(request, calendars, parts.kinds);
   if (checked.kind === "problems") throw badSchedule(checked.problems);
   return { spec: checked.spec, calendars };
 }
@@ -356,6 +366,7 @@ async function checkIn(
 /** @throws AppError invalid_argument, with every problem and the names of the schedules that have them */
 async function checkAll(
   db: Db,
+  parts: ScheduleParts,
   namespaceId: number,
   requests: readonly ScheduleRequest[],
 ): Promise<readonly CheckedSpec[]> {
@@ -363,7 +374,7 @@ async function checkAll(
   const specs: CheckedSpec[] = [];
   for (const request of requests) {
     const calendars = await calendarsFor(db, namespaceId, request.rule);
-    const checked = checkSchedule(request, calendars);
+    const checked = checkSchedule(request, calendars, parts.kinds);
     if (checked.kind === "schedule") specs.push({ spec: checked.spec, calendars });
     else {
       const named = checked.problems.map(({ field, message }) => ({
@@ -401,7 +412,7 @@ async function insert(
   { spec, calendars, source }: SpecToWrite,
 ): Promise<ChangedSchedule | undefined> {
   const id = newJobId(Date.now());
-  const compiled = compileRule(spec.rule, calendars, id);
+  const compiled = compileRule(spec.rule, calendars, id, parts.kinds);
   const { spreadOffsetMs: spreadMs } = compiled;
   const isNew = await store.scheduleInsert(tx, { id, namespaceId, spec, spreadMs, source });
   if (!isNew) return undefined;
@@ -419,7 +430,7 @@ async function replace(
 ): Promise<ChangedSchedule> {
   const late = await fireLate(tx, parts, locked);
   const { id, now_ms: nowMs } = late.row;
-  const compiled = compileRule(spec.rule, calendars, id);
+  const compiled = compileRule(spec.rule, calendars, id, parts.kinds);
   const { spreadOffsetMs: spreadMs } = compiled;
   await store.scheduleReplace(tx, { id, spec, spreadMs, source });
 
@@ -431,7 +442,9 @@ async function replace(
     change = advanceLocked({ row, compiled });
   } else {
     // The new rule begins now: what it would have done before is no missed tick, and what the old one still had to do is.
-    const left = advanceSchedule({ ...advancing({ ...locked, row: late.row }), isPaused: true });
+    const old = { ...advancing({ ...locked, row: late.row }), isPaused: true };
+    const advanced = orRuleFailure(() => advanceSchedule(old));
+    const left = advanced instanceof AppError ? still(old.state) : advanced;
     const handledMs = Math.max(left.state.handledMs, nowMs - spreadMs);
     const begun = advanceLocked({ row: { ...row, handled_ms: handledMs }, compiled });
     const reason = row.paused_ms === null ? "edited" : "paused";
@@ -453,7 +466,10 @@ async function fireLate(
 ): Promise<{ readonly row: store.ScheduleRow; readonly effects: Effects }> {
   const { row } = locked;
   if ((row.due_ms ?? Infinity) > row.now_ms) return { row, effects: NO_EFFECTS };
-  const effects = await writeSchedules(tx, parts, [advanceLocked(locked)]);
+  // A schedule whose rule fails must stay open to a repair.
+  const change = orRuleFailure(() => advanceLocked(locked));
+  if (change instanceof AppError) return { row, effects: NO_EFFECTS };
+  const effects = await writeSchedules(tx, parts, [change]);
   const [written] = await store.scheduleRead(tx, [row.id]);
   return { row: written ?? row, effects };
 }
@@ -461,17 +477,23 @@ async function fireLate(
 /** The schedule of a name, locked and as it is now. */
 async function findLocked(
   tx: Transaction,
+  parts: ScheduleParts,
   namespaceId: number,
   name: string,
 ): Promise<Locked | undefined> {
   const [found] = await store.scheduleFind(tx, namespaceId, [name]);
   if (found === undefined) return undefined;
-  const [locked] = await lockSchedules(tx, [found.id]);
+  const [locked] = await lockSchedules(tx, parts, [found.id]);
   return locked;
 }
 
-async function requireLocked(tx: Transaction, namespaceId: number, name: string): Promise<Locked> {
-  const locked = await findLocked(tx, namespaceId, name);
+async function requireLocked(
+  tx: Transaction,
+  parts: ScheduleParts,
+  namespaceId: number,
+  name: string,
+): Promise<Locked> {
+  const locked = await findLocked(tx, parts, namespaceId, name);
   if (locked === undefined) throw scheduleNotFound(name);
   return locked;
 }

@@ -30,7 +30,7 @@ async function settle(
     row.activity?.running?.some(({ jobId }) => endedIds.has(jobId)),
   );
   if (concerned.length === 0) return NO_EFFECTS;
-  const changes = (await withRules(tx, concerned)).map((locked) => {
+  const changes = (await withRules(tx, parts, concerned)).map((locked) => {
     const settled = settleTicks(advancing(locked), bySchedule.get(locked.row.id) ?? []);
     return { ...locked, advance: { ...settled, dueMs: locked.row.due_ms ?? undefined } };
   });

@@ -48,6 +48,14 @@ export interface ScheduleRule {
     | undefined;
   /** Each schedule runs later by a constant of its own, from 0 to this. */
   spreadMs?: number | undefined;
+  custom: CustomRule | undefined;
+}
+
+/** A kind of rule that a plugin of the server adds. */
+export interface CustomRule {
+  kind: string;
+  /** JSON text; empty for none. */
+  options: string;
 }
 
 export interface ScheduleInterval {
@@ -356,6 +364,7 @@ function createBaseScheduleRule(): ScheduleRule {
     endAt: "",
     tickCount: undefined,
     spreadMs: undefined,
+    custom: undefined,
   };
 }
 
@@ -396,6 +405,9 @@ export const ScheduleRule: MessageFns<ScheduleRule> = {
     }
     if (message.spreadMs !== undefined) {
       writer.uint32(96).int64(message.spreadMs);
+    }
+    if (message.custom !== undefined) {
+      CustomRule.encode(message.custom, writer.uint32(106).fork()).join();
     }
     return writer;
   },
@@ -509,6 +521,14 @@ export const ScheduleRule: MessageFns<ScheduleRule> = {
             message.spreadMs = longToNumber(reader.int64());
             continue;
           }
+          case 13: {
+            if (tag !== 106) {
+              break;
+            }
+
+            message.custom = CustomRule.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -542,6 +562,76 @@ export const ScheduleRule: MessageFns<ScheduleRule> = {
     message.endAt = object.endAt ?? "";
     message.tickCount = object.tickCount ?? undefined;
     message.spreadMs = object.spreadMs ?? undefined;
+    message.custom = (object.custom !== undefined && object.custom !== null)
+      ? CustomRule.fromPartial(object.custom)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseCustomRule(): CustomRule {
+  return { kind: "", options: "" };
+}
+
+export const CustomRule: MessageFns<CustomRule> = {
+  encode(message: CustomRule, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.kind !== "") {
+      writer.uint32(10).string(message.kind);
+    }
+    if (message.options !== "") {
+      writer.uint32(18).string(message.options);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CustomRule {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCustomRule();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.kind = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.options = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<CustomRule>, I>>(base?: I): CustomRule {
+    return CustomRule.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<CustomRule>, I>>(object: I): CustomRule {
+    const message = createBaseCustomRule();
+    message.kind = object.kind ?? "";
+    message.options = object.options ?? "";
     return message;
   },
 };

@@ -5,9 +5,9 @@ import { describe, it, type TestContext } from "node:test";
 import { SMTPServer } from "smtp-server";
 
 import { aReceiver } from "../../../test/notifications/a-receiver.ts";
+import { aSend } from "../../../test/plugins/a-plugin.ts";
 import type { EmailChannel } from "../domain/channel.ts";
 import { testMessage } from "../domain/notification.ts";
-import { createSend } from "./send.ts";
 
 const ID = "0190a6b2-7c3e-7000-8000-000000000001";
 const MESSAGE = {
@@ -67,11 +67,11 @@ function anEmailChannel(port: number, different: Partial<EmailChannel> = {}): Em
   };
 }
 
-describe("createSend", () => {
+describe("the built-in channels", () => {
   it("sends e-mail through an SMTP server", async (t) => {
     const { port, mail } = await aMailServer(t);
 
-    const results = await createSend("local")(anEmailChannel(port), ID, MESSAGE, signal);
+    const results = await aSend("local")(anEmailChannel(port), ID, MESSAGE, signal);
 
     assert.deepEqual(results, [
       { kind: "delivered", recipient: "ops@example.com" },
@@ -88,7 +88,7 @@ describe("createSend", () => {
     const { port } = await aMailServer(t);
     const channel = anEmailChannel(port, { password: "wrong" });
 
-    const [result] = await createSend("local")(channel, ID, MESSAGE, signal);
+    const [result] = await aSend("local")(channel, ID, MESSAGE, signal);
 
     assert.partialDeepStrictEqual(result, { kind: "failed", isRetryable: true });
   });
@@ -97,7 +97,7 @@ describe("createSend", () => {
     const receiver = await aReceiver(t);
     const channel = { name: "chat", kind: "slack", url: receiver.url } as const;
 
-    await createSend("local")(channel, ID, MESSAGE, signal);
+    await aSend("local")(channel, ID, MESSAGE, signal);
 
     const { body } = await receiver.next();
     assert.deepEqual(JSON.parse(body), { text: MESSAGE.text });
@@ -107,7 +107,7 @@ describe("createSend", () => {
     const receiver = await aReceiver(t);
     const channel = { name: "chat", kind: "slack", url: receiver.url } as const;
 
-    await createSend("local")(channel, ID, { ...MESSAGE, text: "x".repeat(3_000) }, signal);
+    await aSend("local")(channel, ID, { ...MESSAGE, text: "x".repeat(3_000) }, signal);
 
     assert.equal(JSON.parse((await receiver.next()).body).text.length, 2_000);
   });
@@ -125,7 +125,7 @@ describe("createSend", () => {
       password: "token",
     } as const;
 
-    await createSend("local")(channel, ID, MESSAGE, signal);
+    await aSend("local")(channel, ID, MESSAGE, signal);
 
     const both = [await receiver.next(), await receiver.next()];
     const [first, second] = both.toSorted((a, b) => a.body.localeCompare(b.body));
@@ -148,7 +148,7 @@ describe("createSend", () => {
       ] as const;
 
       const results = await Promise.all(
-        channels.map((channel) => createSend("private")(channel, ID, MESSAGE, signal)),
+        channels.map((channel) => aSend("private")(channel, ID, MESSAGE, signal)),
       );
 
       for (const result of results.flat()) {

@@ -1,0 +1,70 @@
+/** Code that runs around every submit of a client, and around every attempt of a worker. */
+import { BatonError } from "../base/errors.ts";
+import { checkOptionNames, optionNames } from "../base/option-names.ts";
+import { shown } from "../base/shown.ts";
+import type { HandlerContext } from "../jobs/context.ts";
+import type { EnqueueOptions } from "../jobs/enqueue-options.ts";
+
+/** In a list, the first one is the outermost. */
+export interface Middleware {
+  readonly enqueue?: EnqueueMiddleware | undefined;
+  readonly run?: RunMiddleware | undefined;
+}
+
+/**
+ * Runs around the jobs of one submit. Call `next` once, with as many jobs, or throw to refuse them all. From that call on, the
+ * caller gets the outcome of `next`, whatever the middleware returns or throws: an accepted job never looks refused.
+ */
+export type EnqueueMiddleware = (
+  jobs: readonly PendingJob[],
+  context: { readonly namespace: string },
+  next: (jobs?: readonly PendingJob[]) => Promise<readonly AcceptedJob[]>,
+) => unknown;
+
+/**
+ * Runs around the validator and the handler. Call `next` at most once. What the middleware returns or throws is the outcome of
+ * the attempt; `undefined` keeps that of `next`. The attempt lasts until `next` has ended.
+ */
+export type RunMiddleware = (
+  input: unknown,
+  ctx: HandlerContext,
+  next: (input?: unknown) => Promise<unknown>,
+) => unknown;
+
+/** A job that is about to be submitted. */
+export interface PendingJob {
+  readonly task: string;
+  /** JSON, or bytes with `options.inputContentType`. */
+  readonly input: unknown;
+  readonly options: EnqueueOptions;
+}
+
+export interface AcceptedJob {
+  readonly jobId: string;
+  /** An idempotency key or a unique key led to an earlier job. */
+  readonly isDuplicate: boolean;
+}
+
+const NAMES = optionNames<Middleware>({ enqueue: true, run: true });
+
+/** @throws BatonError invalid_argument */
+export function checkMiddleware(middleware: readonly Middleware[]): void {
+  const isValid = (one: Middleware): boolean =>
+    typeof one === "object" &&
+    one !== null &&
+    [one.enqueue, one.run].every((part) => part === undefined || typeof part === "function");
+  if (!Array.isArray(middleware) || !middleware.every(isValid)) {
+    const message = `middleware must be an array of objects with the functions enqueue or run, got ${shown(middleware)}`;
+    throw new BatonError("invalid_argument", message, { option: "middleware" });
+  }
+  for (const one of middleware as readonly Middleware[]) checkOptionNames(one, NAMES);
+}
+
+/** One part of each middleware that has it. */
+export function layersOf<Part extends keyof Middleware>(
+  middleware: readonly Middleware[],
+  part: Part,
+): readonly NonNullable<Middleware[Part]>[] {
+  checkMiddleware(middleware);
+  return middleware.flatMap((one) => (one[part] === undefined ? [] : [one[part]]));
+}

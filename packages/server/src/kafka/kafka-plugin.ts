@@ -1,0 +1,157 @@
+/** Kafka as a plugin: a listener sends events to one topic, and sources take jobs from others. */
+import {
+  definePlugin,
+  Fatal,
+  type BatonEvent,
+  type EventListener,
+  type EventSource,
+  type Plugin,
+  type SourceContext,
+} from "@baton/sdk";
+
+import { reasonOf } from "../base/error-reason.ts";
+import type { KafkaSettings } from "../config/config.ts";
+import type { Database } from "../db/db.ts";
+import { KafkaSender, openConsumer, type KafkaRecord } from "./connection.ts";
+import { isRecordError, isTopicError, KafkaError } from "./kafka-error.ts";
+import { installationId } from "./store/kafka.ts";
+import { committedOffsets, type Topic } from "./subscription.ts";
+import { TopicConsumer, type MessageSource } from "./topic-consumer.ts";
+
+/** The group of every installation that 7599a007 has run on. */
+const SHARED_GROUP = "baton";
+/** Above the session timeout, which joining a group can take. */
+const TIMEOUT_MS = 20_000;
+
+export interface KafkaParts {
+  readonly db: Database;
+  /** The topics of event handlers. */
+  readonly handlers: MessageSource;
+}
+
+export interface Kafka {
+  readonly plugin: Plugin;
+  readonly send: KafkaSender["send"];
+}
+
+/** While Kafka is unreachable, the plugin's loops fail and are repeated. @param parts asked at the first poll */
+export function kafkaPlugin(config: KafkaSettings, parts: () => KafkaParts): Kafka {
+  const { eventsTopic, jobsTopic, group } = config;
+  const sender = new KafkaSender(config);
+  const plugin = definePlugin({
+    name: "kafka",
+    description: "Sends events to Kafka, and takes jobs from it.",
+    timeoutMs: TIMEOUT_MS,
+    setup: ({ logger }) => {
+      const warn = (message: string): void => logger.warn(message);
+      const closes: (() => Promise<void>)[] = [];
+      const consume = (
+        part: string,
+        groupOf: (id: string | undefined) => string,
+        sourceOf: (context: SourceContext) => MessageSource,
+      ): EventSource => {
+        let consumer: TopicConsumer | undefined;
+        const inTurn = turns();
+        closes.push(() => inTurn(async () => consumer?.close()));
+        return {
+          poll: (context) => {
+            const { db } = parts();
+            const { passOnce } = (consumer ??= new TopicConsumer({
+              ...{ loop: `kafka_${part}`, db, source: sourceOf(context), sender, warn },
+              open: async () => openConsumer(config, groupOf(await installationId(db))),
+              wake: context.wake,
+              onLag: context.reportLag,
+            }));
+            return inTurn(passOnce, context.signal);
+          },
+        };
+      };
+      const jobsOf = (topic: string, context: SourceContext): MessageSource => {
+        sender.requireTopic(`${topic}.refused`).catch((error: unknown) => {
+          if (isTopicError(error))
+            warn(`${reasonOf(error)} Create it for the messages that are not valid jobs.`);
+        });
+        return jobSource(config, topic, context);
+      };
+      return {
+        listeners: eventsTopic === undefined ? {} : { export: exporter(eventsTopic, sender) },
+        sources: {
+          // By topic: a new database must not run the jobs of a topic again.
+          ...(jobsTopic !== undefined && {
+            intake: consume(
+              "intake",
+              (id) => group ?? (id === undefined ? SHARED_GROUP : `baton-${jobsTopic}`),
+              (context) => jobsOf(jobsTopic, context),
+            ),
+          }),
+          // By installation: each one has its own handlers, which get every message.
+          handlers: consume(
+            "handlers",
+            (id) => `${group ?? (id === undefined ? SHARED_GROUP : `baton-${id}`)}-conductor`,
+            () => parts().handlers,
+          ),
+        },
+        close: async () => {
+          await Promise.allSettled(closes.map((close) => close()));
+          await sender.close();
+        },
+      };
+    },
+  });
+  return { plugin, send: (records) => sender.send(records) };
+}
+
+function exporter(topic: string, sender: KafkaSender): EventListener {
+  const inTurn = turns();
+  const recordOf = (event: BatonEvent): KafkaRecord => ({
+    topic,
+    key: event.jobId ?? event.runId ?? event.scheduleId ?? event.worker,
+    value: JSON.stringify(event),
+  });
+  return {
+    cursor: topic,
+    maxAttempts: Infinity,
+    handleMany: (events, { signal }) =>
+      inTurn(() => sender.send(events.map(recordOf)), signal).catch((error: unknown) => {
+        throw isRecordError(error) ? new Fatal(reasonOf(error)) : error;
+      }),
+  };
+}
+
+/** Each message is a job as `POST /api/v1/jobs` takes it. */
+function jobSource(config: KafkaSettings, name: string, { enqueue }: SourceContext): MessageSource {
+  return {
+    topics: async () => [name],
+    startOffsets: (topic) => sharedOffsets(config, topic),
+    submitsOf: ({ headerEntries, value }, key) => {
+      const header = headerEntries.findLast(([one]) => String(one) === "baton-namespace");
+      const message = { key, namespace: header?.[1]?.toString() };
+      return [{ run: () => enqueue(value ?? Buffer.alloc(0), message) }];
+    },
+  };
+}
+
+/** Kafka's client cannot abort a request, so a call must wait for the one before it, even if that has timed out. */
+function turns(): <Result>(work: () => Promise<Result>, signal?: AbortSignal) => Promise<Result> {
+  let last: Promise<unknown> = Promise.resolve();
+  return (work, signal) => {
+    const turn = last.then(() => signal?.throwIfAborted()).then(work);
+    last = turn.catch(() => undefined);
+    return turn;
+  };
+}
+
+/** Another group continues where the shared one has stopped. */
+async function sharedOffsets(config: KafkaSettings, topic: Topic): Promise<readonly bigint[]> {
+  const consumer = await openConsumer(config, SHARED_GROUP);
+  try {
+    return await committedOffsets(consumer, topic);
+  } catch (error) {
+    // Then this user has never consumed in that group.
+    if (new KafkaError("read offsets", error).codes.includes("GROUP_AUTHORIZATION_FAILED"))
+      return [];
+    throw error;
+  } finally {
+    await consumer.close(true);
+  }
+}

@@ -1,0 +1,60 @@
+/** The built-in kinds of channels, as a plugin. */
+import { channelKind, definePlugin, type ChannelKind, type Plugin } from "@baton/sdk";
+
+import { cutText } from "../../base/cut-text.ts";
+import type { ChannelAddresses } from "../domain/channel-addresses.ts";
+import { checkChannel, SECRET_FIELDS, type BuiltInChannel } from "../domain/channel.ts";
+import { createSendEmail } from "./email.ts";
+import { createPost } from "./post.ts";
+import { resultOf } from "./send-error.ts";
+import { sendSms } from "./sms.ts";
+import { sendWebhook } from "./webhook.ts";
+
+/** Discord accepts no more; Slack and Mattermost do. */
+const CHAT_CHARACTERS_MAX = 2_000;
+/** Above SEND_MS_MAX, after which each kind gives up with a reason of its own. */
+const TIMEOUT_MS = 20_000;
+
+/** @param addresses which ones channels may connect to */
+export function channelPlugin(addresses: ChannelAddresses): Plugin {
+  const postUntil = createPost(addresses);
+  const sendEmail = createSendEmail(addresses);
+  const channels = {
+    webhook: builtIn("webhook", async ({ id, fields, message, signal }) => [
+      await resultOf(sendWebhook(fields, id, message, postUntil(signal))),
+    ]),
+    slack: builtIn("slack", async ({ fields: { url }, message, signal }) => {
+      const body = JSON.stringify({ text: cutText(message.text, CHAT_CHARACTERS_MAX) });
+      return [await resultOf(postUntil(signal)(url, body, { "content-type": "application/json" }))];
+    }),
+    email: builtIn("email", ({ id, fields, message, signal }) =>
+      sendEmail(fields, id, message, signal),
+    ),
+    sms: builtIn("sms", ({ id, fields, message, signal }) =>
+      sendSms(fields, id, message, postUntil(signal)),
+    ),
+  };
+  return definePlugin({
+    name: "channels",
+    description: "The built-in notification channels.",
+    timeoutMs: TIMEOUT_MS,
+    setup: () => ({ channels }),
+  });
+}
+
+type OfKind<Kind> = Extract<BuiltInChannel, { readonly kind: Kind }>;
+
+function builtIn<Kind extends BuiltInChannel["kind"]>(
+  kind: Kind,
+  send: ChannelKind<OfKind<Kind>>["send"],
+): ChannelKind {
+  const isOfKind = (channel: { readonly kind: string }): channel is OfKind<Kind> =>
+    channel.kind === kind;
+  const validate: ChannelKind<OfKind<Kind>>["fields"]["~standard"]["validate"] = (fields) => {
+    const checked = checkChannel(Object.assign({ name: kind, kind }, fields), "channel", new Map());
+    if (checked.kind === "channel" && isOfKind(checked.channel)) return { value: checked.channel };
+    return { issues: checked.kind === "problems" ? checked.problems : [] };
+  };
+  const fields = { "~standard": { version: 1, vendor: "baton", validate } } as const;
+  return channelKind({ fields, secretFields: SECRET_FIELDS[kind], send });
+}

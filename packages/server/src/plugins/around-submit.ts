@@ -1,0 +1,68 @@
+/** Enqueue middleware of plugins. It runs after access control and before any statement, for submits through all APIs. */
+import type { PendingJob } from "@baton/sdk";
+import { aroundEnqueue, type EnqueueLayer } from "@baton/sdk/contract";
+
+import { reasonOf } from "../base/error-reason.ts";
+import { readJson } from "../base/json/exact-json.ts";
+import type { AroundSubmit, JobSpec } from "../engine/domain/job-spec.ts";
+import { bodyText, jobOfBody } from "./job-of-body.ts";
+import type { RunningPlugin } from "./running-plugin.ts";
+
+const PART = "enqueue middleware";
+
+/** @returns undefined without such middleware */
+export function aroundSubmit(plugins: readonly RunningPlugin[]): AroundSubmit | undefined {
+  const layers = plugins.flatMap(layersOf);
+  if (layers.length === 0) return undefined;
+  return (namespace, specs, submit) => {
+    // The submit refuses all jobs for one such input, and says why.
+    if (specs.some(isMalformed)) return submit(specs);
+    const jobs = specs.map(toPendingJob);
+    // Taken now, because middleware may change jobs in place.
+    const before = jobs.map(textOf);
+    return aroundEnqueue(layers, jobs, namespace, async (changed) =>
+      submit(
+        changed.map((job, index) => {
+          const [spec, text] = [specs[index], textOf(job)];
+          if (spec !== undefined && text === before[index]) return spec;
+          return { ...jobOfBody(Buffer.from(text)), traceParent: spec?.traceParent };
+        }),
+      ),
+    );
+  };
+}
+
+function layersOf(plugin: RunningPlugin): readonly EnqueueLayer[] {
+  return (plugin.extensions.middleware ?? []).flatMap(({ enqueue }) =>
+    enqueue === undefined
+      ? []
+      : {
+          enqueue: (jobs, context, next) => plugin.call(PART, () => enqueue(jobs, context, next)),
+          fault: (problem) => plugin.error(PART, `it ${problem}`),
+          onLateError: (error) => plugin.logger.warn(`${reasonOf(error)} (the jobs were accepted)`),
+        },
+  );
+}
+
+function isMalformed({ input, inputContentType }: JobSpec): boolean {
+  try {
+    if (inputContentType === undefined) JSON.parse(input);
+    return false;
+  } catch {
+    return true;
+  }
+}
+
+function toPendingJob({ task, input, traceParent: _trace, ...options }: JobSpec): PendingJob {
+  const isJson = options.inputContentType === undefined;
+  return {
+    task,
+    input: isJson ? readJson(input) : Buffer.from(input, "base64"),
+    // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- The submit checks `onConflict` afterwards.
+    options: structuredClone(options) as PendingJob["options"],
+  };
+}
+
+function textOf({ task, input, options }: PendingJob): string {
+  return bodyText({ ...options, task, input });
+}

@@ -1,0 +1,189 @@
+/**
+ * Feeds a listener with events, in order and at least once. One server at a time does: it holds the listener's cursor for a while.
+ * When it dies, the next one repeats the latest events, with the same ids. No transaction is open while the listener runs.
+ */
+import { randomUUID } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
+
+import type { BatonEvent } from "@baton/sdk";
+
+import { SLOW_POLL_MS } from "../base/limits.ts";
+import type { Database } from "../db/db.ts";
+import { isDatabaseTrouble } from "../db/errors.ts";
+import { isolate } from "../db/isolate.ts";
+import * as store from "../engine/store/event-reader.ts";
+import { setAsideNote } from "../engine/store/set-aside.ts";
+import { eventsOf } from "./events.ts";
+import { PluginError } from "./running-plugin.ts";
+
+/** Its id begins with the position of its event. */
+interface Item {
+  readonly id: string;
+}
+
+export interface EventFeedOptions<Fed extends Item> {
+  readonly db: Database;
+  readonly loop: string;
+  readonly cursor: string;
+  readonly itemsOf: (events: readonly BatonEvent[]) => Promise<readonly Fed[]>;
+  /** Ends within `timeoutMs`. @throws PluginError */
+  readonly deliver: (items: readonly Fed[]) => Promise<unknown>;
+  readonly isBatched: boolean;
+  readonly timeoutMs: number;
+  readonly maxAttempts: number;
+  readonly onLag: (lagMs: number) => void;
+  readonly onSetAside: (error: unknown) => void;
+  readonly stopping: AbortSignal;
+}
+
+const PAGE = { rowsMax: 200, jobsMax: 5_000 };
+/** A quarter of what a Kafka broker takes by default. */
+const BATCH_BYTES_MAX = 256 * 1024;
+/** The hold outlasts a call by this much, less RENEW_MS. */
+const HOLD_MARGIN_MS = 10_000;
+const RENEW_MS = 1_000;
+/** Interval between looks for new events. */
+const POLL_MS = 500;
+/** Before the second attempt. It doubles, up to RETRY_MS_MAX. */
+const RETRY_MS = 500;
+const RETRY_MS_MAX = 8_000;
+
+export class EventFeed<Fed extends Item> {
+  readonly #options: EventFeedOptions<Fed>;
+  readonly #holder = randomUUID();
+  #heldAtMs = 0;
+  /** All events up to here are done. */
+  #doneSequence = 0;
+
+  constructor(options: EventFeedOptions<Fed>) {
+    this.#options = options;
+  }
+
+  /** Makes the cursor, if it is new. It begins at the present. */
+  open(): Promise<void> {
+    return store.readerCreate(this.#options.db, this.#options.cursor);
+  }
+
+  /** Delivers one page. @returns milliseconds until the next pass */
+  readonly passOnce = async (): Promise<number> => {
+    const { db, onLag, itemsOf } = this.#options;
+    const reader = await this.#hold();
+    if (reader === undefined) {
+      onLag(0);
+      return SLOW_POLL_MS;
+    }
+    this.#doneSequence = reader.sequence;
+    const range = {
+      afterSequence: Math.min(reader.sequence, reader.horizon),
+      upToSequence: reader.horizon,
+    };
+    const [page] = await store.eventPageEnd(db, range, PAGE);
+    onLag(page?.age_ms ?? 0);
+    if (page !== undefined && page.floor > reader.sequence) {
+      // Retention waits for a running listener, but not for one that was off for long, and 7599a007 does not wait.
+      const error = "Retention deleted events before they were delivered.";
+      await this.#setAside(`events after ${reader.sequence}`, undefined, error);
+    }
+    const end = page?.end_sequence ?? undefined;
+    const rows =
+      end === undefined
+        ? []
+        : await store.eventPageAll(db, { ...range, upToSequence: end, limit: PAGE.rowsMax });
+    let eventCount = 0;
+    const items = await isolate(
+      rows,
+      async (some) => {
+        const events = await eventsOf(db, some);
+        eventCount += events.length;
+        return itemsOf(events);
+      },
+      (row, error) =>
+        this.#setAside(`event ${row.sequence}-${row.number}`, row, error).then(() => []),
+      isDatabaseTrouble,
+    );
+    try {
+      await this.#deliverAll(items.flat());
+      this.#doneSequence = end ?? reader.horizon;
+    } finally {
+      if (this.#doneSequence !== reader.sequence) await this.#save();
+    }
+    return rows.length >= PAGE.rowsMax || eventCount >= PAGE.jobsMax ? 0 : POLL_MS;
+  };
+
+  /** Lets the next server continue at once. */
+  async close(): Promise<void> {
+    const { db, cursor } = this.#options;
+    // Without the database, the hold ends by itself.
+    await store.readerRelease(db, cursor, this.#holder).catch(() => undefined);
+  }
+
+  async #deliverAll(items: readonly Fed[]): Promise<void> {
+    const { isBatched, maxAttempts, stopping, onSetAside } = this.#options;
+    const isRefusal = (error: unknown): boolean =>
+      error instanceof PluginError && error.code === "plugin_refused";
+    const blamesItem = (error: unknown): boolean =>
+      !stopping.aborted &&
+      (isRefusal(error) || (error instanceof PluginError && maxAttempts < Infinity));
+    const retry = async (item: Fed, error: unknown, attempt = 1): Promise<void> => {
+      if (attempt >= maxAttempts || isRefusal(error)) {
+        onSetAside(error);
+        return this.#setAside(`event ${item.id}`, item, error);
+      }
+      await sleep(Math.min(RETRY_MS * 2 ** (attempt - 1), RETRY_MS_MAX), undefined, {
+        signal: stopping,
+      });
+      return this.#deliver([item]).catch((again: unknown) => {
+        if (!blamesItem(again)) throw again;
+        return retry(item, again, attempt + 1);
+      });
+    };
+    for (const batch of isBatched ? batchesOf(items) : items.map((item) => [item])) {
+      await isolate(
+        batch,
+        (some) => this.#deliver(some),
+        retry,
+        (error) => !blamesItem(error),
+      );
+    }
+  }
+
+  /** All items before these are done. */
+  async #deliver(items: readonly Fed[]): Promise<void> {
+    this.#doneSequence = Math.max(this.#doneSequence, Number.parseInt(items[0]?.id ?? "0", 10) - 1);
+    this.#options.stopping.throwIfAborted();
+    if (performance.now() - this.#heldAtMs > RENEW_MS) {
+      await this.#save();
+      if ((await this.#hold()) === undefined) throw new Error("Another server has taken over.");
+    }
+    await this.#options.deliver(items);
+  }
+
+  async #hold(): Promise<store.ReaderRow | undefined> {
+    const { db, cursor, timeoutMs } = this.#options;
+    this.#heldAtMs = performance.now();
+    return (await store.readerHold(db, cursor, this.#holder, timeoutMs + HOLD_MARGIN_MS))[0];
+  }
+
+  #save(): Promise<void> {
+    const { db, cursor } = this.#options;
+    return store.readerMove(db, cursor, this.#holder, this.#doneSequence);
+  }
+
+  async #setAside(item: string, content: object | undefined, error: unknown): Promise<void> {
+    const { db, loop } = this.#options;
+    await setAsideNote(db, {
+      loop,
+      item,
+      content: JSON.stringify(content),
+      error,
+      isRetried: false,
+    });
+  }
+}
+
+function batchesOf<Fed>(items: readonly Fed[]): readonly (readonly Fed[])[] {
+  let bytes = 0;
+  const batchOf = (item: Fed): number =>
+    Math.floor((bytes += Buffer.byteLength(JSON.stringify(item))) / BATCH_BYTES_MAX);
+  return [...Map.groupBy(items, batchOf).values()];
+}

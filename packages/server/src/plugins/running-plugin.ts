@@ -1,0 +1,159 @@
+/** A plugin that has started. Every call of its code goes through here, so that none takes long and no error shows its secrets. */
+import { addAbortListener } from "node:events";
+import { createContext, Script } from "node:vm";
+
+import { Fatal, type Extensions, type Plugin, type WorkerLogger } from "@baton/sdk";
+import { Redactor } from "@baton/sdk/contract";
+import type { Logger } from "pino";
+
+import { cutText, storableText } from "../base/cut-text.ts";
+import { reasonOf } from "../base/error-reason.ts";
+import { AppError } from "../base/errors.ts";
+
+/** For loading settings from elsewhere in `setup`. */
+const SETUP_MS_MAX = 30_000;
+/** How long a call may go on after it was aborted for a shutdown. */
+const STOP_GRACE_MS = 2_000;
+/** A synchronous call blocks the server, and may come while it holds a lock. */
+const BLOCK_MS_MAX = 250;
+const REASON_CHARACTERS_MAX = 500;
+const SECRET_NAME = /secret|token|passw|key|credential/i;
+
+/** `plugin_refused` for a `Fatal`, otherwise `plugin_failed`. */
+export class PluginError extends AppError {
+  readonly #thrown: unknown;
+
+  constructor(plugin: string, problem: string, thrown?: unknown) {
+    const code = thrown instanceof Fatal ? "plugin_refused" : "plugin_failed";
+    super(code, `Plugin "${plugin}", ${problem}`, { plugin });
+    this.#thrown = thrown;
+  }
+
+  /** Not its `cause`, which logs would show unredacted. */
+  get thrown(): unknown {
+    return this.#thrown;
+  }
+}
+
+export class RunningPlugin {
+  readonly definition: Plugin;
+  readonly logger: Logger;
+  extensions: Extensions = {};
+  readonly #redactor: Redactor;
+
+  private constructor(definition: Plugin, settings: unknown, logger: Logger) {
+    this.definition = definition;
+    this.logger = logger.child({ plugin: definition.name });
+    const secrets = secretsIn(settings, false);
+    this.#redactor = new Redactor(
+      secrets.map((value) => ({ name: "", value, reference: "[redacted]" })),
+    );
+  }
+
+  /** @throws AppError invalid_config */
+  static async start(
+    definition: Plugin,
+    settings: unknown,
+    logger: Logger,
+  ): Promise<RunningPlugin> {
+    const plugin = new RunningPlugin(definition, settings, logger);
+    const setup = (): Promise<Extensions> => definition.start(settings, ownLogger(plugin.logger));
+    plugin.extensions = await plugin
+      .#call("start", setup, SETUP_MS_MAX, undefined)
+      .catch((error: unknown) => {
+        throw new AppError("invalid_config", reasonOf(error), { plugin: definition.name });
+      });
+    return plugin;
+  }
+
+  get name(): string {
+    return this.definition.name;
+  }
+
+  /** Waits for at most the plugin's `timeoutMs`. @param part what is called, for errors @throws PluginError */
+  call<Result>(
+    part: string,
+    work: (signal: AbortSignal) => Result | Promise<Result>,
+    stopping?: AbortSignal,
+  ): Promise<Result> {
+    return this.#call(part, work, this.definition.timeoutMs, stopping);
+  }
+
+  /** Interrupts code that loops. @throws PluginError */
+  callSync<Result>(part: string, work: () => Result): Result {
+    const results: Result[] = [];
+    SANDBOX["work"] = (): void => void results.push(work());
+    try {
+      CALL_WORK.runInContext(SANDBOX, { timeout: BLOCK_MS_MAX, displayErrors: false });
+    } catch (error) {
+      throw this.error(part, error);
+    }
+    // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- `work` has returned.
+    const result = results[0] as Result;
+    if (!(result instanceof Promise)) return result;
+    result.catch(() => undefined);
+    throw this.error(part, "it must be synchronous, and returned a promise");
+  }
+
+  /** @param thrown an error, or a text */
+  error(part: string, thrown: unknown): PluginError {
+    const reason = cutText(this.#redactor.message(reasonOf(thrown)), REASON_CHARACTERS_MAX);
+    return new PluginError(this.name, `${part}: ${storableText(reason)}`, thrown);
+  }
+
+  /** Never rejects. */
+  async close(): Promise<void> {
+    await this.call("close", () => this.extensions.close?.()).catch((error: unknown) =>
+      this.logger.warn(reasonOf(error)),
+    );
+  }
+
+  async #call<Result>(
+    part: string,
+    work: (signal: AbortSignal) => Result | Promise<Result>,
+    timeoutMs: number,
+    stopping: AbortSignal | undefined,
+  ): Promise<Result> {
+    const over = new AbortController();
+    const givenUp = Promise.withResolvers<never>();
+    const giveUp = (reason: string): void => {
+      givenUp.reject(new Error(reason));
+      over.abort(new Error(reason));
+    };
+    const timers = [setTimeout(giveUp, timeoutMs, `no answer within ${timeoutMs} ms`)];
+    using _ =
+      stopping &&
+      addAbortListener(stopping, () => {
+        over.abort(stopping.reason);
+        timers.push(setTimeout(giveUp, STOP_GRACE_MS, "the server is shutting down"));
+      });
+    try {
+      return await Promise.race([(async () => work(over.signal))(), givenUp.promise]);
+    } catch (error) {
+      throw this.error(part, error);
+    } finally {
+      timers.forEach(clearTimeout);
+    }
+  }
+}
+
+/** Only a script can be given a time limit. It also ends the functions that the script calls. */
+const CALL_WORK = new Script("work()");
+const SANDBOX: Record<string, unknown> = createContext();
+
+function secretsIn(value: unknown, isSecret: boolean): readonly string[] {
+  if (typeof value === "string") return isSecret ? [value] : [];
+  if (typeof value !== "object" || value === null) return [];
+  return Object.entries(value).flatMap(([name, member]) =>
+    secretsIn(member, isSecret || SECRET_NAME.test(name)),
+  );
+}
+
+function ownLogger(logger: Logger): WorkerLogger {
+  return {
+    debug: (message, fields = {}) => logger.debug(fields, message),
+    info: (message, fields = {}) => logger.info(fields, message),
+    warn: (message, fields = {}) => logger.warn(fields, message),
+    error: (message, fields = {}) => logger.error(fields, message),
+  };
+}

@@ -1,0 +1,51 @@
+/** What an event source can do. The key of its message makes each call safe to repeat. */
+import type { SourceContext, SourceMessage } from "@baton/sdk";
+
+import type { Entrance } from "../app/entrance.ts";
+import type { Operations } from "../app/operations.ts";
+import { AppError } from "../base/errors.ts";
+import type { Caller } from "../base/scope.ts";
+import { jobOfBody } from "./job-of-body.ts";
+
+/** @param plugin the caller's name, as the audit log has it */
+export function sourceCalls(
+  entrance: Pick<Entrance, "enterAs">,
+  plugin: string,
+): Pick<SourceContext, "enqueue" | "startRun" | "signalRun"> {
+  const caller: Caller = {
+    name: plugin,
+    permissions: new Set(["jobs:submit", "runs:start", "runs:change"]),
+  };
+  const enter = async (message: SourceMessage | undefined): Promise<Operations> => {
+    if (typeof message?.key === "string" && message.key !== "")
+      return entrance.enterAs(caller, message.namespace);
+    const problem = "The last argument must be { key }, with a string that identifies the message.";
+    throw new AppError("invalid_argument", problem, { field: "key" });
+  };
+  return {
+    enqueue: async (job, message) => {
+      const operations = await enter(message);
+      const spec = jobOfBody(job);
+      const idempotencyKey = spec.idempotencyKey ?? message.key;
+      const [submitted] = await operations.submit([{ ...spec, idempotencyKey }]);
+      return submitted?.jobId ?? "";
+    },
+    startRun: async (workflow, input, message) => {
+      const operations = await enter(message);
+      const request = {
+        workflow,
+        input: JSON.stringify(input ?? null),
+        idempotencyKey: message.key,
+      };
+      return (await operations.runStart(request)).runId;
+    },
+    signalRun: async ({ runId, name, payload = null }, message) => {
+      const operations = await enter(message);
+      await operations.runSignal(runId, {
+        name,
+        payload: JSON.stringify(payload),
+        id: message.key,
+      });
+    },
+  };
+}
