@@ -17,6 +17,7 @@ import { median } from "./statistics.ts";
 
 const { values } = parseArgs({ options: { rounds: { type: "string", default: "30" } } });
 const BATON = fileURLToPath(new URL("../../packages/server/src/cli/baton.ts", import.meta.url));
+const style = { head: [], border: [], compact: true };
 const OUTPUTS = {
   "no newline": "head -c 100000000 /dev/zero | tr '\\0' x",
   "lines of 100 bytes": `yes ${"x".repeat(99)} | head -c 100000000`,
@@ -71,13 +72,16 @@ for (let round = 0; round <= Number(values.rounds); round += 1) {
     await podman.cli("rm", "--all");
   }
 }
-const times = new Table({ head: ["", "median ms", "above podman run"] });
+const times = new Table({ head: ["", "median ms", "above podman run"], style });
 for (const { name, ms } of samples) {
   times.push([name, Math.round(median(ms)), Math.round(median(ms) - median(samples[0]?.ms ?? []))]);
 }
 console.log(times.toString());
 
-const memory = new Table({ head: ["100 MB of output", "seconds", "worker's peak MiB so far"] });
+const memory = new Table({
+  head: ["100 MB of output", "seconds", "worker's peak MiB so far"],
+  style,
+});
 for (const [name, script] of Object.entries({ "before: none": "true", ...OUTPUTS })) {
   const startMs = performance.now();
   await job(script);

@@ -63,7 +63,7 @@ describe("the output of a container", () => {
     assert.deepEqual(log.slice(8_999, 9_003), [
       "8999",
       "The log is full. The last lines follow when the container ends.",
-      "10900 lines of output are omitted here.",
+      `${1_000 * "9000\n".length + 9_900 * "10000\n".length} bytes of stdout are omitted here.`,
       "19900",
     ]);
     assert.deepEqual([log.length, log.at(-1)], [9_102, "19999"]);
@@ -72,6 +72,6 @@ describe("the output of a container", () => {
   it("logs a bounded part of an endless line", () => {
     const log = logOf(...Array.from({ length: 200 }, () => "x".repeat(65_536)));
 
-    assert.ok(log.join("").length < 4_600_000);
+    assert.ok(log.join("").length < 2_100_000);
   });
 });
