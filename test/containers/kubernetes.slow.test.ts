@@ -129,7 +129,6 @@ describe("containers on Kubernetes", { skip: lacksKubernetes(), concurrency: 6 }
       "an eviction with exit code 0",
       async (pod) => {
         await runs(pod);
-        await pod.report({ terminated: { exitCode: 0, message: "1" } });
         await pod.exit({ exitCode: 0, message: "1" }, { phase: "Failed", reason: "Evicted" });
       },
       /^container_lost: .*Evicted/,

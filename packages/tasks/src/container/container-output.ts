@@ -42,6 +42,7 @@ export class ContainerOutput {
     this.#stdout = keepsStdout ? Buffer.allocUnsafe(RESULT_BYTES_MAX) : undefined;
   }
 
+  /** Keeps no reference to `bytes`. */
   write(stream: StreamName, bytes: Buffer): void {
     this.#ctx.heartbeat();
     if (stream === "stdout" && this.#stdout !== undefined) {

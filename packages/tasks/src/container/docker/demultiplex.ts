@@ -1,3 +1,5 @@
+import { finished } from "node:stream/promises";
+
 import type { ContainerOutput } from "../container-output.ts";
 
 const HEADER_BYTES = 8;
@@ -8,14 +10,14 @@ const STDOUT = 1;
  * dockerode's `demuxStream` recurses and copies its buffer for each frame, so many short lines overflow its stack.
  */
 export async function demultiplex(
-  chunks: AsyncIterable<Buffer | string>,
+  stream: NodeJS.ReadableStream,
   output: Pick<ContainerOutput, "write">,
 ): Promise<void> {
   const header = Buffer.alloc(HEADER_BYTES);
   let headerBytes = 0;
   let frameBytesLeft = 0;
-  for await (const chunk of chunks) {
-    let rest = typeof chunk === "string" ? Buffer.from(chunk) : chunk;
+  stream.on("data", (chunk: Buffer) => {
+    let rest = chunk;
     while (rest.length > 0) {
       if (frameBytesLeft > 0) {
         const part = rest.subarray(0, frameBytesLeft);
@@ -29,5 +31,12 @@ export async function demultiplex(
         rest = rest.subarray(copied);
       }
     }
-  }
+    free(chunk);
+  });
+  await finished(stream, { writable: false });
+}
+
+/** V8 lets 60 MiB of dead chunks pile up before it collects them. One that shares its memory is left alone. */
+function free({ buffer, length }: Buffer): void {
+  if (buffer instanceof ArrayBuffer && buffer.byteLength === length) buffer.transfer(0);
 }
