@@ -13,6 +13,16 @@ describe("serveMetrics", () => {
     assert.equal((await get(port, "/"))[0], 404);
   });
 
+  it("answers GET /ready if it is told when it is ready", async (t) => {
+    const ports = await Promise.all(
+      [() => true, () => false, undefined].map((isReady) => served(t, { isReady })),
+    );
+
+    const statuses = await Promise.all(ports.map(async (port) => (await get(port, "/ready"))[0]));
+
+    assert.deepEqual(statuses, [200, 503, 404]);
+  });
+
   it("refuses web pages that reach it by another name", async (t) => {
     const port = await served(t, {});
 

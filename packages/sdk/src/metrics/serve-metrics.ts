@@ -17,6 +17,8 @@ export interface ServeMetricsOptions {
   readonly isPortOptional?: boolean | undefined;
   /** Gives the text. */
   readonly collect: () => Promise<string> | string;
+  /** Decides whether `GET /ready` answers 200 or 503, for readiness probes. Absent: there is no such path. */
+  readonly isReady?: (() => boolean) | undefined;
   /** Called when `collect` fails; the scraper gets status 500. */
   readonly onError?: ((error: unknown) => void) | undefined;
 }
@@ -28,9 +30,9 @@ export interface MetricsServer {
 
 /** Answers `GET /metrics`. @throws the error of `listen` */
 export async function serveMetrics(options: ServeMetricsOptions): Promise<MetricsServer> {
-  const { host = "127.0.0.1", port, collect, onError, isPortOptional = false } = options;
+  const { host = "127.0.0.1", port, onError, isPortOptional = false } = options;
   const server = createServer((request, response) => {
-    answer(request, response, host, collect).catch((error: unknown) => {
+    answer(request, response, { ...options, host }).catch((error: unknown) => {
       onError?.(error);
       if (!response.headersSent) response.writeHead(500);
       response.end();
@@ -49,27 +51,30 @@ export async function serveMetrics(options: ServeMetricsOptions): Promise<Metric
 async function answer(
   { method, url = "", headers }: IncomingMessage,
   response: ServerResponse,
-  host: string,
-  collect: ServeMetricsOptions["collect"],
+  { host, collect, isReady }: ServeMetricsOptions & { readonly host: string },
 ): Promise<void> {
   const isReading = method === "GET" || method === "HEAD";
-  if (!isReading || url.split("?")[0] !== "/metrics") {
-    return refuse(response, 404, "Not found. Metrics are at /metrics.");
+  const [path] = url.split("?");
+  if (isReading && path === "/ready" && isReady !== undefined) {
+    return isReady() ? say(response, 200, "Ready.") : say(response, 503, "Not ready.");
+  }
+  if (!isReading || path !== "/metrics") {
+    return say(response, 404, "Not found. Metrics are at /metrics.");
   }
   // A web page can make its visitor's browser ask here, and by DNS rebinding read the answer. The browser then sends the
   // page's own name.
   const name = (headers.host ?? "localhost").replace(/:\d*$/, "").replace(/^\[(.*)\]$/, "$1");
   if (isLoopback(host) && !isLoopback(name)) {
-    return refuse(response, 403, "Metrics on a loopback address answer only to loopback names.");
+    return say(response, 403, "Metrics on a loopback address answer only to loopback names.");
   }
   const text = await collect();
   response.writeHead(200, { "content-type": METRICS_CONTENT_TYPE, "cache-control": "no-store" });
   response.end(method === "HEAD" ? undefined : text);
 }
 
-function refuse(response: ServerResponse, status: number, reason: string): void {
+function say(response: ServerResponse, status: number, text: string): void {
   response.writeHead(status, { "content-type": "text/plain; charset=utf-8" });
-  response.end(`${reason}\n`);
+  response.end(`${text}\n`);
 }
 
 function isLoopback(host: string): boolean {

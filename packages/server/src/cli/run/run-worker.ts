@@ -162,6 +162,7 @@ async function startMetrics(
     port: port ?? METRICS_PORT_DEFAULT,
     isPortOptional: port === undefined,
     collect: () => worker.metrics(prefix),
+    isReady: () => worker.state === "active",
     onError: (error) => logger.warn({ err: error }, "metrics could not be read"),
   }).catch((error: unknown) => {
     const reason = error instanceof Error ? error.message : String(error);
