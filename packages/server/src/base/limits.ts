@@ -222,6 +222,8 @@ export const OTHER = "other";
 export const FIGURES_MS = 5 * SECOND_MS;
 /** After such a read the database rests for this many times its duration: 2 % of a core at most. */
 export const FIGURES_COST_FACTOR = 50;
+/** But no longer: alerts and autoscaling follow these figures, and one stall of 10 s would freeze them for 8 minutes. */
+export const FIGURES_MS_MAX = MINUTE_MS;
 /** How long a scrape waits for new figures, until it answers with the old ones. Prometheus waits for 10 s by default. */
 export const FIGURES_WAIT_MS_MAX = 3 * SECOND_MS;
 

@@ -7,6 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import {
   FIGURES_COST_FACTOR,
   FIGURES_MS,
+  FIGURES_MS_MAX,
   FIGURES_WAIT_MS_MAX,
   OTHER,
   QUEUES_COUNTED_MAX,
@@ -104,7 +105,8 @@ export class ClusterFigures {
       onError(error);
     } finally {
       const endMs = now();
-      this.#freshUntilMs = endMs + Math.max(FIGURES_MS, (endMs - startMs) * FIGURES_COST_FACTOR);
+      const restMs = Math.max(FIGURES_MS, (endMs - startMs) * FIGURES_COST_FACTOR);
+      this.#freshUntilMs = endMs + Math.min(restMs, FIGURES_MS_MAX);
       this.#reading = undefined;
     }
   }

@@ -118,6 +118,17 @@ describe("the metrics of a server", () => {
     assert.ok(metrics.has('conductor_jobs_total{type="mail",status="completed"}'));
   });
 
+  it("are read again a minute after a read that took long", async () => {
+    let nowMs = 0;
+    const figures = new ClusterFigures({ reads: db, now: () => nowMs, onError: rethrow });
+    const slow = figures.read();
+    nowMs = 10_000;
+    await slow;
+    nowMs += 60_000;
+
+    await until(async () => (await figures.read())?.atMs === nowMs);
+  });
+
   it("tell figures of the cluster on one server only", async (t) => {
     const second = await anEngine(db, t);
 
