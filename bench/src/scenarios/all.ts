@@ -20,6 +20,7 @@ import { PROFILE } from "./profile.ts";
 import { RETRY_STORM } from "./retry-storm.ts";
 import { SCHEDULES_SCENARIO } from "./schedules.ts";
 import { SINGLE_SUBMIT } from "./single-submit.ts";
+import { SIZING } from "./sizing.ts";
 import { START } from "./start.ts";
 import { THREE_SERVERS } from "./three-servers.ts";
 import { WORKFLOW_BOUNDS } from "./workflow-bounds.ts";
@@ -44,6 +45,7 @@ export const SCENARIOS: readonly Scenario[] = [
   LATENCY,
   PAYLOAD,
   PROFILE,
+  SIZING,
   IDLE_WORKERS,
   SCHEDULES_SCENARIO,
   WORKFLOWS,
