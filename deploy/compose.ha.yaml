@@ -3,11 +3,11 @@
 name: baton-ha
 
 x-baton: &baton
-  build:
-    context: ..
-    dockerfile: deploy/Dockerfile
   image: baton
+  pull_policy: never
   restart: unless-stopped
+  # A server stops within this time. A worker's jobs that need longer start again on another worker.
+  stop_grace_period: 75s
 
 x-server: &server
   <<: *baton
@@ -19,6 +19,8 @@ x-server: &server
 
 x-server-environment: &server-environment
   DATABASE_URL: postgres://postgres:${POSTGRES_PASSWORD:-baton}@postgres-1,postgres-2,postgres-3/baton
+  # Secrets and notification channels need it: see README.md.
+  BATON_SECRETS_KEY:
   BATON_HOST: 0.0.0.0
   # Every program in this network can run jobs. docs/access.md says how to ask for keys.
   BATON_ALLOW_UNAUTHENTICATED: "true"
@@ -26,10 +28,9 @@ x-server-environment: &server-environment
   BATON_METRICS_PORT: "9090"
 
 x-database: &database
-  build:
-    context: ..
-    dockerfile: deploy/patroni/Dockerfile
   image: baton-patroni
+  pull_policy: never
+  stop_grace_period: 60s
   restart: unless-stopped
 
 x-postgres: &postgres
@@ -58,6 +59,8 @@ x-etcd-environment: &etcd-environment
 services:
   etcd-1:
     <<: *database
+    # Only one service builds an image: concurrent builds of one tag fail.
+    build: { context: .., dockerfile: deploy/patroni/Dockerfile }
     command: ["etcd"]
     volumes: ["etcd-1:/data"]
     environment:
@@ -115,6 +118,7 @@ services:
 
   server-1:
     <<: *server
+    build: { context: .., dockerfile: deploy/Dockerfile }
     ports: ["127.0.0.1:8080:8080", "127.0.0.1:9000:9000", "127.0.0.1:9090:9090"]
     environment: { <<: *server-environment, BATON_SERVER_NAME: server-1 }
 

@@ -2,11 +2,11 @@
 name: baton
 
 x-baton: &baton
-  build:
-    context: ..
-    dockerfile: deploy/Dockerfile
   image: baton
+  pull_policy: never
   restart: unless-stopped
+  # A server stops within this time. A worker's jobs that need longer start again on another worker.
+  stop_grace_period: 75s
 
 services:
   postgres:
@@ -17,17 +17,22 @@ services:
       POSTGRES_PASSWORD: ${POSTGRES_PASSWORD:-baton}
     volumes: ["postgres:/var/lib/postgresql"]
     healthcheck:
-      test: ["CMD", "pg_isready", "--username=baton"]
+      # The temporary server that creates the database answers only on the unix socket.
+      test: ["CMD", "pg_isready", "--host=127.0.0.1", "--username=baton"]
       interval: 2s
       retries: 30
 
   server:
     <<: *baton
+    # Only one service builds an image: concurrent builds of one tag fail.
+    build: { context: .., dockerfile: deploy/Dockerfile }
     command: ["server"]
     depends_on: { postgres: { condition: service_healthy } }
     ports: ["127.0.0.1:8080:8080", "127.0.0.1:9000:9000"]
     environment:
       DATABASE_URL: postgres://baton:${POSTGRES_PASSWORD:-baton}@postgres/baton
+      # Secrets and notification channels need it: see README.md.
+      BATON_SECRETS_KEY:
       BATON_HOST: 0.0.0.0
       # Every program in this network can run jobs. docs/access.md says how to ask for keys.
       BATON_ALLOW_UNAUTHENTICATED: "true"
@@ -49,9 +54,14 @@ services:
     <<: *baton
     profiles: [demo]
     depends_on: [worker]
-    entrypoint: ["sh", "-c"]
+    entrypoint: ["tini", "-g", "--", "sh", "-c"]
     command:
-      ['while true; do baton submit echo ''"hello"''; baton submit test_sleep; sleep 1; done']
+      - |
+        while true; do
+          baton submit echo '"hello"'
+          baton submit test_sleep '{"durationMs":3000}'
+          sleep 1
+        done
     environment:
       BATON_ADDRESS: server:9000
 
