@@ -112,6 +112,7 @@ export interface Flow {
     options?: TaskStepOptions,
   ): Step<{ readonly status: number; readonly body: unknown }>;
   /** Runs a container; `container` is the input of the built-in task. Needs a worker that allows its image. */
+  // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- The caller states the type of the result.
   container<Result = unknown>(
     name: string,
     container: Readonly<Record<string, unknown>>,
