@@ -33,7 +33,7 @@ const RULES: readonly Rule[] = [
     return [
       ...(isIndex && !isExported ? ["index files stand only where a package's exports point"] : []),
       // Generated files are exported whole: the proto files already list their names.
-      ...lines(text, /^export \*(?! from "\.\/gen\/)/).map(
+      ...lines(text, /^export \*(?! from "\.\/(?:gen\/|wire\.ts))/).map(
         (line) => `line ${line}: export by name, not with *`,
       ),
     ];

@@ -11,4 +11,4 @@ export { redactJson, Redactor, SHORT_SECRET_CHARACTERS_MAX } from "./base/redact
 // Servers call the middleware and the validators of plugins by the same rules as the SDK.
 export { aroundEnqueue, type EnqueueLayer } from "./middleware/around-enqueue.ts";
 export { readFields } from "./plugins/read-fields.ts";
-export * from "./transport/wire.ts";
+export * from "./wire.ts";

@@ -1,7 +1,7 @@
 /** The part of the client that is about bulk changes. */
 import { BatonError } from "../base/errors.ts";
 import { toView, type View } from "../base/view.ts";
-import type * as wire from "../transport/wire.ts";
+import type * as wire from "../wire.ts";
 import type { Calls } from "../transport/services.ts";
 import { isEmpty, toChangeFilter } from "./filter.ts";
 import type { JobFilter } from "./views.ts";

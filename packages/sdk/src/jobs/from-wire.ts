@@ -1,7 +1,7 @@
 /** Turns messages into the shapes of views.ts: "" becomes undefined, bytes become JSON. */
 import { BatonError } from "../base/errors.ts";
 import { toView } from "../base/view.ts";
-import type * as wire from "../transport/wire.ts";
+import type * as wire from "../wire.ts";
 import type { RetryPolicy } from "./retry-policy.ts";
 import { toTaskLimit } from "./task-limit.ts";
 import type {

@@ -1,6 +1,6 @@
 /** What the client shows: plain objects. Instants are `Date`, payloads are parsed JSON, absent is `undefined`. */
 import type { View } from "../base/view.ts";
-import type * as wire from "../transport/wire.ts";
+import type * as wire from "../wire.ts";
 import type { RetryPolicy } from "./retry-policy.ts";
 import type { TaskLimit } from "./task-limit.ts";
 import type { WorkerWants } from "./wants.ts";

@@ -9,7 +9,13 @@ import { clientMiddleware } from "./client-middleware.ts";
 /** A new option that is missing here does not compile. */
 const EVERY_OPTION: { readonly [Name in keyof EnqueueOptions]-?: EnqueueOptions[Name] } = {
   ...{ queue: "q", priority: 0, delayMs: 0, runAt: new Date(5), maxAttempts: 7, tags: ["a"] },
-  ...{ attemptTimeoutMs: 0, queueTimeoutMs: 1, deadlineMs: 2, heartbeatTimeoutMs: 3, cancelGraceMs: 0 },
+  ...{
+    attemptTimeoutMs: 0,
+    queueTimeoutMs: 1,
+    deadlineMs: 2,
+    heartbeatTimeoutMs: 3,
+    cancelGraceMs: 0,
+  },
   ...{ idempotencyKey: "i", uniqueKey: "u", inputContentType: "text/plain" },
   ...{ requires: { gpu: "yes" }, prefers: { zone: "a" }, slots: 2 },
   retry: { strategy: "linear", baseMs: 0, maxMs: 9, jitter: "none" },

@@ -1,6 +1,6 @@
 /** Schedules, ticks and calendars as the client gives them. */
 import type { View } from "../base/view.ts";
-import type * as wire from "../transport/wire.ts";
+import type * as wire from "../wire.ts";
 import type { RetryPolicy } from "../jobs/retry-policy.ts";
 import type { WantedLabels } from "../jobs/wants.ts";
 

@@ -1,7 +1,7 @@
 /** The services of the gRPC API on one channel, with their methods as plain functions. */
 import type { Client, ClientReadableStream, Metadata, MethodDefinition } from "@grpc/grpc-js";
 
-import * as wire from "./wire.ts";
+import * as wire from "../wire.ts";
 import type { ParseJson } from "../jobs/from-wire.ts";
 import type { JobHandle } from "../jobs/job-handle.ts";
 import type { Connection } from "./connection.ts";

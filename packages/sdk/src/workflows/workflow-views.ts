@@ -1,6 +1,6 @@
 /** Workflows and runs as the client gives them. */
 import type { View } from "../base/view.ts";
-import type * as wire from "../transport/wire.ts";
+import type * as wire from "../wire.ts";
 import type { JobError, LogLine } from "../jobs/views.ts";
 import type { WorkflowDefinition } from "./workflow-definition.ts";
 
