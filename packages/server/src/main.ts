@@ -1,5 +1,6 @@
 /** The server from start to stop. Reads as a table of contents. */
 import { addAbortListener } from "node:events";
+import { existsSync } from "node:fs";
 import { hostname } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 
@@ -14,6 +15,7 @@ import { makeFirstKey } from "./access/transactions/make-credential.ts";
 import { CallTally } from "./api/call-tally.ts";
 import { certifiedEntrance } from "./api/certified-entrance.ts";
 import { createGrpcServer } from "./api/grpc/server.ts";
+import { sharePort } from "./api/grpc/shared-port.ts";
 import { openPrivateDoor, socketFolder } from "./api/grpc/workers/private-door.ts";
 import { workerStream } from "./api/grpc/workers/worker-stream.ts";
 import { createHttpApp } from "./api/http/http.ts";
@@ -39,6 +41,7 @@ import { requireUsableDatabase } from "./db/check-database.ts";
 import { openDatabase, type Database } from "./db/db.ts";
 import { defaultDataDirectory } from "./db/embedded/data-directory.ts";
 import { superviseEmbeddedPostgres, type SupervisedPostgres } from "./db/embedded/supervise.ts";
+import { temporaryDataDirectory } from "./db/embedded/temporary-directory.ts";
 import { migrate } from "./db/migrate.ts";
 import { OutageLog } from "./db/outage-log.ts";
 import type { EngineOptions } from "./engine/core.ts";
@@ -57,6 +60,7 @@ import { scheduleModule, type ScheduleOptions } from "./schedules/module.ts";
 import { DatabaseMeasure } from "./telemetry/database-measure.ts";
 import { startMetrics } from "./telemetry/start-metrics.ts";
 import { startTracing } from "./telemetry/tracing.ts";
+import { watchCalls } from "./telemetry/watch-calls.ts";
 import { workflowModule, type WorkflowOptions } from "./workflows/module.ts";
 
 /** What is under way when a stop begins may take so long. */
@@ -253,6 +257,7 @@ export async function startServer({
       config,
       sources: {
         ...engine.counting,
+        schedulingPolicy: config.schedulingPolicy,
         calls,
         databases: measures,
         certificate: tls,
@@ -265,7 +270,9 @@ export async function startServer({
     const metricsPort = metrics?.port;
     const grpc = createGrpcServer({
       compat: COMPATIBILITY_APIS,
+      compatSettings: config,
       entrance,
+      watch: watchCalls(logger, tracing),
       workerConnect: workerStream({ ...config, ...engine, entrance, logger }),
       serverId: engine.serverId,
       tls,
@@ -278,6 +285,7 @@ export async function startServer({
     stops.push(["worker connections", async () => engine.drain()]);
     const http = createHttpApp({
       compat: COMPATIBILITY_APIS,
+      compatSettings: config,
       entrance,
       serverId: engine.serverId,
       tls,
@@ -295,6 +303,14 @@ export async function startServer({
     });
     stops.push(["HTTP", () => http.close()]);
     await http.ready();
+    const { grpcPort: furtherPort = grpcPort } = config.compatibility;
+    if (furtherPort !== config.httpPort) {
+      if (furtherPort !== grpcPort)
+        await grpc.listen(`${hostInAddress(config.host)}:${furtherPort}`);
+    } else if (tls === undefined) {
+      const endSharing = sharePort(http.server, grpc.server);
+      stops.push(["gRPC on the HTTP port", async () => endSharing()]);
+    } else logger.warn(`With TLS, port ${furtherPort} serves only HTTP. gRPC is at ${grpcPort}.`);
     freeHttpPort();
     const httpPort = await listen(http, config);
     stops.push([
@@ -364,12 +380,26 @@ async function startPostgres(
   logger: Logger,
 ): Promise<(SupervisedPostgres & { readonly dataDirectory: string }) | undefined> {
   if (config.databaseUrl !== undefined) return undefined;
-  const dataDirectory = config.dataDirectory ?? (await defaultDataDirectory());
+  const usual = config.dataDirectory ?? (await defaultDataDirectory());
+  const isAskedFor = config.compatibility.isTemporary === true;
+  const temporary =
+    isAskedFor && !existsSync(usual) ? await temporaryDataDirectory("baton-memory-") : undefined;
+  if (isAskedFor) {
+    logger.warn(
+      temporary === undefined
+        ? `storage.backend is memory, but the data directory ${usual} exists: jobs are stored there. Remove it for a temporary database.`
+        : "storage.backend is memory: all jobs are lost when the server stops.",
+    );
+  }
+  const dataDirectory = temporary?.path ?? usual;
   const postgres = await superviseEmbeddedPostgres({
     dataDirectory,
+    isThrowAway: temporary !== undefined,
     onLog: (message) => logger.info(message),
   });
-  return Object.assign(postgres, { dataDirectory });
+  const stopPostgres = postgres.stop.bind(postgres);
+  const stop = (): Promise<void> => stopPostgres().finally(() => temporary?.remove());
+  return Object.assign(postgres, { dataDirectory, stop });
 }
 
 /** @throws AppError invalid_config: wrong files, or certificates that production must not use */

@@ -1,3 +1,4 @@
+import { PERMISSIONS } from "../src/base/scope.ts";
 import type { Entrance } from "../src/app/entrance.ts";
 import { DECLARATIONS, type Operations } from "../src/app/operations.ts";
 import type { JobEventView, JobView } from "../src/engine/domain/views/job-view.ts";
@@ -51,6 +52,7 @@ export function fakeOperations(given: Partial<Operations> = {}): Operations {
   return {
     ...(refusing as Record<keyof Operations, () => never>),
     refusalOf: () => undefined,
+    whoAmI: async () => ({ name: "test", roles: [], permissions: PERMISSIONS }),
     ...given,
   };
 }

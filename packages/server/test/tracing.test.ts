@@ -6,14 +6,17 @@ import { buffer } from "node:stream/consumers";
 import { describe, it, type TestContext } from "node:test";
 
 import { createClient, createWorker, task } from "@baton/sdk";
-import { Server, ServerCredentials } from "@grpc/grpc-js";
+import { Client, credentials, Metadata, Server, ServerCredentials } from "@grpc/grpc-js";
 import { trace } from "@opentelemetry/api";
 import { pino } from "pino";
 
 import { readConfig } from "../src/config/config.ts";
+import { OrchestratorService } from "../src/gen/orchestrator/orchestrator.ts";
 import { startServer } from "../src/main.ts";
 import { startTracing } from "../src/telemetry/tracing.ts";
 import { aDatabaseConnection, databaseUrl } from "./database.ts";
+
+const OTHER_TRACE_ID = "0af7651916cd43dd8448eb211c80319c";
 
 describe("tracing", () => {
   for (const [protocol, aCollector] of [
@@ -61,6 +64,23 @@ describe("tracing", () => {
         span.end();
         return span.spanContext().traceId;
       });
+      const plain = new Client(address, credentials.createInsecure());
+      const { path, requestSerialize, responseDeserialize } = OrchestratorService.submitJob;
+      const metadata = Metadata.fromHttp2Headers({
+        traceparent: `00-${OTHER_TRACE_ID}-b7ad6b7169203331-01`,
+      });
+      const otherId = await new Promise<string>((resolve) => {
+        plain.makeUnaryRequest(
+          path,
+          requestSerialize,
+          responseDeserialize,
+          { task: "child", args: [] },
+          metadata,
+          (_error, answer) => resolve(answer?.jobId ?? ""),
+        );
+      });
+      plain.close();
+      await client.job(otherId).result();
       await client.secrets.set("key", "tangerine");
       await assert.rejects((await client.enqueue(failing, "${secret.key}")).result());
       client.close();
@@ -81,6 +101,8 @@ describe("tracing", () => {
       );
       // With the caller's own span, the start of the run, and three of its step.
       assert.equal(countOf(sent, Buffer.from(traceId, "hex")), names.length + 5);
+      // A call of a compatibility service: the call, submit, lease, run and end.
+      assert.equal(countOf(sent, Buffer.from(OTHER_TRACE_ID, "hex")), 5);
     });
   }
 

@@ -272,6 +272,22 @@ describe("image_processing, sources and outputs", () => {
     assert.partialDeepStrictEqual(result, { source: { format: "png", width: 400 } });
   });
 
+  for (const [form, payloadOf] of Object.entries({
+    JSON: (host) => ({ url: `${host}/flag.png` }),
+    "JSON as bytes": (host) => Buffer.from(`{"url": "${host}/flag.png"}`),
+    "a text": (host) => Buffer.from(`http://${host}/flag.png`),
+  } satisfies Record<string, (host: string) => unknown>)) {
+    it(`describes the image of a payload that is only a URL, in ${form}`, async () => {
+      await using server = await localServer((_request, response) => {
+        response.end(FLAG);
+      });
+
+      const result = await run(TASK, payloadOf(`127.0.0.1:${server.port}`));
+
+      assert.partialDeepStrictEqual(result, { operation: "metadata", source: { width: 400 } });
+    });
+  }
+
   it("gives up when there is no image at the URL, and tries again when the server is in trouble", async () => {
     await using server = await localServer((request, response) => {
       response.writeHead(request.url === "/none" ? 404 : 503).end();

@@ -116,7 +116,7 @@ export function imageProcessingTask(options: ImageProcessingOptions) {
   return task({
     name: "image_processing",
     description: "Resizes, converts and describes images.",
-    input: orTestData(input),
+    input: orTestData(input, (url) => ({ operation: "metadata" as const, source: { url } })),
     async run(request, ctx) {
       if (request === TEST_RUN) return TEST_RESULT;
       const { operation, output, timeoutMs } = request;

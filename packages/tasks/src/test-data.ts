@@ -1,10 +1,11 @@
 /**
- * The payload `test data`, which the client of the Raft-backed scheduler sends unless it is told otherwise. Built-in tasks
- * of that scheduler only imitate work and take any payload. Here they do the work that a request describes, so this payload,
- * which describes none, succeeds as a test run that says so. Every other payload has to fit the task's schema.
+ * Payloads of the Raft-backed scheduler's client. Its own tasks only imitate work and take any payload. Here they do the work that
+ * a request describes: `test data`, its default, describes none and succeeds as a test run that says so, and a URL is fetched.
+ * Every other payload has to fit the task's schema.
  */
-import type { z } from "zod";
+import { z } from "zod";
 
+const OnlyUrl = z.strictObject({ url: z.string() });
 const TEST_DATA = Buffer.from("test data");
 
 /** What a task gets in place of a request when its payload was `test data`. */
@@ -31,18 +32,39 @@ type Result<Value> =
   | { readonly value: Value; readonly issues?: undefined }
   | { readonly issues: readonly { readonly message: string }[] };
 
-/** The schema of a task's requests, made to take the payload `test data` too. */
+/**
+ * The schema of a task's requests, made to take these payloads too.
+ *
+ * @param requestFor what to do with a payload that is only a URL. Absent: it has to fit the schema
+ */
 export function orTestData<Request, Input>(
   schema: z.ZodType<Request, Input>,
+  requestFor?: (url: string) => Input,
 ): RequestOrTestData<Input, Request> {
   const { types: _types, ...standard } = schema["~standard"];
   return {
     "~standard": {
       ...standard,
-      validate: (value) =>
-        Buffer.isBuffer(value) && value.equals(TEST_DATA)
-          ? { value: TEST_RUN }
-          : standard.validate(value),
+      validate: (given) => {
+        if (Buffer.isBuffer(given) && given.equals(TEST_DATA)) return { value: TEST_RUN };
+        const value = Buffer.isBuffer(given) ? readBytes(given) : given;
+        const url = OnlyUrl.safeParse(value).data?.url;
+        if (url === undefined || requestFor === undefined) return standard.validate(value);
+        // As curl does. A colon before anything but a port ends a scheme.
+        const hasScheme = /^[a-z][a-z\d+.-]*:(?!\d+(\/|$))/i.test(url);
+        return standard.validate(requestFor(hasScheme || !/^\w/.test(url) ? url : `http://${url}`));
+      },
     },
   };
+}
+
+/** JSON that did not fit the schema comes as bytes, and so does a URL without quotes. */
+function readBytes(bytes: Buffer): unknown {
+  const text = bytes.toString();
+  if (/^https?:\/\/\S+$/.test(text)) return { url: text };
+  try {
+    return JSON.parse(text);
+  } catch {
+    return bytes;
+  }
 }

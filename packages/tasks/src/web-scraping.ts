@@ -105,7 +105,7 @@ export function webScrapingTask(network: Network) {
   return task({
     name: "web_scraping",
     description: "Fetches a page and takes text, links and selected values from it.",
-    input: orTestData(input),
+    input: orTestData(input, (url) => ({ url })),
     async run(request, ctx) {
       if (request === TEST_RUN) return TEST_RESULT;
       const { signal } = ctx;

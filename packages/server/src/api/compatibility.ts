@@ -2,9 +2,12 @@
 import type { TSchema } from "@fastify/type-provider-typebox";
 
 import type { Entrance } from "../app/entrance.ts";
+import type { Config } from "../config/config.ts";
 import type { Method, MethodContext } from "./grpc/methods.ts";
 import type { HttpApp } from "./http/app.ts";
 import type { LongRequests } from "./http/long-requests.ts";
+
+export type CompatibilitySettings = Pick<Config, "compatibility" | "access" | "audit">;
 
 export interface CompatibilityApis {
   /** Those that routes refer to by `$id`. */
@@ -19,12 +22,13 @@ export interface CompatibilityApis {
     },
   ) => void;
   /** Routes whose requests have their operations. */
-  readonly routes: (app: HttpApp, serverId: () => string) => void;
+  readonly routes: (app: HttpApp, serverId: () => string, settings?: CompatibilitySettings) => void;
   /** Full names, for the health service. */
   readonly grpcServices: readonly string[];
   readonly grpcMethods: (options: {
     readonly context: MethodContext;
     readonly serverId: () => string;
     readonly payloadBytesMax: number;
+    readonly settings?: CompatibilitySettings | undefined;
   }) => readonly Method[];
 }

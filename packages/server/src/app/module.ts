@@ -1,14 +1,23 @@
 /** The operations that span modules. */
 import type { Engine } from "../engine/module.ts";
-import { provide, type Module } from "../engine/server-module.ts";
+import { every, provide, type Module } from "../engine/server-module.ts";
 import type { Schedules } from "../schedules/module.ts";
 import type { Workflows } from "../workflows/module.ts";
 import { EXPLANATIONS } from "./operations/explanations.ts";
 import { HOLDS } from "./operations/holds.ts";
 import { KEY_ROTATION } from "./operations/key-rotation.ts";
+import { PULL_QUEUE_OPERATIONS, returnPulledOnce } from "./operations/pull-queue.ts";
 import { RECORDS } from "./operations/records.ts";
 
-export const APP_OPERATIONS = { ...EXPLANATIONS, ...HOLDS, ...KEY_ROTATION, ...RECORDS };
+export const APP_OPERATIONS = {
+  ...EXPLANATIONS,
+  ...HOLDS,
+  ...KEY_ROTATION,
+  ...RECORDS,
+  ...PULL_QUEUE_OPERATIONS,
+};
+
+const RETURN_PULLED_MS = 1_000;
 
 export function appModule(engine: Engine, workflows: Workflows, schedules: Schedules): Module {
   return {
@@ -17,5 +26,10 @@ export function appModule(engine: Engine, workflows: Workflows, schedules: Sched
       ...workflows.parts,
       ...schedules.parts,
     }),
+    loops: {
+      return_pulled_jobs: every(RETURN_PULLED_MS, () =>
+        returnPulledOnce(engine.parts, engine.dispatch.workers),
+      ),
+    },
   };
 }

@@ -4,26 +4,34 @@ import { takeJsonOfAnyForm } from "../api/http/json-body.ts";
 import { MasterServiceService } from "../gen/conductor/master.ts";
 import { OrchestratorService } from "../gen/orchestrator/orchestrator.ts";
 import { conductorDoor } from "./conductor/routes/http-conductor.ts";
+import { withDecisionLog } from "./decision-log.ts";
 import { clusterDoor } from "./master/http-cluster.ts";
 import { masterMethods } from "./master/master-service.ts";
-import { orchestratorDoor, OrchestratorJobStatus } from "./orchestrator/http-orchestrator.ts";
+import {
+  fallbackOf,
+  orchestratorDoor,
+  OrchestratorJobStatus,
+} from "./orchestrator/http-orchestrator.ts";
 import { orchestratorMethods } from "./orchestrator/orchestrator-service.ts";
 import { platformDoor, PlatformJobStatus } from "./platform/http-platform.ts";
 
 export const COMPATIBILITY_APIS: CompatibilityApis = {
   schemas: [OrchestratorJobStatus, PlatformJobStatus],
   ownRoutes: conductorDoor,
-  routes: (app, serverId) => {
+  routes: (app, serverId, settings) => {
     takeJsonOfAnyForm(app);
     platformDoor(app);
     clusterDoor(app, serverId);
-    orchestratorDoor(app);
+    orchestratorDoor(app, fallbackOf(settings));
   },
   grpcServices: [MasterServiceService, OrchestratorService].map(({ listJobs: { path } }) =>
     path.slice(1, path.lastIndexOf("/")),
   ),
-  grpcMethods: (options) => [
-    ...Object.values(masterMethods(options)),
-    ...Object.values(orchestratorMethods(options.context)),
-  ],
+  grpcMethods: ({ settings, ...options }) => {
+    const context = settings ? withDecisionLog(options.context, settings) : options.context;
+    return [
+      ...Object.values(masterMethods({ ...options, context })),
+      ...Object.values(orchestratorMethods(context, fallbackOf(settings))),
+    ];
+  },
 };

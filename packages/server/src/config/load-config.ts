@@ -71,14 +71,17 @@ export function loadConfig({ options = {}, environment, directory }: LoadOptions
     given.set("BATON_METRICS_PREFIX", { value: "conductor", from: "variable CONDUCTOR_PROFILE" });
   }
   const config = configOf(given, environment, others.peek("scheduler.host"), settings);
-  const withoutAccess = [...given].filter(([name]) => !config.access && OF_ACCESS.test(name));
+  const ofAccess = [...given.keys()]
+    .filter((name) => OF_ACCESS.test(name))
+    .map((name) => settings.keyOf(name));
+  if ((compatibility.decisionLog ?? "off") !== "off") ofAccess.push("log.audit_output");
   const warnings = [
     ...sources.warnings,
     ...settings.warnings,
     ...unusedWarnings(others),
     ...listed(
       "These settings have no effect, because access control is off (BATON_ACCESS)",
-      withoutAccess.map(([name]) => settings.keyOf(name)),
+      config.access === undefined ? ofAccess : [],
     ),
   ];
   const givenOthers = new Map(

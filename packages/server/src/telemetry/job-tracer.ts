@@ -1,4 +1,4 @@
-/** The server's spans of a job: submit, lease and end. The worker's own span stands between the last two. */
+/** The server's spans of a job: call, submit, lease and end. The worker's own span stands between the last two. */
 import {
   context,
   ROOT_CONTEXT,
@@ -14,6 +14,7 @@ import { VERSION } from "../base/version.ts";
 import type { JobSpans } from "../engine/dispatch/job-spans.ts";
 import type { HeldAttempt, JobDelivery } from "../engine/dispatch/workers/worker-session.ts";
 import type { JobSpec } from "../engine/domain/job-spec.ts";
+import type { CallSpan } from "./tracing.ts";
 
 export function createJobSpans(): JobSpans {
   const tracer = trace.getTracer("@baton/server", VERSION);
@@ -83,6 +84,21 @@ export function createJobSpans(): JobSpans {
           contextOf(parent),
         )
         .end(now);
+    },
+  };
+}
+
+export function startCall(path: string, given: string | undefined): CallSpan {
+  const [, service, method] = path.split("/");
+  const attributes = { "rpc.system": "grpc", "rpc.service": service, "rpc.method": method };
+  const span = trace
+    .getTracer("@baton/server", VERSION)
+    .startSpan(path.slice(1), { kind: SpanKind.SERVER, attributes }, contextOf(given));
+  return {
+    traceParent: traceParentText(span.spanContext()),
+    end: (status) => {
+      if (status !== "OK") span.setStatus({ code: SpanStatusCode.ERROR, message: status });
+      span.end();
     },
   };
 }

@@ -21,6 +21,7 @@ import type { ProcessMeasure } from "./process-measure.ts";
 /** The parts of a server that count. */
 export interface MetricSources {
   readonly tally: JobTally;
+  readonly schedulingPolicy: string;
   readonly submissions: Pick<Submissions, "batches">;
   readonly outcomes: Pick<Outcomes, "batches" | "refusedCount">;
   readonly leaser: Pick<Leaser, "batches" | "emptyCount" | "failedCount">;
@@ -211,10 +212,10 @@ export const METRICS: readonly Metric[] = [
     "scheduling_attempts_total",
     ["policy", "result"],
     "Lease queries, by result: assigned, empty, failed.",
-    ({ leaser }) => [
-      { labels: [POLICY, "assigned"], value: leaser.batches.rows.count },
-      { labels: [POLICY, "empty"], value: leaser.emptyCount },
-      { labels: [POLICY, "failed"], value: leaser.failedCount },
+    ({ leaser, schedulingPolicy }) => [
+      { labels: [schedulingPolicy, "assigned"], value: leaser.batches.rows.count },
+      { labels: [schedulingPolicy, "empty"], value: leaser.emptyCount },
+      { labels: [schedulingPolicy, "failed"], value: leaser.failedCount },
     ],
   ),
   histogram(
@@ -467,9 +468,6 @@ export const METRICS: readonly Metric[] = [
     ({ process }) => process.startedAtSeconds,
   ),
 ];
-
-/** How slots are chosen. */
-const POLICY = "least-loaded";
 
 const COMMANDS = { submit: "submit_job", lease: "assign_job", end: "complete_job" } as const;
 

@@ -163,6 +163,7 @@ async function read(
     prefix,
     sources: {
       ...engine.counting,
+      schedulingPolicy: "least-loaded",
       calls,
       databases: { engine: new DatabaseMeasure() },
       process: measure,

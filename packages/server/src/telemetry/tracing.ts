@@ -14,8 +14,16 @@ export interface TracingOptions {
 
 export interface Tracing {
   readonly spans: JobSpans;
+  /** Starts the span of a gRPC call. @param given the caller's span */
+  startCall(path: string, given: string | undefined): CallSpan;
   /** Sends what is left, for some seconds at most. */
   stop(): Promise<void>;
+}
+
+export interface CallSpan {
+  readonly traceParent: string;
+  /** @param status the name of a gRPC status */
+  end(status: string): void;
 }
 
 /** Spans that were not sent by then are lost. */
@@ -34,7 +42,7 @@ export async function startTracing(options: TracingOptions): Promise<Tracing | u
   const { environment, service, onWarning } = options;
   const settings = readOtelSettings(environment, onWarning);
   if (settings === undefined) return undefined;
-  const [api, sdk, resources, hooks, { createJobSpans }] = await Promise.all([
+  const [api, sdk, resources, hooks, { createJobSpans, startCall }] = await Promise.all([
     import("@opentelemetry/api"),
     import("@opentelemetry/sdk-trace"),
     import("@opentelemetry/resources"),
@@ -73,6 +81,7 @@ export async function startTracing(options: TracingOptions): Promise<Tracing | u
   };
   return {
     spans: createJobSpans(),
+    startCall,
     stop: async () => {
       activeFields = undefined;
       const late = AbortSignal.timeout(STOP_MS_MAX);

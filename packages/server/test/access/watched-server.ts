@@ -63,7 +63,14 @@ export async function aWatchedServer(cleanup: Cleanup): Promise<WatchedServer> {
   const metrics = present(
     await startMetrics({
       config: { metricsHost: "127.0.0.1", metricsPort: 0, metricsPrefix: "baton" },
-      sources: { ...engine.counting, calls, databases, certificate: undefined, version: "0.0.0" },
+      sources: {
+        schedulingPolicy: "least-loaded",
+        ...engine.counting,
+        calls,
+        databases,
+        certificate: undefined,
+        version: "0.0.0",
+      },
       reads: db,
       logger,
     }),

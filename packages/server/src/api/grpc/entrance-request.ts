@@ -29,6 +29,11 @@ export function requestIdOf(call: IncomingCall): string | undefined {
   return call.metadata.get("baton-request-id")[0]?.toString();
 }
 
+/** The caller's span, by W3C Trace Context. */
+export function traceParentOf(call: IncomingCall): string | undefined {
+  return call.metadata.get("traceparent")[0]?.toString();
+}
+
 /** `10.0.0.1:5000` and `::1:5000` without the port. */
 function hostOf(peer: string): string {
   return peer.slice(0, peer.lastIndexOf(":"));

@@ -33,6 +33,18 @@ export interface MethodContext {
   /** Streams without an end of their own; the server's shutdown ends them. */
   readonly openStreams: Set<AbortController>;
   readonly calls: CallTally;
+  readonly watch?: WatchCall | undefined;
+}
+
+/** Told of the start of a call, before its caller is known. @returns what is told of its end */
+export type WatchCall = (path: string, call: IncomingCall) => ((end: CallEnd) => void) | undefined;
+
+export interface CallEnd {
+  /** The name of a gRPC status. */
+  readonly status: string;
+  /** Absent: the caller was not let in. */
+  readonly operations: Operations | undefined;
+  readonly error?: unknown;
 }
 
 /** The parts of a generated method definition that are used; the request is read by a {@link Decoded} decoder. */
@@ -56,12 +68,17 @@ export function unary<Request, Response>(
     handle(messageOf(call.request.take(), path), operations, call);
   const answer = async (call: UnaryCall<Request>, callback: sendUnaryData<Buffer>) => {
     const startMs = performance.now();
+    const onEnd = context.watch?.(path, call);
+    let operations: Operations | undefined;
     try {
-      const operations = await context.entrance.enter(requestOf(call));
+      operations = await context.entrance.enter(requestOf(call));
       callback(null, encode(definition, await start(call, operations)));
       context.calls.count(path, OK, performance.now() - startMs);
+      onEnd?.({ status: OK, operations });
     } catch (error) {
-      callback(failed(context, path, error, performance.now() - startMs));
+      const status = failed(context, path, error, performance.now() - startMs);
+      callback(status);
+      onEnd?.({ status: Rpc[status.code], operations, error });
     }
   };
   return (server) => {
@@ -94,9 +111,11 @@ export function serverStream<Request, Response>(
     const stop = new AbortController();
     context.openStreams.add(stop);
     call.once("cancelled", () => stop.abort());
+    const onEnd = context.watch?.(path, call);
+    let operations: Operations | undefined;
     try {
       const { signal } = stop;
-      const operations = await context.entrance.enter(requestOf(call));
+      operations = await context.entrance.enter(requestOf(call));
       for await (const response of handle(messageOf(call.request, path), operations, signal)) {
         signal.throwIfAborted();
         if (!call.write(encode(definition, response))) await once(call, "drain", { signal });
@@ -104,10 +123,12 @@ export function serverStream<Request, Response>(
       signal.throwIfAborted();
       call.end();
       context.calls.count(path, OK);
+      onEnd?.({ status: OK, operations });
     } catch (error) {
-      if (call.cancelled) return;
       const cause: unknown = stop.signal.aborted ? stop.signal.reason : error;
-      call.emit("error", failed(context, path, cause));
+      const status = call.cancelled ? undefined : failed(context, path, cause);
+      if (status !== undefined) call.emit("error", status);
+      onEnd?.({ status: Rpc[status?.code ?? Rpc.CANCELLED], operations, error });
     } finally {
       context.openStreams.delete(stop);
     }
@@ -138,12 +159,17 @@ export function clientStream<Request, Response>(
     call: ServerReadableStream<Decoded<Request>, Buffer>,
     callback: sendUnaryData<Buffer>,
   ) => {
+    const onEnd = context.watch?.(path, call);
+    let operations: Operations | undefined;
     try {
-      const operations = await context.entrance.enter(requestOf(call));
+      operations = await context.entrance.enter(requestOf(call));
       callback(null, encode(definition, await handle(call, operations)));
       context.calls.count(path, OK);
+      onEnd?.({ status: OK, operations });
     } catch (error) {
-      callback(failed(context, path, error));
+      const status = failed(context, path, error);
+      callback(status);
+      onEnd?.({ status: Rpc[status.code], operations, error });
     }
   };
   return (server) => {

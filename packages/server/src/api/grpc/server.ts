@@ -14,7 +14,7 @@ import {
 } from "../../base/limits.ts";
 import { LOCAL_ADMINISTRATOR } from "../../base/scope.ts";
 import { CallTally } from "../call-tally.ts";
-import type { CompatibilityApis } from "../compatibility.ts";
+import type { CompatibilityApis, CompatibilitySettings } from "../compatibility.ts";
 import type { ServerTls } from "../server-tls.ts";
 import { accessMethods } from "./access.ts";
 import { channelMethods } from "./channels.ts";
@@ -24,7 +24,7 @@ import { holdMethods } from "./holds.ts";
 import { bulkChangeMethods } from "./jobs/bulk-changes.ts";
 import { jobMethods } from "./jobs/jobs.ts";
 import { limitMethods } from "./limits.ts";
-import type { Method, MethodContext } from "./methods.ts";
+import type { Method, MethodContext, WatchCall } from "./methods.ts";
 import { namespaceMethods } from "./namespaces.ts";
 import { queueMethods } from "./queues.ts";
 import { addReflection } from "./reflection.ts";
@@ -51,6 +51,9 @@ export interface GrpcServerOptions {
   readonly entrance: Entrance;
   /** @default none */
   readonly compat?: CompatibilityApis | undefined;
+  readonly compatSettings?: CompatibilitySettings | undefined;
+  /** Told of calls, except those of workers' streams and health. */
+  readonly watch?: WatchCall | undefined;
   /** Takes worker streams. */
   readonly workerConnect: WorkerConnect;
   /** Id of this server as in `operations.serverList()`. */
@@ -70,7 +73,7 @@ export interface GrpcServer {
   readonly server: Server;
   /**
    * Binds `host:port` (port 0: any free one), begins to follow `operations.isReady()` for the health service, and
-   * resolves to the port.
+   * resolves to the port. Further calls add addresses.
    *
    * @throws AppError address_in_use
    */
@@ -97,8 +100,8 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
     "grpc.keepalive_timeout_ms": KEEPALIVE_TIMEOUT_MS,
   });
   allowCancellations(server);
-  const { calls = new CallTally() } = options;
-  const context: MethodContext = { entrance, logger, openStreams: new Set(), calls };
+  const { calls = new CallTally(), watch } = options;
+  const context: MethodContext = { entrance, logger, openStreams: new Set(), calls, watch };
   for (const method of allMethods(options, context)) method(server);
   const health = addHealth(server, [...SERVICE_NAMES, ...(options.compat?.grpcServices ?? [])]);
   addReflection(server);
@@ -115,7 +118,7 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
   };
 
   const stopFollowing = new AbortController();
-  let following = Promise.resolve();
+  let following: Promise<void> | undefined;
   const follow = async (intervalMs: number): Promise<void> => {
     const { signal } = stopFollowing;
     while (!signal.aborted) {
@@ -129,7 +132,7 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
     refreshHealth,
     async listen(address) {
       const port = await bind(server, address, options.tls, stopFollowing.signal);
-      following = follow(options.healthIntervalMs ?? HEALTH_INTERVAL_MS_DEFAULT);
+      following ??= follow(options.healthIntervalMs ?? HEALTH_INTERVAL_MS_DEFAULT);
       return port;
     },
     async shutdown(deadlineMs) {
@@ -162,7 +165,7 @@ const SERVICE_NAMES = Object.values(contract).flatMap((member) =>
 );
 
 function allMethods(options: GrpcServerOptions, context: MethodContext): readonly Method[] {
-  const { workerConnect, serverId, compat } = options;
+  const { workerConnect, serverId, compat, compatSettings: settings } = options;
   const payloadBytesMax = options.payloadBytesMax ?? PAYLOAD_BYTES_MAX_DEFAULT;
   return [
     jobMethods(context, payloadBytesMax),
@@ -181,7 +184,7 @@ function allMethods(options: GrpcServerOptions, context: MethodContext): readonl
     limitMethods(context),
     holdMethods(context),
     secretMethods(context),
-    compat?.grpcMethods({ context, serverId, payloadBytesMax }) ?? [],
+    compat?.grpcMethods({ context, serverId, payloadBytesMax, settings }) ?? [],
   ].flatMap((methods) => Object.values<Method>(methods));
 }
 

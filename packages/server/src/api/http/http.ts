@@ -14,7 +14,7 @@ import {
   WATCHERS_PER_SERVER_MAX,
 } from "../../base/limits.ts";
 import type { CallTally } from "../call-tally.ts";
-import type { CompatibilityApis } from "../compatibility.ts";
+import type { CompatibilityApis, CompatibilitySettings } from "../compatibility.ts";
 import { accessRoutes } from "../rest/access.ts";
 import { auditRoutes } from "../rest/audit.ts";
 import { channelRoutes } from "../rest/channels.ts";
@@ -64,6 +64,7 @@ export interface HttpAppOptions extends SessionOptions, SettingsOptions {
   readonly entrance: Entrance;
   /** @default none */
   readonly compat?: CompatibilityApis | undefined;
+  readonly compatSettings?: CompatibilitySettings | undefined;
   /** Of this server, as in `operations.serverList()`. @default none of them */
   readonly serverId?: (() => string) | undefined;
   /** Where calls are counted. @default nowhere */
@@ -189,7 +190,9 @@ export function createHttpApp(options: HttpAppOptions): FastifyInstance {
       settingsRoutes(api, options);
     };
     addPart(scope, native, "/api/v1");
-    addPart(scope, (part) => compat?.routes(part, options.serverId ?? (() => "")));
+    addPart(scope, (part) =>
+      compat?.routes(part, options.serverId ?? (() => ""), options.compatSettings),
+    );
   });
   return app;
 }

@@ -2,11 +2,8 @@
  * The server behind `@baton/server/testing`: started by fork(), on free ports, with data that are removed when its parent
  * disconnects or is gone.
  */
-import { chmod, mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import path from "node:path";
-
 import { startEmbeddedPostgres } from "../../db/embedded/embedded.ts";
+import { temporaryDataDirectory } from "../../db/embedded/temporary-directory.ts";
 import { EXIT } from "../exit-codes.ts";
 import { describeFailure, failureText } from "../failure.ts";
 import { openLifetime } from "./lifetime.ts";
@@ -14,16 +11,14 @@ import { openLifetime } from "./lifetime.ts";
 /** The tests have tasks of their own for its queue. */
 const isWithoutSystemWorker = process.argv.includes("--no-system-worker");
 const lifetime = openLifetime(() => undefined);
-const directory = await mkdtemp(path.join(tmpdir(), "baton-testing-"));
+const directory = await temporaryDataDirectory("baton-testing-");
 try {
-  // As root, PostgreSQL's account must be able to pass.
-  await chmod(directory, 0o711);
-  await serve(path.join(directory, "data"));
+  await serve(directory.path);
 } catch (error) {
   process.stderr.write(`${failureText(describeFailure(error))}\n`);
   process.exitCode = EXIT.failed;
 } finally {
-  await rm(directory, { recursive: true, force: true });
+  await directory.remove();
   lifetime.release();
 }
 

@@ -2,6 +2,7 @@
 import { Type } from "@fastify/type-provider-typebox";
 
 import type { HttpApp } from "../../api/http/app.ts";
+import { onePerWorker } from "./master-worker.ts";
 
 const ClusterStatus = Type.Object({
   state: Type.Enum(["Leader", "Follower"], { type: "string" }),
@@ -69,7 +70,7 @@ export function clusterDoor(app: HttpApp, serverId: () => string): void {
       },
     },
     async (request) => {
-      const workers = await request.operations.workerList();
+      const workers = onePerWorker(await request.operations.workerList());
       return {
         failure_detector: "active",
         recovery_manager: "healthy",

@@ -1,7 +1,6 @@
 /** Whether proto.MasterService takes a job now: it promises to refuse without workers and above a number of jobs. */
 import { performance } from "node:perf_hooks";
 import type { Operations } from "../../app/operations.ts";
-import { AppError } from "../../base/errors.ts";
 
 /** `scheduler.max_pending_jobs` of the scheduler that Baton replaces; also where `jobCounts` stops counting. */
 const PENDING_JOBS_MAX = 10_000;
@@ -47,19 +46,11 @@ export function createCapacity(
       if (nowMs() < openUntilMs && pendingCount < PENDING_JOBS_MAX) {
         return Promise.resolve({ kind: "open" });
       }
-      looking ??= look()
-        .catch(openToWhoCannotLook)
-        .finally(() => (looking = undefined));
+      looking ??= look().finally(() => (looking = undefined));
       return looking;
     },
     countAccepted() {
       pendingCount += 1;
     },
   };
-}
-
-/** A caller who may submit jobs but not see the workers gets no warning, and submits. */
-function openToWhoCannotLook(error: unknown): Verdict {
-  if (error instanceof AppError && error.code === "permission_denied") return { kind: "open" };
-  throw error;
 }

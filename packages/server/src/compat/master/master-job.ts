@@ -117,6 +117,11 @@ function payloadInput(
   if (payload.length === 0) return { input: "null" };
   const parsed = parseJsonText(payload, { bytesMax: payloadBytesMax });
   if (parsed.kind === "ok") return { input: parsed.text };
+  return bytesInput(payload);
+}
+
+/** A payload that no schema looks at. */
+export function bytesInput(payload: Buffer): Pick<JobSpec, "input" | "inputContentType"> {
   return { input: payload.toString("base64"), inputContentType: "application/octet-stream" };
 }
 

@@ -4,7 +4,6 @@
  */
 import { BinaryReader } from "@bufbuild/protobuf/wire";
 import { strictDecoder } from "../../api/grpc/decode.ts";
-import { publicError } from "../../api/grpc/error-status.ts";
 import { type MethodContext, type Methods, unary } from "../../api/grpc/methods.ts";
 import type { Operations } from "../../app/operations.ts";
 import { cutText } from "../../base/cut-text.ts";
@@ -28,12 +27,12 @@ import {
   RetryFromDLQRequest,
   type RetryFromDLQResponse,
   SubmitJobRequest,
-  type SubmitJobResponse,
 } from "../../gen/conductor/master.ts";
-import { createCapacity } from "./master-capacity.ts";
-import { masterJobMessage, masterJobSpec, statesOf } from "./master-job.ts";
+import { masterJobMessage, statesOf } from "./master-job.ts";
 import { createJobTotal, jobsAtOffset } from "./master-pages.ts";
-import { masterWorkerMessage, workerStatusFilter } from "./master-worker.ts";
+import { submitter } from "./master-submit.ts";
+import { masterWorkerMessage, onePerWorker, workerStatusFilter } from "./master-worker.ts";
+import { perNamespace } from "./per-namespace.ts";
 import { PushedWorkers } from "./pushed-workers.ts";
 
 export interface MasterOptions {
@@ -53,7 +52,7 @@ const decode = strictDecoder(BinaryReader);
 export function masterMethods(options: MasterOptions): Methods<typeof MasterServiceService> {
   const { context } = options;
   const service = MasterServiceService;
-  const submitJob = submitter(options);
+  const submitJob = submitter(context, options.payloadBytesMax);
   const workers = new PushedWorkers(context, options.payloadBytesMax);
   const jobTotalIn = perNamespace((operations) => createJobTotal(operations));
   return {
@@ -106,7 +105,9 @@ export function masterMethods(options: MasterOptions): Methods<typeof MasterServ
       decode(ListWorkersRequest),
       async (request, operations) => {
         const matches = workerStatusFilter(request.statusFilter);
-        const found = (await operations.workerList()).filter(matches).map(masterWorkerMessage);
+        const found = onePerWorker(await operations.workerList())
+          .filter(matches)
+          .map(masterWorkerMessage);
         return { workers: found, total: found.length };
       },
     ),
@@ -129,65 +130,6 @@ export function masterMethods(options: MasterOptions): Methods<typeof MasterServ
       workers.report(...given),
     ),
   };
-}
-
-/** Keeps one value for each namespace, whose operations are always the same object. */
-function perNamespace<Value>(
-  create: (operations: Operations) => Value,
-): (operations: Operations) => Value {
-  const values = new WeakMap<Operations, Value>();
-  return (operations) => {
-    const value = values.get(operations) ?? create(operations);
-    values.set(operations, value);
-    return value;
-  };
-}
-
-/** Submits one job; what goes wrong is told by `status` and `message`, as callers of this service expect. */
-function submitter({
-  context,
-  payloadBytesMax,
-}: MasterOptions): (
-  request: SubmitJobRequest,
-  operations: Operations,
-) => Promise<SubmitJobResponse> {
-  const capacityIn = perNamespace((operations) => createCapacity(operations));
-  return async (request, operations) => {
-    const capacity = capacityIn(operations);
-    try {
-      const verdict = await capacity.check();
-      if (verdict.kind !== "open") {
-        await requireSubmit(operations);
-        return refusal(verdict.kind, verdict.message);
-      }
-      const [result] = await operations.submit([masterJobSpec(request, payloadBytesMax)]);
-      if (result === undefined) throw new Error("submit answered nothing for one job");
-      capacity.countAccepted();
-      return { jobId: result.jobId, status: "success", message: "Job submitted successfully" };
-    } catch (error) {
-      const { path } = MasterServiceService.submitJob;
-      const { code, message } = publicError(error, path, context.logger);
-      if (code === "permission_denied" || code === "unauthenticated") throw error;
-      if (code === "resource_exhausted") return refusal("overloaded", message);
-      return refusal(code === "unavailable" ? "unavailable" : "error", message);
-    }
-  };
-}
-
-/** Submits nothing, so that callers who may not submit learn this, and not how busy the server is. */
-async function requireSubmit(operations: Operations): Promise<void> {
-  try {
-    await operations.submit([]);
-  } catch (error) {
-    if (error instanceof AppError && error.code === "permission_denied") throw error;
-  }
-}
-
-function refusal(
-  status: "error" | "unavailable" | "overloaded",
-  message: string,
-): SubmitJobResponse {
-  return { jobId: "", status, message: message.toWellFormed() };
 }
 
 async function cancelJob(
@@ -246,7 +188,7 @@ async function clusterHealth(
 ): Promise<GetClusterHealthResponse> {
   const [servers, workers, counts] = await Promise.all([
     operations.serverList(),
-    operations.workerList(),
+    operations.workerList().then(onePerWorker),
     operations.jobCounts(),
   ]);
   const leader = leaderOf(servers);

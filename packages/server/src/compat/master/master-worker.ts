@@ -7,6 +7,14 @@ import type { WorkerInfo } from "../../gen/conductor/master.ts";
 /** In place of the SDK of a worker that has registered with this service. Its name is the id that it gave. */
 export const PUSHED_WORKER_SDK = "proto.WorkerService";
 
+/** What its workers can do with any payload. They say more by capabilities with the value "true". */
+export const WORKER_TASKS: readonly string[] = [
+  "image_processing",
+  "web_scraping",
+  "data_analysis",
+  "test_sleep",
+];
+
 const STATUS = {
   active: "active",
   paused: "inactive",
@@ -15,6 +23,16 @@ const STATUS = {
   gone: "dead",
 } as const satisfies Record<WorkerState, string>;
 const STATUSES: readonly string[] = ["active", "inactive", "dead"];
+
+/** Each connection of a registered worker is a worker of Baton. Of those with one id, the latest of the best state is kept. */
+export function onePerWorker(workers: readonly WorkerView[]): readonly WorkerView[] {
+  const rankOf = ({ state }: WorkerView): number => ["detached", "gone"].indexOf(state);
+  const registered = workers
+    .filter(({ sdk }) => sdk === PUSHED_WORKER_SDK)
+    .toSorted((a, b) => rankOf(b) - rankOf(a) || a.connectedAt.getTime() - b.connectedAt.getTime());
+  const kept = new Map(registered.map((worker) => [worker.name, worker]));
+  return workers.filter((one) => one.sdk !== PUSHED_WORKER_SDK || kept.get(one.name) === one);
+}
 
 /** @throws AppError invalid_argument */
 export function workerStatusFilter(statusFilter: string): (worker: WorkerView) => boolean {

@@ -3,7 +3,7 @@
  * say what it runs, so each connection is a new worker. Jobs of an earlier one can be reported until its lease ends.
  */
 import { randomUUID } from "node:crypto";
-import { Client, connectivityState, credentials } from "@grpc/grpc-js";
+import { Client, connectivityState, credentials, Metadata } from "@grpc/grpc-js";
 import { z } from "zod";
 
 import type { MethodContext } from "../../api/grpc/methods.ts";
@@ -142,9 +142,10 @@ export class PushedWorker {
         return isClosed();
       },
       jobs: (jobs) => {
-        for (const { id: jobId, attempt } of jobs) {
+        for (const { id: jobId, attempt, options } of jobs) {
           const ref = { jobId, attempt };
-          this.#running.set(jobTaskId(ref), { ref, assigned: this.#assign(ref).catch(this.#warn) });
+          const assigned = this.#assign(ref, options?.traceParent).catch(this.#warn);
+          this.#running.set(jobTaskId(ref), { ref, assigned });
         }
       },
       stop: (refs, reason) => {
@@ -155,16 +156,18 @@ export class PushedWorker {
     };
   }
 
-  async #assign(ref: AttemptRef): Promise<void> {
+  async #assign(ref: AttemptRef, traceParent: string | undefined): Promise<void> {
     const { id: workerId, keeper, registration } = this.options;
     // The stored input has no values of secrets, which must not travel without TLS.
     const stored = await keeper.jobGet(ref.jobId).catch(this.#warn);
     if (!this.runs(ref)) return;
     if (stored === undefined) return this.#giveBack(ref);
     const job = { ...masterJobMessage(stored), id: jobTaskId(ref), status: "assigned" };
-    const answer = await this.#call(WorkerServiceService.assignJob, { workerId, job }).catch(
-      this.#warn,
-    );
+    const answer = await this.#call(
+      WorkerServiceService.assignJob,
+      { workerId, job },
+      traceParent,
+    ).catch(this.#warn);
     if (answer?.accepted === true) return;
     await this.#giveBack(ref);
     if (answer !== undefined || this.#isClosed) return;
@@ -198,15 +201,19 @@ export class PushedWorker {
       readonly responseDeserialize: (bytes: Buffer) => Response;
     },
     request: Request,
+    traceParent?: string,
   ): Promise<Response> {
     const { path, requestSerialize, responseDeserialize } = method;
     const { promise, resolve, reject } = Promise.withResolvers<Response>();
     const options = { deadline: Date.now() + CALL_MS_MAX };
+    const metadata = new Metadata();
+    if (traceParent !== undefined) metadata.set("traceparent", traceParent);
     this.#client.makeUnaryRequest(
       path,
       requestSerialize,
       responseDeserialize,
       request,
+      metadata,
       options,
       (error, response) => {
         if (error !== null) reject(error);

@@ -285,8 +285,32 @@ describe("a registered worker", () => {
     };
   };
 
-  it("is listed once, with its id, address and slots", async (t) => {
-    const { bench, from, worker } = await aSite(t);
+  for (const type of ["image_processing", "web_scraping", "data_analysis", "test_sleep"]) {
+    it(`gets any payload of ${type}, also after Baton's worker has given it a schema`, async (t) => {
+      const { bench, operations, assigned } = await aSite(t, LOCAL_ADMINISTRATOR);
+      await operations.taskPut({ name: type, inputSchema: '{"required":["operation"]}' });
+      const payload = Buffer.from('{"url": "example.com/image.jpg"}');
+      const request = { type, payload, priority: 5, maxRetries: 3, timeoutSeconds: 0 };
+
+      const { status: answer, message } = await bench.answer(master.submitJob, request);
+
+      assert.equal(answer, "success", message);
+      assert.deepEqual((await assigned(0)).payload, payload);
+    });
+  }
+
+  it("connects with a key that allows only some of its tasks", async (t) => {
+    const { submit, assigned } = await aSite(t, { ...aCaller(), tasks: new Set(["web_scraping"]) });
+
+    const jobId = await submit();
+
+    assert.equal((await assigned(0)).id, `${jobId}.1`);
+  });
+
+  it("is listed once, with its id, address and slots, also after restarts", async (t) => {
+    const { bench, from, worker, register, aServer } = await aSite(t);
+    await register();
+    await register(worker.address, await aServer());
     from.caller = LOCAL_ADMINISTRATOR;
 
     const { workers } = await bench.answer(master.listWorkers, { statusFilter: "" });

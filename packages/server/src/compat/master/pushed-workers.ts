@@ -23,11 +23,10 @@ import type {
   ReportResultResponse,
 } from "../../gen/conductor/master.ts";
 import { jobTaskId } from "../conductor/domain/task-id.ts";
+import { WORKER_TASKS } from "./master-worker.ts";
 import { PulledJobs } from "./pulled-jobs.ts";
 import { PushedWorker, Registration } from "./pushed-worker.ts";
 
-/** What its workers can do. They say more by capabilities with the value "true". */
-const TASKS = ["image_processing", "web_scraping", "data_analysis"];
 const SLOTS_MAX = 1_000;
 const WORKERS_MAX = 1_000;
 /** Keeps the registrations, which a worker's own key may not. */
@@ -81,7 +80,11 @@ export class PushedWorkers {
     const more = Object.keys(capabilities).filter(
       (name) => capabilities[name] === "true" && checkWorkName("task", name) === undefined,
     );
-    const registration = { address, slots, tasks: [...new Set([...TASKS, ...more])] };
+    const registration = {
+      address,
+      slots,
+      tasks: [...new Set([...(await usualTasks(operations)), ...more])],
+    };
     await this.#start(call, operations, workerId, registration, "registered");
     const keeper = await this.#keeper(call);
     await keeper.recordPut({ kind: "worker", name: workerId, version: 1, value: registration });
@@ -125,9 +128,12 @@ export class PushedWorkers {
     return { success: isTaken, message: answer };
   }
 
-  /** Asks for nothing with a worker's permission. What follows uses the rights of this server. */
+  /** What follows uses the rights of this server. */
   async #requireWorker(operations: Operations): Promise<void> {
     if (this.#allowed.has(operations)) return;
+    const refusal = operations.refusalOf(["workerConnect"], undefined);
+    if (refusal !== undefined) throw refusal;
+    // Refused in a namespace that is not the caller's.
     await operations.stepPlaces([]);
     this.#allowed.add(operations);
   }
@@ -162,7 +168,9 @@ export class PushedWorkers {
   ): Promise<PushedWorker | undefined> {
     const registration = await this.#kept(call, workerId);
     if (registration === undefined) return undefined;
-    return this.#start(call, operations, workerId, registration, "recovered");
+    // An earlier release may have stored fewer.
+    const tasks = [...new Set([...registration.tasks, ...(await usualTasks(operations))])];
+    return this.#start(call, operations, workerId, { ...registration, tasks }, "recovered");
   }
 
   async #kept(call: IncomingCall, workerId: string): Promise<Registration | undefined> {
@@ -217,6 +225,12 @@ function isOtherHost(wanted: string, callerHost: string): boolean {
   const host = wanted.replace(/^\[|\]$/g, "");
   if (isIP(host) === 0 || /^(127\.|0\.0\.0\.0$|::1?$)/.test(host)) return false;
   return host !== callerHost.replace(/^::ffff:/, "");
+}
+
+/** Those that the worker's key allows. */
+async function usualTasks(operations: Operations): Promise<readonly string[]> {
+  const { tasks } = await operations.whoAmI();
+  return WORKER_TASKS.filter((task) => tasks?.includes(task) ?? true);
 }
 
 async function isRunning(operations: Operations, { jobId, attempt }: AttemptRef): Promise<boolean> {

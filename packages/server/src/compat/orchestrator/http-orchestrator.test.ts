@@ -23,7 +23,7 @@ describe("POST /job", () => {
 
       assert.equal(response.statusCode, 201);
       assert.deepEqual(response.json(), { job_id: JOB_ID });
-      assert.deepEqual(specs, [{ task: "echo", input }]);
+      assert.deepEqual(specs, [{ task: "echo", input, tags: ["orchestrator"] }]);
     });
   }
 

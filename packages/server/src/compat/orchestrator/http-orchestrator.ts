@@ -1,21 +1,21 @@
 /** `POST /job` and `GET /job/{id}`, for clients of the orchestrator whose gRPC service is `orchestrator.Orchestrator`. */
 import { Type } from "@fastify/type-provider-typebox";
+import type { CompatibilitySettings } from "../../api/compatibility.ts";
 import type { HttpApp } from "../../api/http/app.ts";
 import { memberOf } from "../../api/http/json-body.ts";
 import { textOf } from "../../api/http/view-json.ts";
 import { withJsonMembers } from "../../api/rest/jobs/job-json.ts";
+import { traceOf } from "../../api/rest/jobs/job-submit.ts";
 import { refusals } from "../../api/rest/refusals.ts";
 import type { Operations } from "../../app/operations.ts";
+import { PULL_QUEUE, PULL_SILENT_MS_MAX } from "../../app/operations/pull-queue.ts";
 import { AppError } from "../../base/errors.ts";
 import { exactJson } from "../../base/json/exact-json.ts";
+import type { JobSpec } from "../../engine/domain/job-spec.ts";
 import type { JobState } from "../../engine/domain/job.ts";
 import type { JobView } from "../../engine/domain/views/job-view.ts";
 import { plainJobId } from "../master/pulled-jobs.ts";
-
-/** Where jobs wait for workers of `orchestrator.Orchestrator`. */
-export const ORCHESTRATOR_QUEUE = "orchestrator";
-/** Its workers send a heartbeat every 10 seconds. */
-const WORKER_SILENT_MS_MAX = 35_000;
+import { submitDefining } from "../submit-defining.ts";
 
 const STATUSES = ["queued", "in_progress", "completed", "failed", "not_found"] as const;
 type Status = (typeof STATUSES)[number];
@@ -39,7 +39,7 @@ export const OrchestratorJobStatus = Type.Object(
   { $id: "OrchestratorJobStatus" },
 );
 
-export function orchestratorDoor(app: HttpApp): void {
+export function orchestratorDoor(app: HttpApp, fallback: JobSpec["fallback"]): void {
   app.post(
     "/job",
     {
@@ -61,7 +61,8 @@ export function orchestratorDoor(app: HttpApp): void {
       const args = memberOf(exactJson(request.body, request.bodyText), "args");
       const { task } = request.body;
       const input = JSON.stringify(args ?? []);
-      const jobId = await submitOrchestratorJob(request.operations, task, input);
+      const spec = { task, input, ...(fallback && { fallback }), ...traceOf(request) };
+      const jobId = await submitOrchestratorJob(request.operations, spec);
       return reply.code(201).header("location", `/job/${jobId}`).send({ job_id: jobId });
     },
   );
@@ -89,25 +90,20 @@ export function orchestratorDoor(app: HttpApp): void {
   );
 }
 
-/** @returns the id of the job. One whose task is new waits for a worker that pulls, see orchestrator-service.ts. */
+/** What the keys `retry.*` say. */
+export function fallbackOf(settings: CompatibilitySettings | undefined): JobSpec["fallback"] {
+  const { maxAttempts, retryBaseMs: baseMs, retryMaxMs: maxMs } = settings?.compatibility ?? {};
+  const retry = (baseMs ?? maxMs) === undefined ? undefined : { baseMs, maxMs };
+  return (maxAttempts ?? retry) === undefined ? undefined : { maxAttempts, retry };
+}
+
+/** @returns the id of the job. One whose task is new or has no worker goes to a worker that pulls, see pull-queue.ts. */
 export async function submitOrchestratorJob(
   operations: Operations,
-  task: string,
-  input: string,
+  spec: JobSpec,
 ): Promise<string> {
-  const submit = async (): Promise<string> => {
-    const [result] = await operations.submit([{ task, input }]);
-    if (result === undefined) throw new Error("submit answered one job with no result");
-    return result.jobId;
-  };
-  try {
-    return await submit();
-  } catch (error) {
-    if (!(error instanceof AppError) || error.code !== "task_not_found") throw error;
-    const heartbeatTimeoutMs = WORKER_SILENT_MS_MAX;
-    await operations.taskPut({ name: task, queue: ORCHESTRATOR_QUEUE, heartbeatTimeoutMs });
-    return submit();
-  }
+  const definition = { queue: PULL_QUEUE, heartbeatTimeoutMs: PULL_SILENT_MS_MAX };
+  return (await submitDefining(operations, { ...spec, tags: [PULL_QUEUE] }, definition)).jobId;
 }
 
 /** In the orchestrator's words. */

@@ -3,17 +3,19 @@
  * `orchestrator` for its workers, which pull them.
  */
 import { BinaryReader } from "@bufbuild/protobuf/wire";
-import type { ServerDuplexStream } from "@grpc/grpc-js";
+import { status as Rpc, type ServerDuplexStream } from "@grpc/grpc-js";
 
 import { strictDecoder, type Decoded } from "../../api/grpc/decode.ts";
-import { requestOf } from "../../api/grpc/entrance-request.ts";
+import { requestOf, traceParentOf, type IncomingCall } from "../../api/grpc/entrance-request.ts";
 import { errorStatus } from "../../api/grpc/error-status.ts";
 import { messageOf, unary, type MethodContext, type Methods } from "../../api/grpc/methods.ts";
 import type { Operations } from "../../app/operations.ts";
+import { PULL_QUEUE } from "../../app/operations/pull-queue.ts";
 import { AppError } from "../../base/errors.ts";
 import { isUuid } from "../../base/job-id.ts";
 import { readJson } from "../../base/json/exact-json.ts";
 import { NAME_CHARACTERS_MAX } from "../../base/limits.ts";
+import type { JobSpec } from "../../engine/domain/job-spec.ts";
 import type { JobView } from "../../engine/domain/views/job-view.ts";
 import {
   CompleteJobRequest,
@@ -29,12 +31,7 @@ import {
   SubmitTaskRequest,
 } from "../../gen/orchestrator/orchestrator.ts";
 import { jobIdOf, plainJobId, PulledJobs } from "../master/pulled-jobs.ts";
-import {
-  jobOrUndefined,
-  ORCHESTRATOR_QUEUE,
-  statusOf,
-  submitOrchestratorJob,
-} from "./http-orchestrator.ts";
+import { jobOrUndefined, statusOf, submitOrchestratorJob } from "./http-orchestrator.ts";
 
 /** Workers pull every few seconds: a job that comes meanwhile is there at once the next time. */
 const PULL_MS = 200;
@@ -49,17 +46,27 @@ const TASK_STATUSES = {
 
 const decode = strictDecoder(BinaryReader);
 
-export function orchestratorMethods(context: MethodContext): Methods<typeof OrchestratorService> {
+export function orchestratorMethods(
+  context: MethodContext,
+  fallback: JobSpec["fallback"],
+): Methods<typeof OrchestratorService> {
   const service = OrchestratorService;
   const jobs = new PulledJobs();
+  const submit = (
+    task: string,
+    args: readonly string[],
+    operations: Operations,
+    call: IncomingCall,
+  ): Promise<string> => {
+    const spec = { task, input: JSON.stringify(args), fallback, traceParent: traceParentOf(call) };
+    return submitOrchestratorJob(operations, spec);
+  };
   return {
     submitJob: unary(
       context,
       service.submitJob,
       decode(JobRequest),
-      async (request, operations) => ({
-        jobId: await submitOrchestratorJob(operations, request.task, JSON.stringify(request.args)),
-      }),
+      async ({ task, args }, ...rest) => ({ jobId: await submit(task, args, ...rest) }),
     ),
     getJobStatus: unary(
       context,
@@ -100,10 +107,11 @@ export function orchestratorMethods(context: MethodContext): Methods<typeof Orch
       decode(PullJobRequest),
       async ({ workerId: worker }, operations, call) => {
         requireName(worker);
-        const queue = ORCHESTRATOR_QUEUE;
-        const tasks = (await operations.taskList())
-          .filter((task) => task.queue === queue)
-          .map(({ name }) => name);
+        const queue = PULL_QUEUE;
+        const own = (await operations.taskList()).filter((task) => task.queue === queue);
+        const tasks = [
+          ...new Set([...own.map(({ name }) => name), ...(await operations.pullQueueFill())]),
+        ];
         const { namespace } = requestOf(call);
         const options = { namespace, worker, tasks, queue, count: 1, waitMs: PULL_MS };
         const [job, ...others] = await jobs.pull(operations, options, new AbortController().signal);
@@ -140,9 +148,7 @@ export function orchestratorMethods(context: MethodContext): Methods<typeof Orch
       context,
       service.submitTask,
       decode(SubmitTaskRequest),
-      async ({ taskType, args }, operations) => ({
-        taskId: await submitOrchestratorJob(operations, taskType, JSON.stringify(args)),
-      }),
+      async ({ taskType, args }, ...rest) => ({ taskId: await submit(taskType, args, ...rest) }),
     ),
     getTaskStatus: unary(
       context,
@@ -166,8 +172,10 @@ async function keepLogs(
   const stop = new AbortController();
   context.openStreams.add(stop);
   stop.signal.addEventListener("abort", () => call.destroy(), { once: true });
+  const onEnd = context.watch?.(path, call);
+  let operations: Operations | undefined;
   try {
-    const operations = await context.entrance.enter(requestOf(call));
+    operations = await context.entrance.enter(requestOf(call));
     // A destroyed stream could not send the status of an error.
     const entries: AsyncIterable<Decoded<LogEntry>> = call.iterator({ destroyOnReturn: false });
     for await (const entry of entries) {
@@ -176,8 +184,11 @@ async function keepLogs(
       call.write({ received: true });
     }
     call.end();
+    onEnd?.({ status: "OK", operations });
   } catch (error) {
-    if (!call.cancelled) call.emit("error", errorStatus(error, path, context.logger));
+    const status = call.cancelled ? undefined : errorStatus(error, path, context.logger);
+    if (status !== undefined) call.emit("error", status);
+    onEnd?.({ status: Rpc[status?.code ?? Rpc.CANCELLED], operations, error });
   } finally {
     context.openStreams.delete(stop);
   }

@@ -56,7 +56,12 @@ describe("POST /api/jobs", () => {
     const app = anHttpApp({
       schedulePut: async (request) => {
         requests.push(request);
-        return { ...aScheduleView(), isNew: true, warnings: ["No worker has registered it yet."] };
+        return {
+          ...aScheduleView(),
+          name: request.name,
+          isNew: true,
+          warnings: ["No worker has registered it yet."],
+        };
       },
     });
 
@@ -143,7 +148,7 @@ describe("POST /api/jobs", () => {
   for (const [body, problem] of [
     [{}, "jobs is missing: a dag needs its jobs"],
     [{ jobs: [{ name: "a" }, { name: "a" }] }, 'jobs[1].name must be unique, got "a" again'],
-    [{ jobs: [{ name: "a" }], schedule: "@daily" }, "schedule must be absent for type dag"],
+    [{ jobs: [{ name: "a" }], job_id: "a" }, "job_id must be absent without a cron expression"],
   ] as const) {
     it(`refuses a dag: ${problem}`, async () => {
       const response = await send(anHttpApp(), "POST", "/api/jobs", {

@@ -1,7 +1,7 @@
 /**
- * For clients of the job platform: `POST /api/jobs` and `GET /api/job-status/{id}`. A cron job is a schedule whose name is its
- * task's; its id here is that name, and its status that of the job of its latest tick. Jobs that depend on each other are a
- * run, whose id and status stand for all of them.
+ * For clients of the job platform: `POST /api/jobs` and `GET /api/job-status/{id}`. A cron job is a schedule; its id here is
+ * the schedule's name, and its status that of its latest tick. Jobs that depend on each other are a run, whose id and status
+ * stand for all of them.
  */
 import { Type } from "@fastify/type-provider-typebox";
 import type { HttpApp } from "../../api/http/app.ts";
@@ -9,6 +9,7 @@ import { memberOf } from "../../api/http/json-body.ts";
 import { textOf } from "../../api/http/view-json.ts";
 import { parseOptionalInstant } from "../../api/rest/instant.ts";
 import { withJsonMembers } from "../../api/rest/jobs/job-json.ts";
+import { traceOf } from "../../api/rest/jobs/job-submit.ts";
 import { refusals } from "../../api/rest/refusals.ts";
 import type { Operations } from "../../app/operations.ts";
 import { cutText } from "../../base/cut-text.ts";
@@ -19,7 +20,9 @@ import { optional, orNull } from "../../base/schema.ts";
 import type { JobState } from "../../engine/domain/job.ts";
 import type { JobView } from "../../engine/domain/views/job-view.ts";
 import type { RunView } from "../../workflows/domain/run-view.ts";
-import { DagJobs, dagStatusJson, startDag, type PlatformStatus } from "./platform-dag.ts";
+import { submitDefining } from "../submit-defining.ts";
+import { putCron } from "./platform-cron.ts";
+import { DagJobs, dagStatusJson, keepDag, startDag, type PlatformStatus } from "./platform-dag.ts";
 
 const STATUSES = ["Pending", "In-Progress", "Completed", "Failed"] as const;
 
@@ -69,8 +72,8 @@ export function platformDoor(app: HttpApp): void {
       schema: {
         summary: "Submits a one-time job, a cron job or a DAG (compatibility API)",
         description:
-          "name is the task, payload its input. schedule is the start time, or the expression of a cron job, which a " +
-          "repeated call replaces. With type dag, jobs start when their dependencies have succeeded, and name is only a label.",
+          "name is the task, payload its input. schedule is the start time, or the expression of a cron job or a " +
+          "recurring DAG. With type dag, jobs start when their dependencies have succeeded, and name is only a label.",
         tags: ["compatibility"],
         body: Type.Object(
           {
@@ -84,6 +87,9 @@ export function platformDoor(app: HttpApp): void {
             priority: optional(Type.Integer({ description: "Higher first. Default: 0." })),
             payload: Type.Optional(Type.Unknown({ description: "Any JSON. Absent: null." })),
             jobs: Type.Optional(DagJobs),
+            job_id: optional(
+              Type.String({ description: "The cron job or recurring DAG that this one replaces." }),
+            ),
           },
           { additionalProperties: false },
         ),
@@ -93,64 +99,60 @@ export function platformDoor(app: HttpApp): void {
             status: Type.Enum(STATUSES, { type: "string" }),
             warnings: Type.Optional(Type.Array(Type.String())),
           }),
-          ...refusals(400, 413, 415, 429),
+          ...refusals(400, 404, 409, 413, 415, 429),
         },
       },
     },
     async (request, reply) => {
-      const { name, schedule, priority, jobs } = request.body;
+      const { operations } = request;
+      const { name, schedule, jobs } = request.body;
+      const [priority, jobId] = [
+        request.body.priority ?? undefined,
+        request.body.job_id ?? undefined,
+      ];
       const type = typeOf(request.body.type ?? "one-time");
       const body = exactJson(request.body, request.bodyText);
-      const payload = memberOf(body, "payload");
-      refuseUnfitting(type, schedule, jobs);
-      if (type === "dag") {
-        const id = await startDag(request.operations, {
-          name,
-          priority: priority ?? undefined,
-          jobs: jobs ?? [],
-          body,
-        });
-        return reply
+      const payload = memberOf(body, "payload") ?? null;
+      // No cron expression begins like a date.
+      const isRecurring =
+        type === "cron" || (type === "dag" && !/^(\d{4}-|$)/.test(schedule ?? ""));
+      refuseUnfitting(type, jobs, isRecurring ? undefined : jobId);
+      const dag = jobs && { name, priority, jobs, body };
+      const answer = (id: string, warnings: readonly string[] = []) =>
+        reply
           .code(201)
-          .header("location", `/api/job-status/${id}`)
-          .send({ job_id: id, status: "Pending" });
-      }
-      if (type === "cron") {
-        const { warnings } = await request.operations
-          .schedulePut({
-            name,
-            rule: { cron: schedule ?? "" },
-            job: {
-              task: name,
-              input: JSON.stringify(payload ?? null),
-              priority: priority ?? undefined,
-            },
-          })
-          .catch((error: unknown) => {
-            throw inThisDoorsWords(error);
-          });
-        return reply
-          .code(201)
-          .header("location", `/api/job-status/${encodeURIComponent(name)}`)
+          .header("location", `/api/job-status/${encodeURIComponent(id)}`)
           .send({
-            job_id: name,
+            job_id: id,
             status: "Pending",
             ...(warnings.length > 0 && { warnings: [...warnings] }),
           });
+      if (isRecurring) {
+        const task = dag ? await keepDag(operations, dag) : name;
+        const cron = {
+          name,
+          jobId,
+          cron: schedule ?? "",
+          task,
+          priority: dag ? undefined : priority,
+          payload,
+        };
+        const { id, warnings } = await putCron(operations, cron);
+        return answer(id, warnings);
       }
-      const [result] = await request.operations.submit([
-        {
-          task: name,
-          input: JSON.stringify(payload ?? null),
-          priority: priority ?? undefined,
-          runAt: parseOptionalInstant("schedule", schedule),
-        },
-      ]);
-      if (result === undefined) throw new Error("submit answered one job with no result");
-      return reply
-        .code(201)
-        .header("location", `/api/job-status/${result.jobId}`)
-        .send({ job_id: result.jobId, status: "Pending" });
+      const runAt = parseOptionalInstant("schedule", schedule);
+      const start = {
+        input: JSON.stringify(payload),
+        ...(runAt && { runAt }),
+        ...traceOf(request),
+      };
+      if (dag) return answer(await startDag(operations, dag, start));
+      const { jobId: id, warning } = await submitDefining(
+        operations,
+        { task: name, priority, ...start },
+        {},
+      );
+      return answer(id, warning === undefined ? [] : [warning]);
     },
   );
 
@@ -166,11 +168,11 @@ export function platformDoor(app: HttpApp): void {
     },
     async (request, reply) => {
       const { id } = request.params;
-      const found = isUuid(id) ? await jobOrRun(request.operations, id) : undefined;
-      if (found !== undefined && "steps" in found) {
-        return reply.type("application/json").send(dagStatusJson(found));
+      const jobId = isUuid(id) ? id : await latestJobId(request.operations, id);
+      const job = jobId === undefined ? undefined : await jobOrRun(request.operations, jobId);
+      if (job !== undefined && "steps" in job) {
+        return reply.type("application/json").send(dagStatusJson(id, job));
       }
-      const job = found ?? (await latestJob(request.operations, id));
       if (job === undefined) {
         const waiting = { job_id: id, name: id, status: "Pending", error: null };
         return reply.type("application/json").send(JSON.stringify(waiting));
@@ -195,33 +197,19 @@ async function jobOrRun(operations: Operations, id: string): Promise<JobView | R
 }
 
 /** @throws AppError invalid_argument: what would have no effect */
-function refuseUnfitting(type: string, schedule: unknown, jobs: unknown): void {
-  const isDag = type === "dag";
-  if (isDag && !Array.isArray(jobs)) {
-    throw new AppError("invalid_argument", "jobs is missing: a dag needs its jobs", {
-      field: "jobs",
-    });
-  }
-  const [field, value] = isDag ? (["schedule", schedule] as const) : (["jobs", jobs] as const);
-  if (value === undefined || value === null) return;
-  throw new AppError("invalid_argument", `${field} must be absent for type ${type}`, { field });
+function refuseUnfitting(type: string, jobs: unknown, unusedJobId: string | undefined): void {
+  const refuse = (field: string, rule: string): never => {
+    throw new AppError("invalid_argument", `${field} ${rule}`, { field });
+  };
+  if (type === "dag" && jobs === undefined) refuse("jobs", "is missing: a dag needs its jobs");
+  if (type === "one-time" && jobs !== undefined) refuse("jobs", "must be absent for type one-time");
+  if (unusedJobId !== undefined) refuse("job_id", "must be absent without a cron expression");
 }
 
-/** Names the fields as the caller did. */
-function inThisDoorsWords(error: unknown): unknown {
-  if (!(error instanceof AppError) || error.code !== "invalid_argument") return error;
-  const message = error.message
-    .replaceAll("rule.cron[0]", "schedule")
-    .replaceAll("job.input", "payload")
-    .replaceAll("job.", "");
-  return new AppError(error.code, message, { field: "schedule" }, { cause: error });
-}
-
-/** The job of a schedule's latest tick that ran. @throws AppError schedule_not_found */
-async function latestJob(operations: Operations, schedule: string): Promise<JobView | undefined> {
+/** The job or run of a schedule's latest tick that has one. @throws AppError schedule_not_found */
+async function latestJobId(operations: Operations, schedule: string): Promise<string | undefined> {
   const { items } = await operations.tickList({ schedule });
-  const jobId = items.find((tick) => tick.jobState !== undefined)?.jobId;
-  return jobId === undefined ? undefined : operations.jobGet(jobId);
+  return items.find((tick) => tick.jobState !== undefined)?.jobId;
 }
 
 /** @throws AppError invalid_argument */

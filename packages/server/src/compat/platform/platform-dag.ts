@@ -5,8 +5,10 @@ import { withJsonMembers } from "../../api/rest/jobs/job-json.ts";
 import type { Operations } from "../../app/operations.ts";
 import { AppError } from "../../base/errors.ts";
 import { optional } from "../../base/schema.ts";
+import type { RunRequest } from "../../workflows/domain/run-request.ts";
 import type { StepState } from "../../workflows/domain/run-state.ts";
 import type { RunOutcome, RunView } from "../../workflows/domain/run-view.ts";
+import { withHash } from "./platform-cron.ts";
 
 export type PlatformStatus = "Pending" | "In-Progress" | "Completed" | "Failed";
 
@@ -48,7 +50,7 @@ export const DagJobs = Type.Array(
   { description: "Only for type dag." },
 );
 
-interface DagRequest {
+export interface DagRequest {
   readonly name: string;
   readonly priority: number | undefined;
   readonly jobs: readonly {
@@ -62,7 +64,31 @@ interface DagRequest {
 }
 
 /** Starts the jobs. @returns the id of the run. @throws AppError invalid_workflow */
-export async function startDag(operations: Operations, request: DagRequest): Promise<string> {
+export async function startDag(
+  operations: Operations,
+  dag: DagRequest,
+  start: Pick<RunRequest, "input" | "runAt" | "traceParent">,
+): Promise<string> {
+  const { runId } = await operations
+    .runStart({ definition: definitionOf(dag), ...start })
+    .catch((error: unknown) => {
+      throw inWordsOfJobs(error, dag);
+    });
+  return runId;
+}
+
+/** Stores the jobs as a workflow that replaces no other one. @returns the task by which a schedule starts it */
+export async function keepDag(operations: Operations, dag: DagRequest): Promise<string> {
+  const { name, steps } = definitionOf(dag);
+  const kept = await operations
+    .workflowPut({ name: withHash(name, steps), steps })
+    .catch((error: unknown) => {
+      throw inWordsOfJobs(error, dag);
+    });
+  return `workflow:${kept.name}`;
+}
+
+function definitionOf(request: DagRequest): { readonly name: string; readonly steps: object } {
   const { name, jobs, body } = request;
   const names = jobs.map((job) => job.name);
   const twice = names.findIndex((one, index) => names.indexOf(one) !== index);
@@ -81,20 +107,16 @@ export async function startDag(operations: Operations, request: DagRequest): Pro
     };
     return [step, definition] as const;
   });
-  const definition = { name, steps: Object.fromEntries(steps) };
-  const input = JSON.stringify(memberOf(body, "payload") ?? null);
-  const { runId } = await operations.runStart({ definition, input }).catch((error: unknown) => {
-    throw inWordsOfJobs(error, names);
-  });
-  return runId;
+  return { name, steps: Object.fromEntries(steps) };
 }
 
-/** The status of a run as JSON text, with that of its jobs. */
-export function dagStatusJson(run: RunView): string {
+/** The status of a run as JSON text, with that of its jobs. @param id of the run, or of its schedule */
+export function dagStatusJson(id: string, run: RunView): string {
+  const isDelayed = run.state === "running" && run.steps.every(({ state }) => state === "pending");
   const fields = {
-    job_id: run.id,
+    job_id: id,
     name: run.workflow,
-    status: STATUS_OF_RUN[run.state],
+    status: isDelayed ? "Pending" : STATUS_OF_RUN[run.state],
     error: run.error?.message ?? null,
     jobs: run.steps.map((step) => ({
       name: step.name,
@@ -107,7 +129,8 @@ export function dagStatusJson(run: RunView): string {
 }
 
 /** Names the fields as the caller did: `jobs[1].payload` instead of `steps.pay.input`. */
-function inWordsOfJobs(error: unknown, names: readonly string[]): unknown {
+function inWordsOfJobs(error: unknown, { jobs }: DagRequest): unknown {
+  const names = jobs.map(({ name }) => name);
   if (!(error instanceof AppError) || error.code !== "invalid_workflow") return error;
   const inJobs = (text: string): string =>
     text

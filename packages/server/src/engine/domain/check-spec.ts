@@ -183,7 +183,7 @@ export function jobOptions(spec: JobSpec): JobOptions | undefined {
 
 /** Failed attempts until a job is dead: its own wish, its task's, or the default. */
 export function maxAttemptsOf(spec: JobSpec, task: TaskDefinition): number {
-  return spec.maxAttempts ?? task.maxAttempts ?? MAX_ATTEMPTS_DEFAULT;
+  return spec.maxAttempts ?? task.maxAttempts ?? spec.fallback?.maxAttempts ?? MAX_ATTEMPTS_DEFAULT;
 }
 
 function checkInteger(

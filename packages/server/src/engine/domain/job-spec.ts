@@ -17,6 +17,8 @@ export interface JobSpec {
   readonly runAt?: Date | undefined;
   readonly maxAttempts?: number | undefined;
   readonly retry?: RetryPolicy | undefined;
+  /** What counts when neither the job nor its task says. Checked by whoever sets it. */
+  readonly fallback?: Pick<JobSpec, "maxAttempts" | "retry"> | undefined;
   readonly attemptTimeoutMs?: number | undefined;
   readonly queueTimeoutMs?: number | undefined;
   readonly deadlineMs?: number | undefined;

@@ -102,7 +102,9 @@ export function newJobExtra(
   const tags = spec.tags?.length ? spec.tags : undefined;
   // The statement that ends a job at its queue timeout sees only the job's row.
   const needsPolicy = queueTimeoutMs !== undefined && task.retry?.isTimeoutFatal === true;
-  const options = jobOptions(needsPolicy ? { ...spec, retry: spec.retry ?? task.retry } : spec);
+  const retry =
+    needsPolicy || task.retry === undefined ? (task.retry ?? spec.fallback?.retry) : undefined;
+  const options = jobOptions(retry === undefined ? spec : { ...spec, retry: spec.retry ?? retry });
   const isPlain =
     (delayMs ?? runAt ?? queueTimeoutMs ?? deadlineMs ?? inputContentType) === undefined &&
     (uniqueKey ?? tags ?? options ?? permits) === undefined;

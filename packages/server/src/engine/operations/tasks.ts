@@ -31,7 +31,7 @@ export const TASKS = {
     payloads: "none",
     run: requireTask,
   }),
-  /** Creates or replaces. @throws AppError invalid_argument, resource_exhausted */
+  /** Creates or replaces; with `isNewOnly`, it creates a task without limits or does nothing. @throws AppError invalid_argument, resource_exhausted */
   taskPut: operation({
     permission: "tasks:change",
     namespace: "created",
@@ -41,13 +41,15 @@ export const TASKS = {
     run: async (
       { db, lanes, namespaceId, announce }: EngineContext,
       given: TaskDefinition,
-      options?: { readonly keepsLimits: boolean },
+      options?: { readonly keepsLimits?: boolean; readonly isNewOnly?: boolean },
     ): Promise<TaskDefinition> => {
       const { name } = given;
       const known = await withRetry(db, () => checkTask(db, namespaceId, given));
       const definition = options?.keepsLimits ? { ...given, limits: known?.limits } : given;
-      announce(await withRetry(db, () => lanes.limits.define(namespaceId, [definition])));
-      await withRetry(db, () => laneStore.taskPut(db, namespaceId, [definition]));
+      const isNewOnly = options?.isNewOnly === true;
+      if (!isNewOnly)
+        announce(await withRetry(db, () => lanes.limits.define(namespaceId, [definition])));
+      await withRetry(db, () => laneStore.taskPut(db, namespaceId, [definition], isNewOnly));
       await withRetry(db, () => lanes.refreshTasks(namespaceId, [name]));
       announce({ changedTasks: [{ namespaceId, names: [name] }] });
       return lanes.task(namespaceId, name) ?? definition;

@@ -218,6 +218,7 @@ export async function taskPut(
   db: Db,
   namespaceId: number,
   definitions: readonly TaskDefinition[],
+  isNewOnly = false,
 ): Promise<void> {
   const sorted = [...definitions].sort((a, b) => (a.name < b.name ? -1 : 1));
   await db.query(sql`
@@ -230,7 +231,7 @@ export async function taskPut(
      order by task.n
     on conflict (namespace_id, name) do update
        set definition = excluded.definition, updated_at = baton.clock()
-     where task.definition::text <> excluded.definition::text`);
+     where not ${isNewOnly}::boolean and task.definition::text <> excluded.definition::text`);
 }
 
 /** Definitions by name; all when no names are given. */

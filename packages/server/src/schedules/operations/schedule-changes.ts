@@ -41,6 +41,7 @@ export const SCHEDULE_CHANGES = {
    * Creates a schedule, or replaces what it says; its pause stays. Callers without `payloads:read` are shown the input `null`:
    * when they send that for the same task, the input stays too.
    *
+   * @param adding replaces nothing, see {@link change.addSchedule}
    * @throws AppError invalid_argument
    */
   schedulePut: operation({
@@ -49,14 +50,23 @@ export const SCHEDULE_CHANGES = {
     alsoNeeds: (context, { job }) => needsOf(context, [job]),
     object: itsName,
     payloads: SCHEDULE_PAYLOADS,
-    run: async (context: ScheduleContext, request: ScheduleRequest) => {
+    run: async (
+      context: ScheduleContext,
+      request: ScheduleRequest,
+      adding?: { readonly otherName: string },
+    ) => {
       const { db, schedules, namespaceId, caller, announce } = context;
       const keepsInput = request.job.input === "null" && !isPermitted(caller, "payloads:read");
-      const { isNew, effects } = await withRetry(db, () =>
-        change.putSchedule(db, schedules, namespaceId, request, { keepsInput }),
+      const { name, isNew, effects } = await withRetry(db, async () =>
+        adding === undefined
+          ? {
+              ...(await change.putSchedule(db, schedules, namespaceId, request, { keepsInput })),
+              name: request.name,
+            }
+          : change.addSchedule(db, schedules, namespaceId, request, adding.otherName),
       );
       announce(effects);
-      return { ...(await scheduleOf(context, request.name)), isNew };
+      return { ...(await scheduleOf(context, name)), isNew };
     },
   }),
   /** Brings the schedules of a program up to date. @throws AppError invalid_argument: then nothing was changed */

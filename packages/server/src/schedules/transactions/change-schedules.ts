@@ -7,6 +7,7 @@ import { AppError } from "../../base/errors.ts";
 import { newJobId } from "../../base/job-id.ts";
 import { BACKFILL_TICKS_MAX, BACKFILL_UNCONFIRMED_TICKS_MAX } from "../../base/limits.ts";
 import type { SpecProblem } from "../../base/names.ts";
+import { readJson } from "../../base/json/exact-json.ts";
 import type { Database, Db } from "../../db/db.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import { namespaceLock } from "../../engine/store/namespace.ts";
@@ -68,6 +69,39 @@ export function putSchedule(
     await keepCalendars(tx, parts, namespaceId, request, checked);
     return { ...changed, isNew: made !== undefined };
   });
+}
+
+/**
+ * Creates a schedule and replaces none: when its name is that of a different one, it gets `otherName`. May be repeated.
+ *
+ * @throws AppError invalid_argument; change_refused when both names are those of different ones
+ */
+export function addSchedule(
+  database: Database,
+  parts: ScheduleParts,
+  namespaceId: number,
+  request: ScheduleRequest,
+  otherName: string,
+): Promise<Pick<ChangedSchedule, "effects"> & { readonly name: string; readonly isNew: boolean }> {
+  return database.transaction(async (tx) => {
+    // The first name may have become free since the other one was given.
+    const hasOther = (await store.scheduleFind(tx, namespaceId, [otherName])).length > 0;
+    for (const name of hasOther ? [otherName] : [request.name, otherName]) {
+      const checked = await checkIn(tx, namespaceId, { ...request, name });
+      const made = await insert(tx, parts, namespaceId, checked);
+      if (made !== undefined) return { effects: made.effects, name, isNew: true };
+      const { row } = await requireLocked(tx, namespaceId, name);
+      if (isDeepStrictEqual(workOf(row), workOf(checked.spec)))
+        return { effects: {}, name, isNew: false };
+    }
+    const message = `Cannot add the schedule: ${JSON.stringify(otherName)} has been changed to something else. Replace or delete it.`;
+    throw new AppError("change_refused", message, { schedule: otherName });
+  });
+}
+
+/** What a schedule does when, in a form that does not depend on how it was stored. */
+function workOf({ rule, target: { job } }: Pick<ScheduleSpec, "rule" | "target">): unknown {
+  return [JSON.parse(JSON.stringify(rule)), job.task, job.priority ?? 0, readJson(job.input)];
 }
 
 export interface ScheduleProgram {

@@ -147,8 +147,8 @@ export const RUN_READS = {
   }),
   /** Where jobs belong that run now, in order; undefined for a run that is over. @param jobs at most 10,000 */
   stepPlaces: operation({
-    confirmsOnlyReplicated: true,
     permission: "workers:connect",
+    isChange: false,
     namespace: "existing",
     // Asked only for jobs that the caller's worker has.
     tasks: "unrestricted",

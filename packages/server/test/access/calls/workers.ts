@@ -100,7 +100,12 @@ const streamLogs: Call = {
 const aJobToTake: Renew = async (theirs) => ({ queuedId: await aJob(theirs, "q") });
 
 const aJobToPull: Renew = ({ operations }) =>
-  again(submitOrchestratorJob(operations, "pulled", JSON.stringify([marker("orchestratorArgs")])));
+  again(
+    submitOrchestratorJob(operations, {
+      task: "pulled",
+      input: JSON.stringify([marker("orchestratorArgs")]),
+    }),
+  );
 
 const aRunningJob: Renew = async (theirs, { engine }) => ({
   runningId: (await aTakenJob(engine, theirs)).ref.jobId,
@@ -165,6 +170,17 @@ export const WORKER_CASES = {
       streamLogs,
     ],
     renew: aRunningJob,
+  },
+  pullQueueFill: {
+    shows: [
+      {
+        ...rpc(OrchestratorService.pullJob, () => ({ workerId: "o" })),
+        alsoNeeds: ["tasks:read"],
+        sign: () => '"task":"pulled"',
+        isDelivery: true,
+      },
+    ],
+    renew: aJobToPull,
   },
   workerRefuse: {
     // Of a worker that did not register.

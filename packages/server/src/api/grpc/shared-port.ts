@@ -1,0 +1,41 @@
+/** gRPC without TLS on the port of the HTTP server. The first bytes of a connection tell which of them it is for. */
+import type { Server as HttpServer } from "node:http";
+import type { Socket } from "node:net";
+import { ServerCredentials, type Server } from "@grpc/grpc-js";
+
+import { HTTP_CLOSE_MS_MAX, REQUEST_RECEIVE_MS_MAX } from "../../base/limits.ts";
+
+/** How the preface of HTTP/2 begins (RFC 9113 §3.4). No method of HTTP/1 does. */
+const PREFACE = "PRI ";
+
+/** @returns what ends the connections that are not the HTTP server's, whose `close` waits for them */
+export function sharePort(http: HttpServer, grpc: Server): () => void {
+  const injector = grpc.createConnectionInjector(ServerCredentials.createInsecure());
+  const ofHttp = http.listeners("connection");
+  const undecided = new Set<Socket>();
+  let isClosing = false;
+  http.removeAllListeners("connection").on("connection", (socket: Socket) => {
+    const drop = (): void => void socket.destroy();
+    if (isClosing) return drop();
+    const timer = setTimeout(drop, REQUEST_RECEIVE_MS_MAX).unref();
+    const forget = (): void => {
+      clearTimeout(timer);
+      undecided.delete(socket);
+    };
+    const decide = (): void => {
+      const head: unknown = socket.read(PREFACE.length);
+      if (!Buffer.isBuffer(head)) return;
+      forget();
+      socket.off("readable", decide).off("end", drop).unshift(head);
+      if (head.toString() === PREFACE) injector.injectConnection(socket);
+      else for (const listener of ofHttp) Reflect.apply(listener, http, [socket]);
+    };
+    undecided.add(socket);
+    socket.on("error", drop).on("end", drop).once("close", forget).on("readable", decide);
+  });
+  return () => {
+    isClosing = true;
+    for (const socket of undecided) socket.destroy();
+    injector.drain(HTTP_CLOSE_MS_MAX);
+  };
+}

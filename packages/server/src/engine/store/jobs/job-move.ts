@@ -1,0 +1,64 @@
+/** Statements that move queued jobs with a tag to another queue. */
+import { uuidArray } from "../../../db/array-parameter.ts";
+import type { Db } from "../../../db/db.ts";
+import { sql } from "../../../db/sql.ts";
+
+const isReady = sql`job.lane_id = lane.id and job.is_in_line and job.state = 'queued'`;
+
+export interface QueueLane {
+  readonly id: number;
+  readonly task: string;
+  readonly isLimited: boolean;
+}
+
+/** Lanes of a queue that have ready jobs and no pause. @param isUnserved only those that want nothing and have no worker */
+export function laneWithJobs(
+  db: Db,
+  namespaceId: number,
+  queue: string,
+  isUnserved: boolean,
+): Promise<readonly QueueLane[]> {
+  return db.query(sql`
+    select lane.id, lane.task, lane.is_limited as "isLimited"
+      from baton.lane
+     cross join lateral (select from baton.job where ${isReady} limit 1) as job
+     where lane.namespace_id = ${namespaceId} and lane.queue = ${queue} and not lane.is_held
+       and (not ${isUnserved}::boolean
+            or lane.wants = '' and not exists (
+                 select from baton.worker
+                  where worker.namespace_id = lane.namespace_id and worker.gone_at is null
+                    and lane.queue = any(worker.queues) and lane.task = any(worker.tasks)))
+     order by lane.id`);
+}
+
+/** Locks the first ready jobs of a lane that have a tag, unless it is paused. */
+export async function jobTaggedLock(
+  tx: Db,
+  laneId: number,
+  tag: string,
+  limit: number,
+): Promise<readonly string[]> {
+  const rows = await tx.query<{ readonly id: string }>(sql`
+    select job.id
+      from baton.job, baton.lane
+     where lane.id = ${laneId} and not lane.is_held and ${isReady} and job.tags @> array[${tag}::text]
+     order by - job.priority, job.queue_position
+     limit ${limit}
+       for no key update of job skip locked`);
+  return rows.map(({ id }) => id);
+}
+
+/** @param heartbeatTimeoutMs of the jobs from now on. Undefined: that of their task */
+export function jobMove(
+  tx: Db,
+  ids: readonly string[],
+  laneId: number,
+  heartbeatTimeoutMs: number | undefined,
+): Promise<readonly { readonly id: string; readonly lane_id: number }[]> {
+  return tx.query(sql`
+    update baton.job
+       set lane_id = ${laneId},
+           options = nullif((coalesce(options, '{}') - 'heartbeatTimeoutMs') || ${JSON.stringify({ heartbeatTimeoutMs })}::jsonb, '{}')
+     where id = any(${uuidArray(ids)}::uuid[])
+    returning id, lane_id`);
+}
