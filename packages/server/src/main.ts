@@ -398,7 +398,10 @@ async function startPostgres(
     onLog: (message) => logger.info(message),
   });
   const stopPostgres = postgres.stop.bind(postgres);
-  const stop = (): Promise<void> => stopPostgres().finally(() => temporary?.remove());
+  const stop = async (): Promise<void> => {
+    await stopPostgres();
+    await temporary?.remove();
+  };
   return Object.assign(postgres, { dataDirectory, stop });
 }
 

@@ -18,10 +18,8 @@ import {
   laneWithJobs,
   type QueueLane,
 } from "../../engine/store/jobs/job-move.ts";
+import { PULL_QUEUE, PULL_SILENT_MS_MAX } from "../domain/pull-queue.ts";
 
-export const PULL_QUEUE = "orchestrator";
-/** Its workers send a heartbeat every 10 seconds. */
-export const PULL_SILENT_MS_MAX = 35_000;
 /** Of each task. Few are taken, because a worker of the task may come; all go back. */
 const TAKEN_MAX = 10;
 const RETURNED_MAX = 1_000;

@@ -8,7 +8,7 @@ import { withJsonMembers } from "../../api/rest/jobs/job-json.ts";
 import { traceOf } from "../../api/rest/jobs/job-submit.ts";
 import { refusals } from "../../api/rest/refusals.ts";
 import type { Operations } from "../../app/operations.ts";
-import { PULL_QUEUE, PULL_SILENT_MS_MAX } from "../../app/operations/pull-queue.ts";
+import { PULL_QUEUE, PULL_SILENT_MS_MAX } from "../../app/domain/pull-queue.ts";
 import { AppError } from "../../base/errors.ts";
 import { exactJson } from "../../base/json/exact-json.ts";
 import type { JobSpec } from "../../engine/domain/job-spec.ts";

@@ -10,7 +10,7 @@ import { requestOf, traceParentOf, type IncomingCall } from "../../api/grpc/entr
 import { errorStatus } from "../../api/grpc/error-status.ts";
 import { messageOf, unary, type MethodContext, type Methods } from "../../api/grpc/methods.ts";
 import type { Operations } from "../../app/operations.ts";
-import { PULL_QUEUE } from "../../app/operations/pull-queue.ts";
+import { PULL_QUEUE } from "../../app/domain/pull-queue.ts";
 import { AppError } from "../../base/errors.ts";
 import { isUuid } from "../../base/job-id.ts";
 import { readJson } from "../../base/json/exact-json.ts";

@@ -1,0 +1,5 @@
+/** The queue from which the orchestrator's workers pull, and the tag of the jobs that they may get. */
+export const PULL_QUEUE = "orchestrator";
+
+/** Its workers send a heartbeat every 10 seconds. */
+export const PULL_SILENT_MS_MAX = 35_000;
