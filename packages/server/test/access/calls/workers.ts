@@ -107,6 +107,20 @@ const aJobToPull: Renew = ({ operations }) =>
     }),
   );
 
+/** A pull waits only briefly, so the owner of the job pulls until it comes, as a worker does. */
+const pullTheirJob: Call = {
+  through: OrchestratorService.pullJob.path,
+  isDelivery: true,
+  ask: async (as, theirs, doors) => {
+    await aJobToPull(theirs, doors);
+    const { ask } = rpc(OrchestratorService.pullJob, () => ({ workerId: "o" }));
+    for (;;) {
+      const answer = await ask(as, theirs, doors);
+      if (as !== theirs || !answer.text.includes('"found":false')) return answer;
+    }
+  },
+};
+
 const aRunningJob: Renew = async (theirs, { engine }) => ({
   runningId: (await aTakenJob(engine, theirs)).ref.jobId,
   workerId: randomUUID(),
@@ -172,15 +186,7 @@ export const WORKER_CASES = {
     renew: aRunningJob,
   },
   pullQueueFill: {
-    shows: [
-      {
-        ...rpc(OrchestratorService.pullJob, () => ({ workerId: "o" })),
-        alsoNeeds: ["tasks:read"],
-        sign: () => '"task":"pulled"',
-        isDelivery: true,
-      },
-    ],
-    renew: aJobToPull,
+    shows: [{ ...pullTheirJob, alsoNeeds: ["tasks:read"], sign: () => '"task":"pulled"' }],
   },
   workerRefuse: {
     // Of a worker that did not register.
