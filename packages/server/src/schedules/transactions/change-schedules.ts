@@ -87,10 +87,10 @@ export function addSchedule(
     // The first name may have become free since the other one was given.
     const hasOther = (await store.scheduleFind(tx, namespaceId, [otherName])).length > 0;
     for (const name of hasOther ? [otherName] : [request.name, otherName]) {
-      const checked = await checkIn(tx, namespaceId, { ...request, name });
+      const checked = await checkIn(tx, parts, namespaceId, { ...request, name });
       const made = await insert(tx, parts, namespaceId, checked);
       if (made !== undefined) return { effects: made.effects, name, isNew: true };
-      const { row } = await requireLocked(tx, namespaceId, name);
+      const { row } = await requireLocked(tx, parts, namespaceId, name);
       if (isDeepStrictEqual(workOf(row), workOf(checked.spec)))
         return { effects: {}, name, isNew: false };
     }
