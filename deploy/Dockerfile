@@ -19,11 +19,13 @@ RUN npm ci \
  && rm -rf /opt/baton/packages/*/src /opt/baton/packages/*/test /root/.npm
 
 FROM ${BASE_IMAGE}
-# The link lets task files and plugins in any directory import @baton/sdk and zod.
+# The link lets task files and plugins in any directory import @baton/sdk and zod. The empty directory keeps `npm install` in
+# the home directory from choosing / as its project.
 RUN apt-get update \
  && apt-get install --yes --no-install-recommends ca-certificates tini \
  && rm -rf /var/lib/apt/lists/* \
- && ln -s /opt/baton/node_modules /node_modules
+ && ln -s /opt/baton/node_modules /node_modules \
+ && install -d -o 1000 -g 1000 /home/node/node_modules
 COPY --from=build /opt/baton /opt/baton
 ENV PATH=/opt/baton/node_modules/.bin:$PATH NODE_ENV=production
 # Kubernetes can verify runAsNonRoot only for a number.

@@ -51,6 +51,31 @@ export function describeServices(podman: () => Podman): void {
       assert.equal(await network.stop(server, 75), 0);
     });
 
+    it("can be extended by a package that imports the SDK", async () => {
+      const { shell } = await anOperator(podman());
+      const dockerfile = documentedBlock("production.md", "FROM baton").replace(
+        /RUN (.*) my-plugin/,
+        "COPY plugin.tgz /tmp/\nRUN $1 --offline /tmp/plugin.tgz",
+      );
+      const manifest = {
+        name: "my-plugin",
+        version: "1.0.0",
+        exports: "./index.mjs",
+        peerDependencies: { "@baton/sdk": "*" },
+      };
+
+      const printed = await shell(`
+        mkdir package && touch tasks.ts
+        echo '${JSON.stringify(manifest)}' > package/package.json
+        echo 'export { task } from "@baton/sdk";' > package/index.mjs
+        tar czf plugin.tgz package
+        echo '${dockerfile}' > Dockerfile
+        podman build --quiet --pull=never --network=none --layers=false --tag=extended . >&2
+        podman run --rm --entrypoint=node extended -e 'console.log(typeof (await import("my-plugin")).task)'`);
+
+      assert.equal(printed, "function");
+    });
+
     it("ends at a SIGTERM that arrives before Baton listens for it", async () => {
       const options = "--env=NODE_OPTIONS=--import=data:text/javascript,console.log(1);for(;;);";
       const container = await podman().cli("run", "--detach", options, "baton", "worker");
