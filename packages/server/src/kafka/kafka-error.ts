@@ -21,13 +21,15 @@ export class KafkaError extends Error {
   /** @param action what failed, such as "send to jobs.refused" */
   constructor(action: string, error: unknown) {
     const causes = rootCauses(error);
-    const codes = causes.map(codeOf);
+    // For a topic that does not exist, the library replaces the broker's error with one of its own.
+    const isUnknownTopic = errorCode(error) === "PLT_KFK_USER";
+    const codes = causes.map((cause) =>
+      isUnknownTopic ? "UNKNOWN_TOPIC_OR_PARTITION" : codeOf(cause),
+    );
     const reasons = new Set(causes.map(({ message }, index) => `${codes[index]}: ${message}`));
     super(`Kafka: cannot ${action}. ${[...reasons].join(" ")}`);
     this.name = "KafkaError";
-    // For a topic that does not exist, the library replaces the broker's error with one of its own.
-    this.codes =
-      errorCode(error) === "PLT_KFK_USER" ? ["UNKNOWN_TOPIC_OR_PARTITION"] : [...new Set(codes)];
+    this.codes = [...new Set(codes)];
   }
 }
 
