@@ -51,9 +51,12 @@ describe("POST /api/jobs", () => {
     assert.equal(response.statusCode, 201);
   });
 
+  const scheduleGet = () => Promise.reject(new AppError("schedule_not_found", "Not found."));
+
   it("makes a schedule of a cron job, named like its task", async () => {
     const requests: ScheduleRequest[] = [];
     const app = anHttpApp({
+      scheduleGet,
       schedulePut: async (request) => {
         requests.push(request);
         return {
@@ -81,6 +84,7 @@ describe("POST /api/jobs", () => {
     assert.deepEqual(requests, [
       {
         name: "report",
+        description: "A cron job of POST /api/jobs.",
         rule: { cron: "0 * * * *" },
         job: { task: "report", input: '{"month":11}', priority: undefined },
       },
@@ -89,6 +93,7 @@ describe("POST /api/jobs", () => {
 
   it("calls a wrong cron line by the name that the caller gave it", async () => {
     const app = anHttpApp({
+      scheduleGet,
       schedulePut: async () => {
         throw new AppError("invalid_argument", "rule.cron[0] must have 5 fields, got 1");
       },

@@ -55,6 +55,17 @@ describe("jobs of /api/jobs", () => {
     assert.equal((await post({ ...job, schedule: JULY })).job_id, second.job_id);
   });
 
+  it("goes on replacing a cron job that 7599a007 has stored", async () => {
+    const stored = { name: "old", rule: { cron: JANUARY }, job: { task: "old", input: "null" } };
+    await engine.operations.schedulePut(stored);
+
+    for (const schedule of [JULY, JANUARY]) {
+      const { job_id: id } = await post({ name: "old", type: "cron", schedule });
+
+      assert.deepEqual([id, await cronOf(id)], ["old", schedule]);
+    }
+  });
+
   it("loses none of the cron jobs that are sent at the same time", async () => {
     const payloads = [1, 2, 3, 4, 1, 2];
 

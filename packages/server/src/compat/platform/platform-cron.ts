@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 
 import type { Operations } from "../../app/operations.ts";
-import { AppError } from "../../base/errors.ts";
+import { AppError, ERRORS } from "../../base/errors.ts";
 import { NAME_CHARACTERS_MAX } from "../../base/limits.ts";
 
 export interface CronRequest {
@@ -15,6 +15,8 @@ export interface CronRequest {
   readonly payload: unknown;
 }
 
+const DESCRIPTION = "A cron job of POST /api/jobs.";
+
 /** Adds a cron job, unless the same one exists. @throws AppError invalid_argument, schedule_not_found, change_refused */
 export async function putCron(
   operations: Operations,
@@ -24,19 +26,36 @@ export async function putCron(
   const otherName = withHash(first, [cron, task, priority ?? 0, payload]);
   // A misspelt id must not add a job beside the one that was meant.
   if (jobId !== undefined) await operations.scheduleGet(jobId);
+  const isOfRelease = await isMadeByRelease(operations, jobId ?? first, task);
   const request = {
     name: jobId ?? first,
+    description: isOfRelease ? undefined : DESCRIPTION,
     rule: { cron },
     job: { task, input: JSON.stringify(payload), priority },
   };
   const { name: id, warnings } = await operations
-    .schedulePut(request, jobId === undefined ? { otherName } : undefined)
+    .schedulePut(request, jobId === undefined && !isOfRelease ? { otherName } : undefined)
     .catch((error: unknown) => {
       throw inThisDoorsWords(error);
     });
   if (id === request.name) return { id, warnings };
   const beside = `The cron job ${JSON.stringify(first)} differs and goes on, too. To replace a cron job, send its job_id.`;
   return { id, warnings: [...warnings, beside] };
+}
+
+/** 7599a007 wrote no description, and replaced a cron job by its name. A program that relies on it must not get two. */
+async function isMadeByRelease(
+  operations: Operations,
+  name: string,
+  task: string,
+): Promise<boolean> {
+  try {
+    const { description, source, target } = await operations.scheduleGet(name);
+    return description === undefined && source === undefined && target.job.task === task;
+  } catch (error) {
+    if (error instanceof AppError && !ERRORS[error.code].isRetryable) return false;
+    throw error;
+  }
 }
 
 /** A name that is the same for the same content, whatever the order of its members. */
