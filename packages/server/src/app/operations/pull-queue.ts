@@ -2,7 +2,8 @@
  * The queue of workers that pull jobs and do not say which tasks they have. They never get jobs that were not meant for them:
  * only jobs with the queue's name as a tag move, between this queue and the usual one of their task.
  *
- * - A job moves here from the default queue when such a worker has nothing to do, and no worker there has its task.
+ * - A job moves here from the default queue when such a worker has nothing to do, and no worker there has its task. The task
+ *   must be known as one of theirs: they complete whatever they get, so a job of another task would succeed without being done.
  * - It moves back when a worker for its task connects.
  */
 import { IN_NAMESPACE, operation } from "../../base/operation.ts";
@@ -15,10 +16,11 @@ import type { EngineContext, EngineParts } from "../../engine/operations/context
 import {
   jobMove,
   jobTaggedLock,
+  laneExists,
   laneWithJobs,
   type QueueLane,
 } from "../../engine/store/jobs/job-move.ts";
-import { PULL_QUEUE, PULL_SILENT_MS_MAX } from "../domain/pull-queue.ts";
+import { PULL_QUEUE, PULL_SILENT_MS_MAX, PULLED_TASK } from "../domain/pull-queue.ts";
 
 /** Of each task. Few are taken, because a worker of the task may come; all go back. */
 const TAKEN_MAX = 10;
@@ -43,7 +45,11 @@ export const PULL_QUEUE_OPERATIONS = {
       const tasks = (await lanesOf(PULL_QUEUE, false)).map(({ task }) => task);
       if (tasks.length > 0) return tasks;
       for (const lane of await lanesOf(DEFAULT_QUEUE, true)) {
-        if ((await moveJobs(context, namespaceId, lane, PULL_QUEUE)) > 0) tasks.push(lane.task);
+        const isTheirs =
+          lane.task === PULLED_TASK ||
+          (await withRetry(db, () => laneExists(db, namespaceId, PULL_QUEUE, lane.task)));
+        if (isTheirs && (await moveJobs(context, namespaceId, lane, PULL_QUEUE)) > 0)
+          tasks.push(lane.task);
       }
       return tasks;
     },

@@ -76,6 +76,18 @@ describe("a job of the orchestrator's API", () => {
     );
   });
 
+  it("is pulled only if its task was once one of the pull workers", async (t) => {
+    const { operations, submit, pull, pulledId, queueOf } = await aSite(t);
+    await operations.cancel(await submit("theirs"), undefined);
+    for (const name of ["pay", "theirs"]) await operations.taskPut({ name });
+    const [pay, theirs] = [await submit("pay"), await submit("theirs")];
+
+    assert.equal(await pulledId(), `${theirs}.1`);
+
+    assert.equal((await pull()).found, false);
+    assert.equal(await queueOf(pay), "default");
+  });
+
   it("obeys the limit of the queue that it moves to", async (t) => {
     const { engine, operations, submit } = await aSite(t);
     await operations.limitPut({ name: "one", queue: "default", count: 1 });

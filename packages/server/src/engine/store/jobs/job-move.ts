@@ -31,6 +31,18 @@ export function laneWithJobs(
      order by lane.id`);
 }
 
+/** Whether a task has ever had jobs in a queue. */
+export async function laneExists(
+  db: Db,
+  namespaceId: number,
+  queue: string,
+  task: string,
+): Promise<boolean> {
+  const rows = await db.query(sql`
+    select from baton.lane where namespace_id = ${namespaceId} and queue = ${queue} and task = ${task} limit 1`);
+  return rows.length > 0;
+}
+
 /** Locks the first ready jobs of a lane that have a tag, unless it is paused. */
 export async function jobTaggedLock(
   tx: Db,
