@@ -26,7 +26,12 @@ export async function aroundEnqueue<Result extends AcceptedJob>(
     if (!Array.isArray(changed) || changed.length !== length) {
       throw layer.fault(`must pass next an array of ${length} jobs, got ${shown(changed)}`);
     }
-    sent = aroundEnqueue(inner, changed, namespace, submit);
+    // A job that lost its idempotency key by an oversight would run twice.
+    const whole = (changed as readonly PendingJob[]).map((job, index) => ({
+      ...job,
+      options: { ...jobs[index]?.options, ...job.options },
+    }));
+    sent = aroundEnqueue(inner, whole, namespace, submit);
     return (await sent).map(({ jobId, isDuplicate }) => ({ jobId, isDuplicate }));
   };
   try {

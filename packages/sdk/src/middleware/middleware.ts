@@ -12,7 +12,8 @@ export interface Middleware {
 }
 
 /**
- * Runs around the jobs of one submit. Call `next` once, with as many jobs, or throw to refuse them all. From that call on, the
+ * Runs around the jobs of one submit. Call `next` once, with the same jobs in their order, or throw to refuse them all. An
+ * option that is left out stays; `undefined` removes it. From that call on, the
  * caller gets the outcome of `next`, whatever the middleware returns or throws: an accepted job never looks refused.
  */
 export type EnqueueMiddleware = (

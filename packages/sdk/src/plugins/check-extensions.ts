@@ -12,6 +12,7 @@ import type {
   Extensions,
   RuleKind,
 } from "./extensions.ts";
+import { declaredKeys } from "./read-fields.ts";
 
 /** Names appear in metric labels, logs and stored definitions. */
 export const PART_NAME = /^[a-z][a-z\d_-]{0,62}$/i;
@@ -95,4 +96,12 @@ const EXTENSIONS: Checks<Extensions> = {
 export function checkExtensions(extensions: Extensions): void {
   object(EXTENSIONS)(extensions, "setup()");
   checkMiddleware(extensions.middleware ?? []);
+  for (const [name, { fields, secretFields = [] }] of Object.entries(extensions.channels ?? {})) {
+    // A misspelt name would leave the real field visible.
+    const known = declaredKeys(fields) ?? secretFields;
+    const check = must(`one of its fields (${known.join(", ")})`, (one) =>
+      known.some((key) => key === one),
+    );
+    for (const field of secretFields) check(field, `each of setup().channels.${name}.secretFields`);
+  }
 }

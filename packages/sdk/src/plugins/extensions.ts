@@ -20,7 +20,7 @@ export interface Extensions {
   readonly rules?: ByName<RuleKind>;
   /** Permits, skips or changes a tick before it fires. It may be asked again after a crash. */
   readonly beforeTick?:
-    | ((tick: DueTick, context: CallContext) => Maybe<TickVerdict | undefined | void>)
+    | ((tick: DueTick, context: CallContext) => Maybe<TickVerdict | null | undefined | void>)
     | undefined;
   /** Hears of the end of each tick, at least once. */
   readonly afterTick?: ((tick: EndedTick, context: CallContext) => unknown) | undefined;
@@ -93,6 +93,8 @@ export interface SourceContext extends CallContext {
     signal: { readonly runId: string; readonly name: string; readonly payload?: unknown },
     message: SourceMessage,
   ) => Promise<void>;
+  /** Whether an error of these calls concerns the message, so that a retry would fail again. */
+  readonly isRefusal: (error: unknown) => boolean;
   /** Has `poll` called now. It can be kept and called later. */
   readonly wake: () => void;
   /** Reports the age of the oldest waiting message, for the metrics. */

@@ -3,9 +3,11 @@ import type { StandardSchemaV1 } from "@standard-schema/spec";
 
 import { jsonSchemaOf, toIssue, type InputIssue } from "../base/schema.ts";
 
+type Path = readonly string[];
+
 /**
  * Validators drop unknown keys by default, so a misspelt optional one would be ignored. It is a problem here, unless the
- * validator's JSON Schema has it, or its output.
+ * validator's output has it, or its JSON Schema.
  *
  * @param schema absent: no key is known
  */
@@ -17,13 +19,41 @@ export function readFields(
   if (result.issues !== undefined)
     return { value: undefined, problems: result.issues.map(toIssue) };
   const { value } = result;
-  const declared = schema && jsonSchemaOf(schema)?.["properties"];
-  const known = [...keysOf(declared), ...keysOf(value)];
-  const message = `unknown key (${known.length === 0 ? "none is taken" : `known: ${[...new Set(known)].join(", ")}`})`;
-  const unknown = keysOf(given).filter((key) => !known.includes(key));
-  return { value, problems: unknown.map((key) => ({ path: [key], message })) };
+  const problems = droppedPaths(given, value).flatMap((path) => {
+    const outer = path.slice(0, -1);
+    const output = outer.reduce(memberOf, value);
+    const isPlain = isNested(output) && Object.getPrototypeOf(output) === Object.prototype;
+    const kept = isPlain ? Object.keys(output) : undefined;
+    const known = schema === undefined ? [] : (declaredKeys(schema, outer) ?? kept);
+    if (known === undefined || known.includes(path.at(-1) ?? "")) return [];
+    const hint = known.length === 0 ? "none is taken" : `known: ${known.join(", ")}`;
+    return { path, message: `unknown key (${hint})` };
+  });
+  return { value, problems };
 }
 
-function keysOf(value: unknown): readonly string[] {
-  return typeof value === "object" && value !== null ? Object.keys(value) : [];
+/** The keys of the object at a path. @returns undefined when the validator does not tell */
+export function declaredKeys(schema: StandardSchemaV1, path: Path = []): Path | undefined {
+  const declared = path.reduce<unknown>(
+    (outer, key) => memberOf(outer, "items") ?? memberOf(memberOf(outer, "properties"), key),
+    jsonSchemaOf(schema),
+  );
+  const properties = memberOf(declared, "properties");
+  return isNested(properties) ? Object.keys(properties) : undefined;
+}
+
+function droppedPaths(given: unknown, value: unknown): readonly Path[] {
+  return Object.entries(isNested(given) ? given : {}).flatMap(([key, member]) =>
+    isNested(value) && key in value
+      ? droppedPaths(member, memberOf(value, key)).map((path) => [key, ...path])
+      : [[key]],
+  );
+}
+
+function isNested(value: unknown): value is object {
+  return typeof value === "object" && value !== null;
+}
+
+function memberOf(value: unknown, key: string): unknown {
+  return isNested(value) ? Reflect.get(value, key) : undefined;
 }

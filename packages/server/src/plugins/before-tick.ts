@@ -1,25 +1,21 @@
 /** The `beforeTick` hooks of all plugins as one. Each sees the changes of those before it. */
-import { Fatal } from "@baton/sdk";
+import { Fatal, type DueTick } from "@baton/sdk";
 import { z } from "zod";
 
-import { readJson } from "../base/json/exact-json.ts";
+import { isJsonObject, readJson } from "../base/json/exact-json.ts";
 import { checkSpec } from "../engine/domain/check-spec.ts";
 import type { JobTarget } from "../engine/domain/job-target.ts";
 import type { TickHook } from "../schedules/dispatch/tick-gate.ts";
 import type { RunningPlugin } from "./running-plugin.ts";
 
-/** Strict, so that `false` or a misspelt `skip` does not permit the tick. */
-const Verdict = z
-  .union([
-    z.strictObject({ skip: z.string().min(1) }),
-    z.strictObject({
-      input: z.unknown().optional(),
-      queue: z.string().optional(),
-      priority: z.number().optional(),
-      tags: z.array(z.string()).optional(),
-    }),
-  ])
-  .optional();
+const Skip = z.strictObject({ skip: z.string().min(1) });
+/** Strict, so that a misspelt `skip` does not permit the tick. */
+const Change = z.strictObject({
+  input: z.unknown().optional(),
+  queue: z.string().optional(),
+  priority: z.number().optional(),
+  tags: z.array(z.string()).optional(),
+});
 
 /** @returns undefined without such hooks */
 export function beforeTick(all: readonly RunningPlugin[]): TickHook | undefined {
@@ -41,7 +37,7 @@ export function beforeTick(all: readonly RunningPlugin[]): TickHook | undefined 
           input: readJson(job.input),
         };
         const ask = async (signal: AbortSignal): Promise<JobTarget | string> =>
-          applied(job, await plugin.extensions.beforeTick?.(due, { signal }));
+          applied(job, due, await plugin.extensions.beforeTick?.(due, { signal }));
         const answer = await plugin.call("beforeTick", ask, stopping);
         if (typeof answer === "string") throw plugin.error("beforeTick", new Fatal(answer));
         job = answer;
@@ -51,19 +47,25 @@ export function beforeTick(all: readonly RunningPlugin[]): TickHook | undefined 
   };
 }
 
-/** @returns the changed job, or why the tick is skipped */
-function applied(job: JobTarget, returned: unknown): JobTarget | string {
-  const { success, data: verdict } = Verdict.safeParse(returned);
-  if (!success) {
-    throw new Error(
-      `it must return nothing, { skip: "reason" } or { input, queue, priority, tags }`,
-    );
+/** @param due as the hook has left it @returns the changed job, or why the tick is skipped */
+function applied(job: JobTarget, due: DueTick, returned: unknown): JobTarget | string {
+  const rule = 'it must return nothing, { skip: "reason" } or { input, queue, priority, tags }';
+  if (!isJsonObject(returned ?? {})) throw new Error(rule);
+  // A hook may return the whole tick with its changes.
+  const news = Object.entries(returned ?? {}).filter(
+    ([name, value]) => value !== undefined && value !== Reflect.get(due, name),
+  );
+  const verdict = Object.fromEntries(news);
+  const { data, error } = ("skip" in verdict ? Skip : Change).safeParse(verdict);
+  if (data === undefined) {
+    const texts = error.issues.map(({ path, message }) => [...path, message].join(": "));
+    throw new Error(`${rule}. ${texts.join("; ")}`);
   }
-  if (verdict === undefined) return job;
-  if ("skip" in verdict) return verdict.skip;
-  const { queue = job.queue, priority = job.priority, tags = job.tags } = verdict;
-  const input = verdict.input === undefined ? job.input : JSON.stringify(verdict.input);
-  const changed = { ...job, input, queue, priority, tags };
+  if ("skip" in data) return data.skip;
+  const { input = due.input, queue = due.queue, priority = due.priority, tags = due.tags } = data;
+  const text = JSON.stringify(input);
+  const isSame = text === JSON.stringify(readJson(job.input));
+  const changed = { ...job, input: isSame ? job.input : text, queue, priority, tags };
   const problem = checkSpec(changed);
   if (problem !== undefined) throw new Error(problem.message);
   return changed;

@@ -2,17 +2,10 @@
 import type { BatonEvent, EndedTick } from "@baton/sdk";
 
 import type { Database } from "../db/db.ts";
-import { JOB_STATES } from "../engine/domain/job.ts";
 import type { AnyEventRow } from "../engine/store/event-reader.ts";
 import { laneGet } from "../engine/store/lane.ts";
 import { namespaceNames } from "../engine/store/namespace.ts";
 import { tickOfJobs, tickSkipped, type EndRow } from "../schedules/store/tick.ts";
-
-export const EVENT_NAMES: readonly string[] = [
-  ...JOB_STATES.map((state) => `job_${state}`),
-  ...["started", "succeeded", "failed", "cancelled"].map((what) => `run_${what}`),
-  ...["tick_fired", "tick_skipped", "tick_buffered", "worker_lost", "worker_left"],
-];
 
 /** The id of each begins with the position of its row. */
 export async function eventsOf(

@@ -4,13 +4,11 @@ import type { BatonEvent, EventListener, EventSource, SourceContext } from "@bat
 import type { Entrance } from "../app/entrance.ts";
 import { DueService, type DuePass } from "../base/due-service.ts";
 import { reasonOf } from "../base/error-reason.ts";
-import { AppError } from "../base/errors.ts";
 import type { LoopTally } from "../base/loop-tally.ts";
-import { nearestName } from "../base/nearest-name.ts";
 import type { Database } from "../db/db.ts";
 import { logFailure } from "../engine/log-failure.ts";
 import { EventFeed, type EventFeedOptions } from "./event-feed.ts";
-import { EVENT_NAMES, tickEndsOf } from "./events.ts";
+import { tickEndsOf } from "./events.ts";
 import { PluginError, type RunningPlugin } from "./running-plugin.ts";
 import { sourceCalls } from "./source-calls.ts";
 import { partsOf } from "./start-plugins.ts";
@@ -35,7 +33,7 @@ interface PluginLoop {
   close?(): Promise<void>;
 }
 
-/** @returns stops the loops @throws AppError invalid_config */
+/** @returns stops the loops */
 export async function startPluginLoops(
   plugins: readonly RunningPlugin[],
   parts: LoopParts,
@@ -105,14 +103,6 @@ function sourceLoop(place: Place, source: EventSource): PluginLoop {
 function listenerLoop(place: Place, listener: EventListener): PluginLoop {
   const { plugin, part, stopping } = place;
   const { events, maxAttempts = ATTEMPTS_DEFAULT, cursor = part } = listener;
-  for (const event of events?.filter((one) => !EVENT_NAMES.includes(one)) ?? []) {
-    const known = nearestName(event, EVENT_NAMES) ?? EVENT_NAMES.join(", ");
-    const { message } = plugin.error(
-      `listener ${part}`,
-      `unknown event "${event}" (did you mean ${known}?)`,
-    );
-    throw new AppError("invalid_config", message);
-  }
   const handle = async (some: readonly BatonEvent[], signal: AbortSignal): Promise<void> => {
     await listener.handleMany?.(some, { signal });
     for (const one of some) await listener.handle?.(one, { signal });

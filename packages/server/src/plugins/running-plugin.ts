@@ -16,6 +16,8 @@ const SETUP_MS_MAX = 30_000;
 const STOP_GRACE_MS = 2_000;
 /** A synchronous call blocks the server, and may come while it holds a lock. */
 const BLOCK_MS_MAX = 250;
+/** CPU time of all such calls in one turn of the event loop: a search among ticks makes many. */
+const TURN_MS_MAX = 1_000;
 const REASON_CHARACTERS_MAX = 500;
 const SECRET_NAME = /secret|token|passw|key|credential/i;
 
@@ -40,6 +42,8 @@ export class RunningPlugin {
   readonly logger: Logger;
   extensions: Extensions = {};
   readonly #redactor: Redactor;
+  /** Before the first synchronous call of this turn. */
+  #turnStart: NodeJS.CpuUsage | undefined;
 
   private constructor(definition: Plugin, settings: unknown, logger: Logger) {
     this.definition = definition;
@@ -81,6 +85,10 @@ export class RunningPlugin {
 
   /** Interrupts code that loops. @throws PluginError */
   callSync<Result>(part: string, work: () => Result): Result {
+    if (this.#turnStart === undefined) setImmediate(() => (this.#turnStart = undefined));
+    const { user, system } = process.cpuUsage((this.#turnStart ??= process.cpuUsage()));
+    if ((user + system) / 1_000 > TURN_MS_MAX)
+      throw this.error(part, `its calls have blocked the server for ${TURN_MS_MAX} ms`);
     const results: Result[] = [];
     SANDBOX["work"] = (): void => void results.push(work());
     try {
@@ -97,6 +105,7 @@ export class RunningPlugin {
 
   /** @param thrown an error, or a text */
   error(part: string, thrown: unknown): PluginError {
+    if (thrown instanceof PluginError) return thrown;
     const reason = cutText(this.#redactor.message(reasonOf(thrown)), REASON_CHARACTERS_MAX);
     return new PluginError(this.name, `${part}: ${storableText(reason)}`, thrown);
   }

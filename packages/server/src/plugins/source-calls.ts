@@ -3,7 +3,7 @@ import type { SourceContext, SourceMessage } from "@baton/sdk";
 
 import type { Entrance } from "../app/entrance.ts";
 import type { Operations } from "../app/operations.ts";
-import { AppError } from "../base/errors.ts";
+import { AppError, ERRORS } from "../base/errors.ts";
 import type { Caller } from "../base/scope.ts";
 import { jobOfBody } from "./job-of-body.ts";
 
@@ -11,7 +11,7 @@ import { jobOfBody } from "./job-of-body.ts";
 export function sourceCalls(
   entrance: Pick<Entrance, "enterAs">,
   plugin: string,
-): Pick<SourceContext, "enqueue" | "startRun" | "signalRun"> {
+): Pick<SourceContext, "enqueue" | "startRun" | "signalRun" | "isRefusal"> {
   const caller: Caller = {
     name: plugin,
     permissions: new Set(["jobs:submit", "runs:start", "runs:change"]),
@@ -23,6 +23,8 @@ export function sourceCalls(
     throw new AppError("invalid_argument", problem, { field: "key" });
   };
   return {
+    isRefusal: (error) =>
+      error instanceof AppError && !ERRORS[error.code].isRetryable && ERRORS[error.code].http < 500,
     enqueue: async (job, message) => {
       const operations = await enter(message);
       const spec = jobOfBody(job);

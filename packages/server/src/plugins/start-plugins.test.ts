@@ -132,6 +132,32 @@ describe("startPlugins", () => {
       { apiToken: "hunter2hunter2" },
       /bad \[redacted\]$/,
     ],
+    [
+      "a misspelt setting beside a date",
+      defined("settings: z.object({ until: z.coerce.date(), port: z.int().optional() })"),
+      { until: "2027-01-01", prot: 1 },
+      /settings.prot: unknown key/,
+    ],
+    [
+      "a misspelt nested setting",
+      defined("settings: z.object({ db: z.array(z.object({ host: z.string().optional() })) })"),
+      { db: [{ hots: "a" }] },
+      /settings.db.0.hots: unknown key \(known: host\)/,
+    ],
+    [
+      "a misspelt secret field",
+      defined(
+        "setup: () => ({ channels: { c: { fields: z.object({ token: z.string() }), secretFields: ['tokn'], send() {} } } })",
+      ),
+      {},
+      /secretFields must be one of its fields \(token\)/,
+    ],
+    [
+      "an unknown event",
+      defined("setup: () => ({ listeners: { a: { events: ['job_failed'], handle() {} } } })"),
+      {},
+      /unknown event "job_failed"; events are .*job_dead/,
+    ],
   ] as const) {
     it(`refuses a module with ${what}`, async (t) => {
       const file = await (await aFolder(t))("plugin.mjs", `${IMPORTS}\n${source}`);

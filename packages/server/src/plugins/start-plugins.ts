@@ -5,6 +5,7 @@ import type { Logger } from "pino";
 import { reasonOf } from "../base/error-reason.ts";
 import { AppError } from "../base/errors.ts";
 import type { PluginEntry } from "../config/plugin-entries.ts";
+import { JOB_STATES } from "../engine/domain/job.ts";
 import { RunningPlugin } from "./running-plugin.ts";
 
 export interface Plugins {
@@ -29,6 +30,7 @@ export async function startPlugins(
     for (const { module, settings } of entries)
       all.push(await RunningPlugin.start(await load(module), settings, logger));
     refuseTwins(all);
+    refuseUnknownEvents(all);
   } catch (error) {
     await close();
     throw error;
@@ -97,3 +99,18 @@ function refuseTwins(plugins: readonly RunningPlugin[]): void {
     }
   }
 }
+
+function refuseUnknownEvents(plugins: readonly RunningPlugin[]): void {
+  for (const [name, { events = [] }, plugin] of partsOf(plugins, (one) => one.listeners)) {
+    const unknown = events.find((event) => !EVENT_NAMES.includes(event));
+    if (unknown === undefined) continue;
+    const problem = `unknown event "${unknown}"; events are ${EVENT_NAMES.join(", ")}`;
+    throw new AppError("invalid_config", plugin.error(`listener ${name}`, problem).message);
+  }
+}
+
+const EVENT_NAMES: readonly string[] = [
+  ...JOB_STATES.map((state) => `job_${state}`),
+  ...["started", "succeeded", "failed", "cancelled"].map((what) => `run_${what}`),
+  ...["tick_fired", "tick_skipped", "tick_buffered", "worker_lost", "worker_left"],
+];

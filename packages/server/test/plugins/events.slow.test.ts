@@ -79,16 +79,6 @@ describe("a listener", () => {
     assert.deepEqual(seen, ids);
     assert.deepEqual(await setAsideList(first.db), []);
   });
-
-  it("is refused with an event that does not exist", async (t) => {
-    await assert.rejects(
-      start(t, { listeners: { out: { events: ["job_daed"], handle: () => 0 } } }),
-      {
-        code: "invalid_config",
-        message: /did you mean job_dead/,
-      },
-    );
-  });
 });
 
 describe("a source", () => {
@@ -99,12 +89,13 @@ describe("a source", () => {
     const { operations, log } = await start(t, {
       sources: {
         inbox: {
-          poll: async ({ enqueue, startRun, signalRun }) => {
+          poll: async ({ enqueue, startRun, signalRun, isRefusal }) => {
             if (!isReady) return 10;
             pollCount += 1;
             if (pollCount === 1) return never();
             if (pollCount === 2) assert.fail("boom");
             const jobId = await enqueue({ task: "pay", input: 7, tags: ["in"] }, { key: "m1" });
+            await assert.rejects(enqueue({ task: "pay", input: 8 }, { key: "m1" }), isRefusal);
             const runId = await startRun("flow", {}, { key: "m2" });
             await signalRun({ runId, name: "paid", payload: 1 }, { key: "m3" });
             return answers.push(`${jobId} ${runId}`) < 2 ? 0 : 60_000;

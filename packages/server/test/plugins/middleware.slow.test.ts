@@ -63,6 +63,21 @@ describe("enqueue middleware of a plugin", () => {
     );
   });
 
+  it("keeps the options that it leaves out, so that no job runs twice", async (t) => {
+    const { operations, stored } = await start(t, (jobs, _, next) =>
+      next(jobs.map((job) => ({ ...job, options: { tags: ["x"], priority: undefined } }))),
+    );
+    const job = { task: "pay", input: "1", idempotencyKey: "k", priority: 3 };
+
+    await operations.submit([job]);
+    await operations.submit([job]);
+
+    assert.deepEqual(
+      (await stored()).map(({ tags, priority }) => [tags, priority]),
+      [[["x"], 0]],
+    );
+  });
+
   it("sees a change that was made in place", async (t) => {
     const { submit, stored } = await start(t, (jobs, { namespace }, next) => {
       Object.assign(Object(jobs[0]?.input), { namespace });

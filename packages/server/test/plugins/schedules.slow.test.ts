@@ -6,6 +6,7 @@ import { definePlugin, ruleKind, type DueTick, type EndedTick, type Extensions }
 import { z } from "zod";
 
 import { sql } from "../../src/db/sql.ts";
+import { setAsideList } from "../../src/engine/store/set-aside.ts";
 import { aPlayedWorker } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { testCleanup } from "../suite.ts";
@@ -47,9 +48,9 @@ async function start(
 
 describe("beforeTick", () => {
   it("permits, changes and skips ticks, and a failure is that of its own tick", async (t) => {
-    const verdicts: Record<string, () => unknown> = {
-      permitted: () => undefined,
-      changed: () => ({ input: { cents: 5 }, tags: ["seen"], priority: 9 }),
+    const verdicts: Record<string, (tick: DueTick) => unknown> = {
+      permitted: () => null,
+      changed: (tick) => ({ ...tick, input: { cents: 5 }, tags: ["seen"], priority: 9 }),
       skipped: () => ({ skip: "change freeze" }),
       throws: () => assert.fail("boom"),
       hangs: never,
@@ -57,8 +58,8 @@ describe("beforeTick", () => {
       misspelt: () => ({ skipped: "no" }),
       invalid: () => ({ priority: 1e9 }),
     };
-    const beforeTick = ({ schedule }: DueTick) => Object(verdicts)[schedule]();
-    const { put, skipTime, ledger, jobs, operations } = await start(
+    const beforeTick = (tick: DueTick) => Object(verdicts)[tick.schedule](tick);
+    const { put, skipTime, ledger, jobs, operations, db } = await start(
       t,
       { beforeTick },
       { timeoutMs: 500 },
@@ -72,8 +73,17 @@ describe("beforeTick", () => {
     const shape = 'it must return nothing, { skip: "reason" } or { input, queue, priority, tags }';
     assert.deepEqual(
       entries.slice(0, -1).map((entry) => entry.replace('Plugin "p", beforeTick: ', "")),
-      ["fired", "fired", "change freeze", "boom", "no answer within 500 ms", shape, shape],
+      [
+        "fired",
+        "fired",
+        "change freeze",
+        "boom",
+        "no answer within 500 ms",
+        shape,
+        `${shape}. Unrecognized key: "skipped"`,
+      ],
     );
+    await until(async () => (await setAsideList(db)).length === 5);
     assert.match(entries.at(-1) ?? "", /priority/);
     assert.deepEqual(
       new Set(
@@ -284,11 +294,19 @@ describe("a kind of rule", () => {
     }
   });
 
-  it("is refused when it is unknown, has wrong options, stands still or loops", async (t) => {
+  it("is refused when it is unknown, has wrong options, stands still or blocks", async (t) => {
     const options = z.object({ ms: z.number() });
     const rules = {
       multiple,
       still: ruleKind({ options, next: (after) => after }),
+      slow: ruleKind({
+        options,
+        next: (after) => {
+          const before = process.cpuUsage();
+          while (process.cpuUsage(before).user < 15_000);
+          return new Date(after.getTime() + HOUR_MS);
+        },
+      }),
       loops: ruleKind({
         options,
         next: () => {
@@ -299,11 +317,12 @@ describe("a kind of rule", () => {
     const { put } = await start(t, { rules });
 
     for (const [rule, message] of [
-      [custom("moon"), /a kind that a plugin of the server adds \(multiple, still, loops\)/],
+      [custom("moon"), /a kind that a plugin of the server adds \(multiple, still, slow, loops\)/],
       [custom("multiple", { ms: "1h" }), /rule.custom.options.ms: /],
       [custom("multiple", { ms: HOUR_MS, zone: 1 }), /options.zone: unknown key/],
       [custom("multiple", { ms: 1 }), /must leave at least/],
       [custom("still"), /must return undefined or a Date after/],
+      [custom("slow"), /blocked the server|timed out/],
       [custom("loops"), /timed out/],
     ] as const) {
       await assert.rejects(put("s", { rule }), { code: "invalid_argument", message });

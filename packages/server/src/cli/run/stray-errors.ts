@@ -17,7 +17,8 @@ import type { Logger } from "pino";
  */
 export function outliveRejections(logger: Logger): () => void {
   const onRejection = (reason: unknown) => {
-    const message = "unhandled promise rejection; please report this";
+    const message =
+      "unhandled promise rejection; please report this, unless a plugin has caused it";
     readably(reason, (err) => logger.error({ err }, message));
   };
   process.on("unhandledRejection", onRejection);

@@ -7,6 +7,7 @@ import { isDatabaseTrouble } from "../../db/errors.ts";
 import { withPatientRetry } from "../../db/retry.ts";
 import type { LoopParts } from "../../engine/dispatch/loops/due-batches.ts";
 import type { JobTarget } from "../../engine/domain/job-target.ts";
+import { setAsideNote } from "../../engine/store/set-aside.ts";
 import type { OwnedJob } from "../../engine/transactions/job-owner.ts";
 import type { TickCause } from "../domain/advance-schedule.ts";
 import * as store from "../store/pending-tick.ts";
@@ -99,9 +100,16 @@ export class TickGate {
     } catch (error) {
       if (!(error instanceof AppError) && isDatabaseTrouble(error)) throw error;
       if (error instanceof AppError && error.code === "unavailable") throw error;
-      if (!this.#stopping.signal.aborted) return end(skipOf(error)).then(() => ({ error }));
-      await store.pendingTickRelease(db, tick.job_id);
-      return undefined;
+      if (this.#stopping.signal.aborted) {
+        await store.pendingTickRelease(db, tick.job_id);
+        return undefined;
+      }
+      const skip = skipOf(error);
+      await end(skip);
+      const item = `tick of schedule ${tick.schedule} (${tick.schedule_id})`;
+      if (skip.isFailure)
+        await setAsideNote(db, { loop: GATE_LOOP, item, error, isRetried: false });
+      return { error };
     }
   }
 

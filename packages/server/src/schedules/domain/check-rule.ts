@@ -81,6 +81,8 @@ const FORMS = ["cron", "every", "at", "custom"] as const;
 const CUSTOM_OPTIONS_CHARACTERS_MAX = 16_384;
 /** Ticks that are looked at for the least time between two of them: a day of minutes. */
 const SAMPLE_TICKS = 1_500;
+/** Each is a call of a plugin. */
+const CUSTOM_SAMPLE_TICKS = 100;
 /** A Monday in a leap year. */
 const SAMPLE_START_MS = Date.UTC(2024, 0, 1);
 
@@ -227,7 +229,8 @@ function checkWhole(
   }
   const fromMs = at === undefined && startAt === undefined ? SAMPLE_START_MS : 0;
   let beforeMs = -Infinity;
-  for (const { nominalMs } of compiled.between(fromMs, Infinity, SAMPLE_TICKS)) {
+  const sampleCount = rule.custom === undefined ? SAMPLE_TICKS : CUSTOM_SAMPLE_TICKS;
+  for (const { nominalMs } of compiled.between(fromMs, Infinity, sampleCount)) {
     if (nominalMs - beforeMs < tickIntervalMsMin) {
       const instants = [beforeMs, nominalMs].map((ms) => new Date(ms).toISOString()).join(" and ");
       reader.note(
