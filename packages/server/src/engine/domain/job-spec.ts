@@ -17,7 +17,7 @@ export interface JobSpec {
   readonly runAt?: Date | undefined;
   readonly maxAttempts?: number | undefined;
   readonly retry?: RetryPolicy | undefined;
-  /** What counts when neither the job nor its task says. Checked by whoever sets it. */
+  /** What counts when neither the job nor its task says. It is not checked here. */
   readonly fallback?: Pick<JobSpec, "maxAttempts" | "retry"> | undefined;
   readonly attemptTimeoutMs?: number | undefined;
   readonly queueTimeoutMs?: number | undefined;
