@@ -306,7 +306,10 @@ it("compiles the server without compat/ once main.ts omits it", async () => {
     ...Object.fromEntries(compat.map((file) => [file, undefined])),
     "tsconfig.json": (text) => text.replace(/(?<="include": \[)[^\]]*/, `"${SERVER}/main.ts"`),
     [`${SERVER}/main.ts`]: (text) =>
-      text.replaceAll(/^.*(\/compat\/|COMPATIBILITY_APIS|startEventHandlers|CONDUCTOR_).*\n/gm, ""),
+      text.replaceAll(
+        /^.*(\/compat\/|COMPATIBILITY_APIS|startEventHandlers|handlerSource|CONDUCTOR_).*\n/gm,
+        "",
+      ),
   });
 
   assert.ok(isOk, output);

@@ -26,8 +26,14 @@ const TIMEOUT_MS = 20_000;
 export interface KafkaParts {
   readonly db: Database;
   /** The topics of event handlers. */
-  readonly handlers: MessageSource;
+  readonly handlers?: MessageSource;
 }
+
+const NO_TOPICS: MessageSource = {
+  topics: async () => [],
+  startOffsets: async () => [],
+  submitsOf: () => [],
+};
 
 export interface Kafka {
   readonly plugin: Plugin;
@@ -88,7 +94,7 @@ export function kafkaPlugin(config: KafkaSettings, parts: () => KafkaParts): Kaf
           handlers: consume(
             "handlers",
             (id) => `${group ?? (id === undefined ? SHARED_GROUP : `baton-${id}`)}-conductor`,
-            () => parts().handlers,
+            () => parts().handlers ?? NO_TOPICS,
           ),
         },
         close: async () => {
