@@ -116,7 +116,7 @@ describe("baton dev", () => {
       assert.equal(exitCode, 0);
       assert.match(
         stderr,
-        /Stopping: Ctrl-C\.\nstopping the worker\n.*\nstopping HTTP\n.*\nstopping PostgreSQL\nStopped\.\n$/s,
+        /Stopping: Ctrl-C\.\nstopping the worker\n.*\nstopping HTTP\n.*\nstopping PostgreSQL\nstopping plugins\nStopped\.\n$/s,
       );
       assert.equal(isAlive(pid), false);
       assert.equal(await runningPostmaster(pgdata), undefined);
