@@ -6,6 +6,7 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
+import { within } from "../../../../test/until.ts";
 import {
   ADMINISTRATOR_ROLE,
   BUILT_IN_ROLES,
@@ -43,6 +44,8 @@ const STATIC_ROUTE =
 /** The secret part of any API key or session, also of those that the calls create. */
 const ANY_CREDENTIAL = /baton_[0-9a-f]{16}_([0-9a-f]{48})/g;
 const ANY_APPROVAL_LINK = /\/approvals\/[\w-]+\.([\w-]+)/g;
+/** Streams have no deadline, and a test that hangs does not say where. */
+const ANSWER_MS_MAX = 300_000;
 const ELSEWHERE = "elsewhere";
 
 const GROUPS = [
@@ -104,10 +107,10 @@ describe("payloads and credentials", () => {
     const { authorization, name } = caller;
     watchTokens(`/approvals/${theirs.approvalToken}`);
     server.reached.clear();
-    const { outcome, text, metadata } = await way.ask(
-      { ...theirs, authorization },
-      theirs,
-      server.doors,
+    const { outcome, text, metadata } = await within(
+      ANSWER_MS_MAX,
+      `the answer of ${way.through} to ${name}`,
+      way.ask({ ...theirs, authorization }, theirs, server.doors),
     );
     const whole = `${text} ${metadata}`;
     const shown =
