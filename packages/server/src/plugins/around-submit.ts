@@ -25,7 +25,8 @@ export function aroundSubmit(plugins: readonly RunningPlugin[]): AroundSubmit | 
         changed.map((job, index) => {
           const [spec, text] = [specs[index], textOf(job)];
           if (spec !== undefined && text === before[index]) return spec;
-          return { ...jobOfBody(Buffer.from(text)), traceParent: spec?.traceParent };
+          const { traceParent, fallback } = spec ?? {};
+          return { ...jobOfBody(Buffer.from(text)), traceParent, fallback };
         }),
       ),
     );
@@ -53,7 +54,8 @@ function isMalformed({ input, inputContentType }: JobSpec): boolean {
   }
 }
 
-function toPendingJob({ task, input, traceParent: _trace, ...options }: JobSpec): PendingJob {
+function toPendingJob({ task, input, ...others }: JobSpec): PendingJob {
+  const { traceParent: _trace, fallback: _fallback, ...options } = others;
   const isJson = options.inputContentType === undefined;
   return {
     task,

@@ -78,6 +78,16 @@ describe("enqueue middleware of a plugin", () => {
     );
   });
 
+  it("keeps the retry defaults of a compatibility API", async (t) => {
+    const { operations, stored } = await start(t, (jobs, _, next) =>
+      next(jobs.map((job) => ({ ...job, input: 2 }))),
+    );
+
+    await operations.submit([{ task: "pay", input: "1", fallback: { maxAttempts: 7 } }]);
+
+    assert.equal((await stored())[0]?.maxAttempts, 7);
+  });
+
   it("sees a change that was made in place", async (t) => {
     const { submit, stored } = await start(t, (jobs, { namespace }, next) => {
       Object.assign(Object(jobs[0]?.input), { namespace });
