@@ -22,7 +22,8 @@ const PACKAGES = {
   podman: PODMAN,
   "busybox-static": "/var/lib/dpkg/info/busybox-static.list",
 };
-const COMMAND_MS_MAX = 10 * 60_000;
+/** The longest command builds an image. */
+const COMMAND_MS_MAX = 20 * 60_000;
 
 /** BusyBox alone, in `/bin`. Its default command is `sh`. */
 export const BUSYBOX_IMAGE = "localhost/busybox:latest";
@@ -57,7 +58,9 @@ export async function aPodman(stage: Pick<Stage, "after">): Promise<Podman> {
   stage.after(() => removeWithMounts(directory));
   const environment = await writeSettings(directory);
   const cli = async (...args: readonly string[]): Promise<string> => {
-    const options = { env: environment, timeout: COMMAND_MS_MAX, maxBuffer: 64 * 1024 * 1024 };
+    // Not the option `timeout`: Podman exits with 0 at SIGTERM, which would count as success.
+    const signal = AbortSignal.timeout(COMMAND_MS_MAX);
+    const options = { env: environment, signal, maxBuffer: 64 * 1024 * 1024 };
     return (await run(PODMAN, args, options)).stdout.trim();
   };
   stage.after(() => cli("rm", "--all", "--force", "--time", "0"));

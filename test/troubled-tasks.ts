@@ -29,16 +29,23 @@ export const crash = task({
   },
 });
 
+const mailStarted = Promise.withResolvers<void>();
+
 export const mail = task({
   name: "mail",
   maxAttempts: 1,
-  run: (input: Input, { signal }) => sleep(input.ms, "sent", { signal }),
+  run: (input: Input, { signal }) => {
+    mailStarted.resolve();
+    return sleep(input.ms, "sent", { signal });
+  },
 });
 
+/** Blocks once a mail has started in its process. */
 export const block = task({
   name: "block",
   maxAttempts: 1,
   run: async (input: Input) => {
+    await mailStarted.promise;
     await sleep(50);
     blockFor(input.ms);
     note("block", input);

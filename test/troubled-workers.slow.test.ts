@@ -100,7 +100,9 @@ describe("a worker process", { concurrency: 2 }, () => {
     assert.match(error, /^dead event_loop_blocked: .*blocked for \d{4} ms.*option isolate/);
     assert.match(await log(), /blocked for \d{4} ms.*option isolate/);
     assert.equal(await neighbour.result(WAIT), "sent");
-    assert.equal((await neighbour.get()).attempts[0]?.error?.code, "worker_blocked");
+    // On a busy machine the short lease can also expire before the first block.
+    const codes = (await neighbour.get()).attempts.map((attempt) => attempt.error?.code);
+    assert.ok(codes.includes("worker_blocked"), `its attempts ended with ${codes.join()}`);
     const runCount = (await pidsOf("block")).length;
     assert.ok(runCount <= 5, `the handler ran ${runCount} times`);
   });

@@ -101,6 +101,8 @@ export async function aPlayedWorker(
       sdk: "test/0",
       leaseMs: options.leaseMs ?? WORKER_LEASE_MS_MAX,
       held: options.held ?? [],
+      // It never reconnects, so a rebalance between two servers must not send it away.
+      isPinned: true,
     },
     {
       jobs: (delivered) => delivered.forEach((job) => jobs.put(job)),
