@@ -16,6 +16,7 @@ export const ConductorTaskDef = z.looseObject({
   retryDelaySeconds: count,
   maxRetryDelaySeconds: count,
   backoffScaleFactor: count,
+  backoffJitterMs: count,
   inputTemplate: object,
   timeoutPolicy: z.enum(["TIME_OUT_WF", "RETRY", "ALERT_ONLY"]).nullish(),
   timeoutSeconds: count,
@@ -25,8 +26,12 @@ export const ConductorTaskDef = z.looseObject({
   concurrentExecLimit: count,
   rateLimitPerFrequency: count,
   rateLimitFrequencyInSeconds: count,
+  taskStatusListenerEnabled: flag,
 });
 export type ConductorTaskDef = z.infer<typeof ConductorTaskDef>;
+
+/** The definition that a task of a workflow brings along. Its name can be empty. */
+const InlineTaskDef = ConductorTaskDef.extend({ name: text.transform((name) => name ?? "") });
 
 /** What a task gives in a test, in place of its work. */
 export interface Mock {
@@ -71,6 +76,9 @@ export interface ConductorTask {
         readonly version?: number | null | undefined;
         readonly taskToDomain?: unknown;
         readonly workflowDefinition?: unknown;
+        readonly priority?: unknown;
+        readonly idempotencyKey?: string | null | undefined;
+        readonly idempotencyStrategy?: string | null | undefined;
       }
     | null
     | undefined;
@@ -87,7 +95,7 @@ const ConductorTask: z.ZodType<ConductorTask> = z.lazy(() =>
     asyncComplete: flag,
     startDelay: count,
     retryCount: count,
-    taskDefinition: ConductorTaskDef.nullish(),
+    taskDefinition: InlineTaskDef.nullish(),
     dynamicTaskNameParam: text,
     caseValueParam: text,
     caseExpression: text,
@@ -108,11 +116,14 @@ const ConductorTask: z.ZodType<ConductorTask> = z.lazy(() =>
     loopOver: z.array(ConductorTask).nullish(),
     items: text,
     subWorkflowParam: z
-      .object({
+      .looseObject({
         name: text,
         version: option(z.int32()).nullish(),
         taskToDomain: z.unknown().optional(),
         workflowDefinition: z.unknown().optional(),
+        priority: z.unknown().optional(),
+        idempotencyKey: text,
+        idempotencyStrategy: text,
       })
       .nullish(),
   }),
@@ -143,6 +154,7 @@ export const ConductorWorkflow = z.looseObject({
   timeoutSeconds: count,
   inputSchema: SchemaRef.nullish(),
   enforceSchema: flag,
+  workflowStatusListenerEnabled: flag,
 });
 export type ConductorWorkflow = z.infer<typeof ConductorWorkflow>;
 
