@@ -1036,6 +1036,9 @@ create table baton.tick (
   cause baton.tick_cause not null,
   job_id uuid,
   reason text,
+  server_name text,
+  workflow_version integer,
+  next_at timestamp with time zone,
   constraint fired_ticks_have_a_job CHECK ((outcome = 'fired'::baton.tick_outcome) = (job_id IS NOT NULL)),
   constraint skipped_ticks_have_a_reason CHECK ((outcome = 'skipped'::baton.tick_outcome) = (reason IS NOT NULL))
 ) partition by range (at);

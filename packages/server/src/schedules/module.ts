@@ -41,8 +41,8 @@ export function scheduleModule(
     holdMs: tickHook.timeoutMs + HOLD_MARGIN_MS,
     wake,
   };
-  const { payloadBytesMax } = core;
-  const schedules: ScheduleParts = { owners, payloadBytesMax, kinds, gate, ...work };
+  const { name: serverName, payloadBytesMax } = core;
+  const schedules: ScheduleParts = { owners, serverName, payloadBytesMax, kinds, gate, ...work };
   const tickGate = new TickGate({ ...core, announce }, schedules, tickHook);
   gateLoop.add(GATE_LOOP, core.loops.measured(GATE_LOOP, tickGate.passOnce));
   gateLoop.start();

@@ -58,6 +58,7 @@ export async function aScheduler(
     kinds: new Map(),
     gate: undefined,
     owners,
+    serverName: "test-server",
     payloadBytesMax: 1_000,
     insertJobs,
   };

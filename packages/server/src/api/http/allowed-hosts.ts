@@ -8,7 +8,7 @@ import { AppError } from "../../base/errors.ts";
 import { isLoopback } from "../../config/config.ts";
 
 /** Probes name a pod or a machine by its address, which no setting can know; the answers tell nothing but health. */
-const OPEN_ROUTES = new Set(["/health", "/ready"]);
+const OPEN_ROUTES = new Set(["/health", "/ready", "/actuator/health"]);
 const READING_METHODS = new Set(["GET", "HEAD", "OPTIONS"]);
 const SHOWN_CHARACTERS_MAX = 200;
 

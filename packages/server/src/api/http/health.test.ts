@@ -3,6 +3,12 @@ import { describe, it } from "node:test";
 import { anHttpApp } from "../../../test/http-app.ts";
 
 describe("the health door", () => {
+  it("answers /actuator/health as Spring does", async () => {
+    const response = await anHttpApp({ isReady: async () => true }).inject("/actuator/health");
+
+    assert.deepEqual([response.statusCode, response.json()], [200, { status: "UP" }]);
+  });
+
   it("answers /health without looking at anything", async () => {
     const response = await anHttpApp().inject("/health");
 

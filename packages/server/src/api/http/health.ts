@@ -1,4 +1,5 @@
 import { Type } from "@fastify/type-provider-typebox";
+import type { FastifyRequest } from "fastify";
 import type { Entrance } from "../../app/entrance.ts";
 import { LOCAL_ADMINISTRATOR } from "../../base/scope.ts";
 import type { HttpApp } from "./app.ts";
@@ -7,6 +8,14 @@ export const PLAIN_TEXT = "text/plain; charset=utf-8";
 
 /** `/health` and `/ready` for load balancers and probes, with the answers that clients of `proto.MasterService` expect. */
 export function healthDoor(app: HttpApp, entrance: Entrance): void {
+  const isServerReady = async ({ log }: FastifyRequest): Promise<boolean> => {
+    const operations = await entrance.enterAs(LOCAL_ADMINISTRATOR);
+    return operations.isReady().catch((error: unknown) => {
+      log.warn({ err: error }, "readiness is unknown");
+      return false;
+    });
+  };
+
   app.get(
     "/health",
     {
@@ -35,14 +44,15 @@ export function healthDoor(app: HttpApp, entrance: Entrance): void {
       },
     },
     async (request, reply) => {
-      const operations = await entrance.enterAs(LOCAL_ADMINISTRATOR);
-      const isReady = await operations.isReady().catch((error: unknown) => {
-        request.log.warn({ err: error }, "readiness is unknown");
-        return false;
-      });
+      const isReady = await isServerReady(request);
       void reply.code(isReady ? 200 : 503).type(PLAIN_TEXT);
       return reply.send(isReady ? "READY" : "NOT READY");
     },
+  );
+
+  // Spring's health check, which the probes of Conductor and scheduledwf call.
+  app.get("/actuator/health", { schema: { hide: true } }, async (request, reply) =>
+    (await isServerReady(request)) ? { status: "UP" } : reply.code(503).send({ status: "DOWN" }),
   );
 }
 

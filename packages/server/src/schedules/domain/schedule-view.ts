@@ -64,6 +64,12 @@ export interface StartView {
   /** The job or run. Absent: nothing could be started, for this reason. */
   readonly jobId: string | undefined;
   readonly reason: string | undefined;
+  readonly serverName: string | undefined;
+  readonly workflowVersion: number | undefined;
+  /** When the schedule was due next, at that time. */
+  readonly nextAt: Date | undefined;
+  /** Of the start before it. */
+  readonly previousAt: Date | undefined;
 }
 
 /** The next ticks of a rule. */

@@ -193,6 +193,10 @@ export const SCHEDULE_READS = {
         at: row.at,
         jobId: row.job_id ?? undefined,
         reason: row.reason ?? undefined,
+        serverName: row.server_name ?? undefined,
+        workflowVersion: row.workflow_version ?? undefined,
+        nextAt: row.next_at ?? undefined,
+        previousAt: row.previous_at ?? undefined,
       }));
     },
   }),

@@ -18,13 +18,20 @@ export interface NewTick {
   readonly isCountExact: boolean;
   readonly jobId: string | undefined;
   readonly reason: string | undefined;
+  readonly workflowVersion: number | undefined;
+  /** When the schedule was due next. */
+  readonly nextMs?: number | undefined;
 }
 
 /**
  * Writes entries, in order, and one event for each outcome and namespace. The event names the schedules; its instant is that of
  * the entries.
  */
-export async function tickInsert(tx: Db, ticks: readonly NewTick[]): Promise<void> {
+export async function tickInsert(
+  tx: Db,
+  serverName: string,
+  ticks: readonly NewTick[],
+): Promise<void> {
   const events = [...Map.groupBy(ticks, (tick) => `tick_${tick.outcome} ${tick.namespaceId}`)];
   const kinds = events.map(([key]) => key.split(" ")[0]);
   const namespaceIds = events.map(([, [first]]) => first?.namespaceId ?? 0);
@@ -40,9 +47,11 @@ export async function tickInsert(tx: Db, ticks: readonly NewTick[]): Promise<voi
              as event(kind, namespace_id, data)
     )
     insert into baton.tick
-      (schedule_id, nominal_at, last_nominal_at, tick_count, is_count_exact, outcome, cause, job_id, reason)
+      (schedule_id, nominal_at, last_nominal_at, tick_count, is_count_exact, outcome, cause, job_id, reason,
+       server_name, workflow_version, next_at)
     select schedule_id, to_timestamp(nominal_ms / 1000.0::float8), to_timestamp(last_nominal_ms / 1000.0::float8), count,
-           is_inexact is null, outcome::baton.tick_outcome, cause::baton.tick_cause, job_id::uuid, reason
+           is_inexact is null, outcome::baton.tick_outcome, cause::baton.tick_cause, job_id::uuid, reason,
+           ${serverName}::text, workflow_version::integer, to_timestamp(next_ms::float8 / 1000)
       from (select unnest(${uuidArray(ticks.map((tick) => tick.scheduleId))}::uuid[]) as schedule_id,
                    unnest(${bigintArray(ticks.map((tick) => tick.nominalMs))}::bigint[]) as nominal_ms,
                    unnest(${bigintArray(ticks.map((tick) => tick.lastNominalMs))}::bigint[]) as last_nominal_ms,
@@ -51,7 +60,9 @@ export async function tickInsert(tx: Db, ticks: readonly NewTick[]): Promise<voi
                    unnest(${textArray(ticks.map((tick) => tick.outcome))}::text[]) as outcome,
                    unnest(${textArray(ticks.map((tick) => tick.cause))}::text[]) as cause,
                    unnest(${textArray(ticks.map((tick) => tick.jobId))}::text[]) as job_id,
-                   unnest(${textArray(ticks.map((tick) => tick.reason))}::text[]) as reason) as given`,
+                   unnest(${textArray(ticks.map((tick) => tick.reason))}::text[]) as reason,
+                   unnest(${textArray(ticks.map((tick) => tick.workflowVersion?.toString()))}::text[]) as workflow_version,
+                   unnest(${textArray(ticks.map((tick) => tick.nextMs?.toString()))}::text[]) as next_ms) as given`,
     "tick_insert",
   );
 }
@@ -100,6 +111,10 @@ export interface StartRow {
   readonly nominal_at: Date;
   readonly job_id: string | null;
   readonly reason: string | null;
+  readonly server_name: string | null;
+  readonly workflow_version: number | null;
+  readonly next_at: Date | null;
+  readonly previous_at: Date | null;
 }
 
 export interface StartPage {
@@ -119,10 +134,14 @@ export function tickStarts(
   { schedules, reasonsLeftOut, limitEach, limit }: StartPage,
 ): Promise<readonly StartRow[]> {
   return db.query<StartRow>(sql`
-    select schedule.name as schedule, tick.at, tick.nominal_at, tick.job_id, tick.reason
+    select schedule.name as schedule, tick.at, tick.nominal_at, tick.job_id, tick.reason, tick.server_name, tick.next_at,
+           coalesce(tick.workflow_version,
+                    (select workflow_version from baton.run where id = tick.job_id),
+                    (select workflow_version from baton.run_finished where id = tick.job_id limit 1)) as workflow_version,
+           lag(tick.at) over (partition by schedule.id order by tick.number) as previous_at
       from baton.schedule
      cross join lateral
-           (select at, number, nominal_at, job_id, reason
+           (select at, number, nominal_at, job_id, reason, server_name, workflow_version, next_at
               from baton.tick
              where schedule_id = schedule.id
                and (outcome = 'fired' or (outcome = 'skipped' and reason <> all(${reasonsLeftOut}::text[])))

@@ -39,6 +39,7 @@ import { tickInsert, type NewTick } from "../store/tick.ts";
 /** What firing needs from the rest of the engine. */
 export interface ScheduleParts extends OwnedWork {
   readonly owners: JobOwners;
+  readonly serverName: string;
   readonly payloadBytesMax: number;
   readonly kinds: CustomKinds;
   /** Absent: no plugin is asked before a tick fires. */
@@ -236,7 +237,7 @@ export async function writeSchedules(
   const [inserted] = await Promise.all([
     starts.length === 0 ? NO_EFFECTS : startTicks(tx, parts, starts),
     store.scheduleAdvance(tx, written.map(advancedRow)),
-    ticks.length === 0 ? undefined : tickInsert(tx, ticks),
+    ticks.length === 0 ? undefined : tickInsert(tx, parts.serverName, ticks),
     resumedIds.length === 0 ? undefined : store.scheduleResume(tx, resumedIds),
     pauses.length === 0 ? undefined : store.schedulePause(tx, pauses),
   ]);
@@ -321,7 +322,7 @@ function withJobs(parts: ScheduleParts, change: ScheduleChange, skip?: Skip): Wr
     ticks: [
       ...entries.map((entry) => skippedRow(row, entry)),
       ...(parts.gate === undefined ? starts.map(({ tick }) => firedRow(row, tick)) : []),
-    ],
+    ].map((tick) => ({ ...tick, nextMs: advance.dueMs })),
   };
 }
 
@@ -370,22 +371,30 @@ export function makeJob(
 }
 
 /** What the ledger needs of a schedule. */
-type Ledger = Pick<store.DueSchedule, "id" | "namespace_id">;
+type Ledger = Pick<store.DueSchedule, "id" | "namespace_id" | "target">;
 
 export function firedRow(
-  { id: scheduleId, namespace_id: namespaceId }: Ledger,
+  { id: scheduleId, namespace_id: namespaceId, target }: Ledger,
   { nominalMs, jobId, cause }: Pick<StartedTick, "nominalMs" | "jobId" | "cause">,
 ): NewTick {
   const range = { lastNominalMs: nominalMs, count: 1, isCountExact: true };
-  const common = { scheduleId, namespaceId, cause, reason: undefined };
+  const workflowVersion = target.run?.version;
+  const common = { scheduleId, namespaceId, workflowVersion, cause, reason: undefined };
   return { ...common, outcome: "fired", nominalMs, ...range, jobId };
 }
 
 export function skippedRow(
-  { id: scheduleId, namespace_id: namespaceId }: Ledger,
+  { id: scheduleId, namespace_id: namespaceId, target }: Ledger,
   entry: LedgerEntry,
 ): NewTick {
-  const common = { scheduleId, namespaceId, cause: "rule", jobId: undefined } as const;
+  const workflowVersion = target.run?.version;
+  const common = {
+    scheduleId,
+    namespaceId,
+    workflowVersion,
+    cause: "rule",
+    jobId: undefined,
+  } as const;
   if (entry.outcome === "buffered") {
     const { outcome, nominalMs } = entry;
     const range = { lastNominalMs: nominalMs, count: 1, isCountExact: true };

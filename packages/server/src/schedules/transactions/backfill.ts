@@ -76,7 +76,7 @@ export function backfillOnce(
       })
       .filter(({ outcome }) => parts.gate === undefined || outcome === "skipped");
     await Promise.all([
-      ledger.length === 0 ? undefined : tickInsert(tx, ledger),
+      ledger.length === 0 ? undefined : tickInsert(tx, parts.serverName, ledger),
       store.backfillAdvance(tx, id, last && last.nominalMs + 1),
     ]);
     return mergeEffects(effects);

@@ -7,7 +7,7 @@ import { NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
 import type { OwnedJob } from "../../engine/transactions/job-owner.ts";
 import { settleTicks, skippedTick } from "../domain/advance-schedule.ts";
 import { pendingTickDelete, type PendingTick } from "../store/pending-tick.ts";
-import { tickInsert } from "../store/tick.ts";
+import { tickInsert, type NewTick } from "../store/tick.ts";
 import {
   advancing,
   firedRow,
@@ -39,14 +39,16 @@ export function endPendingTick(
       row.policy.overlap === "cancel_running" &&
       schedule.state.buffered.length > 0;
     const end = isReplaced ? REPLACED : verdict;
+    const write = (tick: NewTick): Promise<void> =>
+      tickInsert(tx, parts.serverName, [{ ...tick, nextMs: row.due_ms ?? undefined }]);
     if ("spec" in end) {
       const [effects] = await Promise.all([
         parts.insertJobs(tx, [end]),
-        tickInsert(tx, [firedRow(row, { jobId, nominalMs, cause })]),
+        write(firedRow(row, { jobId, nominalMs, cause })),
       ]);
       return effects;
     }
-    await tickInsert(tx, [{ ...skippedRow(row, skippedTick(nominalMs, end.reason)), cause }]);
+    await write({ ...skippedRow(row, skippedTick(nominalMs, end.reason)), cause });
     if (cause === "backfill") return NO_EFFECTS;
     // It has not run, so the next tick's `previousTime` must not be its time.
     const { firedMs } = schedule.state;

@@ -110,6 +110,14 @@ export function withoutTemplates(value: Readonly<Record<string, unknown>>): obje
   return asObject(readJson(JSON.stringify(value).replaceAll("${", () => "$${")));
 }
 
+/** What scheduledwf's API keeps beside its schedules. */
+export const ScheduledWfOrigin = z.object({
+  wfInput: Payload,
+  ownerApp: z.string().nullish(),
+  createdBy: z.string(),
+  updatedBy: z.string(),
+});
+
 /** As Conductor shows a schedule; undefined for one that starts no workflow, or not by a cron line. */
 export function scheduleJson(view: ScheduleView): object | undefined {
   const { name, rule, policy, target, pause } = view;
@@ -150,7 +158,7 @@ function cronSchedulesOf(rule: ScheduleRule, usualZoneId: string): readonly obje
 const WithStart = z.object({ startWorkflowRequest: Payload });
 
 /** As it was sent. A schedule that another door took has its workflow and its input. */
-function startRequestOf({ target: { job, run, origin } }: ScheduleView): object {
+export function startRequestOf({ target: { job, run, origin } }: ScheduleView): object {
   const sent = WithStart.safeParse(origin).data?.startWorkflowRequest;
   const { version, correlationId } = run ?? {};
   const own = {
@@ -171,6 +179,8 @@ function springLine({ dialect = "standard" }: ScheduleRule, line: string): strin
 export function scheduledExecution(start: StartView, schedule: ScheduleView): object {
   const { jobId, reason, nominalAt, at } = start;
   const workflowName = workflowOf(schedule.target.job);
+  const { workflowVersion: version } = start;
+  const request = startRequestOf(schedule);
   return {
     // Those that started nothing have no id of their own.
     executionId: jobId ?? `${schedule.id}-${nominalAt.getTime()}`,
@@ -180,7 +190,10 @@ export function scheduledExecution(start: StartView, schedule: ScheduleView): ob
     workflowName,
     workflowId: jobId,
     reason,
-    startWorkflowRequest: startRequestOf(schedule),
+    startWorkflowRequest: {
+      ...request,
+      ...(schedule.target.run?.version && version && { version }),
+    },
     state: jobId === undefined ? "FAILED" : "EXECUTED",
     zoneId: schedule.rule.timeZone ?? "UTC",
   };

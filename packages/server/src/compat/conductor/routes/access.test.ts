@@ -50,6 +50,52 @@ describe("Conductor's API with access control", () => {
     assert.deepEqual(open, OPEN);
   });
 
+  it("keeps the input of a schedule that a caller without payloads:read posts back", async () => {
+    const permissions = (await engine.operations.whoAmI()).permissions.filter(
+      (one) => one !== "payloads:read",
+    );
+    await engine.operations.rolePut({ name: "planner", permissions });
+    const send = async (role: string, url: string, payload?: object) => {
+      const { key } = await engine.operations.keyCreate({ name: role, roles: [role] });
+      const [method, headers] = [payload ? "POST" : "GET", { authorization: key }] as const;
+      const answer = await app.inject({
+        method,
+        url: `/api${url}`,
+        headers,
+        ...(payload && { payload }),
+      });
+      assert.equal(answer.statusCode, 200, answer.body);
+      return answer.body;
+    };
+    const [input, cronExpression] = [{ card: "4111" }, "0 0 9 1 1 ?"];
+    const tasks = [{ name: "ask", taskReferenceName: "ask", type: "HUMAN" }];
+    await send("admin", "/metadata/workflow", { name: "bill", version: 1, tasks });
+
+    for (const [path, name, sent] of [
+      [
+        "/scheduler/schedules",
+        "yearly",
+        { name: "yearly", startWorkflowRequest: { name: "bill", input } },
+      ],
+      [
+        "/scheduling/metadata/scheduleWf",
+        "bill",
+        { wfName: "bill", status: "SHUTDOWN", wfInput: input },
+      ],
+    ] as const) {
+      await send("admin", path, { ...sent, cronExpression });
+      const shown = await send("planner", `${path}/${name}`);
+      const answer = await send("planner", path, {
+        ...JSON.parse(shown),
+        cronExpression: "0 0 8 1 1 ?",
+      });
+
+      assert.doesNotMatch(shown + answer, /"4111"/);
+      assert.match(await send("admin", `${path}/${name}`), /^(?=.*"4111")(?=.*0 0 8)/);
+      assert.match((await engine.operations.scheduleGet(name)).target.job.input, /"4111"/);
+    }
+  });
+
   it("takes the end of a task only from those who may run it, whoever polled it", async () => {
     const aKey = async (role: string, limits: object = {}): Promise<string> =>
       (await engine.operations.keyCreate({ name: role, roles: [role], ...limits })).key;

@@ -103,8 +103,8 @@ export function conductorDoor(app: HttpApp, options: ConductorDoorOptions): void
     taskSearchRoutes(scope);
     bulkRoutes(scope);
     queueRoutes(scope);
-    schedulerRoutes(scope);
-    scheduledWorkflowRoutes(scope);
+    schedulerRoutes(scope, entrance);
+    scheduledWorkflowRoutes(scope, entrance);
     eventRoutes(scope);
     settingRoutes(scope);
     removalRoutes(scope);

@@ -3,9 +3,11 @@
  * that have the name of the workflow that they start. All servers fire all schedules together, so SHUTDOWN and DELETE stop them
  * everywhere.
  */
+import type { FastifyRequest } from "fastify";
 import { z } from "zod";
 
 import type { HttpApp } from "../../../api/http/app.ts";
+import type { Entrance } from "../../../app/entrance.ts";
 import type { Operations } from "../../../app/operations.ts";
 import { AppError } from "../../../base/errors.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
@@ -14,11 +16,19 @@ import type { ServerView } from "../../../engine/domain/views/server-view.ts";
 import type { ScheduleTarget } from "../../../schedules/domain/schedule-spec.ts";
 import type { ScheduleView, StartView } from "../../../schedules/domain/schedule-view.ts";
 import { option, Payload } from "../domain/json-schemas.ts";
-import { withoutTemplates } from "../domain/schedule.ts";
+import { ScheduledWfOrigin, withoutTemplates } from "../domain/schedule.ts";
 import { asObject } from "../domain/system-output.ts";
 import { invalid, read } from "./conductor-error.ts";
 import { inputTemplateOf } from "./executions.ts";
-import { callerOf, deleteSchedule, startsOf, workflowSchedules } from "./scheduler.ts";
+import {
+  callerOf,
+  deleteSchedule,
+  isEmpty,
+  nameTaken,
+  replacedSchedule,
+  startsOf,
+  workflowSchedules,
+} from "./scheduler.ts";
 import { PageQuery } from "./search-query.ts";
 
 const hide = { schema: { hide: true } } as const;
@@ -47,10 +57,10 @@ const ScheduledQuery = PageQuery.extend({
 });
 type ScheduledQuery = z.infer<typeof ScheduledQuery>;
 
-export function scheduledWorkflowRoutes(app: HttpApp): void {
+export function scheduledWorkflowRoutes(app: HttpApp, entrance: Entrance): void {
   const path = "/scheduling/metadata/scheduleWf";
-  app.post(path, hide, async ({ operations, body }, reply) => {
-    await register(operations, body);
+  app.post(path, hide, async (request, reply) => {
+    await register(entrance, request);
     return reply.send();
   });
   app.put(`${path}/:name`, hide, async ({ operations, params, query }, reply) => {
@@ -96,19 +106,28 @@ export function scheduledWorkflowRoutes(app: HttpApp): void {
     app.get(`/scheduler/scheduled/workflows/executions${end}`, hide, async (request) => {
       const wanted = read(ScheduledQuery, request.query);
       const manager = await managerOf(request.operations, wanted);
-      const all = manager ? await startsOf(request.operations) : [];
-      const found = all.filter(([, schedule]) => isWanted(wanted)(schedule));
-      return pageOf(wanted, found, ([start, schedule]) => execution(start, schedule, manager));
+      // A node that is gone has its history, and no manager.
+      const node = wanted.managerId === undefined ? wanted.nodeAddress : (manager?.name ?? "");
+      const found = (await startsOf(request.operations)).filter(
+        ([{ serverName }, schedule]) =>
+          isWanted(wanted)(schedule) && (node === undefined || serverName === node),
+      );
+      const servers = await request.operations.serverList();
+      return pageOf(wanted, found, ([start, schedule]) => execution(start, schedule, servers));
     });
   }
 }
 
-async function register(operations: Operations, body: unknown): Promise<void> {
+async function register(entrance: Entrance, request: FastifyRequest): Promise<void> {
+  const { operations, body } = request;
   const definition = read(Definition, body);
-  const { wfName: name, wfVersion, status, cronExpression, wfInput } = definition;
+  const { wfName: name, wfVersion, status, cronExpression } = definition;
   const version = wfVersion ?? 1;
   await requireWorkflow(operations, name, version);
-  const old = await findDefinition(operations, name);
+  const { old, isHidden } = await replacedSchedule(entrance, request, name);
+  const stored = ScheduledWfOrigin.safeParse(old?.target.origin).data;
+  if (old !== undefined && stored === undefined) throw nameTaken(name);
+  const wfInput = isHidden && isEmpty(definition.wfInput) ? stored?.wfInput : definition.wfInput;
   if (old !== undefined && old.pause === undefined) {
     const message =
       "ScheduleWfDef already running. Cannot accept register. First SHUTDOWN or DELETE scheduler.";
@@ -174,19 +193,12 @@ async function findDefinition(
   return (await workflowSchedules(operations, name)).find(isDefinition);
 }
 
-const Origin = z.object({
-  wfInput: Payload,
-  ownerApp: z.string().nullish(),
-  createdBy: z.string(),
-  updatedBy: z.string(),
-});
-
 function inputOf({ origin, job }: ScheduleTarget): object {
-  return Origin.safeParse(origin).data?.wfInput ?? asObject(readJson(job.input));
+  return ScheduledWfOrigin.safeParse(origin).data?.wfInput ?? asObject(readJson(job.input));
 }
 
 function definitionJson({ name, target, rule, pause, ...view }: ScheduleView): object {
-  const origin = Origin.safeParse(target.origin).data;
+  const origin = ScheduledWfOrigin.safeParse(target.origin).data;
   return {
     wfName: name,
     wfVersion: target.run?.version ?? 1,
@@ -253,19 +265,20 @@ function scheduledWorkflow(schedule: ScheduleView, manager: ServerView | undefin
 }
 
 function execution(
-  { jobId, reason, at }: StartView,
-  schedule: ScheduleView,
-  manager: ServerView | undefined,
+  { jobId, reason, at, serverName, workflowVersion, nextAt, previousAt }: StartView,
+  { name, target }: ScheduleView,
+  servers: readonly ServerView[],
 ): object {
-  const { name, target, nextAt } = schedule;
   return {
     schedulerId: name,
     name,
     wfName: workflowOf(target.job),
-    wfVersion: target.run?.version ?? 1,
-    nodeAddress: manager?.name,
-    managerRefId: manager?.id,
+    wfVersion: workflowVersion,
+    nodeAddress: serverName,
+    managerRefId: servers.find((server) => server.name === serverName)?.id,
     executedAt: dayFirst(at),
+    // In scheduledwf, an execution ends when its workflow has started.
+    lastExecutionEndedAt: previousAt && dayFirst(previousAt),
     nextRunAt: nextAt && dayFirst(nextAt),
     triggerId: jobId,
     executionStatus: jobId === undefined ? "FAILURE" : "SUCCESS",

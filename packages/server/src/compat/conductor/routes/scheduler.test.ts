@@ -275,6 +275,45 @@ describe("schedules of scheduledwf", () => {
     assert.equal((await door.call("PUT", `${PATH}/late?status=RUN`)).status, 400);
   });
 
+  it("shows the version, node and times of each execution as they were", async () => {
+    for (const version of [1, 2])
+      await door.json("POST", "/metadata/workflow", { ...WORKFLOW, name: "old", version });
+    await door.json("POST", PATH, definition("old", { cronExpression: "* * * * * ?" }));
+    const list = (query: string): Promise<Found> =>
+      door.json("GET", `/scheduler/scheduled/workflows/executions?name=old${query}`);
+    await until(async () => (await list("")).totalHits > 1);
+    await door.json("PUT", `${PATH}/old?status=SHUTDOWN`);
+    const ran = await list("");
+    await door.json("POST", PATH, definition("old", { wfVersion: 2, cronExpression: ONCE_A_YEAR }));
+
+    assert.deepEqual(await list("&nodeAddress=test-server"), ran);
+    assert.equal((await list("&nodeAddress=another")).totalHits, 0);
+    const [second, first] = ran.results.slice(-2);
+    assert.partialDeepStrictEqual(second, { wfVersion: 1, nodeAddress: "test-server" });
+    assert.equal(second?.["lastExecutionEndedAt"], first?.["executedAt"]);
+    assert.notEqual(second?.["nextRunAt"], first?.["nextRunAt"]);
+  });
+
+  it("replaces no schedule of Conductor's own scheduler, nor is replaced by one", async () => {
+    for (const name of ["x", "y"])
+      await door.json("POST", "/metadata/workflow", { ...WORKFLOW, name, version: 1 });
+    const other = { cronExpression: ONCE_A_YEAR, startWorkflowRequest: { name: "close" } };
+    await door.json("POST", "/scheduler/schedules", { ...other, name: "x" });
+    await door.json("POST", PATH, definition("y"));
+
+    const answers = [
+      await door.call("POST", PATH, definition("x")),
+      await door.call("POST", "/scheduler/schedules", { ...other, name: "y" }),
+    ];
+
+    assert.deepEqual(
+      answers.map(({ status }) => status),
+      [409, 409],
+    );
+    assert.partialDeepStrictEqual(await door.json("GET", "/scheduler/schedules/x"), other);
+    await door.json("GET", `${PATH}/y`);
+  });
+
   it("names the servers that fire schedules", async () => {
     const [manager] = await door.json<readonly Readonly<Record<string, unknown>>[]>(
       "GET",

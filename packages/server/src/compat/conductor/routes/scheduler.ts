@@ -1,7 +1,10 @@
 /** `/api/scheduler/schedules`: schedules that start workflows. */
+import type { FastifyRequest } from "fastify";
 import { z } from "zod";
 
 import type { HttpApp } from "../../../api/http/app.ts";
+import { memberOf } from "../../../api/http/json-body.ts";
+import type { Entrance } from "../../../app/entrance.ts";
 import type { Operations } from "../../../app/operations.ts";
 import { AppError } from "../../../base/errors.ts";
 import { LIST_LIMIT_MAX } from "../../../base/limits.ts";
@@ -11,9 +14,12 @@ import type { ScheduleView, StartView } from "../../../schedules/domain/schedule
 import {
   ConductorSchedule,
   scheduledExecution,
+  ScheduledWfOrigin,
   scheduleJson,
+  startRequestOf,
   translateSchedule,
 } from "../domain/schedule.ts";
+import { asObject } from "../domain/system-output.ts";
 import { inBulk } from "./bulk.ts";
 import { invalid, read } from "./conductor-error.ts";
 import { inputTemplateOf } from "./executions.ts";
@@ -42,10 +48,8 @@ const NextQuery = z.object({
 const NextOfOne = z.object({ count: z.coerce.number().int().min(1).default(PREVIEW_MAX) });
 const HistoryQuery = z.object({ limit: z.coerce.number().int().min(1).default(10) });
 
-export function schedulerRoutes(app: HttpApp): void {
-  app.post("/scheduler/schedules", hide, async ({ operations, body }) =>
-    saveSchedule(operations, body),
-  );
+export function schedulerRoutes(app: HttpApp, entrance: Entrance): void {
+  app.post("/scheduler/schedules", hide, async (request) => saveSchedule(entrance, request));
   app.get("/scheduler/schedules", hide, async ({ operations, query }) => {
     const { workflowName } = read(ListQuery, query);
     return (await workflowSchedules(operations, workflowName)).flatMap(
@@ -130,10 +134,27 @@ export function schedulerRoutes(app: HttpApp): void {
   });
 }
 
-async function saveSchedule(operations: Operations, body: unknown): Promise<object | undefined> {
-  const schedule = read(ConductorSchedule, body);
-  const { name, startWorkflowRequest: start } = schedule;
-  const old = await find(operations, name);
+async function saveSchedule(
+  entrance: Entrance,
+  request: FastifyRequest,
+): Promise<object | undefined> {
+  const { operations } = request;
+  const given = read(ConductorSchedule, request.body);
+  const { name } = given;
+  const { old, isHidden } = await replacedSchedule(entrance, request, name);
+  const isSameWorkflow = old && workflowOf(old.target.job) === given.startWorkflowRequest.name;
+  const isOfExtension = ScheduledWfOrigin.safeParse(old?.target.origin).success;
+  if (old && (!scheduleJson(old) || (isOfExtension && !isSameWorkflow))) throw nameTaken(name);
+  const body = asObject(request.body);
+  const wanted = asObject(memberOf(body, "startWorkflowRequest"));
+  // What such a caller was shown as empty stays.
+  const kept = isHidden && isSameWorkflow ? startRequestOf(old) : {};
+  const unseen = ["input", "taskToDomain", "priority"]
+    .filter((field) => field in kept && isEmpty(memberOf(wanted, field)))
+    .map((field) => [field, memberOf(kept, field)] as const);
+  const whole = { ...body, startWorkflowRequest: { ...wanted, ...Object.fromEntries(unseen) } };
+  const schedule = read(ConductorSchedule, whole);
+  const start = schedule.startWorkflowRequest;
   const sent = ConductorSchedule.safeParse(old?.target.origin).data;
   const by = await callerOf(operations);
   const inputTemplate = await inputTemplateOf(operations, start);
@@ -142,7 +163,7 @@ async function saveSchedule(operations: Operations, body: unknown): Promise<obje
     throw invalid([{ field: translated.field, message: translated.problem }]);
   }
   const origin = {
-    ...(typeof body === "object" && body),
+    ...whole,
     createdBy: sent?.createdBy ?? schedule.createdBy ?? by,
     updatedBy: schedule.updatedBy ?? by,
   };
@@ -164,13 +185,39 @@ export async function callerOf(operations: Operations): Promise<string> {
   return name === LOCAL_ADMINISTRATOR.name ? "" : name;
 }
 
-async function find(operations: Operations, name: string): Promise<ScheduleView | undefined> {
+/**
+ * The schedule that a request would replace, with its input.
+ *
+ * @returns isHidden: the caller may not read that input
+ */
+export async function replacedSchedule(
+  entrance: Entrance,
+  { operations, headers }: FastifyRequest,
+  name: string,
+): Promise<{ readonly old: ScheduleView | undefined; readonly isHidden: boolean }> {
+  const { permissions, namespaces } = await operations.whoAmI();
   try {
-    return await operations.scheduleGet(name);
+    const old = await operations.scheduleGet(name);
+    if (permissions.includes("payloads:read")) return { old, isHidden: false };
+    const own = namespaces?.length === 1 ? namespaces[0] : undefined;
+    const namespace = headers["baton-namespace"]?.toString() ?? own;
+    const reader = await entrance.enterAs(LOCAL_ADMINISTRATOR, namespace);
+    return { old: await reader.scheduleGet(name), isHidden: true };
   } catch (error) {
-    if (error instanceof AppError && error.code === "schedule_not_found") return undefined;
-    throw error;
+    if (!(error instanceof AppError) || error.code !== "schedule_not_found") throw error;
+    return { old: undefined, isHidden: false };
   }
+}
+
+/** As a hidden value is shown: absent, 0 or `{}`. */
+export function isEmpty(value: unknown): boolean {
+  return !value || (typeof value === "object" && Object.keys(value).length === 0);
+}
+
+/** The schedules of all APIs share their names. */
+export function nameTaken(name: string): AppError {
+  const message = `Cannot save schedule "${name}": another API has made a different schedule of that name. Delete that one first.`;
+  return new AppError("unique_conflict", message, { name });
 }
 
 /** Deleting what is not there is no error in Conductor. */
