@@ -1,6 +1,5 @@
 /** The compiled schemas of one thread, and checks with a time limit. */
-import { createContext, Script } from "node:vm";
-
+import { withinTime } from "../../../base/within-time.ts";
 import { compileSchema, type InputSchema, type SchemaInput, type Verdict } from "./input-schema.ts";
 
 /** Characters of the schemas that are kept; a compiled one takes about ten times its text. */
@@ -49,21 +48,5 @@ export class InputSchemas {
       }
     });
     return verdicts;
-  }
-}
-
-const limited = createContext({});
-const callWork = new Script("work()");
-
-/** Runs a function, and stops it after this time. The limit costs 0.1 ms, a hundred times an ordinary check. */
-function withinTime(timeoutMs: number, work: () => unknown): void {
-  if (timeoutMs < 1) return;
-  limited["work"] = work;
-  try {
-    callWork.runInContext(limited, { timeout: Math.floor(timeoutMs) });
-  } catch (error) {
-    if (Reflect.get(Object(error), "code") !== "ERR_SCRIPT_EXECUTION_TIMEOUT") throw error;
-  } finally {
-    limited["work"] = undefined;
   }
 }
