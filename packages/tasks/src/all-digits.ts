@@ -47,3 +47,21 @@ export type ReadJson = (text: string) => unknown;
 export function resultReader(ctx: TaskContext, task: string): ReadJson {
   return ctx.job.task === task && ctx.inputText !== undefined ? readJson : JSON.parse;
 }
+
+/**
+ * Reads a result that was computed with doubles. A number that is the rounded form of just one integer of the input gets its digits back.
+ *
+ * @param input JSON text @param result JSON text
+ */
+export function withIntegersOf(input: string, result: string): unknown {
+  const sources = new Map<unknown, string | undefined>();
+  JSON.parse(input, (_key, value, { source }) => {
+    if (typeof value !== "number" || !/^-?\d{16,}$/.test(source)) return value;
+    sources.set(value, !sources.has(value) || sources.get(value) === source ? source : undefined);
+    return value;
+  });
+  return JSON.parse(result, (_key, value: unknown) => {
+    const source = sources.get(value);
+    return source === undefined ? value : JSON.rawJSON(source);
+  });
+}

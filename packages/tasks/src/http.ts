@@ -102,6 +102,10 @@ const input = z
       .describe(
         "Drop the body of a GET, retry after any unexpected status, and return JSON if the body is JSON, else text.",
       ),
+    allowGetBody: z
+      .boolean()
+      .default(false)
+      .describe("Send the body also with GET, as some search APIs expect."),
     timeoutMs: z
       .int()
       .min(1)
@@ -110,6 +114,12 @@ const input = z
       .describe(
         "Total timeout, from connect to last byte, redirects included; at most 15 minutes.",
       ),
+    readTimeoutMs: z
+      .int()
+      .min(1)
+      .max(TIMEOUT_MS_MAX)
+      .optional()
+      .describe("How long the server may send nothing; exact to about a second."),
     responseBytesMax: z
       .int()
       .min(0)
@@ -130,8 +140,8 @@ const input = z
     "expected at most one of body and bodyBase64",
   )
   .refine(
-    ({ method, body, bodyBase64, lenient }) =>
-      lenient || canHaveBody(method) || (body === undefined && bodyBase64 === undefined),
+    ({ body, bodyBase64, lenient, ...request }) =>
+      lenient || canHaveBody(request) || (body === undefined && bodyBase64 === undefined),
     "GET and HEAD have no body",
   );
 type Input = z.output<typeof input>;
@@ -150,6 +160,7 @@ export function httpTask(network: Network) {
         headers: requestHeaders(request, ctx),
         body: requestBody(request, ctx),
         timeoutMs: request.timeoutMs,
+        readTimeoutMs: request.readTimeoutMs,
         responseBytesMax: request.responseBytesMax,
         redirectsMax: request.redirectsMax,
         signal: ctx.signal,
@@ -210,12 +221,16 @@ function requestHeaders(request: Input, ctx: TaskContext): Headers {
   };
 }
 
-function canHaveBody(method: string): boolean {
-  return method !== "GET" && method !== "HEAD";
+function canHaveBody(request: {
+  readonly method: string;
+  readonly allowGetBody: boolean;
+}): boolean {
+  return request.method === "GET" ? request.allowGetBody : request.method !== "HEAD";
 }
 
-function requestBody({ method, body, bodyBase64 }: Input, ctx: TaskContext): Buffer | undefined {
-  if (!canHaveBody(method)) return undefined;
+function requestBody(request: Input, ctx: TaskContext): Buffer | undefined {
+  const { body, bodyBase64 } = request;
+  if (!canHaveBody(request)) return undefined;
   if (bodyBase64 !== undefined) return Buffer.from(bodyBase64, "base64");
   if (body === undefined) return undefined;
   return Buffer.from(

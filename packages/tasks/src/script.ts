@@ -3,7 +3,7 @@ import { availableParallelism } from "node:os";
 import { task } from "@baton/sdk";
 import { z } from "zod";
 
-import { exactInput, resultReader } from "./all-digits.ts";
+import { exactInput, resultReader, withIntegersOf } from "./all-digits.ts";
 import { fatal } from "./faults.ts";
 import { IsolatedPool, IsolationError, moduleBeside } from "./isolation/isolated-pool.ts";
 import type { ScriptRequest } from "./script/serve-scripts.ts";
@@ -23,6 +23,10 @@ const scriptInput = z.strictObject({
     .max(CODE_CHARACTERS_MAX)
     .describe("JavaScript. The result is what it returns, or the value of its last expression."),
   input: z.json().default(null).describe("What the script sees as input."),
+  keepIntegers: z
+    .boolean()
+    .default(false)
+    .describe("Restore all digits of large integers that the script passes on from its input."),
   timeoutMs: z
     .int()
     .min(1)
@@ -75,10 +79,11 @@ export function scriptTasks() {
       name: "script",
       description: "Runs a script in JavaScript that computes a value from its input.",
       input: scriptInput,
-      run: async ({ code, input, timeoutMs }, ctx): Promise<unknown> => {
+      run: async ({ code, input, keepIntegers, timeoutMs }, ctx): Promise<unknown> => {
         const text = JSON.stringify(exactInput(ctx, input, "input"));
         const request = { kind: "script", code, input: text, timeoutMs } as const;
-        return JSON.parse(await run(request, timeoutMs, ctx.signal));
+        const result = await run(request, timeoutMs, ctx.signal);
+        return keepIntegers ? withIntegersOf(text, result) : JSON.parse(result);
       },
     }),
     task({

@@ -41,6 +41,8 @@ export interface BoundedRequest {
   readonly body?: Buffer | undefined;
   /** From the first connect to the last byte, redirects included. */
   readonly timeoutMs: number;
+  /** How long the server may send nothing, to about a second. */
+  readonly readTimeoutMs?: number | undefined;
   readonly responseBytesMax: number;
   /** What a larger body does. @default "fail" */
   readonly overflow?: "fail" | "truncate" | undefined;
@@ -180,6 +182,8 @@ async function sendHop(
       method: hop.method,
       headers: mutableHeaders(hop.headers),
       body: hop.body ?? null,
+      headersTimeout: request.readTimeoutMs ?? 0,
+      bodyTimeout: request.readTimeoutMs ?? 0,
       signal,
     });
     const next = request.redirectsMax === 0 ? undefined : nextHop(hop, response);
