@@ -1,37 +1,77 @@
-/** Definitions of Conductor, as far as they are translated. What is absent may also be null; other members are ignored. */
+/** Definitions of Conductor, as far as Baton reads them. What is absent may also be null; other members are ignored. */
 import { z } from "zod";
 
-import { option, Payload } from "./json-schemas.ts";
+import { isJsonNumber, rounded } from "../../../base/json/exact-json.ts";
+import { Payload } from "./json-schemas.ts";
 
-const text = z.string().nullish();
-const flag = z.boolean().nullish();
-const count = option(z.int().min(0)).nullish();
+/** Conductor converts between texts, numbers and booleans where it can. */
+const Text = z.preprocess(
+  (value) => (isJsonNumber(value) || typeof value === "boolean" ? JSON.stringify(value) : value),
+  z.string(),
+);
+const Name = Text.pipe(z.string().min(1));
+const text = Text.nullish();
+const flag = z.preprocess(asFlag, z.boolean().nullish()).optional();
+const whole = (schema: z.ZodType<number>): z.ZodOptional<z.ZodType<number | null | undefined>> =>
+  z.preprocess(asInteger, schema.nullish()).optional();
+const count = whole(z.int().min(0));
+/** A count that Conductor does not check: less than 0 works as 0. */
+const amount = whole(z.int().transform((value) => Math.max(value, 0)));
+const references = z
+  .array(text)
+  .transform((all) => all.filter((one) => typeof one === "string"))
+  .nullish();
 const object = Payload.nullish();
 
+function asFlag(value: unknown): unknown {
+  if (typeof value === "number") return value !== 0;
+  if (value === "") return null;
+  return typeof value === "string" && /^(true|false)$/i.test(value) ? /^t/i.test(value) : value;
+}
+
+function asInteger(value: unknown): unknown {
+  if (value === "") return null;
+  const isNumber = isJsonNumber(value) || (typeof value === "string" && /^[+-]?\d+$/.test(value));
+  return isNumber ? Math.trunc(Number(rounded(value))) : value;
+}
+
+/** Earlier releases kept these members without reading them, so any value must pass. */
+function unchecked<Value>(schema: z.ZodType<Value>): z.ZodOptional<z.ZodType<Value | undefined>> {
+  return schema.optional().catch(undefined).optional();
+}
+
 export const ConductorTaskDef = z.looseObject({
-  name: z.string().min(1),
+  name: Name,
   description: text,
   retryCount: count,
   retryLogic: z.enum(["FIXED", "EXPONENTIAL_BACKOFF", "LINEAR_BACKOFF"]).nullish(),
-  retryDelaySeconds: count,
+  retryDelaySeconds: amount,
   maxRetryDelaySeconds: count,
   backoffScaleFactor: count,
-  backoffJitterMs: count,
+  backoffJitterMs: unchecked(amount),
   inputTemplate: object,
   timeoutPolicy: z.enum(["TIME_OUT_WF", "RETRY", "ALERT_ONLY"]).nullish(),
-  timeoutSeconds: count,
+  timeoutSeconds: amount,
   responseTimeoutSeconds: count,
   pollTimeoutSeconds: count,
   totalTimeoutSeconds: count,
-  concurrentExecLimit: count,
-  rateLimitPerFrequency: count,
-  rateLimitFrequencyInSeconds: count,
-  taskStatusListenerEnabled: flag,
+  concurrentExecLimit: amount,
+  rateLimitPerFrequency: amount,
+  rateLimitFrequencyInSeconds: amount,
+  taskStatusListenerEnabled: unchecked(flag),
 });
 export type ConductorTaskDef = z.infer<typeof ConductorTaskDef>;
 
-/** The definition that a task of a workflow brings along. Its name can be empty. */
-const InlineTaskDef = ConductorTaskDef.extend({ name: text.transform((name) => name ?? "") });
+/** The definition that a task of a workflow brings along. Conductor does not check it; its name can be empty. */
+const InlineTaskDef = ConductorTaskDef.extend({
+  name: text.transform((name) => name ?? ""),
+  retryCount: amount,
+  maxRetryDelaySeconds: amount,
+  backoffScaleFactor: amount,
+  responseTimeoutSeconds: amount,
+  pollTimeoutSeconds: amount,
+  totalTimeoutSeconds: amount,
+});
 
 /** What a task gives in a test, in place of its work. */
 export interface Mock {
@@ -87,14 +127,14 @@ export interface ConductorTask {
 const ConductorTask: z.ZodType<ConductorTask> = z.lazy(() =>
   z.looseObject({
     name: text,
-    taskReferenceName: z.string().min(1),
+    taskReferenceName: Name,
     type: text,
     inputParameters: object,
     optional: flag,
     permissive: flag,
     asyncComplete: flag,
     startDelay: count,
-    retryCount: count,
+    retryCount: amount,
     taskDefinition: InlineTaskDef.nullish(),
     dynamicTaskNameParam: text,
     caseValueParam: text,
@@ -102,13 +142,13 @@ const ConductorTask: z.ZodType<ConductorTask> = z.lazy(() =>
     evaluatorType: text,
     expression: text,
     scriptExpression: text,
-    decisionCases: z.record(z.string(), z.array(ConductorTask)).nullish(),
+    decisionCases: z.record(z.string(), Branch).nullish(),
     defaultCase: z.array(ConductorTask).nullish(),
-    forkTasks: z.array(z.array(ConductorTask)).nullish(),
-    joinOn: z.array(z.string()).nullish(),
-    defaultExclusiveJoinTask: z.array(z.string()).nullish(),
+    forkTasks: z.array(Branch).nullish(),
+    joinOn: references,
+    defaultExclusiveJoinTask: references,
     sink: text,
-    mock: z.object({ status: z.string(), output: Payload }).optional(),
+    mock: unchecked(z.object({ status: z.string(), output: Payload })),
     dynamicForkTasksParam: text,
     dynamicForkTasksInputParamName: text,
     dynamicForkJoinTasksParam: text,
@@ -118,16 +158,18 @@ const ConductorTask: z.ZodType<ConductorTask> = z.lazy(() =>
     subWorkflowParam: z
       .looseObject({
         name: text,
-        version: option(z.int32()).nullish(),
+        version: whole(z.int32()),
         taskToDomain: z.unknown().optional(),
         workflowDefinition: z.unknown().optional(),
         priority: z.unknown().optional(),
-        idempotencyKey: text,
-        idempotencyStrategy: text,
+        idempotencyKey: unchecked(text),
+        idempotencyStrategy: unchecked(text),
       })
       .nullish(),
   }),
 );
+
+const Branch = z.preprocess((tasks) => tasks ?? [], z.array(ConductorTask));
 
 /** A schema, or the name of one that is kept. */
 export const SchemaRef = z.looseObject({
@@ -139,22 +181,22 @@ export const SchemaRef = z.looseObject({
 export type SchemaRef = z.infer<typeof SchemaRef>;
 
 export const ConductorWorkflow = z.looseObject({
-  name: z.string().min(1),
+  name: Name,
   description: text,
-  version: option(z.int32().min(1)).nullish(),
-  schemaVersion: option(z.literal(2)).nullish(),
+  version: whole(z.int32().min(1)),
+  schemaVersion: whole(z.literal(2)),
   tasks: z.array(ConductorTask).min(1),
   outputParameters: object,
   inputTemplate: object,
   variables: object,
   restartable: flag,
   failureWorkflow: text,
-  failureWorkflowVersion: count,
+  failureWorkflowVersion: amount,
   timeoutPolicy: z.enum(["TIME_OUT_WF", "ALERT_ONLY"]).nullish(),
-  timeoutSeconds: count,
+  timeoutSeconds: amount,
   inputSchema: SchemaRef.nullish(),
   enforceSchema: flag,
-  workflowStatusListenerEnabled: flag,
+  workflowStatusListenerEnabled: unchecked(flag),
 });
 export type ConductorWorkflow = z.infer<typeof ConductorWorkflow>;
 

@@ -71,11 +71,13 @@ export function shownWorkflowTask(task: ConductorTask, taskDefs?: TaskDefs): obj
   const list = (tasks: readonly ConductorTask[]): readonly object[] =>
     tasks.map((one) => shownWorkflowTask(one, taskDefs));
   const { decisionCases, defaultCase, forkTasks, loopOver, subWorkflowParam, name } = task;
+  const own = task.taskDefinition;
   const inner = ConductorWorkflow.safeParse(subWorkflowParam?.workflowDefinition).data;
   return {
     ...TASK_DEFAULTS,
     ...(taskDefs && { taskDefinition: taskDefs(name ?? "", typeOf(task)) }),
     ...withoutNulls(task),
+    ...(own && { taskDefinition: shownTaskDef({ ...own, name: own.name || null }) }),
     ...(inner && {
       subWorkflowParam: { ...subWorkflowParam, workflowDefinition: shownWorkflow(inner) },
     }),
