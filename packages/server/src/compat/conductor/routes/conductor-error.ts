@@ -71,8 +71,8 @@ export function read<Shape>(schema: z.ZodType<Shape>, value: unknown): Shape {
   const result = schema.safeParse(value);
   if (result.success) return result.data;
   const problems = result.error.issues.map(({ path, message }) => ({
-    field: path.join("."),
-    message: `${path.join(".") || "the body"}: ${message}`,
+    field: z.core.toDotPath(path),
+    message: `${z.core.toDotPath(path) || "the body"}: ${message}`,
   }));
   throw invalid(problems);
 }

@@ -15,6 +15,7 @@ import type { Operations } from "../../../app/operations.ts";
 import { AppError } from "../../../base/errors.ts";
 import { exactJson } from "../../../base/json/exact-json.ts";
 import { LOCAL_ADMINISTRATOR } from "../../../base/scope.ts";
+import { parseJson } from "../domain/system-output.ts";
 import { WITHOUT_DEFINITION } from "../domain/task-definition.ts";
 import { PolledWorkers } from "../polled-workers.ts";
 import { adminRoutes } from "./admin.ts";
@@ -44,6 +45,10 @@ export interface ConductorDoorOptions {
 /** Paths below `/api/` that are not Conductor's. */
 const OTHER_PATHS = /^\/api\/(v1|jobs|job-status)(\/|\?|$)/;
 
+/** Routes whose body is a text. */
+const TEXT_ROUTES = /\/(tasks\/:\w+\/log|(secrets|environment)\/:name)$/;
+const MAYBE_QUOTED = "text/x-maybe-quoted";
+
 const hide = { schema: { hide: true } } as const;
 const KeyPair = z.object({ keyId: z.string(), keySecret: z.string() });
 
@@ -52,9 +57,7 @@ export function conductorDoor(app: HttpApp, options: ConductorDoorOptions): void
   const { entrance, longRequests, version } = options;
   app.setErrorHandler(answerConductorError);
   takeJsonOfAnyForm(app);
-  app.addContentTypeParser("text/plain", { parseAs: "string" }, (_request, text, done) =>
-    done(null, text),
-  );
+  takeTexts(app);
   const served = new Map<string, RegExp>();
   app.addHook("onRoute", ({ method, url }) => {
     served.set(`${String(method)} ${url}`, patternOf(url));
@@ -112,6 +115,21 @@ export function conductorDoor(app: HttpApp, options: ConductorDoorOptions): void
     const workers = new PolledWorkers({ outlivesServer: true, taskDefaults: WITHOUT_DEFINITION });
     taskRoutes(scope, { longRequests, workers });
     adminRoutes(scope, workers);
+  });
+}
+
+/** SDKs label the body of these routes as JSON, but only some of them put it in quotes. */
+function takeTexts(app: HttpApp): void {
+  const asString = { parseAs: "string" } as const;
+  app.addContentTypeParser("text/plain", asString, (_request, text, done) => done(null, text));
+  app.addContentTypeParser<string>(MAYBE_QUOTED, asString, (_request, text, done) => {
+    const value = parseJson(text);
+    done(null, typeof value === "string" ? value : text);
+  });
+  app.addHook("onRequest", async ({ raw, routeOptions }) => {
+    if (!TEXT_ROUTES.test(routeOptions.url ?? "")) return;
+    const isJson = /json/i.test(raw.headers["content-type"] ?? "");
+    raw.headers["content-type"] = isJson ? MAYBE_QUOTED : "text/plain";
   });
 }
 

@@ -68,8 +68,7 @@ function environmentRoutes(app: HttpApp): void {
   app.get("/environment/:name", hide, async ({ operations, params }, reply) => {
     const { name } = read(Named, params);
     const found = (await operations.recordList(kind)).find((record) => record.name === name);
-    if (found === undefined) throw notFound("Environment variable", name);
-    return reply.type("text/plain").send(found.value);
+    return reply.type("text/plain").send(found?.value ?? "");
   });
   app.put("/environment/:name", hide, async ({ operations, params, body }, reply) => {
     const { name } = read(Named, params);
