@@ -31,6 +31,7 @@ import { DATABASE_ANSWER_MS_MAX, READ_CONNECTIONS_MAX, READ_MS_MAX } from "./bas
 import { VERSION } from "./base/version.ts";
 import { COMPATIBILITY_APIS } from "./compat/apis.ts";
 import { CONDUCTOR_TRANSLATIONS } from "./compat/conductor/domain/dialect.ts";
+import { queueHandlers } from "./compat/conductor/events/queue-handlers.ts";
 import { handlerSource } from "./compat/conductor/kafka-events.ts";
 import { startEventHandlers } from "./compat/start-events.ts";
 import type { Config, TlsFiles } from "./config/config.ts";
@@ -49,10 +50,13 @@ import type { Retention } from "./engine/dispatch/loops/pruner.ts";
 import { SYSTEM_QUEUE, SYSTEM_TASKS } from "./engine/domain/new-job.ts";
 import { engineModule } from "./engine/module.ts";
 import { noteRefusedServer, requireRightClock } from "./engine/transactions/refuse-server.ts";
-import { kafkaPlugin, type Kafka, type KafkaParts } from "./kafka/kafka-plugin.ts";
+import { kafkaPlugin, type KafkaParts } from "./kafka/kafka-plugin.ts";
 import { channelPlugin } from "./notifications/channels/channel-plugin.ts";
 import { createHeartbeat } from "./notifications/channels/heartbeat.ts";
 import { notificationModule, type NotificationOptions } from "./notifications/module.ts";
+import { amqpPlugin } from "./plugins/brokers/amqp-plugin.ts";
+import { natsPlugin } from "./plugins/brokers/nats-plugin.ts";
+import { publishersOf } from "./plugins/event-queues.ts";
 import { moduleOptionsOf } from "./plugins/module-options.ts";
 import { startPluginLoops } from "./plugins/plugin-loops.ts";
 import { startPlugins, type Plugins } from "./plugins/start-plugins.ts";
@@ -168,7 +172,7 @@ export async function startServer({
     const tls = config.tls && (await openTls(config.tls, config.profile, logger));
     if (tls !== undefined) stops.push(["the watch over certificates", async () => tls.close()]);
     freeHttpPort = await listenDuringStartup(config, tls);
-    const { kafka, ...plugins } = await startServerPlugins(config, logger, () => ({
+    const plugins = await startServerPlugins(config, logger, () => ({
       db,
       handlers: handlerSource(engine.entrance),
     }));
@@ -242,9 +246,13 @@ export async function startServer({
       spans: tracing?.spans,
     });
     stops.push(["the engine", () => engine.stop()]);
-    const loopParts = { db, entrance: engine.entrance, loops: engine.counting.loops };
+    const loopParts = {
+      ...{ db, entrance: engine.entrance, loops: engine.counting.loops },
+      handlers: queueHandlers(engine.entrance),
+    };
     stops.push(["the loops of plugins", await startPluginLoops(plugins.all, loopParts)]);
-    stops.push(["event handlers", startEventHandlers(engine, { ...config, kafka, logger })]);
+    const queues = publishersOf(plugins.all);
+    stops.push(["event handlers", startEventHandlers(engine, { ...config, queues, logger })]);
 
     const firstKey = config.access?.makesFirstKey === true ? await makeFirstKey(db) : undefined;
 
@@ -365,14 +373,15 @@ export async function startServerPlugins(
   logger: Logger,
   kafkaParts: () => KafkaParts,
   more: readonly Plugin[] = [],
-): Promise<Plugins & { readonly kafka: Kafka | undefined }> {
-  const kafka = config.kafka && kafkaPlugin(config.kafka, kafkaParts);
+): Promise<Plugins> {
   const own = [
     ...more,
     channelPlugin(config.channelAddresses ?? "private"),
-    ...(kafka ? [kafka.plugin] : []),
+    ...(config.kafka ? [kafkaPlugin(config.kafka, kafkaParts)] : []),
+    ...(config.amqpUrl === undefined ? [] : [amqpPlugin(config.amqpUrl)]),
+    ...(config.nats ? [natsPlugin(config.nats)] : []),
   ];
-  return { ...(await startPlugins(own, config.plugins, logger)), kafka };
+  return startPlugins(own, config.plugins, logger);
 }
 
 async function startPostgres(

@@ -18,6 +18,7 @@ import type { Database } from "../src/db/db.ts";
 import { sql } from "../src/db/sql.ts";
 import { pruneJobs } from "../src/engine/dispatch/loops/prune-jobs.ts";
 import { kafkaPlugin } from "../src/kafka/kafka-plugin.ts";
+import { publishersOf } from "../src/plugins/event-queues.ts";
 import { startPluginLoops } from "../src/plugins/plugin-loops.ts";
 import { startPlugins } from "../src/plugins/start-plugins.ts";
 import { aKafka, kafkaMissing, SCRAM_USER, type KafkaBroker } from "./a-kafka.ts";
@@ -158,14 +159,14 @@ describe("Kafka", { skip: missing }, () => {
       connect: async (settings = {}) => {
         const config = { ...DEFAULTS, brokers: [broker.address], ...settings };
         const kafka = kafkaPlugin(config, () => ({ db, handlers: handlerSource(entrance) }));
-        const plugins = await startPlugins([kafka.plugin], [], logger);
+        const plugins = await startPlugins([kafka], [], logger);
         const stopLoops = await startPluginLoops(plugins.all, {
           db,
           entrance,
           loops: counting.loops,
         });
         const stopHandlers = startEventHandlers(engine, {
-          kafka,
+          queues: publishersOf(plugins.all),
           logger,
           payloadBytesMax: 1_000_000,
         });

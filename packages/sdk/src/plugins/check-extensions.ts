@@ -8,6 +8,7 @@ import { checkMiddleware } from "../middleware/middleware.ts";
 import type {
   ChannelKind,
   EventListener,
+  EventQueue,
   EventSource,
   Extensions,
   RuleKind,
@@ -85,6 +86,9 @@ const EXTENSIONS: Checks<Extensions> = {
       "a listener with either handle or handleMany",
       (one) => isObject(one) && (one["handle"] === undefined) !== (one["handleMany"] === undefined),
     ),
+  ),
+  eventQueues: byName(
+    object({ publish: aFunction, consume: optional(aFunction) } satisfies Checks<EventQueue>),
   ),
   rules: byName(object({ options: aSchema, next: aFunction } satisfies Checks<RuleKind>)),
   beforeTick: optional(aFunction),

@@ -16,6 +16,8 @@ export interface Extensions {
   readonly channels?: ByName<ChannelKind>;
   readonly sources?: ByName<EventSource>;
   readonly listeners?: ByName<EventListener>;
+  /** By what the names of Conductor's events and sinks begin with, such as `sqs` for `sqs:orders`. */
+  readonly eventQueues?: ByName<EventQueue>;
   /** By the `kind` of a schedule's `custom` rule. */
   readonly rules?: ByName<RuleKind>;
   /** Permits, skips or changes a tick before it fires. It may be asked again after a crash. */
@@ -111,6 +113,30 @@ export interface SourceMessage {
   readonly key: string;
   /** @default "default" */
   readonly namespace?: string | undefined;
+}
+
+/** A message broker for Conductor's event handlers, EVENT tasks and status listeners. `queue` is what follows the first colon. */
+export interface EventQueue {
+  /** Resolves when the broker has the message. Throw to have it retried, or `Fatal` to give up. */
+  readonly publish: (queue: string, message: QueueMessage, context: CallContext) => unknown;
+  /** Passes messages to `receive` until the signal aborts. Every server calls it for each queue with a handler, and again when it ends. */
+  readonly consume?: ((queue: string, context: QueueContext) => Promise<void>) | undefined;
+}
+
+export interface QueueMessage {
+  /** The same for all attempts. */
+  readonly id: string;
+  readonly body: string;
+  /** For brokers that partition. */
+  readonly key: Uint8Array;
+  readonly headers?: Readonly<Record<string, string>> | undefined;
+}
+
+export interface QueueContext {
+  /** Aborted when the queue has no handler left, and at shutdown. */
+  readonly signal: AbortSignal;
+  /** Resolves when the message is stored or set aside: acknowledge it then. A repeat with the same `id` and body changes nothing. */
+  readonly receive: (body: Uint8Array, id?: string) => Promise<void>;
 }
 
 /** Gets events in order and at least once, on one server at a time. It has `handle` or `handleMany`. */

@@ -14,6 +14,7 @@ import type { Lane } from "../engine/dispatch/lane.ts";
 import type { Retention } from "../engine/dispatch/loops/pruner.ts";
 import type { ServerAddresses } from "../engine/dispatch/loops/server-lease.ts";
 import type { WorkerDoor } from "../engine/dispatch/workers/worker-door.ts";
+import { STATUS_TASK } from "../engine/domain/check-spec.ts";
 import { EVENT_TASK, SYSTEM_QUEUE } from "../engine/domain/new-job.ts";
 import type { Engine } from "../engine/module.ts";
 import { every, type Module } from "../engine/server-module.ts";
@@ -38,7 +39,7 @@ export interface App extends Pick<Engine, "retire" | "drain"> {
   /** Calls `listener` once for each namespace that uses, or has used, the queue `system`. */
   onSystemQueue(listener: (namespace: string) => void): void;
   /** Calls `listener` once for each namespace whose workflows publish events, or have done so. */
-  onEvents(listener: (namespace: string) => void): void;
+  onEvents(listener: (namespace: string, task: string) => void): void;
   /** Moves the clock of a throw-away database forward, and looks for what is due then. */
   readonly skipTime: (ms: number) => Promise<void>;
   /** Publishes this server's addresses in the list of servers. */
@@ -97,7 +98,14 @@ export function startApp(
     counting: { ...core, ...dispatch, tally: dispatch.announcer.tally },
     onSystemQueue: (listener) =>
       watchLanes(engine, ({ queue }) => queue === SYSTEM_QUEUE, listener),
-    onEvents: (listener) => watchLanes(engine, ({ task }) => task === EVENT_TASK, listener),
+    onEvents: (listener) => {
+      for (const own of [EVENT_TASK, STATUS_TASK])
+        watchLanes(
+          engine,
+          ({ task }) => task === own,
+          (namespace) => listener(namespace, own),
+        );
+    },
     skipTime: async (ms) => {
       await clockSkip(db, ms);
       dispatch.dueService.wake(0);

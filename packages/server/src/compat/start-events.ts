@@ -1,27 +1,27 @@
 import type { Logger } from "pino";
 
 import type { App } from "../app/start-app.ts";
-import type { Kafka } from "../kafka/kafka-plugin.ts";
 import { EventWorker } from "./conductor/event-worker.ts";
+import { Publisher, type EventQueues, type PublisherConfig } from "./conductor/events/publisher.ts";
 
-interface EventOptions {
-  readonly kafka: Kafka | undefined;
+interface EventOptions extends PublisherConfig {
+  readonly queues: EventQueues;
   readonly payloadBytesMax: number;
   readonly logger: Logger;
 }
 
-/** Runs Conductor's event handlers, for the events of workflows and of Kafka. @returns what stops them; their consumer stops with Kafka */
+/** Runs Conductor's event handlers, and sends what executions publish. @returns what stops them @throws AppError invalid_config */
 export function startEventHandlers(
   app: App,
-  { kafka, payloadBytesMax, logger }: EventOptions,
+  { queues, payloadBytesMax, logger, ...config }: EventOptions,
 ): () => Promise<void> {
   const { entrance } = app;
   const worker = new EventWorker({
     entrance,
     payloadBytesMax,
-    sendToKafka: kafka && ((record) => kafka.send([record])),
+    publisher: new Publisher(config, queues),
     onError: (error) => logger.warn({ err: error }, "events cannot be handled; trying again"),
   });
-  app.onEvents((namespace) => worker.take(namespace));
+  app.onEvents((namespace, task) => worker.take(namespace, task));
   return () => worker.stop();
 }

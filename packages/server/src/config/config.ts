@@ -51,6 +51,23 @@ export interface KafkaSettings {
   readonly isTls: boolean;
 }
 
+export interface NatsSettings {
+  readonly urls: readonly string[];
+  readonly group: string;
+  readonly streamPrefix: string;
+}
+
+/** What Conductor's executions publish. A listener is a URL or an event queue. */
+export interface PublishingSettings {
+  readonly runsKafkaPublish: boolean;
+  readonly workflowListener: string | undefined;
+  readonly workflowEvents: readonly string[] | undefined;
+  readonly taskListener: string | undefined;
+  readonly taskStatuses: readonly string[] | undefined;
+  /** `name: value` */
+  readonly listenerHeader: string | undefined;
+}
+
 /** What only the keys of other schedulers can set, see docs/compatibility.md. */
 export interface CompatibilityConfig {
   /** The embedded PostgreSQL is removed when the server stops, unless its data directory exists. */
@@ -107,6 +124,9 @@ export interface Config {
   readonly heartbeatUrl: string | undefined;
   /** Absent: no Kafka. */
   readonly kafka: KafkaSettings | undefined;
+  readonly amqpUrl: string | undefined;
+  readonly nats: NatsSettings | undefined;
+  readonly published: PublishingSettings;
   readonly retention: {
     readonly finishedDays: number;
     readonly deadDays: number;
@@ -168,6 +188,8 @@ export function readConfig(
         "string, such as the output of `openssl rand -hex 32`, or use client certificates with BATON_TLS_CLIENT_CA_FILE.",
     );
   }
+  if (settings.BATON_KAFKA_PUBLISH === "true" && settings.BATON_KAFKA_BROKERS === undefined)
+    throw new AppError("invalid_config", "BATON_KAFKA_PUBLISH needs BATON_KAFKA_BROKERS.");
   return {
     compatibility: {},
     profile: settings.BATON_PROFILE,
@@ -218,6 +240,20 @@ export function readConfig(
       saslMechanism: settings.BATON_KAFKA_SASL_MECHANISM,
       group: settings.BATON_KAFKA_GROUP,
       isTls: settings.BATON_KAFKA_TLS === "true",
+    },
+    amqpUrl: settings.BATON_AMQP_URL,
+    nats: settings.BATON_NATS_URL && {
+      urls: settings.BATON_NATS_URL,
+      group: settings.BATON_NATS_GROUP,
+      streamPrefix: settings.BATON_NATS_STREAM_PREFIX,
+    },
+    published: {
+      runsKafkaPublish: settings.BATON_KAFKA_PUBLISH === "true",
+      workflowListener: settings.BATON_CONDUCTOR_WORKFLOW_LISTENER,
+      workflowEvents: settings.BATON_CONDUCTOR_WORKFLOW_EVENTS,
+      taskListener: settings.BATON_CONDUCTOR_TASK_LISTENER,
+      taskStatuses: settings.BATON_CONDUCTOR_TASK_STATUSES,
+      listenerHeader: settings.BATON_CONDUCTOR_LISTENER_HEADER,
     },
     audit: audit === "off" ? undefined : audit,
     logLevel: settings.BATON_LOG_LEVEL,

@@ -87,6 +87,25 @@ const kafkaTopic = z
   .regex(/^[\w.-]{1,249}$/, "must be a topic: letters, digits, dots, dashes and underscores")
   .optional();
 
+const natsName = z
+  .string()
+  .regex(/^[\w.-]{1,100}$/, "must be 1 to 100 letters, digits, dots, dashes or underscores");
+const statusListener = z
+  .string()
+  .refine(
+    (text) =>
+      /^https?:/.test(text)
+        ? URL.parse(text)?.username === ""
+        : /^(?!conductor:)[\w-]+:[^\s/]\S*$/.test(text),
+    "must be an http or https URL without a user, or an event queue such as kafka:topic",
+  )
+  .optional();
+const namesAmong = (known: string) =>
+  nameList.refine(
+    (names) => names.every((name) => known.split(",").includes(name)),
+    `must be some of ${known}`,
+  );
+
 /** Name of the variable, what it takes, its default, what it means. */
 const SETTINGS = {
   BATON_PROFILE: z
@@ -441,6 +460,64 @@ const SETTINGS = {
     .enum(["true", "false"])
     .default("false")
     .describe("true encrypts the connections to Kafka."),
+  BATON_KAFKA_PUBLISH: z
+    .enum(["true", "false"])
+    .default("false")
+    .describe(
+      "true: servers run Conductor's KAFKA_PUBLISH tasks. false: your workers poll for them.",
+    ),
+  BATON_AMQP_URL: z
+    .url({ protocol: /^amqps?$/, error: "must be an amqp or amqps URL" })
+    .optional()
+    .meta({
+      description: "Broker of Conductor's event queues amqp_queue and amqp_exchange.",
+      isSecret: true,
+    }),
+  BATON_NATS_URL: nameList
+    .refine(
+      (urls) => urls.every((url) => /^(nats|tls):\/\/./.test(url) && URL.canParse(url)),
+      "must be nats or tls URLs, separated by commas",
+    )
+    .optional()
+    .meta({
+      description:
+        "Servers of Conductor's event queues nats and jsm, separated by commas. The first URL has the user and password, or the token.",
+      isSecret: true,
+    }),
+  BATON_NATS_GROUP: natsName
+    .default("baton")
+    .describe(
+      "Queue group of handlers that name none. Installations with the same group share the messages.",
+    ),
+  BATON_NATS_STREAM_PREFIX: natsName
+    .default("conductor_jsm_notify_")
+    .describe("What the subjects of jsm begin with, as Conductor's listenerQueuePrefix."),
+  BATON_CONDUCTOR_WORKFLOW_LISTENER: statusListener.meta({
+    description:
+      "URL or event queue, such as kafka:topic, that gets the status changes of Conductor's workflows.",
+    isSecret: true,
+  }),
+  BATON_CONDUCTOR_WORKFLOW_EVENTS: namesAmong(
+    "STARTED,RERAN,RETRIED,PAUSED,RESUMED,RESTARTED,COMPLETED,TERMINATED,FINALIZED",
+  )
+    .optional()
+    .describe(
+      "Events for that listener, separated by commas. Default: COMPLETED,TERMINATED for a URL, and all for an event queue.",
+    ),
+  BATON_CONDUCTOR_TASK_LISTENER: statusListener.meta({
+    description: "URL or event queue that gets the status changes of Conductor's tasks.",
+    isSecret: true,
+  }),
+  BATON_CONDUCTOR_TASK_STATUSES: namesAmong(
+    "SCHEDULED,IN_PROGRESS,COMPLETED,COMPLETED_WITH_ERRORS,FAILED,FAILED_WITH_TERMINAL_ERROR,TIMED_OUT,CANCELED,SKIPPED",
+  )
+    .optional()
+    .describe("Statuses for that listener, separated by commas. Default: SCHEDULED."),
+  BATON_CONDUCTOR_LISTENER_HEADER: z
+    .string()
+    .regex(/^[\w-]+: *[ -~]+$/, "must be a header such as Authorization: Bearer abc")
+    .optional()
+    .meta({ description: "Header of the requests to these URLs, as name: value.", isSecret: true }),
   BATON_LOG_LEVEL: z
     .enum(["trace", "debug", "info", "warn", "error", "silent"])
     .default("info")

@@ -1,5 +1,5 @@
 /** What the errors of PostgreSQL, of the driver and of the network mean to their caller. */
-import { AppError } from "../base/errors.ts";
+import { AppError, ERRORS } from "../base/errors.ts";
 import { errorCode } from "./error-code.ts";
 
 /** Whether an error means that the connection is of no use any more, so that a repeat on another one may succeed. */
@@ -132,4 +132,10 @@ export function asUnavailable(error: unknown): unknown {
   if (!isUnavailable(error)) return error;
   const reason = REASONS[errorCode(error)] ?? "does not answer";
   return new AppError("unavailable", `The database ${reason}. Try again.`, {}, { cause: error });
+}
+
+/** Whether a broker's message waits for another try. A limit that refuses jobs concerns one message, and would hold up all behind it. */
+export function isTransientForMessage(error: unknown): boolean {
+  if (!(error instanceof AppError)) return isDatabaseTrouble(error);
+  return ERRORS[error.code].isRetryable && error.code !== "job_limit_reached";
 }

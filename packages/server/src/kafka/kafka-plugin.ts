@@ -35,16 +35,11 @@ const NO_TOPICS: MessageSource = {
   submitsOf: () => [],
 };
 
-export interface Kafka {
-  readonly plugin: Plugin;
-  readonly send: KafkaSender["send"];
-}
-
 /** While Kafka is unreachable, the plugin's loops fail and are repeated. @param parts asked at the first poll */
-export function kafkaPlugin(config: KafkaSettings, parts: () => KafkaParts): Kafka {
+export function kafkaPlugin(config: KafkaSettings, parts: () => KafkaParts): Plugin {
   const { eventsTopic, jobsTopic, group } = config;
   const sender = new KafkaSender(config);
-  const plugin = definePlugin({
+  return definePlugin({
     name: "kafka",
     description: "Sends events to Kafka, and takes jobs from it.",
     timeoutMs: TIMEOUT_MS,
@@ -97,6 +92,18 @@ export function kafkaPlugin(config: KafkaSettings, parts: () => KafkaParts): Kaf
             () => parts().handlers ?? NO_TOPICS,
           ),
         },
+        // `handlers` consumes all topics in one group.
+        eventQueues: {
+          kafka: {
+            publish: (queue, { key, body, headers = {} }) => {
+              // Some write the name of a connection before that of the topic.
+              const topic = queue.split(":").at(-1) ?? "";
+              return sender.send([
+                { topic, key: Buffer.from(key), value: body, headers: Object.entries(headers) },
+              ]);
+            },
+          },
+        },
         close: async () => {
           await Promise.allSettled(closes.map((close) => close()));
           await sender.close();
@@ -104,7 +111,6 @@ export function kafkaPlugin(config: KafkaSettings, parts: () => KafkaParts): Kaf
       };
     },
   });
-  return { plugin, send: (records) => sender.send(records) };
 }
 
 function exporter(topic: string, sender: KafkaSender): EventListener {

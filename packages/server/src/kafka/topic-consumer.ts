@@ -9,9 +9,9 @@ import type { Consumer, Message } from "@platformatic/kafka";
 
 import { cutText } from "../base/cut-text.ts";
 import { reasonOf } from "../base/error-reason.ts";
-import { AppError, ERRORS } from "../base/errors.ts";
+import { AppError } from "../base/errors.ts";
 import type { Database } from "../db/db.ts";
-import { isDatabaseTrouble } from "../db/errors.ts";
+import { isTransientForMessage } from "../db/errors.ts";
 import { isolate } from "../db/isolate.ts";
 import { setAsideClear, setAsideNote } from "../engine/store/set-aside.ts";
 import type { KafkaSender } from "./connection.ts";
@@ -86,7 +86,7 @@ export class TopicConsumer {
       [...batch.open].map(async ([submit, message]) => {
         const refuse = (_: Submit, error: unknown): Promise<void> =>
           this.#refuse(message, submit, error);
-        await isolate([submit], submit.run, refuse, isTransient);
+        await isolate([submit], submit.run, refuse, isTransientForMessage);
         batch.open.delete(submit);
       }),
     );
@@ -210,10 +210,4 @@ export class TopicConsumer {
     });
     warn(`Refused ${item}. ${failure ?? `It was copied to ${topic}.refused.`}`);
   }
-}
-
-/** A limit that refuses jobs concerns this message; waiting for it would hold up all behind it. */
-function isTransient(error: unknown): boolean {
-  if (!(error instanceof AppError)) return isDatabaseTrouble(error);
-  return ERRORS[error.code].isRetryable && error.code !== "job_limit_reached";
 }

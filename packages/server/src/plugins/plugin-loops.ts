@@ -1,4 +1,4 @@
-/** Runs the sources and listeners of plugins. Each is a loop of its own, named after the plugin and the part. */
+/** Runs the sources, listeners and event queues of plugins. Each is a loop of its own, named after the plugin and the part. */
 import type { BatonEvent, EventListener, EventSource, SourceContext } from "@baton/sdk";
 
 import type { Entrance } from "../app/entrance.ts";
@@ -8,6 +8,7 @@ import type { LoopTally } from "../base/loop-tally.ts";
 import type { Database } from "../db/db.ts";
 import { logFailure } from "../engine/log-failure.ts";
 import { EventFeed, type EventFeedOptions } from "./event-feed.ts";
+import { QueueConsumers, type QueueHandlers } from "./event-queues.ts";
 import { tickEndsOf } from "./events.ts";
 import { PluginError, type RunningPlugin } from "./running-plugin.ts";
 import { sourceCalls } from "./source-calls.ts";
@@ -22,6 +23,8 @@ export interface LoopParts {
   readonly db: Database;
   readonly entrance: Entrance;
   readonly loops: LoopTally;
+  /** Absent: no event queue is consumed. */
+  readonly handlers?: QueueHandlers;
 }
 
 /** What all loops of a server share. */
@@ -53,6 +56,10 @@ export async function startPluginLoops(
     add(plugin, part, (place) => sourceLoop(place, source));
   for (const [part, listener, plugin] of partsOf(plugins, (one) => one.listeners))
     add(plugin, part, (place) => listenerLoop(place, listener));
+  const { handlers } = parts;
+  for (const [part, { consume }, plugin] of partsOf(plugins, (one) => one.eventQueues))
+    if (handlers && consume)
+      add(plugin, part, (place) => new QueueConsumers({ ...place, handlers, consume }));
   for (const plugin of plugins)
     if (plugin.extensions.afterTick !== undefined) add(plugin, "afterTick", afterTickLoop);
   for (const { loop } of started) await loop.open?.();

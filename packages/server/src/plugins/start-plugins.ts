@@ -52,12 +52,21 @@ export function partsOf<Part>(
 
 /** What a plugin adds, such as `task send-mail` and `beforeTick`. */
 export function additionsOf({ extensions }: RunningPlugin): readonly string[] {
-  const { tasks = [], middleware = [], channels, rules, sources, listeners } = extensions;
+  const {
+    tasks = [],
+    middleware = [],
+    channels,
+    rules,
+    sources,
+    listeners,
+    eventQueues,
+  } = extensions;
   const named = Object.entries({
     channel: channels,
     rule: rules,
     source: sources,
     listener: listeners,
+    "event queue": eventQueues,
   });
   return [
     ...tasks.map(({ name }) => `task ${name}`),
@@ -87,7 +96,7 @@ function refuseTwins(plugins: readonly RunningPlugin[]): void {
     const { name } = plugin;
     // Sources and listeners are loops, which are named after their plugin.
     const claims = additionsOf(plugin)
-      .filter((one) => /^(task|channel|rule|source|listener) /.test(one))
+      .filter((one) => /^(task|channel|rule|source|listener|event queue) /.test(one))
       .map((one) => one.replace(/^(source|listener) /, `loop ${name}_`));
     for (const claim of [`name ${name}`, ...claims]) {
       const owner = owners.get(claim);

@@ -56,7 +56,7 @@ export async function aWatchedServer(cleanup: Cleanup): Promise<WatchedServer> {
   const engine = await anEngine(db, cleanup, options);
   await anEngine(db, cleanup, { ...options, name: OTHER_SERVER });
   cleanup.after(
-    startEventHandlers(engine, { kafka: undefined, payloadBytesMax: 1_000_000, logger }),
+    startEventHandlers(engine, { queues: new Map(), payloadBytesMax: 1_000_000, logger }),
   );
   const calls = new CallTally();
   const databases = { engine: new DatabaseMeasure(), reads: new DatabaseMeasure() };

@@ -74,7 +74,7 @@ export async function aConductorDoor(
   const engine = await anEngine(db, cleanup, different);
   const { entrance, operations } = engine;
   const events = new EventWorker({ entrance, onError: () => undefined });
-  engine.onEvents((namespace) => events.take(namespace));
+  engine.onEvents((namespace, task) => events.take(namespace, task));
   cleanup.after(() => events.stop());
   const app = createHttpApp({ compat: COMPATIBILITY_APIS, entrance, version: "0.0.0" });
   cleanup.after(() => app.close());

@@ -129,9 +129,16 @@ describe("event handlers of Conductor", () => {
     assert.equal((await door.call("PUT", "/event", handler)).status, 404);
   });
 
+  it("accepts a handler of a source that Baton does not have", async () => {
+    const actions = [{ action: "start_workflow", start_workflow: { name: "react" } }];
+
+    await door.json("POST", "/event", { name: "other", event: "sqs:a", active: true, actions });
+
+    assert.partialDeepStrictEqual(await door.json("GET", "/event/sqs:a"), [{ name: "other" }]);
+  });
+
   for (const [problem, sent] of [
     ["no actions", { name: "bad", event: "conductor:a:b", actions: [] }],
-    ["a queue that Baton does not read", { name: "bad", event: "sqs:a", actions: [{}] }],
     [
       "an action without its object",
       { name: "bad", event: "conductor:a:b", actions: [{ action: "start_workflow" }] },

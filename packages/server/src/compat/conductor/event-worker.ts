@@ -12,10 +12,12 @@ import { readJson } from "../../base/json/exact-json.ts";
 import { PAYLOAD_BYTES_MAX_DEFAULT } from "../../base/limits.ts";
 import type { Caller } from "../../base/scope.ts";
 import type { JobDelivery } from "../../engine/dispatch/workers/worker-session.ts";
+import { STATUS_TASK } from "../../engine/domain/check-spec.ts";
 import { EVENT_TASK, SYSTEM_QUEUE } from "../../engine/domain/new-job.ts";
 import type { ReportedOutcome } from "../../engine/domain/outcome.ts";
-import type { KafkaRecord } from "../../kafka/connection.ts";
 import { fillAction, type EventAction, type EventHandler } from "./domain/event-handler.ts";
+import { KafkaPublish, StatusChange } from "./domain/published.ts";
+import { executionOf, Publisher } from "./events/publisher.ts";
 import { PolledWorkers } from "./polled-workers.ts";
 import { handlersOf } from "./routes/events.ts";
 import { startExecution, terminate } from "./routes/executions.ts";
@@ -27,8 +29,8 @@ export interface EventWorkerOptions {
   readonly onError: (error: unknown) => void;
   /** Largest input or result of a job. @default PAYLOAD_BYTES_MAX_DEFAULT */
   readonly payloadBytesMax?: number | undefined;
-  /** Sends the events of EVENT tasks with the sink `kafka:<topic>`. Absent: Kafka is not configured. */
-  readonly sendToKafka?: ((record: KafkaRecord) => Promise<void>) | undefined;
+  /** @default one without brokers and listeners */
+  readonly publisher?: Publisher | undefined;
 }
 
 const CALLER: Caller = { name: "event handlers", permissions: "all" };
@@ -42,6 +44,7 @@ type Event = z.infer<typeof Event>;
 
 export class EventWorker {
   readonly #options: EventWorkerOptions;
+  readonly #publisher: Publisher;
   readonly #stopping = new AbortController();
   readonly #workers = new PolledWorkers();
   readonly #running = new Map<string, Promise<void>>();
@@ -49,11 +52,13 @@ export class EventWorker {
 
   constructor(options: EventWorkerOptions) {
     this.#options = options;
+    this.#publisher = options.publisher ?? new Publisher();
   }
 
-  /** Begins to run the events of a namespace. */
-  take(namespace: string): void {
-    if (!this.#running.has(namespace)) this.#running.set(namespace, this.#run(namespace));
+  /** Begins to run the events of a namespace, or its status changes. */
+  take(namespace: string, task: string = EVENT_TASK): void {
+    const key = `${namespace} ${task}`;
+    if (!this.#running.has(key)) this.#running.set(key, this.#run(namespace, task));
   }
 
   async stop(): Promise<void> {
@@ -61,15 +66,19 @@ export class EventWorker {
     await Promise.all(this.#running.values());
   }
 
-  async #run(namespace: string): Promise<void> {
+  async #run(namespace: string, task: string): Promise<void> {
     const { signal } = this.#stopping;
-    const request = { task: EVENT_TASK, queue: SYSTEM_QUEUE, name: CALLER.name };
+    const request = { task, queue: SYSTEM_QUEUE, name: CALLER.name };
     while (!signal.aborted) {
       try {
         const operations = await this.#options.entrance.enterAs(CALLER, namespace);
         const poll = { ...request, count: EVENTS_AT_ONCE, waitMs: POLL_MS };
         const jobs = await this.#workers.poll(operations, poll, signal);
-        await Promise.all(jobs.map((job) => this.#handle(operations, job)));
+        const inOrder = async (some: readonly JobDelivery[]): Promise<void> => {
+          for (const job of some.toSorted((a, b) => (a.id < b.id ? -1 : 1)))
+            await this.#handle(operations, job);
+        };
+        await Promise.all([...Map.groupBy(jobs, orderKey).values()].map(inOrder));
       } catch (error) {
         if (signal.aborted) return;
         this.#options.onError(error);
@@ -84,17 +93,36 @@ export class EventWorker {
     const log = (message: string): Promise<void> =>
       connection.logs([{ ...ref, at: new Date(), level: "warn", message, fields: undefined }]);
     let outcome: ReportedOutcome = { kind: "succeeded" };
+    let result = job.input;
     try {
       const input: unknown = readJson(job.input);
       const failed = FailedRun.safeParse(input).data;
-      if (failed !== undefined) {
+      const kafka = KafkaPublish.safeParse(input).data;
+      if (job.lane.task === STATUS_TASK) {
+        if (job.owner !== undefined)
+          throw new AppError("invalid_argument", `Workflows cannot use the task ${STATUS_TASK}.`);
+        await this.#publisher.status(job.id, StatusChange.parse(input));
+        result = "{}";
+      } else if (kafka !== undefined && job.owner !== undefined) {
+        await this.#publisher.kafka(job.id, kafka);
+        result = "{}";
+      } else if (failed !== undefined) {
         const isStarted = await this.#followFailure(operations, failed);
         if (!isStarted) await log(`Run ${failed.failedRunId} has no failure to follow.`);
       } else {
         const event = Event.parse(input);
-        await this.#publish(job, event);
-        for (const handler of await handlersOf(operations, event.event_produced)) {
-          if (handler.active) await this.#follow(operations, job.id, handler, event, log);
+        const { event_produced: sink } = event;
+        // What a task sends to a broker comes back as a job without an owner, if the queue has handlers.
+        if (job.owner !== undefined && sink.split(":")[0] !== "conductor") {
+          const message = {
+            id: job.id,
+            key: Buffer.from(job.owner.id),
+            body: JSON.stringify(event),
+          };
+          await this.#publisher.event(sink, message);
+        } else {
+          for (const handler of await handlersOf(operations, sink))
+            if (handler.active) await this.#follow(operations, job.id, handler, event, log);
         }
       }
     } catch (error) {
@@ -108,8 +136,9 @@ export class EventWorker {
           : { kind, error: { code: "event_not_handled", message } };
     }
     this.#workers.forget(ref);
-    const result = outcome.kind === "succeeded" ? { result: job.input } : {};
-    await connection.outcomes([{ ...ref, ...outcome, ...result }]);
+    await connection.outcomes([
+      { ...ref, ...outcome, ...(outcome.kind === "succeeded" && { result }) },
+    ]);
   }
 
   /** One after the other: an execution can be large. */
@@ -120,20 +149,6 @@ export class EventWorker {
     );
     this.#reading = starting.catch(() => undefined);
     return starting;
-  }
-
-  /** An event for others than this server's handlers. Those that came from Kafka belong to no task. */
-  async #publish(job: JobDelivery, { event_produced: sink, ...payload }: Event): Promise<void> {
-    const [provider, ...rest] = sink.split(":");
-    if (provider === "conductor" || job.owner === undefined) return;
-    const { sendToKafka } = this.#options;
-    if (provider !== "kafka" || sendToKafka === undefined) {
-      const help =
-        provider === "kafka" ? "Set BATON_KAFKA_BROKERS." : "Use a worker that writes there.";
-      throw new AppError("invalid_argument", `Baton cannot publish to ${sink}. ${help}`);
-    }
-    const key = job.owner.id;
-    await sendToKafka({ topic: rest.at(-1) ?? "", key, value: JSON.stringify(payload) });
   }
 
   /** What a handler cannot do stands in the log of the event's job: the other handlers go on, as in Conductor. */
@@ -198,6 +213,12 @@ export class EventWorker {
         await terminate(operations, end?.workflowId ?? "", end?.terminationReason ?? undefined);
     }
   }
+}
+
+/** Jobs with one key run in turn: the status changes of an execution. */
+function orderKey({ id, lane, input }: JobDelivery): string {
+  const change = lane.task === STATUS_TASK && StatusChange.safeParse(readJson(input)).data;
+  return change ? executionOf(change) : id;
 }
 
 /** Conditions are JavaScript, which runs where all scripts run. */

@@ -41,9 +41,7 @@ export type EventAction = z.infer<typeof EventAction>;
 
 export const EventHandler = z.looseObject({
   name: z.string().min(1, "Missing event handler name"),
-  event: z
-    .string()
-    .regex(/^(?:conductor|kafka):./, "must begin with conductor: or kafka:, the sources of events"),
+  event: z.string().min(1, "Missing event location"),
   condition: text,
   evaluatorType: text,
   actions: z

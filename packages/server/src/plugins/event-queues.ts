@@ -1,0 +1,141 @@
+/** The event queues of plugins: sends to them, and consumes those that have handlers. */
+import { createHash, randomUUID } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
+
+import type { EventQueue, QueueMessage } from "@baton/sdk";
+
+import type { Database } from "../db/db.ts";
+import { isTransientForMessage } from "../db/errors.ts";
+import { setAsideClear, setAsideNote } from "../engine/store/set-aside.ts";
+import type { RunningPlugin } from "./running-plugin.ts";
+import { partsOf } from "./start-plugins.ts";
+
+/** Interval between looks at which queues have handlers. */
+const LOOK_MS = 2_000;
+const RETRY_MS = 1_000;
+/** A consumer that has run this long has got past its connect timeout. */
+const HEALTHY_MS = 10_000;
+/** How long shutdown waits for a consumer. */
+const STOP_MS_MAX = 2_000;
+
+type Publish = (queue: string, message: QueueMessage) => Promise<unknown>;
+
+/** By the names of the event queues. They throw PluginError. */
+export function publishersOf(plugins: readonly RunningPlugin[]): ReadonlyMap<string, Publish> {
+  return new Map(
+    partsOf(plugins, (one) => one.eventQueues).map(([name, part, plugin]): [string, Publish] => [
+      name,
+      (queue, message) =>
+        plugin.call(`event queue ${name}`, (signal) => part.publish(queue, message, { signal })),
+    ]),
+  );
+}
+
+/** A namespace that has a handler for an event, such as `amqp_queue:orders`. */
+interface Subscriber {
+  readonly namespace: string;
+  readonly event: string;
+}
+
+export interface QueueHandlers {
+  readonly subscribers: () => Promise<readonly Subscriber[]>;
+  /** Resolves after the commit. Safe to repeat with the same key. */
+  readonly submit: (subscriber: Subscriber, body: Buffer, key: string) => Promise<void>;
+}
+
+interface ConsumersOptions {
+  readonly db: Database;
+  readonly plugin: RunningPlugin;
+  /** The name of the event queue. */
+  readonly part: string;
+  /** Of the loop. */
+  readonly name: string;
+  readonly handlers: QueueHandlers;
+  readonly consume: NonNullable<EventQueue["consume"]>;
+  readonly onError: (error: unknown) => void;
+}
+
+/** One consumer for each queue with a handler. A queue or a message that fails is set aside, and the others continue. */
+export class QueueConsumers {
+  readonly #options: ConsumersOptions;
+  #subscribers = new Map<string, readonly Subscriber[]>();
+  /** By event. */
+  readonly #running = new Map<
+    string,
+    { readonly over: AbortController; readonly end: Promise<void> }
+  >();
+
+  constructor(options: ConsumersOptions) {
+    this.#options = options;
+  }
+
+  readonly passOnce = async (): Promise<number> => {
+    const { handlers, part } = this.#options;
+    const own = (await handlers.subscribers()).filter(({ event }) => event.startsWith(`${part}:`));
+    this.#subscribers = Map.groupBy(own, ({ event }) => event);
+    for (const [event, { over }] of this.#running) if (!this.#subscribers.has(event)) over.abort();
+    for (const event of this.#subscribers.keys()) {
+      if (this.#running.has(event)) continue;
+      const over = new AbortController();
+      const end = this.#run(event, over.signal).finally(() => this.#running.delete(event));
+      this.#running.set(event, { over, end });
+    }
+    return LOOK_MS;
+  };
+
+  async close(): Promise<void> {
+    const running = [...this.#running.values()];
+    for (const { over } of running) over.abort();
+    const ends = Promise.all(running.map(({ end }) => end));
+    await Promise.race([ends, sleep(STOP_MS_MAX, undefined, { ref: false })]);
+  }
+
+  /** Never rejects. */
+  async #run(event: string, signal: AbortSignal): Promise<void> {
+    const { db, name: loop, plugin, part, consume, onError } = this.#options;
+    const item = `queue ${event}`;
+    const clear = (): Promise<unknown> => setAsideClear(db, loop, [item]).catch(onError);
+    const receive = (body: Uint8Array, id?: string): Promise<void> =>
+      this.#receive(event, Buffer.from(body), id ?? randomUUID(), signal);
+    while (!signal.aborted) {
+      const healthy = setTimeout(() => void clear(), HEALTHY_MS).unref();
+      try {
+        await consume(event.slice(part.length + 1), { signal, receive });
+      } catch (thrown) {
+        if (signal.aborted) break;
+        const error = plugin.error(event, thrown);
+        onError(error);
+        await setAsideNote(db, { loop, item, error, isRetried: true }).catch(onError);
+      } finally {
+        clearTimeout(healthy);
+      }
+      await sleep(RETRY_MS, undefined, { signal }).catch(() => undefined);
+    }
+    if (!this.#subscribers.has(event)) await clear();
+  }
+
+  async #receive(event: string, body: Buffer, id: string, signal: AbortSignal): Promise<void> {
+    const { db, name: loop, handlers, onError } = this.#options;
+    signal.throwIfAborted();
+    // With the body, because some producers give different messages one id.
+    const hash = createHash("sha256")
+      .update(JSON.stringify([event, id]))
+      .update(body);
+    const key = `queue/${hash.digest("base64url")}`;
+    for (const subscriber of this.#subscribers.get(event) ?? []) {
+      const submit = async (): Promise<boolean> => {
+        try {
+          await handlers.submit(subscriber, body, key);
+        } catch (error) {
+          if (isTransientForMessage(error)) return false;
+          const item = `message ${id} of ${event} for ${subscriber.namespace}`;
+          await setAsideNote(db, { loop, item, error, content: body.toString(), isRetried: false });
+          onError(error);
+        }
+        return true;
+      };
+      // Here, because not every broker delivers a message again.
+      while (!(await submit())) await sleep(RETRY_MS, undefined, { signal });
+    }
+  }
+}
