@@ -22,6 +22,7 @@ const COMMANDS = {
   demo: { file: "scripts/demo.ts" },
   test: { file: "scripts/test.ts" },
   verify: { file: "scripts/verify.ts" },
+  "conductor-compare": { file: "test/compat/conductor/differential/compare-program.ts" },
   contracts: { file: "scripts/contracts.ts" },
   gen: { file: "scripts/gen.ts" },
   docs: { file: "scripts/docs.ts" },

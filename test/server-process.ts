@@ -77,13 +77,19 @@ export async function aServer(
 }
 
 /** Starts a server with an embedded PostgreSQL. After the test both are stopped and the data are removed. */
-export async function anEmbeddedServer(stage: Stage): Promise<EmbeddedServerProcess> {
+export async function anEmbeddedServer(
+  stage: Stage,
+  environment: Readonly<Record<string, string>> = {},
+): Promise<EmbeddedServerProcess> {
   const directory = await mkdtemp(path.join(os.tmpdir(), "baton-torture-"));
   // As root, PostgreSQL's account must be able to pass.
   await chmod(directory, 0o711);
   const dataDirectory = path.join(directory, "data");
   const log = await logFile(directory, "server.log");
-  const server = await startServerProcess(log, { BATON_DATA_DIRECTORY: dataDirectory });
+  const server = await startServerProcess(log, {
+    BATON_DATA_DIRECTORY: dataDirectory,
+    ...environment,
+  });
   const data = await openDataDirectory(dataDirectory);
   stage.after(async () => {
     await server.kill();

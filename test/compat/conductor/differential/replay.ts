@@ -1,0 +1,75 @@
+/** Repeats the actions of a recording on Baton. */
+import { setTimeout as sleep } from "node:timers/promises";
+
+import { listedBug, listedValue, scriptErrors } from "./listed-differences.ts";
+import { differencesOf, type Difference } from "./mismatches.ts";
+import { outlineOf } from "./outline.ts";
+import { perform } from "./perform.ts";
+import type { Recording } from "./recording.ts";
+import type { Scenario } from "./scenario.ts";
+import { Session, type Target } from "./session.ts";
+import { pendingChange } from "./settled.ts";
+import type { State } from "./state.ts";
+
+/** How long an unequal state is read again: if nothing is pending in it, and at most. */
+const STILL_MS_MAX = 1500;
+const WAIT_MS_MAX = 20_000;
+
+export type Verdict = {
+  /** The number of steps that were equal. */
+  readonly steps: number;
+  /** Reasons of the listed values that differed in them. */
+  readonly listed: readonly string[];
+} & (
+  | { readonly outcome: "equal" }
+  | { readonly outcome: "cut"; readonly reason: string }
+  | {
+      readonly outcome: "different";
+      readonly differences: readonly Difference[];
+      /** Baton's. */
+      readonly state: State;
+    }
+);
+
+/** @param ignored names of fields that are not compared */
+export async function replay(
+  target: Target,
+  scenario: Scenario,
+  recording: Recording,
+  ignored: readonly string[] = [],
+): Promise<Verdict> {
+  const session = new Session(target);
+  const outline = outlineOf(scenario);
+  const listed = new Set<string>();
+  const errors = new Set<string>();
+  let before: State = {};
+  for (const [steps, step] of recording.entries()) {
+    const { action } = step;
+    const reason =
+      listedBug({ outline, action, before, after: step.state }) ??
+      (step.unsettled === undefined ? undefined : "Conductor did not settle");
+    if (reason !== undefined) return { outcome: "cut", reason, steps, listed: [...listed] };
+    const answer = await perform(session, scenario, before, action);
+    const deadline = Date.now() + WAIT_MS_MAX;
+    let movedAt = Date.now();
+    for (let pauseMs = 10; ; pauseMs = Math.min(pauseMs * 2, 400)) {
+      const readAt = Date.now();
+      const state = await session.read();
+      for (const error of [step.state, state].flatMap(scriptErrors)) errors.add(error);
+      const all = differencesOf(step, { answer, state }, ignored);
+      const differences = all.filter((one) => listedValue(one, errors) === undefined);
+      if (differences.length === 0) {
+        for (const one of all) listed.add(listedValue(one, errors) ?? "");
+        break;
+      }
+      if (pendingChange(outline, state) !== undefined) movedAt = Date.now();
+      if (readAt > Math.min(deadline, movedAt + STILL_MS_MAX)) {
+        return { outcome: "different", differences, state, steps, listed: [...listed] };
+      }
+      await sleep(pauseMs);
+    }
+    session.keep();
+    before = step.state;
+  }
+  return { outcome: "equal", steps: recording.length, listed: [...listed] };
+}
