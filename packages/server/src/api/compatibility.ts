@@ -7,7 +7,8 @@ import type { Method, MethodContext } from "./grpc/methods.ts";
 import type { HttpApp } from "./http/app.ts";
 import type { LongRequests } from "./http/long-requests.ts";
 
-export type CompatibilitySettings = Pick<Config, "compatibility" | "access" | "audit">;
+export type CompatibilitySettings = Pick<Config, "compatibility" | "access" | "audit"> &
+  Partial<Pick<Config, "conductorPayloadBytesMax">>;
 
 export interface CompatibilityApis {
   /** Those that routes refer to by `$id`. */
@@ -19,6 +20,7 @@ export interface CompatibilityApis {
       readonly entrance: Entrance;
       readonly version: string;
       readonly longRequests: LongRequests;
+      readonly compatSettings?: CompatibilitySettings | undefined;
     },
   ) => void;
   /** Routes whose requests have their operations. */

@@ -12,6 +12,8 @@ const DAY_MS = 24 * HOUR_MS;
 
 /** Default size of a job's input or result. Larger values belong into object storage. */
 export const PAYLOAD_BYTES_MAX_DEFAULT = 1024 * 1024;
+/** The same for inputs and outputs of Conductor's workflows and tasks: what Conductor takes by default. */
+export const CONDUCTOR_PAYLOAD_BYTES_MAX_DEFAULT = 10 * 1024 * 1024;
 /** Levels of nesting in JSON payloads: far above real documents, far below where recursive readers fail. */
 export const JSON_DEPTH_MAX = 200;
 /** A message that carries one bulk call, or one batch of jobs to a worker. */

@@ -114,6 +114,8 @@ export interface Config {
   readonly clockDifferenceMsMax: number;
   readonly databaseConnections: number;
   readonly payloadBytesMax: number;
+  /** At least `payloadBytesMax`. */
+  readonly conductorPayloadBytesMax: number;
   /** Of attempts whose job and task have none; 0 is no limit. */
   readonly attemptTimeoutMs: number;
   readonly idempotencyMs: number;
@@ -220,6 +222,10 @@ export function readConfig(
     clockDifferenceMsMax: settings.BATON_CLOCK_DIFFERENCE_MS_MAX,
     databaseConnections: settings.BATON_DATABASE_CONNECTIONS,
     payloadBytesMax: settings.BATON_PAYLOAD_BYTES_MAX,
+    conductorPayloadBytesMax: Math.max(
+      settings.BATON_PAYLOAD_BYTES_MAX,
+      settings.BATON_CONDUCTOR_PAYLOAD_BYTES_MAX,
+    ),
     attemptTimeoutMs: settings.BATON_ATTEMPT_TIMEOUT_MS,
     idempotencyMs: settings.BATON_IDEMPOTENCY_MS,
     retention: {

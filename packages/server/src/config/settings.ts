@@ -11,6 +11,7 @@ import {
   CALLS_PER_SECOND_DEFAULT,
   CALLS_PER_SECOND_MAX,
   CLOCK_DIFFERENCE_MS_MAX,
+  CONDUCTOR_PAYLOAD_BYTES_MAX_DEFAULT,
   IDEMPOTENCY_MS_DEFAULT,
   IDENTITIES_PER_ADDRESS,
   PAYLOAD_BYTES_MAX_DEFAULT,
@@ -388,6 +389,11 @@ const SETTINGS = {
       description: "Maximum size of a job's input or result, in bytes.",
       otherKeys: ["grpc.max_msg_size"],
     }),
+  BATON_CONDUCTOR_PAYLOAD_BYTES_MAX: whole(1_024, 16 * 1024 * 1024)
+    .default(CONDUCTOR_PAYLOAD_BYTES_MAX_DEFAULT)
+    .describe(
+      "The same for Conductor's workflows and tasks. The larger of the two applies to them.",
+    ),
   BATON_ATTEMPT_TIMEOUT_MS: duration(TIMEOUT_MS_MAX)
     .default(ATTEMPT_TIMEOUT_MS_DEFAULT)
     .meta({

@@ -109,11 +109,4 @@ describe("Conductor's API", () => {
     }
     assert.deepEqual([...wrong], []);
   });
-
-  it("says which setting takes larger payloads", async () => {
-    const payload = { text: "x".repeat(2 * 1_048_576) };
-    const response = await app.inject({ method: "POST", url: "/api/workflow/order", payload });
-    assert.equal(response.statusCode, 413);
-    assert.match(response.json<{ message: string }>().message, /set BATON_PAYLOAD_BYTES_MAX=/);
-  });
 });

@@ -55,7 +55,7 @@ export function messageOf({ code, message, details }: AppError): string {
     return `Task not found for taskId: ${jobId}`;
   }
   if (code === "payload_too_large") {
-    return `${message}. Conductor takes 10 MiB: set BATON_PAYLOAD_BYTES_MAX=10485760 on the servers for that.`;
+    return `${message}. The settings are BATON_CONDUCTOR_PAYLOAD_BYTES_MAX for executions, and BATON_PAYLOAD_BYTES_MAX for the rest.`;
   }
   return message;
 }

@@ -4,6 +4,7 @@
  */
 import { z } from "zod";
 
+import type { CompatibilitySettings } from "../../../api/compatibility.ts";
 import type { HttpApp } from "../../../api/http/app.ts";
 import { factsOf } from "../../../api/http/enter.ts";
 import { conductorHealth } from "../../../api/http/health.ts";
@@ -14,6 +15,10 @@ import type { Entrance } from "../../../app/entrance.ts";
 import type { Operations } from "../../../app/operations.ts";
 import { AppError } from "../../../base/errors.ts";
 import { exactJson } from "../../../base/json/exact-json.ts";
+import {
+  CONDUCTOR_PAYLOAD_BYTES_MAX_DEFAULT,
+  REQUEST_ENVELOPE_BYTES,
+} from "../../../base/limits.ts";
 import { LOCAL_ADMINISTRATOR } from "../../../base/scope.ts";
 import { parseJson } from "../domain/system-output.ts";
 import { WITHOUT_DEFINITION } from "../domain/task-definition.ts";
@@ -40,6 +45,7 @@ export interface ConductorDoorOptions {
   readonly entrance: Entrance;
   readonly version: string;
   readonly longRequests: LongRequests;
+  readonly compatSettings?: CompatibilitySettings | undefined;
 }
 
 /** Paths below `/api/` that are not Conductor's. */
@@ -48,6 +54,8 @@ const OTHER_PATHS = /^\/api\/(v1|jobs|job-status)(\/|\?|$)/;
 /** Routes whose body is a text. */
 const TEXT_ROUTES = /\/(tasks\/:\w+\/log|(secrets|environment)\/:name)$/;
 const MAYBE_QUOTED = "text/x-maybe-quoted";
+/** Routes that take the inputs and outputs of executions. */
+const PAYLOAD_PATHS = /^\/api\/(workflow|tasks|queue)\b/;
 
 const hide = { schema: { hide: true } } as const;
 const KeyPair = z.object({ keyId: z.string(), keySecret: z.string() });
@@ -59,7 +67,11 @@ export function conductorDoor(app: HttpApp, options: ConductorDoorOptions): void
   takeJsonOfAnyForm(app);
   takeTexts(app);
   const served = new Map<string, RegExp>();
-  app.addHook("onRoute", ({ method, url }) => {
+  const payloadBytesMax =
+    options.compatSettings?.conductorPayloadBytesMax ?? CONDUCTOR_PAYLOAD_BYTES_MAX_DEFAULT;
+  app.addHook("onRoute", (route) => {
+    const { method, url } = route;
+    if (PAYLOAD_PATHS.test(url)) route.bodyLimit = payloadBytesMax + REQUEST_ENVELOPE_BYTES;
     served.set(`${String(method)} ${url}`, patternOf(url));
   });
   app.setNotFoundHandler((request, reply) => {
