@@ -11,7 +11,7 @@ import {
 } from "./guarded-connector.ts";
 import { ACCEPTED_ENCODINGS, BodyTooLarge, readBody } from "./read-body.ts";
 
-export type { NetworkOptions } from "./address-policy.ts";
+export { addressKind, type NetworkOptions } from "./address-policy.ts";
 export { AddressRefused } from "./guarded-connector.ts";
 export { retryAfterMs } from "./retry-after.ts";
 

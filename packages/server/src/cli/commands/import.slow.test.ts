@@ -27,6 +27,8 @@ interface Result {
     readonly name: string;
     readonly result: string;
     readonly reason?: string;
+    readonly runs: string;
+    readonly needs: readonly { readonly kind: string }[];
   }[];
 }
 
@@ -58,6 +60,9 @@ describe("baton import conductor", () => {
       exitCode: ended.exitCode,
       stderr: ended.stderr,
       results: items.map(({ kind, name, result }) => `${kind} ${name}: ${result}`),
+      runs: items.map(({ name, runs, needs }) =>
+        [name, runs, ...needs.map(({ kind }) => kind)].join(" "),
+      ),
       reasons: items.flatMap(({ reason }) => reason ?? []),
     };
   };
@@ -82,6 +87,48 @@ describe("baton import conductor", () => {
       again.results,
       created.map((line) => line.replace("create", "same")),
     );
+  });
+
+  it("says which definitions will run, and what they need", async (t) => {
+    const folder = await mkdtemp(path.join(tmpdir(), "baton-import-"));
+    t.after(() => rm(folder, { recursive: true }));
+    await fetch(`${to}/api/environment/KNOWN`, { method: "PUT", body: "1" });
+    const aWorkflow = (name: string, type: string, more: object = {}): object => ({
+      name,
+      tasks: [{ name, taskReferenceName: "a", type, ...more }],
+    });
+    const http = (name: string, uri: string): object =>
+      aWorkflow(name, "HTTP", { inputParameters: { uri } });
+    const definitions = [
+      { name: "templated", inputTemplate: { http_request: { uri: "http://10.0.0.1/" } } },
+      aWorkflow("templated", "HTTP"),
+      http("public", "https://example.com/${workflow.env.KNOWN}"),
+      http("service", "http://billing:8080/${workflow.secrets.key}"),
+      http("computed", "${workflow.env.URL}/a"),
+      aWorkflow("parent", "SUB_WORKFLOW", { subWorkflowParam: { name: "public" } }),
+      aWorkflow("orphan", "SUB_WORKFLOW", { subWorkflowParam: { name: "public", version: 2 } }),
+      aWorkflow("publisher", "EVENT", { sink: "kafka:orders" }),
+      aWorkflow("database", "JDBC"),
+      { name: "reader", event: "sqs:orders", actions: [] },
+    ];
+    // As PowerShell writes files.
+    const text = Buffer.from(`\uFEFF${JSON.stringify(definitions)}`, "utf16le");
+    await writeFile(path.join(folder, "ALL.JSON"), text);
+
+    const { runs } = await run(t, "--dir", folder, "--dry-run");
+
+    assert.deepEqual(runs, [
+      "templated yes",
+      "templated after_setup private_address",
+      "public yes",
+      "service after_setup secret private_address",
+      "computed after_setup variable private_address",
+      "parent yes",
+      "orphan after_setup workflow",
+      "publisher after_setup kafka",
+      "database no unsupported",
+      "reader no unsupported",
+    ]);
   });
 
   it("says why a definition in a folder cannot be taken, and keeps what is there", async (t) => {

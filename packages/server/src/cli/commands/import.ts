@@ -100,7 +100,10 @@ function conductorCommand(): Command {
       .option("--url <url>", "URL of the Conductor API, such as http://conductor:8080/api")
       .option("--dir <folder>", "directory of JSON definitions, instead of a server")
       .option("--to <url>", "HTTP address of the Baton server", "http://localhost:8080")
-      .option("--dry-run", "only show what would be done")
+      .option(
+        "--dry-run",
+        "only show what would be done, and what each definition needs in order to run",
+      )
       .option("--replace", "overwrite existing definitions that differ")
       .option("--run-schedules", "activate imported schedules (default: paused)"),
   ).action(async (flags: ConductorFlags) => {
@@ -142,6 +145,7 @@ function importedText(results: readonly Imported[], isDryRun: boolean): string {
       cell: ({ result }) => result,
       style: ({ result }) => (result === "refused" ? "red" : undefined),
     },
+    { head: "RUNS", cell: ({ runs }) => runs.replace("_", " ") },
     { head: "REASON", cell: ({ reason }) => reason ?? "" },
   ];
   const counts = IMPORT_RESULTS.map((name) => {
@@ -149,7 +153,13 @@ function importedText(results: readonly Imported[], isDryRun: boolean): string {
     return count === 0 ? "" : `${count} ${name}`;
   });
   const summary = counts.filter(Boolean).join(", ") || "nothing to import";
-  return `${tableText(columns, results)}\n\n${isDryRun ? "Nothing was changed: " : ""}${summary}.`;
+  const needs = results
+    .filter((one) => one.needs.length > 0)
+    .map((one) => {
+      const title = [one.kind, one.name, one.version].join(" ").trim();
+      return `${title}:\n${one.needs.map(({ message }) => `  ${message}\n`).join("")}\n`;
+    });
+  return `${tableText(columns, results)}\n\n${needs.join("")}${isDryRun ? "Nothing was changed: " : ""}${summary}.`;
 }
 
 type ImportedLine = ReturnType<typeof readCrontab>["schedules"][number];

@@ -2,7 +2,9 @@
 import { readdir, readFile } from "node:fs/promises";
 import path from "node:path";
 
+import { reasonOf } from "../../base/error-reason.ts";
 import { isJsonObject, readJson } from "../../base/json/exact-json.ts";
+import { decodeText } from "../../config/decode-text.ts";
 import { CliError } from "../failure.ts";
 import type { ConductorApi } from "./conductor-api.ts";
 
@@ -61,7 +63,10 @@ export async function definitionsOfFolder(folder: string): Promise<readonly Defi
       { cause: error },
     );
   });
-  const files = names.filter((name) => name.endsWith(".json")).toSorted();
+  // macOS keeps the attributes of a file in another one, whose name begins with `._`.
+  const files = names
+    .filter((name) => /\.json$/i.test(name) && !path.basename(name).startsWith("._"))
+    .toSorted();
   if (files.length > FILES_MAX) {
     throw new CliError("invalid_file", `${folder} has more than ${FILES_MAX} JSON files.`);
   }
@@ -75,9 +80,10 @@ export async function definitionsOfFolder(folder: string): Promise<readonly Defi
 async function definitionsOfFile(file: string): Promise<readonly Definition[]> {
   let value: unknown;
   try {
-    value = readJson(await readFile(file, "utf8"));
+    value = readJson(decodeText(await readFile(file)));
   } catch (error) {
-    throw new CliError("invalid_file", `${file} is not a JSON file.`, {}, { cause: error });
+    const message = `${file} is not a JSON file: ${reasonOf(error)}`;
+    throw new CliError("invalid_file", message, {}, { cause: error });
   }
   const bodies: readonly unknown[] = Array.isArray(value) ? value : [value];
   return bodies.map((body) => {

@@ -13,7 +13,8 @@ export interface Need {
     | "variable"
     | "secret"
     | "kafka"
-    | "plugin"
+    | "broker"
+    | "listener"
     | "workflow"
     | "unsupported";
   readonly message: string;
@@ -36,6 +37,11 @@ const PRIVATE_NAME = /^[^.]+$|\.(localhost|local|internal|svc|lan|corp|home|intr
 const PRIVATE_SETTING =
   "BATON_TASKS_ALLOWED_ADDRESSES, or BATON_TASKS_ALLOW_PRIVATE_ADDRESSES=true, on the servers";
 const KAFKA: Need = { kind: "kafka", message: "Set BATON_KAFKA_BROKERS on the servers." };
+const LISTENER: Need = {
+  kind: "listener",
+  message:
+    "If Conductor has a status listener, set BATON_CONDUCTOR_WORKFLOW_LISTENER on the servers.",
+};
 
 /** Each need once. The server's settings are not known here, so they are named even if they are set. */
 export function needsOf({ kind, body }: Definition, present: Present): readonly Need[] {
@@ -51,6 +57,7 @@ export function needsOf({ kind, body }: Definition, present: Present): readonly 
   const needs = [
     ...referenceNeeds(JSON.stringify(body), present),
     ...(kind === "event handler" ? queueNeeds(body["event"]) : []),
+    ...(body["workflowStatusListenerEnabled"] === true ? [LISTENER] : []),
     ...started.flatMap((target) => workflowNeeds(target, present)),
     ...objects.filter(isTask).flatMap((task) => taskNeeds(task, present)),
   ];
@@ -58,7 +65,10 @@ export function needsOf({ kind, body }: Definition, present: Present): readonly 
 }
 
 /** A workflow whose tasks bring along their definitions, which a server does not have during a dry run. */
-export function withTaskDefinitions(definition: Definition, all: readonly Definition[]): Definition {
+export function withTaskDefinitions(
+  definition: Definition,
+  all: readonly Definition[],
+): Definition {
   const tasks = new Map<unknown, Members>(
     all.filter(({ kind }) => kind === "task").map(({ name, body }) => [name, body]),
   );
@@ -104,7 +114,7 @@ function taskNeeds(task: Members, present: Present): readonly Need[] {
     case "HTTP":
       return addressNeeds(membersOf(input["http_request"] ?? input)["uri"]);
     case "KAFKA_PUBLISH":
-      return [KAFKA];
+      return [KAFKA, { kind: "kafka", message: "Set BATON_KAFKA_PUBLISH=true on the servers." }];
     case "EVENT":
       return queueNeeds(task["sink"]);
     case "SUB_WORKFLOW":
@@ -128,7 +138,8 @@ function addressNeeds(uri: unknown): readonly Need[] {
     return [{ kind: "private_address", message }];
   }
   const address = host.replaceAll(/[[\]]/g, "");
-  const isPrivate = isIP(address) === 0 ? PRIVATE_NAME.test(host) : addressKind(address) !== "public";
+  const isPrivate =
+    isIP(address) === 0 ? PRIVATE_NAME.test(host) : addressKind(address) !== "public";
   const message = `To reach ${host}, set ${PRIVATE_SETTING}.`;
   return isPrivate ? [{ kind: "private_address", message }] : [];
 }
@@ -138,8 +149,12 @@ function queueNeeds(event: unknown): readonly Need[] {
   const [provider = ""] = typeof event === "string" ? event.split(":") : [];
   if (provider === "" || provider === "conductor" || provider.includes("${")) return [];
   if (provider === "kafka") return [KAFKA];
-  const broker = /^(amqp|nats|jsm)/.exec(provider)?.[0].replace("jsm", "nats").toUpperCase();
-  if (broker !== undefined) return [{ kind: "plugin", message: `Add the ${broker} plugin.` }];
+  const broker = /^(?:amqp(?=_queue$|_exchange$)|nats$|jsm$)/
+    .exec(provider)?.[0]
+    .replace("jsm", "nats")
+    .toUpperCase();
+  if (broker !== undefined)
+    return [{ kind: "broker", message: `Set BATON_${broker}_URL on the servers.` }];
   const message = `Baton has no event queue "${provider}". Use another broker, or write a plugin.`;
   return [{ kind: "unsupported", message }];
 }
@@ -149,7 +164,9 @@ function workflowNeeds(target: unknown, { workflows }: Present): readonly Need[]
   const { name, version, workflowDefinition, workflowDef } = membersOf(target);
   if (typeof name !== "string" || name === "" || name.includes("${")) return [];
   const wanted = isJsonNumber(version) ? Number(rounded(version)) : 0;
-  const isThere = workflows.some((one) => one.name === name && (wanted < 1 || one.version === wanted));
+  const isThere = workflows.some(
+    (one) => one.name === name && (wanted < 1 || one.version === wanted),
+  );
   if (isThere || workflowDefinition || workflowDef) return [];
   const message = `Register the workflow ${name}${wanted < 1 ? "" : `, version ${wanted}`}.`;
   return [{ kind: "workflow", message }];

@@ -1,13 +1,21 @@
 /** Brings definitions of Conductor to a server of Baton, through the API of Conductor that it serves. */
 
 import { isJsonNumber, isJsonObject, isSameJson, rounded } from "../../base/json/exact-json.ts";
+import { checkWorkName } from "../../base/names.ts";
 import type { ConductorApi } from "./conductor-api.ts";
 import { DEFINITION_KINDS, nameOf, PATHS, type Definition } from "./conductor-definitions.ts";
+import { needsOf, withTaskDefinitions, type Need, type Present } from "./conductor-needs.ts";
 
 export const IMPORT_RESULTS = ["create", "replace", "same", "keep", "refused"] as const;
 
 /** What becomes of a definition. */
-export interface Imported {
+export interface Imported extends Saved {
+  /** `after_setup`: once its needs are met. */
+  readonly runs: "yes" | "after_setup" | "no";
+  readonly needs: readonly Need[];
+}
+
+interface Saved {
   readonly kind: Definition["kind"];
   readonly name: string;
   readonly version: number | undefined;
@@ -41,7 +49,7 @@ export async function importDefinitions(
   definitions: readonly Definition[],
   options: ImportOptions,
 ): Promise<readonly Imported[]> {
-  const results: Imported[] = [];
+  const results: (readonly [Saved, Definition])[] = [];
   for (const kind of DEFINITION_KINDS) {
     const given = definitions.filter((definition) => definition.kind === kind);
     if (given.length === 0) continue;
@@ -51,10 +59,42 @@ export async function importDefinitions(
     );
     for (const definition of given) {
       const there = present.get(keyOf(definition.body));
-      results.push(await importOne(target, definition, there, options));
+      const whole = kind === "workflow" ? withTaskDefinitions(definition, definitions) : definition;
+      const take = (): Promise<string | undefined> =>
+        options.isDryRun
+          ? check(target, whole)
+          : save(target, definition, there !== undefined, options);
+      results.push([await importOne(definition, there, options, take), whole]);
     }
   }
-  return results;
+  const present = await presentAfter(
+    target,
+    results.map(([saved]) => saved),
+  );
+  return results.map(([saved, definition]) => {
+    const needs = needsOf(definition, present);
+    const isStopped =
+      saved.result === "refused" || needs.some(({ kind }) => kind === "unsupported");
+    return { ...saved, runs: isStopped ? "no" : needs.length > 0 ? "after_setup" : "yes", needs };
+  });
+}
+
+async function presentAfter(target: ConductorApi, results: readonly Saved[]): Promise<Present> {
+  const list = async (path: string): Promise<readonly unknown[]> => {
+    const { value } = await target.call("GET", path);
+    return Array.isArray(value) ? value : [];
+  };
+  const workflows = [
+    ...results.filter(({ kind, result }) => kind === "workflow" && result !== "refused"),
+    ...(await list(PATHS.workflow))
+      .filter(isJsonObject)
+      .map((body) => ({ name: nameOf(body), version: versionOf(body) })),
+  ];
+  return {
+    secrets: new Set(await list("/secrets")),
+    variables: new Set((await list("/environment")).filter(isJsonObject).map(nameOf)),
+    workflows: workflows.map(({ name, version = 1 }) => ({ name, version })),
+  };
 }
 
 /** Names of secrets that the old server has and Baton does not. Their values must be set by hand. */
@@ -71,20 +111,19 @@ export async function missingSecrets(
   );
 }
 
+/** @param take returns why the server does not take it */
 async function importOne(
-  target: ConductorApi,
   definition: Definition,
   there: Readonly<Record<string, unknown>> | undefined,
   options: ImportOptions,
-): Promise<Imported> {
+  take: () => Promise<string | undefined>,
+): Promise<Saved> {
   const { kind, name, body } = definition;
   const version = versionOf(body);
   const common = { kind, name, version, reason: undefined };
   if (there !== undefined && isSame(body, there)) return { ...common, result: "same" };
   if (there !== undefined && !options.isReplacing) return { ...common, result: "keep" };
-  const reason = options.isDryRun
-    ? await check(target, definition)
-    : await save(target, definition, there !== undefined, options);
+  const reason = await take();
   if (reason !== undefined) return { ...common, result: "refused", reason };
   return { ...common, result: there === undefined ? "create" : "replace" };
 }
@@ -116,7 +155,7 @@ async function save(
 /** What can be known without a change. */
 async function check(
   target: ConductorApi,
-  { kind, body }: Definition,
+  { kind, name, body }: Definition,
 ): Promise<string | undefined> {
   switch (kind) {
     case "workflow":
@@ -128,6 +167,7 @@ async function check(
       return refusal(target.call("GET", `/scheduler/nextFewSchedules?${query}`));
     }
     case "task":
+      return checkWorkName("name", name)?.message;
     case "scheduled workflow":
     case "event handler":
       return undefined;
