@@ -243,10 +243,11 @@ export class Attempts {
     this.#blocks.start();
     const file = settings.isolatedFiles.get(attempt.job.task);
     if (file === undefined) this.#handlerCount += 1;
+    const { resultBytesMax = this.#resultBytesMax } = attempt.job;
     const handle = (job: LeasedJob): Promise<Settlement> =>
       file === undefined
         ? execute(settings.tasks, job, new AttemptContext(attempt, sink, job))
-        : runIsolated(attempt, file, { job, settings, sink, resultBytesMax: this.#resultBytesMax });
+        : runIsolated(attempt, file, { job, settings, sink, resultBytesMax });
     const run = (): Promise<Settlement> =>
       settings.runLayers.length === 0
         ? handle(attempt.job)
@@ -293,7 +294,7 @@ export class Attempts {
       task: attempt.job.task,
       knownTasks: this.#knownTasks,
       stopReason: attempt.stopReason,
-      resultBytesMax: this.#resultBytesMax,
+      resultBytesMax: attempt.job.resultBytesMax ?? this.#resultBytesMax,
     });
     const ending =
       secrets === undefined ? told : withoutSecrets(told, new Redactor(secrets.secrets));

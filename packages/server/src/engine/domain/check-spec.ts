@@ -46,6 +46,7 @@ export interface JobOptions {
   /** Kept for copies of the job: its columns have the instants. */
   readonly queueTimeoutMs?: number | undefined;
   readonly deadlineMs?: number | undefined;
+  readonly resultBytesMax?: number | undefined;
   /** Of the span that submitted the job. */
   readonly traceParent?: string | undefined;
   /** Of a job with a unique key whose submitter is restricted to these tasks. */
@@ -165,7 +166,7 @@ function checkIdPrefix(prefix: string | undefined): SpecProblem | undefined {
 /** What of a spec goes beyond its task's definition, or undefined when nothing does. */
 export function jobOptions(spec: JobSpec): JobOptions | undefined {
   const { retry, attemptTimeoutMs, heartbeatTimeoutMs, cancelGraceMs } = spec;
-  const { queueTimeoutMs, deadlineMs } = spec;
+  const { queueTimeoutMs, deadlineMs, resultBytesMax } = spec;
   const traceParent = validTraceParent(spec.traceParent);
   if (
     retry === undefined &&
@@ -174,6 +175,7 @@ export function jobOptions(spec: JobSpec): JobOptions | undefined {
     cancelGraceMs === undefined &&
     queueTimeoutMs === undefined &&
     deadlineMs === undefined &&
+    resultBytesMax === undefined &&
     traceParent === undefined
   ) {
     return undefined;
@@ -185,6 +187,7 @@ export function jobOptions(spec: JobSpec): JobOptions | undefined {
     cancelGraceMs,
     queueTimeoutMs,
     deadlineMs,
+    resultBytesMax,
     traceParent,
   };
 }

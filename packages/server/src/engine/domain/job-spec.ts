@@ -24,6 +24,8 @@ export interface JobSpec {
   readonly deadlineMs?: number | undefined;
   readonly heartbeatTimeoutMs?: number | undefined;
   readonly cancelGraceMs?: number | undefined;
+  /** Replaces the server's limit. Only owners set it, no API. */
+  readonly resultBytesMax?: number | undefined;
   readonly tags?: readonly string[] | undefined;
   readonly idempotencyKey?: string | undefined;
   readonly uniqueKey?: string | undefined;

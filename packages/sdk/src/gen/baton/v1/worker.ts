@@ -163,6 +163,8 @@ export interface LeasedJob {
     | undefined;
   /** Slots that it takes while it runs. 0 means 1. Jobs start in the order in which they come, as far as their slots are free. */
   slots: number;
+  /** Largest result of this job. Absent: payload_bytes_max of the welcome. */
+  resultBytesMax?: number | undefined;
 }
 
 export interface JobSecrets {
@@ -1507,6 +1509,7 @@ function createBaseLeasedJob(): LeasedJob {
     traceParent: "",
     secrets: undefined,
     slots: 0,
+    resultBytesMax: undefined,
   };
 }
 
@@ -1553,6 +1556,9 @@ export const LeasedJob: MessageFns<LeasedJob> = {
     }
     if (message.slots !== 0) {
       writer.uint32(112).int32(message.slots);
+    }
+    if (message.resultBytesMax !== undefined) {
+      writer.uint32(120).int32(message.resultBytesMax);
     }
     return writer;
   },
@@ -1682,6 +1688,14 @@ export const LeasedJob: MessageFns<LeasedJob> = {
             message.slots = reader.int32();
             continue;
           }
+          case 15: {
+            if (tag !== 120) {
+              break;
+            }
+
+            message.resultBytesMax = reader.int32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1715,6 +1729,7 @@ export const LeasedJob: MessageFns<LeasedJob> = {
       ? JobSecrets.fromPartial(object.secrets)
       : undefined;
     message.slots = object.slots ?? 0;
+    message.resultBytesMax = object.resultBytesMax ?? undefined;
     return message;
   },
 };

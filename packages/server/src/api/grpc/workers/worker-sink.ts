@@ -117,5 +117,6 @@ function leasedJobMessage(job: JobDelivery): LeasedJobMessage {
     secrets: job.secrets && { secrets: [...job.secrets] },
     traceParent: job.options?.traceParent ?? "",
     slots: job.lane.slots,
+    resultBytesMax: job.options?.resultBytesMax,
   };
 }

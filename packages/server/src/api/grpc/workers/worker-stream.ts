@@ -9,6 +9,7 @@ import type { Entrance } from "../../../app/entrance.ts";
 import { AppError } from "../../../base/errors.ts";
 import { ENTRIES_PER_MESSAGE_MAX, MESSAGE_BYTES_MAX } from "../../../base/limits.ts";
 import type { WorkerConnection } from "../../../engine/dispatch/workers/worker-connection.ts";
+import type { AttemptRef } from "../../../engine/domain/job.ts";
 import type { Decoded } from "../decode.ts";
 import { requestOf } from "../entrance-request.ts";
 import { errorStatus, type Logger } from "../error-status.ts";
@@ -126,6 +127,7 @@ interface Following {
 async function follow(following: Following): Promise<void> {
   const { messages, connection, sink, fail, payloadBytesMax } = following;
   const waiting = new Set<Promise<void>>();
+  const bytesMaxOf = (ref: AttemptRef): number => connection.resultBytesMax(ref) ?? payloadBytesMax;
   for (;;) {
     // What a worker says makes something to write, here or down to it: it is not read while either is full.
     await (sink.relief() ?? connection.room());
@@ -137,7 +139,7 @@ async function follow(following: Following): Promise<void> {
         const { sequence } = message.value;
         const outcomes = bounded("outcomes", message.value.outcomes);
         const booked = connection
-          .outcomes(outcomes.map((outcome) => outcomeFromMessage(outcome, payloadBytesMax)))
+          .outcomes(outcomes.map((outcome) => outcomeFromMessage(outcome, bytesMaxOf(outcome))))
           .then((stale) =>
             sink.send(
               { $case: "outcomesAck", value: { sequence, stale: [...stale] } },

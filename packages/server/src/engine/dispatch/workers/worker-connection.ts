@@ -37,6 +37,11 @@ export class WorkerConnection {
     return this.#parts.session.name;
   }
 
+  /** Of an attempt that this worker holds, if its job has a limit of its own. */
+  resultBytesMax({ jobId, attempt }: AttemptRef): number | undefined {
+    return this.#parts.session.find(jobId, attempt)?.options?.resultBytesMax;
+  }
+
   /**
    * Books outcomes; resolves when they are durable or refused, with the refused ones. Log lines that came before are
    * written first: a client that sees a job's end sees all it said.

@@ -408,7 +408,12 @@ function toJob(row: JobRow): JobView {
 }
 
 function toSpec(row: JobRow): JobSpec {
-  const { traceParent: _trace, callerTasks: _tasks, ...options } = row.options ?? {};
+  const {
+    traceParent: _trace,
+    callerTasks: _tasks,
+    resultBytesMax: _bytes,
+    ...options
+  } = row.options ?? {};
   const job = toJob(row);
   return {
     task: row.task,
