@@ -3,7 +3,7 @@ import { readdir, readFile } from "node:fs/promises";
 import path from "node:path";
 
 import { reasonOf } from "../../base/error-reason.ts";
-import { isJsonObject, readJson } from "../../base/json/exact-json.ts";
+import { isJsonObject, readJson, rounded } from "../../base/json/exact-json.ts";
 import { decodeText } from "../../config/decode-text.ts";
 import { CliError } from "../failure.ts";
 import type { ConductorApi } from "./conductor-api.ts";
@@ -106,4 +106,11 @@ function kindOf(body: Readonly<Record<string, unknown>>): DefinitionKind | undef
 export function nameOf({ name, wfName }: Definition["body"]): string {
   const given = name ?? wfName;
   return typeof given === "string" ? given : "";
+}
+
+/** Conductor also takes a version in quotes. */
+export function versionOf({ version }: Definition["body"]): number | undefined {
+  const given = rounded(version);
+  if (typeof given === "number") return given;
+  return typeof given === "string" && /^\d+$/.test(given) ? Number(given) : undefined;
 }

@@ -3,8 +3,8 @@ import { isIP } from "node:net";
 
 import { addressKind } from "@baton/tasks/network";
 
-import { isJsonNumber, isJsonObject, isNested, rounded } from "../../base/json/exact-json.ts";
-import type { Definition } from "./conductor-definitions.ts";
+import { isJsonObject, isNested } from "../../base/json/exact-json.ts";
+import { versionOf, type Definition } from "./conductor-definitions.ts";
 
 export interface Need {
   /** `unsupported`: no setting helps. */
@@ -163,7 +163,7 @@ function queueNeeds(event: unknown): readonly Need[] {
 function workflowNeeds(target: unknown, { workflows }: Present): readonly Need[] {
   const { name, version, workflowDefinition, workflowDef } = membersOf(target);
   if (typeof name !== "string" || name === "" || name.includes("${")) return [];
-  const wanted = isJsonNumber(version) ? Number(rounded(version)) : 0;
+  const wanted = versionOf({ version }) ?? 0;
   const isThere = workflows.some(
     (one) => one.name === name && (wanted < 1 || one.version === wanted),
   );

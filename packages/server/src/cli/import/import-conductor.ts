@@ -1,9 +1,15 @@
 /** Brings definitions of Conductor to a server of Baton, through the API of Conductor that it serves. */
 
-import { isJsonNumber, isJsonObject, isSameJson, rounded } from "../../base/json/exact-json.ts";
+import { isJsonObject, isSameJson } from "../../base/json/exact-json.ts";
 import { checkWorkName } from "../../base/names.ts";
 import type { ConductorApi } from "./conductor-api.ts";
-import { DEFINITION_KINDS, nameOf, PATHS, type Definition } from "./conductor-definitions.ts";
+import {
+  DEFINITION_KINDS,
+  nameOf,
+  PATHS,
+  versionOf,
+  type Definition,
+} from "./conductor-definitions.ts";
 import { needsOf, withTaskDefinitions, type Need, type Present } from "./conductor-needs.ts";
 
 export const IMPORT_RESULTS = ["create", "replace", "same", "keep", "refused"] as const;
@@ -177,10 +183,6 @@ async function check(
 async function refusal(answer: ReturnType<ConductorApi["call"]>): Promise<string | undefined> {
   const { status, message } = await answer;
   return status < 300 ? undefined : message || `the server answered ${status}`;
-}
-
-function versionOf({ version }: Definition["body"]): number | undefined {
-  return isJsonNumber(version) ? Number(rounded(version)) : undefined;
 }
 
 function keyOf(body: Definition["body"]): string {
