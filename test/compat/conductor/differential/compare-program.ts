@@ -6,6 +6,7 @@ import { aBaton } from "./a-baton.ts";
 import { generateScenario } from "./generator/generate.ts";
 import { judge, type Court, type Judgement } from "./judge.ts";
 import { aMock } from "./mock.ts";
+import { writeRecorded } from "./recorded.ts";
 import { describeDifference, describeInFull, summarise } from "./report.ts";
 import type { Target } from "./session.ts";
 
@@ -20,6 +21,7 @@ const { values: options } = parseArgs({
     ignore: { type: "string", default: "" },
     parallel: { type: "string", default: "16" },
     itself: { type: "boolean", default: false },
+    record: { type: "boolean", default: false },
   },
 });
 
@@ -78,6 +80,18 @@ async function compare(): Promise<boolean> {
   await Promise.all(Array.from({ length: Number(options.parallel) }, work));
   print(`\n${summarise(judgements)}`);
   if (judgements.size < numbers.length) print(`${numbers.length - judgements.size} not played`);
+  if (options.record) {
+    const equal = [...judgements]
+      .filter(([, { verdict }]) => verdict.outcome === "equal")
+      .sort(([one], [other]) => one - other);
+    writeRecorded(
+      equal.map(([number, { recording }]) => ({
+        name: `--seed ${options.seed} --only ${number}`,
+        scenario: generateScenario(Number(options.seed), number),
+        recording,
+      })),
+    );
+  }
   const isDifferent = [...judgements.values()].some(
     ({ verdict }) => verdict.outcome === "different",
   );

@@ -53,7 +53,7 @@ export async function judge(court: Court, scenario: Scenario): Promise<Judgement
     // A later play in the cache may still have gone Baton's way.
     if (confirmed !== undefined && index === plays.length - 1) return confirmed;
     if (confirmed !== undefined) continue;
-    const verdict = await replay(baton, scenario, recording, court.ignored);
+    const verdict = await replay(baton, scenario, recording, { ignored: court.ignored });
     if (verdict.outcome !== "different") return { recording, verdict };
     judgements.push({ recording, verdict });
   }

@@ -74,6 +74,9 @@ const BUGS: Readonly<Record<string, (move: Move) => boolean>> = {
 
   "a JOIN that a rerun starts from stays SCHEDULED": (move) => rerunTask(move)?.type === "JOIN",
 
+  "a rerun from a skipped task schedules it without its definition": (move) =>
+    rerunTask(move)?.status === "SKIPPED",
+
   "a child that fails within its own recovery reopens its parent, which later fails without the reason":
     ({ action, after }) =>
       "execution" in action &&
@@ -110,6 +113,10 @@ const VALUES: Readonly<Record<string, (mismatch: Mismatch) => boolean>> = {
     mismatch.path.join(".") === "answer.status" &&
     mismatch.conductor === 500 &&
     [400, 404, 409].includes(Number(mismatch.baton)),
+
+  "a Conductor without an index keeps no logs": ({ path, conductor }) =>
+    (path.join(".") === "answer.readStatus" && conductor === 204) ||
+    (path.join(".") === "answer.logs" && listOf(conductor).length === 0),
 
   "an object in a string is JSON, and not the text of a Java map": ({ conductor, baton }) => {
     const bare = (text: unknown): string => textOf(text).replace(/[" ]/g, "").replaceAll("=", ":");

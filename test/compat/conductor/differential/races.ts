@@ -8,5 +8,8 @@ const POLLED = new Set(["JOIN", "WAIT"]);
 export function isRacy(task: Fields, field: string): boolean {
   const type = task["workflowTask"];
   if (typeof type !== "string") return false;
+  // Either the decision cancels it, or a thread that polls it and then gives a reason.
+  if (POLLED.has(type) && task["status"] === "CANCELED" && field === "reasonForIncompletion")
+    return true;
   return POLLED.has(type) && ["pollCount", "callbackAfterSeconds", "updateTime"].includes(field);
 }

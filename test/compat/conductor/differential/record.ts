@@ -9,7 +9,7 @@ import { nextAction } from "./policy.ts";
 import type { Recording, Step } from "./recording.ts";
 import type { Action, Scenario } from "./scenario.ts";
 import { Session, type Target } from "./session.ts";
-import { isUndecided, pendingChange, runningTimer } from "./settled.ts";
+import { pendingChange, runningTimer, undecided } from "./settled.ts";
 import { executionsOf, isOpen, type State } from "./state.ts";
 
 /** Of a state that does not change although something is pending. */
@@ -38,8 +38,10 @@ export async function record(target: Target, scenario: Scenario): Promise<Record
     before = state;
   }
   // What stays open would keep Conductor's threads busy.
-  for (const { key } of executionsOf(steps.at(-1)?.state ?? {}).filter(isOpen)) {
-    await session.call("DELETE", `/workflow/${session.idOf(key)}`);
+  for (const { key, fields } of executionsOf(steps.at(-1)?.state ?? {}).filter(isOpen)) {
+    // Ending a child while its parent ends can wait a minute for a lock.
+    if (!("parentWorkflowId" in fields))
+      await session.call("DELETE", `/workflow/${session.idOf(key)}`);
   }
   return steps;
 }
@@ -54,28 +56,31 @@ async function settle(
   session: Session,
   outline: Outline,
   decidesAll: boolean,
-): Promise<Pick<Step, "state" | "hasWaited" | "unsettled">> {
+): Promise<Pick<Step, "state" | "unsettled">> {
   const deadline = Date.now() + SETTLE_MS_MAX;
   let changedAt = Date.now();
   let previous: State | undefined;
-  let waited: Pick<Step, "hasWaited"> = {};
+
   for (;;) {
     const state = await session.read();
     const pending = pendingChange(outline, state);
     const isSame = previous !== undefined && isEqual(previous, state);
-    if (isSame && pending === undefined) return { state, ...waited };
+    const behind = undecided(state).map(({ key }) => key);
+    if (isSame && pending === undefined && behind.length === 0) return { state };
     if (!isSame) changedAt = Date.now();
     if (Date.now() > Math.min(deadline, changedAt + STILL_MS_MAX)) {
-      return { state, unsettled: pending ?? "it keeps changing" };
+      return { state, unsettled: pending ?? `no decision in [${behind.join(", ")}]` };
     }
     const hasTimer = runningTimer(outline, state) !== undefined;
-    if (hasTimer) waited = { hasWaited: true };
-    if (pending !== undefined) await sleep(PAUSE_MS);
+
+    if (pending !== undefined || isSame) await sleep(PAUSE_MS);
     const isStuck = isSame && !hasTimer && Date.now() > changedAt + REPAIR_AFTER_MS;
     for (const execution of executionsOf(state)) {
       const id = session.idOf(execution.key);
       const isDue =
-        isOpen(execution) && pending === undefined && (decidesAll || isUndecided(state, execution));
+        isOpen(execution) &&
+        pending === undefined &&
+        (decidesAll || behind.includes(execution.key));
       if (isStuck) await session.call("POST", `/admin/consistency/verifyAndRepair/${id}`);
       if (isDue || hasTimer || isStuck) await session.call("PUT", `/workflow/decide/${id}`);
     }

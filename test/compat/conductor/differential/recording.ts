@@ -10,8 +10,7 @@ export interface Step {
   readonly answer: Fields;
   /** After it has settled. */
   readonly state: State;
-  /** Whether a timeout had to pass first. */
-  readonly hasWaited?: true;
+
   /** What was still to happen when the wait ended. Such a step is the last one, and is not compared. */
   readonly unsettled?: string;
 }

@@ -11,9 +11,15 @@ import { Session, type Target } from "./session.ts";
 import { pendingChange } from "./settled.ts";
 import type { State } from "./state.ts";
 
-/** How long an unequal state is read again: if nothing is pending in it, and at most. */
-const STILL_MS_MAX = 1500;
+/** How long an unequal state is read again while something is pending in it. */
 const WAIT_MS_MAX = 20_000;
+
+interface Options {
+  /** Names of fields that are not compared. */
+  readonly ignored?: readonly string[];
+  /** How long an unequal state is read again in which nothing is pending. */
+  readonly stillMsMax?: number;
+}
 
 export type Verdict = {
   /** The number of steps that were equal. */
@@ -31,12 +37,11 @@ export type Verdict = {
     }
 );
 
-/** @param ignored names of fields that are not compared */
 export async function replay(
   target: Target,
   scenario: Scenario,
   recording: Recording,
-  ignored: readonly string[] = [],
+  { ignored = [], stillMsMax = 1500 }: Options = {},
 ): Promise<Verdict> {
   const session = new Session(target);
   const outline = outlineOf(scenario);
@@ -63,7 +68,7 @@ export async function replay(
         break;
       }
       if (pendingChange(outline, state) !== undefined) movedAt = Date.now();
-      if (readAt > Math.min(deadline, movedAt + STILL_MS_MAX)) {
+      if (readAt > Math.min(deadline, movedAt + stillMsMax)) {
         return { outcome: "different", differences, state, steps, listed: [...listed] };
       }
       await sleep(pauseMs);

@@ -7,7 +7,7 @@ import { normalise } from "./normalise.ts";
 import { MOCK_ORIGIN, NAME_PREFIX } from "./scenario.ts";
 import type { State } from "./state.ts";
 
-const REQUEST_TIMEOUT_MS = 25_000;
+const REQUEST_TIMEOUT_MS = 70_000;
 
 export interface Target {
   /** Ends in `/api`. */
@@ -43,6 +43,8 @@ export class Session {
         headers: { "content-type": "application/json" },
         body: fill(typeof body === "string" ? body : JSON.stringify(body)),
       }),
+    }).catch((cause: unknown) => {
+      throw new Error(`${method} ${this.#target.url}${path}: ${String(cause)}`, { cause });
     });
     const text = (await response.text())
       .replaceAll(this.#prefix, NAME_PREFIX)

@@ -50,13 +50,17 @@ export function runningTimer(outline: Outline, state: State): string | undefined
   return undefined;
 }
 
-/** Whether a running execution lacks its first task, or has not gone on from one that has ended. */
-export function isUndecided(state: State, execution: Entry): boolean {
-  const tasks = tasksOf(state, execution.key);
-  return (
-    !tasks.some(isOpen) ||
-    tasks.some((task) => !isOpen(task) && !task.fields["executed"] && task.status !== "SKIPPED")
-  );
+/** The running executions that lack their first task, or have not gone on from one that has ended. */
+export function undecided(state: State): readonly Entry[] {
+  const isNew = (task: TaskEntry): boolean =>
+    !isOpen(task) &&
+    task.status !== "SKIPPED" &&
+    !task.fields["executed"] &&
+    !task.fields["retried"];
+  return executionsOf(state).filter(({ key, status }) => {
+    const tasks = tasksOf(state, key);
+    return status === "RUNNING" && (!tasks.some(isOpen) || tasks.some(isNew));
+  });
 }
 
 function isShort(seconds: unknown): boolean {

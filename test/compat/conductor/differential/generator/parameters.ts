@@ -55,6 +55,7 @@ export function parameter(place: Place): unknown {
     [8, () => reference(place)],
     [1, () => dice.pick([7, 1.5, true, "plain", "$${escaped}"])],
     [1, () => "${workflow.input.word}-${workflow.input.n}/${workflow.input.absent}"],
+    [0.15, () => "in ${workflow.input.nested}"],
     [1, () => ({ inner: [reference(place), 1] })],
   ]);
 }
