@@ -9,6 +9,8 @@ import { provide, type Module } from "../engine/server-module.ts";
 import type { OwnedWork } from "../engine/transactions/job-owner.ts";
 import { RunStarts } from "./dispatch/run-starts.ts";
 import { DueBatches } from "../engine/dispatch/loops/due-batches.ts";
+import { RUN_JOURNALS } from "./operations/run-journals.ts";
+import { entryPrune } from "./store/run-entry.ts";
 import { timerNextDue } from "./store/timer.ts";
 import { failWaking, fireDueTimers } from "./transactions/fire-timers.ts";
 import { WorkflowLookup } from "./dispatch/workflow-lookup.ts";
@@ -23,10 +25,11 @@ import { linkKey } from "./store/link-key.ts";
 import { runChildrenRenew, runTreePrune } from "./store/run-tree.ts";
 import { runValuePrune } from "./store/run-value.ts";
 import { ApprovalLinks } from "./transactions/approval-links.ts";
+import { Journals } from "./transactions/journals.ts";
 import { Programs } from "./transactions/programs.ts";
 import { ValueCache } from "./transactions/read-values.ts";
 import { runOwner } from "./transactions/run-owner.ts";
-import type { RunParts } from "./transactions/run-parts.ts";
+import type { ReadEnvironment, RunParts } from "./transactions/run-parts.ts";
 import { withScheduledRuns } from "./transactions/start-scheduled-runs.ts";
 
 export const WORKFLOW_OPERATIONS = {
@@ -34,6 +37,7 @@ export const WORKFLOW_OPERATIONS = {
   ...RUN_STARTS,
   ...RUN_READS,
   ...RUN_CHANGES,
+  ...RUN_JOURNALS,
   ...APPROVALS,
 };
 
@@ -42,6 +46,8 @@ export interface WorkflowOptions {
   readonly publicUrl?: string | undefined;
   /** The rules of workflows that were translated from other systems. @default none can run */
   readonly translations?: Translations | undefined;
+  /** @default none */
+  readonly readEnvironment?: ReadEnvironment | undefined;
 }
 
 export interface Workflows extends Module {
@@ -52,7 +58,7 @@ export interface Workflows extends Module {
 
 export async function workflowModule(
   { core, dispatch: { announce, insertJobs }, parts: engine }: Engine,
-  { publicUrl, translations = NO_TRANSLATIONS }: WorkflowOptions,
+  { publicUrl, translations = NO_TRANSLATIONS, readEnvironment = async () => [] }: WorkflowOptions,
 ): Promise<Workflows> {
   const { db, owners, payloadBytesMax, idempotencyMs, lease } = core;
   const key = await atStart(core, () => linkKey(db));
@@ -61,6 +67,9 @@ export async function workflowModule(
     ...{ owners, insertJobs, payloadBytesMax, ...translations },
     programs: new Programs(),
     values: new ValueCache(),
+    journals: new Journals(),
+    knownTask: (namespaceId, name) => engine.lanes.task(namespaceId, name),
+    readEnvironment,
     checkInputs: runInputs.checkRuns.bind(runInputs),
     links: new ApprovalLinks(key, () => publicUrl ?? `${lease.httpAddress ?? ""}/`),
   };
@@ -104,6 +113,7 @@ export const pruneRuns: Prune = (db, retention) => {
         await partitionDrop(db, table, days);
     },
     run_value: () => untilDone((limit) => runValuePrune(db, limit)),
+    run_entry: () => untilDone((limit) => entryPrune(db, limit)),
     run_tree: () => untilDone((limit) => runTreePrune(db, limit)),
   };
 };

@@ -1,6 +1,7 @@
 /** Statements about channels and the rules that use them. */
 import type { Db } from "../../db/db.ts";
 import { sql, type Statement } from "../../db/sql.ts";
+import { serverOf010 } from "../../engine/store/old-server.ts";
 import { NOTIFY_EVENTS, NOTIFY_RULE, type NotificationRule } from "../domain/notification-rule.ts";
 import type { StoredChannel } from "../domain/sealed-channel.ts";
 
@@ -17,14 +18,6 @@ export async function channelList(db: Db, namespaceId: number): Promise<readonly
  */
 export const sealingKeyId: Statement = sql`substring(channel.definition::text from '"sealed":[{]"keyId":"([^"]*)"')`;
 
-/** The release that added receipts also added the encryption of channels. */
-const plainChannelServer = sql`exists (select from baton.server where stopped_at is null and not writes_receipts)`;
-
-/** Whether a server runs that cannot decrypt channels. */
-export async function hasPlainChannelServer(db: Db): Promise<boolean> {
-  return (await db.query(sql`select where ${plainChannelServer}`)).length > 0;
-}
-
 export interface ChannelRow {
   readonly namespaceId: number;
   readonly definition: StoredChannel;
@@ -40,7 +33,7 @@ export function channelListUnfit(
   return db.query(sql`
     select namespace_id as "namespaceId", definition, definition::text as text
       from baton.channel
-     where (${sealingKeyId} is not null) = ${plainChannelServer}
+     where (${sealingKeyId} is not null) = ${serverOf010}
         or ${sealingKeyId} <> ${keyId ?? null}::text`);
 }
 

@@ -9,6 +9,7 @@ import { mayNameSecrets } from "../../base/secret-text.ts";
 import type { Db } from "../../db/db.ts";
 import { isolate } from "../../db/isolate.ts";
 import { NONCE_BYTES, type SecretKey } from "../../engine/domain/sealed-secret.ts";
+import { hasServerOf010 } from "../../engine/store/old-server.ts";
 import { setAsideNote } from "../../engine/store/set-aside.ts";
 import type { Channel } from "../domain/channel.ts";
 import { NOTIFICATION_LOOP } from "../domain/notification.ts";
@@ -16,14 +17,13 @@ import { openChannel, sealChannel, type StoredChannel } from "../domain/sealed-c
 import {
   channelListUnfit,
   channelReseal,
-  hasPlainChannelServer,
   type ChannelRow,
 } from "../store/channel.ts";
 
 export type ToStored = (namespaceId: number, channel: Channel) => StoredChannel;
 
 export async function storedForm(db: Db, [key]: readonly SecretKey[]): Promise<ToStored> {
-  const mustBePlain = await hasPlainChannelServer(db);
+  const mustBePlain = await hasServerOf010(db);
   return (namespaceId, channel) =>
     // An older server would send a reference as if it were the credential.
     key === undefined || (mustBePlain && !mayNameSecrets(JSON.stringify(channel)))

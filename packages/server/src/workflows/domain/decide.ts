@@ -8,6 +8,7 @@
 import { advanceRun } from "./decider/advance-run.ts";
 import { advanceStep } from "./decider/advance-step.ts";
 import { attemptTimedOut, nextAttempt } from "./decider/attempts.ts";
+import { begin } from "./decider/begin.ts";
 import { cancel, repair, restart, retryForParent } from "./decider/commands.ts";
 import { undoAll } from "./decider/compensate.ts";
 import { countRunning } from "./decider/count-running.ts";
@@ -25,7 +26,7 @@ import {
 } from "./decision.ts";
 import type { DialectFacts } from "./dialect.ts";
 import type { Program } from "./program.ts";
-import { copyState, startsAtMs, type RunState } from "./run-state.ts";
+import { copyState, type RunState } from "./run-state.ts";
 
 /** Happenings that are not commands. */
 const EVENTS: ReadonlySet<Happening["kind"]> = new Set([
@@ -68,7 +69,11 @@ export function decide(
 }
 
 function take(run: RunDraft, happening: Happening): void {
-  if (run.state.isStarted !== true && !begin(run, happening)) return;
+  const onStart = (): void => {
+    run.limitTime();
+    run.touchAll();
+  };
+  if (run.state.isStarted !== true && !begin(run, happening, onStart)) return;
   switch (happening.kind) {
     case "started":
     case "woken":
@@ -97,28 +102,9 @@ function take(run: RunDraft, happening: Happening): void {
     case "rerun":
     case "skipped":
       return repair(run, happening);
+    case "commanded":
+      throw new RefusedChange("The run has no interpreter.");
   }
-}
-
-/** Starts a run if it is due. @returns whether the happening applies */
-function begin(run: RunDraft, { kind }: Happening): boolean {
-  const { state, facts } = run;
-  const dueMs = startsAtMs(state, facts.startedMs) ?? 0;
-  if (kind === "cancelled" || kind === "broken") {
-    // Nothing has run, so there is nothing to clean up.
-    state.isStarted = true;
-    state.isForced = true;
-  } else if (dueMs <= facts.nowMs && !facts.isWaiting && !facts.isPaused) {
-    state.isStarted = true;
-    delete state.delay;
-    run.limitTime();
-    run.touchAll();
-  } else if (kind === "rerun" || kind === "skipped") {
-    throw new RefusedChange("The run has not started yet.");
-  } else if (dueMs > facts.nowMs && kind !== "signalled") {
-    run.timers.push({ step: 0, what: "wake", dueMs });
-  }
-  return state.isStarted === true || kind === "signalled";
 }
 
 function timerDue(run: RunDraft, packed: number, what: TimerKind): void {

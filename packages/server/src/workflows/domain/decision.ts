@@ -18,6 +18,7 @@ export type Happening =
       readonly step: number;
       readonly branch?: number | undefined;
       readonly state: FinalState;
+      readonly jobId?: string | undefined;
       /** Absent: it was a job. */
       readonly childId?: string | undefined;
       /** JSON text. */
@@ -52,7 +53,14 @@ export type Happening =
   | { readonly kind: "continued" }
   /** The parent of an item that has ended undoes it. */
   | { readonly kind: "undone" }
+  | Command
   | Repair;
+
+/** A change that only the run's interpreter understands. */
+export interface Command {
+  readonly kind: "commanded";
+  readonly command: object;
+}
 
 /** A requested change of a run is not possible. */
 export class RefusedChange extends Error {}
@@ -149,6 +157,8 @@ export interface StartedRun {
     | TranslatedLater;
   readonly queues?: Readonly<Record<string, string>> | undefined;
   readonly isDetached?: boolean | undefined;
+  /** In place of those of its parent. */
+  readonly own?: Pick<RunState, "jobDefaults" | "given"> & { readonly correlationId?: string | undefined };
   /** JSON text. */
   readonly input: string;
   readonly earlier?: EarlierChild | undefined;

@@ -5,6 +5,7 @@ import type { JobTarget } from "../../engine/domain/job-target.ts";
 import type { JobError } from "../../engine/domain/job.ts";
 import type { Happening, RunEnd, RunFacts } from "./decision.ts";
 import type { WorkflowDefinition } from "./definition.ts";
+import type { Interpreter } from "./interpreter.ts";
 import type { Computation, Program, Step } from "./program.ts";
 import { StepProblem } from "./step-problem.ts";
 
@@ -86,6 +87,8 @@ export type TranslatedChild =
 
 /** What a compatibility API adds to workflows. */
 export interface Translations {
+  readonly interpreter?: Interpreter | undefined;
+  /** For runs without the interpreter. */
   readonly dialectOf: (program: Program) => Dialect;
   readonly translateChild: (given: unknown) => TranslatedChild;
   /** The structure of what `translateChild` was given, without the values in it. */

@@ -25,6 +25,8 @@ export type RunRequest = RunTarget & {
   /** The caller's span, as the header `traceparent` names it. */
   readonly traceParent?: string | undefined;
   readonly jobDefaults?: JobDefaults | undefined;
+  /** For the workflow's interpreter. */
+  readonly given?: object | undefined;
   /** For a run that follows others: how many, at most RUN_DEPTH_MAX. @default 0 */
   readonly depth?: number | undefined;
 };

@@ -157,6 +157,10 @@ export interface Inherited {
 
 export interface RunState extends Inherited {
   isStarted?: boolean;
+  /** For its interpreter, from who started it. */
+  readonly given?: object | undefined;
+  /** Of an interpreted run. See `Journals` for the stamp; `memo` is the interpreter's. */
+  journal?: { readonly stamp: string; readonly wakeMs?: number | undefined; readonly memo: object };
   delay?: RunDelay;
   /** When `timeoutMs` is over. Earlier timers are void. */
   timeoutAtMs?: number;
@@ -228,7 +232,8 @@ export function initialState(
     rootId,
     ownerId,
     delay,
-  }: Inherited & { readonly delay?: RunDelay | undefined } = {},
+    given,
+  }: Inherited & Pick<RunState, "given"> & { readonly delay?: RunDelay | undefined } = {},
 ): RunState {
   return {
     ...(traceParent !== undefined && { traceParent }),
@@ -236,6 +241,7 @@ export function initialState(
     ...(rootId !== undefined && { rootId }),
     ...(ownerId !== undefined && { ownerId }),
     ...(delay !== undefined && { delay }),
+    ...(given !== undefined && { given }),
     steps: LETTERS.pending.repeat(steps.length),
     executions: 0,
     open: {},

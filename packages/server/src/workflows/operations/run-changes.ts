@@ -47,14 +47,9 @@ export const RUN_CHANGES = {
   /** No further step starts. @throws AppError run_finished */
   runPause: operation({
     ...CHANGES_RUN,
-    run: async (
-      { db, namespaceId, caller }: WorkflowContext,
-      runId: string,
-      reason: string | undefined,
-    ) => {
+    run: async (context: WorkflowContext, runId: string, reason: string | undefined) => {
       refuse(checkReason(reason));
-      if (!isUuid(runId)) throw runNotFound(runId);
-      await withRetry(db, () => pauseRun(db, namespaceId, runId, { by: caller.name, reason }));
+      await apply(context, runId, pauseRun, { by: context.caller.name, reason });
     },
   }),
   runResume: operation({
@@ -129,6 +124,18 @@ export const RUN_CHANGES = {
         }),
         context.caller,
       ),
+  }),
+  /** Gives a command to the interpreter of a run, which goes on if it has ended. @throws AppError change_refused */
+  runCommand: operation({
+    ...CHANGES_RUN,
+    run: (context: WorkflowContext, runId: string, command: object) =>
+      apply(context, runId, repairRun, () => ({ kind: "commanded", command }), context.caller),
+  }),
+  /** Tells the interpreter of a live run of something from outside, as a signal does. @throws AppError run_finished, change_refused */
+  runTell: operation({
+    ...CHANGES_RUN,
+    run: (context: WorkflowContext, runId: string, command: object) =>
+      apply(context, runId, changeRun, { kind: "commanded", command }),
   }),
   /** Deletes a finished run and its jobs before their retention is over. @throws AppError change_refused */
   runRemove: operation({

@@ -25,7 +25,7 @@ import type { Program } from "../domain/program.ts";
 import { limitOfRun } from "../domain/run-limit.ts";
 import type { RunRequest } from "../domain/run-request.ts";
 import type { StartedRun } from "../domain/run-view.ts";
-import { keepProgram } from "../transactions/keep-program.ts";
+import { keepNewProgram } from "../transactions/keep-program.ts";
 import type { RunStart } from "../transactions/run-parts.ts";
 import { isLimitedBulk, startKeyedRuns, type KeyedRun } from "../transactions/start-keyed-runs.ts";
 import type { WorkflowContext } from "./context.ts";
@@ -125,7 +125,7 @@ async function programOf(context: WorkflowContext, request: RunRequest): Promise
     return { programId: known.program_id, workflow, workflowVersion: known.version };
   }
   const definition = readDefinition(request.definition);
-  const programId = await withRetry(db, () => keepProgram(db, definition));
+  const programId = await withRetry(db, () => keepNewProgram(db, definition));
   return { programId, workflow: definition.name, workflowVersion: undefined };
 }
 
@@ -185,7 +185,7 @@ function keyedRun(
   const own = request.limit ? undefined : compiled && limitOfRun(compiled, program.workflow, input);
   const { limit = own?.limit, whenFull = own?.whenFull ?? "wait" } = request;
   const { traceParent, jobDefaults, depth } = request;
-  const inherited = { traceParent, jobDefaults, depth };
+  const inherited = { traceParent, jobDefaults, depth, given: request.given };
   const id = newJobId(Date.now());
   const delay = delayOf(request);
   const given = { input, correlationId, tags, limit, ...(delay && { delay }) };

@@ -35,6 +35,7 @@ export interface RunListRow {
 export interface RunFullRow extends RunListRow {
   readonly namespace_id: number;
   readonly parent_step: number | null;
+  readonly revision: number;
   readonly state: Partial<RunState>;
   readonly input: string;
   readonly output: string | null;
@@ -104,11 +105,11 @@ export async function runFull(
   id: string,
 ): Promise<RunFullRow | undefined> {
   const [row] = await db.query<RunFullRow>(sql`
-    select ${live}, namespace_id, parent_step, state, input, null::text as output from baton.run
+    select ${live}, namespace_id, parent_step, revision, state, input, null::text as output from baton.run
      where id = ${id} and namespace_id = ${namespaceId}
     union all
-    select ${finished}, namespace_id, parent_step, state, input, output from baton.run_finished
-     where id = ${id} and namespace_id = ${namespaceId}`);
+    select ${finished}, namespace_id, parent_step, revision, state, input, output from baton.run_finished
+     where id = ${id} and namespace_id = ${namespaceId}`, "run_full");
   return row;
 }
 

@@ -15,6 +15,8 @@ export async function runRemove(db: Db, namespaceId: number, id: string): Promis
       delete from baton.log_line where job_id in (select id from jobs)
     ), steps as (
       delete from baton.run_step where run_id in (select id from removed)
+    ), entries as (
+      delete from baton.run_entry where run_id in (select id from removed)
     ), values_left as (
       delete from baton.run_value where run_id in (select id from removed)
     )

@@ -18,6 +18,7 @@ export interface RunRow {
   /** Null: it is large, see {@link runInput}. */
   readonly input: string | null;
   readonly workflow: string;
+  readonly workflow_version: number | null;
   readonly parent_id: string | null;
   readonly parent_step: number | null;
   readonly parent_branch: number | null;
@@ -48,7 +49,7 @@ export const isRunPaused = sql`(paused_at is not null or exists (
 const INPUT_BYTES_MAX = sql`4096`;
 
 const columns = sql`id, namespace_id, program_id, revision, generation, state,
-         case when octet_length(input) <= ${INPUT_BYTES_MAX} then input end as input, workflow, parent_id, parent_step, parent_branch, depth,
+         case when octet_length(input) <= ${INPUT_BYTES_MAX} then input end as input, workflow, workflow_version, parent_id, parent_step, parent_branch, depth,
          ${isRunPaused} as is_paused, is_waiting, is_parent_told, limit_key, limit_count, schedule_id, correlation_id, ${ms(sql`created_at`)} as started_ms, ${ms(sql`baton.clock()`)} as now_ms`;
 
 /** Locks live runs in the order of their ids, without reading them. */
@@ -321,7 +322,7 @@ export async function runReopen(tx: Db, namespaceId: number, id: string): Promis
     untold as (
       delete from baton.timer
        where run_id = (select parent_id from back) and child_id = ${id}
-      returning child_id
+      returning (select true from baton.run where run.id = timer.run_id) as is_awaited
     ),
     -- A cancel that came too late must not stop what follows.
     outdated as (
@@ -331,7 +332,7 @@ export async function runReopen(tx: Db, namespaceId: number, id: string): Promis
       (id, created_at, namespace_id, program_id, revision, generation, workflow, workflow_version, state, input,
        parent_id, parent_step, parent_branch, is_parent_told, schedule_id, depth, correlation_id, limit_key, limit_count, tags)
     select id, created_at, namespace_id, program_id, revision, generation, workflow, workflow_version, state, input,
-           parent_id, parent_step, parent_branch, parent_id is not null and not exists (select from untold), schedule_id, depth,
+           parent_id, parent_step, parent_branch, parent_id is not null and not exists (select from untold where is_awaited), schedule_id, depth,
            correlation_id, limit_key, limit_count, tags
       from back
     returning id`);
@@ -395,6 +396,18 @@ export async function runRestart(
     update baton.run
        set generation = generation + 1, created_at = baton.clock(), input = coalesce(${given.input ?? null}, input),
            correlation_id = coalesce(${given.correlationId ?? null}, correlation_id)
+     where id = ${id}`);
+}
+
+/** Gives a live run what is not absent. @param given `input` is JSON text */
+export async function runStartSet(
+  tx: Db,
+  id: string,
+  given: { readonly input: string | undefined; readonly correlationId: string | undefined },
+): Promise<void> {
+  await tx.query(sql`
+    update baton.run
+       set input = coalesce(${given.input ?? null}, input), correlation_id = coalesce(${given.correlationId ?? null}, correlation_id)
      where id = ${id}`);
 }
 

@@ -139,6 +139,11 @@ export async function timerDeleteTimeouts(tx: Db, runId: string): Promise<void> 
   await tx.query(sql`delete from baton.timer where run_id = ${runId} and what = 'run_timeout'`);
 }
 
+/** Deletes the orders to cancel a run that goes on after all. */
+export async function timerDeleteCancels(tx: Db, runId: string): Promise<void> {
+  await tx.query(sql`delete from baton.timer where run_id = ${runId} and what = 'cancel'`);
+}
+
 /** The runs of timers, earliest first. */
 export function timerNextDue(db: Db, limit: number, among: Among): Promise<readonly DueItem[]> {
   return db.query(

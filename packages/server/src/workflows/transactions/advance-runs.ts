@@ -8,15 +8,16 @@ import type { Transaction } from "../../db/transaction.ts";
 import type { JobError } from "../../engine/domain/job.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
 import type { Happening } from "../domain/decision.ts";
-import { packStep, unpackStep, type Program } from "../domain/program.ts";
+import { EXECUTIONS_MAX, packStep, unpackStep, type Program } from "../domain/program.ts";
 import { breakOff, initialState, readState, writeState } from "../domain/run-state.ts";
+import { runStepWork } from "../store/run-read.ts";
 import { runAncestors, runChildren, type AncestorRow } from "../store/run-tree.ts";
 import * as store from "../store/run.ts";
 import { resumeTimer, timerInsert } from "../store/timer.ts";
-import { startFollower, type Children } from "./child-runs.ts";
-import { batchBudget, decideRun, type DecidedRun } from "./decide-run.ts";
+import { startFollower } from "./child-runs.ts";
+import { batchBudget, decideRun } from "./decide-run.ts";
 import { programOf } from "./programs.ts";
-import type { RunParts, RunStart } from "./run-parts.ts";
+import type { Children, DecidedRun, RunParts, RunStart } from "./run-parts.ts";
 import { writeRuns } from "./write-runs.ts";
 
 /** Starts runs, and their first steps with them. */
@@ -73,6 +74,7 @@ export async function advanceRuns(
     tx,
     [...rows, ...ancestors].map((row) => row.program_id),
   );
+  await parts.journals.load(tx, rows);
   const above = new Map(ancestors.map((row) => [row.id, row]));
   const advanced: DecidedRun[] = [];
   const resumedIds: string[] = [];
@@ -178,9 +180,12 @@ export async function breakRuns(
   for (const row of rows) {
     const program = programOf(programs, row.program_id);
     const state = { ...breakOff(readState(row.state, program), error), hasTimers: true };
-    const stopped = Object.entries(state.open).map(([step, execution]) =>
-      packStep({ step: Number(step), execution }),
-    );
+    const stopped =
+      state.journal === undefined
+        ? Object.entries(state.open).map(([step, execution]) =>
+            packStep({ step: Number(step), execution }),
+          )
+        : (await runStepWork(tx, row.id, EXECUTIONS_MAX)).map(({ step }) => step);
     const nothing = { jobs: [], timers: [], values: [], changes: [], awaited: [] };
     const children: Children = { started: [], adopted: [], timers: [] };
     await startFollower(tx, parts, row, program, end, children);
@@ -214,6 +219,7 @@ function newRow(start: RunStart, program: Program, nowMs: number): store.RunRow 
     is_waiting: false,
     is_parent_told: false,
     workflow: start.workflow,
+    workflow_version: start.workflowVersion ?? null,
     limit_key: start.limit?.key ?? null,
     limit_count: start.limit?.count ?? null,
     schedule_id: start.scheduleId ?? null,

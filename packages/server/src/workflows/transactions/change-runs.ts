@@ -15,6 +15,7 @@ import {
   ForbiddenChange,
   RefusedChange,
   UnchangedRun,
+  type Command,
   type Happening,
 } from "../domain/decision.ts";
 import type { Program } from "../domain/program.ts";
@@ -81,7 +82,7 @@ export function repairRun(
   parts: RunParts,
   namespaceId: number,
   runId: string,
-  repairOf: (program: Program) => Repair,
+  repairOf: (program: Program) => Repair | Command,
   by?: Decider,
 ): Promise<Effects> {
   return database
@@ -94,13 +95,15 @@ async function repairIn(
   parts: RunParts,
   namespaceId: number,
   runId: string,
-  repairOf: (program: Program) => Repair,
+  repairOf: (program: Program) => Repair | Command,
   by?: Decider,
 ): Promise<Effects> {
   const { row, wasOver } = await lockRevived(tx, namespaceId, runId);
   const program = await parts.programs.get(tx, row.program_id);
   const repair = repairOf(program);
-  await guardRepair({ tx, programs: parts.programs, row, by }, program, repair);
+  const guard = { tx, programs: parts.programs, row, by };
+  // A command can do as much as a restart with another input.
+  await (repair.kind === "commanded" ? guardRestart(guard, true) : guardRepair(guard, program, repair));
   // Otherwise it only runs the rest of its compensations, which nothing may hold up.
   if (!hasLeftovers(row.state)) {
     requireIndependent(row, program);
@@ -228,8 +231,9 @@ export function restartRun(
     await runDescendantsForget(tx, runId);
     if (latest !== undefined) {
       // Executions go on counting: what is left of the old program belongs to none of these.
-      const { executions = 0, hasRows = false } = row.state;
-      const state = { ...initialState(program, row.state), executions, hasRows, isStarted: true };
+      const { executions = 0, hasRows = false, journal } = row.state;
+      const kept = { executions, hasRows, ...(journal && { journal }), isStarted: true };
+      const state = { ...initialState(program, row.state), ...kept };
       const { version } = latest;
       await store.runProgramSet(tx, runId, { programId, version, state: writeState(state) });
     }
@@ -285,13 +289,17 @@ async function restartWithLimit(
 /** @throws AppError run_not_found, run_finished */
 export function pauseRun(
   database: Database,
+  parts: RunParts,
   namespaceId: number,
   runId: string,
   pause: { readonly by: string; readonly reason: string | undefined },
-): Promise<void> {
+): Promise<Effects> {
   return database.transaction(async (tx) => {
-    await lockLive(tx, namespaceId, runId);
+    const row = await lockLive(tx, namespaceId, runId);
     await store.runPause(tx, runId, pause);
+    // An interpreter may have listeners to tell.
+    const rows = row.state.journal === undefined ? [] : [{ ...row, is_paused: true }];
+    return advanceRuns(tx, parts, rows, () => [{ kind: "woken" }]);
   });
 }
 

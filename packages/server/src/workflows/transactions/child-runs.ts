@@ -6,29 +6,17 @@ import { isJsonObject, readJson } from "../../base/json/exact-json.ts";
 import { RUN_DEPTH_MAX, RUN_DESCENDANTS_MAX } from "../../base/limits.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import type { JobError } from "../../engine/domain/job.ts";
-import type { Happening, RunEnd, StartedRun } from "../domain/decision.ts";
+import type { RunEnd, StartedRun } from "../domain/decision.ts";
 import type { Ended } from "../domain/dialect.ts";
 import type { Program } from "../domain/program.ts";
 import { limitOfRun } from "../domain/run-limit.ts";
 import { initialState, writeState } from "../domain/run-state.ts";
 import { runAdopt, runChildrenOfSteps, runDescendantCount, runRequeue } from "../store/run-tree.ts";
 import * as store from "../store/run.ts";
-import { resumeTimer, type NewTimer } from "../store/timer.ts";
+import { resumeTimer } from "../store/timer.ts";
 import { programFind, workflowProgram, type WorkflowProgram } from "../store/workflow.ts";
 import { keepProgram } from "./keep-program.ts";
-import type { RunParts } from "./run-parts.ts";
-
-/** What one run's decisions do to the runs below it. */
-export interface Children {
-  readonly started: store.NewRun[];
-  /** Live runs that a step waits for again. */
-  readonly adopted: {
-    readonly id: string;
-    readonly step: number;
-    readonly branch: number | undefined;
-  }[];
-  readonly timers: NewTimer[];
-}
+import type { Children, RunParts } from "./run-parts.ts";
 
 interface Problem {
   readonly error: JobError;
@@ -56,7 +44,7 @@ export async function startChildren(
   row: store.RunRow,
   runs: readonly StartedRun[],
   children: Children,
-): Promise<readonly Happening[]> {
+): Promise<readonly Ended[]> {
   const ends: Ended[] = [];
   const fail = ({ step, branch }: StartedRun, error: JobError): void => {
     ends.push({ kind: "ended", step, branch, state: "dead", error });
@@ -198,7 +186,7 @@ async function checkedInputs(
 /** @returns its id */
 function addChild(
   row: store.RunRow,
-  { step, branch, input, queues, isDetached }: Omit<StartedRun, "workflow">,
+  { step, branch, input, queues, isDetached, own }: Omit<StartedRun, "workflow">,
   { program, program_id: programId, name, version }: FoundProgram,
   { started, timers }: Children,
 ): string {
@@ -209,6 +197,7 @@ function addChild(
     traceParent,
     jobDefaults,
     rootId: rootOf(row),
+    ...own,
     ...(program.isPart === true && { ownerId }),
   };
   // A step has no answer to a refusal: its run waits, whatever else the limit says.
@@ -228,7 +217,7 @@ function addChild(
     isWaiting: limit !== undefined,
     parent: isDetached === true ? undefined : { id: row.id, step, branch },
     depth: row.depth + 1,
-    correlationId: row.correlation_id ?? undefined,
+    correlationId: own?.correlationId ?? row.correlation_id ?? undefined,
     tags: undefined,
   });
   timers.push({ runId: id, step: 0, what: "start" });

@@ -4,22 +4,14 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { RUN_STATE_CHARACTERS_MAX } from "../../base/limits.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import { decide } from "../domain/decide.ts";
-import type { Decided, Happening, RunEnd } from "../domain/decision.ts";
+import type { Happening, RunEnd } from "../domain/decision.ts";
 import type { DialectFacts } from "../domain/dialect.ts";
-import type { Program } from "../domain/program.ts";
-import { readState, writeState, type RunState } from "../domain/run-state.ts";
+import { readState, writeState } from "../domain/run-state.ts";
 import { runValueSave } from "../store/run-value.ts";
-import type { RunRow } from "../store/run.ts";
-import { startChildren, startFollower, type Children } from "./child-runs.ts";
+import { startChildren, startFollower } from "./child-runs.ts";
+import { interpreterOf, interpretRun } from "./interpret-run.ts";
 import { ValueReader } from "./read-values.ts";
-import type { RunParts } from "./run-parts.ts";
-
-/** `ms` counts the time in the decider. */
-export interface BatchBudget {
-  characters: number;
-  changes: number;
-  ms: number;
-}
+import type { BatchBudget, Children, DecidedRun, RunParts, Writes } from "./run-parts.ts";
 
 /** What the runs of one transaction share. */
 export function batchBudget(): BatchBudget {
@@ -29,25 +21,11 @@ export function batchBudget(): BatchBudget {
 /** What each run gets when that is used up, so that small runs never wait for large ones. */
 const RUN_BUDGET_MIN = { characters: 256 * 1024, changes: 100, ms: 10 };
 
-type Writes = Pick<Decided, "jobs" | "timers" | "values" | "stopped" | "changes" | "awaited">;
-
-/** A run with what was decided about it. */
-export interface DecidedRun {
-  readonly row: RunRow;
-  readonly program: Program;
-  readonly decided: readonly Writes[];
-  readonly children: Children;
-  readonly state: RunState;
-  /** The same as text. */
-  readonly stateText: string;
-  readonly end: RunEnd | undefined;
-}
-
 /** @param batch is reduced by what the run spends. @throws RefusedChange, UnchangedRun */
 export async function decideRun(
   tx: Transaction,
   parts: RunParts,
-  { row, program }: Pick<DecidedRun, "row" | "program">,
+  run: Pick<DecidedRun, "row" | "program">,
   happenings: readonly Happening[],
   batch: BatchBudget,
 ): Promise<DecidedRun> {
@@ -56,6 +34,29 @@ export async function decideRun(
     changes: Math.max(batch.changes, RUN_BUDGET_MIN.changes),
     ms: Math.max(batch.ms, RUN_BUDGET_MIN.ms),
   };
+  const given = { ...budget };
+  const interpreter = await interpreterOf(tx, parts, run.row, run.program);
+  const decided = await (interpreter === undefined
+    ? decideSteps(tx, parts, run, happenings, budget)
+    : interpretRun(tx, { ...parts, interpreter }, run, happenings, budget));
+  batch.characters -= given.characters - budget.characters;
+  batch.changes -= given.changes - budget.changes;
+  batch.ms -= given.ms - budget.ms;
+  const stateText = writeState(decided.state);
+  if (stateText.length > RUN_STATE_CHARACTERS_MAX) {
+    throw new Error(`the state of a run must be at most ${RUN_STATE_CHARACTERS_MAX} characters`);
+  }
+  return { ...decided, stateText };
+}
+
+/** @param budget is reduced by what the run spends */
+async function decideSteps(
+  tx: Transaction,
+  parts: RunParts,
+  { row, program }: Pick<DecidedRun, "row" | "program">,
+  happenings: readonly Happening[],
+  budget: BatchBudget,
+): Promise<Omit<DecidedRun, "stateText">> {
   let sinceMs = 0;
   const facts: DialectFacts = {
     id: row.id,
@@ -90,11 +91,9 @@ export async function decideRun(
       continue;
     }
     ({ state, end } = answer);
-    for (const left of [budget, batch]) {
-      left.characters -= answer.spent.characters;
-      left.changes -= answer.spent.changes;
-      left.ms -= tookMs;
-    }
+    budget.characters -= answer.spent.characters;
+    budget.changes -= answer.spent.changes;
+    budget.ms -= tookMs;
     next =
       answer.runs.length === 0 ? [] : await startChildren(tx, parts, row, answer.runs, children);
     if (next.length === 0 || answer.values.length === 0) {
@@ -109,10 +108,6 @@ export async function decideRun(
     values = new ValueReader(row, parts.values);
     decided.push({ ...answer, values: [] });
   }
-  const stateText = writeState(state);
-  if (stateText.length > RUN_STATE_CHARACTERS_MAX) {
-    throw new Error(`the state of a run must be at most ${RUN_STATE_CHARACTERS_MAX} characters`);
-  }
   if (end !== undefined) await startFollower(tx, parts, row, program, end, children);
-  return { row, program, decided, children, state, stateText, end };
+  return { row, program, decided, children, state, end };
 }

@@ -1,10 +1,26 @@
 /** Programs of definitions: compiled once, and never changed. */
-import { invalidWorkflow } from "../../base/errors.ts";
+import { AppError, invalidWorkflow } from "../../base/errors.ts";
 import type { Db } from "../../db/db.ts";
+import { hasServerOf010 } from "../../engine/store/old-server.ts";
 import { compileWorkflow, hashOf } from "../domain/compile-workflow.ts";
 import type { WorkflowDefinition } from "../domain/definition.ts";
+import { isOutline } from "../domain/interpreter.ts";
 import type { Program } from "../domain/program.ts";
 import { programInsert } from "../store/workflow.ts";
+
+/** The same for a caller, who can wait for the end of a rolling upgrade. @throws AppError invalid_workflow, unavailable */
+export async function keepNewProgram(db: Db, definition: WorkflowDefinition): Promise<number> {
+  if (await mustWait(db, definition)) {
+    const message = "Conductor's definitions cannot change until the last server of 0.1.0 has stopped.";
+    throw new AppError("unavailable", message);
+  }
+  return keepProgram(db, definition);
+}
+
+/** Whether a server runs that could not run it. */
+export async function mustWait(db: Db, { dialect, steps }: WorkflowDefinition): Promise<boolean> {
+  return isOutline({ dialect, steps: Object.values(steps) }) && (await hasServerOf010(db));
+}
 
 /** The id of a definition's program. @throws AppError invalid_workflow */
 export async function keepProgram(db: Db, definition: WorkflowDefinition): Promise<number> {

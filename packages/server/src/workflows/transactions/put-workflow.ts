@@ -1,5 +1,4 @@
 /** Saves definitions as versions of workflows. */
-import { AppError } from "../../base/errors.ts";
 import { checkWorkName } from "../../base/names.ts";
 import type { Database, Db } from "../../db/db.ts";
 import type { WorkflowDefinition } from "../domain/definition.ts";
@@ -12,10 +11,9 @@ import {
   workflowLock,
   type WorkflowRow,
 } from "../store/workflow.ts";
-import { keepProgram } from "./keep-program.ts";
+import { keepNewProgram, mustWait } from "./keep-program.ts";
 
 export interface PutOptions {
-  readonly isSameOriginOnly?: boolean | undefined;
   readonly isNewOnly?: boolean | undefined;
   readonly version?: number | undefined;
 }
@@ -31,19 +29,19 @@ export function putWorkflow(
   database: Database,
   namespaceId: number,
   definition: WorkflowDefinition,
-  { isNewOnly = false, isSameOriginOnly = false, version: given }: PutOptions = {},
+  { isNewOnly = false, version: given }: PutOptions = {},
 ): Promise<{ readonly workflow: WorkflowRow; readonly isNew: boolean }> {
   const { name } = definition;
   return database.transaction(async (tx) => {
     await workflowLock(tx, namespaceId, name);
-    const programId = await keepProgram(tx, definition);
     const latest = await workflowFind(tx, namespaceId, name, given);
-    if (
-      isSameOriginOnly &&
-      JSON.stringify(latest?.definition.origin) !== JSON.stringify(definition.origin)
-    ) {
-      throw new AppError("change_refused", `Cannot translate ${name} again: it has changed.`);
+    const isSameOrigin =
+      JSON.stringify(latest?.definition.origin) === JSON.stringify(definition.origin);
+    // Clients register their definitions whenever they start.
+    if (latest !== undefined && isSameOrigin && (await mustWait(tx, definition))) {
+      return { workflow: latest, isNew: false };
     }
+    const programId = await keepNewProgram(tx, definition);
     const text = JSON.stringify(definition);
     if (latest !== undefined && JSON.stringify(latest.definition) === text) {
       // An earlier Baton may have made another program of it.

@@ -1,21 +1,38 @@
 /** What the transactions about runs share. */
 import type { AppError } from "../../base/errors.ts";
+import type { Db } from "../../db/db.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import type { RunInput } from "../../engine/domain/job-target.ts";
+import type { TaskDefinition } from "../../engine/domain/views/task-view.ts";
 import type { Effects } from "../../engine/transactions/effects.ts";
 import type { JobOwners, OwnedJob } from "../../engine/transactions/job-owner.ts";
+import type { Decided, RunEnd } from "../domain/decision.ts";
 import type { Translations } from "../domain/dialect.ts";
-import type { Inherited, RunDelay } from "../domain/run-state.ts";
-import type { RunLimit } from "../store/run.ts";
+import type { Program } from "../domain/program.ts";
+import type { Inherited, RunDelay, RunState } from "../domain/run-state.ts";
+import type { JournalChanges } from "../store/run-entry.ts";
+import type { NewRun, RunLimit, RunRow } from "../store/run.ts";
+import type { NewTimer } from "../store/timer.ts";
 import type { ApprovalLinks } from "./approval-links.ts";
+import type { Journals } from "./journals.ts";
 import type { Programs } from "./programs.ts";
 import type { ValueCache } from "./read-values.ts";
+
+/** The variables that clients of a compatibility API have stored. */
+export type ReadEnvironment = (
+  db: Db,
+  namespaceId: number,
+) => Promise<readonly { readonly name: string; readonly value: unknown }[]>;
 
 /** What runs need from the rest of the engine. */
 export interface RunParts extends Translations {
   readonly owners: JobOwners;
   readonly programs: Programs;
   readonly values: ValueCache;
+  readonly journals: Journals;
+  /** A task's definition, as far as this server knows it. */
+  readonly knownTask: (namespaceId: number, name: string) => TaskDefinition | undefined;
+  readonly readEnvironment: ReadEnvironment;
   readonly payloadBytesMax: number;
   readonly links: ApprovalLinks;
   /** Inserts jobs in a transaction. They reach their workers with its commit. */
@@ -33,7 +50,7 @@ export interface RunParts extends Translations {
 }
 
 /** A run that starts. */
-export interface RunStart extends Inherited {
+export interface RunStart extends Inherited, Pick<RunState, "given"> {
   readonly id: string;
   readonly namespaceId: number;
   readonly programId: number;
@@ -50,4 +67,42 @@ export interface RunStart extends Inherited {
   readonly tags?: readonly string[] | undefined;
   /** How many runs led to it, one after another: see RUN_DEPTH_MAX. @default 0 */
   readonly depth?: number | undefined;
+}
+
+/** `ms` counts the time in the decider. */
+export interface BatchBudget {
+  characters: number;
+  changes: number;
+  ms: number;
+}
+
+/** What one run's decisions do to the runs below it. */
+export interface Children {
+  readonly started: NewRun[];
+  /** Live runs that a step waits for again. */
+  readonly adopted: {
+    readonly id: string;
+    readonly step: number;
+    readonly branch: number | undefined;
+  }[];
+  readonly timers: NewTimer[];
+}
+
+export type Writes = Pick<Decided, "jobs" | "timers" | "values" | "stopped" | "changes" | "awaited">;
+
+/** A run with what was decided about it. */
+export interface DecidedRun {
+  readonly row: RunRow;
+  readonly program: Program;
+  readonly decided: readonly Writes[];
+  readonly children: Children;
+  readonly interpreted?: {
+    readonly journal: JournalChanges;
+    readonly jobs: readonly OwnedJob[];
+    readonly cancelledJobIds: readonly string[];
+  };
+  readonly state: RunState;
+  /** The same as text. */
+  readonly stateText: string;
+  readonly end: RunEnd | undefined;
 }

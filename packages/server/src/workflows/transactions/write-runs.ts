@@ -6,6 +6,7 @@ import { cancelJobsIn } from "../../engine/transactions/change-jobs.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
 import { reactToEnds, type EndedJob, type OwnedJob } from "../../engine/transactions/job-owner.ts";
 import type { JobDefaults } from "../domain/run-state.ts";
+import { entryWrite } from "../store/run-entry.ts";
 import {
   runChildren,
   runDescendantsAdd,
@@ -16,9 +17,8 @@ import { runValueSave } from "../store/run-value.ts";
 import * as store from "../store/run.ts";
 import { FORCED, resumeTimer, timerDelete, timerInsert, type NewTimer } from "../store/timer.ts";
 import { rootOf } from "./child-runs.ts";
-import type { DecidedRun } from "./decide-run.ts";
 import { lockForEnds, wakeWaiting } from "./run-limits.ts";
-import type { RunParts } from "./run-parts.ts";
+import type { DecidedRun, RunParts } from "./run-parts.ts";
 
 /** @param options `isNew`: the caller inserts the runs with their states */
 export async function writeRuns(
@@ -29,10 +29,10 @@ export async function writeRuns(
 ): Promise<Effects> {
   const live = runs
     .filter(({ end }) => end === undefined)
-    .map(({ row, state, stateText }) => ({
+    .map(({ row, state, stateText, interpreted }) => ({
       id: row.id,
       state: stateText,
-      isEnding: state.ending !== undefined,
+      isEnding: state.ending !== undefined && interpreted === undefined,
     }));
   const ended = runs.flatMap(({ row, stateText: state, end }) =>
     end === undefined
@@ -45,7 +45,8 @@ export async function writeRuns(
   const timedIds = endedRuns
     .filter(({ state }) => state.hasTimers === true)
     .map(({ row }) => row.id);
-  const jobs = runs.flatMap((run) => jobsOf(parts, run));
+  const jobs = runs.flatMap((run) => run.interpreted?.jobs ?? jobsOf(parts, run));
+  const journals = runs.flatMap(({ interpreted }) => interpreted?.journal ?? []);
   const children = runs.flatMap((run) => run.children.started);
   const waits = runs.flatMap(waitsOf);
   const timers = [
@@ -73,6 +74,7 @@ export async function writeRuns(
       : store.runAdvance(tx, live, steps),
     ended.length === 0 ? undefined : store.runFinish(tx, ended),
     values.length === 0 ? undefined : runValueSave(tx, values),
+    journals.length === 0 ? undefined : entryWrite(tx, journals),
     children.length === 0 ? undefined : store.runInsert(tx, children),
     timedIds.length === 0 ? undefined : timerDelete(tx, timedIds),
     timers.length === 0 ? undefined : timerInsert(tx, timers),
@@ -146,12 +148,13 @@ async function stopWork(
   const stopped = runs.flatMap(({ row, decided }) =>
     decided.flatMap((one) => one.stopped.map((step) => ({ runId: row.id, step }))),
   );
-  if (stopped.length === 0) return NO_EFFECTS;
+  const named = runs.flatMap(({ interpreted }) => interpreted?.cancelledJobIds ?? []);
+  if (stopped.length === 0 && named.length === 0) return NO_EFFECTS;
   const ids = stopped.map(({ runId }) => runId);
   const steps = stopped.map(({ step }) => step);
   const [jobs, children] = await Promise.all([
-    store.runJobs(tx, ids, steps),
-    runChildren(tx, ids, steps),
+    ids.length === 0 ? [] : store.runJobs(tx, ids, steps),
+    ids.length === 0 ? [] : runChildren(tx, ids, steps),
   ]);
   if (children.length > 0) {
     const forced = runs.filter((run) => run.state.isForced === true);
@@ -168,7 +171,7 @@ async function stopWork(
   const cancelled = await cancelJobsIn(
     tx,
     parts.owners,
-    jobs.map(({ id }) => id),
+    [...jobs.map(({ id }) => id), ...named],
     "Its run ends.",
   );
   return mergeEffects([cancelled, { timerInMs: children.length > 0 ? 0 : undefined }]);

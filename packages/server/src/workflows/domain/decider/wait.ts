@@ -90,7 +90,7 @@ export function signalled(
     // Kept, it would decide about what the approver has not seen yet: the next iteration, or the step after a retry.
     throw new RefusedChange(`Step ${approved} is not awaiting approval.`);
   }
-  if (id !== undefined && signalIds.push(id) > KEPT_SIGNALS_MAX) signalIds.shift();
+  remember(run, id);
   if (waiting === undefined) {
     // A step that waits later did not fail by it.
     return error === undefined ? buffer(run, signal, payload) : undefined;
@@ -107,11 +107,17 @@ export function signalled(
   if (decision && by) run.record(waiting, { ...decision, by: by.name });
 }
 
+/** Notes the id of a signal, by which a repeat is known. */
+export function remember({ state }: Pick<RunDraft, "state">, id: string | undefined): void {
+  if (id !== undefined && state.signalIds.push(id) > KEPT_SIGNALS_MAX) state.signalIds.shift();
+}
+
 function bufferOf({ signals }: RunState, signal: string): unknown[] {
   return Object.hasOwn(signals, signal) ? (signals[signal] ?? []) : [];
 }
 
-function buffer({ state }: RunDraft, signal: string, payload: unknown): void {
+/** @throws RefusedChange */
+export function buffer({ state }: Pick<RunDraft, "state">, signal: string, payload: unknown): void {
   const kept = bufferOf(state, signal);
   if (kept.length >= KEPT_SIGNALS_MAX) {
     throw new RefusedChange(
@@ -127,7 +133,7 @@ function buffer({ state }: RunDraft, signal: string, payload: unknown): void {
 
 /** Takes the first signal of a name out of the buffer. */
 export function handed(
-  { state }: RunDraft,
+  { state }: Pick<RunDraft, "state">,
   signal: string,
 ): { readonly payload: unknown } | undefined {
   const kept = bufferOf(state, signal);

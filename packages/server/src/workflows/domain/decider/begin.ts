@@ -1,0 +1,31 @@
+import { RefusedChange, type Happening, type RunFacts, type StartedTimer } from "../decision.ts";
+import { startsAtMs, type RunState } from "../run-state.ts";
+
+export interface UnstartedRun {
+  readonly state: RunState;
+  readonly facts: Pick<RunFacts, "startedMs" | "nowMs" | "isWaiting" | "isPaused">;
+  readonly timers: StartedTimer[];
+}
+
+/** Starts a run if it is due. @param onStart unless it ends at once @returns whether the happening applies @throws RefusedChange */
+export function begin(
+  { state, facts, timers }: UnstartedRun,
+  { kind }: Happening,
+  onStart?: () => void,
+): boolean {
+  const dueMs = startsAtMs(state, facts.startedMs) ?? 0;
+  if (kind === "cancelled" || kind === "broken") {
+    // Nothing has run, so there is nothing to clean up.
+    state.isStarted = true;
+    state.isForced = true;
+  } else if (dueMs <= facts.nowMs && !facts.isWaiting && !facts.isPaused) {
+    state.isStarted = true;
+    delete state.delay;
+    onStart?.();
+  } else if (kind === "rerun" || kind === "skipped" || kind === "commanded") {
+    throw new RefusedChange("The run has not started yet.");
+  } else if (dueMs > facts.nowMs && kind !== "signalled") {
+    timers.push({ step: 0, what: "wake", dueMs });
+  }
+  return state.isStarted === true || kind === "signalled";
+}

@@ -1,0 +1,102 @@
+/**
+ * Runs of another system's workflows are decided by an interpreter of that system's definition, which is the program's `origin`.
+ * It keeps its own list of work in a journal. The program's steps are only an outline, by which Baton shows the run.
+ */
+import type { JobTarget } from "../../engine/domain/job-target.ts";
+import type { JobError, JobState } from "../../engine/domain/job.ts";
+import type { TaskDefinition } from "../../engine/domain/views/task-view.ts";
+import type { Happening, RunEnd, StartedRun } from "./decision.ts";
+import type { Ended } from "./dialect.ts";
+import type { Journal, ReadPayloads } from "./journal.ts";
+import type { Program, Step } from "./program.ts";
+import type { RunState, StepState } from "./run-state.ts";
+
+export interface Interpreter {
+  canRun(program: Program): boolean;
+  /** @returns the end of the run, if it has one @throws RefusedChange, UnchangedRun */
+  decide(host: RunHost, happenings: readonly Happening[]): Promise<RunEnd | undefined>;
+}
+
+/** What jobs and child runs belong to. */
+export interface WorkPlace {
+  /** The number of the entry. */
+  readonly entry: number;
+  /** The name of the outline's step. */
+  readonly step: string;
+  readonly branch: number | undefined;
+}
+
+export interface InterpretedRun {
+  readonly id: string;
+  readonly workflow: string;
+  readonly version: number | undefined;
+  readonly parentId: string | undefined;
+  readonly correlationId: string | undefined;
+  readonly startedMs: number;
+  readonly isPaused: boolean;
+}
+
+export interface JobProgress {
+  readonly state: JobState;
+  readonly attempt: number;
+  readonly worker: string | undefined;
+  /** When its first and its latest attempt began; 0 before. */
+  readonly firstLeasedMs: number;
+  readonly leasedMs: number;
+  /** Of a live job: how its last attempt ended. */
+  readonly error: JobError | undefined;
+}
+
+export type ChildStart = Omit<StartedRun, "step" | "branch" | "earlier">;
+
+/** One locked run, during one decision. */
+export interface RunHost {
+  readonly run: InterpretedRun;
+  readonly program: Program;
+  readonly state: RunState;
+  readonly journal: Journal;
+  readonly nowMs: number;
+  readonly payloadBytesMax: number;
+  readonly readPayloads: ReadPayloads;
+  /** Counts a change. @returns whether the decision should leave the rest to the next one */
+  spend(changes: number): boolean;
+
+  /** JSON text. */
+  input(): Promise<string>;
+  taskDefinition(name: string): Promise<TaskDefinition | undefined>;
+  /** What clients of the compatibility API have stored as environment variables. */
+  environment(): Promise<ReadonlyMap<string, unknown>>;
+  isServed(task: string, queue: string): Promise<boolean>;
+  jobs(ids: readonly string[]): Promise<ReadonlyMap<string, JobProgress>>;
+  /** The end of a job, if it has one. */
+  jobEnd(id: string): Promise<Ended | undefined>;
+  /** What the parent's interpreter has noted, or undefined. */
+  parentMemo(): Promise<object | undefined>;
+
+  /** Keeps what is absent. @param start `input` is JSON text */
+  replaceStart(start: Readonly<Record<"input" | "correlationId", string | undefined>>): Promise<void>;
+  /** @param place undefined: the run does not hear of its end @returns its id */
+  startJob(place: WorkPlace | undefined, job: JobTarget, delayMs?: number): string;
+  cancelJob(id: string): void;
+  startRun(
+    place: WorkPlace,
+    run: ChildStart,
+  ): Promise<{ readonly id: string; readonly version: number | undefined } | JobError>;
+  /** Waits for an earlier child again, and retries it if it has failed. @returns its end if it has succeeded or is gone */
+  continueRun(place: WorkPlace, id: string): Promise<Ended | undefined>;
+  cancelRun(id: string): void;
+  /** Decides again at this time, or earlier. */
+  wakeAt(dueMs: number): void;
+  /** Shows the state of a step of the outline. */
+  mark(place: WorkPlace, state: StepState, error?: JobError): void;
+}
+
+/** The condition of every step of an outline. It is no boolean, so a server of 0.1.0 fails the run in place of running the steps. */
+export const OUTLINE_CONDITION = '"This workflow needs a newer server."';
+
+export function isOutline({
+  steps,
+  dialect,
+}: Pick<Program, "dialect"> & { readonly steps: readonly Pick<Step, "if">[] }): boolean {
+  return dialect !== undefined && steps[0]?.if === OUTLINE_CONDITION;
+}

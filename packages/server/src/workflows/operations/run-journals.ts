@@ -1,0 +1,149 @@
+/** Operations on the journals of interpreted runs, for the compatibility API whose interpreter writes them. */
+import { isUuid } from "../../base/job-id.ts";
+import { LOG_LINES_PER_ATTEMPT_MAX, RUN_GATHERED_BYTES_MAX } from "../../base/limits.ts";
+import { IN_NAMESPACE, itself, operation } from "../../base/operation.ts";
+import { omitted, type Payloads } from "../../base/payloads.ts";
+import { withRetry } from "../../db/retry.ts";
+import { withoutOutput } from "../../engine/operations/job-policy.ts";
+import { isOutline, type JobProgress } from "../domain/interpreter.ts";
+import type { Entry, EntryHead } from "../domain/journal.ts";
+import type { RunSummary, StepPlace } from "../domain/run-view.ts";
+import { entryFind, entryListWhole, entryNote, jobProgress } from "../store/run-entry.ts";
+import { runFull, toSummary, type RunFullRow } from "../store/run-read.ts";
+import { runNotFound } from "../transactions/change-runs.ts";
+import type { WorkflowContext } from "./context.ts";
+
+export interface JournalView extends RunSummary {
+  readonly origin: unknown;
+  /** See `RunView`. */
+  readonly outline: unknown;
+  readonly given: object | undefined;
+  readonly memo: object | undefined;
+  readonly variables: Readonly<Record<string, unknown>>;
+  readonly entries: readonly (Entry & { readonly job: JobProgress | undefined })[];
+}
+
+export interface EntryRef {
+  readonly runId: string;
+  readonly number: number;
+}
+
+export type EntryPlace = Omit<StepPlace, "step" | "iteration"> & { readonly head: EntryHead };
+
+/** Of one view. Earlier entries are shown without their payloads. */
+const SHOWN_BYTES_MAX = 8 * RUN_GATHERED_BYTES_MAX;
+/** A run that changes all the time is shown with entries that are newer than its state. */
+const READS_MAX = 5;
+
+const OF_WORKER = {
+  permission: "workers:connect",
+  isChange: false,
+  namespace: "existing",
+  // It tells no more than the task that a worker gets, and changes go through the job.
+  tasks: "unrestricted",
+  object: "none",
+  payloads: "none",
+} as const;
+
+export const RUN_JOURNALS = {
+  /** @returns undefined for a run without an interpreter @throws AppError run_not_found */
+  journalGet: operation({
+    ...IN_NAMESPACE,
+    permission: "runs:read",
+    object: itself,
+    payloads: {
+      input: omitted,
+      output: omitted,
+      error: withoutOutput,
+      variables: () => ({}),
+      origin: (origin, _caller, { outline }) => outline ?? origin,
+      entries: { input: () => null, output: () => null, job: { error: withoutOutput } },
+    } satisfies Payloads<JournalView>,
+    run: journalGet,
+  }),
+  /** The entry that a worker works on. @param jobId the job that the worker was given, if that is known */
+  entryPlace: operation({
+    ...OF_WORKER,
+    run: async (
+      context: WorkflowContext,
+      { runId, number }: EntryRef,
+      jobId?: string,
+    ): Promise<EntryPlace | undefined> => {
+      const { db, namespaceId, runs } = context;
+      const known = jobId === undefined ? undefined : runs.journals.ofJob(runId, number, jobId);
+      if (known?.row.namespace_id === namespaceId) return placeOf(known);
+      const entry = await withRetry(db, () => entryFind(db, namespaceId, runId, number));
+      const row = entry && (await withRetry(db, () => runFull(db, namespaceId, runId)));
+      if (entry === undefined || row === undefined) return undefined;
+      const program = await withRetry(db, () => runs.programs.get(db, row.program_id));
+      return placeOf({ row, program, head: entry.head });
+    },
+  }),
+  /** The notes of an entry, and its job. */
+  entryNoteList: operation({
+    ...IN_NAMESPACE,
+    permission: "payloads:read",
+    object: ({ runId }) => runId,
+    payloads: "none",
+    run: ({ db, namespaceId }: WorkflowContext, { runId, number }: EntryRef) =>
+      withRetry(db, () => entryFind(db, namespaceId, runId, number)),
+  }),
+  /** Adds notes to an entry, also after the end of its run. */
+  entryNoteAdd: operation({
+    ...IN_NAMESPACE,
+    permission: "runs:change",
+    object: ({ runId }) => runId,
+    payloads: "none",
+    run: ({ db, namespaceId }: WorkflowContext, entry: EntryRef, notes: readonly string[]) =>
+      entryNote(db, namespaceId, entry, notes, LOG_LINES_PER_ATTEMPT_MAX),
+  }),
+};
+
+function placeOf({
+  row,
+  program,
+  head,
+}: {
+  readonly row: Pick<RunFullRow, "id" | "workflow" | "workflow_version" | "correlation_id">;
+  readonly program: { readonly origin?: unknown };
+  readonly head: EntryHead;
+}): EntryPlace {
+  return {
+    runId: row.id,
+    workflow: row.workflow,
+    workflowVersion: row.workflow_version ?? undefined,
+    correlationId: row.correlation_id ?? undefined,
+    origin: program.origin,
+    head,
+  };
+}
+
+async function journalGet(
+  context: WorkflowContext,
+  runId: string,
+  hasEntries = true,
+): Promise<JournalView | undefined> {
+  const { db, namespaceId, runs } = context;
+  for (let reads = 1; ; reads += 1) {
+    const row = isUuid(runId)
+      ? await withRetry(db, () => runFull(db, namespaceId, runId))
+      : undefined;
+    if (row === undefined) throw runNotFound(runId);
+    const program = await withRetry(db, () => runs.programs.get(db, row.program_id));
+    const { journal, given, variables = {}, jobDefaults = {} } = row.state;
+    if (journal === undefined && !isOutline(program)) return undefined;
+    const { entries, revision = row.revision } = hasEntries
+      ? await withRetry(db, () => entryListWhole(db, runId, SHOWN_BYTES_MAX))
+      : { entries: [], revision: undefined };
+    if (revision !== row.revision && reads < READS_MAX) continue;
+    const ids = entries.flatMap(({ head }) => head.jobId ?? []);
+    const jobs = ids.length === 0 ? undefined : await withRetry(db, () => jobProgress(db, ids));
+    const isGiven = row.parent_id !== null && row.workflow_version === null;
+    return {
+      ...toSummary(row),
+      ...{ origin: program.origin, given, memo: journal?.memo, variables, jobDefaults },
+      outline: isGiven ? runs.outlineOf(program.origin) : undefined,
+      entries: entries.map((entry) => ({ ...entry, job: jobs?.get(entry.head.jobId ?? "") })),
+    };
+  }
+}

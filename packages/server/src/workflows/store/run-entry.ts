@@ -1,0 +1,228 @@
+/** Statements about the journals of interpreted runs, and about the jobs that their entries name. */
+import { integerArray, textArray, uuidArray } from "../../db/array-parameter.ts";
+import { ms } from "../../db/clock.ts";
+import type { Db } from "../../db/db.ts";
+import { sql, type Statement } from "../../db/sql.ts";
+import type { FinalState, JobError, JobState } from "../../engine/domain/job.ts";
+import type { JobProgress } from "../domain/interpreter.ts";
+import { readHead, SMALL_PAYLOAD_BYTES_MAX, type Entry, type Side } from "../domain/journal.ts";
+
+interface EntryRow extends Readonly<Record<Side, string | null>> {
+  readonly run_id: string;
+  readonly number: number;
+  readonly head: string;
+}
+
+function toEntry({ number, head, input, output }: EntryRow): Entry {
+  return { head: readHead(number, head), input, output };
+}
+
+/** The entries of runs with their small payloads, by run. */
+export async function entryList(
+  db: Db,
+  runIds: readonly string[],
+): Promise<ReadonlyMap<string, readonly Entry[]>> {
+  const rows = await db.query<EntryRow>(
+    sql`
+    select run_id, number, head,
+           case when octet_length(input) <= ${SMALL_PAYLOAD_BYTES_MAX}::integer then input end as input,
+           case when octet_length(output) <= ${SMALL_PAYLOAD_BYTES_MAX}::integer then output end as output
+      from unnest(${uuidArray(runIds)}::uuid[]) as run(id)
+     cross join lateral (select * from baton.run_entry where run_id = run.id order by number) as entry`,
+    "entry_list",
+  );
+  const byRun = Map.groupBy(rows, (row) => row.run_id);
+  return new Map([...byRun].map(([id, own]) => [id, own.map(toEntry)]));
+}
+
+/** The entries of a run, with the payloads of the latest ones up to `bytesMax`, and the run's revision at that moment. */
+export async function entryListWhole(
+  db: Db,
+  runId: string,
+  bytesMax: number,
+): Promise<{ readonly entries: readonly Entry[]; readonly revision: number | undefined }> {
+  const rows = await db.query<EntryRow & { readonly revision: number }>(
+    sql`
+    select run_id, number, head, case when fits then input end as input, case when fits then output end as output,
+           (select revision from baton.run where id = ${runId}
+            union all
+            select revision from baton.run_finished where id = ${runId}
+            limit 1) as revision
+      from (select run_id, number, head, input, output,
+                   sum(octet_length(input) + octet_length(output)) over (order by number desc) <= ${bytesMax}::bigint as fits
+              from baton.run_entry
+             where run_id = ${runId}) as entry
+     order by number`,
+    "entry_list_whole",
+  );
+  return { entries: rows.map(toEntry), revision: rows[0]?.revision };
+}
+
+/** @returns undefined when they have more than `bytesMax` together */
+export async function entryPayloads(
+  db: Db,
+  runId: string,
+  { numbers, side }: { readonly numbers: readonly number[]; readonly side: Side },
+  bytesMax: number,
+): Promise<ReadonlyMap<number, string> | undefined> {
+  const column = side === "input" ? sql`input` : sql`output`;
+  const rows = await db.query<{ readonly number: number; readonly text: string | null }>(sql`
+    select number, case when sum(octet_length(${column})) over () <= ${bytesMax}::bigint then ${column} end as text
+      from baton.run_entry
+     where run_id = ${runId} and number = any(${integerArray(numbers)}::integer[])`);
+  if (rows[0]?.text === null) return undefined;
+  return new Map(rows.map(({ number, text }) => [number, text ?? ""]));
+}
+
+function ofNamespace(namespaceId: number, runId: string): Statement {
+  return sql`(exists (select from baton.run where id = ${runId} and namespace_id = ${namespaceId})
+              or exists (select from baton.run_finished where id = ${runId} and namespace_id = ${namespaceId}))`;
+}
+
+/** One entry, without its payloads. */
+export async function entryFind(
+  db: Db,
+  namespaceId: number,
+  runId: string,
+  number: number,
+): Promise<(Pick<Entry, "head"> & { readonly notes: readonly string[] }) | undefined> {
+  const [row] = await db.query<{ readonly head: string; readonly notes: readonly string[] }>(
+    sql`
+    select head, notes from baton.run_entry
+     where run_id = ${runId} and number = ${number} and ${ofNamespace(namespaceId, runId)}`,
+    "entry_find",
+  );
+  return row && { head: readHead(number, row.head), notes: row.notes };
+}
+
+export interface JournalChanges {
+  readonly runId: string;
+  readonly entries: readonly Entry[];
+  readonly removed: readonly number[];
+}
+
+export async function entryWrite(tx: Db, journals: readonly JournalChanges[]): Promise<void> {
+  const put = journals.flatMap(({ runId, entries }) => entries.map((one) => ({ runId, ...one })));
+  const gone = journals.flatMap(({ runId, removed }) =>
+    removed.map((number) => ({ runId, number })),
+  );
+  const putting = sql`
+    insert into baton.run_entry as entry (run_id, number, head, input, output)
+    select run_id, number, head, coalesce(input, ''), coalesce(output, '')
+      from unnest(
+             ${uuidArray(put.map(({ runId }) => runId))}::uuid[],
+             ${integerArray(put.map(({ head }) => head.number))}::integer[],
+             ${textArray(put.map(({ head }) => JSON.stringify({ ...head, number: undefined })))}::text[],
+             ${textArray(put.map(({ input }) => input ?? undefined))}::text[],
+             ${textArray(put.map(({ output }) => output ?? undefined))}::text[]
+           ) as new(run_id, number, head, input, output)
+    on conflict (run_id, number) do update
+       set head = excluded.head,
+           input = case when excluded.input = '' then entry.input else excluded.input end,
+           output = case when excluded.output = '' then entry.output else excluded.output end`;
+  await Promise.all([
+    put.length > 0 && tx.query(putting, "entry_put"),
+    gone.length > 0 &&
+      tx.query(sql`
+        delete from baton.run_entry
+         where run_id = any(${uuidArray(journals.map(({ runId }) => runId))}::uuid[])
+           and (run_id, number) in (select * from unnest(
+                 ${uuidArray(gone.map(({ runId }) => runId))}::uuid[],
+                 ${integerArray(gone.map(({ number }) => number))}::integer[]))`),
+  ]);
+}
+
+/** Appends to the notes of an entry, of which it keeps the first `countMax`. */
+export async function entryNote(
+  db: Db,
+  namespaceId: number,
+  { runId, number }: { readonly runId: string; readonly number: number },
+  notes: readonly string[],
+  countMax: number,
+): Promise<void> {
+  await db.query(sql`
+    update baton.run_entry set notes = (notes || ${textArray(notes)}::text[])[1:${countMax}::integer]
+     where run_id = ${runId} and number = ${number} and ${ofNamespace(namespaceId, runId)}`);
+}
+
+/** Deletes the journals of runs that are gone. @returns how many entries, of at most `limit` */
+export async function entryPrune(db: Db, limit: number): Promise<number> {
+  const rows = await db.query(sql`
+    delete from baton.run_entry
+     where ctid = any(array(
+             select entry.ctid
+               from baton.run_entry as entry
+              where not exists (select from baton.run where run.id = entry.run_id)
+                and not exists (select from baton.run_finished where run_finished.id = entry.run_id)
+              limit ${limit}))
+    returning run_id`);
+  return rows.length;
+}
+
+interface ProgressRow {
+  readonly id: string;
+  readonly state: JobState;
+  readonly attempt: number;
+  readonly worker: string | null;
+  readonly first_ms: number | null;
+  readonly leased_ms: number | null;
+  readonly error: JobError | null;
+}
+
+/** By id, of those jobs that are still kept. */
+export async function jobProgress(
+  db: Db,
+  ids: readonly string[],
+): Promise<ReadonlyMap<string, JobProgress>> {
+  const rows = await db.query<ProgressRow>(
+    sql`
+    select job.id, job.state, job.attempt, job.error,
+           (select name from baton.worker where id = coalesce(job.worker_id, earlier.worker_id)) as worker,
+           ${ms(sql`coalesce(earlier.first_at, job.leased_at)`)} as first_ms,
+           ${ms(sql`coalesce(job.leased_at, earlier.last_at)`)} as leased_ms
+      from (select id, state, attempt, worker_id, leased_at, error from baton.job where id = any(${uuidArray(ids)}::uuid[])
+            union all
+            select id, state, attempt, worker_id, leased_at, null from baton.job_finished where id = any(${uuidArray(ids)}::uuid[])) as job
+     cross join lateral (
+             select min(leased_at) as first_at, max(leased_at) as last_at, (array_agg(worker_id order by attempt desc))[1] as worker_id
+               from baton.attempt
+              where job_id = job.id and (job.attempt > 1 or job.leased_at is null)) as earlier`,
+    "job_progress",
+  );
+  return new Map(
+    rows.map(({ id, state, attempt, worker, first_ms: firstMs, leased_ms: leasedMs, error }) => [
+      id,
+      {
+        ...{ state, attempt, worker: worker ?? undefined, error: error ?? undefined },
+        ...{ firstLeasedMs: firstMs ?? 0, leasedMs: leasedMs ?? 0 },
+      },
+    ]),
+  );
+}
+
+export interface JobEndRow {
+  readonly state: FinalState;
+  readonly result: string | null;
+  readonly error: JobError | null;
+}
+
+export async function jobEndRead(db: Db, id: string): Promise<JobEndRow | undefined> {
+  const [row] = await db.query<JobEndRow>(
+    sql`select state, result, error from baton.job_finished where id = ${id}`,
+  );
+  return row;
+}
+
+/** Whether a connected worker takes a task from a queue. */
+export async function isTaskServed(
+  db: Db,
+  namespaceId: number,
+  task: string,
+  queue: string,
+): Promise<boolean> {
+  const rows = await db.query(sql`
+    select from baton.worker
+     where namespace_id = ${namespaceId} and gone_at is null and detached_at is null and ${task} = any(tasks) and ${queue} = any(queues)
+     limit 1`);
+  return rows.length > 0;
+}

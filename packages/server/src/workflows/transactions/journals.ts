@@ -1,0 +1,98 @@
+/**
+ * The journals that this server has decided about last. Each decision stamps the run's state and its journal anew, so a journal here
+ * is current exactly if the stamps are equal: not after a rollback, and not after a decision of another server.
+ */
+import { randomUUID } from "node:crypto";
+
+import type { Db } from "../../db/db.ts";
+import { Journal, type EntryHead } from "../domain/journal.ts";
+import type { Program } from "../domain/program.ts";
+import { entryList } from "../store/run-entry.ts";
+import type { RunRow } from "../store/run.ts";
+
+type KnownRun = Pick<
+  RunRow,
+  "id" | "namespace_id" | "workflow" | "workflow_version" | "correlation_id"
+>;
+
+interface Kept {
+  readonly stamp: string;
+  readonly journal: Journal;
+  readonly characters: number;
+  /** Absent until a decision here. */
+  readonly run?: { readonly row: KnownRun; readonly program: Program };
+}
+
+const KEPT_CHARACTERS_MAX = 32 * 1024 * 1024;
+
+export class Journals {
+  /** The least recently used first. */
+  readonly #kept = new Map<string, Kept>();
+  readonly #prefix = randomUUID().slice(-12);
+  #stampCount = 0;
+  #characters = 0;
+
+  /** Reads, by one statement, the journals of locked runs that are not current here. */
+  async load(tx: Db, rows: readonly RunRow[]): Promise<void> {
+    const stale = rows.flatMap(({ id, state: { journal } }) =>
+      journal === undefined || this.#kept.get(id)?.stamp === journal.stamp
+        ? []
+        : [{ id, stamp: journal.stamp }],
+    );
+    if (stale.length === 0) return;
+    const entries = await entryList(
+      tx,
+      stale.map(({ id }) => id),
+    );
+    for (const { id, stamp } of stale) {
+      this.#add(id, { stamp, journal: new Journal(entries.get(id) ?? []) });
+    }
+  }
+
+  /** The journal of a locked run, for a decision. If that throws, it is gone from here. */
+  async take(tx: Db, { id, state }: RunRow): Promise<Journal> {
+    const kept = this.#remove(id);
+    if (state.journal === undefined) return new Journal([]);
+    if (kept?.stamp === state.journal.stamp) return kept.journal;
+    return new Journal((await entryList(tx, [id])).get(id) ?? []);
+  }
+
+  /** Keeps a journal after a decision. @returns the stamp for the run's state */
+  keep(row: KnownRun, program: Program, journal: Journal, isOver: boolean): string {
+    this.#stampCount += 1;
+    const stamp = `${this.#prefix}${this.#stampCount}`;
+    const { id, namespace_id, workflow, workflow_version, correlation_id } = row;
+    const known = { id, namespace_id, workflow, workflow_version, correlation_id };
+    if (!isOver) this.#add(id, { stamp, journal, run: { row: known, program } });
+    return stamp;
+  }
+
+  /** The entry for which a decision here has started this job, without asking the database. */
+  ofJob(
+    runId: string,
+    number: number,
+    jobId: string,
+  ): (NonNullable<Kept["run"]> & { readonly head: EntryHead }) | undefined {
+    const { journal, run } = this.#kept.get(runId) ?? {};
+    const head = journal?.head(number);
+    return run !== undefined && head?.jobId === jobId ? { ...run, head } : undefined;
+  }
+
+  #add(id: string, kept: Omit<Kept, "characters">): void {
+    this.#remove(id);
+    const { characters } = kept.journal;
+    for (const oldest of this.#kept.keys()) {
+      if (this.#characters + characters <= KEPT_CHARACTERS_MAX) break;
+      this.#remove(oldest);
+    }
+    this.#kept.set(id, { ...kept, characters });
+    this.#characters += characters;
+  }
+
+  #remove(id: string): Kept | undefined {
+    const kept = this.#kept.get(id);
+    this.#kept.delete(id);
+    this.#characters -= kept?.characters ?? 0;
+    return kept;
+  }
+}

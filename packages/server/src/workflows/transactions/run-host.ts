@@ -1,0 +1,230 @@
+/** What an interpreter can read and do while it decides about one locked run. */
+import { newJobId } from "../../base/job-id.ts";
+import { RUN_GATHERED_BYTES_MAX } from "../../base/limits.ts";
+import type { Transaction } from "../../db/transaction.ts";
+import type { JobTarget } from "../../engine/domain/job-target.ts";
+import type { JobError } from "../../engine/domain/job.ts";
+import type { TaskDefinition } from "../../engine/domain/views/task-view.ts";
+import { taskList } from "../../engine/store/lane.ts";
+import type { OwnedJob } from "../../engine/transactions/job-owner.ts";
+import type { StepChange } from "../domain/decision.ts";
+import type { Ended } from "../domain/dialect.ts";
+import type {
+  ChildStart,
+  InterpretedRun,
+  JobProgress,
+  RunHost,
+  WorkPlace,
+} from "../domain/interpreter.ts";
+import type { Journal, ReadPayloads } from "../domain/journal.ts";
+import { packStep, type Program } from "../domain/program.ts";
+import { StepStates, type RunState, type StepState } from "../domain/run-state.ts";
+import { StepProblem } from "../domain/step-problem.ts";
+import { entryPayloads, isTaskServed, jobEndRead, jobProgress } from "../store/run-entry.ts";
+import { runFull } from "../store/run-read.ts";
+import { runInput, runStartSet, type RunRow } from "../store/run.ts";
+import { resumeTimer, timerDeleteCancels } from "../store/timer.ts";
+import { startChildren } from "./child-runs.ts";
+import type { Children, RunParts } from "./run-parts.ts";
+
+/** Of the large payloads that one decision reads. */
+const READ_BYTES_MAX = 4 * RUN_GATHERED_BYTES_MAX;
+
+const stepNumbers = new WeakMap<Program, ReadonlyMap<string, number>>();
+/** Definitions that this server does not know yet, as far as a transaction has looked for them. */
+const lookups = new WeakMap<Transaction, Map<string, TaskDefinition | undefined>>();
+
+export interface LockedRun {
+  readonly row: RunRow;
+  readonly program: Program;
+  readonly state: RunState;
+  readonly journal: Journal;
+  readonly spend: RunHost["spend"];
+}
+
+export class LockedRunHost implements RunHost {
+  run: InterpretedRun;
+  readonly program: Program;
+  readonly state: RunState;
+  readonly journal: Journal;
+  readonly nowMs: number;
+  readonly payloadBytesMax: number;
+  readonly spend: RunHost["spend"];
+
+  readonly jobsToInsert = new Map<string, OwnedJob>();
+  readonly jobsToCancel: string[] = [];
+  readonly children: Children = { started: [], adopted: [], timers: [] };
+  readonly changes: StepChange[] = [];
+  readonly steps: StepStates;
+  /** The earliest time that was asked for. */
+  wakeMs = Number.POSITIVE_INFINITY;
+
+  readonly #tx: Transaction;
+  readonly #parts: RunParts;
+  #row: RunRow;
+  #readBytes = 0;
+  #environment: Promise<ReadonlyMap<string, unknown>> | undefined;
+
+  constructor(tx: Transaction, parts: RunParts, { row, program, state, journal, spend }: LockedRun) {
+    this.#tx = tx;
+    this.#parts = parts;
+    this.#row = row;
+    this.program = program;
+    this.state = state;
+    this.journal = journal;
+    this.spend = spend;
+    this.nowMs = row.now_ms;
+    this.payloadBytesMax = parts.payloadBytesMax;
+    this.steps = new StepStates(state.steps);
+    this.run = {
+      id: row.id,
+      workflow: row.workflow,
+      version: row.workflow_version ?? undefined,
+      parentId: row.parent_id ?? undefined,
+      correlationId: row.correlation_id ?? undefined,
+      startedMs: row.started_ms,
+      isPaused: row.is_paused,
+    };
+  }
+
+  /** With what `replaceStart` has changed. */
+  get row(): RunRow {
+    return this.#row;
+  }
+
+  /** @throws StepProblem */
+  readonly readPayloads: ReadPayloads = async (numbers, side) => {
+    const room = READ_BYTES_MAX - this.#readBytes;
+    const texts = await entryPayloads(this.#tx, this.run.id, { numbers, side }, room);
+    if (texts === undefined) {
+      const message = `The tasks that are referred to have more than ${READ_BYTES_MAX} bytes together.`;
+      throw new StepProblem("payload_too_large", message);
+    }
+    for (const text of texts.values()) this.#readBytes += text.length;
+    return texts;
+  };
+
+  input(): Promise<string> {
+    return runInput(this.#tx, this.#row);
+  }
+
+  async taskDefinition(name: string): Promise<TaskDefinition | undefined> {
+    const { namespace_id: namespaceId } = this.#row;
+    const known = this.#parts.knownTask(namespaceId, name);
+    if (known !== undefined) return known;
+    const found = lookups.get(this.#tx) ?? new Map<string, TaskDefinition | undefined>();
+    lookups.set(this.#tx, found);
+    const key = `${namespaceId} ${name}`;
+    if (!found.has(key)) found.set(key, (await taskList(this.#tx, namespaceId, 1, [name]))[0]);
+    return found.get(key);
+  }
+
+  environment(): Promise<ReadonlyMap<string, unknown>> {
+    return (this.#environment ??= this.#parts
+      .readEnvironment(this.#tx, this.#row.namespace_id)
+      .then((records) => new Map(records.map(({ name, value }) => [name, value]))));
+  }
+
+  isServed(task: string, queue: string): Promise<boolean> {
+    return isTaskServed(this.#tx, this.#row.namespace_id, task, queue);
+  }
+
+  jobs(ids: readonly string[]): Promise<ReadonlyMap<string, JobProgress>> {
+    return jobProgress(this.#tx, ids);
+  }
+
+  async jobEnd(jobId: string): Promise<Ended | undefined> {
+    const end = await jobEndRead(this.#tx, jobId);
+    if (end === undefined) return undefined;
+    const [result, error] = [end.result ?? undefined, end.error ?? undefined];
+    return { kind: "ended", step: 0, jobId, state: end.state, result, error };
+  }
+
+  async parentMemo(): Promise<object | undefined> {
+    const { namespace_id: namespaceId, parent_id: id } = this.#row;
+    return id === null ? undefined : (await runFull(this.#tx, namespaceId, id))?.state.journal?.memo;
+  }
+
+  async replaceStart(start: Parameters<RunHost["replaceStart"]>[0]): Promise<void> {
+    const { input = this.#row.input, correlationId = this.run.correlationId } = start;
+    await runStartSet(this.#tx, this.run.id, start);
+    this.#row = { ...this.#row, input, correlation_id: correlationId ?? null };
+    this.run = { ...this.run, correlationId };
+  }
+
+  startJob(place: WorkPlace | undefined, job: JobTarget, delayMs?: number): string {
+    const id = newJobId(this.nowMs);
+    this.jobsToInsert.set(id, {
+      id,
+      namespaceId: this.#row.namespace_id,
+      owner: place && { kind: "run", id: this.run.id, ...this.#packed(place) },
+      spec: { ...job, delayMs, traceParent: this.state.traceParent },
+    });
+    return id;
+  }
+
+  cancelJob(id: string): void {
+    if (!this.jobsToInsert.delete(id)) this.jobsToCancel.push(id);
+  }
+
+  async startRun(place: WorkPlace, run: ChildStart): ReturnType<RunHost["startRun"]> {
+    const { started } = this.children;
+    const count = started.length;
+    const [end] = await this.#startChild({ ...run, ...this.#packed(place) });
+    const child = started[count];
+    if (child !== undefined) return { id: child.id, version: child.workflowVersion };
+    return end?.error ?? { code: "internal", message: "The workflow did not start." };
+  }
+
+  async continueRun(place: WorkPlace, childId: string): Promise<Ended | undefined> {
+    const earlier = { childId, order: "continued", isRequired: true } as const;
+    const run = { ...this.#packed(place), workflow: { programHash: "" }, input: "{}", earlier };
+    const [end] = await this.#startChild(run);
+    // The end of its parent may not have reached it yet.
+    if (end === undefined) await timerDeleteCancels(this.#tx, childId);
+    return end;
+  }
+
+  cancelRun(runId: string): void {
+    this.children.timers.push({ runId, step: 0, what: "cancel" });
+  }
+
+  wakeAt(dueMs: number): void {
+    this.wakeMs = Math.min(this.wakeMs, dueMs);
+  }
+
+  mark({ entry, step: name }: WorkPlace, state: StepState, error?: JobError): void {
+    const step = this.#stepNumber(name);
+    if (step === undefined) return;
+    if (error === undefined) delete this.state.errors[step];
+    else this.state.errors[step] = error;
+    if (this.steps.get(step) === state) return;
+    this.steps.set(step, state);
+    this.changes.push({ step, state, execution: entry });
+  }
+
+  /** Adds the timer of `wakeAt`, unless an earlier one is set. @returns when the run is woken next */
+  setTimer(setMs = Number.POSITIVE_INFINITY): number | undefined {
+    const pendingMs = setMs > this.nowMs ? setMs : Number.POSITIVE_INFINITY;
+    if (this.wakeMs >= pendingMs) return Number.isFinite(pendingMs) ? pendingMs : undefined;
+    this.children.timers.push(resumeTimer(this.run.id, "woken", this.wakeMs));
+    this.state.hasTimers = true;
+    return this.wakeMs;
+  }
+
+  #startChild(run: Parameters<typeof startChildren>[3][number]): Promise<readonly Ended[]> {
+    return startChildren(this.#tx, this.#parts, this.#row, [run], this.children);
+  }
+
+  #packed({ entry, step, branch }: WorkPlace): { step: number; branch: number | undefined } {
+    return { step: packStep({ step: this.#stepNumber(step) ?? 0, execution: entry }), branch };
+  }
+
+  #stepNumber(name: string): number | undefined {
+    const { program } = this;
+    const numbers =
+      stepNumbers.get(program) ?? new Map(program.steps.map((step, number) => [step.name, number]));
+    stepNumbers.set(program, numbers);
+    return numbers.get(name);
+  }
+}
