@@ -43,7 +43,7 @@ export interface JobProgress {
   /** When its first and its latest attempt began; 0 before. */
   readonly firstLeasedMs: number;
   readonly leasedMs: number;
-  /** Of a live job: how its last attempt ended. */
+  /** Of a live or cancelled job: how its last attempt ended. */
   readonly error: JobError | undefined;
 }
 
@@ -55,6 +55,8 @@ export interface RunHost {
   readonly program: Program;
   readonly state: RunState;
   readonly journal: Journal;
+  /** What the interpreter keeps in the run's state. Absent before its first decision. */
+  memo: object | undefined;
   readonly nowMs: number;
   readonly payloadBytesMax: number;
   readonly readPayloads: ReadPayloads;
@@ -68,8 +70,8 @@ export interface RunHost {
   environment(): Promise<ReadonlyMap<string, unknown>>;
   isServed(task: string, queue: string): Promise<boolean>;
   jobs(ids: readonly string[]): Promise<ReadonlyMap<string, JobProgress>>;
-  /** The end of a job, if it has one. */
-  jobEnd(id: string): Promise<Ended | undefined>;
+  /** The end of a job, if it has one. It is fatal if its handler wanted no further attempt. */
+  jobEnd(id: string): Promise<(Ended & { readonly isFatal: boolean }) | undefined>;
   /** What the parent's interpreter has noted, or undefined. */
   parentMemo(): Promise<object | undefined>;
 

@@ -25,8 +25,6 @@ export interface PutOptions {
   readonly isNewOnly?: boolean | undefined;
   /** Instead of the next one; it replaces another definition. */
   readonly version?: number | undefined;
-  /** Throws change_refused unless the replaced one was translated from the same definition. */
-  readonly isSameOriginOnly?: boolean | undefined;
 }
 
 const READS = {

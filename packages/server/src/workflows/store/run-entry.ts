@@ -182,7 +182,8 @@ export async function jobProgress(
            ${ms(sql`coalesce(job.leased_at, earlier.last_at)`)} as leased_ms
       from (select id, state, attempt, worker_id, leased_at, error from baton.job where id = any(${uuidArray(ids)}::uuid[])
             union all
-            select id, state, attempt, worker_id, leased_at, null from baton.job_finished where id = any(${uuidArray(ids)}::uuid[])) as job
+            select id, state, attempt, worker_id, leased_at, case when state = 'cancelled' then error end
+              from baton.job_finished where id = any(${uuidArray(ids)}::uuid[])) as job
      cross join lateral (
              select min(leased_at) as first_at, max(leased_at) as last_at, (array_agg(worker_id order by attempt desc))[1] as worker_id
                from baton.attempt
@@ -202,13 +203,14 @@ export async function jobProgress(
 
 export interface JobEndRow {
   readonly state: FinalState;
+  readonly is_fatal: boolean;
   readonly result: string | null;
   readonly error: JobError | null;
 }
 
 export async function jobEndRead(db: Db, id: string): Promise<JobEndRow | undefined> {
   const [row] = await db.query<JobEndRow>(
-    sql`select state, result, error from baton.job_finished where id = ${id}`,
+    sql`select state, outcome is not distinct from 'failed' as is_fatal, result, error from baton.job_finished where id = ${id}`,
   );
   return row;
 }

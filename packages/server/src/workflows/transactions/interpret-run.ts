@@ -55,7 +55,10 @@ export async function interpretRun(
   );
   const end: RunEnd | undefined = await parts.interpreter.decide(host, applying);
   budget.ms = untilMs - performance.now();
-  const wakeMs = end === undefined ? host.setTimer(row.state.journal?.wakeMs) : undefined;
+  // A run that was ended without its interpreter has lost its timers.
+  const isRevived = happenings.some(({ kind }) => kind === "retried" || kind === "continued");
+  const setMs = isRevived ? undefined : row.state.journal?.wakeMs;
+  const wakeMs = end === undefined ? host.setTimer(setMs) : undefined;
   const written = { runId: row.id, ...journal.takeChanges() };
   const stamp = parts.journals.keep(host.row, program, journal, end !== undefined);
   return {
@@ -73,7 +76,7 @@ export async function interpretRun(
       ...(timers.length > 0 && { hasTimers: true }),
       ...(end === undefined && { ending: OLD_SERVER_ENDING }),
       steps: host.steps.toString(),
-      journal: { stamp, wakeMs, memo: state.journal?.memo ?? {} },
+      journal: { stamp, wakeMs, memo: host.memo ?? {} },
     },
     end,
   };

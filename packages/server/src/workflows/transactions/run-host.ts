@@ -44,6 +44,7 @@ export interface LockedRun {
 
 export class LockedRunHost implements RunHost {
   run: InterpretedRun;
+  memo: object | undefined;
   readonly program: Program;
   readonly state: RunState;
   readonly journal: Journal;
@@ -72,6 +73,7 @@ export class LockedRunHost implements RunHost {
     this.program = program;
     this.state = state;
     this.journal = journal;
+    this.memo = state.journal?.memo;
     this.spend = spend;
     this.nowMs = row.now_ms;
     this.payloadBytesMax = parts.payloadBytesMax;
@@ -133,11 +135,11 @@ export class LockedRunHost implements RunHost {
     return jobProgress(this.#tx, ids);
   }
 
-  async jobEnd(jobId: string): Promise<Ended | undefined> {
+  async jobEnd(jobId: string): ReturnType<RunHost["jobEnd"]> {
     const end = await jobEndRead(this.#tx, jobId);
     if (end === undefined) return undefined;
     const [result, error] = [end.result ?? undefined, end.error ?? undefined];
-    return { kind: "ended", step: 0, jobId, state: end.state, result, error };
+    return { kind: "ended", step: 0, jobId, state: end.state, result, error, isFatal: end.is_fatal };
   }
 
   async parentMemo(): Promise<object | undefined> {

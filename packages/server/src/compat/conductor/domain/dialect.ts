@@ -1,4 +1,4 @@
-/** Conductor's rules for the decider. */
+/** Conductor's rules for the decider, which still runs the executions that 0.1.0 has started from its translations. */
 import { EVENT_TASK, SYSTEM_QUEUE } from "../../../engine/domain/new-job.ts";
 import { FATAL_TIMEOUT } from "../../../engine/domain/retry.ts";
 import {

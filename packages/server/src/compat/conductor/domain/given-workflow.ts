@@ -2,12 +2,12 @@
 import { allTasks, ConductorWorkflow, mapTasks, type ConductorTask } from "./definition.ts";
 import { isBranch } from "./forked-tasks.ts";
 import { knownDefinition } from "./known-definition.ts";
-import { translateWorkflow, type TranslatedWorkflow } from "./translate-workflow.ts";
+import { outlineWorkflow, type OutlinedWorkflow } from "./outline.ts";
 
-/** They are translated while a run is locked. */
+/** They are compiled while a run is locked. */
 const TASKS_MAX = 1_000;
 
-export function translateGiven(value: unknown): TranslatedWorkflow {
+export function translateGiven(value: unknown): OutlinedWorkflow {
   const { data, error } = ConductorWorkflow.safeParse(value);
   if (data === undefined) {
     const [issue] = error.issues;
@@ -15,7 +15,7 @@ export function translateGiven(value: unknown): TranslatedWorkflow {
     return { kind: "problems", problems: [{ field, message: `${field}: ${issue?.message}` }] };
   }
   const { length } = allTasks(data.tasks);
-  if (length <= TASKS_MAX) return translateWorkflow(data, value);
+  if (length <= TASKS_MAX) return outlineWorkflow(data, value);
   const message = `An inline workflow has at most ${TASKS_MAX} tasks, got ${length}. Register it.`;
   return { kind: "problems", problems: [{ field: "workflowDefinition.tasks", message }] };
 }

@@ -1,5 +1,5 @@
 /** Definitions of tasks: Conductor's as Baton's. */
-import { MAX_ATTEMPTS_MAX, RETRY_MAX_MS_MAX, TIMEOUT_MS_MAX } from "../../../base/limits.ts";
+import { DELAY_MS_MAX, MAX_ATTEMPTS_MAX, RETRY_MAX_MS_MAX, TIMEOUT_MS_MAX } from "../../../base/limits.ts";
 import {
   retryDelayMs,
   type RetryPolicy,
@@ -35,17 +35,31 @@ export function jobOptionsOf(
   const { timeoutPolicy, totalTimeoutSeconds } = definition;
   const { timeoutSeconds, pollTimeoutSeconds }: Partial<ConductorTaskDef> =
     timeoutPolicy === "ALERT_ONLY" ? {} : definition;
-  const silenceSeconds = definition.responseTimeoutSeconds ?? RESPONSE_TIMEOUT_SECONDS_DEFAULT;
   return {
-    maxAttempts: attemptsOf(definition.retryCount ?? RETRY_COUNT_DEFAULT),
+    maxAttempts: attemptsOf(retriesOf(definition)),
     retry: retryOf(definition),
     attemptTimeoutMs: limitedMs(timeoutSeconds ?? 0),
-    heartbeatTimeoutMs: limitedMs(silenceSeconds),
+    heartbeatTimeoutMs: limitedMs(responseSecondsOf(definition)),
     // A worker that polls cannot be told to stop: there is nothing to wait for.
     cancelGraceMs: 0,
     ...((pollTimeoutSeconds ?? 0) > 0 && { queueTimeoutMs: pollWaitMs(definition) }),
     ...((totalTimeoutSeconds ?? 0) > 0 && { deadlineMs: limitedMs(Number(totalTimeoutSeconds)) }),
   };
+}
+
+export function responseSecondsOf({ responseTimeoutSeconds }: ConductorTaskDef): number {
+  return responseTimeoutSeconds ?? RESPONSE_TIMEOUT_SECONDS_DEFAULT;
+}
+
+export function retriesOf({ retryCount }: ConductorTaskDef): number {
+  return retryCount ?? RETRY_COUNT_DEFAULT;
+}
+
+/** The pause before a retry, without jitter. @param retryCount of the attempt that has failed */
+export function backoffSeconds(definition: ConductorTaskDef, retryCount: number): number {
+  const { maxRetryDelaySeconds: most } = definition;
+  const policy = { ...retryOf(definition), maxMs: most ? most * 1_000 : DELAY_MS_MAX };
+  return retryDelayMs(policy, Math.min(retryCount + 1, 1_000), 0) / 1_000;
 }
 
 /** What a task in a workflow says itself of its retries and timeouts. */
@@ -60,7 +74,7 @@ export function ownOptionsOf({
 }
 
 /** Definitions that come as data are not checked like others. */
-function limitedMs(seconds: number): number {
+export function limitedMs(seconds: number): number {
   return Math.min(seconds * 1_000, TIMEOUT_MS_MAX);
 }
 
@@ -104,7 +118,7 @@ export function limitsOf({
 }
 
 /** @param retryCount attempts after the first one */
-function attemptsOf(retryCount: number): number {
+export function attemptsOf(retryCount: number): number {
   return Math.min(retryCount + 1, MAX_ATTEMPTS_MAX);
 }
 

@@ -1,0 +1,78 @@
+/** What Conductor's API asks of an execution beyond Baton's own repairs. */
+import { RefusedChange, UnchangedRun } from "../../../workflows/domain/decision.ts";
+import type { Execution } from "./execution.ts";
+import { childReopened, rerun, restart, skipAhead } from "./repairs.ts";
+import type { Payload } from "./task-list.ts";
+import { hasEnded, type Status, type Task } from "./task.ts";
+
+/** What replaces the execution's own. */
+interface Start {
+  /** JSON text. */
+  readonly input: string | undefined;
+  readonly correlationId: string | undefined;
+}
+
+export type Command =
+  | {
+      readonly kind: "update";
+      readonly taskId: string;
+      readonly status: Status;
+      readonly output: Payload;
+      readonly reason: string | undefined;
+      readonly workerId: string | undefined;
+      readonly callbackSeconds: number;
+    }
+  | { readonly kind: "skip"; readonly reference: string; readonly input: Payload; readonly output: Payload }
+  /** Without a task, from the start. */
+  | ({ readonly kind: "rerun"; readonly taskId: string | undefined; readonly taskInput: Payload | undefined } & Start)
+  /** The child of the task has been rerun. */
+  | ({ readonly kind: "follow"; readonly taskId: string } & Start);
+
+export function isCommand(command: object): command is Command {
+  return "kind" in command;
+}
+
+/** @throws RefusedChange, UnchangedRun */
+export async function carryOut(execution: Execution, command: Command): Promise<void> {
+  const { host, memo } = execution;
+  switch (command.kind) {
+    case "update": {
+      const task = taskOf(execution, command.taskId);
+      if (hasEnded(task) || memo.status !== undefined) throw new UnchangedRun();
+      const { status, output, reason, workerId, callbackSeconds } = command;
+      execution.change(task, { reason, workerId, callbackSeconds }, { output });
+      if (status !== "IN_PROGRESS") endFromOutside(execution, task, { status, reason });
+      return;
+    }
+    case "skip":
+      if (host.run.isPaused) throw new RefusedChange(`The workflow ${host.run.id} is not running.`);
+      return skipAhead(execution, command.reference, command);
+    case "rerun":
+      if (memo.status === undefined) throw new RefusedChange(`Workflow ${host.run.id} has not ended.`);
+      await replaceStart(execution, command);
+      if (command.taskId === undefined) return restart(execution, "RERAN");
+      return rerun(execution, taskOf(execution, command.taskId), command.taskInput);
+    case "follow":
+      await replaceStart(execution, command);
+      return childReopened(execution, taskOf(execution, command.taskId), true);
+  }
+}
+
+/** The call of a task with `asyncComplete` is not stopped: it may be what has ended the task. */
+export function endFromOutside(execution: Execution, task: Task, end: Parameters<Execution["end"]>[1]): void {
+  if (task.type === "EVENT" || task.type === "HTTP") execution.end(task, end);
+  else execution.stop(task, end);
+}
+
+async function replaceStart({ host }: Execution, { input, correlationId }: Start): Promise<void> {
+  if (input !== undefined || correlationId !== undefined) await host.replaceStart({ input, correlationId });
+}
+
+/** The details of the refusal that names a task which the execution does not have. */
+export const NO_SUCH_TASK = "Task not found for taskId: ";
+
+function taskOf(execution: Execution, taskId: string): Task {
+  const task = execution.tasks.numbered(Number(/\d+$/.exec(taskId)?.[0]));
+  if (task !== undefined && execution.idOf(task) === taskId) return task;
+  throw new RefusedChange(`${NO_SUCH_TASK}${taskId}`);
+}

@@ -1,0 +1,206 @@
+/** One execution during one decision. */
+import { z } from "zod";
+
+import { cutText } from "../../../base/cut-text.ts";
+import { checkWorkName } from "../../../base/names.ts";
+import { isWithoutDefinition } from "../../../engine/domain/new-job.ts";
+import type { RunHost, WorkPlace } from "../../../workflows/domain/interpreter.ts";
+import type { Side } from "../../../workflows/domain/journal.ts";
+import { ConductorTaskDef, type ConductorTask } from "../domain/definition.ts";
+import { Payload as PayloadSchema } from "../domain/json-schemas.ts";
+import type { KnownDefinition } from "../domain/known-definition.ts";
+import type { Publishing } from "../domain/published.ts";
+import { entryTaskId } from "../domain/task-id.ts";
+import { TaskList, type Payload } from "./task-list.ts";
+import { hasEnded, isOperator, placeOf, type Path, type Status, type Task } from "./task.ts";
+
+export interface InterpreterOptions {
+  readonly publishing: Publishing;
+  /** The variables that the operator exposes to workflows, by name. */
+  readonly environment: ReadonlyMap<string, string>;
+}
+
+export type EndStatus = "COMPLETED" | "FAILED" | "TIMED_OUT" | "TERMINATED";
+
+/** What an execution keeps besides its tasks. */
+export interface Memo {
+  /** The number of the latest task. Numbers are never used twice. */
+  count: number;
+  /** Where tasks must be scheduled that follow no other. */
+  due: Path[];
+  /** The scripts that switches and loops wait for, by the keys of their paths. */
+  scripts: Record<string, { readonly jobId: string; value?: unknown; problem?: string }>;
+  isBegun?: boolean | undefined;
+  status?: EndStatus | undefined;
+  reason?: string | undefined;
+  failedReferences?: readonly string[] | undefined;
+  failedNames?: readonly string[] | undefined;
+  retriedMs?: number | undefined;
+  isPaused?: boolean | undefined;
+  /** See secrets.ts. */
+  seal?: string | undefined;
+  /** How many mocks of each reference are used up. */
+  mocked?: Record<string, number> | undefined;
+}
+
+export function readMemo(stored: object | undefined): Memo {
+  return Object.assign({ count: 0, due: stored === undefined ? [[0]] : [], scripts: {} }, stored);
+}
+
+const Mock = z.object({ status: z.string().default("COMPLETED"), output: PayloadSchema.nullish() });
+
+/** What tasks give in a test, in place of their work. */
+export interface TestRequest {
+  readonly taskRefToMockOutput?: Readonly<Record<string, z.infer<typeof Mock>[]>> | null | undefined;
+  readonly subWorkflowTestRequest?: Readonly<Record<string, TestRequest>> | null | undefined;
+}
+
+export const TestRequest: z.ZodType<TestRequest> = z.lazy(() =>
+  z.object({
+    taskRefToMockOutput: z.record(z.string(), z.array(Mock)).nullish(),
+    subWorkflowTestRequest: z.record(z.string(), TestRequest).nullish(),
+  }),
+);
+
+/** What an execution gets at its start besides its input. */
+export interface Given {
+  readonly taskToDomain?: Readonly<Record<string, string>> | undefined;
+  readonly parentTaskId?: string | undefined;
+  readonly seal?: string | undefined;
+  readonly test?: TestRequest | undefined;
+}
+
+/** Ends the execution. */
+export class Failure extends Error {
+  readonly status: EndStatus;
+  readonly task: Task | undefined;
+
+  constructor(reason: string, status: EndStatus = "FAILED", task?: Task) {
+    super(reason);
+    this.status = status;
+    this.task = task;
+  }
+}
+
+/** A task whose retries and timeouts are those of a definition made with Baton's own API. Its job follows them. */
+export const NATIVE: ConductorTaskDef = { name: "", retryCount: 0, responseTimeoutSeconds: 0 };
+
+const REASON_CHARACTERS_MAX = 10_000;
+const parsedDefinitions = new WeakMap<object, ConductorTaskDef | undefined>();
+
+export class Execution {
+  readonly host: RunHost;
+  readonly options: InterpreterOptions;
+  readonly known: KnownDefinition;
+  readonly tasks: TaskList;
+  readonly memo: Memo;
+  readonly given: Given;
+  /** The tasks that have changed, each with its status before the decision. */
+  readonly changed = new Map<Task, Status | undefined>();
+
+  /** From its end in this decision on. */
+  output: Payload | undefined;
+  /** The code of the error with which Baton has given the run up. */
+  brokenCode: string | undefined;
+
+  constructor(host: RunHost, known: KnownDefinition, options: InterpreterOptions) {
+    this.host = host;
+    this.options = options;
+    this.known = known;
+    this.tasks = new TaskList(known.workflow, host.journal, host.readPayloads);
+    this.memo = readMemo(host.memo);
+    this.given = host.state.given ?? {};
+  }
+
+  get version(): number {
+    return this.host.run.version ?? this.known.workflow.version ?? 1;
+  }
+
+  get priority(): number {
+    return this.host.state.jobDefaults?.priority ?? 0;
+  }
+
+  /** Schedules give their runs queues only. */
+  get taskToDomain(): Readonly<Record<string, string>> {
+    return this.given.taskToDomain ?? this.host.state.jobDefaults?.queues ?? {};
+  }
+
+  idOf(task: Parameters<typeof entryTaskId>[1]): string {
+    return entryTaskId(this.host.run.id, task);
+  }
+
+  placeOf(task: Task): WorkPlace {
+    return placeOf(task, this.known.names);
+  }
+
+  /** @param payloads JSON texts */
+  add(task: Task, payloads: Readonly<Record<Side, string>>): void {
+    this.changed.set(task, undefined);
+    this.tasks.put(task, payloads);
+  }
+
+  change(task: Task, changes: Partial<Task>, payloads: Partial<Record<Side, object>> = {}): void {
+    if (!this.changed.has(task)) this.changed.set(task, task.status);
+    Object.assign(task, changes);
+    if (task.reason !== undefined) task.reason = cutText(task.reason, REASON_CHARACTERS_MAX);
+    task.endMs = hasEnded(task) ? (task.endMs ?? this.host.nowMs) : undefined;
+    const { input, output } = payloads;
+    this.tasks.put(task, {
+      ...(input && { input: JSON.stringify(input) }),
+      ...(output && { output: JSON.stringify(output) }),
+    });
+  }
+
+  /** Ends a task. @param end an absent output stays as it is */
+  end(task: Task, { status, reason, output }: TaskEnd): void {
+    this.change(task, { status, reason, checkMs: undefined }, output && { output });
+  }
+
+  /** Ends a task whose job or child run may still be at work. */
+  stop(task: Task, end: TaskEnd): void {
+    if (task.jobId !== undefined && task.isCalled !== true) this.host.cancelJob(task.jobId);
+    if (task.child !== undefined) this.host.cancelRun(task.child.id);
+    this.end(task, end);
+  }
+
+  /** @throws Failure when the definition has changed under the task */
+  async definitionOf(task: Task): Promise<ConductorTask> {
+    const definition = await this.tasks.definitionAt(task.path);
+    if (definition === undefined) throw new Failure(`Task ${task.reference} has no definition.`);
+    return definition;
+  }
+
+  /** The retries, timeouts and input template of a task. Without a definition, only a SIMPLE task outside of a dynamic fork is retried. */
+  async policyOf(
+    { type, fork, isPolled, name: polledName }: Pick<Task, "type" | "fork" | "isPolled" | "name">,
+    { name, taskDefinition }: ConductorTask,
+  ): Promise<ConductorTaskDef> {
+    if (taskDefinition) return taskDefinition;
+    const none = { name: name ?? "", retryCount: 0, responseTimeoutSeconds: 0 };
+    if (isOperator(type)) return none;
+    const own = await this.#registered(name ?? "");
+    if (own !== undefined && (own !== NATIVE || isPolled === true)) return own;
+    const polled = type === "DYNAMIC" ? await this.#registered(polledName) : undefined;
+    if (polled !== undefined) return polled;
+    if (type !== "SIMPLE") return none;
+    return fork === undefined ? { name: none.name } : { name: none.name, retryCount: 0 };
+  }
+
+  async #registered(name: string): Promise<ConductorTaskDef | undefined> {
+    const isName = checkWorkName("name", name) === undefined;
+    const task = isName ? await this.host.taskDefinition(name) : undefined;
+    if (task === undefined || isWithoutDefinition(task)) return undefined;
+    const { origin } = task;
+    if (origin === undefined) return NATIVE;
+    if (!parsedDefinitions.has(origin)) {
+      parsedDefinitions.set(origin, ConductorTaskDef.safeParse(origin).data);
+    }
+    return parsedDefinitions.get(origin);
+  }
+}
+
+export interface TaskEnd {
+  readonly status: Status;
+  readonly reason?: string | undefined;
+  readonly output?: Payload | object | undefined;
+}

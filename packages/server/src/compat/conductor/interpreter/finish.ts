@@ -1,0 +1,122 @@
+/** The end of an execution: its output, the tasks that it cancels, and its failure workflow. */
+import { cutText } from "../../../base/cut-text.ts";
+import { readJson } from "../../../base/json/exact-json.ts";
+import type { RunEnd } from "../../../workflows/domain/decision.ts";
+import { StepProblem } from "../../../workflows/domain/step-problem.ts";
+import { fitExecution, followerName } from "../domain/failure.ts";
+import { startExecution } from "./children.ts";
+import { Failure, type EndStatus, type Execution } from "./execution.ts";
+import { announce, showNow } from "./listeners.ts";
+import { asPayload, resolve } from "./resolve.ts";
+import { cancelScripts } from "./scripts.ts";
+import type { Payload } from "./task-list.ts";
+import { hasEnded, hasFailed, shownReference, type Task } from "./task.ts";
+
+export interface Ending {
+  readonly status: EndStatus;
+  readonly reason?: string | undefined;
+  /** The failure workflow follows. */
+  readonly failure?: { readonly task: Task | undefined };
+}
+
+/** They are kept in the state of the run. */
+const FAILED_NAMES_MAX = 200;
+const REASON_CHARACTERS_MAX = 20_000;
+/** What the input of a failure workflow has besides the execution and its input. */
+const OTHER_BYTES_MAX = 4 * REASON_CHARACTERS_MAX;
+
+export async function finish(execution: Execution, { status, reason, failure }: Ending): Promise<void> {
+  const { memo, tasks, host } = execution;
+  // The output of an execution that completes is made while it runs.
+  if (status !== "COMPLETED") memo.status = status;
+  const made = await outputOf(execution);
+  const isBroken = typeof made === "string" && status === "COMPLETED";
+  if (isBroken) return finish(execution, { status: "FAILED", reason: made, failure: { task: undefined } });
+  execution.output = typeof made === "string" ? {} : made;
+  memo.status = status;
+  memo.reason = reason && cutText(reason, REASON_CHARACTERS_MAX);
+  const failed = [...tasks.all.values().filter((task) => task.status.startsWith("FAILED"))];
+  memo.failedReferences = merged(memo.failedReferences, failed.map(shownReference));
+  memo.failedNames = merged(memo.failedNames, failed.map(({ name }) => name));
+  await cancelTasks(execution);
+  if (failure !== undefined) {
+    const id = await startFailureWorkflow(execution, failure.task);
+    if (id !== undefined) execution.output = { ...execution.output, "conductor.failure_workflow": id };
+  }
+  await announce(execution, status === "COMPLETED" ? status : "TERMINATED");
+  await announce(execution, "FINALIZED");
+  host.state.signals = {};
+}
+
+export async function cancelTasks(execution: Execution): Promise<void> {
+  const { tasks } = execution;
+  cancelScripts(execution);
+  const running = [...tasks.open].filter((task) => !hasEnded(task));
+  for (const join of running.filter(({ type }) => type === "JOIN")) {
+    const members = (await tasks.membersOf(join)).filter((one) => hasEnded(one) && !hasFailed(one));
+    join.members = members.map(({ number }) => number);
+  }
+  for (const task of running) execution.stop(task, { status: "CANCELED", reason: task.reason });
+}
+
+/** How the run of an execution ends. */
+export async function runEndOf(execution: Execution): Promise<RunEnd | undefined> {
+  const { status, reason } = execution.memo;
+  if (status === undefined) return undefined;
+  const made = execution.output ?? (await outputOf(execution));
+  const output = JSON.stringify(typeof made === "string" ? {} : made);
+  const message = reason ?? "The run was cancelled.";
+  switch (status) {
+    case "COMPLETED":
+      return { state: "succeeded", output, error: undefined };
+    case "TERMINATED":
+      return { state: "cancelled", output, error: { code: "run_cancelled", message } };
+    case "TIMED_OUT":
+      return { state: "failed", output, error: { code: "run_timed_out", message } };
+    case "FAILED":
+      return { state: "failed", output, error: { code: execution.brokenCode ?? "FAILED", message } };
+  }
+}
+
+/** That of its TERMINATE, of its `outputParameters`, or of its last task. @returns the reason when there can be none */
+export async function outputOf(execution: Execution): Promise<Payload | string> {
+  const { tasks, host } = execution;
+  const { termination, last, workflow } = tasks;
+  try {
+    const hasParameters = Object.keys(workflow.outputParameters ?? {}).length > 0;
+    const isOfTask = termination !== undefined || !hasParameters;
+    if (last === undefined) return {};
+    const output = await (isOfTask ? tasks.output(termination ?? last) : resolve(execution, workflow.outputParameters));
+    const bytes = Buffer.byteLength(JSON.stringify(output));
+    return bytes <= host.payloadBytesMax ? output : `The output has ${bytes} bytes. The limit is ${host.payloadBytesMax}.`;
+  } catch (error) {
+    if (error instanceof Failure || error instanceof StepProblem) return error.message;
+    throw error;
+  }
+}
+
+function merged(known: readonly string[] = [], more: readonly string[]): readonly string[] | undefined {
+  const names = [...new Set([...known, ...more])].slice(0, FAILED_NAMES_MAX);
+  return names.length === 0 ? undefined : names;
+}
+
+/** @returns its id, or why it did not start; undefined when there is none */
+async function startFailureWorkflow(execution: Execution, task: Task | undefined): Promise<string | undefined> {
+  const { host, memo, tasks } = execution;
+  const { failureWorkflow, failureWorkflowVersion: version } = tasks.workflow;
+  if (!failureWorkflow?.trim()) return undefined;
+  const text = await host.input();
+  const input = asPayload(readJson(text));
+  const name = followerName(failureWorkflow, input);
+  const left = host.payloadBytesMax - Buffer.byteLength(text) - OTHER_BYTES_MAX;
+  // A character takes up to three bytes, and a task of that workflow gets more than this.
+  const charactersMax = Math.max(0, Math.floor(Math.min(left / 3, host.payloadBytesMax / 4)));
+  const told = {
+    ...{ workflowId: host.run.id, reason: memo.reason ?? null, failureStatus: memo.status },
+    ...(task && { failureTaskId: execution.idOf(task) }),
+    failedWorkflow: fitExecution(await showNow(execution, true), charactersMax),
+  };
+  const place = { entry: 0, step: "", branch: undefined };
+  const started = await startExecution(execution, place, { name, version, input: { ...input, ...told } });
+  return "id" in started ? started.id : `Error workflow ${name} failed to start.  reason: ${started.message}`;
+}

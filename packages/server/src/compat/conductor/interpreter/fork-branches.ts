@@ -1,0 +1,77 @@
+/** The branches of a dynamic fork, in each of the three forms that its input can have. */
+import { isJsonObject } from "../../../base/json/exact-json.ts";
+import { readTask, type ConductorTask } from "../domain/definition.ts";
+import { literal } from "../domain/parameters.ts";
+import { looseText, memberOf } from "../domain/references.ts";
+import { Failure } from "./execution.ts";
+import { asPayload } from "./resolve.ts";
+import type { Payload } from "./task-list.ts";
+
+/**
+ * References in the definitions of branches are filled in later. Their inputs are data, and stay as they are.
+ *
+ * @param isFirst the execution has no dynamic fork yet @throws Failure
+ */
+export function forkBranches(
+  fork: ConductorTask,
+  input: Payload,
+  { isFirst, isSystemType }: { readonly isFirst: boolean; readonly isSystemType: (type: string) => boolean },
+): readonly ConductorTask[] {
+  const member = (name: string | null | undefined): unknown => memberOf(input, [name ?? ""]) ?? undefined;
+  const inputs = member("forkTaskInputs");
+  if (Array.isArray(inputs)) {
+    const type = looseText(member("forkTaskType") ?? "SIMPLE");
+    const name = looseText(member("forkTaskName") ?? (isSystemType(type) ? type : fork.taskReferenceName));
+    const workflow = member("forkTaskWorkflow");
+    const version = Number(looseText(member("forkTaskWorkflowVersion"))) || undefined;
+    return inputs.map((one: unknown, index) =>
+      branch({
+        name: workflow ?? name,
+        taskReferenceName: `_${isFirst ? "" : `${fork.taskReferenceName}_`}${name}_${index}`,
+        type: workflow === undefined ? type : "SUB_WORKFLOW",
+        inputParameters: { ...asData(isJsonObject(one) ? one : { input: one }), __index: index },
+        optional: fork.optional === true,
+        ...(workflow !== undefined && {
+          subWorkflowParam: { name: workflow, version, taskToDomain: literal(memberOf(one, ["taskToDomain"])) },
+        }),
+      }),
+    );
+  }
+  if (typeof fork.dynamicForkTasksParam === "string") {
+    const tasks = listOf(member(fork.dynamicForkTasksParam), fork.dynamicForkTasksParam).map(branch);
+    const byReference = member(fork.dynamicForkTasksInputParamName);
+    if (!isJsonObject(byReference)) {
+      throw new Failure("Input to the dynamically forked tasks is not a map of inputs by reference name.");
+    }
+    return tasks.map((task) => {
+      const own = asData(memberOf(byReference, [task.taskReferenceName]));
+      return { ...task, inputParameters: { ...task.inputParameters, ...own } };
+    });
+  }
+  const parameter = fork.dynamicForkJoinTasksParam ?? "forkTaskInputs";
+  return listOf(memberOf(member(parameter), ["dynamicTasks"]), parameter).map((one) => {
+    const workflow = memberOf(one, ["workflowName"]) ?? undefined;
+    return branch({
+      name: memberOf(one, ["taskName"]),
+      taskReferenceName: memberOf(one, ["referenceName"]),
+      type: memberOf(one, ["type"]) ?? "SIMPLE",
+      inputParameters: asData(memberOf(one, ["input"])),
+      ...(workflow !== undefined && { subWorkflowParam: { name: workflow } }),
+    });
+  });
+}
+
+function asData(input: unknown): Payload {
+  return asPayload(literal(input));
+}
+
+function listOf(value: unknown, parameter: string): readonly unknown[] {
+  if (Array.isArray(value)) return value;
+  throw new Failure(`Input '${parameter}' is invalid. It must have a list of tasks.`);
+}
+
+function branch(value: unknown): ConductorTask {
+  const task = readTask(value);
+  if (task !== undefined) return task;
+  throw new Failure("A task of the dynamic fork is invalid. Each needs a taskReferenceName.");
+}

@@ -1,0 +1,162 @@
+/**
+ * Runs Conductor's definitions as Conductor does: an execution is a list of tasks, one for each attempt, from which each decision
+ * finds what follows. Tasks of workers are jobs. test/compat/conductor/differential compares it with the real server.
+ */
+import { readJson } from "../../../base/json/exact-json.ts";
+import { buffer, remember } from "../../../workflows/domain/decider/wait.ts";
+import { RefusedChange, type Happening, type RunEnd } from "../../../workflows/domain/decision.ts";
+import type { Interpreter, RunHost } from "../../../workflows/domain/interpreter.ts";
+import { unpackStep } from "../../../workflows/domain/program.ts";
+import { StepProblem } from "../../../workflows/domain/step-problem.ts";
+import { knownDefinition } from "../domain/known-definition.ts";
+import { asObject } from "../domain/system-output.ts";
+import { advance } from "./advance.ts";
+import { carryOut, endFromOutside, isCommand } from "./commands.ts";
+import { Execution, Failure, readMemo, type InterpreterOptions } from "./execution.ts";
+import { finish, runEndOf } from "./finish.ts";
+import { announce, announceTasks } from "./listeners.ts";
+import { childReopened, rerun, restart, retry, skip } from "./repairs.ts";
+import { asPayload, resolve } from "./resolve.ts";
+import { hasEnded, hasFailed, shownReference, type Task } from "./task.ts";
+import { setAlarm } from "./timeouts.ts";
+import { workEnded } from "./work.ts";
+
+const SIGNALLED: ReadonlySet<string> = new Set(["WAIT", "HUMAN", "HTTP", "EVENT"]);
+
+export function conductorInterpreter(options: InterpreterOptions): Interpreter {
+  return {
+    canRun: ({ origin }) => knownDefinition(origin) !== undefined,
+    decide: (host, happenings) => decide(host, happenings, options),
+  };
+}
+
+async function decide(
+  host: RunHost,
+  happenings: readonly Happening[],
+  options: InterpreterOptions,
+): Promise<RunEnd | undefined> {
+  const known = knownDefinition(host.program.origin);
+  if (known === undefined) throw new Error(`run ${host.run.id} has no definition of Conductor`);
+  const execution = new Execution(host, known, options);
+  const { memo } = execution;
+  const isStarted = host.state.isStarted === true;
+  try {
+    if (isStarted && memo.count === 0 && happenings.some(({ kind }) => kind !== "cancelled")) await begin(execution);
+    // Work that has ended is recorded first, so that a cancel in the same decision does not drop its result.
+    const ordered = [...happenings.filter(({ kind }) => kind === "ended"), ...happenings.filter(({ kind }) => kind !== "ended")];
+    for (const happening of ordered) await take(execution, happening);
+    if (isStarted && memo.status === undefined) {
+      await notePause(execution);
+      await advance(execution);
+    }
+  } catch (error) {
+    if (!(error instanceof Failure || error instanceof StepProblem)) throw error;
+    const { status = "FAILED", task } = error instanceof Failure ? error : {};
+    await finish(execution, { status, reason: error.message, failure: { task } });
+  }
+  if (isStarted && memo.status === undefined) setAlarm(execution);
+  await announceTasks(execution);
+  host.memo = memo;
+  return runEndOf(execution);
+}
+
+/** Adds what the definition gives for input that is missing, whoever has started the execution. */
+async function begin(execution: Execution): Promise<void> {
+  const { host, memo, tasks } = execution;
+  if (memo.isBegun === true) return;
+  memo.isBegun = true;
+  const defaults = Object.entries(tasks.workflow.inputTemplate ?? {});
+  const input = defaults.length === 0 ? {} : asPayload(readJson(await host.input()));
+  const lacking = defaults.filter(([name]) => !Object.hasOwn(input, name));
+  if (lacking.length > 0) {
+    await host.replaceStart({ input: JSON.stringify({ ...input, ...Object.fromEntries(lacking) }), correlationId: undefined });
+  }
+  await announce(execution, "STARTED");
+}
+
+async function notePause(execution: Execution): Promise<void> {
+  const { memo, host } = execution;
+  if ((memo.isPaused === true) === host.run.isPaused) return;
+  memo.isPaused = host.run.isPaused || undefined;
+  if (!host.run.isPaused) memo.retriedMs = host.nowMs;
+  await announce(execution, host.run.isPaused ? "PAUSED" : "RESUMED");
+}
+
+/** @throws RefusedChange, UnchangedRun, Failure */
+async function take(execution: Execution, happening: Happening): Promise<void> {
+  const { memo, tasks } = execution;
+  switch (happening.kind) {
+    case "ended":
+      return workEnded(execution, happening);
+    case "signalled":
+      return signalled(execution, happening);
+    case "commanded":
+      return isCommand(happening.command) ? carryOut(execution, happening.command) : undefined;
+    case "cancelled":
+      if (memo.status !== undefined && happening.isForced !== undefined) return;
+      return finish(execution, { status: "TERMINATED", reason: await reasonOf(execution, happening) });
+    case "broken":
+      execution.brokenCode = happening.error.code;
+      return finish(execution, { status: "FAILED", reason: happening.error.message });
+    case "restarted":
+      return restart(execution, "RESTARTED");
+    case "retried":
+      return retry(execution);
+    case "continued":
+      // Its parent hears of the same end again.
+      return retry(execution).catch((error: unknown) => {
+        if (!(error instanceof RefusedChange)) throw error;
+      });
+    case "redriven": {
+      const task = tasks.numbered(unpackStep(happening.step).execution);
+      if (task?.child !== undefined) return childReopened(execution, task, false);
+      if (task !== undefined && hasFailed(task) && task.isRetried !== true) return retry(execution);
+      throw new RefusedChange("The execution has gone on without this attempt.");
+    }
+    case "rerun": {
+      const task = tasks.named(referenceOf(execution, happening.step));
+      if (task === undefined) throw new RefusedChange("The task has not run yet.");
+      const { input } = happening;
+      return rerun(execution, task, input === undefined ? undefined : await resolve(execution, asPayload(input)));
+    }
+    case "skipped":
+      return skip(execution, referenceOf(execution, happening.step));
+    case "started":
+    case "woken":
+    case "resumed":
+    case "due":
+    case "handed":
+    case "undone":
+  }
+}
+
+function referenceOf({ known, host }: Execution, step: number): string {
+  return known.tasks.get(host.program.steps[step]?.name ?? "")?.taskReferenceName ?? "";
+}
+
+/** A signal ends the task of its name, now or when that comes. */
+function signalled(
+  execution: Execution,
+  { signal, payload, id, error }: Extract<Happening, { readonly kind: "signalled" }>,
+): void {
+  const { host, tasks } = execution;
+  if (id !== undefined && host.state.signalIds.includes(id)) return;
+  remember(host, id);
+  const isNamed = (task: Task): boolean => task.reference === signal || shownReference(task) === signal;
+  const task = tasks.open.values().find((one) => SIGNALLED.has(one.type) && !hasEnded(one) && isNamed(one));
+  if (task === undefined) return error === undefined ? buffer(host, signal, payload) : undefined;
+  const failure = (["FAILED_WITH_TERMINAL_ERROR", "CANCELED"] as const).find((status) => status === error?.code);
+  const status = error === undefined ? "COMPLETED" : (failure ?? "FAILED");
+  task.callbackSeconds = undefined;
+  endFromOutside(execution, task, { status, reason: error?.message, output: asObject(payload) });
+}
+
+async function reasonOf(
+  { host }: Execution,
+  { reason, isForced }: Extract<Happening, { readonly kind: "cancelled" }>,
+): Promise<string | undefined> {
+  const parent = isForced === undefined ? undefined : await host.parentMemo();
+  if (parent === undefined) return reason;
+  const { status, reason: own } = readMemo(parent);
+  return `Parent workflow has been terminated with ${own ? `reason: ${own}` : `status ${status ?? "RUNNING"}`}`;
+}

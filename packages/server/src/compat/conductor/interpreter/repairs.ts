@@ -1,0 +1,216 @@
+/** What people do to executions: retry, rerun, restart and skip. All functions throw RefusedChange. */
+import { RefusedChange } from "../../../workflows/domain/decision.ts";
+import { allTasks, typeOf } from "../domain/definition.ts";
+import { childEnded } from "./children.ts";
+import type { Execution } from "./execution.ts";
+import { cancelTasks, outputOf } from "./finish.ts";
+import { announce, markStep } from "./listeners.ts";
+import { itemsOf } from "./operators.ts";
+import { Schedule } from "./schedule.ts";
+import { EARLIER_OUTPUT } from "./show.ts";
+import type { Payload } from "./task-list.ts";
+import {
+  beside,
+  hasEnded,
+  hasFailed,
+  isFork,
+  isInside,
+  isSwitch,
+  iterationOf,
+  orderOf,
+  type Task,
+} from "./task.ts";
+import { workEnded } from "./work.ts";
+
+const NOTHING_TO_RETRY =
+  "There are no retryable tasks! Use restart if you want to attempt entire workflow execution again.";
+
+/** Gives each task that has failed or was cancelled another attempt. A SUB_WORKFLOW starts a new child. */
+export async function retry(execution: Execution): Promise<void> {
+  const { tasks, memo } = execution;
+  if (memo.status === undefined) await catchUp(execution);
+  const failed = failedTasks(execution);
+  const isHopeless = failed.every((task) => task.status === "CANCELED" && isKeptInPlace(task));
+  if (isHopeless && memo.status !== undefined && memo.status !== "TIMED_OUT" && memo.count > 0) {
+    throw new RefusedChange(NOTHING_TO_RETRY);
+  }
+  await reopen(execution);
+  memo.retriedMs = execution.host.nowMs;
+  const schedule = new Schedule(execution);
+  for (const task of failed) {
+    if (isKeptInPlace(task)) {
+      const isCounted = task.type === "EXCLUSIVE_JOIN" || (task.type === "DO_WHILE" && task.status !== "CANCELED");
+      resume(execution, task, { retryCount: task.retryCount + (isCounted ? 1 : 0), reason: task.reason });
+      continue;
+    }
+    if (isSwitch(task.type)) memo.due.push(task.path);
+    else await schedule.again(task, {});
+    execution.change(task, { isRetried: true, isExecuted: true });
+  }
+  schedule.commit();
+  tasks.remove([]);
+  await announce(execution, "RETRIED");
+}
+
+/** A run that Baton has given up without its interpreter has not heard how its work ended. */
+async function catchUp(execution: Execution): Promise<void> {
+  const { host, tasks } = execution;
+  for (const task of [...tasks.open].filter((one) => !hasEnded(one) && one.isCalled !== true)) {
+    if (task.child !== undefined) await followChild(execution, task);
+    const end = task.jobId === undefined ? undefined : await host.jobEnd(task.jobId);
+    if (end !== undefined) await workEnded(execution, end);
+  }
+  for (const [key, { jobId }] of Object.entries(execution.memo.scripts)) {
+    if ((await host.jobEnd(jobId)) !== undefined) delete execution.memo.scripts[key];
+  }
+}
+
+/** A child that had ended runs again. Its task waits for it, and what was cancelled because of it goes on. */
+export async function childReopened(execution: Execution, task: Task, isForced: boolean): Promise<void> {
+  if (task.isRetried === true || (task.isOptional === true && !isForced)) {
+    throw new RefusedChange("The parent does not wait for this execution any more.");
+  }
+  const failed = failedTasks(execution).filter((other) => other !== task);
+  await reopen(execution);
+  forgetFailures(execution);
+  execution.memo.retriedMs = execution.host.nowMs;
+  for (const other of [task, ...failed]) {
+    if (other.child !== undefined) {
+      execution.change(other, { status: "IN_PROGRESS", reason: undefined, isExecuted: false });
+      await followChild(execution, other);
+    } else if (other.type === "JOIN" || (other.type === "DO_WHILE" && isInside(task.path, other.path))) {
+      resume(execution, other, { reason: other.reason });
+    } else if (other.status === "CANCELED") {
+      resume(execution, other, isKeptInPlace(other) ? {} : { retryCount: other.retryCount + 1 });
+    }
+  }
+  execution.tasks.remove([]);
+  await announce(execution, "RETRIED");
+}
+
+async function followChild(execution: Execution, task: Task): Promise<void> {
+  const end = await execution.host.continueRun(execution.placeOf(task), task.child?.id ?? "");
+  if (end !== undefined) childEnded(execution, task, end);
+}
+
+/** Runs a task again, and all that follows from it. Parallel branches keep what they have done. */
+export async function rerun(execution: Execution, task: Task, input: Payload | undefined): Promise<void> {
+  const { tasks, memo } = execution;
+  if (task.path.length === 0) throw new RefusedChange("A task that was skipped cannot be rerun.");
+  await cancelTasks(execution);
+  await reopen(execution);
+  forgetFailures(execution);
+  const isRemade = isFork(task.type) || isSwitch(task.type);
+  const follows = (other: Task): boolean =>
+    other.seq > task.seq && other.path.length > 0 && orderOf(other.path, task.path) !== "parallel";
+  remove(execution, [...tasks.all].filter((other) => follows(other) || (isRemade && other === task)));
+  for (const other of tasks.all) {
+    const isLoop = other.type === "DO_WHILE" && isInside(task.path, other.path);
+    if (isLoop) await rewind(execution, other, Number(task.path[other.path.length]));
+    const isJoin = other.type === "JOIN" && isInside(task.path, beside(other.path, -1));
+    if (isLoop || isJoin) resume(execution, other, {});
+  }
+  for (const other of failedTasks(execution)) if (other !== task) resume(execution, other, {});
+  if (isRemade) memo.due.push(task.path);
+  else {
+    const fresh = { isRetried: false, iteration: undefined, scheduledMs: execution.host.nowMs };
+    resume(execution, task, fresh);
+    execution.change(task, {}, { output: {}, ...(input && task.type !== "SUB_WORKFLOW" && { input }) });
+  }
+  tasks.remove([]);
+  await announce(execution, "RETRIED");
+}
+
+async function rewind(execution: Execution, loop: Task, iteration: number): Promise<void> {
+  if (loop.iteration === iteration) return;
+  const items = await itemsOf(execution, loop, await execution.definitionOf(loop));
+  const item = items && { loopIndex: iteration - 1, loopItem: items[iteration - 1] };
+  execution.change(loop, { iteration }, { output: { iteration, ...item } });
+}
+
+/** Begins anew. The variables stay, as in Conductor. */
+export async function restart(execution: Execution, event: "RESTARTED" | "RERAN"): Promise<void> {
+  const { tasks, memo, host } = execution;
+  await cancelTasks(execution);
+  if (event === "RERAN") {
+    await reopen(execution);
+    forgetFailures(execution);
+  } else {
+    Object.assign(memo, { status: undefined, reason: undefined, retriedMs: undefined });
+    host.journal.remove(EARLIER_OUTPUT);
+  }
+  remove(execution, [...tasks.all]);
+  Object.assign(memo, { due: [[0]], mocked: undefined });
+  await announce(execution, event);
+}
+
+/** Leaves out a task that has not been scheduled yet. */
+export function skipAhead(execution: Execution, reference: string, payloads: Readonly<Record<"input" | "output", object>>): void {
+  const { tasks, memo, host, priority } = execution;
+  const definition = allTasks(tasks.workflow.tasks).find((one) => one.taskReferenceName === reference);
+  if (memo.status !== undefined) throw new RefusedChange(`The workflow ${host.run.id} is not running.`);
+  if (definition === undefined) throw new RefusedChange(`The task referenced by ${reference} does not exist in the workflow.`);
+  const earlier = tasks.named(reference);
+  if (earlier !== undefined && iterationOf(earlier.path) === 0) {
+    throw new RefusedChange(`The task referenced ${reference} has already been processed, cannot be skipped`);
+  }
+  memo.count += 1;
+  const names = { reference, type: typeOf(definition), name: definition.name ?? reference };
+  const ended = { status: "SKIPPED", isExecuted: true, scheduledMs: 0, endMs: host.nowMs } as const;
+  execution.add(
+    { number: memo.count, seq: 0, path: [], retryCount: 0, priority, ...names, ...ended },
+    { input: JSON.stringify(payloads.input), output: JSON.stringify(payloads.output) },
+  );
+  tasks.remove([]);
+}
+
+/** Baton's own skip: also of a task that runs or has failed. The others that have failed are retried. */
+export async function skip(execution: Execution, reference: string): Promise<void> {
+  const task = execution.tasks.named(reference);
+  const hadEnded = execution.memo.status !== undefined;
+  if (task !== undefined && hasEnded(task) && !hasFailed(task)) throw new RefusedChange(`The task ${reference} has ended.`);
+  if (hadEnded && task === undefined) await retry(execution);
+  if (task === undefined) return skipAhead(execution, reference, { input: {}, output: {} });
+  execution.stop(task, { status: "SKIPPED", output: {} });
+  execution.change(task, { isExecuted: false });
+  if (!hadEnded) return;
+  await reopen(execution);
+  await retry(execution);
+}
+
+function failedTasks({ tasks }: Execution): readonly Task[] {
+  return [...tasks.all].filter((task) => hasFailed(task) && task.isRetried !== true);
+}
+
+/** They have no attempts: they only watch other tasks. */
+function isKeptInPlace({ type }: Task): boolean {
+  return type === "JOIN" || type === "DO_WHILE" || type === "EXCLUSIVE_JOIN";
+}
+
+/** Makes a task that has ended wait for its work again, under the same id. */
+function resume(execution: Execution, task: Task, changes: Partial<Task>): void {
+  const isWatching = isKeptInPlace(task);
+  execution.change(task, {
+    ...{ status: isWatching ? "IN_PROGRESS" : "SCHEDULED", reason: undefined, isExecuted: false },
+    ...{ hasWork: false, jobId: undefined, isCalled: false, child: undefined, members: undefined },
+    ...(!isWatching && { startMs: undefined, notBeforeMs: undefined, scheduledMs: execution.host.nowMs }),
+    ...changes,
+  });
+}
+
+async function reopen(execution: Execution): Promise<void> {
+  const { memo, host } = execution;
+  if (memo.status === undefined) return;
+  const output = await outputOf(execution);
+  host.journal.put({ number: EARLIER_OUTPUT }, { input: "{}", output: JSON.stringify(typeof output === "string" ? {} : output) });
+  Object.assign(memo, { status: undefined, reason: undefined });
+}
+
+function forgetFailures({ memo }: Execution): void {
+  Object.assign(memo, { failedReferences: undefined, failedNames: undefined });
+}
+
+function remove(execution: Execution, tasks: readonly Task[]): void {
+  execution.tasks.remove(tasks);
+  for (const task of tasks) if (task.fork === undefined) markStep(execution, task);
+}

@@ -1,0 +1,97 @@
+/** A task as Conductor's clients read it. */
+import type { JobProgress } from "../../../workflows/domain/interpreter.ts";
+import { reportedReason, reportedSeconds } from "../domain/reported.ts";
+import { asObject, parseJson } from "../domain/system-output.ts";
+import { entryTaskId } from "../domain/task-id.ts";
+import { hasEnded, isFork, iterationOf, shownReference, type Status, type Task } from "./task.ts";
+
+export interface TaskFacts {
+  readonly run: {
+    readonly id: string;
+    readonly workflow: string;
+    readonly correlationId?: string | undefined;
+  };
+  readonly job: JobProgress | undefined;
+  readonly input: object;
+  readonly output: object;
+  readonly workflowTask: object;
+  readonly taskDefinition: object | undefined;
+}
+
+export interface ShownTask {
+  readonly taskId: string;
+  readonly taskType: string;
+  readonly status: Status;
+  readonly referenceTaskName: string;
+  readonly endTime: number;
+  readonly subWorkflowId?: string | undefined;
+  readonly retried: boolean;
+  readonly outputData: object;
+}
+
+const NO_METADATA = { additionalContext: {}, additionalContextMap: {}, empty: true };
+
+/** Workers poll for this. */
+export function shownType({ type, name, path }: Pick<Task, "type" | "name" | "path">): string {
+  const isNamed = ["SIMPLE", "DYNAMIC", "USER_DEFINED"].includes(type) || path.length === 0;
+  if (isNamed) return name;
+  return isFork(type) ? "FORK" : type;
+}
+
+export function showTask(task: Task, facts: TaskFacts): ShownTask {
+  const { run, job, taskDefinition } = facts;
+  const isLeased = job !== undefined && job.state !== "scheduled" && job.state !== "queued" && job.state !== "waiting";
+  const postponed = job?.error?.code === "IN_PROGRESS" && task.status !== "TIMED_OUT" ? job.error : undefined;
+  const startTime = task.startMs ?? job?.firstLeasedMs ?? 0;
+  const iteration = task.iteration ?? iterationOf(task.path);
+  const { retryOf, scheduledMs, endMs = 0 } = task;
+  const waitSeconds = postponed === undefined ? task.callbackSeconds : reportedSeconds(postponed);
+  const shown = {
+    taskType: shownType(task),
+    status: isLeased && !hasEnded(task) ? "IN_PROGRESS" : task.status,
+    inputData: facts.input,
+    referenceTaskName: shownReference(task),
+    retryCount: task.retryCount,
+    seq: task.seq,
+    correlationId: run.correlationId,
+    pollCount: task.isPolled === true ? (job?.attempt ?? 0) : 0,
+    taskDefName: task.name,
+    scheduledTime: scheduledMs,
+    startTime,
+    endTime: endMs,
+    updateTime: Math.max(scheduledMs, job?.leasedMs ?? 0, endMs),
+    startDelayInSeconds: task.delaySeconds ?? 0,
+    retriedTaskId: retryOf === undefined ? undefined : entryTaskId(run.id, { ...task, number: retryOf }),
+    retried: task.isRetried === true,
+    executed: task.isExecuted === true,
+    callbackFromWorker: true,
+    responseTimeoutSeconds: task.responseSeconds ?? 0,
+    workflowInstanceId: run.id,
+    workflowType: run.workflow,
+    taskId: entryTaskId(run.id, task),
+    reasonForIncompletion: postponed === undefined ? task.reason : reportedReason(postponed),
+    callbackAfterSeconds: job?.state === "running" ? 0 : (waitSeconds ?? 0),
+    workerId: task.workerId ?? (task.isPolled === true ? job?.worker : undefined),
+    outputData: postponed === undefined ? facts.output : asObject(parseJson(postponed.stack)),
+    workflowTask: facts.workflowTask,
+    domain: task.domain,
+    rateLimitPerFrequency: 0,
+    rateLimitFrequencyInSeconds: 0,
+    ...(task.isPolled === true && rateLimitsOf(taskDefinition)),
+    workflowPriority: task.priority,
+    iteration,
+    subWorkflowId: task.child?.id,
+    subworkflowChanged: false,
+    firstStartTime: 0,
+    executionMetadata: NO_METADATA,
+    loopOverTask: iteration > 0,
+    taskDefinition,
+    queueWaitTime: startTime > 0 ? Math.max(0, startTime - scheduledMs) : 0,
+  } as const;
+  return shown;
+}
+
+function rateLimitsOf(definition: Partial<Record<string, unknown>> = {}): object {
+  const { rateLimitPerFrequency = 0, rateLimitFrequencyInSeconds = 1 } = definition;
+  return { rateLimitPerFrequency, rateLimitFrequencyInSeconds };
+}
