@@ -307,7 +307,7 @@ it("compiles the server without compat/ once main.ts omits it", async () => {
     "tsconfig.json": (text) => text.replace(/(?<="include": \[)[^\]]*/, `"${SERVER}/main.ts"`),
     [`${SERVER}/main.ts`]: (text) =>
       text.replaceAll(
-        /^.*(\/compat\/|COMPATIBILITY_APIS|startEventHandlers|handlerSource|queueHandlers|publishersOf|CONDUCTOR_).*\n/gm,
+        /^.*(\/compat\/|COMPATIBILITY_APIS|startEventHandlers|handlerSource|queueHandlers|publishersOf|conductorTranslations).*\n/gm,
         "",
       ),
   });

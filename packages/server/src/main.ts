@@ -26,12 +26,13 @@ import { proxiedEntrance, TrustedProxies } from "./api/trusted-proxies.ts";
 import { limitedEntrance } from "./app/limited-entrance.ts";
 import { appModule } from "./app/module.ts";
 import { startApp, type App } from "./app/start-app.ts";
+import { doorRecordList } from "./app/store/door-record.ts";
 import { AppError } from "./base/errors.ts";
 import { DATABASE_ANSWER_MS_MAX, READ_CONNECTIONS_MAX, READ_MS_MAX } from "./base/limits.ts";
 import { VERSION } from "./base/version.ts";
 import { COMPATIBILITY_APIS } from "./compat/apis.ts";
-import { CONDUCTOR_TRANSLATIONS } from "./compat/conductor/domain/dialect.ts";
 import { queueHandlers } from "./compat/conductor/events/queue-handlers.ts";
+import { conductorTranslations } from "./compat/conductor/interpreter/interpreter.ts";
 import { handlerSource } from "./compat/conductor/kafka-events.ts";
 import { startEventHandlers } from "./compat/start-events.ts";
 import type { Config, TlsFiles } from "./config/config.ts";
@@ -122,6 +123,8 @@ export interface ModuleOptions
     ScheduleOptions,
     Pick<WorkflowOptions, "publicUrl"> {
   readonly retention: Retention;
+  /** For what Conductor's executions publish. @default nothing */
+  readonly config?: Config | undefined;
 }
 
 /** Starts the modules on a migrated database, without APIs. */
@@ -130,7 +133,8 @@ export async function startModules(options: ModuleOptions): Promise<App> {
   const access = await accessModule(engine, options);
   const workflows = await workflowModule(engine, {
     ...options,
-    translations: CONDUCTOR_TRANSLATIONS,
+    translations: conductorTranslations(options.config, process.env),
+    readEnvironment: (db, namespaceId) => doorRecordList(db, namespaceId, "environment"),
   });
   const schedules = scheduleModule(engine, workflows.work, options);
   const notifications = notificationModule(engine, options);
@@ -244,6 +248,7 @@ export async function startServer({
           : createHeartbeat(config.heartbeatUrl, config.channelAddresses ?? "private"),
       secretKeys: await openSecretKeys(config, postgres?.dataDirectory, logger),
       spans: tracing?.spans,
+      config,
     });
     stops.push(["the engine", () => engine.stop()]);
     const loopParts = {

@@ -20,8 +20,9 @@ import { KafkaPublish, StatusChange } from "./domain/published.ts";
 import { executionOf, Publisher } from "./events/publisher.ts";
 import { PolledWorkers } from "./polled-workers.ts";
 import { handlersOf } from "./routes/events.ts";
-import { startExecution, terminate } from "./routes/executions.ts";
+import { startExecution } from "./routes/executions.ts";
 import { FailedRun, startFailureWorkflow } from "./routes/failed-execution.ts";
+import { terminate } from "./routes/recovery.ts";
 import { update, updateByReference } from "./routes/task-updates.ts";
 
 export interface EventWorkerOptions {

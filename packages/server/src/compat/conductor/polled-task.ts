@@ -2,11 +2,14 @@
 import { readJson } from "../../base/json/exact-json.ts";
 import type { JobDelivery } from "../../engine/dispatch/workers/worker-session.ts";
 import type { StepPlace } from "../../workflows/domain/run-view.ts";
+import type { EntryPlace } from "../../workflows/operations/run-journals.ts";
 import { knownDefinition } from "./domain/known-definition.ts";
-import { shownWorkflowTask } from "./domain/shown-definition.ts";
+import { shownTaskDef, shownWorkflowTask } from "./domain/shown-definition.ts";
 import { asObject } from "./domain/system-output.ts";
 import { withTemplate } from "./domain/task-definition.ts";
 import { jobTaskId } from "./domain/task-id.ts";
+import { showTask } from "./interpreter/show-task.ts";
+import type { Task } from "./interpreter/task.ts";
 import type { PolledDefinition } from "./polled-definitions.ts";
 
 /** What Conductor says of every task that is given out for the first time. */
@@ -69,4 +72,43 @@ export function polledTask(
     ...(workerId !== undefined && { workerId }),
     ...(lane.queue !== "default" && { domain: lane.queue }),
   };
+}
+
+/** The job of an execution's task. @param outputData what the worker gave when it postponed the task */
+export function polledEntry(
+  job: JobDelivery,
+  { runId: id, workflow, correlationId, origin }: EntryPlace,
+  task: Task,
+  {
+    shown,
+    outputData,
+    workerId,
+  }: Pick<PolledDefinition, "shown"> & {
+    readonly outputData: object;
+    readonly workerId: string | undefined;
+  },
+): object {
+  const { reference: taskReferenceName, name, type } = task;
+  const input = asObject(readJson(job.input));
+  const known = task.fork === undefined ? knownDefinition(origin) : undefined;
+  const definition = known?.tasks.get(known.names.get(taskReferenceName) ?? "");
+  const own = definition?.taskDefinition;
+  const taskDefinition = own ? shownTaskDef(own) : shown;
+  const nowMs = Date.now();
+  return showTask(task, {
+    run: { id, workflow, correlationId },
+    job: {
+      state: "running",
+      attempt: job.attempt,
+      worker: workerId,
+      firstLeasedMs: nowMs,
+      leasedMs: nowMs,
+      error: undefined,
+    },
+    ...{ input, output: outputData, taskDefinition },
+    workflowTask: {
+      ...shownWorkflowTask(definition ?? { name, taskReferenceName, type }),
+      taskDefinition,
+    },
+  });
 }

@@ -17,12 +17,15 @@ const NEXT_MS_MAX = 50;
 
 /** Workers of one caller that keep the names that their clients give them. */
 const NAMED_MAX = 1_000;
+const TASK_IDS_MAX = 100_000;
 
 export class PolledWorkers {
   /** The entrance gives a caller the same operations each time. */
   readonly #workers = new WeakMap<Operations, Map<string, Promise<PolledWorker>>>();
   /** Who has which attempt, by its fence. */
   readonly #holders = new Map<string, PolledWorker>();
+  /** The attempts that were given out here under the id of a task, the oldest first. */
+  readonly #byTaskId = new Map<string, AttemptRef>();
   readonly #options: PolledOptions;
 
   constructor(options: PolledOptions = {}) {
@@ -127,6 +130,22 @@ export class PolledWorkers {
     if (!isWaiting) return { jobId, attempt: job.attempt };
     const attempt = await (await this.connectionFor(operations, ref)).take(jobId);
     return attempt === undefined ? ref : { jobId, attempt };
+  }
+
+  /** Notes the id under which a client has got a job, so that its updates need no look into the database. */
+  name({ id: jobId, attempt }: JobDelivery, taskId: string): void {
+    this.#byTaskId.delete(taskId);
+    this.#byTaskId.set(taskId, { jobId, attempt });
+    for (const [oldest, ref] of this.#byTaskId) {
+      if (this.isHere(ref) && this.#byTaskId.size <= TASK_IDS_MAX) break;
+      this.#byTaskId.delete(oldest);
+    }
+  }
+
+  /** The attempt of a task, if it was given out here and is not over. */
+  polledAs(taskId: string): AttemptRef | undefined {
+    const ref = this.#byTaskId.get(taskId);
+    return ref !== undefined && this.isHere(ref) ? ref : undefined;
   }
 
   /** Whether an attempt was given out here, and is not over. */

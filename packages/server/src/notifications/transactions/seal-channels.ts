@@ -14,11 +14,7 @@ import { setAsideNote } from "../../engine/store/set-aside.ts";
 import type { Channel } from "../domain/channel.ts";
 import { NOTIFICATION_LOOP } from "../domain/notification.ts";
 import { openChannel, sealChannel, type StoredChannel } from "../domain/sealed-channel.ts";
-import {
-  channelListUnfit,
-  channelReseal,
-  type ChannelRow,
-} from "../store/channel.ts";
+import { channelListUnfit, channelReseal, type ChannelRow } from "../store/channel.ts";
 
 export type ToStored = (namespaceId: number, channel: Channel) => StoredChannel;
 

@@ -158,7 +158,9 @@ export interface StartedRun {
   readonly queues?: Readonly<Record<string, string>> | undefined;
   readonly isDetached?: boolean | undefined;
   /** In place of those of its parent. */
-  readonly own?: Pick<RunState, "jobDefaults" | "given"> & { readonly correlationId?: string | undefined };
+  readonly own?: Pick<RunState, "jobDefaults" | "given"> & {
+    readonly correlationId?: string | undefined;
+  };
   /** JSON text. */
   readonly input: string;
   readonly earlier?: EarlierChild | undefined;

@@ -76,7 +76,9 @@ export interface RunHost {
   parentMemo(): Promise<object | undefined>;
 
   /** Keeps what is absent. @param start `input` is JSON text */
-  replaceStart(start: Readonly<Record<"input" | "correlationId", string | undefined>>): Promise<void>;
+  replaceStart(
+    start: Readonly<Record<"input" | "correlationId", string | undefined>>,
+  ): Promise<void>;
   /** @param place undefined: the run does not hear of its end @returns its id */
   startJob(place: WorkPlace | undefined, job: JobTarget, delayMs?: number): string;
   cancelJob(id: string): void;

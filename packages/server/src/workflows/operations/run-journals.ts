@@ -1,6 +1,6 @@
 /** Operations on the journals of interpreted runs, for the compatibility API whose interpreter writes them. */
 import { isUuid } from "../../base/job-id.ts";
-import { LOG_LINES_PER_ATTEMPT_MAX, RUN_GATHERED_BYTES_MAX } from "../../base/limits.ts";
+import { RUN_GATHERED_BYTES_MAX } from "../../base/limits.ts";
 import { IN_NAMESPACE, itself, operation } from "../../base/operation.ts";
 import { omitted, type Payloads } from "../../base/payloads.ts";
 import { withRetry } from "../../db/retry.ts";
@@ -34,6 +34,8 @@ export type EntryPlace = Omit<StepPlace, "step" | "iteration"> & { readonly head
 const SHOWN_BYTES_MAX = 8 * RUN_GATHERED_BYTES_MAX;
 /** A run that changes all the time is shown with entries that are newer than its state. */
 const READS_MAX = 5;
+/** Of one entry. */
+const NOTES_MAX = 1_000;
 
 const OF_WORKER = {
   permission: "workers:connect",
@@ -46,7 +48,7 @@ const OF_WORKER = {
 } as const;
 
 export const RUN_JOURNALS = {
-  /** @returns undefined for a run without an interpreter @throws AppError run_not_found */
+  /** @param wanted of its entries @returns undefined for a run without an interpreter @throws AppError run_not_found */
   journalGet: operation({
     ...IN_NAMESPACE,
     permission: "runs:read",
@@ -95,7 +97,7 @@ export const RUN_JOURNALS = {
     object: ({ runId }) => runId,
     payloads: "none",
     run: ({ db, namespaceId }: WorkflowContext, entry: EntryRef, notes: readonly string[]) =>
-      entryNote(db, namespaceId, entry, notes, LOG_LINES_PER_ATTEMPT_MAX),
+      entryNote(db, namespaceId, entry, notes, NOTES_MAX),
   }),
 };
 
@@ -121,7 +123,7 @@ function placeOf({
 async function journalGet(
   context: WorkflowContext,
   runId: string,
-  hasEntries = true,
+  wanted: "none" | "heads" | "payloads",
 ): Promise<JournalView | undefined> {
   const { db, namespaceId, runs } = context;
   for (let reads = 1; ; reads += 1) {
@@ -132,11 +134,14 @@ async function journalGet(
     const program = await withRetry(db, () => runs.programs.get(db, row.program_id));
     const { journal, given, variables = {}, jobDefaults = {} } = row.state;
     if (journal === undefined && !isOutline(program)) return undefined;
-    const { entries, revision = row.revision } = hasEntries
-      ? await withRetry(db, () => entryListWhole(db, runId, SHOWN_BYTES_MAX))
-      : { entries: [], revision: undefined };
+    const { entries, revision = row.revision } =
+      wanted === "none"
+        ? { entries: [], revision: undefined }
+        : await withRetry(db, () =>
+            entryListWhole(db, runId, wanted === "heads" ? 0 : SHOWN_BYTES_MAX),
+          );
     if (revision !== row.revision && reads < READS_MAX) continue;
-    const ids = entries.flatMap(({ head }) => head.jobId ?? []);
+    const ids = wanted === "payloads" ? entries.flatMap(({ head }) => head.jobId ?? []) : [];
     const jobs = ids.length === 0 ? undefined : await withRetry(db, () => jobProgress(db, ids));
     const isGiven = row.parent_id !== null && row.workflow_version === null;
     return {

@@ -104,12 +104,15 @@ export async function runFull(
   namespaceId: number,
   id: string,
 ): Promise<RunFullRow | undefined> {
-  const [row] = await db.query<RunFullRow>(sql`
+  const [row] = await db.query<RunFullRow>(
+    sql`
     select ${live}, namespace_id, parent_step, revision, state, input, null::text as output from baton.run
      where id = ${id} and namespace_id = ${namespaceId}
     union all
     select ${finished}, namespace_id, parent_step, revision, state, input, output from baton.run_finished
-     where id = ${id} and namespace_id = ${namespaceId}`, "run_full");
+     where id = ${id} and namespace_id = ${namespaceId}`,
+    "run_full",
+  );
   return row;
 }
 

@@ -103,7 +103,9 @@ async function repairIn(
   const repair = repairOf(program);
   const guard = { tx, programs: parts.programs, row, by };
   // A command can do as much as a restart with another input.
-  await (repair.kind === "commanded" ? guardRestart(guard, true) : guardRepair(guard, program, repair));
+  await (repair.kind === "commanded"
+    ? guardRestart(guard, true)
+    : guardRepair(guard, program, repair));
   // Otherwise it only runs the rest of its compensations, which nothing may hold up.
   if (!hasLeftovers(row.state)) {
     requireIndependent(row, program);

@@ -11,7 +11,8 @@ import { programInsert } from "../store/workflow.ts";
 /** The same for a caller, who can wait for the end of a rolling upgrade. @throws AppError invalid_workflow, unavailable */
 export async function keepNewProgram(db: Db, definition: WorkflowDefinition): Promise<number> {
   if (await mustWait(db, definition)) {
-    const message = "Conductor's definitions cannot change until the last server of 0.1.0 has stopped.";
+    const message =
+      "Conductor's definitions cannot change until the last server of 0.1.0 has stopped.";
     throw new AppError("unavailable", message);
   }
   return keepProgram(db, definition);

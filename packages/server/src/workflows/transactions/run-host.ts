@@ -66,7 +66,11 @@ export class LockedRunHost implements RunHost {
   #readBytes = 0;
   #environment: Promise<ReadonlyMap<string, unknown>> | undefined;
 
-  constructor(tx: Transaction, parts: RunParts, { row, program, state, journal, spend }: LockedRun) {
+  constructor(
+    tx: Transaction,
+    parts: RunParts,
+    { row, program, state, journal, spend }: LockedRun,
+  ) {
     this.#tx = tx;
     this.#parts = parts;
     this.#row = row;
@@ -139,12 +143,22 @@ export class LockedRunHost implements RunHost {
     const end = await jobEndRead(this.#tx, jobId);
     if (end === undefined) return undefined;
     const [result, error] = [end.result ?? undefined, end.error ?? undefined];
-    return { kind: "ended", step: 0, jobId, state: end.state, result, error, isFatal: end.is_fatal };
+    return {
+      kind: "ended",
+      step: 0,
+      jobId,
+      state: end.state,
+      result,
+      error,
+      isFatal: end.is_fatal,
+    };
   }
 
   async parentMemo(): Promise<object | undefined> {
     const { namespace_id: namespaceId, parent_id: id } = this.#row;
-    return id === null ? undefined : (await runFull(this.#tx, namespaceId, id))?.state.journal?.memo;
+    return id === null
+      ? undefined
+      : (await runFull(this.#tx, namespaceId, id))?.state.journal?.memo;
   }
 
   async replaceStart(start: Parameters<RunHost["replaceStart"]>[0]): Promise<void> {

@@ -88,7 +88,10 @@ export interface Children {
   readonly timers: NewTimer[];
 }
 
-export type Writes = Pick<Decided, "jobs" | "timers" | "values" | "stopped" | "changes" | "awaited">;
+export type Writes = Pick<
+  Decided,
+  "jobs" | "timers" | "values" | "stopped" | "changes" | "awaited"
+>;
 
 /** A run with what was decided about it. */
 export interface DecidedRun {

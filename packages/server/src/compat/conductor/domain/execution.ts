@@ -1,4 +1,4 @@
-/** Runs as Conductor shows them: an execution of a workflow with its tasks, in the order of its definition. */
+/** Runs without a journal as Conductor shows them: those that 0.1.0 has started from its translations, and Baton's own. */
 import { canonicalJson, readJson } from "../../../base/json/exact-json.ts";
 import type { JobState } from "../../../engine/domain/job.ts";
 import { DEFAULT_QUEUE, SYSTEM_QUEUE } from "../../../engine/domain/new-job.ts";
@@ -126,6 +126,10 @@ export interface ExecutedTask extends Attempt {
   readonly loopOverTask: boolean;
   /** Its definition; absent where no definition of Conductor has it. */
   readonly workflowTask?: ConductorTask | undefined;
+}
+
+export interface ShownTask extends Omit<ExecutedTask, "workflowTask"> {
+  readonly workflowTask: object | undefined;
 }
 
 export interface Execution {

@@ -2,8 +2,14 @@
 import { checkWorkName, type SpecProblem } from "../../../base/names.ts";
 import type { StepDefinition, WorkflowDefinition } from "../../../workflows/domain/definition.ts";
 import { OUTLINE_CONDITION } from "../../../workflows/domain/interpreter.ts";
-import { checkDefinition } from "./check-definition.ts";
-import { allTasks, stepNames, typeOf, type ConductorTask, type ConductorWorkflow } from "./definition.ts";
+import { checkDefinition, type Templates } from "./check-definition.ts";
+import {
+  allTasks,
+  stepNames,
+  typeOf,
+  type ConductorTask,
+  type ConductorWorkflow,
+} from "./definition.ts";
 
 export type OutlinedWorkflow =
   | { readonly kind: "definition"; readonly definition: WorkflowDefinition }
@@ -17,13 +23,18 @@ const BUILT_IN_TASKS: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** @param origin the definition as it was sent */
-export function outlineWorkflow(workflow: ConductorWorkflow, origin: unknown): OutlinedWorkflow {
+export function outlineWorkflow(
+  workflow: ConductorWorkflow,
+  origin: unknown,
+  templates?: Templates,
+): OutlinedWorkflow {
   const { name, description, variables, tasks } = workflow;
   const polled = allTasks(tasks).filter((task) => typeOf(task) === "SIMPLE");
   const problems = [
-    ...checkDefinition(workflow),
-    checkWorkName("name", name) ?? [],
-    ...polled.map((task) => checkWorkName(`${task.taskReferenceName}.name`, task.name ?? "SIMPLE") ?? []),
+    ...checkDefinition(workflow, templates),
+    ...polled.map(
+      (task) => checkWorkName(`${task.taskReferenceName}.name`, task.name ?? "SIMPLE") ?? [],
+    ),
   ].flat();
   if (problems.length > 0) return { kind: "problems", problems };
   const names = stepNames(tasks);
@@ -33,8 +44,17 @@ export function outlineWorkflow(workflow: ConductorWorkflow, origin: unknown): O
     list.reduce((needs, task) => {
       const step = names.get(task.taskReferenceName) ?? "";
       if (steps.has(step)) return needs;
-      steps.set(step, { ...actionOf(task), if: OUTLINE_CONDITION, ...(needs.length > 0 && { needs }) });
-      const lists = [...(task.forkTasks ?? []), ...Object.values(task.decisionCases ?? {}), task.defaultCase ?? [], task.loopOver ?? []];
+      steps.set(step, {
+        ...actionOf(task),
+        if: OUTLINE_CONDITION,
+        ...(needs.length > 0 && { needs }),
+      });
+      const lists = [
+        ...(task.forkTasks ?? []),
+        ...Object.values(task.decisionCases ?? {}),
+        task.defaultCase ?? [],
+        task.loopOver ?? [],
+      ];
       const ends = lists.filter((inner) => inner.length > 0).flatMap((inner) => add(inner, [step]));
       return ends.length > 0 ? [...new Set(ends)] : [step];
     }, before);

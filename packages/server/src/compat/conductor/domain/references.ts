@@ -35,35 +35,3 @@ export function looseText(value: unknown): string {
   if (Array.isArray(value)) return value.map(looseText).join();
   return typeof value === "string" ? value : canonicalJson(value ?? null);
 }
-
-/** What stands at a path of a template. Below a reference, the reference goes on. */
-export function at(template: Template, path: Path): Template {
-  const [key, ...rest] = path;
-  if (key === undefined) return template;
-  if (typeof template === "string" && isReference(template)) {
-    return `${template.slice(0, -1)}${path.map(keyText).join("")}}`;
-  }
-  if (!isNested(template) || !Object.hasOwn(template, key)) {
-    return null;
-  }
-  const member: unknown = Reflect.get(template, key);
-  return at(member, rest);
-}
-
-function isReference(template: string): boolean {
-  return template.startsWith("${") && template.indexOf("}") === template.length - 1;
-}
-
-function keyText(key: string | number): string {
-  if (typeof key === "number") return `[${key}]`;
-  return /^[A-Za-z_][\w-]*$/.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`;
-}
-
-function asText(template: Template, reference: string): string {
-  if (typeof template === "string") return template;
-  const text = JSON.stringify(template) ?? "undefined";
-  if (!text.includes("${")) return text;
-  throw new UnknownReference(
-    `\${${reference}} is an object, which cannot be inserted into a string`,
-  );
-}

@@ -1,5 +1,10 @@
 /** Definitions of tasks: Conductor's as Baton's. */
-import { DELAY_MS_MAX, MAX_ATTEMPTS_MAX, RETRY_MAX_MS_MAX, TIMEOUT_MS_MAX } from "../../../base/limits.ts";
+import {
+  DELAY_MS_MAX,
+  MAX_ATTEMPTS_MAX,
+  RETRY_MAX_MS_MAX,
+  TIMEOUT_MS_MAX,
+} from "../../../base/limits.ts";
 import {
   retryDelayMs,
   type RetryPolicy,

@@ -19,7 +19,11 @@ type Runner = (typeof LETTERS)[keyof typeof LETTERS];
 
 export function entryTaskId(
   runId: string,
-  { number, type, isPolled }: { readonly number: number; readonly type: string; readonly isPolled?: true },
+  {
+    number,
+    type,
+    isPolled,
+  }: { readonly number: number; readonly type: string; readonly isPolled?: true },
 ): string {
   const other = type === "SUB_WORKFLOW" ? "c" : "s";
   return `${runId}_${isPolled === true ? "w" : other}${number}`;

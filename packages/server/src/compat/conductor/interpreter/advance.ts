@@ -27,7 +27,11 @@ export async function advance(execution: Execution): Promise<void> {
     const isHeld = isPaused || (await isWaitingForScripts(execution));
     const hasChanged = !isHeld && (await round(execution));
     if (memo.status !== undefined) return;
-    if (!hasChanged && !(await startOthers(execution, isPaused || !(await isWaitingForScripts(execution))))) return;
+    if (
+      !hasChanged &&
+      !(await startOthers(execution, isPaused || !(await isWaitingForScripts(execution))))
+    )
+      return;
     if (host.spend(1)) {
       await startOthers(execution, false);
       return host.wakeAt(host.nowMs);
@@ -62,7 +66,8 @@ async function round(execution: Execution): Promise<boolean> {
   const running: Task[] = [];
   for (const task of tasks.open) {
     if (!hasEnded(task)) running.push(task);
-    else if (hasFailed(task) && (await retry(execution, task, schedule))) ended.set(task, { isRetried: true });
+    else if (hasFailed(task) && (await retry(execution, task, schedule)))
+      ended.set(task, { isRetried: true });
     else {
       if (task.hasCase !== true && task.type !== "TERMINATE") await schedule.after(task);
       ended.set(task, { isExecuted: true });
@@ -77,11 +82,15 @@ async function round(execution: Execution): Promise<boolean> {
   if (tasks.open.size === 0) return complete(execution, undefined);
   host.spend(schedule.count);
   let hasChanged = ended.size > 0 || schedule.count > 0;
-  const added = Array.from({ length: schedule.count }, (_, index) => tasks.numbered(before + index + 1) ?? []).flat();
+  const added = Array.from(
+    { length: schedule.count },
+    (_, index) => tasks.numbered(before + index + 1) ?? [],
+  ).flat();
   for (const task of [...running, ...added]) {
     if (hasEnded(task) || task.type === "JOIN") continue;
     if (isOperator(task.type)) hasChanged = (await runOperator(execution, task)) || hasChanged;
-    else if (isInRound(task) && isUnstarted(task)) hasChanged = (await startWork(execution, task)) || hasChanged;
+    else if (isInRound(task) && isUnstarted(task))
+      hasChanged = (await startWork(execution, task)) || hasChanged;
   }
   return hasChanged;
 }
@@ -91,7 +100,8 @@ async function startOthers(execution: Execution, isJoining: boolean): Promise<bo
   let hasEnds = false;
   const open = [...execution.tasks.open];
   for (const task of open) {
-    if (isUnstarted(task) && !isInRound(task)) hasEnds = (await startWork(execution, task)) || hasEnds;
+    if (isUnstarted(task) && !isInRound(task))
+      hasEnds = (await startWork(execution, task)) || hasEnds;
   }
   if (endWaits(execution) || hasEnds) return true;
   for (const task of isJoining ? open : []) {
@@ -105,18 +115,28 @@ async function retry(execution: Execution, task: Task, schedule: Schedule): Prom
   const { nowMs } = execution.host;
   const definition = await execution.definitionOf(task);
   const policy = await execution.policyOf(task, definition);
-  const isRetriable = (task.status === "FAILED" || task.status === "TIMED_OUT") && !isOperator(task.type);
+  const isRetriable =
+    (task.status === "FAILED" || task.status === "TIMED_OUT") && !isOperator(task.type);
   const status = END_STATUS[task.status] ?? "FAILED";
-  if (!isRetriable || policy === NATIVE || task.retryCount >= (definition.retryCount ?? retriesOf(policy))) {
+  if (
+    !isRetriable ||
+    policy === NATIVE ||
+    task.retryCount >= (definition.retryCount ?? retriesOf(policy))
+  ) {
     if (task.isOptional) execution.change(task, { status: "COMPLETED_WITH_ERRORS" });
-    else if (!task.isPermissive) throw new Failure(failureText(execution, task, status), status, task);
+    else if (!task.isPermissive)
+      throw new Failure(failureText(execution, task, status), status, task);
     return false;
   }
   const firstMs = task.firstMs ?? task.scheduledMs;
   const elapsed = Math.floor((nowMs - firstMs) / 1_000);
   if (policy.totalTimeoutSeconds && elapsed >= policy.totalTimeoutSeconds) {
     const limit = `total timeout of ${policy.totalTimeoutSeconds} seconds (elapsed ${elapsed} seconds across all attempts)`;
-    throw new Failure(`Task ${execution.idOf(task)}/${task.name} exceeded ${limit}. No further retries will be attempted.`, status, task);
+    throw new Failure(
+      `Task ${execution.idOf(task)}/${task.name} exceeded ${limit}. No further retries will be attempted.`,
+      status,
+      task,
+    );
   }
   const seconds = backoffSeconds(policy, task.retryCount);
   const jitterMs = Math.floor(Math.random() * ((policy.backoffJitterMs ?? 0) + 1));
@@ -133,7 +153,8 @@ function failureText(execution: Execution, task: Task, status: string): string {
 
 /** Permissive tasks that have failed fail the execution now. @throws Failure */
 async function complete(execution: Execution, termination: Task | undefined): Promise<true> {
-  const isLeft = (task: Task): boolean => task.isPermissive === true && !task.isOptional && !task.isRetried && hasFailed(task);
+  const isLeft = (task: Task): boolean =>
+    task.isPermissive === true && !task.isOptional && !task.isRetried && hasFailed(task);
   const failed = [...execution.tasks.all.values().filter(isLeft)];
   if (failed.length > 0) {
     throw new Failure(failed.map((task) => failureText(execution, task, task.status)).join(". "));
@@ -145,7 +166,9 @@ async function complete(execution: Execution, termination: Task | undefined): Pr
   const { terminationStatus, terminationReason: given } = await execution.tasks.input(termination);
   const status = TERMINATIONS.find((one) => one === terminationStatus) ?? "COMPLETED";
   const isGiven = typeof given === "string" && given.trim() !== "";
-  const reason = isGiven ? given : `Workflow is ${status} by TERMINATE task: ${execution.idOf(termination)}`;
+  const reason = isGiven
+    ? given
+    : `Workflow is ${status} by TERMINATE task: ${execution.idOf(termination)}`;
   if (status !== "COMPLETED") throw new Failure(reason, status, termination);
   await finish(execution, { status, reason });
   return true;

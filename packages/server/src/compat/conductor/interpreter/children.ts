@@ -37,12 +37,16 @@ export async function childInput(
   { name, subWorkflowParam: parameters }: ConductorTask,
   workflowInput: Payload,
 ): Promise<Payload> {
-  if (!parameters) throw new Failure(`Task ${name} is defined as sub-workflow and is missing subWorkflowParams.`);
+  if (!parameters)
+    throw new Failure(`Task ${name} is defined as sub-workflow and is missing subWorkflowParams.`);
   const { workflowDefinition: inline, ...others } = parameters;
   const isReference = typeof inline === "string";
-  const given = await resolve(execution, isReference ? parameters : others, { isForeign: fork !== undefined });
+  const given = await resolve(execution, isReference ? parameters : others, {
+    isForeign: fork !== undefined,
+  });
   const parsed = isReference ? undefined : ConductorWorkflow.safeParse(inline).data;
-  const definition = (isReference ? given["workflowDefinition"] : parsed && shownWorkflow(parsed)) ?? inline ?? null;
+  const definition =
+    (isReference ? given["workflowDefinition"] : parsed && shownWorkflow(parsed)) ?? inline ?? null;
   return {
     subWorkflowName: given["name"] ?? name,
     subWorkflowVersion: definition === null ? (given["version"] ?? null) : null,
@@ -63,7 +67,9 @@ export async function startSubWorkflow(execution: Execution, task: Task): Promis
   const name = memberOf(definition, ["name"]) ?? given["subWorkflowName"];
   // Conductor gives a child without parameters the whole input of its task.
   const input = Object.keys(own).length > 0 ? own : given;
-  const marks = definition && { _systemMetadata: { ...asPayload(input["_systemMetadata"]), dynamic: true } };
+  const marks = definition && {
+    _systemMetadata: { ...asPayload(input["_systemMetadata"]), dynamic: true },
+  };
   const started = await startExecution(execution, execution.placeOf(task), {
     ...{ name, version, definition, input: Object.assign({}, input, marks), parent: task },
     ...{ priority: given["priority"], taskToDomain: given["subWorkflowTaskToDomain"] },
@@ -72,9 +78,15 @@ export async function startSubWorkflow(execution: Execution, task: Task): Promis
   const title = `${looseText(name)}.${started.version ?? looseText(memberOf(definition, ["version"]) ?? 1)}`;
   execution.change(
     task,
-    { status: "IN_PROGRESS", startMs: execution.host.nowMs, reason: undefined, child: { id: started.id, title } },
     {
-      ...(version === null && !definition && { input: { ...given, subWorkflowVersion: started.version } }),
+      status: "IN_PROGRESS",
+      startMs: execution.host.nowMs,
+      reason: undefined,
+      child: { id: started.id, title },
+    },
+    {
+      ...(version === null &&
+        !definition && { input: { ...given, subWorkflowVersion: started.version } }),
       output: { subWorkflowId: started.id },
     },
   );
@@ -83,7 +95,10 @@ export async function startSubWorkflow(execution: Execution, task: Task): Promis
 export async function startWorkflow(execution: Execution, task: Task): Promise<void> {
   const given = (await execution.tasks.input(task))["startWorkflow"] ?? undefined;
   if (given === undefined) {
-    return execution.end(task, { status: "FAILED", reason: "Missing 'startWorkflow' in input data." });
+    return execution.end(task, {
+      status: "FAILED",
+      reason: "Missing 'startWorkflow' in input data.",
+    });
   }
   const { name, workflowDef: definition, input, taskToDomain, ...others } = asPayload(given);
   const hasDomains = Object.keys(asPayload(taskToDomain)).length > 0;
@@ -106,30 +121,48 @@ export async function startExecution(
   const { name, definition, parent } = request;
   const input = JSON.stringify(request.input);
   if (Buffer.byteLength(input) > host.payloadBytesMax) {
-    return { code: "payload_too_large", message: `The input of a workflow can have at most ${host.payloadBytesMax} bytes.` };
+    return {
+      code: "payload_too_large",
+      message: `The input of a workflow can have at most ${host.payloadBytesMax} bytes.`,
+    };
   }
-  const correlationId = typeof request.correlationId === "string" && request.correlationId.trim() !== "" ? request.correlationId : undefined;
+  const correlationId =
+    typeof request.correlationId === "string" && request.correlationId.trim() !== ""
+      ? request.correlationId
+      : undefined;
   const problem = checkRunOptions({ correlationId });
   if (problem !== undefined) return { code: "invalid_argument", message: problem.message };
   const domains = Object.entries(asPayload(request.taskToDomain ?? execution.taskToDomain));
   const taskToDomain = Object.fromEntries(domains.map(([task, names]) => [task, looseText(names)]));
-  const tests = execution.given.test?.subWorkflowTestRequest ?? {};
+  const tests = new Map(Object.entries(execution.given.test?.subWorkflowTestRequest ?? {}));
   const given: Given = {
     ...(domains.length > 0 && { taskToDomain }),
     parentTaskId: parent && execution.idOf(parent),
     seal: sealOf(execution),
-    test: parent && execution.given.test && (memberOf(tests, [shownReference(parent)]) ?? memberOf(tests, [parent.reference]) ?? undefined),
+    test:
+      execution.given.test &&
+      ((parent && (tests.get(shownReference(parent)) ?? tests.get(parent.reference))) ?? {}),
   };
   const priority = Math.min(wholeNumber(request.priority) ?? 0, PRIORITY_MAX);
   return host.startRun(place, {
-    workflow: definition ? { conductor: definition } : { name: looseText(name), version: wholeNumber(request.version) },
+    workflow: definition
+      ? { conductor: definition }
+      : { name: looseText(name), version: wholeNumber(request.version) },
     input,
     isDetached: parent === undefined,
-    own: { given, correlationId, jobDefaults: { ...(priority > 0 && { priority }), ...childQueues(taskToDomain) } },
+    own: {
+      given,
+      correlationId,
+      jobDefaults: { ...(priority > 0 && { priority }), ...childQueues(taskToDomain) },
+    },
   });
 }
 
-export function childEnded(execution: Execution, task: Task, { state, result, error }: Ended): void {
+export function childEnded(
+  execution: Execution,
+  task: Task,
+  { state, result, error }: Ended,
+): void {
   const { id, title } = task.child ?? {};
   const output = { subWorkflowId: id, ...asObject(parseJson(result)) };
   if (state === "succeeded") return execution.end(task, { status: "COMPLETED", output });

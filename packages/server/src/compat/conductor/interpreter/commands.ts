@@ -1,6 +1,7 @@
 /** What Conductor's API asks of an execution beyond Baton's own repairs. */
 import { RefusedChange, UnchangedRun } from "../../../workflows/domain/decision.ts";
 import type { Execution } from "./execution.ts";
+import { finish } from "./finish.ts";
 import { childReopened, rerun, restart, skipAhead } from "./repairs.ts";
 import type { Payload } from "./task-list.ts";
 import { hasEnded, type Status, type Task } from "./task.ts";
@@ -22,9 +23,20 @@ export type Command =
       readonly workerId: string | undefined;
       readonly callbackSeconds: number;
     }
-  | { readonly kind: "skip"; readonly reference: string; readonly input: Payload; readonly output: Payload }
+  | {
+      readonly kind: "skip";
+      readonly reference: string;
+      readonly input: Payload;
+      readonly output: Payload;
+    }
+  /** Of an execution that has failed. */
+  | { readonly kind: "terminate"; readonly reason: string | undefined }
   /** Without a task, from the start. */
-  | ({ readonly kind: "rerun"; readonly taskId: string | undefined; readonly taskInput: Payload | undefined } & Start)
+  | ({
+      readonly kind: "rerun";
+      readonly taskId: string | undefined;
+      readonly taskInput: Payload | undefined;
+    } & Start)
   /** The child of the task has been rerun. */
   | ({ readonly kind: "follow"; readonly taskId: string } & Start);
 
@@ -44,11 +56,15 @@ export async function carryOut(execution: Execution, command: Command): Promise<
       if (status !== "IN_PROGRESS") endFromOutside(execution, task, { status, reason });
       return;
     }
+    case "terminate":
+      if (memo.status === "COMPLETED" || memo.status === "TERMINATED") throw new UnchangedRun();
+      return finish(execution, { status: "TERMINATED", reason: command.reason });
     case "skip":
       if (host.run.isPaused) throw new RefusedChange(`The workflow ${host.run.id} is not running.`);
       return skipAhead(execution, command.reference, command);
     case "rerun":
-      if (memo.status === undefined) throw new RefusedChange(`Workflow ${host.run.id} has not ended.`);
+      if (memo.status === undefined)
+        throw new RefusedChange(`Workflow ${host.run.id} has not ended.`);
       await replaceStart(execution, command);
       if (command.taskId === undefined) return restart(execution, "RERAN");
       return rerun(execution, taskOf(execution, command.taskId), command.taskInput);
@@ -59,20 +75,22 @@ export async function carryOut(execution: Execution, command: Command): Promise<
 }
 
 /** The call of a task with `asyncComplete` is not stopped: it may be what has ended the task. */
-export function endFromOutside(execution: Execution, task: Task, end: Parameters<Execution["end"]>[1]): void {
+export function endFromOutside(
+  execution: Execution,
+  task: Task,
+  end: Parameters<Execution["end"]>[1],
+): void {
   if (task.type === "EVENT" || task.type === "HTTP") execution.end(task, end);
   else execution.stop(task, end);
 }
 
 async function replaceStart({ host }: Execution, { input, correlationId }: Start): Promise<void> {
-  if (input !== undefined || correlationId !== undefined) await host.replaceStart({ input, correlationId });
+  if (input !== undefined || correlationId !== undefined)
+    await host.replaceStart({ input, correlationId });
 }
-
-/** The details of the refusal that names a task which the execution does not have. */
-export const NO_SUCH_TASK = "Task not found for taskId: ";
 
 function taskOf(execution: Execution, taskId: string): Task {
   const task = execution.tasks.numbered(Number(/\d+$/.exec(taskId)?.[0]));
   if (task !== undefined && execution.idOf(task) === taskId) return task;
-  throw new RefusedChange(`${NO_SUCH_TASK}${taskId}`);
+  throw new RefusedChange(`Task not found for taskId: ${taskId}`);
 }

@@ -51,7 +51,10 @@ const Mock = z.object({ status: z.string().default("COMPLETED"), output: Payload
 
 /** What tasks give in a test, in place of their work. */
 export interface TestRequest {
-  readonly taskRefToMockOutput?: Readonly<Record<string, z.infer<typeof Mock>[]>> | null | undefined;
+  readonly taskRefToMockOutput?:
+    | Readonly<Record<string, z.infer<typeof Mock>[]>>
+    | null
+    | undefined;
   readonly subWorkflowTestRequest?: Readonly<Record<string, TestRequest>> | null | undefined;
 }
 

@@ -25,23 +25,31 @@ const REASON_CHARACTERS_MAX = 20_000;
 /** What the input of a failure workflow has besides the execution and its input. */
 const OTHER_BYTES_MAX = 4 * REASON_CHARACTERS_MAX;
 
-export async function finish(execution: Execution, { status, reason, failure }: Ending): Promise<void> {
+export async function finish(
+  execution: Execution,
+  { status, reason, failure }: Ending,
+): Promise<void> {
   const { memo, tasks, host } = execution;
   // The output of an execution that completes is made while it runs.
   if (status !== "COMPLETED") memo.status = status;
   const made = await outputOf(execution);
   const isBroken = typeof made === "string" && status === "COMPLETED";
-  if (isBroken) return finish(execution, { status: "FAILED", reason: made, failure: { task: undefined } });
+  if (isBroken)
+    return finish(execution, { status: "FAILED", reason: made, failure: { task: undefined } });
   execution.output = typeof made === "string" ? {} : made;
   memo.status = status;
   memo.reason = reason && cutText(reason, REASON_CHARACTERS_MAX);
   const failed = [...tasks.all.values().filter((task) => task.status.startsWith("FAILED"))];
   memo.failedReferences = merged(memo.failedReferences, failed.map(shownReference));
-  memo.failedNames = merged(memo.failedNames, failed.map(({ name }) => name));
+  memo.failedNames = merged(
+    memo.failedNames,
+    failed.map(({ name }) => name),
+  );
   await cancelTasks(execution);
   if (failure !== undefined) {
     const id = await startFailureWorkflow(execution, failure.task);
-    if (id !== undefined) execution.output = { ...execution.output, "conductor.failure_workflow": id };
+    if (id !== undefined)
+      execution.output = { ...execution.output, "conductor.failure_workflow": id };
   }
   await announce(execution, status === "COMPLETED" ? status : "TERMINATED");
   await announce(execution, "FINALIZED");
@@ -74,7 +82,11 @@ export async function runEndOf(execution: Execution): Promise<RunEnd | undefined
     case "TIMED_OUT":
       return { state: "failed", output, error: { code: "run_timed_out", message } };
     case "FAILED":
-      return { state: "failed", output, error: { code: execution.brokenCode ?? "FAILED", message } };
+      return {
+        state: "failed",
+        output,
+        error: { code: execution.brokenCode ?? "FAILED", message },
+      };
   }
 }
 
@@ -86,22 +98,32 @@ export async function outputOf(execution: Execution): Promise<Payload | string> 
     const hasParameters = Object.keys(workflow.outputParameters ?? {}).length > 0;
     const isOfTask = termination !== undefined || !hasParameters;
     if (last === undefined) return {};
-    const output = await (isOfTask ? tasks.output(termination ?? last) : resolve(execution, workflow.outputParameters));
+    const output = await (isOfTask
+      ? tasks.output(termination ?? last)
+      : resolve(execution, workflow.outputParameters));
     const bytes = Buffer.byteLength(JSON.stringify(output));
-    return bytes <= host.payloadBytesMax ? output : `The output has ${bytes} bytes. The limit is ${host.payloadBytesMax}.`;
+    return bytes <= host.payloadBytesMax
+      ? output
+      : `The output has ${bytes} bytes. The limit is ${host.payloadBytesMax}.`;
   } catch (error) {
     if (error instanceof Failure || error instanceof StepProblem) return error.message;
     throw error;
   }
 }
 
-function merged(known: readonly string[] = [], more: readonly string[]): readonly string[] | undefined {
+function merged(
+  known: readonly string[] = [],
+  more: readonly string[],
+): readonly string[] | undefined {
   const names = [...new Set([...known, ...more])].slice(0, FAILED_NAMES_MAX);
   return names.length === 0 ? undefined : names;
 }
 
 /** @returns its id, or why it did not start; undefined when there is none */
-async function startFailureWorkflow(execution: Execution, task: Task | undefined): Promise<string | undefined> {
+async function startFailureWorkflow(
+  execution: Execution,
+  task: Task | undefined,
+): Promise<string | undefined> {
   const { host, memo, tasks } = execution;
   const { failureWorkflow, failureWorkflowVersion: version } = tasks.workflow;
   if (!failureWorkflow?.trim()) return undefined;
@@ -117,6 +139,12 @@ async function startFailureWorkflow(execution: Execution, task: Task | undefined
     failedWorkflow: fitExecution(await showNow(execution, true), charactersMax),
   };
   const place = { entry: 0, step: "", branch: undefined };
-  const started = await startExecution(execution, place, { name, version, input: { ...input, ...told } });
-  return "id" in started ? started.id : `Error workflow ${name} failed to start.  reason: ${started.message}`;
+  const started = await startExecution(execution, place, {
+    name,
+    version,
+    input: { ...input, ...told },
+  });
+  return "id" in started
+    ? started.id
+    : `Error workflow ${name} failed to start.  reason: ${started.message}`;
 }

@@ -15,13 +15,19 @@ import type { Payload } from "./task-list.ts";
 export function forkBranches(
   fork: ConductorTask,
   input: Payload,
-  { isFirst, isSystemType }: { readonly isFirst: boolean; readonly isSystemType: (type: string) => boolean },
+  {
+    isFirst,
+    isSystemType,
+  }: { readonly isFirst: boolean; readonly isSystemType: (type: string) => boolean },
 ): readonly ConductorTask[] {
-  const member = (name: string | null | undefined): unknown => memberOf(input, [name ?? ""]) ?? undefined;
+  const member = (name: string | null | undefined): unknown =>
+    memberOf(input, [name ?? ""]) ?? undefined;
   const inputs = member("forkTaskInputs");
   if (Array.isArray(inputs)) {
     const type = looseText(member("forkTaskType") ?? "SIMPLE");
-    const name = looseText(member("forkTaskName") ?? (isSystemType(type) ? type : fork.taskReferenceName));
+    const name = looseText(
+      member("forkTaskName") ?? (isSystemType(type) ? type : fork.taskReferenceName),
+    );
     const workflow = member("forkTaskWorkflow");
     const version = Number(looseText(member("forkTaskWorkflowVersion"))) || undefined;
     return inputs.map((one: unknown, index) =>
@@ -32,16 +38,24 @@ export function forkBranches(
         inputParameters: { ...asData(isJsonObject(one) ? one : { input: one }), __index: index },
         optional: fork.optional === true,
         ...(workflow !== undefined && {
-          subWorkflowParam: { name: workflow, version, taskToDomain: literal(memberOf(one, ["taskToDomain"])) },
+          subWorkflowParam: {
+            name: workflow,
+            version,
+            taskToDomain: literal(memberOf(one, ["taskToDomain"])),
+          },
         }),
       }),
     );
   }
   if (typeof fork.dynamicForkTasksParam === "string") {
-    const tasks = listOf(member(fork.dynamicForkTasksParam), fork.dynamicForkTasksParam).map(branch);
+    const tasks = listOf(member(fork.dynamicForkTasksParam), fork.dynamicForkTasksParam).map(
+      branch,
+    );
     const byReference = member(fork.dynamicForkTasksInputParamName);
     if (!isJsonObject(byReference)) {
-      throw new Failure("Input to the dynamically forked tasks is not a map of inputs by reference name.");
+      throw new Failure(
+        "Input to the dynamically forked tasks is not a map of inputs by reference name.",
+      );
     }
     return tasks.map((task) => {
       const own = asData(memberOf(byReference, [task.taskReferenceName]));

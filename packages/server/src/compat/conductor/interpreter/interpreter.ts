@@ -5,11 +5,15 @@
 import { readJson } from "../../../base/json/exact-json.ts";
 import { buffer, remember } from "../../../workflows/domain/decider/wait.ts";
 import { RefusedChange, type Happening, type RunEnd } from "../../../workflows/domain/decision.ts";
+import type { Translations } from "../../../workflows/domain/dialect.ts";
 import type { Interpreter, RunHost } from "../../../workflows/domain/interpreter.ts";
 import { unpackStep } from "../../../workflows/domain/program.ts";
 import { StepProblem } from "../../../workflows/domain/step-problem.ts";
+import { CONDUCTOR_TRANSLATIONS } from "../domain/dialect.ts";
 import { knownDefinition } from "../domain/known-definition.ts";
+import { NO_PUBLISHING } from "../domain/published.ts";
 import { asObject } from "../domain/system-output.ts";
+import { publishingOf } from "../events/publisher.ts";
 import { advance } from "./advance.ts";
 import { carryOut, endFromOutside, isCommand } from "./commands.ts";
 import { Execution, Failure, readMemo, type InterpreterOptions } from "./execution.ts";
@@ -17,17 +21,33 @@ import { finish, runEndOf } from "./finish.ts";
 import { announce, announceTasks } from "./listeners.ts";
 import { childReopened, rerun, restart, retry, skip } from "./repairs.ts";
 import { asPayload, resolve } from "./resolve.ts";
-import { hasEnded, hasFailed, shownReference, type Task } from "./task.ts";
+import { hasEnded, hasFailed, isNamed } from "./task.ts";
 import { setAlarm } from "./timeouts.ts";
 import { workEnded } from "./work.ts";
 
 const SIGNALLED: ReadonlySet<string> = new Set(["WAIT", "HUMAN", "HTTP", "EVENT"]);
 
-export function conductorInterpreter(options: InterpreterOptions): Interpreter {
-  return {
+/** Variables of the server that begin so are those of `${workflow.env.NAME}`. Workflows see no others. */
+const EXPOSED = "CONDUCTOR_ENV_";
+
+export function conductorTranslations(
+  config: Parameters<typeof publishingOf>[0] | undefined,
+  variables: Readonly<Record<string, string | undefined>>,
+): Translations {
+  const exposed = Object.entries(variables).flatMap(([name, value]) =>
+    name.startsWith(EXPOSED) && value !== undefined
+      ? [[name.slice(EXPOSED.length), value] as const]
+      : [],
+  );
+  const options = {
+    publishing: config ? publishingOf(config) : NO_PUBLISHING,
+    environment: new Map(exposed),
+  };
+  const interpreter: Interpreter = {
     canRun: ({ origin }) => knownDefinition(origin) !== undefined,
     decide: (host, happenings) => decide(host, happenings, options),
   };
+  return { ...CONDUCTOR_TRANSLATIONS, interpreter };
 }
 
 async function decide(
@@ -41,9 +61,13 @@ async function decide(
   const { memo } = execution;
   const isStarted = host.state.isStarted === true;
   try {
-    if (isStarted && memo.count === 0 && happenings.some(({ kind }) => kind !== "cancelled")) await begin(execution);
+    if (isStarted && memo.count === 0 && happenings.some(({ kind }) => kind !== "cancelled"))
+      await begin(execution);
     // Work that has ended is recorded first, so that a cancel in the same decision does not drop its result.
-    const ordered = [...happenings.filter(({ kind }) => kind === "ended"), ...happenings.filter(({ kind }) => kind !== "ended")];
+    const ordered = [
+      ...happenings.filter(({ kind }) => kind === "ended"),
+      ...happenings.filter(({ kind }) => kind !== "ended"),
+    ];
     for (const happening of ordered) await take(execution, happening);
     if (isStarted && memo.status === undefined) {
       await notePause(execution);
@@ -69,7 +93,10 @@ async function begin(execution: Execution): Promise<void> {
   const input = defaults.length === 0 ? {} : asPayload(readJson(await host.input()));
   const lacking = defaults.filter(([name]) => !Object.hasOwn(input, name));
   if (lacking.length > 0) {
-    await host.replaceStart({ input: JSON.stringify({ ...input, ...Object.fromEntries(lacking) }), correlationId: undefined });
+    await host.replaceStart({
+      input: JSON.stringify({ ...input, ...Object.fromEntries(lacking) }),
+      correlationId: undefined,
+    });
   }
   await announce(execution, "STARTED");
 }
@@ -94,7 +121,10 @@ async function take(execution: Execution, happening: Happening): Promise<void> {
       return isCommand(happening.command) ? carryOut(execution, happening.command) : undefined;
     case "cancelled":
       if (memo.status !== undefined && happening.isForced !== undefined) return;
-      return finish(execution, { status: "TERMINATED", reason: await reasonOf(execution, happening) });
+      return finish(execution, {
+        status: "TERMINATED",
+        reason: await reasonOf(execution, happening),
+      });
     case "broken":
       execution.brokenCode = happening.error.code;
       return finish(execution, { status: "FAILED", reason: happening.error.message });
@@ -117,7 +147,11 @@ async function take(execution: Execution, happening: Happening): Promise<void> {
       const task = tasks.named(referenceOf(execution, happening.step));
       if (task === undefined) throw new RefusedChange("The task has not run yet.");
       const { input } = happening;
-      return rerun(execution, task, input === undefined ? undefined : await resolve(execution, asPayload(input)));
+      return rerun(
+        execution,
+        task,
+        input === undefined ? undefined : await resolve(execution, asPayload(input)),
+      );
     }
     case "skipped":
       return skip(execution, referenceOf(execution, happening.step));
@@ -142,10 +176,13 @@ function signalled(
   const { host, tasks } = execution;
   if (id !== undefined && host.state.signalIds.includes(id)) return;
   remember(host, id);
-  const isNamed = (task: Task): boolean => task.reference === signal || shownReference(task) === signal;
-  const task = tasks.open.values().find((one) => SIGNALLED.has(one.type) && !hasEnded(one) && isNamed(one));
+  const task = tasks.open
+    .values()
+    .find((one) => SIGNALLED.has(one.type) && !hasEnded(one) && isNamed(one, signal));
   if (task === undefined) return error === undefined ? buffer(host, signal, payload) : undefined;
-  const failure = (["FAILED_WITH_TERMINAL_ERROR", "CANCELED"] as const).find((status) => status === error?.code);
+  const failure = (["FAILED_WITH_TERMINAL_ERROR", "CANCELED"] as const).find(
+    (status) => status === error?.code,
+  );
   const status = error === undefined ? "COMPLETED" : (failure ?? "FAILED");
   task.callbackSeconds = undefined;
   endFromOutside(execution, task, { status, reason: error?.message, output: asObject(payload) });

@@ -2,7 +2,6 @@
 import { cutText } from "../../../base/cut-text.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
 import { SYSTEM_QUEUE } from "../../../engine/domain/new-job.ts";
-import { withoutReferences } from "../../../base/secret-text.ts";
 import type { StepState } from "../../../workflows/domain/run-state.ts";
 import { StepProblem } from "../../../workflows/domain/step-problem.ts";
 import type { ShownExecution } from "../domain/failure.ts";
@@ -33,7 +32,11 @@ const STEP_STATES = {
 
 export async function announce(execution: Execution, event: WorkflowEvent): Promise<void> {
   const { publishing } = execution.options;
-  if (!publishing.hasWorkflowListener || execution.tasks.workflow.workflowStatusListenerEnabled !== true) return;
+  if (
+    !publishing.hasWorkflowListener ||
+    execution.tasks.workflow.workflowStatusListenerEnabled !== true
+  )
+    return;
   const job = workflowStatusJob(publishing, event, await showNow(execution, false));
   if (job !== undefined) deliver(execution, job);
 }
@@ -44,12 +47,16 @@ export async function announceTasks(execution: Execution): Promise<void> {
   const changed = [...execution.changed].filter(([task, before]) => task.status !== before);
   for (const [task] of changed) {
     if (task.fork === undefined) markStep(execution, task);
-    const isHeard = !isOperator(task.type) && !isScript(task.type) && options.publishing.taskStatuses.has(task.status);
+    const isHeard =
+      !isOperator(task.type) &&
+      !isScript(task.type) &&
+      options.publishing.taskStatuses.has(task.status);
     if (!isHeard || task.path.length === 0 || !tasks.all.has(task)) continue;
     const policy = await execution.policyOf(task, await execution.definitionOf(task));
     if (policy.taskStatusListenerEnabled === false) continue;
     const jobs = await host.jobs(task.jobId === undefined ? [] : [task.jobId]);
-    for (const shown of await showTasks({ ...(await shownOf(execution)), jobs }, [task])) deliver(execution, taskStatusJob(shown));
+    for (const shown of await showTasks({ ...(await shownOf(execution)), jobs }, [task]))
+      deliver(execution, taskStatusJob(shown));
   }
 }
 
@@ -59,7 +66,9 @@ export function markStep(execution: Execution, of: Task): void {
   if (task === undefined) return execution.host.mark(execution.placeOf(of), "pending");
   const { status, reason } = task;
   const isError = (hasFailed(task) && status !== "CANCELED") || status === "COMPLETED_WITH_ERRORS";
-  const error = isError ? { code: status, message: cutText(reason ?? status, ERROR_CHARACTERS_MAX) } : undefined;
+  const error = isError
+    ? { code: status, message: cutText(reason ?? status, ERROR_CHARACTERS_MAX) }
+    : undefined;
   execution.host.mark(execution.placeOf(task), STEP_STATES[status], error);
 }
 
@@ -70,7 +79,10 @@ export async function showNow(execution: Execution, hasTasks: boolean): Promise<
   const listed = hasTasks ? [...tasks.all].slice(-SHOWN_TASKS_MAX) : [];
   try {
     const ids = listed.flatMap(({ jobId }) => jobId ?? []);
-    return await showExecution({ ...shown, jobs: ids.length === 0 ? shown.jobs : await host.jobs(ids) }, listed);
+    return await showExecution(
+      { ...shown, jobs: ids.length === 0 ? shown.jobs : await host.jobs(ids) },
+      listed,
+    );
   } catch (error) {
     if (error instanceof StepProblem) return showExecution(shown, []);
     throw error;
@@ -88,6 +100,11 @@ async function shownOf(execution: Execution): Promise<Shown> {
 }
 
 function deliver({ host }: Execution, { task, input }: SystemJob): void {
-  const text = JSON.stringify(withoutReferences(input, JSON.stringify(input)));
-  host.startJob(undefined, { task, input: text, queue: SYSTEM_QUEUE, maxAttempts: DELIVERY_ATTEMPTS_MAX });
+  const text = JSON.stringify(input);
+  host.startJob(undefined, {
+    task,
+    input: text,
+    queue: SYSTEM_QUEUE,
+    maxAttempts: DELIVERY_ATTEMPTS_MAX,
+  });
 }

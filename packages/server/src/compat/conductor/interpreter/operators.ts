@@ -24,7 +24,10 @@ export async function runOperator(execution: Execution, task: Task): Promise<boo
     case "TERMINATE": {
       const { terminationStatus, workflowOutput = null } = await execution.tasks.input(task);
       const members = asPayload(workflowOutput);
-      const output = workflowOutput === null || workflowOutput === members ? members : { output: workflowOutput };
+      const output =
+        workflowOutput === null || workflowOutput === members
+          ? members
+          : { output: workflowOutput };
       const isValid = TERMINATIONS.some((status) => status === terminationStatus);
       const reason = "given termination status is not valid";
       execution.end(task, isValid ? { status: "COMPLETED", output } : { status: "FAILED", reason });
@@ -53,27 +56,45 @@ export async function runJoin(execution: Execution, join: Task): Promise<boolean
   const { tasks } = execution;
   const fork = tasks.at(beside(join.path, -1));
   // In a paused execution, what has ended is not acted on.
-  const isAtWork = (task: Task): boolean => !hasEnded(task) || (hasFailed(task) && task.isExecuted !== true);
+  const isAtWork = (task: Task): boolean =>
+    !hasEnded(task) || (hasFailed(task) && task.isExecuted !== true);
   const isInFork = (task: Task): boolean =>
     fork !== undefined && isFork(fork.type) && orderOf(task.path, fork.path) === "same";
-  if (fork?.type === "FORK_JOIN_DYNAMIC" && tasks.open.values().some((one) => isInFork(one) && isAtWork(one))) {
+  if (
+    fork?.type === "FORK_JOIN_DYNAMIC" &&
+    tasks.open.values().some((one) => isInFork(one) && isAtWork(one))
+  ) {
     return false;
   }
   const members = (await tasks.membersOf(join)).filter((member) => member !== join);
   if (members.some(isAtWork)) return false;
   const { joinOn } = await tasks.input(join);
-  const mayCome = (task: Task): boolean => task !== join && (isInFork(task) || orderOf(task.path, join.path) === "parallel");
+  const mayCome = (task: Task): boolean =>
+    task !== join && (isInFork(task) || orderOf(task.path, join.path) === "parallel");
   const isLacking = Array.isArray(joinOn) && members.length < joinOn.length;
-  if (isLacking && tasks.open.values().some((task) => mayCome(task) && (isInFork(task) || task.type !== "JOIN"))) return false;
+  if (
+    isLacking &&
+    tasks.open.values().some((task) => mayCome(task) && (isInFork(task) || task.type !== "JOIN"))
+  )
+    return false;
   const failed = members.filter(hasFailed);
-  const ignored = members.filter(({ status, isOptional }) => isOptional && status === "COMPLETED_WITH_ERRORS");
-  const shown = failed[0] === undefined ? members : members.slice(0, members.indexOf(failed[0]) + 1);
+  const ignored = members.filter(
+    ({ status, isOptional }) => isOptional && status === "COMPLETED_WITH_ERRORS",
+  );
+  const shown =
+    failed[0] === undefined ? members : members.slice(0, members.indexOf(failed[0]) + 1);
   join.members = shown.map(({ number }) => number);
   if (failed.length > 0) {
-    execution.end(join, { status: "FAILED", reason: failed.map(({ reason }) => reason ?? "null").join(" ") });
+    execution.end(join, {
+      status: "FAILED",
+      reason: failed.map(({ reason }) => reason ?? "null").join(" "),
+    });
   } else if (ignored.length > 0) {
     const names = ignored.map((one) => `${one.name}/${execution.idOf(one)} `).join("");
-    execution.end(join, { status: "COMPLETED_WITH_ERRORS", reason: `${names}completed with errors` });
+    execution.end(join, {
+      status: "COMPLETED_WITH_ERRORS",
+      reason: `${names}completed with errors`,
+    });
   } else execution.end(join, { status: "COMPLETED", reason: join.reason });
   return true;
 }
@@ -81,10 +102,14 @@ export async function runJoin(execution: Execution, join: Task): Promise<boolean
 /** Gives the output of the first of its tasks that has run, or nothing. */
 async function runExclusiveJoin(execution: Execution, join: Task): Promise<boolean> {
   const { tasks } = execution;
-  const members = [...(await tasks.membersOf(join)), ...(await tasks.membersOf(join, "defaultExclusiveJoinTask"))];
+  const members = [
+    ...(await tasks.membersOf(join)),
+    ...(await tasks.membersOf(join, "defaultExclusiveJoinTask")),
+  ];
   const first = members.find((member) => member.status !== "SKIPPED" && member !== join);
   if (first !== undefined && !hasEnded(first)) return false;
-  if (first !== undefined && hasFailed(first)) execution.end(join, { status: "FAILED", reason: first.reason });
+  if (first !== undefined && hasFailed(first))
+    execution.end(join, { status: "FAILED", reason: first.reason });
   else execution.end(join, { status: "COMPLETED", output: first && (await tasks.output(first)) });
   return true;
 }
@@ -110,13 +135,17 @@ async function runLoop(execution: Execution, loop: Task): Promise<boolean> {
   const resolving = { taskId: execution.idOf(loop), isForeign: loop.fork !== undefined };
   const input = await resolve(execution, definition.inputParameters, resolving);
   const items = await itemsOf(execution, loop, definition);
-  const goesOn = iteration === 0 ? items?.length !== 0 : await isRepeated(execution, loop, definition, { input, items });
+  const goesOn =
+    iteration === 0
+      ? items?.length !== 0
+      : await isRepeated(execution, loop, definition, { input, items });
   if (goesOn === undefined) return hasEnded(loop);
   const kept = rounded(input["keepLastN"]);
   const next = goesOn ? iteration + 1 : iteration;
   if (typeof kept === "number" && next > Math.max(1, kept)) {
     const isOld = ({ path }: Task): boolean =>
-      orderOf(path, loop.path) === "same" && Number(path[loop.path.length]) <= next - Math.max(1, kept);
+      orderOf(path, loop.path) === "same" &&
+      Number(path[loop.path.length]) <= next - Math.max(1, kept);
     tasks.remove(tasks.all.values().filter(isOld));
   }
   if (!goesOn) {
@@ -159,8 +188,13 @@ async function isRepeated(
     if (task !== undefined) outputs.push([name, await tasks.output(task)]);
   }
   // The outputs of all iterations are gathered only for a script that may look at them.
-  const isLookedInto = code.split(reference).slice(1).some((rest) => !/^['"\]]*[.[]['"]?(?:iteration|loopI)/.test(rest));
-  const own = await (isLookedInto ? tasks.output({ ...loop, status: "COMPLETED" }) : tasks.ownOutput(loop));
+  const isLookedInto = code
+    .split(reference)
+    .slice(1)
+    .some((rest) => !/^['"\]]*[.[]['"]?(?:iteration|loopI)/.test(rest));
+  const own = await (isLookedInto
+    ? tasks.output({ ...loop, status: "COMPLETED" })
+    : tasks.ownOutput(loop));
   const item = items && { loopIndex: iteration - 1, loopItem: items[iteration - 1] };
   const scope = { ...input, [reference]: own, ...Object.fromEntries(outputs), ...item };
   const evaluated = evaluate(execution, { path, place: execution.placeOf(loop) }, code, scope);

@@ -39,8 +39,12 @@ export async function retry(execution: Execution): Promise<void> {
   const schedule = new Schedule(execution);
   for (const task of failed) {
     if (isKeptInPlace(task)) {
-      const isCounted = task.type === "EXCLUSIVE_JOIN" || (task.type === "DO_WHILE" && task.status !== "CANCELED");
-      resume(execution, task, { retryCount: task.retryCount + (isCounted ? 1 : 0), reason: task.reason });
+      const isCounted =
+        task.type === "EXCLUSIVE_JOIN" || (task.type === "DO_WHILE" && task.status !== "CANCELED");
+      resume(execution, task, {
+        retryCount: task.retryCount + (isCounted ? 1 : 0),
+        reason: task.reason,
+      });
       continue;
     }
     if (isSwitch(task.type)) memo.due.push(task.path);
@@ -66,7 +70,11 @@ async function catchUp(execution: Execution): Promise<void> {
 }
 
 /** A child that had ended runs again. Its task waits for it, and what was cancelled because of it goes on. */
-export async function childReopened(execution: Execution, task: Task, isForced: boolean): Promise<void> {
+export async function childReopened(
+  execution: Execution,
+  task: Task,
+  isForced: boolean,
+): Promise<void> {
   if (task.isRetried === true || (task.isOptional === true && !isForced)) {
     throw new RefusedChange("The parent does not wait for this execution any more.");
   }
@@ -78,7 +86,10 @@ export async function childReopened(execution: Execution, task: Task, isForced: 
     if (other.child !== undefined) {
       execution.change(other, { status: "IN_PROGRESS", reason: undefined, isExecuted: false });
       await followChild(execution, other);
-    } else if (other.type === "JOIN" || (other.type === "DO_WHILE" && isInside(task.path, other.path))) {
+    } else if (
+      other.type === "JOIN" ||
+      (other.type === "DO_WHILE" && isInside(task.path, other.path))
+    ) {
       resume(execution, other, { reason: other.reason });
     } else if (other.status === "CANCELED") {
       resume(execution, other, isKeptInPlace(other) ? {} : { retryCount: other.retryCount + 1 });
@@ -94,7 +105,11 @@ async function followChild(execution: Execution, task: Task): Promise<void> {
 }
 
 /** Runs a task again, and all that follows from it. Parallel branches keep what they have done. */
-export async function rerun(execution: Execution, task: Task, input: Payload | undefined): Promise<void> {
+export async function rerun(
+  execution: Execution,
+  task: Task,
+  input: Payload | undefined,
+): Promise<void> {
   const { tasks, memo } = execution;
   if (task.path.length === 0) throw new RefusedChange("A task that was skipped cannot be rerun.");
   await cancelTasks(execution);
@@ -103,7 +118,10 @@ export async function rerun(execution: Execution, task: Task, input: Payload | u
   const isRemade = isFork(task.type) || isSwitch(task.type);
   const follows = (other: Task): boolean =>
     other.seq > task.seq && other.path.length > 0 && orderOf(other.path, task.path) !== "parallel";
-  remove(execution, [...tasks.all].filter((other) => follows(other) || (isRemade && other === task)));
+  remove(
+    execution,
+    [...tasks.all].filter((other) => follows(other) || (isRemade && other === task)),
+  );
   for (const other of tasks.all) {
     const isLoop = other.type === "DO_WHILE" && isInside(task.path, other.path);
     if (isLoop) await rewind(execution, other, Number(task.path[other.path.length]));
@@ -115,7 +133,11 @@ export async function rerun(execution: Execution, task: Task, input: Payload | u
   else {
     const fresh = { isRetried: false, iteration: undefined, scheduledMs: execution.host.nowMs };
     resume(execution, task, fresh);
-    execution.change(task, {}, { output: {}, ...(input && task.type !== "SUB_WORKFLOW" && { input }) });
+    execution.change(
+      task,
+      {},
+      { output: {}, ...(input && task.type !== "SUB_WORKFLOW" && { input }) },
+    );
   }
   tasks.remove([]);
   await announce(execution, "RETRIED");
@@ -145,14 +167,24 @@ export async function restart(execution: Execution, event: "RESTARTED" | "RERAN"
 }
 
 /** Leaves out a task that has not been scheduled yet. */
-export function skipAhead(execution: Execution, reference: string, payloads: Readonly<Record<"input" | "output", object>>): void {
+export function skipAhead(
+  execution: Execution,
+  reference: string,
+  payloads: Readonly<Record<"input" | "output", object>>,
+): void {
   const { tasks, memo, host, priority } = execution;
-  const definition = allTasks(tasks.workflow.tasks).find((one) => one.taskReferenceName === reference);
-  if (memo.status !== undefined) throw new RefusedChange(`The workflow ${host.run.id} is not running.`);
-  if (definition === undefined) throw new RefusedChange(`The task referenced by ${reference} does not exist in the workflow.`);
+  const definition = allTasks(tasks.workflow.tasks).find(
+    (one) => one.taskReferenceName === reference,
+  );
+  if (memo.status !== undefined)
+    throw new RefusedChange(`The workflow ${host.run.id} is not running.`);
+  if (definition === undefined)
+    throw new RefusedChange(`The task referenced by ${reference} does not exist in the workflow.`);
   const earlier = tasks.named(reference);
   if (earlier !== undefined && iterationOf(earlier.path) === 0) {
-    throw new RefusedChange(`The task referenced ${reference} has already been processed, cannot be skipped`);
+    throw new RefusedChange(
+      `The task referenced ${reference} has already been processed, cannot be skipped`,
+    );
   }
   memo.count += 1;
   const names = { reference, type: typeOf(definition), name: definition.name ?? reference };
@@ -168,7 +200,8 @@ export function skipAhead(execution: Execution, reference: string, payloads: Rea
 export async function skip(execution: Execution, reference: string): Promise<void> {
   const task = execution.tasks.named(reference);
   const hadEnded = execution.memo.status !== undefined;
-  if (task !== undefined && hasEnded(task) && !hasFailed(task)) throw new RefusedChange(`The task ${reference} has ended.`);
+  if (task !== undefined && hasEnded(task) && !hasFailed(task))
+    throw new RefusedChange(`The task ${reference} has ended.`);
   if (hadEnded && task === undefined) await retry(execution);
   if (task === undefined) return skipAhead(execution, reference, { input: {}, output: {} });
   execution.stop(task, { status: "SKIPPED", output: {} });
@@ -193,7 +226,11 @@ function resume(execution: Execution, task: Task, changes: Partial<Task>): void 
   execution.change(task, {
     ...{ status: isWatching ? "IN_PROGRESS" : "SCHEDULED", reason: undefined, isExecuted: false },
     ...{ hasWork: false, jobId: undefined, isCalled: false, child: undefined, members: undefined },
-    ...(!isWatching && { startMs: undefined, notBeforeMs: undefined, scheduledMs: execution.host.nowMs }),
+    ...(!isWatching && {
+      startMs: undefined,
+      notBeforeMs: undefined,
+      scheduledMs: execution.host.nowMs,
+    }),
     ...changes,
   });
 }
@@ -202,7 +239,10 @@ async function reopen(execution: Execution): Promise<void> {
   const { memo, host } = execution;
   if (memo.status === undefined) return;
   const output = await outputOf(execution);
-  host.journal.put({ number: EARLIER_OUTPUT }, { input: "{}", output: JSON.stringify(typeof output === "string" ? {} : output) });
+  host.journal.put(
+    { number: EARLIER_OUTPUT },
+    { input: "{}", output: JSON.stringify(typeof output === "string" ? {} : output) },
+  );
   Object.assign(memo, { status: undefined, reason: undefined });
 }
 

@@ -1,7 +1,7 @@
 /** Fills in references such as `${charge.output.id}`, from the execution as it is. What does not exist is null. */
 import { isJsonObject, isNested, readJson } from "../../../base/json/exact-json.ts";
 import { RUN_GATHERED_BYTES_MAX } from "../../../base/limits.ts";
-import { findByPath, parseJsonPath } from "../domain/json-path.ts";
+import { findByPath, parseJsonPath, type Roots } from "../domain/json-path.ts";
 import { parseJson } from "../domain/system-output.ts";
 import { Failure, type Execution } from "./execution.ts";
 import { sealedReference } from "./secrets.ts";
@@ -18,6 +18,7 @@ export interface Resolving {
 }
 
 const ROOT = /^(?:\$\.?)?(?:\[\s*(?:'([^']*)'|"([^"]*)")\s*\]|([^.[]+))/;
+const OTHER_ROOT = /\$(?:\.|\[['"])([\w-]+)/g;
 /** Of a loop's output, these need no other task. */
 const OF_ITERATION = /^\.output\.(?:iteration|loopItem|loopIndex)\b/;
 const OF_JOB = /^\.(?:startTime|pollCount|workerId)\b/;
@@ -54,7 +55,8 @@ class Resolver {
 
   async members(value: object): Promise<Payload> {
     const members: (readonly [string, unknown])[] = [];
-    for (const [name, member] of Object.entries(value)) members.push([name, await this.#value(member)]);
+    for (const [name, member] of Object.entries(value))
+      members.push([name, await this.#value(member)]);
     return Object.fromEntries(members);
   }
 
@@ -81,11 +83,16 @@ class Resolver {
       const inner = text.slice(start + 2, end);
       const isNesting = inner.includes("${") && depth < DEPTH_MAX;
       const reference = isNesting ? asText(await this.#text(inner, depth + 1)) : inner;
-      const value = await this.#follow(reference, isNesting && !/^workflow\.(?:secrets|env)\./.test(inner));
+      const value = await this.#follow(
+        reference,
+        isNesting && !/^workflow\.(?:secrets|env)\./.test(inner),
+      );
       const shown = asText(value);
       this.#characters += shown.length;
       if (this.#characters > RUN_GATHERED_BYTES_MAX) {
-        throw new Failure(`The references of a task give more than ${RUN_GATHERED_BYTES_MAX} characters.`);
+        throw new Failure(
+          `The references of a task give more than ${RUN_GATHERED_BYTES_MAX} characters.`,
+        );
       }
       if (start === 0 && end === text.length - 1) return value;
       filled += text.slice(done, start) + shown;
@@ -100,16 +107,28 @@ class Resolver {
     if (reference.trim() === "") return "";
     const isTrusted = !isFromData && this.#resolving.isForeign !== true;
     const [, kind, name = ""] = /^workflow\.(secrets|env)\.(.*)$/s.exec(reference) ?? [];
-    if (kind === "secrets") return isTrusted ? sealedReference(execution, name) : `\${${reference}}`;
+    if (kind === "secrets")
+      return isTrusted ? sealedReference(execution, name) : `\${${reference}}`;
     if (kind === "env") return isTrusted ? this.#variable(name) : null;
     if (reference === "CPEWF_TASK_ID") return this.#resolving.taskId ?? null;
     const [found = "", ...names] = ROOT.exec(reference.trim()) ?? [];
     const root = names.find((one) => one !== undefined) ?? "";
     const rest = reference.trim().slice(found.length);
-    const task = execution.tasks.named(root);
-    if (task !== undefined) return find(await this.#ofTask(task, rest), rest);
-    if (root === "workflow") return find(await this.#ofWorkflow(rest), rest);
-    return (isTrusted ? execution.options.environment.get(reference) : undefined) ?? null;
+    const value = await this.#root(root, rest);
+    if (value === undefined)
+      return (isTrusted ? execution.options.environment.get(reference) : undefined) ?? null;
+    // Filters and functions can name other tasks.
+    const others = new Map<string, unknown>();
+    for (const [, other = ""] of rest.matchAll(OTHER_ROOT))
+      others.set(other, await this.#root(other, ""));
+    return find(value, rest, (other) => others.get(other));
+  }
+
+  /** @param rest the path into it, which says what must be read */
+  async #root(name: string, rest: string): Promise<object | undefined> {
+    const task = this.#execution.tasks.named(name);
+    if (task !== undefined) return this.#ofTask(task, rest);
+    return name === "workflow" ? this.#ofWorkflow(rest) : undefined;
   }
 
   /** A variable that is JSON can be looked into. */
@@ -123,7 +142,7 @@ class Resolver {
 
   async #ofWorkflow(rest: string): Promise<object> {
     const { host, memo, given, version } = this.#execution;
-    const { id, workflow, correlationId, parentId, startedMs, isPaused } = host.run;
+    const { id, workflow, correlationId, parentId, isPaused } = host.run;
     return {
       input: needs(rest, "input") ? await (this.#input ??= host.input().then(readJson)) : null,
       output: {},
@@ -137,7 +156,6 @@ class Resolver {
       reasonForIncompletion: memo.reason ?? null,
       schemaVersion: 2,
       variables: host.state.variables,
-      ...(rest === ".createTime" && { createTime: startedMs }),
     };
   }
 
@@ -145,9 +163,12 @@ class Resolver {
     const execution = this.#execution;
     const { tasks, host } = execution;
     const { jobId = "" } = task;
-    const job = jobId !== "" && OF_JOB.test(rest) ? (await host.jobs([jobId])).get(jobId) : undefined;
+    const job =
+      jobId !== "" && OF_JOB.test(rest) ? (await host.jobs([jobId])).get(jobId) : undefined;
     const outputOf = (): Promise<Payload> =>
-      OF_ITERATION.test(rest) && task.type === "DO_WHILE" ? tasks.ownOutput(task) : tasks.output(task);
+      OF_ITERATION.test(rest) && task.type === "DO_WHILE"
+        ? tasks.ownOutput(task)
+        : tasks.output(task);
     return {
       input: needs(rest, "input") ? await tasks.input(task) : null,
       output: needs(rest, "output") ? await outputOf() : null,
@@ -177,9 +198,9 @@ function needs(path: string, member: string): boolean {
   return first === undefined || first === member;
 }
 
-function find(value: unknown, path: string): unknown {
+function find(value: unknown, path: string, roots?: Roots): unknown {
   const parsed = parseJsonPath(path);
-  return parsed === undefined ? null : (findByPath(value, parsed) ?? null);
+  return parsed === undefined ? null : (findByPath(value, parsed, roots) ?? null);
 }
 
 /** The brace that closes the reference at `start`; -1 without one. */

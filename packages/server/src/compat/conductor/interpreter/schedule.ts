@@ -70,7 +70,10 @@ export class Schedule {
     const definition = await tasks.definitionAt(place.path);
     if (definition === undefined) return;
     if (tasks.isSkipped(definition.taskReferenceName)) return this.after(place);
-    const task = { ...this.#taskOf(definition, place), retryCount: (existing?.retryCount ?? -1) + 1 };
+    const task = {
+      ...this.#taskOf(definition, place),
+      retryCount: (existing?.retryCount ?? -1) + 1,
+    };
     if (isFork(task.type)) return this.#fork(task, definition);
     if (isSwitch(task.type)) return this.#switch(task, definition);
     return this.#single(task, definition);
@@ -80,7 +83,8 @@ export class Schedule {
   async again(task: Task, changes: Partial<Task>): Promise<void> {
     const execution = this.#execution;
     const definition = await execution.definitionOf(task);
-    const { path, reference, type, name, isPolled, isOptional, isPermissive, fork, priority } = task;
+    const { path, reference, type, name, isPolled, isOptional, isPermissive, fork, priority } =
+      task;
     const next: Started = {
       ...{ path, reference, type, name, priority, dueMs: task.dueMs },
       ...{ ...(isPolled && { isPolled }), ...(isOptional && { isOptional }) },
@@ -100,14 +104,20 @@ export class Schedule {
       case "JOIN":
         return this.#add(running, await this.#joinInput(task, definition));
       case "EXCLUSIVE_JOIN":
-        return this.#add(running, { joinOn: joinOn ?? [], defaultExclusiveJoinTask: defaultExclusiveJoinTask ?? [] });
+        return this.#add(running, {
+          joinOn: joinOn ?? [],
+          defaultExclusiveJoinTask: defaultExclusiveJoinTask ?? [],
+        });
       case "NOOP":
         return this.#add(running, {});
       case "SUB_WORKFLOW": {
         const input = await this.#input(task, definition);
         const { priority } = definition.subWorkflowParam ?? {};
         const own = typeof priority === "number" ? { ...task, priority } : task;
-        return this.#add(delayed(own, definition), await childInput(execution, own, definition, input));
+        return this.#add(
+          delayed(own, definition),
+          await childInput(execution, own, definition, input),
+        );
       }
       case "DYNAMIC": {
         const parameter = definition.dynamicTaskNameParam ?? "";
@@ -120,25 +130,37 @@ export class Schedule {
       }
       case "HTTP":
       case "EVENT": {
-        const own = { asyncComplete: asyncComplete === true, ...(task.type === "EVENT" && { sink }) };
+        const own = {
+          asyncComplete: asyncComplete === true,
+          ...(task.type === "EVENT" && { sink }),
+        };
         const inputParameters = { ...definition.inputParameters, ...own };
         const input = await this.#input(task, { ...definition, inputParameters });
         return this.#add(task.type === "HTTP" ? delayed(task, definition) : task, input);
       }
       default: {
         const isQueued = task.isPolled ?? ["START_WORKFLOW", "KAFKA_PUBLISH"].includes(task.type);
-        return this.#add(isQueued ? delayed(task, definition) : running, await this.#input(task, definition));
+        return this.#add(
+          isQueued ? delayed(task, definition) : running,
+          await this.#input(task, definition),
+        );
       }
     }
   }
 
-  async #joinInput({ path }: Started, { joinOn, inputParameters }: ConductorTask): Promise<Payload> {
+  async #joinInput(
+    { path }: Started,
+    { joinOn, inputParameters }: ConductorTask,
+  ): Promise<Payload> {
     const { tasks } = this.#execution;
     const before = beside(path, -1);
     const fork = await tasks.definitionAt(before);
     if (fork?.type !== "FORK_JOIN_DYNAMIC") return { joinOn: joinOn ?? [] };
     const branches = await tasks.branchesOf(before);
-    return { ...inputParameters, joinOn: branches.map((one) => memberOf(one, ["taskReferenceName"])) };
+    return {
+      ...inputParameters,
+      joinOn: branches.map((one) => memberOf(one, ["taskReferenceName"])),
+    };
   }
 
   async #fork(task: Started, definition: ConductorTask): Promise<void> {
@@ -146,12 +168,20 @@ export class Schedule {
     const joinPlace = { ...task, path: beside(task.path, 1) };
     const join = await tasks.definitionAt(joinPlace.path);
     if (join?.type !== "JOIN") {
-      throw new Failure("Fork task definition is not followed by a join task.  Check the blueprint");
+      throw new Failure(
+        "Fork task definition is not followed by a join task.  Check the blueprint",
+      );
     }
     const isJoined = !tasks.isSkipped(join.taskReferenceName);
     const input = await this.#input(task, definition);
     const { scheduledMs: nowMs, path } = task;
-    const fork = { ...task, status: "COMPLETED", startMs: nowMs, endMs: nowMs, isExecuted: true } as const;
+    const fork = {
+      ...task,
+      status: "COMPLETED",
+      startMs: nowMs,
+      endMs: nowMs,
+      isExecuted: true,
+    } as const;
     if (task.type !== "FORK_JOIN_DYNAMIC") {
       this.#add(fork, input);
       for (const index of (definition.forkTasks ?? []).keys()) {
@@ -171,18 +201,27 @@ export class Schedule {
       joinOn.push(this.#added.at(-1)?.task.reference ?? "");
     }
     if (!isJoined) return;
-    const joining = { ...this.#taskOf(join, joinPlace), status: "IN_PROGRESS", startMs: nowMs } as const;
+    const joining = {
+      ...this.#taskOf(join, joinPlace),
+      status: "IN_PROGRESS",
+      startMs: nowMs,
+    } as const;
     this.#add(joining, { ...join.inputParameters, joinOn });
   }
 
   #branches(task: Started, definition: ConductorTask, input: Payload): readonly ConductorTask[] {
     const { tasks } = this.#execution;
     const isFirst = !tasks.all.values().some(({ type }) => type === "FORK_JOIN_DYNAMIC");
-    const branches = forkBranches(definition, input, { isFirst, isSystemType: (type) => this.#isSystemType(type) });
+    const branches = forkBranches(definition, input, {
+      isFirst,
+      isSystemType: (type) => this.#isSystemType(type),
+    });
     const names = new Set<string>();
     for (const { taskReferenceName: name } of branches) {
       if (names.has(name) || (tasks.named(name) !== undefined && iterationOf(task.path) === 0)) {
-        throw new Failure(`The dynamic fork ${task.reference} attempted to create a duplicate task reference name: ${name}`);
+        throw new Failure(
+          `The dynamic fork ${task.reference} attempted to create a duplicate task reference name: ${name}`,
+        );
       }
       names.add(name);
     }
@@ -199,12 +238,18 @@ export class Schedule {
     }
     const isDecision = task.type === "DECISION";
     if ("problem" in evaluated) {
-      if (isDecision) throw new Failure(`Error while evaluating script: ${definition.caseExpression}`);
-      return this.#add({ ...running, status: "FAILED", reason: evaluated.problem, endMs: task.scheduledMs }, input);
+      if (isDecision)
+        throw new Failure(`Error while evaluating script: ${definition.caseExpression}`);
+      return this.#add(
+        { ...running, status: "FAILED", reason: evaluated.problem, endMs: task.scheduledMs },
+        input,
+      );
     }
     const label = asText(evaluated.value);
     const cases = Object.entries(definition.decisionCases ?? {});
-    const index = cases.findIndex(([name, list]) => name === label && !(isDecision && list.length === 0));
+    const index = cases.findIndex(
+      ([name, list]) => name === label && !(isDecision && list.length === 0),
+    );
     const first = [...task.path, String(index), 0];
     const hasCase = (await this.#execution.tasks.definitionAt(first)) !== undefined;
     this.#add(
@@ -219,10 +264,16 @@ export class Schedule {
     const { evaluatorType, expression, caseExpression, caseValueParam } = definition;
     const isDecision = task.type === "DECISION";
     const isScript = isDecision ? Boolean(caseExpression?.trim()) : evaluatorType !== "value-param";
-    if (!isScript) return { value: memberOf(input, [(isDecision ? caseValueParam : expression) ?? ""]) };
+    if (!isScript)
+      return { value: memberOf(input, [(isDecision ? caseValueParam : expression) ?? ""]) };
     const execution = this.#execution;
     const place = execution.placeOf({ ...task, number: 0, seq: 0 });
-    return evaluate(execution, { path: task.path, place }, (isDecision ? caseExpression : expression) ?? "", input);
+    return evaluate(
+      execution,
+      { path: task.path, place },
+      (isDecision ? caseExpression : expression) ?? "",
+      input,
+    );
   }
 
   #taskOf(definition: ConductorTask, { path, fork }: Place): Started {
@@ -250,28 +301,36 @@ export class Schedule {
   #forkAround(path: Path): Pick<Task, "fork"> {
     const { tasks } = this.#execution;
     const before = beside(path, -1);
-    const fork = (tasks.at(before) ?? this.#added.find(({ task }) => keyOf(task.path) === keyOf(before))?.task)?.fork;
+    const fork = (
+      tasks.at(before) ?? this.#added.find(({ task }) => keyOf(task.path) === keyOf(before))?.task
+    )?.fork;
     return fork === undefined ? {} : { fork };
   }
 
   /** For the task that is added next. */
   async #input(task: Started, definition: ConductorTask): Promise<Payload> {
     const execution = this.#execution;
-    const hasTemplate = task.isPolled ?? (isScript(task.type) || ["HTTP", "KAFKA_PUBLISH"].includes(task.type));
+    const hasTemplate =
+      task.isPolled ?? (isScript(task.type) || ["HTTP", "KAFKA_PUBLISH"].includes(task.type));
     return resolve(execution, definition.inputParameters, {
       taskId: execution.idOf({ ...task, number: execution.memo.count + this.count + 1 }),
       isForeign: task.fork !== undefined,
-      template: hasTemplate ? (await execution.policyOf(task, definition)).inputTemplate : undefined,
+      template: hasTemplate
+        ? (await execution.policyOf(task, definition)).inputTemplate
+        : undefined,
     });
   }
 
   #add(started: Started, given: Payload, output: object = {}): void {
     const { memo, tasks } = this.#execution;
     const number = memo.count + this.count + 1;
-    if (number > EXECUTIONS_MAX) throw new Failure(`An execution can have at most ${EXECUTIONS_MAX} tasks.`);
+    if (number > EXECUTIONS_MAX)
+      throw new Failure(`An execution can have at most ${EXECUTIONS_MAX} tasks.`);
     const input = JSON.stringify(given);
     if (input.length > RUN_GATHERED_BYTES_MAX) {
-      throw new Failure(`The input of ${started.reference} has more than ${RUN_GATHERED_BYTES_MAX} characters.`);
+      throw new Failure(
+        `The input of ${started.reference} has more than ${RUN_GATHERED_BYTES_MAX} characters.`,
+      );
     }
     const task = { ...started, number, seq: (tasks.last?.seq ?? 0) + this.count + 1 };
     this.#paths.add(keyOf(task.path));
@@ -283,5 +342,10 @@ function delayed(task: Started, { startDelay }: ConductorTask): Started {
   if (!startDelay) return task;
   const notBeforeMs = task.scheduledMs + startDelay * 1_000;
   const isShown = task.type === "SIMPLE" || task.type === "DYNAMIC";
-  return { ...task, notBeforeMs, callbackSeconds: startDelay, ...(isShown && { delaySeconds: startDelay }) };
+  return {
+    ...task,
+    notBeforeMs,
+    callbackSeconds: startDelay,
+    ...(isShown && { delaySeconds: startDelay }),
+  };
 }

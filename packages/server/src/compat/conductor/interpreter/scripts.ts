@@ -59,7 +59,8 @@ export function scriptEnded({ memo }: Execution, { jobId, state, result, error }
   const script = Object.values(memo.scripts).find((one) => one.jobId === jobId);
   if (script === undefined) return false;
   const text = result ?? "null";
-  if (state !== "succeeded") script.problem = cutText(error?.message ?? state, VALUE_CHARACTERS_MAX);
+  if (state !== "succeeded")
+    script.problem = cutText(error?.message ?? state, VALUE_CHARACTERS_MAX);
   else if (text.length <= VALUE_CHARACTERS_MAX) script.value = readJson(text);
   else script.value = cutText(text, VALUE_CHARACTERS_MAX);
   return true;

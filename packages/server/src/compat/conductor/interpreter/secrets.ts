@@ -35,5 +35,8 @@ export function jobInput(execution: Execution, input: unknown): string {
 export function unsealed(value: object): object {
   const text = JSON.stringify(value);
   if (!text.includes(BEGIN)) return value;
-  return Object.assign({}, readJson(text.replaceAll(SEALED, (_, name: string) => `${BEGIN}${name}}`)));
+  return Object.assign(
+    {},
+    readJson(text.replaceAll(SEALED, (_, name: string) => `${BEGIN}${name}}`)),
+  );
 }

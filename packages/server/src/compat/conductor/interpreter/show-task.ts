@@ -1,9 +1,10 @@
 /** A task as Conductor's clients read it. */
 import type { JobProgress } from "../../../workflows/domain/interpreter.ts";
+import type { ShownTask } from "../domain/execution.ts";
 import { reportedReason, reportedSeconds } from "../domain/reported.ts";
 import { asObject, parseJson } from "../domain/system-output.ts";
 import { entryTaskId } from "../domain/task-id.ts";
-import { hasEnded, isFork, iterationOf, shownReference, type Status, type Task } from "./task.ts";
+import { hasEnded, isFork, iterationOf, shownReference, type Task } from "./task.ts";
 
 export interface TaskFacts {
   readonly run: {
@@ -18,17 +19,6 @@ export interface TaskFacts {
   readonly taskDefinition: object | undefined;
 }
 
-export interface ShownTask {
-  readonly taskId: string;
-  readonly taskType: string;
-  readonly status: Status;
-  readonly referenceTaskName: string;
-  readonly endTime: number;
-  readonly subWorkflowId?: string | undefined;
-  readonly retried: boolean;
-  readonly outputData: object;
-}
-
 const NO_METADATA = { additionalContext: {}, additionalContextMap: {}, empty: true };
 
 /** Workers poll for this. */
@@ -40,8 +30,13 @@ export function shownType({ type, name, path }: Pick<Task, "type" | "name" | "pa
 
 export function showTask(task: Task, facts: TaskFacts): ShownTask {
   const { run, job, taskDefinition } = facts;
-  const isLeased = job !== undefined && job.state !== "scheduled" && job.state !== "queued" && job.state !== "waiting";
-  const postponed = job?.error?.code === "IN_PROGRESS" && task.status !== "TIMED_OUT" ? job.error : undefined;
+  const isLeased =
+    job !== undefined &&
+    job.state !== "scheduled" &&
+    job.state !== "queued" &&
+    job.state !== "waiting";
+  const postponed =
+    job?.error?.code === "IN_PROGRESS" && task.status !== "TIMED_OUT" ? job.error : undefined;
   const startTime = task.startMs ?? job?.firstLeasedMs ?? 0;
   const iteration = task.iteration ?? iterationOf(task.path);
   const { retryOf, scheduledMs, endMs = 0 } = task;
@@ -61,7 +56,8 @@ export function showTask(task: Task, facts: TaskFacts): ShownTask {
     endTime: endMs,
     updateTime: Math.max(scheduledMs, job?.leasedMs ?? 0, endMs),
     startDelayInSeconds: task.delaySeconds ?? 0,
-    retriedTaskId: retryOf === undefined ? undefined : entryTaskId(run.id, { ...task, number: retryOf }),
+    retriedTaskId:
+      retryOf === undefined ? undefined : entryTaskId(run.id, { ...task, number: retryOf }),
     retried: task.isRetried === true,
     executed: task.isExecuted === true,
     callbackFromWorker: true,

@@ -4,7 +4,7 @@ import type { JobProgress } from "../../../workflows/domain/interpreter.ts";
 import { Journal } from "../../../workflows/domain/journal.ts";
 import type { JournalView } from "../../../workflows/operations/run-journals.ts";
 import { allTasks } from "../domain/definition.ts";
-import { workflowStatus, type WorkflowStatus } from "../domain/execution.ts";
+import { workflowStatus, type ShownTask, type WorkflowStatus } from "../domain/execution.ts";
 import type { ShownExecution } from "../domain/failure.ts";
 import { knownDefinition } from "../domain/known-definition.ts";
 import { memberOf } from "../domain/references.ts";
@@ -12,7 +12,7 @@ import { shownWorkflow, shownWorkflowTask, type TaskDefs } from "../domain/shown
 import { readMemo, type Given, type Memo } from "./execution.ts";
 import { asPayload } from "./resolve.ts";
 import { unsealed } from "./secrets.ts";
-import { showTask, type ShownTask } from "./show-task.ts";
+import { showTask } from "./show-task.ts";
 import { TaskList } from "./task-list.ts";
 import { hasEnded, type Task } from "./task.ts";
 
@@ -50,26 +50,40 @@ export async function readShown(view: JournalView, taskDefs?: TaskDefs): Promise
   // Baton may have given the run up without its interpreter.
   for (const task of isOver ? tasks.open : []) if (!hasEnded(task)) task.status = "CANCELED";
   return {
-    ...{ id: view.id, workflow: view.workflow, version: view.workflowVersion ?? workflow.version ?? 1 },
+    ...{
+      id: view.id,
+      workflow: view.workflow,
+      version: view.workflowVersion ?? workflow.version ?? 1,
+    },
     ...{ parentId: view.parentId, correlationId: view.correlationId, status: workflowStatus(view) },
     reason: isOver ? (memo.status === undefined ? view.error?.message : memo.reason) : undefined,
     ...{ startedMs: view.startedAt.getTime(), endMs: view.finishedAt?.getTime() ?? 0 },
     priority: view.jobDefaults?.priority ?? 0,
     taskToDomain: given.taskToDomain ?? view.jobDefaults?.queues ?? {},
     input: asPayload(readJson(view.input ?? "{}")),
-    output: isOver ? asPayload(readJson(view.output ?? "{}")) : await tasks.ownOutput({ number: EARLIER_OUTPUT }),
+    output: isOver
+      ? asPayload(readJson(view.output ?? "{}"))
+      : await tasks.ownOutput({ number: EARLIER_OUTPUT }),
     ...{ variables: view.variables, memo, given, tasks, ...(taskDefs && { taskDefs }) },
-    jobs: new Map(view.entries.flatMap(({ head, job }) => (job && head.jobId ? [[head.jobId, job]] : []))),
+    jobs: new Map(
+      view.entries.flatMap(({ head, job }) => (job && head.jobId ? [[head.jobId, job]] : [])),
+    ),
   };
 }
 
-export async function showExecution(shown: Shown, listed: readonly Task[]): Promise<ShownExecution & { readonly tasks: readonly ShownTask[] }> {
+export async function showExecution(
+  shown: Shown,
+  listed: readonly Task[],
+): Promise<ShownExecution & { readonly tasks: readonly ShownTask[] }> {
   const { memo, startedMs, endMs } = shown;
   const plain = plainOf(shown);
   return {
     ownerApp: "",
     createTime: startedMs,
-    updateTime: listed.reduce((latest, task) => Math.max(latest, task.endMs ?? 0), Math.max(startedMs, endMs)),
+    updateTime: listed.reduce(
+      (latest, task) => Math.max(latest, task.endMs ?? 0),
+      Math.max(startedMs, endMs),
+    ),
     status: shown.status,
     endTime: endMs,
     workflowId: shown.id,
@@ -95,14 +109,22 @@ export async function showExecution(shown: Shown, listed: readonly Task[]): Prom
   };
 }
 
-export async function showTasks(shown: Shown, listed: readonly Task[]): Promise<readonly ShownTask[]> {
+export async function showTasks(
+  shown: Shown,
+  listed: readonly Task[],
+): Promise<readonly ShownTask[]> {
   const { tasks, jobs, taskDefs } = shown;
   const plain = plainOf(shown);
   const found: ShownTask[] = [];
   for (const task of listed) {
     const { reference: taskReferenceName, name, type, path } = task;
-    const own = path.length === 0 ? allTasks(tasks.workflow.tasks).find((one) => one.taskReferenceName === taskReferenceName) : await tasks.definitionAt(path);
-    const workflowTask = plain(shownWorkflowTask(own ?? { name, taskReferenceName, type }, taskDefs));
+    const own =
+      path.length === 0
+        ? allTasks(tasks.workflow.tasks).find((one) => one.taskReferenceName === taskReferenceName)
+        : await tasks.definitionAt(path);
+    const workflowTask = plain(
+      shownWorkflowTask(own ?? { name, taskReferenceName, type }, taskDefs),
+    );
     found.push(
       showTask(task, {
         ...{ run: shown, job: jobs.get(task.jobId ?? ""), workflowTask },

@@ -177,7 +177,10 @@ export class TaskList {
       const members = task.members?.flatMap((number) => this.numbered(number) ?? []);
       const outputs = await this.#outputs(members ?? (await this.membersOf(task)));
       const given = outputs.filter(([, output]) => Object.keys(output).length > 0);
-      return { ...Object.fromEntries(given.map(([one, output]) => [joinName(one, task), output])), ...own };
+      return {
+        ...Object.fromEntries(given.map(([one, output]) => [joinName(one, task), output])),
+        ...own,
+      };
     }
     if (task.type !== "DO_WHILE") return own;
     const isLastOver = task.status === "COMPLETED" || task.status.startsWith("FAILED");
@@ -185,7 +188,9 @@ export class TaskList {
     for (let number = (task.iteration ?? 0) - (isLastOver ? 0 : 1); number > 0; number -= 1) {
       const outputs = await this.#outputs(this.inIteration(task, number));
       if (outputs.length === 0) break;
-      iterations[number] = Object.fromEntries(outputs.map(([one, output]) => [one.reference, output]));
+      iterations[number] = Object.fromEntries(
+        outputs.map(([one, output]) => [one.reference, output]),
+      );
     }
     return { ...iterations, ...own };
   }

@@ -58,6 +58,8 @@ export interface Task extends EntryHead {
   /** Its job, its child run or its wait has been started. */
   hasWork?: boolean | undefined;
   jobId?: string | undefined;
+  /** Its worker gets the values of secrets. */
+  hasSecrets?: true | undefined;
   /** With `asyncComplete`: its job has ended, and it waits for an update. */
   isCalled?: boolean | undefined;
   domain?: string | undefined;
@@ -123,6 +125,11 @@ export function iterationOf(path: Path): number {
 export function shownReference({ reference, path }: Pick<Task, "reference" | "path">): string {
   const iteration = iterationOf(path);
   return iteration === 0 ? reference : `${reference}__${iteration}`;
+}
+
+/** With or without the number of its iteration. */
+export function isNamed(task: Task, reference: string): boolean {
+  return task.reference === reference || shownReference(task) === reference;
 }
 
 export function isInside(path: Path, outer: Path): boolean {

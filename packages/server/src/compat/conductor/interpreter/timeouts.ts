@@ -46,12 +46,18 @@ export async function checkTimeouts(execution: Execution): Promise<void> {
   for (const task of due.filter((one) => !hasEnded(one))) {
     const policy = await execution.policyOf(task, await execution.definitionOf(task));
     const job = jobs.get(task.jobId ?? "");
-    const [{ dueMs, reason } = { dueMs: undefined, reason: undefined }] = limitsOf(execution, task, policy, job);
+    const [{ dueMs, reason } = { dueMs: undefined, reason: undefined }] = limitsOf(
+      execution,
+      task,
+      policy,
+      job,
+    );
     if (reason === undefined || dueMs > host.nowMs) {
       execution.change(task, { checkMs: dueMs });
       continue;
     }
-    const output = job?.error?.code === "IN_PROGRESS" ? asObject(parseJson(job.error.stack)) : undefined;
+    const output =
+      job?.error?.code === "IN_PROGRESS" ? asObject(parseJson(job.error.stack)) : undefined;
     execution.stop(task, { status: "TIMED_OUT", reason, output });
     if (policy.timeoutPolicy !== "RETRY") throw new Failure(reason, "TIMED_OUT", task);
   }
@@ -97,15 +103,25 @@ function limitsOf(
   if (timeoutSeconds) {
     const fromMs = startMs ?? Math.max(nowMs, task.notBeforeMs ?? 0);
     const reason = `Task timed out after ${since(fromMs)} seconds. Timeout configured as ${timeoutSeconds} seconds. Timeout policy configured to ${policy}`;
-    limits.push({ dueMs: fromMs + timeoutSeconds * 1_000, reason: startMs === undefined ? undefined : reason });
+    limits.push({
+      dueMs: fromMs + timeoutSeconds * 1_000,
+      reason: startMs === undefined ? undefined : reason,
+    });
   }
   if (pollTimeoutSeconds && task.isPolled === true) {
-    const postponedMs = job?.error?.code === "IN_PROGRESS" ? job.leasedMs + reportedSeconds(job.error) * 1_000 : undefined;
+    const postponedMs =
+      job?.error?.code === "IN_PROGRESS"
+        ? job.leasedMs + reportedSeconds(job.error) * 1_000
+        : undefined;
     const waitsFromMs = postponedMs ?? task.notBeforeMs ?? task.scheduledMs;
-    const isWaiting = job?.state !== "running" && (startMs === undefined || postponedMs !== undefined);
+    const isWaiting =
+      job?.state !== "running" && (startMs === undefined || postponedMs !== undefined);
     const fromMs = isWaiting ? waitsFromMs : nowMs;
     const reason = `Task poll timed out after ${since(fromMs)} seconds. Poll timeout configured as ${pollTimeoutSeconds} seconds. Timeout policy configured to ${policy}`;
-    limits.push({ dueMs: fromMs + pollTimeoutSeconds * 1_000, reason: isWaiting ? reason : undefined });
+    limits.push({
+      dueMs: fromMs + pollTimeoutSeconds * 1_000,
+      reason: isWaiting ? reason : undefined,
+    });
   }
   return limits.toSorted((left, right) => left.dueMs - right.dueMs);
 }

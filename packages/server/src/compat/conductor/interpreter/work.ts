@@ -1,5 +1,6 @@
 /** Starts the work of scheduled tasks, and takes its results. */
 import { checkName, checkWorkName } from "../../../base/names.ts";
+import { mayNameSecrets } from "../../../base/secret-text.ts";
 import { DEFAULT_QUEUE, EVENT_TASK } from "../../../engine/domain/new-job.ts";
 import type { JobTarget } from "../../../engine/domain/job-target.ts";
 import { handed } from "../../../workflows/domain/decider/wait.ts";
@@ -50,7 +51,12 @@ export async function startWork(execution: Execution, task: Task): Promise<boole
   else if (task.type === "SUB_WORKFLOW") await startSubWorkflow(execution, task);
   else if (task.type === "START_WORKFLOW") await startWorkflow(execution, task);
   else if (task.type === "WAIT" || task.type === "HUMAN") await startWait(execution, task);
-  else await startCall(execution, task, isScript(task.type) || task.type === "EVENT" ? undefined : delayMs);
+  else
+    await startCall(
+      execution,
+      task,
+      isScript(task.type) || task.type === "EVENT" ? undefined : delayMs,
+    );
   if (!hasEnded(task)) watchTime(execution, task, await execution.policyOf(task, definition));
   return hasEnded(task);
 }
@@ -67,7 +73,8 @@ async function startPolled(
   const input = jobInput(execution, await execution.tasks.input(task));
   const problem = checkWorkName("name", name) ?? checkName("taskToDomain", domain ?? DEFAULT_QUEUE);
   const reason = problem?.message ?? sizeProblem(execution, input);
-  if (reason !== undefined) return execution.end(task, { status: "FAILED_WITH_TERMINAL_ERROR", reason });
+  if (reason !== undefined)
+    return execution.end(task, { status: "FAILED_WITH_TERMINAL_ERROR", reason });
   const policy = await execution.policyOf(task, definition);
   const responseSeconds = responseSecondsOf(policy);
   const { retryCount } = definition;
@@ -76,13 +83,25 @@ async function startPolled(
       ? { maxAttempts: typeof retryCount === "number" ? attemptsOf(retryCount) : undefined }
       : { ...ONE_ATTEMPT, heartbeatTimeoutMs: limitedMs(responseSeconds) };
   const job = { ...options, task: name, input, queue: domain, priority: task.priority };
-  const tags = task.fork && checkName("tag", task.reference) === undefined ? [task.reference] : undefined;
+  const tags =
+    task.fork && checkName("tag", task.reference) === undefined ? [task.reference] : undefined;
   const jobId = host.startJob(execution.placeOf(task), { ...job, tags }, delayMs);
-  execution.change(task, { jobId, responseSeconds, domain: domain === DEFAULT_QUEUE ? undefined : domain });
+  execution.change(task, {
+    jobId,
+    responseSeconds,
+    hasSecrets: mayNameSecrets(input) || undefined,
+    domain: domain === DEFAULT_QUEUE ? undefined : domain,
+  });
 }
 
 /** Retries are tasks, and timeouts.ts watches the time. A worker that polls cannot be told to stop. */
-const ONE_ATTEMPT = { maxAttempts: 1, attemptTimeoutMs: 0, queueTimeoutMs: 0, deadlineMs: 0, cancelGraceMs: 0 };
+const ONE_ATTEMPT = {
+  maxAttempts: 1,
+  attemptTimeoutMs: 0,
+  queueTimeoutMs: 0,
+  deadlineMs: 0,
+  cancelGraceMs: 0,
+};
 
 function sizeProblem({ host }: Execution, input: string): string | undefined {
   const bytes = Buffer.byteLength(input);
@@ -91,27 +110,40 @@ function sizeProblem({ host }: Execution, input: string): string | undefined {
 }
 
 /** Of several domains the first one counts that has a worker, else the last one. */
-async function domainOf({ taskToDomain, host }: Execution, name: string): Promise<string | undefined> {
+async function domainOf(
+  { taskToDomain, host }: Execution,
+  name: string,
+): Promise<string | undefined> {
   const domains = memberOf(taskToDomain, [name]) ?? taskToDomain["*"];
   if (typeof domains !== "string" || domains.trim() === "") return undefined;
   const queues = domains.split(",").map(queueOf);
   for (const queue of queues.slice(0, -1)) {
     const isName = queue !== DEFAULT_QUEUE && checkName("queue", queue) === undefined;
-    if (isName && checkWorkName("name", name) === undefined && (await host.isServed(name, queue))) return queue;
+    if (isName && checkWorkName("name", name) === undefined && (await host.isServed(name, queue)))
+      return queue;
   }
   return queues.at(-1);
 }
 
-async function startCall(execution: Execution, task: Task, delayMs: number | undefined): Promise<void> {
+async function startCall(
+  execution: Execution,
+  task: Task,
+  delayMs: number | undefined,
+): Promise<void> {
   const input = await execution.tasks.input(task);
   const call = callOf(execution, task, input);
   if ("status" in call) return execution.end(task, call);
   const reason = sizeProblem(execution, JSON.stringify(call.input));
-  if (reason !== undefined) return execution.end(task, { status: "FAILED_WITH_TERMINAL_ERROR", reason });
+  if (reason !== undefined)
+    return execution.end(task, { status: "FAILED_WITH_TERMINAL_ERROR", reason });
   const jobId = startSystemJob(execution, execution.placeOf(task), call, delayMs);
   if (task.type !== "EVENT") return execution.change(task, { jobId });
   const startMs = execution.host.nowMs;
-  execution.change(task, { jobId, startMs, status: "IN_PROGRESS" }, { output: asObject(call.input) });
+  execution.change(
+    task,
+    { jobId, startMs, status: "IN_PROGRESS" },
+    { output: asObject(call.input) },
+  );
 }
 
 function callOf(execution: Execution, task: Task, input: Payload): SystemJob | TaskEnd {
@@ -134,13 +166,20 @@ async function startWait(execution: Execution, task: Task): Promise<void> {
   const { host } = execution;
   execution.change(task, { status: "IN_PROGRESS", startMs: task.startMs ?? host.nowMs });
   const signal = handed(host, task.reference);
-  if (signal !== undefined) return execution.end(task, { status: "COMPLETED", output: asObject(signal.payload) });
+  if (signal !== undefined)
+    return execution.end(task, { status: "COMPLETED", output: asObject(signal.payload) });
   if (task.type === "HUMAN") return;
   const { duration, until } = await execution.tasks.input(task);
-  const given = Object.entries({ duration, until }).filter(([, value]) => looseText(value ?? "").trim() !== "");
+  const given = Object.entries({ duration, until }).filter(
+    ([, value]) => looseText(value ?? "").trim() !== "",
+  );
   if (given.length === 0) return execution.change(task, { callbackSeconds: FOR_EVER_SECONDS });
-  const dueMs = given.length > 1 ? "Both 'duration' and 'until' specified. Please provide only one input" : endOf(Object.fromEntries(given), host.nowMs);
-  if (typeof dueMs === "string") return execution.end(task, { status: "FAILED_WITH_TERMINAL_ERROR", reason: dueMs });
+  const dueMs =
+    given.length > 1
+      ? "Both 'duration' and 'until' specified. Please provide only one input"
+      : endOf(Object.fromEntries(given), host.nowMs);
+  if (typeof dueMs === "string")
+    return execution.end(task, { status: "FAILED_WITH_TERMINAL_ERROR", reason: dueMs });
   const callbackSeconds = Math.max(0, Math.round((dueMs - host.nowMs) / 1_000));
   execution.change(task, { dueMs: task.dueMs ?? dueMs, callbackSeconds });
 }
@@ -148,10 +187,9 @@ async function startWait(execution: Execution, task: Task): Promise<void> {
 /** @returns the reason, if there is none */
 function endOf(given: Payload, nowMs: number): number | string {
   try {
-    const dueMs = Date.parse(waitEnd(given, nowMs));
-    return Number.isNaN(dueMs) ? "Invalid/Unsupported Wait Until format." : dueMs;
+    return Date.parse(waitEnd(given, nowMs));
   } catch (error) {
-    if (error instanceof StepProblem || error instanceof RangeError) return error.message;
+    if (error instanceof StepProblem) return error.message;
     throw error;
   }
 }
@@ -165,7 +203,8 @@ function mock(execution: Execution, task: Task): boolean {
   const name = mocks.has(shownReference(task)) ? shownReference(task) : task.reference;
   const used = new Map(Object.entries(memo.mocked ?? {}));
   const list = mocks.get(name) ?? [];
-  const found = list[used.get(name) ?? 0] ?? (name === shownReference(task) ? undefined : list.at(-1));
+  const found =
+    list[used.get(name) ?? 0] ?? (name === shownReference(task) ? undefined : list.at(-1));
   const status = MOCKED.find((one) => one === found?.status);
   if (found === undefined || status === undefined) return task.isPolled === true;
   memo.mocked = Object.fromEntries(used.set(name, (used.get(name) ?? 0) + 1));
@@ -180,10 +219,18 @@ export async function workEnded(execution: Execution, ended: Ended): Promise<voi
   if (task === undefined) return void scriptEnded(execution, ended);
   if (hasEnded(task)) return;
   if (task.child !== undefined) return childEnded(execution, task, ended);
-  const end = task.isPolled === true ? await polledEnd(execution, task, ended) : callEnd(task, ended);
-  const isAsync = !task.isPolled && end.status === "COMPLETED" && (await execution.tasks.input(task))["asyncComplete"] === true;
+  const end =
+    task.isPolled === true ? await polledEnd(execution, task, ended) : callEnd(task, ended);
+  const isAsync =
+    !task.isPolled &&
+    end.status === "COMPLETED" &&
+    (await execution.tasks.input(task))["asyncComplete"] === true;
   if (isAsync && !isScript(task.type)) {
-    execution.change(task, { status: "IN_PROGRESS", isCalled: true }, end.output && { output: end.output });
+    execution.change(
+      task,
+      { status: "IN_PROGRESS", isCalled: true },
+      end.output && { output: end.output },
+    );
     return;
   }
   if (task.isPolled === true) task.callbackSeconds = undefined;
@@ -193,24 +240,37 @@ export async function workEnded(execution: Execution, ended: Ended): Promise<voi
 function callEnd({ type }: Task, { state, result, error }: Ended): TaskEnd {
   if (state === "cancelled") return { status: "CANCELED" };
   if (isScript(type) || type === "HTTP") {
-    return systemEnd(type, error === undefined || state === "succeeded" ? { result: parseJson(result) ?? null } : { error });
+    return systemEnd(
+      type,
+      error === undefined || state === "succeeded"
+        ? { result: parseJson(result) ?? null }
+        : { error },
+    );
   }
   if (state !== "succeeded") return { status: "FAILED", reason: error?.message };
   return { status: "COMPLETED", ...(type !== "EVENT" && { output: asObject(parseJson(result)) }) };
 }
 
-async function polledEnd(execution: Execution, task: Task, { state, result, error }: Ended): Promise<TaskEnd> {
+async function polledEnd(
+  execution: Execution,
+  task: Task,
+  { state, result, error }: Ended,
+): Promise<TaskEnd> {
   if (state === "succeeded") return { status: "COMPLETED", output: asObject(parseJson(result)) };
   const code = state === "cancelled" ? "CANCELED" : error?.code;
   const reason = error && reportedReason(error);
   // An attempt that failed has no result: its output is kept with its error.
-  const output = error?.stack?.startsWith("{") === true ? asObject(parseJson(error.stack)) : undefined;
+  const output =
+    error?.stack?.startsWith("{") === true ? asObject(parseJson(error.stack)) : undefined;
   if (code === "FAILED" || code === "FAILED_WITH_TERMINAL_ERROR" || code === "CANCELED") {
     return { status: code, reason, output };
   }
   if (code === "heartbeat_timed_out" && task.responseSeconds) {
     const names = `the taskId: ${execution.idOf(task)} with Task Definition: ${task.name}`;
-    return { status: "TIMED_OUT", reason: `responseTimeout: ${task.responseSeconds} exceeded for ${names}` };
+    return {
+      status: "TIMED_OUT",
+      reason: `responseTimeout: ${task.responseSeconds} exceeded for ${names}`,
+    };
   }
   if (TIMEOUTS.has(code)) return { status: "TIMED_OUT", reason };
   const isFatal = (await execution.host.jobEnd(task.jobId ?? ""))?.isFatal === true;

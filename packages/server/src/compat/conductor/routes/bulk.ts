@@ -5,7 +5,7 @@ import type { HttpApp } from "../../../api/http/app.ts";
 import type { Operations } from "../../../app/operations.ts";
 import { AppError } from "../../../base/errors.ts";
 import { messageOf, read } from "./conductor-error.ts";
-import { restart, resume, retry, terminate } from "./executions.ts";
+import { restart, resume, retry, terminate } from "./recovery.ts";
 import { bulkResponse } from "./metadata.ts";
 
 const hide = { schema: { hide: true } } as const;
@@ -28,7 +28,7 @@ const CHANGES: readonly (readonly ["PUT" | "POST", string, Change])[] = [
     (operations, id, { useLatestDefinitions }) =>
       restart(operations, id, useLatestDefinitions === "true"),
   ],
-  ["POST", "retry", retry],
+  ["POST", "retry", (operations, id) => retry(operations, id)],
   ["POST", "terminate", (operations, id, { reason }) => terminate(operations, id, reason)],
 ];
 

@@ -7,8 +7,6 @@ import type { Operations } from "../../../app/operations.ts";
 import { AppError } from "../../../base/errors.ts";
 import { isUuid } from "../../../base/job-id.ts";
 import { checkName } from "../../../base/names.ts";
-import { refuse } from "../../../base/pages.ts";
-import { checkRunOptions } from "../../../engine/domain/check-spec.ts";
 import { DEFAULT_QUEUE } from "../../../engine/domain/new-job.ts";
 import type { RunRequest, RunTarget } from "../../../workflows/domain/run-request.ts";
 import type { RunSummary, RunView } from "../../../workflows/domain/run-view.ts";
@@ -17,15 +15,23 @@ import { queueOf } from "../domain/domains.ts";
 import { outputOf, workflowStatus } from "../domain/execution.ts";
 import { option, Payload } from "../domain/json-schemas.ts";
 import { knownDefinition } from "../domain/known-definition.ts";
-import { parseTaskId } from "../domain/task-id.ts";
+import type { Command } from "../interpreter/commands.ts";
+import type { Given } from "../interpreter/execution.ts";
 import { invalid, read } from "./conductor-error.ts";
 import { translated } from "./metadata.ts";
 import { readExecution } from "./read-execution.ts";
+import {
+  hasJournal,
+  rerun,
+  RerunRequest,
+  restart,
+  resume,
+  retry,
+  stepOf,
+  terminate,
+} from "./recovery.ts";
 
 const hide = { schema: { hide: true } } as const;
-
-/** How long the answer to a termination waits for what runs. */
-const END_MS_MAX = 2_000;
 
 const flag = z.enum(["true", "false"]).optional();
 const Priority = option(z.coerce.number().pipe(z.int().min(0).max(99)));
@@ -47,12 +53,8 @@ const StartQuery = z.object({
   priority: Priority.optional(),
 });
 const RestartQuery = z.object({ useLatestDefinitions: flag });
-const RerunRequest = z.object({
-  workflowInput: Payload.nullish(),
-  reRunFromTaskId: z.string().nullish(),
-  taskInput: Payload.nullish(),
-  correlationId: z.string().nullish(),
-});
+const RetryQuery = z.object({ resumeSubworkflowTasks: flag });
+const SkipRequest = z.object({ taskInput: Payload.nullish(), taskOutput: Payload.nullish() });
 const Id = z.object({ id: z.string() });
 const Named = z.object({ name: z.string() });
 const Skipped = z.object({ id: z.string(), reference: z.string() });
@@ -105,13 +107,26 @@ export function executionRoutes(app: HttpApp): void {
     await request.operations.runGet(runOf(request));
     return reply.send();
   });
-  app.put("/workflow/:id/skiptask/:reference", hide, async ({ operations, params }, reply) => {
-    const { id, reference } = read(Skipped, params);
-    await operations.runSkip(id, stepOf(await operations.runGet(id), reference));
-    return reply.send();
-  });
+  app.put(
+    "/workflow/:id/skiptask/:reference",
+    hide,
+    async ({ operations, params, body }, reply) => {
+      const { id, reference } = read(Skipped, params);
+      const { taskInput, taskOutput } = read(SkipRequest, body ?? {});
+      const command: Command = {
+        kind: "skip",
+        reference,
+        input: taskInput ?? {},
+        output: taskOutput ?? {},
+      };
+      if (await hasJournal(operations, id)) await operations.runCommand(id, command);
+      else await operations.runSkip(id, stepOf(await operations.runGet(id), reference));
+      return reply.send();
+    },
+  );
   app.post("/workflow/:id/retry", hide, async (request, reply) => {
-    await retry(request.operations, runOf(request));
+    const isInChild = read(RetryQuery, request.query).resumeSubworkflowTasks === "true";
+    await retry(request.operations, runOf(request), isInChild);
     return reply.code(204).send();
   });
   app.post("/workflow/:id/resetcallbacks", hide, async (request, reply) => {
@@ -129,18 +144,7 @@ export function executionRoutes(app: HttpApp): void {
   app.post("/workflow/:id/rerun", hide, async (request, reply) => {
     const { operations, body } = request;
     const id = runOf(request);
-    const { workflowInput, reRunFromTaskId, taskInput, ...more } = read(RerunRequest, body ?? {});
-    await requireEnded(operations, id);
-    if (typeof reRunFromTaskId === "string" && reRunFromTaskId !== "") {
-      const step = await stepOfTask(operations, id, reRunFromTaskId);
-      const input = taskInput ? JSON.stringify(taskInput) : undefined;
-      await operations.runRerun(id, step, input);
-    } else {
-      const input = workflowInput ? JSON.stringify(workflowInput) : undefined;
-      const options = { correlationId: more.correlationId ?? undefined };
-      refuse(checkRunOptions(options));
-      await operations.runRestart(id, input, options);
-    }
+    await rerun(operations, id, read(RerunRequest, body ?? {}));
     return reply.type("text/plain").send(id);
   });
 }
@@ -148,7 +152,7 @@ export function executionRoutes(app: HttpApp): void {
 /** @returns the id of the execution */
 export async function startExecution(
   operations: Operations,
-  request: StartRequest & Pick<RunRequest, "depth">,
+  request: StartRequest & Pick<RunRequest, "depth"> & Pick<Given, "test">,
 ): Promise<string> {
   const { correlationId, taskToDomain, idempotencyKey, idempotencyStrategy } = request;
   const priority = request.priority ?? 0;
@@ -163,6 +167,7 @@ export async function startExecution(
     input: JSON.stringify({ ...inputTemplate, ...request.input }),
     ...(typeof correlationId === "string" && { correlationId }),
     depth: request.depth,
+    given: { ...(queues.length > 0 && { taskToDomain }), test: request.test },
     ...(Object.keys(jobDefaults).length > 0 && { jobDefaults }),
     ...(typeof idempotencyKey === "string" && idempotencyKey !== "" && { idempotencyKey }),
   });
@@ -256,93 +261,4 @@ export async function inputTemplateOf(
 
 function templateOf(origin: unknown): Readonly<Record<string, unknown>> {
   return knownDefinition(origin)?.workflow.inputTemplate ?? {};
-}
-
-const NOT_RETRYABLE =
-  "There are no retryable tasks! Use restart if you want to attempt entire workflow execution again.";
-
-/** @throws AppError run_not_found (also while it runs, as in Conductor), change_refused */
-export async function retry(operations: Operations, id: string): Promise<void> {
-  const status = workflowStatus(await operations.runGet(id));
-  if (status === "RUNNING" || status === "PAUSED") {
-    throw new AppError("run_not_found", `Workflow is still running.  status=${status}`);
-  }
-  if (status === "COMPLETED") {
-    throw new AppError("change_refused", NOT_RETRYABLE);
-  }
-  await operations.runRetry(id);
-}
-
-/** @throws AppError run_not_found, change_refused */
-export async function resume(operations: Operations, id: string): Promise<void> {
-  const status = workflowStatus(await operations.runGet(id));
-  if (status !== "PAUSED") {
-    const message = `The workflow ${id} is not PAUSED so cannot resume. Current status is ${status}`;
-    throw new AppError("change_refused", message, { runId: id });
-  }
-  await operations.runResume(id);
-}
-
-/** @param isLatest with the latest version of its workflow */
-export async function restart(
-  operations: Operations,
-  id: string,
-  isLatest: boolean,
-): Promise<void> {
-  const { state, origin } = await requireEnded(operations, id);
-  if (state === "succeeded" && knownDefinition(origin)?.workflow.restartable === false) {
-    // Conductor answers 404, too.
-    throw new AppError("run_not_found", `Workflow ${id} has completed and is non-restartable.`, {
-      runId: id,
-    });
-  }
-  await operations.runRestart(id, undefined, { isLatest });
-}
-
-export async function terminate(
-  operations: Operations,
-  id: string,
-  reason: string | undefined,
-): Promise<void> {
-  try {
-    await operations.runCancel(id, reason);
-    await untilEnded(operations, id);
-  } catch (error) {
-    if (!(error instanceof AppError) || error.code !== "run_finished") throw error;
-    const { state } = await operations.runGet(id);
-    if (state !== "succeeded") return;
-    throw new AppError("run_finished", "Cannot terminate a COMPLETED workflow.", { runId: id });
-  }
-}
-
-/** Clients look at once whether it is over; what runs elsewhere may take longer to stop. */
-async function untilEnded(operations: Operations, id: string): Promise<void> {
-  const late = AbortSignal.timeout(END_MS_MAX);
-  try {
-    for await (const { state } of operations.watchRun(id, late)) if (state !== "running") return;
-  } catch (error) {
-    if (!late.aborted) throw error;
-  }
-}
-
-async function requireEnded(operations: Operations, id: string): Promise<RunView> {
-  const run = await operations.runGet(id);
-  if (run.state !== "running") return run;
-  const message = `Workflow ${id} is ${workflowStatus(run)}: it must have ended first.`;
-  throw new AppError("change_refused", message, { runId: id });
-}
-
-/** The step of a reference name. */
-export function stepOf({ origin }: RunView, reference: string): string {
-  return knownDefinition(origin)?.names.get(reference) ?? reference;
-}
-
-/** @throws AppError invalid_argument */
-async function stepOfTask(operations: Operations, runId: string, taskId: string): Promise<string> {
-  const place = parseTaskId(taskId);
-  if (place?.kind === "step") return stepOf(await operations.runGet(runId), place.reference);
-  const work = await operations.runWorkList(runId);
-  const found = work.find(({ id }) => id === place?.jobId);
-  if (found !== undefined) return found.step;
-  throw new AppError("invalid_argument", `Task ${taskId} not found`, { taskId });
 }

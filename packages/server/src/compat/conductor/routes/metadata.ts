@@ -16,9 +16,9 @@ import {
   typeOf,
 } from "../domain/definition.ts";
 import { knownDefinition } from "../domain/known-definition.ts";
+import { outlineWorkflow } from "../domain/outline.ts";
 import { shownTaskDef, shownWorkflow } from "../domain/shown-definition.ts";
 import { jobOptionsOf, limitsOf, WITHOUT_DEFINITION } from "../domain/task-definition.ts";
-import { translateWorkflow } from "../domain/translate-workflow.ts";
 import { invalid, read } from "./conductor-error.ts";
 
 const hide = { schema: { hide: true } } as const;
@@ -95,14 +95,14 @@ export function metadataRoutes(app: HttpApp): void {
   app.post("/metadata/taskdefs", hide, async ({ operations, body }, reply) => {
     const audit = { createTime: Date.now(), updateTime: 0, createdBy: "" };
     const tasks = read(z.array(z.unknown()), body).map((one) => toTask(one, audit));
-    await putTasks(operations, tasks);
+    for (const task of tasks) await operations.taskPut(task);
     return reply.send();
   });
   app.put("/metadata/taskdefs", hide, async ({ operations, body }, reply) => {
     const before = await requireOrigin(operations, read(Named, body).name);
     const createTime = "createTime" in before ? before.createTime : 0;
     const audit = { createTime, updateTime: Date.now(), createdBy: "", updatedBy: "" };
-    await putTasks(operations, [toTask(body, audit)]);
+    await operations.taskPut(toTask(body, audit));
     return reply.send();
   });
   app.get("/metadata/taskdefs", hide, async ({ operations }) =>
@@ -115,44 +115,9 @@ export function metadataRoutes(app: HttpApp): void {
     const { name } = read(Named, params);
     await requireOrigin(operations, name);
     // Jobs name their task as long as they are kept.
-    await putTasks(operations, [{ name, ...WITHOUT_DEFINITION }]);
+    await operations.taskPut({ name, ...WITHOUT_DEFINITION });
     return reply.send();
   });
-}
-
-/** Keeps definitions of tasks. Workflows contain parts of them, so those that name them are translated again. */
-async function putTasks(operations: Operations, tasks: readonly TaskDefinition[]): Promise<void> {
-  for (const task of tasks) await operations.taskPut(task);
-  const members = tasks.map(({ name }) => `"name":${JSON.stringify(name)}`);
-  for (const { version, definition } of (await unlessRefused(() => allVersions(operations))) ??
-    []) {
-    if (definition.dialect !== "conductor") continue;
-    // The text also has the tasks of workflows inside of this one. A false match changes nothing.
-    const text = JSON.stringify(definition.origin ?? null);
-    if (!members.some((member) => text.includes(member))) continue;
-    await unlessRefused(async () =>
-      operations.workflowPut(await translated(operations, definition.origin), {
-        version,
-        isSameOriginOnly: true,
-      }),
-    );
-  }
-}
-
-/** A workflow stays as it is when the caller may not change it, another call just did, or it would not be valid. */
-async function unlessRefused<Result>(call: () => Promise<Result>): Promise<Result | undefined> {
-  try {
-    return await call();
-  } catch (error) {
-    const refusals = [
-      "permission_denied",
-      "change_refused",
-      "invalid_argument",
-      "invalid_workflow",
-    ];
-    if (error instanceof AppError && refusals.includes(error.code)) return undefined;
-    throw error;
-  }
 }
 
 /** The workflow that a definition of Conductor is here. @throws AppError invalid_argument */
@@ -161,7 +126,11 @@ function translate(
   taskDefs?: ReadonlyMap<string, ConductorTaskDef>,
 ): WorkflowDefinition {
   const given = read(ConductorWorkflow, body);
-  const result = translateWorkflow(given, body, taskDefs);
+  const result = outlineWorkflow(
+    given,
+    body,
+    taskDefs && ((name) => taskDefs.get(name)?.inputTemplate),
+  );
   if (result.kind === "problems") throw invalid(result.problems);
   return result.definition;
 }

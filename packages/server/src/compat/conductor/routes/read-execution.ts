@@ -5,12 +5,14 @@ import { readJson } from "../../../base/json/exact-json.ts";
 import { LIST_LIMIT_MAX } from "../../../base/limits.ts";
 import type { AttemptView, JobView } from "../../../engine/domain/views/job-view.ts";
 import type { RunView } from "../../../workflows/domain/run-view.ts";
+import { readTask as readDefinedTask } from "../domain/definition.ts";
 import {
   executionOf,
   outputOf,
   workflowStatus,
   type Execution,
   type ExecutedTask,
+  type ShownTask,
 } from "../domain/execution.ts";
 import type { ShownExecution } from "../domain/failure.ts";
 import { isBranch } from "../domain/forked-tasks.ts";
@@ -24,7 +26,9 @@ import {
 } from "../domain/shown-definition.ts";
 import { asObject } from "../domain/system-output.ts";
 import { withTemplate } from "../domain/task-definition.ts";
-import { parseTaskId } from "../domain/task-id.ts";
+import { entryTaskId, parseTaskId, type TaskPlace } from "../domain/task-id.ts";
+import { readShown, showExecution, showTasks, type Shown } from "../interpreter/show.ts";
+import { isNamed, isTask, type Task } from "../interpreter/task.ts";
 
 /** Jobs with several attempts, and child runs, that are looked at one by one. */
 const SINGLE_READS_MAX = 200;
@@ -54,6 +58,8 @@ export async function readExecution(
   hasTasks: boolean,
   payloadCharactersMax = Number.POSITIVE_INFINITY,
 ): Promise<ShownExecution> {
+  const shown = await readJournal(operations, id, hasTasks);
+  if (shown !== undefined) return showExecution(shown, hasTasks ? [...shown.tasks.all] : []);
   const run = await operations.runGet(id);
   const [{ tasks, output }, taskDefs] = await Promise.all([
     hasTasks
@@ -113,6 +119,8 @@ function reasonOf(
 
 /** The tasks of an execution, as Conductor shows them. @throws AppError run_not_found */
 export async function readTasks(operations: Operations, id: string): Promise<readonly ShownTask[]> {
+  const shown = await readJournal(operations, id, true);
+  if (shown !== undefined) return showTasks(shown, [...shown.tasks.all]);
   const run = await operations.runGet(id);
   const [{ tasks }, taskDefs] = await Promise.all([
     readFacts(operations, run, Number.POSITIVE_INFINITY),
@@ -122,16 +130,62 @@ export async function readTasks(operations: Operations, id: string): Promise<rea
 }
 
 /** One task of an execution. @throws AppError step_not_found */
-export async function readTask(operations: Operations, taskId: string): Promise<object> {
+export async function readTask(operations: Operations, taskId: string): Promise<ShownTask> {
   const place = parseTaskId(taskId);
   const runId = place?.kind === "job" ? (await operations.jobGet(place.jobId)).runId : place?.runId;
-  const tasks = runId === undefined ? [] : await readTasks(operations, runId);
-  // A task that was put off has another id by now.
   const task =
+    place === undefined || runId === undefined
+      ? undefined
+      : await findTask(operations, runId, place, taskId).catch(unlessGone);
+  if (task) return task;
+  throw taskNotFound(taskId);
+}
+
+export function taskNotFound(taskId: string): AppError {
+  return new AppError("step_not_found", `Task not found for taskId: ${taskId}`, { taskId });
+}
+
+async function findTask(
+  operations: Operations,
+  runId: string,
+  place: TaskPlace,
+  taskId: string,
+): Promise<ShownTask | undefined> {
+  const shown = await readJournal(operations, runId, true);
+  if (shown !== undefined) {
+    const task = [...shown.tasks.all].findLast((one) => {
+      if (place.kind === "entry") return entryTaskId(runId, one) === taskId;
+      return place.kind === "job" ? one.jobId === place.jobId : isNamed(one, place.reference);
+    });
+    return task && (await showTasks(shown, [task]))[0];
+  }
+  const tasks = await readTasks(operations, runId);
+  // A task that was put off has another id by now.
+  return (
     tasks.find((one) => one.taskId === taskId) ??
-    tasks.findLast((one) => place?.kind === "job" && one.taskId.startsWith(`${place.jobId}.`));
-  if (task !== undefined) return task;
-  throw new AppError("step_not_found", `Task not found for taskId: ${taskId}`, { taskId });
+    tasks.findLast((one) => place.kind === "job" && one.taskId.startsWith(`${place.jobId}.`))
+  );
+}
+
+/** The tasks of an execution without their payloads, in the order of `seq`. None for a run that is gone or has no journal. */
+export async function headsOf(operations: Operations, id: string): Promise<readonly Task[]> {
+  const view = await operations.journalGet(id, "heads").catch(unlessGone);
+  const tasks = (view?.entries ?? []).map(({ head }) => head).filter(isTask);
+  return tasks.toSorted((left, right) => left.seq - right.seq);
+}
+
+function unlessGone(error: unknown): undefined {
+  if (!(error instanceof AppError) || error.code !== "run_not_found") throw error;
+}
+
+/** @returns undefined for a run without a journal @throws AppError run_not_found */
+async function readJournal(
+  operations: Operations,
+  id: string,
+  hasTasks: boolean,
+): Promise<Shown | undefined> {
+  const view = await operations.journalGet(id, hasTasks ? "payloads" : "none");
+  return view && readShown(view, await readTaskDefs(operations));
 }
 
 async function readFacts(
@@ -169,7 +223,13 @@ async function readFacts(
     children.set(id, child);
     left -= child.input.length + (child.output?.length ?? 0);
     if (isBranch(child.origin)) {
-      branches.set(id, (await readFacts(operations, child, left)).tasks);
+      const shown = await readJournal(operations, id, true);
+      const own = shown && (await showTasks(shown, [...shown.tasks.all]));
+      const tasks = own?.map((task) => ({
+        ...task,
+        workflowTask: readDefinedTask(task.workflowTask),
+      }));
+      branches.set(id, tasks ?? (await readFacts(operations, child, left)).tasks);
     }
   }
   return executionOf({ run, work, jobs, attempts, children, branches });
@@ -188,10 +248,6 @@ async function readTaskDefs(operations: Operations): Promise<TaskDefs> {
     };
     return shownTaskDef(known.get(name) ?? none);
   };
-}
-
-export interface ShownTask extends Omit<ExecutedTask, "workflowTask"> {
-  readonly workflowTask: object | undefined;
 }
 
 function shownTask(

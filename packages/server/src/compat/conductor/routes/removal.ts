@@ -5,7 +5,7 @@ import type { HttpApp } from "../../../api/http/app.ts";
 import type { Operations } from "../../../app/operations.ts";
 import { inBulk } from "./bulk.ts";
 import { read } from "./conductor-error.ts";
-import { terminate } from "./executions.ts";
+import { terminate } from "./recovery.ts";
 
 const hide = { schema: { hide: true } } as const;
 const Id = z.object({ id: z.string() });

@@ -7,9 +7,9 @@ import { JOB_STATES } from "../../../engine/domain/job.ts";
 import { SYSTEM_QUEUE } from "../../../engine/domain/new-job.ts";
 import type { JobView } from "../../../engine/domain/views/job-view.ts";
 import { taskOfJob, type ExecutedTask } from "../domain/execution.ts";
-import { parseTaskId } from "../domain/task-id.ts";
+import { entryTaskId, parseTaskId, type TaskPlace } from "../domain/task-id.ts";
 import { read } from "./conductor-error.ts";
-import { readExecution, readTask } from "./read-execution.ts";
+import { headsOf, readExecution, readTask } from "./read-execution.ts";
 import { comparing, conditionsOf, fulfils, onlyValue, PageQuery } from "./search-query.ts";
 import { findExecutions, HITS_MAX, runsById, SHOWN_MAX, summaries } from "./search.ts";
 import { summaryText } from "./summary-text.ts";
@@ -60,7 +60,7 @@ export async function findTasks(
   const workflowType = only("workflowType");
   const work =
     workflowId !== undefined && isUuid(workflowId) ? await operations.runWorkList(workflowId) : [];
-  const place = taskId === undefined ? undefined : parseTaskId(taskId);
+  const place = taskId === undefined ? undefined : await jobOfTask(operations, taskId);
   if (
     (taskId !== undefined && place?.kind !== "job") ||
     (workflowId !== undefined && work.length === 0)
@@ -92,13 +92,22 @@ export async function findTasks(
       const { runId: id, queue } = job;
       if (id === undefined || queue === SYSTEM_QUEUE || runs?.has(id) === false) continue;
       const task = taskOfJob(job);
-      if (fulfils({ ...task, workflowId: id }, conditions))
+      if (fulfils({ ...task, workflowId: id, taskId: taskId ?? task.taskId }, conditions))
         found.push({ job, workflowId: id, task });
     }
     cursor = page.nextCursor;
   } while (cursor !== undefined && found.length < HITS_MAX);
   const order = comparing(sort);
   return found.toSorted((left, right) => order(left.task, right.task));
+}
+
+async function jobOfTask(operations: Operations, taskId: string): Promise<TaskPlace | undefined> {
+  const place = parseTaskId(taskId);
+  if (place?.kind !== "entry") return place;
+  const jobId = (await headsOf(operations, place.runId)).find(
+    (task) => entryTaskId(place.runId, task) === taskId,
+  )?.jobId;
+  return jobId === undefined ? undefined : { kind: "job", jobId, attempt: 0 };
 }
 
 /** The same tasks whole. */
@@ -114,6 +123,10 @@ async function taskSummaries(
   found: readonly FoundTask[],
 ): Promise<readonly object[]> {
   const runs = await runsById(operations, [...new Set(found.map(({ workflowId }) => workflowId))]);
+  const ids = new Map<string | undefined, string>();
+  for (const id of runs.keys()) {
+    for (const task of await headsOf(operations, id)) ids.set(task.jobId, entryTaskId(id, task));
+  }
   return found.map(({ task, workflowId, job }) => {
     const { startTime, endTime, scheduledTime, updateTime, domain } = task;
     const run = runs.get(workflowId);
@@ -135,7 +148,7 @@ async function taskSummaries(
       taskType: task.taskType,
       input: summaryText(task.inputData),
       output: summaryText(task.outputData),
-      taskId: task.taskId,
+      taskId: ids.get(job.id) ?? task.taskId,
       workflowPriority: Math.max(0, job.priority),
       domain,
     };

@@ -2,16 +2,26 @@
 import { z } from "zod";
 
 import type { Operations } from "../../../app/operations.ts";
+import { cutText } from "../../../base/cut-text.ts";
 import { AppError } from "../../../base/errors.ts";
 import { DELAY_MS_MAX } from "../../../base/limits.ts";
 import type { AttemptRef } from "../../../engine/domain/job.ts";
 import type { ReportedOutcome } from "../../../engine/domain/outcome.ts";
 import { option, Payload } from "../domain/json-schemas.ts";
-import { jobTaskId, parseTaskId, stepTaskId, type TaskPlace } from "../domain/task-id.ts";
+import { reportedError } from "../domain/reported.ts";
+import {
+  entryTaskId,
+  jobTaskId,
+  parseTaskId,
+  stepTaskId,
+  type TaskPlace,
+} from "../domain/task-id.ts";
+import type { Command } from "../interpreter/commands.ts";
+import { hasEnded, isNamed, isTask, type Task } from "../interpreter/task.ts";
 import type { PolledWorkers } from "../polled-workers.ts";
 import { read } from "./conductor-error.ts";
-import { stepOf } from "./executions.ts";
-import { readTasks } from "./read-execution.ts";
+import { headsOf, readTask, readTasks, taskNotFound } from "./read-execution.ts";
+import { stepOf } from "./recovery.ts";
 
 export const STATUSES = [
   "IN_PROGRESS",
@@ -40,6 +50,12 @@ export const TaskResult = z.object({
 });
 export type TaskResult = z.infer<typeof TaskResult>;
 
+type Logs = NonNullable<TaskResult["logs"]>;
+type EntryPlace = Extract<TaskPlace, { readonly kind: "entry" }>;
+
+const Note = z.object({ log: z.string(), createdTime: z.number() });
+const NOTE_CHARACTERS_MAX = 4_000;
+
 export const ByReference = z.object({
   workflowId: z.string(),
   reference: z.string(),
@@ -50,7 +66,7 @@ export const ByReference = z.object({
 export function placeOf(taskId: string): TaskPlace {
   const place = parseTaskId(taskId);
   if (place !== undefined) return place;
-  throw new AppError("step_not_found", `Task not found for taskId: ${taskId}`, { taskId });
+  throw taskNotFound(taskId);
 }
 
 /** Late updates change nothing, and are no error: Conductor's workers expect that. */
@@ -60,17 +76,93 @@ export async function update(
   result: TaskResult,
 ): Promise<void> {
   const place = placeOf(result.taskId);
-  if (place.kind === "step") {
-    // A task can name itself by `CPEWF_TASK_ID` before it has a job.
-    const taskId = await taskOfStep(operations, place.runId, place.reference);
-    const isJob = taskId !== undefined && placeOf(taskId).kind === "job";
-    if (isJob) return update(operations, workers, { ...result, taskId });
-    return signal(operations, place, result);
+  if (place.kind === "job") return void (await updateJob(operations, workers, place, result));
+  if (place.kind === "entry") return updateEntry(operations, workers, place, result);
+  // A task can name itself by `CPEWF_TASK_ID` before it has a job.
+  const taskId = await taskOfStep(operations, place.runId, place.reference);
+  const isOther = taskId !== undefined && placeOf(taskId).kind !== "step";
+  return isOther
+    ? update(operations, workers, { ...result, taskId })
+    : signal(operations, place, result);
+}
+
+async function updateEntry(
+  operations: Operations,
+  workers: PolledWorkers,
+  place: EntryPlace,
+  result: TaskResult,
+): Promise<void> {
+  const { taskId, extendLease, logs } = result;
+  const polled = workers.polledAs(taskId);
+  if (polled !== undefined && (await updateJob(operations, workers, polled, result))) return;
+  const task = place.by === "worker" ? await polledEntry(operations, place, taskId) : undefined;
+  if (task !== undefined && hasEnded(task)) return;
+  if (task?.jobId !== undefined) {
+    return void (await updateJob(
+      operations,
+      workers,
+      await attemptOf(operations, task.jobId),
+      result,
+    ));
   }
-  const named: AttemptRef = { jobId: place.jobId, attempt: place.attempt };
+  if (task === undefined) await readTask(operations, taskId);
+  await keepLogs(operations, workers, taskId, logs ?? []);
+  if (extendLease === true) return;
+  const command: Command = {
+    ...{
+      kind: "update",
+      taskId,
+      status: result.status ?? "IN_PROGRESS",
+      output: result.outputData ?? {},
+    },
+    ...{
+      reason: result.reasonForIncompletion ?? undefined,
+      workerId: result.workerId ?? undefined,
+    },
+    callbackSeconds: result.callbackAfterSeconds ?? 0,
+  };
+  // The end of a SUB_WORKFLOW can leave out approvals in its child.
+  await unlessFinished(
+    (place.by === "child" ? operations.runCommand : operations.runTell)(place.runId, command),
+  );
+}
+
+/** @throws AppError step_not_found */
+async function polledEntry(
+  operations: Operations,
+  place: EntryPlace,
+  taskId: string,
+): Promise<Task> {
+  const { head } = (await operations.entryPlace(place)) ?? {};
+  if (head !== undefined && isTask(head) && entryTaskId(place.runId, head) === taskId) return head;
+  throw taskNotFound(taskId);
+}
+
+/** The attempt that runs, or the next one. */
+async function attemptOf(
+  operations: Operations,
+  jobId: string,
+): Promise<AttemptRef & { readonly isRunning: boolean }> {
+  const { state, attempt } = await operations.jobGet(jobId);
+  return {
+    jobId,
+    attempt: state === "running" ? attempt : attempt + 1,
+    isRunning: state === "running",
+  };
+}
+
+/** @returns false when the attempt was over */
+async function updateJob(
+  operations: Operations,
+  workers: PolledWorkers,
+  { jobId, attempt }: AttemptRef,
+  result: TaskResult,
+): Promise<boolean> {
+  const named: AttemptRef = { jobId, attempt };
   if (result.extendLease === true) {
-    await keepLogs(operations, workers, place, result.logs ?? []);
-    return (await workers.connectionFor(operations, named)).polledHeartbeat(named);
+    await keepJobLogs(operations, workers, named, result.logs ?? []);
+    await (await workers.connectionFor(operations, named)).polledHeartbeat(named);
+    return true;
   }
   const report = async (ref: AttemptRef): Promise<boolean> => {
     const connection = await workers.connectionFor(operations, ref);
@@ -85,38 +177,22 @@ export async function update(
   // A second IN_PROGRESS would pass as a repeat of the first, so it always asks.
   const isEnd = (result.status ?? "IN_PROGRESS") !== "IN_PROGRESS";
   const ref = isEnd && workers.isHere(named) ? named : await workers.follow(operations, named);
-  await keepLogs(operations, workers, { ...place, ...ref }, result.logs ?? []);
-  if (await report(ref)) return;
+  await keepJobLogs(operations, workers, ref, result.logs ?? []);
+  if (await report(ref)) return true;
   const next = await workers.follow(operations, ref);
-  if (next.attempt !== ref.attempt) await report(next);
+  return next.attempt !== ref.attempt && report(next);
 }
 
-function outcomeOf({
-  status,
-  outputData,
-  reasonForIncompletion,
-  callbackAfterSeconds,
-}: TaskResult): ReportedOutcome {
-  const message = reasonForIncompletion ?? "The worker gave no reason.";
-  // Attempts that failed have no result: what they put out stands with their error.
-  const stack = outputData ? JSON.stringify(outputData) : undefined;
-  switch (status ?? "IN_PROGRESS") {
-    case "COMPLETED":
-      return { kind: "succeeded" };
-    case "FAILED":
-      return { kind: "retry", error: { code: "FAILED", message, stack } };
-    case "FAILED_WITH_TERMINAL_ERROR":
-      return { kind: "failed", error: { code: "FAILED_WITH_TERMINAL_ERROR", message, stack } };
-    case "CANCELED":
-      return { kind: "failed", error: { code: "CANCELED", message, stack } };
-    case "IN_PROGRESS":
-      return {
-        kind: "snoozed",
-        delayMs: Math.round((callbackAfterSeconds ?? 0) * 1_000),
-        // The worker gets it back with the task.
-        error: { code: "IN_PROGRESS", message: reasonForIncompletion ?? "In progress.", stack },
-      };
-  }
+function outcomeOf(result: TaskResult): ReportedOutcome {
+  const status = result.status ?? "IN_PROGRESS";
+  if (status === "COMPLETED") return { kind: "succeeded" };
+  const error = reportedError(status, result);
+  if (status !== "IN_PROGRESS") return { kind: status === "FAILED" ? "retry" : "failed", error };
+  return {
+    kind: "snoozed",
+    delayMs: Math.round((result.callbackAfterSeconds ?? 0) * 1_000),
+    error,
+  };
 }
 
 /** Ends a task that waits for something outside. */
@@ -127,12 +203,18 @@ export async function signal(
 ): Promise<void> {
   if (status === "IN_PROGRESS") return;
   const message = reasonForIncompletion ?? `The task was ended as ${status}.`;
-  try {
-    await operations.runSignal(runId, {
+  await unlessFinished(
+    operations.runSignal(runId, {
       name: reference,
       payload: JSON.stringify(outputData ?? {}),
       ...(status !== "COMPLETED" && { error: { code: status ?? "FAILED", message } }),
-    });
+    }),
+  );
+}
+
+async function unlessFinished(change: Promise<void>): Promise<void> {
+  try {
+    await change;
   } catch (error) {
     if (!(error instanceof AppError) || error.code !== "run_finished") throw error;
   }
@@ -144,6 +226,7 @@ export async function updateByReference(
   workers: PolledWorkers,
   { workflowId, reference, status }: z.infer<typeof ByReference>,
   body: unknown,
+  workerId?: string,
 ): Promise<string | undefined> {
   const taskId =
     (await taskOfStep(operations, workflowId, reference)) ??
@@ -152,7 +235,9 @@ export async function updateByReference(
       (task) => task.referenceTaskName === reference && task.endTime === 0,
     )?.taskId;
   if (taskId === undefined) return undefined;
-  await update(operations, workers, { taskId, status, outputData: read(Payload, body ?? {}) });
+  const earlier = placeOf(taskId).kind === "entry" ? await readTask(operations, taskId) : undefined;
+  const outputData = { ...earlier?.outputData, ...read(Payload, body ?? {}) };
+  await update(operations, workers, { taskId, status, outputData, workerId });
   return taskId;
 }
 
@@ -162,6 +247,11 @@ async function taskOfStep(
   runId: string,
   reference: string,
 ): Promise<string | undefined> {
+  const tasks = await headsOf(operations, runId);
+  if (tasks.length > 0) {
+    const task = tasks.find((one) => !hasEnded(one) && isNamed(one, reference));
+    return task && entryTaskId(runId, task);
+  }
   const run = await operations.runGet(runId);
   const name = stepOf(run, reference);
   const step = run.steps.find((one) => one.name === name && one.state === "running");
@@ -171,19 +261,63 @@ async function taskOfStep(
   );
   if (step === undefined) return isCalling ? stepTaskId(runId, reference) : undefined;
   if (step.jobId === undefined) return stepTaskId(runId, reference);
-  const { state, attempt } = await operations.jobGet(step.jobId);
-  return jobTaskId({ jobId: step.jobId, attempt: state === "running" ? attempt : attempt + 1 });
+  return jobTaskId(await attemptOf(operations, step.jobId));
 }
 
+/** Lines of a running attempt go through its worker, which takes secrets out of them. Others are notes of the task's entry. */
 export async function keepLogs(
   operations: Operations,
   workers: PolledWorkers,
-  place: TaskPlace,
-  logs: NonNullable<TaskResult["logs"]>,
+  taskId: string,
+  logs: Logs,
 ): Promise<void> {
+  const place = placeOf(taskId);
+  if (place.kind === "job") return keepJobLogs(operations, workers, place, logs);
   if (place.kind === "step" || logs.length === 0) return;
-  const { jobId, attempt } = place;
-  const connection = await workers.connectionFor(operations, place);
+  const polled = workers.polledAs(taskId);
+  if (polled !== undefined) return keepJobLogs(operations, workers, polled, logs);
+  const task = place.by === "worker" ? await polledEntry(operations, place, taskId) : undefined;
+  const attempt =
+    task?.jobId === undefined || hasEnded(task)
+      ? undefined
+      : await attemptOf(operations, task.jobId);
+  if (attempt?.isRunning === true) return keepJobLogs(operations, workers, attempt, logs);
+  if (task?.hasSecrets === true) return;
+  const notes = logs.map(({ log, createdTime }) =>
+    JSON.stringify({
+      log: cutText(log ?? "", NOTE_CHARACTERS_MAX),
+      createdTime: createdTime ?? Date.now(),
+    }),
+  );
+  await operations.entryNoteAdd(place, notes).catch((error: unknown) => {
+    // A worker that is late gets no error, although it may not change runs.
+    if (task === undefined || !(error instanceof AppError) || error.code !== "permission_denied")
+      throw error;
+  });
+}
+
+/** Oldest first. */
+export async function readLogs(operations: Operations, taskId: string): Promise<readonly object[]> {
+  const place = parseTaskId(taskId);
+  const entry = place?.kind === "entry" ? await operations.entryNoteList(place) : undefined;
+  const { jobId = entry?.head.jobId, attempt } = place?.kind === "job" ? place : {};
+  const lines = jobId === undefined ? [] : (await operations.logList({ jobId, attempt })).items;
+  return [
+    ...lines.map(({ at, message }) => ({ log: message, createdTime: at.getTime() })),
+    ...(entry?.notes ?? []).map((note) => Note.parse(JSON.parse(note))),
+  ]
+    .toSorted((left, right) => left.createdTime - right.createdTime)
+    .map((line) => ({ ...line, taskId }));
+}
+
+async function keepJobLogs(
+  operations: Operations,
+  workers: PolledWorkers,
+  { jobId, attempt }: AttemptRef,
+  logs: Logs,
+): Promise<void> {
+  if (logs.length === 0) return;
+  const connection = await workers.connectionFor(operations, { jobId, attempt });
   await connection.polledLogs(
     { jobId, attempt },
     logs.map(({ log, createdTime }) => ({

@@ -9,10 +9,12 @@ import type { Operations } from "../../../app/operations.ts";
 import { AppError } from "../../../base/errors.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
 import type { JobDelivery } from "../../../engine/dispatch/workers/worker-session.ts";
+import { unpackStep } from "../../../workflows/domain/program.ts";
 import { asObject } from "../domain/system-output.ts";
-import { parseTaskId } from "../domain/task-id.ts";
+import { entryTaskId } from "../domain/task-id.ts";
+import { hasEnded, isTask } from "../interpreter/task.ts";
 import { PolledDefinitions } from "../polled-definitions.ts";
-import { polledTask } from "../polled-task.ts";
+import { polledEntry, polledTask } from "../polled-task.ts";
 import type { PolledWorkers } from "../polled-workers.ts";
 import { read } from "./conductor-error.ts";
 import { readExecution, readTask } from "./read-execution.ts";
@@ -20,6 +22,7 @@ import {
   ByReference,
   keepLogs,
   placeOf,
+  readLogs,
   TaskResult,
   update,
   updateByReference,
@@ -52,13 +55,23 @@ export function taskRoutes(app: HttpApp, { longRequests, workers }: TaskRoutesOp
     workerId: string | undefined,
   ): Promise<object | undefined> => {
     const { owner } = job;
-    const [[place], definition] = await Promise.all([
-      operations.stepPlaces(owner?.kind === "run" ? [{ runId: owner.id, step: owner.step }] : []),
+    const steps = owner?.kind === "run" ? [{ runId: owner.id, step: owner.step }] : [];
+    const [entry, definition] = await Promise.all([
+      steps[0] &&
+        operations.entryPlace({ ...steps[0], number: unpackStep(steps[0].step).execution }, job.id),
       definitions.find(operations, job.lane.task),
     ]);
+    const wasPostponed = job.attempt - 1 > job.failureCount + job.lostCount;
+    if (entry !== undefined && isTask(entry.head)) {
+      // A rerun has given the task another job, and this one is being cancelled.
+      if (entry.head.jobId !== job.id || hasEnded(entry.head)) return void workers.giveBack([job]);
+      const { outputData = {} } = wasPostponed ? await outputSoFar(operations, job) : {};
+      workers.name(job, entryTaskId(entry.runId, entry.head));
+      return polledEntry(job, entry, entry.head, { shown: definition.shown, outputData, workerId });
+    }
+    const [place] = await operations.stepPlaces(steps);
     const task = polledTask(job, place, definition, workerId);
-    if (job.attempt - 1 <= job.failureCount + job.lostCount) return task;
-    // It was put off.
+    if (!wasPostponed) return task;
     const timeoutMs = job.options?.attemptTimeoutMs ?? definition.timeoutMs;
     if (timeoutMs > 0 && (await timeSoFarMs(operations, job)) >= timeoutMs) {
       workers.timeOut(job);
@@ -125,11 +138,12 @@ export function taskRoutes(app: HttpApp, { longRequests, workers }: TaskRoutesOp
     const { operations, body } = request;
     const result = read(TaskResult, body);
     const place = placeOf(result.taskId);
-    if (place.kind === "step" || result.extendLease === true || result.status === "IN_PROGRESS") {
+    const polled = place.kind === "job" ? place : workers.polledAs(result.taskId);
+    if (polled === undefined || result.extendLease === true || result.status === "IN_PROGRESS") {
       await update(operations, workers, result);
       return reply.code(204).send();
     }
-    const jobs = await workers.pollWhile(operations, place, () =>
+    const jobs = await workers.pollWhile(operations, polled, () =>
       update(operations, workers, result),
     );
     const [task] = await polledTasks(operations, jobs, result.workerId ?? undefined);
@@ -138,13 +152,25 @@ export function taskRoutes(app: HttpApp, { longRequests, workers }: TaskRoutesOp
 
   app.post("/tasks/:workflowId/:reference/:status", hide, async (request, reply) => {
     const { operations, params, body } = request;
-    const taskId = await updateByReference(operations, workers, read(ByReference, params), body);
+    const taskId = await updateByReference(
+      operations,
+      workers,
+      read(ByReference, params),
+      body,
+      read(PollQuery, request.query).workerid,
+    );
     return taskId === undefined ? reply.send() : reply.type("text/plain").send(taskId);
   });
   app.post("/tasks/:workflowId/:reference/:status/sync", hide, async (request) => {
     const { operations, params, body } = request;
     const place = read(ByReference, params);
-    const taskId = await updateByReference(operations, workers, place, body);
+    const taskId = await updateByReference(
+      operations,
+      workers,
+      place,
+      body,
+      read(PollQuery, request.query).workerid,
+    );
     if (taskId !== undefined) return readExecution(operations, place.workflowId, true);
     const { workflowId, reference } = place;
     const message = `Found no running task ${reference} of workflow ${workflowId} to update`;
@@ -157,16 +183,12 @@ export function taskRoutes(app: HttpApp, { longRequests, workers }: TaskRoutesOp
   app.post("/tasks/:taskId/log", hide, async ({ operations, params, body }, reply) => {
     const { taskId } = read(TaskId, params);
     const log = typeof body === "string" ? body : JSON.stringify(body);
-    await keepLogs(operations, workers, placeOf(taskId), [{ log }]);
+    await keepLogs(operations, workers, taskId, [{ log }]);
     return reply.send();
   });
   app.get("/tasks/:taskId/log", hide, async ({ operations, params }, reply) => {
-    const { taskId } = read(TaskId, params);
-    const place = parseTaskId(taskId);
-    if (place?.kind !== "job") return reply.code(204).send();
-    const { items } = await operations.logList({ jobId: place.jobId, attempt: place.attempt });
-    if (items.length === 0) return reply.code(204).send();
-    return items.map(({ at, message }) => ({ log: message, taskId, createdTime: at.getTime() }));
+    const lines = await readLogs(operations, read(TaskId, params).taskId);
+    return lines.length === 0 ? reply.code(204).send() : lines;
   });
 }
 

@@ -1,43 +1,49 @@
 /** `/api/workflow/test`: runs a workflow whose tasks give what the caller says. */
-import { z } from "zod";
-
 import type { HttpApp } from "../../../api/http/app.ts";
 import type { LongRequests } from "../../../api/http/long-requests.ts";
-import { Payload } from "../domain/json-schemas.ts";
-import { mockedTask, type Mocks } from "../domain/mocked-task.ts";
+import type { Operations } from "../../../app/operations.ts";
+import { TestRequest } from "../interpreter/execution.ts";
+import { hasEnded, type Task } from "../interpreter/task.ts";
 import { read } from "./conductor-error.ts";
 import { definitionToStart, startExecution, StartRequest } from "./executions.ts";
-import { readExecution } from "./read-execution.ts";
-import { untilBlocked } from "./until-blocked.ts";
+import { headsOf, readExecution } from "./read-execution.ts";
 
 const hide = { schema: { hide: true } } as const;
 const RUN_MS_MAX = 30_000;
 
-const Mock = z.object({
-  status: z.string().default("COMPLETED"),
-  output: Payload.nullish(),
-});
-const TestRequest = StartRequest.extend({
-  taskRefToMockOutput: z.record(z.string(), z.array(Mock)).nullish(),
-});
-
 export function testRoutes(app: HttpApp, longRequests: LongRequests): void {
   app.post("/workflow/test", hide, async ({ operations, body }, reply) => {
-    const request = read(TestRequest, body);
-    // One for each attempt: the last one counts.
-    const mocks: Mocks = new Map(
-      Object.entries(request.taskRefToMockOutput ?? {}).flatMap(([reference, attempts]) => {
-        const last = attempts.at(-1);
-        return last === undefined ? [] : [[reference, { ...last, output: last.output ?? {} }]];
-      }),
-    );
-    const workflow = await definitionToStart(operations, request);
-    const tasks = workflow.tasks.map((task) => mockedTask(task, mocks));
-    const workflowDef = { ...workflow, tasks };
     using open = longRequests.open(reply.raw);
-    const id = await startExecution(operations, { ...request, workflowDef });
-    const late = AbortSignal.timeout(RUN_MS_MAX);
-    await untilBlocked(operations, id, [], AbortSignal.any([open.signal, late]));
+    const request = read(StartRequest, body);
+    // No worker may get the jobs of a workflow that is not Conductor's.
+    if (!request.workflowDef) await definitionToStart(operations, request);
+    const id = await startExecution(operations, { ...request, test: read(TestRequest, body) });
+    await untilUnmocked(
+      operations,
+      id,
+      AbortSignal.any([open.signal, AbortSignal.timeout(RUN_MS_MAX)]),
+    );
     return await readExecution(operations, id, true);
   });
+}
+
+/** Waits for the end of a test, or for a task that nothing will end. @returns whether there is such a task */
+async function untilUnmocked(
+  operations: Operations,
+  id: string,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const isUnmocked = ({ isPolled, type, dueMs }: Task): boolean =>
+    isPolled ?? (type === "HUMAN" || (type === "WAIT" && dueMs === undefined));
+  try {
+    for await (const _run of operations.watchRun(id, signal)) {
+      const open = (await headsOf(operations, id)).filter((task) => !hasEnded(task));
+      if (open.some(isUnmocked)) return true;
+      for (const { child } of open)
+        if (child && (await untilUnmocked(operations, child.id, signal))) return true;
+    }
+  } catch (error) {
+    if (!signal.aborted) throw error;
+  }
+  return false;
 }
