@@ -4,9 +4,7 @@ import { before, describe, it } from "node:test";
 
 import { newJobId } from "../../src/base/job-id.ts";
 import { DEFAULT_NAMESPACE } from "../../src/base/scope.ts";
-import { CONDUCTOR_TRANSLATIONS } from "../../src/compat/conductor/domain/dialect.ts";
 import type { Database, Db } from "../../src/db/db.ts";
-import { NO_EFFECTS } from "../../src/engine/transactions/effects.ts";
 import {
   runHolders,
   runLimited,
@@ -14,31 +12,17 @@ import {
   runsHoldingUp,
 } from "../../src/workflows/store/run-limit.ts";
 import { runInsert, runLock, type NewRun } from "../../src/workflows/store/run.ts";
-import { ApprovalLinks } from "../../src/workflows/transactions/approval-links.ts";
 import { endDeadlocks } from "../../src/workflows/transactions/end-deadlocks.ts";
 import { keepProgram } from "../../src/workflows/transactions/keep-program.ts";
-import { Programs } from "../../src/workflows/transactions/programs.ts";
-import { ValueCache } from "../../src/workflows/transactions/read-values.ts";
-import type { RunParts } from "../../src/workflows/transactions/run-parts.ts";
 import { aroundQueries } from "../around-queries.ts";
 import { aDatabase } from "../database.ts";
 import { pagesOf, plansOf } from "../plans.ts";
 import { suiteCleanup } from "../suite.ts";
+import { NO_PARTS } from "./no-parts.ts";
 
 const RUNS = 5_000;
 /** A few for each of the runs that matter; all runs have hundreds. */
 const PAGES_MAX = 50;
-/** Nothing ends here. */
-const NO_PARTS: RunParts = {
-  owners: {},
-  programs: new Programs(),
-  values: new ValueCache(),
-  ...CONDUCTOR_TRANSLATIONS,
-  checkInputs: () => Promise.resolve([]),
-  payloadBytesMax: 0,
-  links: new ApprovalLinks("key", () => "/"),
-  insertJobs: () => Promise.resolve(NO_EFFECTS),
-};
 
 const { namespaceId } = DEFAULT_NAMESPACE;
 

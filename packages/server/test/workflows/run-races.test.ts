@@ -14,6 +14,7 @@ import { aroundQueries } from "../around-queries.ts";
 import { aDatabase } from "../database.ts";
 import { suiteCleanup } from "../suite.ts";
 import { until } from "../until.ts";
+import { NO_PARTS } from "./no-parts.ts";
 
 let database: Database;
 let engine: StartedEngine;
@@ -82,7 +83,7 @@ describe("runs", () => {
         database.transaction((tx) => work(aroundQueries(tx, restartAfterFirst))),
     };
 
-    await pauseRun(raced, DEFAULT_NAMESPACE.namespaceId, runId, { by: "ada", reason: undefined });
+    await pauseRun(raced, NO_PARTS, DEFAULT_NAMESPACE.namespaceId, runId, { by: "ada", reason: undefined });
 
     assert.equal((await operations.runGet(runId)).pause?.by, "ada");
   });

@@ -1,10 +1,9 @@
 /** What Conductor does when an event comes: conditions, and actions whose texts refer to the event's payload. */
 import { z } from "zod";
 
-import { templateInput } from "../../../base/expression/template-input.ts";
 import { canonicalJson, isJsonNumber } from "../../../base/json/exact-json.ts";
 import { option, Payload } from "./json-schemas.ts";
-import { translate, UnknownReference } from "./references.ts";
+import { resolveParameters } from "./parameters.ts";
 
 /** What a payload fills in may be a number. */
 const text = z.union([z.string(), z.custom(isJsonNumber).transform(canonicalJson)]).nullish();
@@ -58,21 +57,8 @@ export type FilledAction =
 
 /** An action with what its texts name in the payload. What is missing there is null. */
 export function fillAction(action: EventAction, payload: object): FilledAction {
-  try {
-    const template = translate(action, {
-      root: (name, path) => ["${payload}", [name, ...path]],
-      search: (_template, jsonPath) => {
-        throw new UnknownReference(`${jsonPath} may contain only property names and indexes`);
-      },
-    });
-    const filled = templateInput(template, { payload }, { isPlainData: true, isAbsentNull: true });
-    if (filled.kind === "problem") return { kind: "problem", problem: filled.problem.message };
-    const parsed = EventAction.safeParse(filled.input);
-    if (parsed.success) return { kind: "action", action: parsed.data };
-    const [issue] = parsed.error.issues;
-    return { kind: "problem", problem: `${issue?.path.join(".")}: ${issue?.message}` };
-  } catch (error) {
-    if (error instanceof UnknownReference) return { kind: "problem", problem: error.message };
-    throw error;
-  }
+  const parsed = EventAction.safeParse(resolveParameters(action, new Map(Object.entries(payload))));
+  if (parsed.success) return { kind: "action", action: parsed.data };
+  const [issue] = parsed.error.issues;
+  return { kind: "problem", problem: `${issue?.path.join(".")}: ${issue?.message}` };
 }

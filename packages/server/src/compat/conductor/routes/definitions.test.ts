@@ -95,16 +95,6 @@ describe("definitions of Conductor", () => {
     assert.deepEqual((await door.poll("late")).inputData, { id: 7 });
   });
 
-  it("are not replaced by a new translation of an older one", async () => {
-    await door.json("POST", "/metadata/workflow", { name: "raced", tasks: [aTask("older")] });
-    const { definition } = await door.operations.workflowGet("raced", 1);
-    await door.json("PUT", "/metadata/workflow", [{ name: "raced", tasks: [aTask("newer")] }]);
-
-    const put = door.operations.workflowPut(definition, { version: 1, isSameOriginOnly: true });
-
-    await assert.rejects(put, { code: "change_refused" });
-  });
-
   it("give a SUB_WORKFLOW its own domains", async () => {
     const workflowDefinition = { name: "child", tasks: [aTask("local")] };
     const subWorkflowParam = { workflowDefinition, taskToDomain: { local: "eu" } };

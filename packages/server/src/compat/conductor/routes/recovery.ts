@@ -204,7 +204,7 @@ async function stepOfTask(operations: Operations, runId: string, taskId: string)
   const place = parseTaskId(taskId);
   if (place?.kind === "step") return stepOf(await operations.runGet(runId), place.reference);
   const work = await operations.runWorkList(runId);
-  const found = work.find(({ id }) => id === place?.jobId);
+  const found = work.find(({ id }) => place?.kind === "job" && id === place.jobId);
   if (found !== undefined) return found.step;
   throw new AppError("invalid_argument", `Task ${taskId} not found`, { taskId });
 }

@@ -1,0 +1,22 @@
+import { CONDUCTOR_TRANSLATIONS } from "../../src/compat/conductor/domain/dialect.ts";
+import { NO_EFFECTS } from "../../src/engine/transactions/effects.ts";
+import { ApprovalLinks } from "../../src/workflows/transactions/approval-links.ts";
+import { Journals } from "../../src/workflows/transactions/journals.ts";
+import { Programs } from "../../src/workflows/transactions/programs.ts";
+import { ValueCache } from "../../src/workflows/transactions/read-values.ts";
+import type { RunParts } from "../../src/workflows/transactions/run-parts.ts";
+
+/** For transactions that start and end nothing. */
+export const NO_PARTS: RunParts = {
+  owners: {},
+  programs: new Programs(),
+  values: new ValueCache(),
+  journals: new Journals(),
+  knownTask: () => undefined,
+  readEnvironment: () => Promise.resolve([]),
+  ...CONDUCTOR_TRANSLATIONS,
+  checkInputs: () => Promise.resolve([]),
+  payloadBytesMax: 0,
+  links: new ApprovalLinks("key", () => "/"),
+  insertJobs: () => Promise.resolve(NO_EFFECTS),
+};
