@@ -3,9 +3,10 @@ import { isDeepStrictEqual } from "node:util";
 
 import { readCached, writeCached } from "./cache.ts";
 import { differencesOf } from "./mismatches.ts";
+import { OVERTAKEN } from "./races.ts";
 import { record } from "./record.ts";
 import type { Recording } from "./recording.ts";
-import { replay, type Verdict } from "./replay.ts";
+import { replay, UNSETTLED, type Verdict } from "./replay.ts";
 import type { Scenario } from "./scenario.ts";
 import type { Target } from "./session.ts";
 
@@ -42,6 +43,7 @@ export async function judge(court: Court, scenario: Scenario): Promise<Judgement
     return first && second && { recording: first, verdict: between(first, second) };
   }
   const judgements: Judgement[] = [];
+  let overtaken: Judgement | undefined;
   for (let index = 0; index < PLAYS_MAX; index++) {
     const recording = await play(index);
     if (recording === undefined) break;
@@ -54,18 +56,22 @@ export async function judge(court: Court, scenario: Scenario): Promise<Judgement
     if (confirmed !== undefined && index === plays.length - 1) return confirmed;
     if (confirmed !== undefined) continue;
     const verdict = await replay(baton, scenario, recording, { ignored: court.ignored });
+    if (verdict.outcome === "cut" && verdict.reason === OVERTAKEN) {
+      overtaken = { recording, verdict };
+      continue;
+    }
     if (verdict.outcome !== "different") return { recording, verdict };
     judgements.push({ recording, verdict });
   }
   const [first] = judgements;
-  if (first === undefined || judgements.length < PLAYS_MAX) return first;
+  if (first === undefined || judgements.length < PLAYS_MAX) return first ?? overtaken;
   const { steps, listed } = first.verdict;
   const reason = "Conductor answered differently in each play";
   return { ...first, verdict: { outcome: "cut", reason, steps, listed } };
 }
 
 /** Compares two plays on Conductor. */
-export function between(first: Recording, second: Recording): Verdict {
+function between(first: Recording, second: Recording): Verdict {
   for (const [steps, step] of first.entries()) {
     const other = second[steps];
     if (other === undefined || !isDeepStrictEqual(step.action, other.action)) {
@@ -79,7 +85,7 @@ export function between(first: Recording, second: Recording): Verdict {
       return { outcome: "different", differences, state: other.state, steps, listed: [] };
     }
     if (step.unsettled !== undefined) {
-      return { outcome: "cut", reason: "Conductor did not settle", steps, listed: [] };
+      return { outcome: "cut", reason: UNSETTLED, steps, listed: [] };
     }
   }
   return { outcome: "equal", steps: first.length, listed: [] };

@@ -1,11 +1,12 @@
 /** Repeats the actions of a recording on Baton. */
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { listedBug, listedValue, scriptErrors } from "./listed-differences.ts";
+import { listedBug, listedValue, scriptErrors, type Move } from "./listed-differences.ts";
 import { differencesOf, type Difference } from "./mismatches.ts";
 import { outlineOf } from "./outline.ts";
 import { perform } from "./perform.ts";
-import type { Recording } from "./recording.ts";
+import { isOvertaken, OVERTAKEN } from "./races.ts";
+import type { Recording, Step } from "./recording.ts";
 import type { Scenario } from "./scenario.ts";
 import { Session, type Target } from "./session.ts";
 import { pendingChange } from "./settled.ts";
@@ -13,6 +14,8 @@ import type { State } from "./state.ts";
 
 /** How long an unequal state is read again while something is pending in it. */
 const WAIT_MS_MAX = 20_000;
+
+export const UNSETTLED = "Conductor did not settle";
 
 interface Options {
   /** Names of fields that are not compared. */
@@ -50,9 +53,7 @@ export async function replay(
   let before: State = {};
   for (const [steps, step] of recording.entries()) {
     const { action } = step;
-    const reason =
-      listedBug({ outline, action, before, after: step.state }) ??
-      (step.unsettled === undefined ? undefined : "Conductor did not settle");
+    const reason = reasonToCut({ outline, action, before, after: step.state }, step);
     if (reason !== undefined) return { outcome: "cut", reason, steps, listed: [...listed] };
     const answer = await perform(session, scenario, before, action);
     const deadline = Date.now() + WAIT_MS_MAX;
@@ -77,4 +78,10 @@ export async function replay(
     before = step.state;
   }
   return { outcome: "equal", steps: recording.length, listed: [...listed] };
+}
+
+/** @returns why a step of Conductor is not compared, if so */
+export function reasonToCut(move: Move, { unsettled }: Step): string | undefined {
+  if (isOvertaken(move)) return OVERTAKEN;
+  return listedBug(move) ?? (unsettled === undefined ? undefined : UNSETTLED);
 }

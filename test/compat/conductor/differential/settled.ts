@@ -1,7 +1,7 @@
 /** Whether a server still has something to do by itself. */
 import { isDeepStrictEqual } from "node:util";
 
-import { fieldsOf, listOf, textOf } from "./json.ts";
+import { fieldsOf, textOf } from "./json.ts";
 import type { Outline } from "./outline.ts";
 import { SHORT_SECONDS } from "./scenario.ts";
 import {
@@ -10,6 +10,7 @@ import {
   executionsOf,
   hasFailed,
   isOpen,
+  membersOf,
   tasksOf,
   type Entry,
   type State,
@@ -24,7 +25,7 @@ export function pendingChange(outline: Outline, state: State): string | undefine
     const tasks = tasksOf(state, execution.key);
     if (hasFailed(execution) && tasks.some(isOpen)) return `${execution.key} has open tasks`;
     if (!isOpen(execution)) continue;
-    const moving = tasks.find((task) => isOpen(task) && isMoving(outline, state, task, tasks));
+    const moving = tasks.find((task) => isOpen(task) && isMoving(outline, state, task));
     if (moving !== undefined) return `${moving.key} is ${moving.status}`;
   }
   return runningTimer(outline, state);
@@ -75,14 +76,9 @@ function awaitsFailureWorkflow(outline: Outline, { status, fields }: Entry): boo
   );
 }
 
-function isMoving(
-  outline: Outline,
-  state: State,
-  task: TaskEntry,
-  tasks: readonly TaskEntry[],
-): boolean {
+function isMoving(outline: Outline, state: State, task: TaskEntry): boolean {
   if (task.type === "HTTP" || task.type === "START_WORKFLOW") return true;
-  if (task.type === "JOIN") return isJoinBehind(outline, task, tasks);
+  if (task.type === "JOIN") return isJoinBehind(outline, state, task);
   if (task.type === "WAIT") {
     return task.status === "SCHEDULED" || "duration" in fieldsOf(task.fields["inputData"]);
   }
@@ -91,18 +87,17 @@ function isMoving(
 }
 
 /** A `JOIN` that waits already collects the outputs of its members. */
-function isJoinBehind(outline: Outline, join: TaskEntry, tasks: readonly TaskEntry[]): boolean {
-  const iteration = /__\d+$/.exec(textOf(join.fields["referenceTaskName"]))?.[0] ?? "";
-  const members = listOf(fieldsOf(join.fields["inputData"])["joinOn"]).map((reference) =>
-    tasks.findLast((task) => task.fields["referenceTaskName"] === textOf(reference) + iteration),
-  );
+function isJoinBehind(outline: Outline, state: State, join: TaskEntry): boolean {
+  const members = membersOf(state, join);
   if (members.every((member) => member !== undefined && !isOpen(member))) return true;
   return members.some((member) => {
     if (member === undefined) return false;
     const isPermissive = outline.positions.get(member.reference)?.task["permissive"] === true;
     if (hasFailed(member) && !isPermissive) return true;
     const output = fieldsOf(member.fields["outputData"]);
-    const collected = fieldsOf(join.fields["outputData"])[member.reference + iteration];
+    const collected = fieldsOf(join.fields["outputData"])[
+      textOf(member.fields["referenceTaskName"])
+    ];
     return Object.keys(output).length > 0 && !isDeepStrictEqual(output, collected);
   });
 }

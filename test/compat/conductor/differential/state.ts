@@ -1,5 +1,5 @@
 /** What a server shows of a scenario at one moment, with names in place of ids. */
-import { listOf, textOf, type Fields } from "./json.ts";
+import { fieldsOf, listOf, textOf, type Fields } from "./json.ts";
 
 /** Executions by their path, and tasks by `path:reference`. An execution's `tasks` are the keys of its tasks. */
 export type State = Readonly<Record<string, Fields>>;
@@ -66,4 +66,13 @@ export function tasksOf(state: State, execution?: string): readonly TaskEntry[] 
 /** The path of the execution that a `SUB_WORKFLOW` has started, or "". */
 export function childOf(task: TaskEntry): string {
   return textOf(task.fields["subWorkflowId"]).slice(1, -1);
+}
+
+/** The latest attempts of the tasks that a `JOIN` waits for; undefined for one that has not been scheduled. */
+export function membersOf(state: State, join: TaskEntry): readonly (TaskEntry | undefined)[] {
+  const tasks = tasksOf(state, join.execution);
+  const iteration = /__\d+$/.exec(textOf(join.fields["referenceTaskName"]))?.[0] ?? "";
+  return listOf(fieldsOf(join.fields["inputData"])["joinOn"]).map((reference) =>
+    tasks.findLast((task) => task.fields["referenceTaskName"] === textOf(reference) + iteration),
+  );
 }
