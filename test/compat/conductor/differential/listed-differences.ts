@@ -72,7 +72,10 @@ const BUGS: Readonly<Record<string, (move: Move) => boolean>> = {
       ({ task }) => task["type"] === "JOIN" && listOf(task["joinOn"]).includes(action.reference),
     ),
 
-  "a JOIN that a rerun starts from stays SCHEDULED": (move) => rerunTask(move)?.type === "JOIN",
+  "a JOIN or WAIT that a rerun schedules again stays SCHEDULED": (move) =>
+    rerunTask(move)?.type === "JOIN" ||
+    (move.action.kind === "rerun" &&
+      tasksOf(move.after).some(({ type, status }) => type === "WAIT" && status === "SCHEDULED")),
 
   "a rerun from a skipped task schedules it without its definition": (move) =>
     rerunTask(move)?.status === "SKIPPED",

@@ -10,12 +10,14 @@ const POLLED = new Set(["JOIN", "WAIT"]);
 
 /** Whether a field is not compared. @param task or execution, as Conductor shows it */
 export function isRacy(task: Fields, field: string): boolean {
+  // Whether it is set depends on how often the store has written the row.
+  if (field === "updateTime") return true;
   const type = task["workflowTask"];
   if (typeof type !== "string") return false;
   // Either the decision cancels it, or a thread that polls it and then gives a reason.
   if (POLLED.has(type) && task["status"] === "CANCELED" && field === "reasonForIncompletion")
     return true;
-  return POLLED.has(type) && ["pollCount", "callbackAfterSeconds", "updateTime"].includes(field);
+  return POLLED.has(type) && ["pollCount", "callbackAfterSeconds"].includes(field);
 }
 
 /** Whether a `JOIN` has won the race against the decision that follows a failure. Mostly it loses, as in Baton. */

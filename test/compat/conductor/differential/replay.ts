@@ -1,5 +1,6 @@
 /** Repeats the actions of a recording on Baton. */
 import { setTimeout as sleep } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
 
 import { listedBug, listedValue, scriptErrors, type Move } from "./listed-differences.ts";
 import { differencesOf, type Difference } from "./mismatches.ts";
@@ -10,7 +11,7 @@ import type { Recording, Step } from "./recording.ts";
 import type { Scenario } from "./scenario.ts";
 import { Session, type Target } from "./session.ts";
 import { pendingChange } from "./settled.ts";
-import type { State } from "./state.ts";
+import { executionsOf, isOpen, tasksOf, type State } from "./state.ts";
 
 /** How long an unequal state is read again while something is pending in it. */
 const WAIT_MS_MAX = 20_000;
@@ -58,6 +59,7 @@ export async function replay(
     const answer = await perform(session, scenario, before, action);
     const deadline = Date.now() + WAIT_MS_MAX;
     let movedAt = Date.now();
+    let previous: State = {};
     for (let pauseMs = 10; ; pauseMs = Math.min(pauseMs * 2, 400)) {
       const readAt = Date.now();
       const state = await session.read();
@@ -68,7 +70,18 @@ export async function replay(
         for (const one of all) listed.add(listedValue(one, errors) ?? "");
         break;
       }
-      if (pendingChange(outline, state) !== undefined) movedAt = Date.now();
+      const isIdle = executionsOf(state).every(
+        ({ key, status }) =>
+          status !== "RUNNING" ||
+          tasksOf(state, key).some((task) => isOpen(task) && task.type !== "DO_WHILE"),
+      );
+      if (
+        !isIdle ||
+        pendingChange(outline, state) !== undefined ||
+        !isDeepStrictEqual(state, previous)
+      )
+        movedAt = Date.now();
+      previous = state;
       if (readAt > Math.min(deadline, movedAt + stillMsMax)) {
         return { outcome: "different", differences, state, steps, listed: [...listed] };
       }

@@ -17,6 +17,15 @@ import {
   type TaskEntry,
 } from "./state.ts";
 
+const SELF_ENDING = new Set([
+  "HTTP",
+  "START_WORKFLOW",
+  "INLINE",
+  "LAMBDA",
+  "JSON_JQ_TRANSFORM",
+  "EVENT",
+]);
+
 /** @returns what is going to change without an action, or nothing */
 export function pendingChange(outline: Outline, state: State): string | undefined {
   for (const execution of executionsOf(state)) {
@@ -77,7 +86,7 @@ function awaitsFailureWorkflow(outline: Outline, { status, fields }: Entry): boo
 }
 
 function isMoving(outline: Outline, state: State, task: TaskEntry): boolean {
-  if (task.type === "HTTP" || task.type === "START_WORKFLOW") return true;
+  if (SELF_ENDING.has(task.type)) return true;
   if (task.type === "JOIN") return isJoinBehind(outline, state, task);
   if (task.type === "WAIT") {
     return task.status === "SCHEDULED" || "duration" in fieldsOf(task.fields["inputData"]);

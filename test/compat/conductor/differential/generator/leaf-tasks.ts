@@ -65,7 +65,7 @@ export function immediateTask(place: Place): Task {
       [1, () => jq('error("no")')],
     ]);
   return dice.weighted([
-    [3, () => make("SET_VARIABLE", "set", { [dice.pick(["v", "w"])]: parameter(place) })],
+    [3, () => make("SET_VARIABLE", "set", { [dice.pick(["v", "w"])]: variable(place) })],
     [3, () => inline(dice.pick(["$.n + 1", "({ v: $.n * 2, s: 'x' })", "[$.n, 1.5]", "$.n > 1"]))],
     [1, () => lambda(dice.pick(["return { v: $.n };", "return $.n + 'x';"]))],
     [2, () => jq(dice.pick(["{ v: .n }", ".p", ".n, 5", "[.n, .p]"]))],
@@ -125,6 +125,14 @@ function dynamicTask(place: Place): Task {
     inputParameters: { which: name, ...parameters(place) },
     ...place.draft.dice.maybe(0.15, { optional: true }),
   };
+}
+
+/** Conductor would put the variables into themselves, and then fail to store them. */
+function variable(place: Place): unknown {
+  const value = parameter(place);
+  return JSON.stringify(value).includes("${workflow.variables}")
+    ? "${workflow.variables.v}"
+    : value;
 }
 
 function mayFail({ draft, isParallel }: Place): Fields {
