@@ -14,7 +14,9 @@ export function isRacy(task: Fields, field: string): boolean {
   if (field === "updateTime") return true;
   const type = task["workflowTask"];
   if (typeof type !== "string") return false;
-  // Either the decision cancels it, or a thread that polls it and then gives a reason.
+  // The name of the server's machine.
+if (type === "HTTP" && field === "workerId") return true;
+// Either the decision cancels it, or a thread that polls it and then gives a reason.
   if (POLLED.has(type) && task["status"] === "CANCELED" && field === "reasonForIncompletion")
     return true;
   return POLLED.has(type) && ["pollCount", "callbackAfterSeconds"].includes(field);
