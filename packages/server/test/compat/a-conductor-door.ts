@@ -5,6 +5,7 @@ import { createHttpApp } from "../../src/api/http/http.ts";
 import type { Entrance } from "../../src/app/entrance.ts";
 import type { Operations } from "../../src/app/operations.ts";
 import { COMPATIBILITY_APIS } from "../../src/compat/apis.ts";
+import { parseTaskId } from "../../src/compat/conductor/domain/task-id.ts";
 import { EventWorker } from "../../src/compat/conductor/event-worker.ts";
 import type { Database } from "../../src/db/db.ts";
 import { anEngine } from "../an-engine.ts";
@@ -27,7 +28,7 @@ export interface PolledTask {
 }
 
 /** What these tests read of an execution. */
-interface Execution {
+export interface Execution {
   readonly status: string;
   readonly output: unknown;
   readonly tasks: readonly (PolledTask & {
@@ -59,6 +60,8 @@ export interface ConductorDoor {
   readonly start: (tasks: readonly object[], more?: object) => Promise<string>;
   /** Says something of a task, as its worker; must succeed. */
   readonly update: (task: PolledTask, status: string, more?: object) => Promise<void>;
+  /** The id of a task's job. */
+  readonly jobOf: (task: Pick<PolledTask, "taskId">) => Promise<string>;
   /** Waits for the end of an execution. */
   readonly ended: (id: string) => Promise<Execution>;
 }
@@ -108,6 +111,11 @@ export async function aConductorDoor(
       post("/workflow", { name: "inline", workflowDef: { name: "inline", tasks, ...more } }),
     update: async ({ taskId }, status, more) => {
       await post("/tasks", { taskId, status, ...more });
+    },
+    jobOf: async ({ taskId }) => {
+      const place = parseTaskId(taskId);
+      assert.equal(place?.kind, "entry");
+      return (await operations.entryPlace(place))?.head.jobId ?? assert.fail("it has no job");
     },
     ended: async (id) => {
       await until(async () => (await operations.runGet(id)).state !== "running");

@@ -23,6 +23,6 @@ it("a task that cannot be handed out fails, and Conductor's workers get the othe
   }
 
   assert.deepEqual(polled.map((task) => task.workflowInstanceId).toSorted(), good.toSorted());
-  const failed = sql`select from baton.attempt where error->>'code' = 'task_unreadable'`;
+  const failed = sql`select from baton.job_finished where error->>'code' = 'task_unreadable'`;
   await until(async () => (await door.db.query(failed)).length > 0);
 });

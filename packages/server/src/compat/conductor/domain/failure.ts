@@ -2,6 +2,9 @@
 import { FATAL_TIMEOUT } from "../../../engine/domain/retry.ts";
 import { looseText, memberOf } from "./references.ts";
 
+/** The member of the output of an execution that names its failure workflow. */
+export const FAILURE_WORKFLOW = "conductor.failure_workflow";
+
 /** Error codes of jobs and runs that Conductor shows as TIMED_OUT. */
 export const TIMEOUTS: ReadonlySet<string | undefined> = new Set([
   "timed_out",

@@ -28,7 +28,7 @@ export function outlineWorkflow(
   origin: unknown,
   templates?: Templates,
 ): OutlinedWorkflow {
-  const { name, description, variables, tasks } = workflow;
+  const { name, description, variables, tasks, failureWorkflow } = workflow;
   const polled = allTasks(tasks).filter((task) => typeOf(task) === "SIMPLE");
   const problems = [
     ...checkDefinition(workflow, templates),
@@ -63,6 +63,8 @@ export function outlineWorkflow(
     name,
     ...(typeof description === "string" && { description }),
     ...(variables && { variables }),
+    // For a run that Baton gives up without its interpreter.
+    ...(failureWorkflow && { onFailure: failureWorkflow, onFailureCompute: "conductor_failure" }),
     ...{ steps: Object.fromEntries(steps), output: null, dialect: "conductor", origin },
   };
   return { kind: "definition", definition };

@@ -78,8 +78,8 @@ async function round(execution: Execution): Promise<boolean> {
   const before = memo.count;
   schedule.commit();
   memo.due = [];
+  if (running.length === 0 && schedule.count === 0) return complete(execution, undefined);
   for (const [task, changes] of ended) execution.change(task, changes);
-  if (tasks.open.size === 0) return complete(execution, undefined);
   host.spend(schedule.count);
   let hasChanged = ended.size > 0 || schedule.count > 0;
   const added = Array.from(

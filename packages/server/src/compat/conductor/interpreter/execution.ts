@@ -184,7 +184,8 @@ export class Execution {
     const own = await this.#registered(name ?? "");
     if (own !== undefined && (own !== NATIVE || isPolled === true)) return own;
     const polled = type === "DYNAMIC" ? await this.#registered(polledName) : undefined;
-    if (polled !== undefined) return polled;
+    // Conductor goes by the name of a DYNAMIC task itself, and not by that of the task that it has chosen.
+    if (polled === NATIVE || (polled !== undefined && fork !== undefined)) return polled;
     if (type !== "SIMPLE") return none;
     return fork === undefined ? { name: none.name } : { name: none.name, retryCount: 0 };
   }

@@ -3,7 +3,7 @@ import { cutText } from "../../../base/cut-text.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
 import type { RunEnd } from "../../../workflows/domain/decision.ts";
 import { StepProblem } from "../../../workflows/domain/step-problem.ts";
-import { fitExecution, followerName } from "../domain/failure.ts";
+import { FAILURE_WORKFLOW, fitExecution, followerName } from "../domain/failure.ts";
 import { startExecution } from "./children.ts";
 import { Failure, type EndStatus, type Execution } from "./execution.ts";
 import { announce, showNow } from "./listeners.ts";
@@ -49,7 +49,7 @@ export async function finish(
   if (failure !== undefined) {
     const id = await startFailureWorkflow(execution, failure.task);
     if (id !== undefined)
-      execution.output = { ...execution.output, "conductor.failure_workflow": id };
+      execution.output = { ...execution.output, [FAILURE_WORKFLOW]: id };
   }
   await announce(execution, status === "COMPLETED" ? status : "TERMINATED");
   await announce(execution, "FINALIZED");

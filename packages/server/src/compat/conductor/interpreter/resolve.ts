@@ -5,7 +5,7 @@ import { findByPath, parseJsonPath, type Roots } from "../domain/json-path.ts";
 import { parseJson } from "../domain/system-output.ts";
 import { Failure, type Execution } from "./execution.ts";
 import { sealedReference } from "./secrets.ts";
-import { shownType } from "./show-task.ts";
+import { pollCountOf, shownType } from "./show-task.ts";
 import type { Payload } from "./task-list.ts";
 import { iterationOf, shownReference, type Task } from "./task.ts";
 
@@ -110,7 +110,7 @@ class Resolver {
     if (kind === "secrets")
       return isTrusted ? sealedReference(execution, name) : `\${${reference}}`;
     if (kind === "env") return isTrusted ? this.#variable(name) : null;
-    if (reference === "CPEWF_TASK_ID") return this.#resolving.taskId ?? null;
+    if (reference === "CPEWF_TASK_ID") return this.#resolving.taskId ?? `\${${reference}}`;
     const [found = "", ...names] = ROOT.exec(reference.trim()) ?? [];
     const root = names.find((one) => one !== undefined) ?? "";
     const rest = reference.trim().slice(found.length);
@@ -177,7 +177,7 @@ class Resolver {
       referenceTaskName: shownReference(task),
       retryCount: task.retryCount,
       correlationId: host.run.correlationId ?? null,
-      pollCount: task.isPolled === true ? (job?.attempt ?? 0) : 0,
+      pollCount: pollCountOf(task, job),
       taskDefName: task.name,
       scheduledTime: task.scheduledMs,
       startTime: task.startMs ?? job?.firstLeasedMs ?? 0,

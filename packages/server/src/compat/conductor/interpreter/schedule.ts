@@ -3,7 +3,6 @@ import { RUN_GATHERED_BYTES_MAX } from "../../../base/limits.ts";
 import { EXECUTIONS_MAX } from "../../../workflows/domain/program.ts";
 import { typeOf, type ConductorTask } from "../domain/definition.ts";
 import { looseText, memberOf } from "../domain/references.ts";
-import { shownWorkflowTask } from "../domain/shown-definition.ts";
 import { caseOutput } from "../domain/system-output.ts";
 import { childInput } from "./children.ts";
 import { Failure, type Execution } from "./execution.ts";
@@ -190,10 +189,9 @@ export class Schedule {
       return isJoined ? this.at(joinPlace) : undefined;
     }
     const branches = this.#branches(task, definition, input);
-    const forkedTaskDefs = branches.map((one) => shownWorkflowTask(one));
     const forkedTasks = branches.map((one) => one.taskReferenceName);
-    this.#add(fork, { forkedTasks, forkedTaskDefs, ...input });
-    tasks.forked.set(keyOf(path), forkedTaskDefs);
+    this.#add(fork, { forkedTasks, forkedTaskDefs: branches, ...input });
+    tasks.forked.set(keyOf(path), branches);
     const step = task.fork?.[0] ?? known.names.get(task.reference) ?? "";
     const joinOn: string[] = [];
     for (const index of branches.keys()) {

@@ -1,6 +1,7 @@
 /** A task as Conductor's clients read it. */
 import type { JobProgress } from "../../../workflows/domain/interpreter.ts";
 import type { ShownTask } from "../domain/execution.ts";
+import { memberOf } from "../domain/references.ts";
 import { reportedReason, reportedSeconds } from "../domain/reported.ts";
 import { asObject, parseJson } from "../domain/system-output.ts";
 import { entryTaskId } from "../domain/task-id.ts";
@@ -49,7 +50,7 @@ export function showTask(task: Task, facts: TaskFacts): ShownTask {
     retryCount: task.retryCount,
     seq: task.seq,
     correlationId: run.correlationId,
-    pollCount: task.isPolled === true ? (job?.attempt ?? 0) : 0,
+    pollCount: pollCountOf(task, job),
     taskDefName: task.name,
     scheduledTime: scheduledMs,
     startTime,
@@ -73,7 +74,7 @@ export function showTask(task: Task, facts: TaskFacts): ShownTask {
     domain: task.domain,
     rateLimitPerFrequency: 0,
     rateLimitFrequencyInSeconds: 0,
-    ...(task.isPolled === true && rateLimitsOf(taskDefinition)),
+    ...(hasRateLimits(task, taskDefinition) && rateLimitsOf(taskDefinition)),
     workflowPriority: task.priority,
     iteration,
     subWorkflowId: task.child?.id,
@@ -85,6 +86,18 @@ export function showTask(task: Task, facts: TaskFacts): ShownTask {
     queueWaitTime: startTime > 0 ? Math.max(0, startTime - scheduledMs) : 0,
   } as const;
   return shown;
+}
+
+/** Conductor's own threads poll for some types. */
+export function pollCountOf({ type, isPolled, hasWork, child }: Task, job: JobProgress | undefined): number {
+  if (isPolled === true || type === "HTTP" || type === "KAFKA_PUBLISH") return job?.attempt ?? 0;
+  return child !== undefined || (hasWork === true && type.endsWith("_WORKFLOW")) ? 1 : 0;
+}
+
+function hasRateLimits({ type, isPolled, path, fork }: Task, definition: object | undefined): boolean {
+  if (path.length === 0 || type === "DYNAMIC") return false;
+  const isDefined = fork === undefined || Boolean(memberOf(definition, ["createTime"]));
+  return isPolled ?? (type === "DO_WHILE" || (isDefined && (type === "HTTP" || type === "KAFKA_PUBLISH")));
 }
 
 function rateLimitsOf(definition: Partial<Record<string, unknown>> = {}): object {

@@ -3,7 +3,7 @@ import { readJson } from "../../../base/json/exact-json.ts";
 import type { JobProgress } from "../../../workflows/domain/interpreter.ts";
 import { Journal } from "../../../workflows/domain/journal.ts";
 import type { JournalView } from "../../../workflows/operations/run-journals.ts";
-import { allTasks } from "../domain/definition.ts";
+import { allTasks, readTask, typeOf } from "../domain/definition.ts";
 import { workflowStatus, type ShownTask, type WorkflowStatus } from "../domain/execution.ts";
 import type { ShownExecution } from "../domain/failure.ts";
 import { knownDefinition } from "../domain/known-definition.ts";
@@ -128,12 +128,24 @@ export async function showTasks(
     found.push(
       showTask(task, {
         ...{ run: shown, job: jobs.get(task.jobId ?? ""), workflowTask },
-        ...{ input: plain(await tasks.input(task)), output: plain(await tasks.output(task)) },
+        ...{ input: plain(await inputOf(shown, task)), output: plain(await tasks.output(task)) },
         taskDefinition: asPayload(memberOf(workflowTask, ["taskDefinition"])),
       }),
     );
   }
   return found;
+}
+
+/** The branches of a dynamic fork are stored without their defaults. */
+async function inputOf({ tasks, taskDefs }: Shown, task: Task): Promise<object> {
+  const input = await tasks.input(task);
+  if (task.type !== "FORK_JOIN_DYNAMIC" || task.path.length === 0) return input;
+  const forkedTaskDefs = (await tasks.branchesOf(task.path)).flatMap((branch) => readTask(branch) ?? []).map((branch) => {
+    const taskDefinition = taskDefs?.(branch.name ?? "", typeOf(branch));
+    const isRegistered = Boolean(memberOf(taskDefinition, ["createTime"]));
+    return { ...(isRegistered && { taskDefinition }), ...shownWorkflowTask(branch) };
+  });
+  return { ...input, forkedTaskDefs };
 }
 
 function plainOf({ memo, given }: Shown): (value: object) => object {

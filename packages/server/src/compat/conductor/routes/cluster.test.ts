@@ -28,7 +28,7 @@ describe("Conductor's workers behind a load balancer", () => {
 
     await other.update(task, "IN_PROGRESS", { extendLease: true });
 
-    const fence = { id: task.taskId.slice(0, 36), attempt: 1 };
+    const fence = { id: await one.jobOf(task), attempt: 1 };
     assert.equal((await jobHeard(one.db, [fence])).length, 1);
     await other.update(task, "COMPLETED");
     await other.update(task, "IN_PROGRESS", { extendLease: true });
@@ -111,7 +111,7 @@ describe("Conductor's workers behind a load balancer", () => {
     await one.json("DELETE", `/workflow/${id}`);
 
     await until(
-      async () => (await one.operations.jobGet(task.taskId.slice(0, 36))).state === "cancelled",
+      async () => (await one.operations.jobGet(await one.jobOf(task))).state === "cancelled",
     );
   });
 
@@ -131,7 +131,7 @@ describe("Conductor's workers behind a load balancer", () => {
       await one.poll(name);
       await until(async () => {
         await one.call("GET", `/tasks/poll/batch/${name}?timeout=50`);
-        return (await one.operations.jobGet(task.taskId.slice(0, 36))).state === state;
+        return (await one.operations.jobGet(await one.jobOf(task))).state === state;
       });
 
       await one.update(task, "COMPLETED");

@@ -172,7 +172,8 @@ describe("a dynamic fork of Conductor", () => {
       tasks.map(({ referenceTaskName, status: of }) => [referenceTaskName, of]),
       [
         ["fork", "COMPLETED"],
-        ["join", "FAILED"],
+        ["inner", "FAILED"],
+        ["join", "CANCELED"],
       ],
     );
   });

@@ -160,18 +160,13 @@ describe("a failure workflow of Conductor", () => {
   });
 
   it("starts once for a failure, and not for an execution that has not failed", async () => {
-    await start({ tasks: [simple("pay")] }, {});
+    const failedRunId = await start({ tasks: [simple("pay")] }, {});
     await end(await poll("pay"), { status: "FAILED_WITH_TERMINAL_ERROR" });
     await told();
-    const [first] = await events();
     const running = await start({ tasks: [simple("never_ended")] }, {});
     const started = await countOf("undo");
 
-    // From now on, the execution that failed is shown with this.
-    await door.json("POST", "/metadata/taskdefs", [{ name: "pay", description: "Takes money" }]);
-
-    const input = first?.input ?? "";
-    const { failedRunId = "" } = JSON.parse(input);
+    const input = JSON.stringify({ failedRunId, depth: 1 });
     const specs = [input, input.replace(failedRunId, running)].map((again) => {
       return { task: EVENT_TASK, queue: SYSTEM_QUEUE, input: again };
     });
@@ -198,7 +193,10 @@ describe("a failure workflow of Conductor", () => {
     }
 
     await door.call("POST", "/workflow/one", {});
-    await until(async () => (await events()).some(({ state }) => state === "dead"));
+    await until(async () => {
+      const { items } = await door.operations.runList({ includePayloads: true });
+      return items.some(({ output }) => output?.includes("failed to start"));
+    });
 
     assert.equal((await countOf("one")) + (await countOf("other")), RUN_DEPTH_MAX + 1);
   });

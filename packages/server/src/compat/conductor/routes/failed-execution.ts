@@ -1,13 +1,13 @@
-/** Starts the failure workflow of an execution, and tells it what failed. */
+/** Starts the failure workflow of an execution that has ended without the interpreter, and tells it what failed. */
 import { z } from "zod";
 
 import type { Operations } from "../../../app/operations.ts";
 import { AppError } from "../../../base/errors.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
-import { failureInput, fitExecution, followerName, hasFailureWorkflow } from "../domain/failure.ts";
+import { FAILURE_WORKFLOW, failureInput, fitExecution, followerName, hasFailureWorkflow } from "../domain/failure.ts";
 import { knownDefinition } from "../domain/known-definition.ts";
 import { memberOf } from "../domain/references.ts";
-import { asObject } from "../domain/system-output.ts";
+import { asObject, parseJson } from "../domain/system-output.ts";
 import { startExecution } from "./executions.ts";
 import { FAILURES, readExecution } from "./read-execution.ts";
 
@@ -38,6 +38,8 @@ export async function startFailureWorkflow(
   const { input: text, correlationId, origin, error, finishedAt } = run;
   const { failureWorkflow, failureWorkflowVersion } = knownDefinition(origin)?.workflow ?? {};
   if (!failureWorkflow || finishedAt === undefined || !hasFailureWorkflow(run)) return false;
+  // The interpreter has started it.
+  if (memberOf(parseJson(run.output), [FAILURE_WORKFLOW]) !== undefined) return false;
   const input = asObject(readJson(text));
   const left = payloadBytesMax - Buffer.byteLength(text) - OTHER_BYTES_MAX;
   // A character takes up to three bytes, and a task of the workflow gets more than this.

@@ -550,7 +550,7 @@ describe("the door of Conductor", () => {
     const event = { name: "e", taskReferenceName: "e", type: "EVENT" };
     const refused = await call("POST", "/metadata/workflow", { name: "events", tasks: [event] });
     assert.equal(refused.status, 400);
-    assert.match(refused.text, /e needs a sink/);
+    assert.match(refused.text, /e needs sink/);
   });
 
   it("takes an update on another server than the one that was polled", async () => {
