@@ -537,6 +537,62 @@ describe("Kafka", { skip: missing }, () => {
     assert.ok(performance.now() - startMs < 30_000);
   });
 
+  it("runs KAFKA_PUBLISH on the configured brokers only, and publishes status changes", async (t) => {
+    const [stage, topic, statuses, jobs] = [
+      aStage(t),
+      await aTopic(),
+      await aTopic(),
+      await aTopic(),
+    ];
+    const environment = {
+      ...{ BATON_KAFKA_BROKERS: broker.address, BATON_KAFKA_JOBS_TOPIC: jobs },
+      ...{ BATON_KAFKA_PUBLISH: "true", BATON_CONDUCTOR_WORKFLOW_LISTENER: `kafka:${statuses}` },
+    };
+    const connection = await aDatabaseConnection(stage);
+    const { origin } = await aServer(stage, databaseUrl(connection), { environment });
+    /** @returns the execution at its end */
+    const run = async (task: object): Promise<string> => {
+      const tasks = [{ name: "tell", taskReferenceName: "tell", ...task }];
+      const workflowDef = { name: "paid", tasks, workflowStatusListenerEnabled: true };
+      const body = Buffer.from(JSON.stringify({ name: "paid", workflowDef, input: { n: 1 } }));
+      const id = await (await fetch(`${origin}/api/workflow`, { method: "POST", body })).text();
+      const read = async (path = "") => (await fetch(`${origin}/api/workflow/${id}${path}`)).text();
+      await until(async () => !(await read("/status")).includes("RUNNING"));
+      return read();
+    };
+    const publish = (more: object): Promise<string> => {
+      const kafka_request = { bootStrapServers: broker.address, topic, value: { n: 1 }, ...more };
+      const taskDefinition = { name: "tell", retryCount: 0 };
+      return run({ type: "KAFKA_PUBLISH", taskDefinition, inputParameters: { kafka_request } });
+    };
+
+    const keySerializer = "org.apache.kafka.common.serialization.IntegerSerializer";
+    const done = await publish({ key: 258, keySerializer, headers: { attempt: 2 } });
+
+    assert.partialDeepStrictEqual(JSON.parse(done), { status: "COMPLETED", output: {} });
+    const [message] = await readTopic(topic, () => true);
+    assert.deepEqual(
+      [message?.key.toString("hex"), String(message?.value), String(message?.headerEntries)],
+      ["00000102", '{"n":1}', "attempt,2"],
+    );
+    const changes = await readTopic(statuses, (read) => read.length >= 2);
+    assert.partialDeepStrictEqual(
+      changes.map(({ value }): unknown => JSON.parse(String(value))),
+      [
+        { workflowName: "paid", eventType: "STARTED", payload: { input: { n: 1 } } },
+        { eventType: "COMPLETED", payload: { status: "COMPLETED" } },
+      ],
+    );
+    assert.match(await publish({ bootStrapServers: broker.scramAddress }), /must name one of/);
+    assert.match(await publish({ topic: jobs }), /topic of Baton's jobs/);
+    assert.match(await publish({ topic: statuses }), /reserved for a status listener/);
+    assert.match(
+      await run({ type: "EVENT", sink: `kafka:x:${statuses}` }),
+      /reserved for a status/,
+    );
+    assert.match(await publish({ value: null }), /Missing Kafka value/);
+  });
+
   it("fails passes while the broker is down, then loses no event and no job", async (t) => {
     const [baton, jobsTopic, eventsTopic] = [
       await anInstallation(t),

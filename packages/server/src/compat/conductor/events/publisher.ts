@@ -5,13 +5,13 @@ import type { z } from "zod";
 import { reasonOf } from "../../../base/error-reason.ts";
 import { AppError } from "../../../base/errors.ts";
 import type { Config } from "../../../config/config.ts";
+import { javaText } from "../domain/java-values.ts";
 import {
   kafkaKey,
   type KafkaPublish,
   type Publishing,
   type StatusChange,
 } from "../domain/published.ts";
-import { summaryText } from "../routes/summary-text.ts";
 import { statusMessage } from "./status-message.ts";
 
 export type PublisherConfig = Partial<Pick<Config, "kafka" | "published">>;
@@ -76,10 +76,10 @@ export class Publisher {
     // A message of the jobs topic can start a job in any namespace.
     if (topic === kafka.jobsTopic || topic === kafka.eventsTopic)
       throw refusal(`Cannot publish to ${topic}: it is the topic of Baton's jobs or events.`);
-    const key = kafkaKey(summaryText(request.key), request.keySerializer);
+    const key = kafkaKey(javaText(request.key), request.keySerializer);
     if (key === undefined) throw refusal(`key must be a number for ${request.keySerializer}`);
     const headers = Object.entries(request.headers ?? {}).map(
-      ([name, value]) => [name, summaryText(value)] as const,
+      ([name, value]) => [name, javaText(value)] as const,
     );
     const body = JSON.stringify(request.value);
     await this.event(`kafka:${topic}`, { id, key, body, headers: Object.fromEntries(headers) });

@@ -1,7 +1,7 @@
 /** What status listeners get, in the forms of Conductor's publishers. */
 import { memberOf } from "../../../api/http/json-body.ts";
+import { javaText } from "../domain/java-values.ts";
 import type { StatusChange } from "../domain/published.ts";
-import { summaryText } from "../routes/summary-text.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -17,8 +17,8 @@ export function statusMessage(change: StatusChange, isPosted: boolean): object {
 
 function workflowSummary(execution: Fields): object {
   const { createTime, updateTime, endTime, failedReferenceTaskNames: failed } = execution;
-  const input = summaryText(execution["input"] ?? {});
-  const output = summaryText(execution["output"] ?? {});
+  const input = javaText(execution["input"] ?? {});
+  const output = javaText(execution["output"] ?? {});
   return {
     ...shared(execution),
     ...picked(execution, ["workflowId", "event", "priority", "createdBy", "idempotencyKey"]),
@@ -44,8 +44,8 @@ function taskSummary(task: Fields): object {
     ...picked(task, ["workflowType", "workflowPriority", "queueWaitTime", "domain"]),
     ...Object.fromEntries(times.map((name) => [name, instant(task[name])] as const)),
     workflowId: task["workflowInstanceId"],
-    input: summaryText(task["inputData"] ?? {}),
-    output: summaryText(task["outputData"] ?? {}),
+    input: javaText(task["inputData"] ?? {}),
+    output: javaText(task["outputData"] ?? {}),
     workflowTaskType: memberOf(task["workflowTask"], "type") ?? null,
     taskDescription: memberOf(task["workflowTask"], "description") ?? null,
   };
