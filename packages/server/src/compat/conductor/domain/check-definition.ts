@@ -91,10 +91,6 @@ function needsOf(
     members.every((member) => typeof task[member] !== "string") && members.join(" or ");
   const cases = Object.keys(task.decisionCases ?? {}).length === 0 && "decisionCases";
   switch (typeOf(task)) {
-    case "SIMPLE":
-      return [
-        checkWorkName("it", task.name ?? "SIMPLE")?.message.replace(/^/, "another name: ") ?? false,
-      ];
     case "EVENT":
       return [lacks("sink")];
     case "DECISION":

@@ -8,6 +8,7 @@ import { LIST_LIMIT_MAX } from "../../../base/limits.ts";
 import type { TaskDefinition } from "../../../engine/domain/views/task-view.ts";
 import type { WorkflowDefinition } from "../../../workflows/domain/definition.ts";
 import type { WorkflowView } from "../../../workflows/domain/run-view.ts";
+import type { Templates } from "../domain/check-definition.ts";
 import {
   allTasks,
   ConductorTaskDef,
@@ -17,6 +18,7 @@ import {
 } from "../domain/definition.ts";
 import { knownDefinition } from "../domain/known-definition.ts";
 import { outlineWorkflow } from "../domain/outline.ts";
+import { memberOf } from "../domain/references.ts";
 import { shownTaskDef, shownWorkflow } from "../domain/shown-definition.ts";
 import { jobOptionsOf, limitsOf, WITHOUT_DEFINITION } from "../domain/task-definition.ts";
 import { invalid, read } from "./conductor-error.ts";
@@ -40,26 +42,33 @@ export function metadataRoutes(app: HttpApp): void {
     await operations.workflowPut(definition, { version });
     return reply.send();
   });
-  app.post("/metadata/workflow/validate", hide, async (request, reply) => {
-    translate(request.body);
+  app.post("/metadata/workflow/validate", hide, async ({ operations, body }, reply) => {
+    translate(body, await tasksIfPermitted(operations));
     return reply.send();
   });
   app.put("/metadata/workflow", hide, async ({ operations, body }) => {
-    const errors: Record<string, string> = {};
+    // An invalid definition refuses the whole batch.
+    const workflows = read(z.array(ConductorWorkflow), body);
+    const known = await tasksIfPermitted(operations);
+    const problems = workflows.flatMap((workflow, index) => {
+      const result = outlineWorkflow(workflow, workflow, known && templatesOf(known));
+      if (result.kind !== "problems") return [];
+      return result.problems.map(({ field, message }) => ({ field: `[${index}].${field}`, message }));
+    });
+    if (problems.length > 0) throw invalid(problems);
+    const errors = new Map<string, string>();
     const done: string[] = [];
     for (const one of read(z.array(z.unknown()), body)) {
-      const { name } = read(Named, one);
+      const { name, version } = read(ConductorWorkflow, one);
       try {
-        await operations.workflowPut(await translated(operations, one), {
-          version: versionOf(one),
-        });
+        await operations.workflowPut(await translated(operations, one), { version: version ?? 1 });
         done.push(name);
       } catch (error) {
         if (!(error instanceof AppError)) throw error;
-        errors[name] = error.message;
+        errors.set(name, error.message);
       }
     }
-    return bulkResponse(done, errors);
+    return bulkResponse(done, Object.fromEntries(errors));
   });
   app.get("/metadata/workflow", hide, async ({ operations }) =>
     (await allVersions(operations)).map(workflowDef),
@@ -94,7 +103,7 @@ export function metadataRoutes(app: HttpApp): void {
 
   app.post("/metadata/taskdefs", hide, async ({ operations, body }, reply) => {
     const audit = { createTime: Date.now(), updateTime: 0, createdBy: "" };
-    const tasks = read(z.array(z.unknown()), body).map((one) => toTask(one, audit));
+    const tasks = read(z.array(ConductorTaskDef), body).map((one) => toTask(one, audit));
     for (const task of tasks) await operations.taskPut(task);
     return reply.send();
   });
@@ -120,17 +129,25 @@ export function metadataRoutes(app: HttpApp): void {
   });
 }
 
+type Tasks = Awaited<ReturnType<Operations["taskList"]>>;
+
+/** A check needs no permission. */
+async function tasksIfPermitted(operations: Operations): Promise<Tasks | undefined> {
+  try {
+    return await operations.taskList();
+  } catch (error) {
+    if (error instanceof AppError && error.code === "permission_denied") return undefined;
+    throw error;
+  }
+}
+
+function templatesOf(known: Tasks): Templates {
+  return (name) => memberOf(known.find((task) => task.name === name)?.origin, ["inputTemplate"]);
+}
+
 /** The workflow that a definition of Conductor is here. @throws AppError invalid_argument */
-function translate(
-  body: unknown,
-  taskDefs?: ReadonlyMap<string, ConductorTaskDef>,
-): WorkflowDefinition {
-  const given = read(ConductorWorkflow, body);
-  const result = outlineWorkflow(
-    given,
-    body,
-    taskDefs && ((name) => taskDefs.get(name)?.inputTemplate),
-  );
+function translate(body: unknown, known: Tasks | undefined): WorkflowDefinition {
+  const result = outlineWorkflow(read(ConductorWorkflow, body), body, known && templatesOf(known));
   if (result.kind === "problems") throw invalid(result.problems);
   return result.definition;
 }
@@ -141,11 +158,7 @@ export async function translated(
   body: unknown,
 ): Promise<WorkflowDefinition> {
   const known = await operations.taskList();
-  const taskDefs = known.flatMap(({ name, origin }) => {
-    const { data } = ConductorTaskDef.safeParse(origin);
-    return data === undefined ? [] : [[name, data] as const];
-  });
-  const definition = translate(body, new Map(taskDefs));
+  const definition = translate(body, known);
   const tasks = allTasks(read(ConductorWorkflow, body).tasks);
   const names = new Set(
     tasks.filter((task) => typeOf(task) === "SIMPLE").map((task) => task.name ?? ""),
@@ -157,21 +170,19 @@ export async function translated(
   }
   const { enforceSchema, inputSchema } = read(ConductorWorkflow, body);
   if (enforceSchema !== true || !inputSchema) return definition;
-  return { ...definition, inputSchema: await schemaOf(operations, inputSchema) };
+  const schema = await schemaOf(operations, inputSchema);
+  return { ...definition, ...(schema && { inputSchema: schema }) };
 }
 
-/** The JSON Schema that a definition names or has. @throws AppError invalid_argument */
+/** The JSON Schema that a definition has or names. Conductor takes a name that it does not know. */
 async function schemaOf(
   operations: Operations,
   { data, name, version }: SchemaRef,
-): Promise<object> {
+): Promise<object | undefined> {
   if (data) return data;
   const kept = (await operations.recordList("schema")).filter((record) => record.name === name);
   const found = version ? kept.find((record) => record.version === version) : kept.at(-1);
-  const value = SchemaRef.safeParse(found?.value).data?.data;
-  if (value) return value;
-  const message = `inputSchema must have data or name a schema that has, got ${name} ${version ?? ""}`;
-  throw invalid([{ field: "inputSchema", message }]);
+  return SchemaRef.safeParse(found?.value).data?.data ?? undefined;
 }
 
 export function bulkResponse(
