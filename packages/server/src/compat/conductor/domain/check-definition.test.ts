@@ -46,7 +46,7 @@ const STILL_ACCEPTED = {
   ],
 };
 
-/** Conductor answers 400. */
+/** Conductor answers 400, or 500 if it cannot read the definition. */
 const REFUSED = {
   ...Object.fromEntries(
     "EVENT DECISION SWITCH DYNAMIC FORK_JOIN FORK_JOIN_DYNAMIC HTTP TERMINATE DO_WHILE JSON_JQ_TRANSFORM"
@@ -55,6 +55,12 @@ const REFUSED = {
   ),
   "an incomplete task in a fork": [inFork(typed("HTTP"))],
   "a reference name that a loop has too": [task({}), inLoop(task({}))],
+  "an inline workflow that cannot be read": [
+    task({
+      type: "SUB_WORKFLOW",
+      subWorkflowParam: { workflowDefinition: { name: "a", tasks: 1 } },
+    }),
+  ],
   "a duration without a unit": [typed("WAIT", { duration: 5 })],
   "both duration and until": [typed("WAIT", { duration: "1s", until: "2030-01-01" })],
   "a broken JSONPath": [typed("NOOP", { a: ["x ${workflow.input.l[?(@.a = 1)]}"] })],

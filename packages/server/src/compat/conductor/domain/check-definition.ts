@@ -4,7 +4,7 @@
  */
 import { isNested } from "../../../base/json/exact-json.ts";
 import { checkWorkName, type SpecProblem } from "../../../base/names.ts";
-import { allTasks, typeOf, type ConductorTask, type ConductorWorkflow } from "./definition.ts";
+import { allTasks, ConductorWorkflow, typeOf, type ConductorTask } from "./definition.ts";
 import { parseJsonPath } from "./json-path.ts";
 import { memberOf } from "./references.ts";
 import { durationMs } from "./wait-time.ts";
@@ -114,6 +114,8 @@ function needsOf(
       return [lacksAll("http_request", "uri", "method") && "the input http_request or uri"];
     case "JSON_JQ_TRANSFORM":
       return [lacksAll("queryExpression") && "the input queryExpression"];
+    case "SUB_WORKFLOW":
+      return [inlineNeeds(task.subWorkflowParam?.workflowDefinition)];
     case "TERMINATE":
       return [
         !END_STATUSES.includes(input("terminationStatus")) &&
@@ -124,6 +126,16 @@ function needsOf(
     default:
       return [];
   }
+}
+
+/** Conductor only reads an inline workflow: members can be missing, but none can have a wrong type. */
+function inlineNeeds(workflow: unknown): string | false {
+  if (typeof workflow === "string") return false;
+  const { issues = [] } = ConductorWorkflow.safeParse(workflow, { reportInput: true }).error ?? {};
+  const issue = issues.find(({ code, input }) => code === "invalid_type" && (input ?? "") !== "");
+  return (
+    issue !== undefined && `a valid workflowDefinition: ${issue.path.join(".")} ${issue.message}`
+  );
 }
 
 function waitNeeds(duration: unknown, until: unknown): string | false {

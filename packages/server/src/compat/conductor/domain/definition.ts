@@ -24,7 +24,7 @@ const references = z
 const object = Payload.nullish();
 
 function asFlag(value: unknown): unknown {
-  if (typeof value === "number") return value !== 0;
+  if (Number.isInteger(value)) return value !== 0;
   if (value === "") return null;
   return typeof value === "string" && /^(true|false)$/i.test(value) ? /^t/i.test(value) : value;
 }
@@ -183,7 +183,7 @@ export type SchemaRef = z.infer<typeof SchemaRef>;
 export const ConductorWorkflow = z.looseObject({
   name: Name,
   description: text,
-  version: whole(z.int32().min(1)),
+  version: whole(z.int32().min(0)),
   schemaVersion: whole(z.literal(2)),
   tasks: z.array(ConductorTask).min(1),
   outputParameters: object,
@@ -257,7 +257,17 @@ const STEP_NAME_CHARACTERS_MAX = 980;
 /** The name of the step that each task becomes, by reference: Baton's templates allow fewer characters, and use some names. */
 export function stepNames(tasks: readonly ConductorTask[]): ReadonlyMap<string, string> {
   const names = new Map<string, string>();
-  const used = new Set(["input", "variables", "run", "item", "index"]);
+  const used = new Set([
+    "input",
+    "variables",
+    "run",
+    "links",
+    "item",
+    "index",
+    "true",
+    "false",
+    "null",
+  ]);
   for (const { taskReferenceName: reference } of allTasks(tasks)) {
     const plain = reference
       .replaceAll(/[^\w-]/g, "_")

@@ -56,7 +56,7 @@ function offsetMinutes(zone: string): number | undefined {
 }
 
 /** `2026-01-31`, `2026-01-31 12:00` and `2026-01-31 12:00 PST` in RFC 3339; without a zone they are in UTC. Anything else stays. */
-export function instantText(text: string): string {
+function instantText(text: string): string {
   const [, year, month, day, hour = 0, minute = 0, zone = "UTC"] = INSTANT.exec(text.trim()) ?? [];
   const offset = offsetMinutes(zone);
   if (year === undefined || offset === undefined) return text;

@@ -3,8 +3,15 @@ import { z } from "zod";
 
 import type { HttpApp } from "../../../api/http/app.ts";
 import type { Operations } from "../../../app/operations.ts";
+import { cutText } from "../../../base/cut-text.ts";
 import { AppError } from "../../../base/errors.ts";
-import { LIST_LIMIT_MAX } from "../../../base/limits.ts";
+import {
+  DESCRIPTION_CHARACTERS_MAX,
+  JOB_LIMIT_MAX,
+  LIST_LIMIT_MAX,
+  RATE_MS_MAX,
+  RETRY_BASE_MS_MAX,
+} from "../../../base/limits.ts";
 import type { TaskDefinition } from "../../../engine/domain/views/task-view.ts";
 import type { WorkflowDefinition } from "../../../workflows/domain/definition.ts";
 import type { WorkflowView } from "../../../workflows/domain/run-view.ts";
@@ -53,7 +60,10 @@ export function metadataRoutes(app: HttpApp): void {
     const problems = workflows.flatMap((workflow, index) => {
       const result = outlineWorkflow(workflow, workflow, known && templatesOf(known));
       if (result.kind !== "problems") return [];
-      return result.problems.map(({ field, message }) => ({ field: `[${index}].${field}`, message }));
+      return result.problems.map(({ field, message }) => ({
+        field: `[${index}].${field}`,
+        message,
+      }));
     });
     if (problems.length > 0) throw invalid(problems);
     const errors = new Map<string, string>();
@@ -149,7 +159,7 @@ function templatesOf(known: Tasks): Templates {
 function translate(body: unknown, known: Tasks | undefined): WorkflowDefinition {
   const result = outlineWorkflow(read(ConductorWorkflow, body), body, known && templatesOf(known));
   if (result.kind === "problems") throw invalid(result.problems);
-  return result.definition;
+  return { ...result.definition, ...descriptionOf(result.definition.description) };
 }
 
 /** The same, with the tasks that it names: those without a definition get Conductor's defaults. */
@@ -240,13 +250,29 @@ function workflowDef({ name, version, createdAt, definition }: WorkflowView): ob
 function toTask(body: unknown, audit: object): TaskDefinition {
   const given = read(ConductorTaskDef, body);
   const { name, description } = given;
-  return {
-    ...jobOptionsOf(given),
-    limits: limitsOf(given),
+  const { retry, ...options } = jobOptionsOf(given);
+  // Conductor takes larger values, such as the largest integer for no limit. They stay in `origin`.
+  const limits = limitsOf({
     name,
-    ...(typeof description === "string" && { description }),
+    concurrentExecLimit: Math.min(given.concurrentExecLimit ?? 0, JOB_LIMIT_MAX),
+    rateLimitPerFrequency: Math.min(given.rateLimitPerFrequency ?? 0, JOB_LIMIT_MAX),
+    rateLimitFrequencyInSeconds: Math.min(
+      given.rateLimitFrequencyInSeconds ?? 0,
+      RATE_MS_MAX / 1_000,
+    ),
+  });
+  return {
+    ...options,
+    retry: { ...retry, baseMs: Math.min(retry?.baseMs ?? 0, RETRY_BASE_MS_MAX) },
+    limits,
+    name,
+    ...descriptionOf(description),
     origin: shownTaskDef({ ...given, ...audit }),
   };
+}
+
+function descriptionOf(text: string | null | undefined): { readonly description?: string } {
+  return typeof text === "string" ? { description: cutText(text, DESCRIPTION_CHARACTERS_MAX) } : {};
 }
 
 /** The definition as it was sent. @throws AppError task_not_found: Conductor does not know a task that only workers named */
