@@ -72,12 +72,12 @@ export function withTaskDefinitions(
   const tasks = new Map<unknown, Members>(
     all.filter(({ kind }) => kind === "task").map(({ name, body }) => [name, body]),
   );
-  const body: Members = JSON.parse(JSON.stringify(definition.body), (_, value: unknown) =>
+  const body: unknown = JSON.parse(JSON.stringify(definition.body), (_, value: unknown) =>
     isTask(value) && tasks.has(value["name"])
       ? { ...value, taskDefinition: value["taskDefinition"] ?? tasks.get(value["name"]) }
       : value,
   );
-  return { ...definition, body };
+  return { ...definition, body: membersOf(body) };
 }
 
 function isTask(value: unknown): value is Members {

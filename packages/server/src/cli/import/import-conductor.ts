@@ -88,7 +88,8 @@ export async function importDefinitions(
 async function presentAfter(target: ConductorApi, results: readonly Saved[]): Promise<Present> {
   const list = async (path: string): Promise<readonly unknown[]> => {
     const { value } = await target.call("GET", path);
-    return Array.isArray(value) ? value : [];
+    const items: readonly unknown[] = Array.isArray(value) ? value : [];
+    return items;
   };
   const workflows = [
     ...results.filter(({ kind, result }) => kind === "workflow" && result !== "refused"),
