@@ -15,8 +15,8 @@ export function isRacy(task: Fields, field: string): boolean {
   const type = task["workflowTask"];
   if (typeof type !== "string") return false;
   // The name of the server's machine.
-if (type === "HTTP" && field === "workerId") return true;
-// Either the decision cancels it, or a thread that polls it and then gives a reason.
+  if (type === "HTTP" && field === "workerId") return true;
+  // Either the decision cancels it, or a thread that polls it and then gives a reason.
   if (POLLED.has(type) && task["status"] === "CANCELED" && field === "reasonForIncompletion")
     return true;
   return POLLED.has(type) && ["pollCount", "callbackAfterSeconds"].includes(field);

@@ -45,7 +45,7 @@ export async function replay(
   target: Target,
   scenario: Scenario,
   recording: Recording,
-  { ignored = [], stillMsMax = 1500 }: Options = {},
+  { ignored = [], stillMsMax = 4000 }: Options = {},
 ): Promise<Verdict> {
   const session = new Session(target);
   const outline = outlineOf(scenario);

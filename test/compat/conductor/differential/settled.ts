@@ -104,9 +104,16 @@ function isJoinBehind(outline: Outline, state: State, join: TaskEntry): boolean 
     const isPermissive = outline.positions.get(member.reference)?.task["permissive"] === true;
     if (hasFailed(member) && !isPermissive) return true;
     const output = fieldsOf(member.fields["outputData"]);
+    // Of a child that ends with a child, the JOIN and the task itself show different ids.
+    const withoutId = (value: unknown): unknown => ({
+      ...fieldsOf(value),
+      subWorkflowId: "subWorkflowId" in fieldsOf(value),
+    });
     const collected = fieldsOf(join.fields["outputData"])[
       textOf(member.fields["referenceTaskName"])
     ];
-    return Object.keys(output).length > 0 && !isDeepStrictEqual(output, collected);
+    return (
+      Object.keys(output).length > 0 && !isDeepStrictEqual(withoutId(output), withoutId(collected))
+    );
   });
 }
