@@ -1,8 +1,16 @@
 /** Where Baton differs from Conductor on purpose. */
-import { fieldsOf, listOf, textOf } from "./json.ts";
+import { fieldsOf, listOf, textOf, type Fields } from "./json.ts";
 import type { Outline, Position } from "./outline.ts";
 import type { Action } from "./scenario.ts";
-import { entryOf, isOpen, taskOf, tasksOf, type State, type TaskEntry } from "./state.ts";
+import {
+  entryOf,
+  hasFailed,
+  isOpen,
+  taskOf,
+  tasksOf,
+  type State,
+  type TaskEntry,
+} from "./state.ts";
 
 /** An action, and Conductor's states around it. */
 export interface Move {
@@ -77,6 +85,21 @@ const BUGS: Readonly<Record<string, (move: Move) => boolean>> = {
     (move.action.kind === "rerun" &&
       tasksOf(move.after).some(({ type, status }) => type === "WAIT" && status === "SCHEDULED")),
 
+  "a rerun from a switch leaves out its case, and one from a fork never ends": (move) =>
+    ["SWITCH", "DECISION", "FORK_JOIN"].includes(rerunTask(move)?.type ?? ""),
+
+  "an optional last task stays failed in a workflow that has completed, and can be retried": ({
+    action,
+    before,
+  }) =>
+    ["retry", "rerun", "restart"].includes(action.kind) &&
+    tasksOf(before).some(
+      (task) =>
+        hasFailed(task) &&
+        task.fields["retried"] !== true &&
+        entryOf(before, task.execution).status === "COMPLETED",
+    ),
+
   "a rerun from a skipped task schedules it without its definition": (move) =>
     rerunTask(move)?.status === "SKIPPED",
 
@@ -111,7 +134,39 @@ const BUGS: Readonly<Record<string, (move: Move) => boolean>> = {
 };
 
 /** Values that may differ. The comparison goes on after them. */
-const VALUES: Readonly<Record<string, (mismatch: Mismatch) => boolean>> = {
+const VALUES: Readonly<Record<string, (mismatch: Mismatch, task: Fields) => boolean>> = {
+  "an optional task that has failed is COMPLETED_WITH_ERRORS, also as the last one": ({
+    path,
+    conductor,
+    baton,
+  }) =>
+    path.at(-1) === "status" &&
+    baton === "COMPLETED_WITH_ERRORS" &&
+    /FAILED|TIMED_OUT|CANCELED/.test(textOf(conductor)),
+
+  "a skipped task names its workflow and its definition": ({ path }, task) =>
+    task["status"] === "SKIPPED" &&
+    ["workflowType", "workflowTask", "taskDefName"].includes(path[1] ?? ""),
+
+  "an attempt keeps its input when it is retried by hand": ({ path }, task) =>
+    path[1] === "inputData" && task["retried"] === true && task["executed"] === true,
+
+  "the input of a SUB_WORKFLOW stays without its child's inputTemplate": ({
+    path,
+    conductor,
+    baton,
+  }) => path.includes("workflowInput") && conductor === "of template" && baton === undefined,
+
+  "CPEWF_TASK_ID is filled in for every type of task": ({ conductor, baton }) =>
+    JSON.stringify(conductor ?? null).includes("${CPEWF_TASK_ID}") &&
+    JSON.stringify(conductor).replaceAll(/\$\{CPEWF_TASK_ID\}|<[^>]+>/g, "") ===
+      JSON.stringify(baton ?? null).replaceAll(/\$\{CPEWF_TASK_ID\}|<[^>]+>/g, ""),
+
+  "the inputs of a dynamic fork are data, in which no reference is filled in": ({
+    conductor,
+    baton,
+  }) => conductor === null && baton === "${escaped}",
+
   "a mistake of the client is answered with 4xx, where Conductor answers 500": (mismatch) =>
     mismatch.path.join(".") === "answer.status" &&
     mismatch.conductor === 500 &&
@@ -127,8 +182,8 @@ const VALUES: Readonly<Record<string, (mismatch: Mismatch) => boolean>> = {
   },
 };
 
-const SCRIPT_ERRORS = "the errors of script engines have other words";
-const SCRIPTS = new Set(["INLINE", "LAMBDA", "JSON_JQ_TRANSFORM"]);
+const SCRIPT_ERRORS = "the errors of scripts and HTTP calls have other words";
+const SCRIPTS = new Set(["INLINE", "LAMBDA", "JSON_JQ_TRANSFORM", "HTTP"]);
 
 /** @returns the reason, if Conductor has a bug in this move */
 export function listedBug(move: Move): string | undefined {
@@ -137,9 +192,14 @@ export function listedBug(move: Move): string | undefined {
 
 /**
  * @param errors of the scripts so far, on both servers
+ * @param state of Conductor
  * @returns the reason, if the values may differ
  */
-export function listedValue(mismatch: Mismatch, errors: ReadonlySet<string>): string | undefined {
+export function listedValue(
+  mismatch: Mismatch,
+  errors: ReadonlySet<string>,
+  state: State,
+): string | undefined {
   // An error is repeated in outputs, and within the reasons of workflows and of their parents.
   const masked = (text: string): string =>
     [...errors]
@@ -149,7 +209,9 @@ export function listedValue(mismatch: Mismatch, errors: ReadonlySet<string>): st
   if (typeof conductor === "string" && typeof baton === "string") {
     if (masked(conductor) === masked(baton)) return SCRIPT_ERRORS;
   }
-  return Object.entries(VALUES).find(([, applies]) => applies(mismatch))?.[0];
+  return Object.entries(VALUES).find(([, applies]) =>
+    applies(mismatch, state[mismatch.path[0] ?? ""] ?? {}),
+  )?.[0];
 }
 
 /** The texts with which scripts have failed. */
@@ -158,7 +220,9 @@ export function scriptErrors(state: State): readonly string[] {
     .filter(({ type }) => SCRIPTS.has(type))
     .flatMap(({ fields }) => [
       textOf(fields["reasonForIncompletion"]),
-      textOf(fieldsOf(fields["outputData"])["error"]),
+      ...["error", "response"]
+        .map((name) => fieldsOf(fields["outputData"])[name])
+        .filter((text) => typeof text === "string"),
     ])
     .filter((text) => text !== "");
 }

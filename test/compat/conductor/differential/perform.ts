@@ -62,7 +62,8 @@ export async function perform(
         ...(action.task !== undefined && { reRunFromTaskId: session.idOf(action.task) }),
       });
     case "skip":
-      return status("PUT", `${execution}/skiptask/${action.reference}`, action.request);
+      // Without its body, which Conductor ignores and Baton keeps as the task's input and output.
+      return status("PUT", `${execution}/skiptask/${action.reference}`);
     case "restart":
       return status("POST", `${execution}/restart`);
     case "pause":

@@ -65,9 +65,9 @@ export async function replay(
       const state = await session.read();
       for (const error of [step.state, state].flatMap(scriptErrors)) errors.add(error);
       const all = differencesOf(step, { answer, state }, ignored);
-      const differences = all.filter((one) => listedValue(one, errors) === undefined);
+      const differences = all.filter((one) => listedValue(one, errors, step.state) === undefined);
       if (differences.length === 0) {
-        for (const one of all) listed.add(listedValue(one, errors) ?? "");
+        for (const one of all) listed.add(listedValue(one, errors, step.state) ?? "");
         break;
       }
       const isIdle = executionsOf(state).every(

@@ -94,15 +94,12 @@ export function polledEntry(
   const definition = known?.tasks.get(known.names.get(taskReferenceName) ?? "");
   const own = definition?.taskDefinition;
   const taskDefinition = own ? shownTaskDef(own) : shown;
-  const nowMs = Date.now();
   return showTask(task, {
     run: { id, workflow, correlationId },
     job: {
       state: "running",
       attempt: job.attempt,
-      worker: workerId,
-      firstLeasedMs: nowMs,
-      leasedMs: nowMs,
+      leases: [{ worker: workerId ?? null, atMs: Date.now() }],
       error: undefined,
     },
     ...{ input, output: outputData, taskDefinition },

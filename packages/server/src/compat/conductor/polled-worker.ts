@@ -18,6 +18,7 @@ import { fenceOf, type AttemptRef } from "../../engine/domain/job.ts";
 import { GIVEN_BACK, type ReportedOutcome } from "../../engine/domain/outcome.ts";
 import type { TaskDefinition } from "../../engine/domain/views/task-view.ts";
 import type { WorkerHello } from "../../engine/domain/worker-hello.ts";
+import { unnamedWorker } from "./domain/reported.ts";
 
 /** Without polls and tasks it is closed after this time. */
 const IDLE_MS_MAX = 60_000;
@@ -88,7 +89,7 @@ export class PolledWorker {
       {
         instance: randomUUID(),
         connection: 1,
-        name: name === undefined ? `polls for ${task}` : cutText(name, NAME_CHARACTERS_MAX),
+        name: name === undefined ? unnamedWorker(task) : cutText(name, NAME_CHARACTERS_MAX),
         tasks: [{ name: task, ...taskDefaults }],
         queues: queue === undefined ? [] : [queue],
         slots: WORKER_SLOTS_MAX,

@@ -3,6 +3,7 @@ import type { Operations } from "../../app/operations.ts";
 import type { WorkerConnection } from "../../engine/dispatch/workers/worker-connection.ts";
 import type { JobDelivery } from "../../engine/dispatch/workers/worker-session.ts";
 import { fenceOf, type AttemptRef, type JobError } from "../../engine/domain/job.ts";
+import { updatingWorker } from "./domain/reported.ts";
 import { PolledWorker, type PolledOptions, type PolledTask } from "./polled-worker.ts";
 
 export interface PollRequest extends PolledTask {
@@ -99,12 +100,16 @@ export class PolledWorkers {
    *
    * @throws AppError job_not_found, permission_denied: the caller could not be a worker of the job
    */
-  async connectionFor(operations: Operations, ref: AttemptRef): Promise<WorkerConnection> {
+  async connectionFor(
+    operations: Operations,
+    ref: AttemptRef,
+    workerId?: string | null,
+  ): Promise<WorkerConnection> {
     const holder = this.#holderOf(ref);
     const isHeld = holder !== undefined && !holder.isOver;
     if (isHeld && holder.operations === operations) return holder.connection;
     const { task } = await operations.jobGet(ref.jobId);
-    const place = { task, queue: undefined, name: undefined };
+    const place = { task, queue: undefined, name: updatingWorker(workerId) };
     // Connects with the caller's own rights, also where the holder's connection is used then.
     const own = await this.#worker(operations, place);
     return isHeld && !holder.isOver ? holder.connection : own.connection;
@@ -117,7 +122,11 @@ export class PolledWorkers {
    * @returns the same attempt when it is over
    * @throws AppError job_not_found
    */
-  async follow(operations: Operations, ref: AttemptRef): Promise<AttemptRef> {
+  async follow(
+    operations: Operations,
+    ref: AttemptRef,
+    workerId?: string | null,
+  ): Promise<AttemptRef> {
     const { jobId } = ref;
     const job = await operations.jobGet(jobId);
     if (job.attempt === ref.attempt && job.state === "running") return ref;
@@ -128,7 +137,7 @@ export class PolledWorkers {
     );
     if (since.some(({ outcome }) => outcome !== "snoozed")) return ref;
     if (!isWaiting) return { jobId, attempt: job.attempt };
-    const attempt = await (await this.connectionFor(operations, ref)).take(jobId);
+    const attempt = await (await this.connectionFor(operations, ref, workerId)).take(jobId);
     return attempt === undefined ? ref : { jobId, attempt };
   }
 

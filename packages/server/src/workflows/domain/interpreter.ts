@@ -39,10 +39,8 @@ export interface InterpretedRun {
 export interface JobProgress {
   readonly state: JobState;
   readonly attempt: number;
-  readonly worker: string | undefined;
-  /** When its first and its latest attempt began; 0 before. */
-  readonly firstLeasedMs: number;
-  readonly leasedMs: number;
+  /** Of the attempts that are still known, in order. */
+  readonly leases: readonly { readonly worker: string | null; readonly atMs: number }[];
   /** Of a live or cancelled job: how its last attempt ended. */
   readonly error: JobError | undefined;
 }

@@ -3,7 +3,7 @@ import { integerArray, textArray, uuidArray } from "../../db/array-parameter.ts"
 import { ms } from "../../db/clock.ts";
 import type { Db } from "../../db/db.ts";
 import { sql, type Statement } from "../../db/sql.ts";
-import type { FinalState, JobError, JobState } from "../../engine/domain/job.ts";
+import type { FinalState, JobError } from "../../engine/domain/job.ts";
 import type { JobProgress } from "../domain/interpreter.ts";
 import { readHead, SMALL_PAYLOAD_BYTES_MAX, type Entry, type Side } from "../domain/journal.ts";
 
@@ -159,46 +159,30 @@ export async function entryPrune(db: Db, limit: number): Promise<number> {
   return rows.length;
 }
 
-interface ProgressRow {
-  readonly id: string;
-  readonly state: JobState;
-  readonly attempt: number;
-  readonly worker: string | null;
-  readonly first_ms: number | null;
-  readonly leased_ms: number | null;
-  readonly error: JobError | null;
-}
-
 /** By id, of those jobs that are still kept. */
 export async function jobProgress(
   db: Db,
   ids: readonly string[],
 ): Promise<ReadonlyMap<string, JobProgress>> {
-  const rows = await db.query<ProgressRow>(
+  const given = uuidArray(ids);
+  const rows = await db.query<
+    Omit<JobProgress, "error"> & { readonly id: string; readonly error: JobError | null }
+  >(
     sql`
     select job.id, job.state, job.attempt, job.error,
-           (select name from baton.worker where id = coalesce(job.worker_id, earlier.worker_id)) as worker,
-           ${ms(sql`coalesce(earlier.first_at, job.leased_at)`)} as first_ms,
-           ${ms(sql`coalesce(job.leased_at, earlier.last_at)`)} as leased_ms
-      from (select id, state, attempt, worker_id, leased_at, error from baton.job where id = any(${uuidArray(ids)}::uuid[])
+           (select coalesce(json_agg(json_build_object('worker', (select name from baton.worker where id = lease.worker_id),
+                                                       'atMs', ${ms(sql`lease.leased_at`)}) order by lease.attempt), '[]')
+              from (select attempt, worker_id, leased_at from baton.attempt where job_id = job.id and not (job.attempt = 1 and job.is_own)
+                    union all
+                    select job.attempt, job.worker_id, job.leased_at where job.is_own) as lease
+             where lease.leased_at is not null) as leases
+      from (select id, state, attempt, worker_id, leased_at, state = 'running' as is_own, error from baton.job where id = any(${given}::uuid[])
             union all
-            select id, state, attempt, worker_id, leased_at, case when state = 'cancelled' then error end
-              from baton.job_finished where id = any(${uuidArray(ids)}::uuid[])) as job
-     cross join lateral (
-             select min(leased_at) as first_at, max(leased_at) as last_at, (array_agg(worker_id order by attempt desc))[1] as worker_id
-               from baton.attempt
-              where job_id = job.id and (job.attempt > 1 or job.leased_at is null)) as earlier`,
+            select id, state, attempt, worker_id, leased_at, outcome is not null, case when state = 'cancelled' then error end
+              from baton.job_finished where id = any(${given}::uuid[])) as job`,
     "job_progress",
   );
-  return new Map(
-    rows.map(({ id, state, attempt, worker, first_ms: firstMs, leased_ms: leasedMs, error }) => [
-      id,
-      {
-        ...{ state, attempt, worker: worker ?? undefined, error: error ?? undefined },
-        ...{ firstLeasedMs: firstMs ?? 0, leasedMs: leasedMs ?? 0 },
-      },
-    ]),
-  );
+  return new Map(rows.map(({ id, error, ...job }) => [id, { ...job, error: error ?? undefined }]));
 }
 
 export interface JobEndRow {

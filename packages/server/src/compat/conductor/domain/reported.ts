@@ -1,5 +1,6 @@
-/** What a worker says of a task that is not done, as the error of its job's attempt. The output is kept in place of a stack. */
+/** What workers have done and said, as the attempts of jobs keep it. The output of one that failed is in place of its stack. */
 import type { JobError } from "../../../engine/domain/job.ts";
+import type { JobProgress } from "../../../workflows/domain/interpreter.ts";
 
 const NO_REASON = "The worker gave no reason.";
 const POSTPONED = /^Postponed for (\d+) s\.(?: (.*))?$/s;
@@ -27,4 +28,35 @@ export function reportedReason({ code, message }: JobError): string | undefined 
 
 export function reportedSeconds({ message }: JobError): number {
   return Number(POSTPONED.exec(message)?.[1] ?? 0);
+}
+
+/** The names of workers that stand for clients: one that polls without a name, and one that updates a task without polling. */
+const UNNAMED = "polls for ";
+const UPDATING = "updates by ";
+
+export function unnamedWorker(task: string): string {
+  return `${UNNAMED}${task}`;
+}
+
+export function updatingWorker(workerId: string | null | undefined): string {
+  return `${UPDATING}${workerId ?? ""}`;
+}
+
+export interface Polls {
+  readonly count: number;
+  /** Of the first one; 0 without. */
+  readonly firstMs: number;
+  readonly workerId: string | undefined;
+}
+
+export function pollsOf({ attempt = 0, leases = [] }: Partial<JobProgress> = {}): Polls {
+  const polls = leases.filter(({ worker }) => worker?.startsWith(UPDATING) !== true);
+  const names = leases.map(({ worker }) =>
+    worker?.startsWith(UNNAMED) === false ? worker.replace(UPDATING, "") : "",
+  );
+  return {
+    count: attempt - (leases.length - polls.length),
+    firstMs: polls[0]?.atMs ?? 0,
+    workerId: names.findLast(Boolean),
+  };
 }

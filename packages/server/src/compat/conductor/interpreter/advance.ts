@@ -169,7 +169,10 @@ async function complete(execution: Execution, termination: Task | undefined): Pr
   const reason = isGiven
     ? given
     : `Workflow is ${status} by TERMINATE task: ${execution.idOf(termination)}`;
-  if (status !== "COMPLETED") throw new Failure(reason, status, termination);
+  if (status !== "COMPLETED") {
+    execution.change(termination, { isExecuted: true });
+    throw new Failure(reason, status, termination);
+  }
   await finish(execution, { status, reason });
   return true;
 }

@@ -6,7 +6,7 @@ import type { Ended } from "../../../workflows/domain/dialect.ts";
 import type { WorkPlace } from "../../../workflows/domain/interpreter.ts";
 import { ConductorWorkflow, type ConductorTask } from "../domain/definition.ts";
 import { childQueues } from "../domain/domains.ts";
-import { CANCELLATIONS, TIMEOUTS } from "../domain/failure.ts";
+import { CANCELLATIONS, FAILURE_WORKFLOW, TIMEOUTS } from "../domain/failure.ts";
 import { looseText, memberOf } from "../domain/references.ts";
 import { shownWorkflow } from "../domain/shown-definition.ts";
 import { asObject, parseJson } from "../domain/system-output.ts";
@@ -107,7 +107,6 @@ export async function startWorkflow(execution: Execution, task: Task): Promise<v
     ...{ name, version, definition, priority, correlationId, input: asPayload(input) },
     ...(hasDomains && { taskToDomain }),
   });
-  task.startMs = execution.host.nowMs;
   if ("code" in started) execution.end(task, { status: "FAILED", reason: started.message });
   else execution.end(task, { status: "COMPLETED", output: { workflowId: started.id } });
 }
@@ -164,7 +163,8 @@ export function childEnded(
   { state, result, error }: Ended,
 ): void {
   const { id, title } = task.child ?? {};
-  const output = { subWorkflowId: id, ...asObject(parseJson(result)) };
+  const { [FAILURE_WORKFLOW]: _follower, ...own } = asPayload(asObject(parseJson(result)));
+  const output = { ...own, subWorkflowId: id };
   if (state === "succeeded") return execution.end(task, { status: "COMPLETED", output });
   const reason = `Sub workflow ${title}/${id} failure reason: ${error?.message}`;
   execution.end(task, { status: statusOf(state, error), reason, output });

@@ -36,6 +36,8 @@ export interface Memo {
   failedReferences?: readonly string[] | undefined;
   failedNames?: readonly string[] | undefined;
   retriedMs?: number | undefined;
+  /** Of its latest end, also while it runs again. */
+  endMs?: number | undefined;
   isPaused?: boolean | undefined;
   /** See secrets.ts. */
   seal?: string | undefined;
@@ -144,9 +146,10 @@ export class Execution {
 
   change(task: Task, changes: Partial<Task>, payloads: Partial<Record<Side, object>> = {}): void {
     if (!this.changed.has(task)) this.changed.set(task, task.status);
+    const wasOver = hasEnded(task);
     Object.assign(task, changes);
     if (task.reason !== undefined) task.reason = cutText(task.reason, REASON_CHARACTERS_MAX);
-    task.endMs = hasEnded(task) ? (task.endMs ?? this.host.nowMs) : undefined;
+    if (hasEnded(task) && !wasOver) task.endMs = this.host.nowMs;
     const { input, output } = payloads;
     this.tasks.put(task, {
       ...(input && { input: JSON.stringify(input) }),

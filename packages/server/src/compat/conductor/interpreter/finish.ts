@@ -32,12 +32,14 @@ export async function finish(
   const { memo, tasks, host } = execution;
   // The output of an execution that completes is made while it runs.
   if (status !== "COMPLETED") memo.status = status;
+  await freezeJoins(execution);
   const made = await outputOf(execution);
   const isBroken = typeof made === "string" && status === "COMPLETED";
   if (isBroken)
     return finish(execution, { status: "FAILED", reason: made, failure: { task: undefined } });
   execution.output = typeof made === "string" ? {} : made;
   memo.status = status;
+  memo.endMs = host.nowMs;
   memo.reason = reason && cutText(reason, REASON_CHARACTERS_MAX);
   const failed = [...tasks.all.values().filter((task) => task.status.startsWith("FAILED"))];
   memo.failedReferences = merged(memo.failedReferences, failed.map(shownReference));
@@ -45,26 +47,40 @@ export async function finish(
     memo.failedNames,
     failed.map(({ name }) => name),
   );
-  await cancelTasks(execution);
+  cancelTasks(execution);
   if (failure !== undefined) {
     const id = await startFailureWorkflow(execution, failure.task);
-    if (id !== undefined)
-      execution.output = { ...execution.output, [FAILURE_WORKFLOW]: id };
+    if (id !== undefined) execution.output = { ...execution.output, [FAILURE_WORKFLOW]: id };
   }
   await announce(execution, status === "COMPLETED" ? status : "TERMINATED");
   await announce(execution, "FINALIZED");
   host.state.signals = {};
 }
 
-export async function cancelTasks(execution: Execution): Promise<void> {
+/** A JOIN that is cancelled keeps the outputs that it had before this decision. */
+async function freezeJoins(execution: Execution): Promise<void> {
+  const { tasks, changed } = execution;
+  const hasJustFailed = (task: Task): boolean =>
+    hasFailed(task) && changed.has(task) && changed.get(task) !== task.status;
+  for (const join of [...tasks.open].filter((task) => task.type === "JOIN" && !hasEnded(task))) {
+    const members = await tasks.membersOf(join);
+    const children = members
+      .filter(hasJustFailed)
+      .flatMap((task) =>
+        task.child ? [[shownReference(task), { subWorkflowId: task.child.id }] as const] : [],
+      );
+    const kept = members.flatMap((task) =>
+      hasJustFailed(task) ? (task.retryOf ?? []) : task.number,
+    );
+    execution.change(join, { members: kept }, { output: Object.fromEntries(children) });
+  }
+}
+
+export function cancelTasks(execution: Execution): void {
   const { tasks } = execution;
   cancelScripts(execution);
-  const running = [...tasks.open].filter((task) => !hasEnded(task));
-  for (const join of running.filter(({ type }) => type === "JOIN")) {
-    const members = (await tasks.membersOf(join)).filter((one) => hasEnded(one) && !hasFailed(one));
-    join.members = members.map(({ number }) => number);
-  }
-  for (const task of running) execution.stop(task, { status: "CANCELED", reason: task.reason });
+  for (const task of [...tasks.open].filter((one) => !hasEnded(one)))
+    execution.stop(task, { status: "CANCELED", reason: task.reason });
 }
 
 /** How the run of an execution ends. */

@@ -127,7 +127,11 @@ async function take(execution: Execution, happening: Happening): Promise<void> {
       });
     case "broken":
       execution.brokenCode = happening.error.code;
-      return finish(execution, { status: "FAILED", reason: happening.error.message, failure: { task: undefined } });
+      return finish(execution, {
+        status: "FAILED",
+        reason: happening.error.message,
+        failure: { task: undefined },
+      });
     case "restarted":
       return restart(execution, "RESTARTED");
     case "retried":

@@ -94,7 +94,7 @@ async function shownOf(execution: Execution): Promise<Shown> {
   const status = memo.status ?? (host.run.isPaused ? "PAUSED" : "RUNNING");
   return {
     ...{ ...host.run, version, priority, taskToDomain, status, reason: memo.reason },
-    ...{ endMs: memo.status === undefined ? 0 : host.nowMs, memo, given, tasks, jobs: new Map() },
+    ...{ endMs: memo.endMs ?? 0, memo, given, tasks, jobs: new Map() },
     ...{ input: asPayload(readJson(await host.input())), output, variables: host.state.variables },
   };
 }

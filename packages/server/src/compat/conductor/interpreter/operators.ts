@@ -7,7 +7,7 @@ import { asPayload, resolve } from "./resolve.ts";
 import { Schedule } from "./schedule.ts";
 import { evaluate } from "./scripts.ts";
 import { keyOf, type Payload } from "./task-list.ts";
-import { beside, hasEnded, hasFailed, isFork, orderOf, type Task } from "./task.ts";
+import { beside, hasEnded, hasFailed, isFork, isInside, orderOf, type Task } from "./task.ts";
 
 export const TERMINATIONS = ["COMPLETED", "FAILED", "TERMINATED"] as const;
 
@@ -59,7 +59,7 @@ export async function runJoin(execution: Execution, join: Task): Promise<boolean
   const isAtWork = (task: Task): boolean =>
     !hasEnded(task) || (hasFailed(task) && task.isExecuted !== true);
   const isInFork = (task: Task): boolean =>
-    fork !== undefined && isFork(fork.type) && orderOf(task.path, fork.path) === "same";
+    fork !== undefined && isFork(fork.type) && isInside(task.path, fork.path);
   if (
     fork?.type === "FORK_JOIN_DYNAMIC" &&
     tasks.open.values().some((one) => isInFork(one) && isAtWork(one))
@@ -130,6 +130,7 @@ async function runLoop(execution: Execution, loop: Task): Promise<boolean> {
     await schedule.at({ ...loop, path: [...loop.path, iteration, 0] });
     if (schedule.isWaiting) return false;
     schedule.commit();
+    await forgetIteration(execution, loop, definition);
     if (schedule.count > 0) return true;
   }
   const resolving = { taskId: execution.idOf(loop), isForeign: loop.fork !== undefined };
@@ -140,22 +141,31 @@ async function runLoop(execution: Execution, loop: Task): Promise<boolean> {
       ? items?.length !== 0
       : await isRepeated(execution, loop, definition, { input, items });
   if (goesOn === undefined) return hasEnded(loop);
-  const kept = rounded(input["keepLastN"]);
-  const next = goesOn ? iteration + 1 : iteration;
-  if (typeof kept === "number" && next > Math.max(1, kept)) {
-    const isOld = ({ path }: Task): boolean =>
-      orderOf(path, loop.path) === "same" &&
-      Number(path[loop.path.length]) <= next - Math.max(1, kept);
-    tasks.remove(tasks.all.values().filter(isOld));
-  }
   if (!goesOn) {
-    execution.end(loop, { status: "COMPLETED", ...(iteration === 0 && { output: { iteration } }) });
+    const { iteration: _last, loopIndex, loopItem } = await tasks.ownOutput(loop);
+    execution.end(loop, { status: "COMPLETED", output: { iteration, loopIndex, loopItem } });
     return true;
   }
+  const next = iteration + 1;
   const item = items && { loopIndex: iteration, loopItem: items[iteration] };
   execution.change(loop, { iteration: next }, { output: { iteration: next, ...item } });
   if (!execution.host.spend(1)) await runLoop(execution, loop);
   return true;
+}
+
+/** Removes the tasks of the iteration that `keepLastN` leaves out. The loop shows their outputs until its next iteration. */
+async function forgetIteration(
+  execution: Execution,
+  loop: Task,
+  { inputParameters }: ConductorTask,
+): Promise<void> {
+  const { tasks } = execution;
+  const kept = rounded(inputParameters?.["keepLastN"]);
+  const number = typeof kept === "number" ? (loop.iteration ?? 0) - Math.max(1, kept) : 0;
+  if (number < 1) return;
+  const outputs = (await tasks.output(loop))[number];
+  execution.change(loop, {}, { output: { ...(await tasks.ownOutput(loop)), [number]: outputs } });
+  tasks.remove(tasks.all.values().filter(({ path }) => isInside(path, [...loop.path, number])));
 }
 
 /** @returns undefined for a loop that goes through no list */

@@ -112,7 +112,7 @@ export async function rerun(
 ): Promise<void> {
   const { tasks, memo } = execution;
   if (task.path.length === 0) throw new RefusedChange("A task that was skipped cannot be rerun.");
-  await cancelTasks(execution);
+  cancelTasks(execution);
   await reopen(execution);
   forgetFailures(execution);
   const isRemade = isFork(task.type) || isSwitch(task.type);
@@ -128,10 +128,18 @@ export async function rerun(
     const isJoin = other.type === "JOIN" && isInside(task.path, beside(other.path, -1));
     if (isLoop || isJoin) resume(execution, other, {});
   }
-  for (const other of failedTasks(execution)) if (other !== task) resume(execution, other, {});
+  for (const other of failedTasks(execution))
+    if (other !== task)
+      resume(execution, other, { startMs: execution.host.nowMs, endMs: undefined });
   if (isRemade) memo.due.push(task.path);
   else {
-    const fresh = { isRetried: false, iteration: undefined, scheduledMs: execution.host.nowMs };
+    const fresh = {
+      isRetried: false,
+      iteration: undefined,
+      startMs: undefined,
+      endMs: undefined,
+      scheduledMs: execution.host.nowMs,
+    };
     resume(execution, task, fresh);
     execution.change(
       task,
@@ -153,12 +161,17 @@ async function rewind(execution: Execution, loop: Task, iteration: number): Prom
 /** Begins anew. The variables stay, as in Conductor. */
 export async function restart(execution: Execution, event: "RESTARTED" | "RERAN"): Promise<void> {
   const { tasks, memo, host } = execution;
-  await cancelTasks(execution);
+  cancelTasks(execution);
   if (event === "RERAN") {
     await reopen(execution);
     forgetFailures(execution);
   } else {
-    Object.assign(memo, { status: undefined, reason: undefined, retriedMs: undefined });
+    Object.assign(memo, {
+      status: undefined,
+      reason: undefined,
+      retriedMs: undefined,
+      endMs: undefined,
+    });
     host.journal.remove(EARLIER_OUTPUT);
   }
   remove(execution, [...tasks.all]);
@@ -223,16 +236,27 @@ function isKeptInPlace({ type }: Task): boolean {
 /** Makes a task that has ended wait for its work again, under the same id. */
 function resume(execution: Execution, task: Task, changes: Partial<Task>): void {
   const isWatching = isKeptInPlace(task);
-  execution.change(task, {
-    ...{ status: isWatching ? "IN_PROGRESS" : "SCHEDULED", reason: undefined, isExecuted: false },
-    ...{ hasWork: false, jobId: undefined, isCalled: false, child: undefined, members: undefined },
-    ...(!isWatching && {
-      startMs: undefined,
-      notBeforeMs: undefined,
-      scheduledMs: execution.host.nowMs,
-    }),
-    ...changes,
-  });
+  execution.change(
+    task,
+    {
+      ...{ status: isWatching ? "IN_PROGRESS" : "SCHEDULED", reason: undefined, isExecuted: false },
+      ...{
+        hasWork: false,
+        jobId: undefined,
+        isCalled: false,
+        child: undefined,
+        members: undefined,
+      },
+      ...(!isWatching && {
+        startMs: undefined,
+        endMs: undefined,
+        notBeforeMs: undefined,
+        scheduledMs: execution.host.nowMs,
+      }),
+      ...changes,
+    },
+    task.type === "JOIN" ? { output: {} } : {},
+  );
 }
 
 async function reopen(execution: Execution): Promise<void> {

@@ -5,7 +5,7 @@ import { findByPath, parseJsonPath, type Roots } from "../domain/json-path.ts";
 import { parseJson } from "../domain/system-output.ts";
 import { Failure, type Execution } from "./execution.ts";
 import { sealedReference } from "./secrets.ts";
-import { pollCountOf, shownType } from "./show-task.ts";
+import { pollsOfTask, shownType } from "./show-task.ts";
 import type { Payload } from "./task-list.ts";
 import { iterationOf, shownReference, type Task } from "./task.ts";
 
@@ -165,6 +165,7 @@ class Resolver {
     const { jobId = "" } = task;
     const job =
       jobId !== "" && OF_JOB.test(rest) ? (await host.jobs([jobId])).get(jobId) : undefined;
+    const polls = pollsOfTask(task, job);
     const outputOf = (): Promise<Payload> =>
       OF_ITERATION.test(rest) && task.type === "DO_WHILE"
         ? tasks.ownOutput(task)
@@ -177,16 +178,16 @@ class Resolver {
       referenceTaskName: shownReference(task),
       retryCount: task.retryCount,
       correlationId: host.run.correlationId ?? null,
-      pollCount: pollCountOf(task, job),
+      pollCount: polls.count,
       taskDefName: task.name,
       scheduledTime: task.scheduledMs,
-      startTime: task.startMs ?? job?.firstLeasedMs ?? 0,
+      startTime: polls.firstMs,
       endTime: task.endMs ?? 0,
       workflowInstanceId: host.run.id,
       taskId: execution.idOf(task),
       reasonForIncompletion: task.reason ?? null,
       callbackAfterSeconds: task.callbackSeconds ?? 0,
-      workerId: task.workerId ?? (task.isPolled === true ? job?.worker : undefined) ?? null,
+      workerId: polls.workerId ?? null,
       iteration: task.iteration ?? iterationOf(task.path),
     };
   }

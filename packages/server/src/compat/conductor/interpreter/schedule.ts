@@ -330,7 +330,12 @@ export class Schedule {
         `The input of ${started.reference} has more than ${RUN_GATHERED_BYTES_MAX} characters.`,
       );
     }
-    const task = { ...started, number, seq: (tasks.last?.seq ?? 0) + this.count + 1 };
+    const task = {
+      ...(!started.isPolled && { startMs: started.scheduledMs }),
+      ...started,
+      number,
+      seq: (tasks.last?.seq ?? 0) + this.count + 1,
+    };
     this.#paths.add(keyOf(task.path));
     this.#added.push({ task, input, output: JSON.stringify(output) });
   }

@@ -2,8 +2,7 @@
 import type { JobProgress } from "../../../workflows/domain/interpreter.ts";
 import type { ShownTask } from "../domain/execution.ts";
 import { memberOf } from "../domain/references.ts";
-import { reportedReason, reportedSeconds } from "../domain/reported.ts";
-import { asObject, parseJson } from "../domain/system-output.ts";
+import { pollsOf, reportedReason, reportedSeconds, type Polls } from "../domain/reported.ts";
 import { entryTaskId } from "../domain/task-id.ts";
 import { hasEnded, isFork, iterationOf, shownReference, type Task } from "./task.ts";
 
@@ -38,10 +37,11 @@ export function showTask(task: Task, facts: TaskFacts): ShownTask {
     job.state !== "waiting";
   const postponed =
     job?.error?.code === "IN_PROGRESS" && task.status !== "TIMED_OUT" ? job.error : undefined;
-  const startTime = task.startMs ?? job?.firstLeasedMs ?? 0;
+  const { count: pollCount, firstMs: startTime, workerId } = pollsOfTask(task, job);
   const iteration = task.iteration ?? iterationOf(task.path);
   const { retryOf, scheduledMs, endMs = 0 } = task;
   const waitSeconds = postponed === undefined ? task.callbackSeconds : reportedSeconds(postponed);
+  const named = memberOf(facts.output, ["subWorkflowId"]);
   const shown = {
     taskType: shownType(task),
     status: isLeased && !hasEnded(task) ? "IN_PROGRESS" : task.status,
@@ -50,17 +50,17 @@ export function showTask(task: Task, facts: TaskFacts): ShownTask {
     retryCount: task.retryCount,
     seq: task.seq,
     correlationId: run.correlationId,
-    pollCount: pollCountOf(task, job),
+    pollCount,
     taskDefName: task.name,
     scheduledTime: scheduledMs,
     startTime,
     endTime: endMs,
-    updateTime: Math.max(scheduledMs, job?.leasedMs ?? 0, endMs),
+    updateTime: Math.max(scheduledMs, job?.leases.at(-1)?.atMs ?? 0, endMs),
     startDelayInSeconds: task.delaySeconds ?? 0,
     retriedTaskId:
       retryOf === undefined ? undefined : entryTaskId(run.id, { ...task, number: retryOf }),
     retried: task.isRetried === true,
-    executed: task.isExecuted === true,
+    executed: task.isExecuted === true && task.status !== "SKIPPED",
     callbackFromWorker: true,
     responseTimeoutSeconds: task.responseSeconds ?? 0,
     workflowInstanceId: run.id,
@@ -68,8 +68,8 @@ export function showTask(task: Task, facts: TaskFacts): ShownTask {
     taskId: entryTaskId(run.id, task),
     reasonForIncompletion: postponed === undefined ? task.reason : reportedReason(postponed),
     callbackAfterSeconds: job?.state === "running" ? 0 : (waitSeconds ?? 0),
-    workerId: task.workerId ?? (task.isPolled === true ? job?.worker : undefined),
-    outputData: postponed === undefined ? facts.output : asObject(parseJson(postponed.stack)),
+    workerId,
+    outputData: facts.output,
     workflowTask: facts.workflowTask,
     domain: task.domain,
     rateLimitPerFrequency: 0,
@@ -77,7 +77,7 @@ export function showTask(task: Task, facts: TaskFacts): ShownTask {
     ...(hasRateLimits(task, taskDefinition) && rateLimitsOf(taskDefinition)),
     workflowPriority: task.priority,
     iteration,
-    subWorkflowId: task.child?.id,
+    subWorkflowId: task.child?.id ?? (typeof named === "string" ? named : undefined),
     subworkflowChanged: false,
     firstStartTime: 0,
     executionMetadata: NO_METADATA,
@@ -88,16 +88,27 @@ export function showTask(task: Task, facts: TaskFacts): ShownTask {
   return shown;
 }
 
-/** Conductor's own threads poll for some types. */
-export function pollCountOf({ type, isPolled, hasWork, child }: Task, job: JobProgress | undefined): number {
-  if (isPolled === true || type === "HTTP" || type === "KAFKA_PUBLISH") return job?.attempt ?? 0;
-  return child !== undefined || (hasWork === true && type.endsWith("_WORKFLOW")) ? 1 : 0;
+/** In Conductor, threads of the server poll for some types. */
+export function pollsOfTask(task: Task, job: JobProgress | undefined): Polls {
+  const { type, isPolled, hasWork, child, startMs, workerId } = task;
+  const polls = pollsOf(job);
+  if (isPolled === true) return { ...polls, firstMs: startMs ?? polls.firstMs };
+  if (type === "HTTP" || type === "KAFKA_PUBLISH")
+    return { count: polls.count, firstMs: startMs ?? polls.firstMs, workerId };
+  const isStarted = child !== undefined || (hasWork === true && type.endsWith("_WORKFLOW"));
+  return { count: isStarted ? 1 : 0, firstMs: startMs ?? 0, workerId };
 }
 
-function hasRateLimits({ type, isPolled, path, fork }: Task, definition: object | undefined): boolean {
+function hasRateLimits(
+  { type, isPolled, path, fork }: Task,
+  definition: object | undefined,
+): boolean {
   if (path.length === 0 || type === "DYNAMIC") return false;
   const isDefined = fork === undefined || Boolean(memberOf(definition, ["createTime"]));
-  return isPolled ?? (type === "DO_WHILE" || (isDefined && (type === "HTTP" || type === "KAFKA_PUBLISH")));
+  return (
+    isPolled ??
+    (type === "DO_WHILE" || (isDefined && (type === "HTTP" || type === "KAFKA_PUBLISH")))
+  );
 }
 
 function rateLimitsOf(definition: Partial<Record<string, unknown>> = {}): object {

@@ -1,7 +1,7 @@
 /** An execution as Conductor's clients read it. */
 import { readJson } from "../../../base/json/exact-json.ts";
 import type { JobProgress } from "../../../workflows/domain/interpreter.ts";
-import { Journal } from "../../../workflows/domain/journal.ts";
+import { Journal, type Entry } from "../../../workflows/domain/journal.ts";
 import type { JournalView } from "../../../workflows/operations/run-journals.ts";
 import { allTasks, readTask, typeOf } from "../domain/definition.ts";
 import { workflowStatus, type ShownTask, type WorkflowStatus } from "../domain/execution.ts";
@@ -44,7 +44,11 @@ export interface Shown {
 
 export async function readShown(view: JournalView, taskDefs?: TaskDefs): Promise<Shown> {
   const workflow = knownDefinition(view.origin)?.workflow ?? { name: view.workflow, tasks: [] };
-  const tasks = new TaskList(workflow, new Journal(view.entries), async () => new Map());
+  const tasks = new TaskList(
+    workflow,
+    new Journal(view.entries.map(withOutputSoFar)),
+    async () => new Map(),
+  );
   const [memo, given]: readonly [Memo, Given] = [readMemo(view.memo), view.given ?? {}];
   const isOver = view.state !== "running";
   // Baton may have given the run up without its interpreter.
@@ -57,7 +61,10 @@ export async function readShown(view: JournalView, taskDefs?: TaskDefs): Promise
     },
     ...{ parentId: view.parentId, correlationId: view.correlationId, status: workflowStatus(view) },
     reason: isOver ? (memo.status === undefined ? view.error?.message : memo.reason) : undefined,
-    ...{ startedMs: view.startedAt.getTime(), endMs: view.finishedAt?.getTime() ?? 0 },
+    ...{
+      startedMs: view.startedAt.getTime(),
+      endMs: view.finishedAt?.getTime() ?? memo.endMs ?? 0,
+    },
     priority: view.jobDefaults?.priority ?? 0,
     taskToDomain: given.taskToDomain ?? view.jobDefaults?.queues ?? {},
     input: asPayload(readJson(view.input ?? "{}")),
@@ -69,6 +76,12 @@ export async function readShown(view: JournalView, taskDefs?: TaskDefs): Promise
       view.entries.flatMap(({ head, job }) => (job && head.jobId ? [[head.jobId, job]] : [])),
     ),
   };
+}
+
+/** Only the job of a postponed task has what its worker has given so far. */
+function withOutputSoFar(entry: JournalView["entries"][number]): Entry {
+  const { code, stack = "{}" } = entry.job?.error ?? {};
+  return code === "IN_PROGRESS" && entry.output !== null ? { ...entry, output: stack } : entry;
 }
 
 export async function showExecution(
@@ -140,11 +153,13 @@ export async function showTasks(
 async function inputOf({ tasks, taskDefs }: Shown, task: Task): Promise<object> {
   const input = await tasks.input(task);
   if (task.type !== "FORK_JOIN_DYNAMIC" || task.path.length === 0) return input;
-  const forkedTaskDefs = (await tasks.branchesOf(task.path)).flatMap((branch) => readTask(branch) ?? []).map((branch) => {
-    const taskDefinition = taskDefs?.(branch.name ?? "", typeOf(branch));
-    const isRegistered = Boolean(memberOf(taskDefinition, ["createTime"]));
-    return { ...(isRegistered && { taskDefinition }), ...shownWorkflowTask(branch) };
-  });
+  const forkedTaskDefs = (await tasks.branchesOf(task.path))
+    .flatMap((branch) => readTask(branch) ?? [])
+    .map((branch) => {
+      const taskDefinition = taskDefs?.(branch.name ?? "", typeOf(branch));
+      const isRegistered = Boolean(memberOf(taskDefinition, ["createTime"]));
+      return { ...(isRegistered && { taskDefinition }), ...shownWorkflowTask(branch) };
+    });
   return { ...input, forkedTaskDefs };
 }
 

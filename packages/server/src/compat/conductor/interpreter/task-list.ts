@@ -171,22 +171,17 @@ export class TaskList {
   }
 
   /** Those of a JOIN and a loop are made of the outputs of other tasks, and not stored twice. */
-  async output(task: Task): Promise<Payload> {
+  async output(task: Task, around: readonly Task[] = []): Promise<Payload> {
     const own = await this.ownOutput(task);
-    if (task.type === "JOIN" && task.path.length > 0) {
-      const members = task.members?.flatMap((number) => this.numbered(number) ?? []);
-      const outputs = await this.#outputs(members ?? (await this.membersOf(task)));
-      const given = outputs.filter(([, output]) => Object.keys(output).length > 0);
-      return {
-        ...Object.fromEntries(given.map(([one, output]) => [joinName(one, task), output])),
-        ...own,
-      };
-    }
+    // Two JOINs can name each other.
+    if (around.includes(task) || task.path.length === 0) return own;
+    const inner = [...around, task];
+    if (task.type === "JOIN") return { ...(await this.#joined(task, inner)), ...own };
     if (task.type !== "DO_WHILE") return own;
     const isLastOver = task.status === "COMPLETED" || task.status.startsWith("FAILED");
     const iterations: Record<number, object> = {};
     for (let number = (task.iteration ?? 0) - (isLastOver ? 0 : 1); number > 0; number -= 1) {
-      const outputs = await this.#outputs(this.inIteration(task, number));
+      const outputs = await this.#outputs(this.inIteration(task, number), inner);
       if (outputs.length === 0) break;
       iterations[number] = Object.fromEntries(
         outputs.map(([one, output]) => [one.reference, output]),
@@ -249,15 +244,29 @@ export class TaskList {
     }
   }
 
-  async #outputs(tasks: readonly Task[]): Promise<readonly (readonly [Task, Payload])[]> {
+  /** Of a member without an output so far, that of its last attempt counts. */
+  async #joined(join: Task, around: readonly Task[]): Promise<Payload> {
+    const members =
+      join.members?.flatMap((number) => this.numbered(number) ?? []) ??
+      (await this.membersOf(join));
+    const given: (readonly [string, Payload])[] = [];
+    for (const [member, latest] of await this.#outputs(members, around)) {
+      let [task, output]: readonly [Task | undefined, Payload] = [member, latest];
+      while (isEmpty(output) && !hasEnded(member) && (task = this.numbered(task?.retryOf ?? -1)))
+        output = await this.ownOutput(task);
+      if (!isEmpty(output)) given.push([joinName(member, join), output]);
+    }
+    return Object.fromEntries(given);
+  }
+
+  async #outputs(
+    tasks: readonly Task[],
+    around: readonly Task[],
+  ): Promise<readonly (readonly [Task, Payload])[]> {
     // By one statement.
     await this.#stored(tasks, "output");
     const outputs: (readonly [Task, Payload])[] = [];
-    for (const task of tasks) {
-      const isMade = task.type === "JOIN" && !hasEnded(task);
-      // Two JOINs can name each other.
-      outputs.push([task, isMade ? {} : await this.output(task)]);
-    }
+    for (const task of tasks) outputs.push([task, await this.output(task, around)]);
     return outputs;
   }
 
@@ -279,6 +288,10 @@ export class TaskList {
 /** In a loop, a JOIN names its members with the number of its own iteration. */
 function joinName({ reference }: Task, { path }: Task): string {
   return shownReference({ reference, path });
+}
+
+function isEmpty(output: Payload): boolean {
+  return Object.keys(output).length === 0;
 }
 
 function isOfEarlierIteration(path: Path, other: Path): boolean {

@@ -4,7 +4,7 @@
  */
 import type { JobProgress } from "../../../workflows/domain/interpreter.ts";
 import type { ConductorTaskDef } from "../domain/definition.ts";
-import { reportedSeconds } from "../domain/reported.ts";
+import { pollsOf, reportedSeconds } from "../domain/reported.ts";
 import { asObject, parseJson } from "../domain/system-output.ts";
 import { Failure, type Execution } from "./execution.ts";
 import { hasEnded, type Task } from "./task.ts";
@@ -99,7 +99,10 @@ function limitsOf(
     const reason = `Task ${task.name}/${execution.idOf(task)} exceeded total timeout of ${totalTimeoutSeconds} seconds (${elapsed}). Timeout policy: ${policy}`;
     limits.push({ dueMs: fromMs + totalTimeoutSeconds * 1_000, reason });
   }
-  const startMs = task.startMs ?? (job?.firstLeasedMs || undefined);
+  const startMs =
+    task.isPolled === true
+      ? pollsOf(job).firstMs || undefined
+      : Math.max(task.startMs ?? nowMs, task.notBeforeMs ?? 0);
   if (timeoutSeconds) {
     const fromMs = startMs ?? Math.max(nowMs, task.notBeforeMs ?? 0);
     const reason = `Task timed out after ${since(fromMs)} seconds. Timeout configured as ${timeoutSeconds} seconds. Timeout policy configured to ${policy}`;
@@ -111,7 +114,7 @@ function limitsOf(
   if (pollTimeoutSeconds && task.isPolled === true) {
     const postponedMs =
       job?.error?.code === "IN_PROGRESS"
-        ? job.leasedMs + reportedSeconds(job.error) * 1_000
+        ? (job.leases.at(-1)?.atMs ?? nowMs) + reportedSeconds(job.error) * 1_000
         : undefined;
     const waitsFromMs = postponedMs ?? task.notBeforeMs ?? task.scheduledMs;
     const isWaiting =

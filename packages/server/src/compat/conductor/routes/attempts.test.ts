@@ -4,7 +4,8 @@ import { before, describe, it } from "node:test";
 import {
   aConductorDoor,
   aTask,
-  type ConductorDoor, type Execution,
+  type ConductorDoor,
+  type Execution,
 } from "../../../../test/compat/a-conductor-door.ts";
 import { suiteCleanup } from "../../../../test/suite.ts";
 import { until } from "../../../../test/until.ts";
@@ -38,7 +39,9 @@ describe("retries and timeouts of Conductor's tasks that are no jobs", () => {
   it("let an execution be terminated between two attempts, and retried", async () => {
     const id = await door.start([aChild("later", { retryDelaySeconds: 600 })]);
     await door.update(await door.poll("later"), "FAILED");
-    await until(async () => (await door.json<Execution>("GET", `/workflow/${id}`)).tasks.length === 2);
+    await until(
+      async () => (await door.json<Execution>("GET", `/workflow/${id}`)).tasks.length === 2,
+    );
 
     await door.call("DELETE", `/workflow/${id}`);
 

@@ -5,7 +5,8 @@ import {
   aConductorDoor,
   aDynamicFork,
   aTask,
-  type ConductorDoor, type Execution,
+  type ConductorDoor,
+  type Execution,
 } from "../../../../test/compat/a-conductor-door.ts";
 import { suiteCleanup } from "../../../../test/suite.ts";
 import { until } from "../../../../test/until.ts";
@@ -39,18 +40,26 @@ describe("definitions of Conductor", () => {
     await door.json("POST", "/metadata/taskdefs", [{ name: "fetch", inputTemplate }]);
 
     const id = await door.start([aTask("fetch", { type: "HTTP" })]);
-
   });
 
   it("let an EVENT with asyncComplete wait for its output", async () => {
     const event = aTask("ask", { type: "EVENT", sink: "conductor", asyncComplete: true });
     const id = await door.start([event], { outputParameters: { seen: "${ask.output.answer}" } });
-    await until(async () => (await door.operations.jobList({ filter: { task: "conductor-event", states: ["succeeded"] } })).items.some(({ runId }) => runId === id));
+    await until(async () =>
+      (
+        await door.operations.jobList({
+          filter: { task: "conductor-event", states: ["succeeded"] },
+        })
+      ).items.some(({ runId }) => runId === id),
+    );
 
     await door.call("POST", `/tasks/${id}/ask/COMPLETED`, { answer: 42 });
 
     const { output, tasks } = await door.ended(id);
-    assert.deepEqual([output, tasks[0]?.outputData], [{ seen: 42 }, { ...tasks[0]?.outputData, answer: 42, sink: "conductor" }]);
+    assert.deepEqual(
+      [output, tasks[0]?.outputData],
+      [{ seen: 42 }, { ...tasks[0]?.outputData, answer: 42, sink: "conductor" }],
+    );
   });
 
   it("let an HTTP task with asyncComplete be completed before its call has ended", async () => {
@@ -111,7 +120,10 @@ describe("definitions of Conductor", () => {
       await door.update(task, "FAILED");
 
       const { tasks } = await door.json<Execution>("GET", `/workflow/${task.workflowInstanceId}`);
-      assert.deepEqual(tasks.filter((one) => one.taskType === name).map(({ status }) => status), ["FAILED", "SCHEDULED"]);
+      assert.deepEqual(
+        tasks.filter((one) => one.taskType === name).map(({ status }) => status),
+        ["FAILED", "SCHEDULED"],
+      );
     });
   }
 });

@@ -4,7 +4,13 @@ import { z } from "zod";
 import type { Operations } from "../../../app/operations.ts";
 import { AppError } from "../../../base/errors.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
-import { FAILURE_WORKFLOW, failureInput, fitExecution, followerName, hasFailureWorkflow } from "../domain/failure.ts";
+import {
+  FAILURE_WORKFLOW,
+  failureInput,
+  fitExecution,
+  followerName,
+  hasFailureWorkflow,
+} from "../domain/failure.ts";
 import { knownDefinition } from "../domain/known-definition.ts";
 import { memberOf } from "../domain/references.ts";
 import { asObject, parseJson } from "../domain/system-output.ts";

@@ -165,7 +165,7 @@ async function updateJob(
     return true;
   }
   const report = async (ref: AttemptRef): Promise<boolean> => {
-    const connection = await workers.connectionFor(operations, ref);
+    const connection = await workers.connectionFor(operations, ref, result.workerId);
     workers.forget(ref);
     return connection.polledOutcome({
       ...ref,
@@ -176,10 +176,13 @@ async function updateJob(
   // Another server may have put the task off, and this one has not heard of it yet. An end is refused then, and follows the task.
   // A second IN_PROGRESS would pass as a repeat of the first, so it always asks.
   const isEnd = (result.status ?? "IN_PROGRESS") !== "IN_PROGRESS";
-  const ref = isEnd && workers.isHere(named) ? named : await workers.follow(operations, named);
+  const ref =
+    isEnd && workers.isHere(named)
+      ? named
+      : await workers.follow(operations, named, result.workerId);
   await keepJobLogs(operations, workers, ref, result.logs ?? []);
   if (await report(ref)) return true;
-  const next = await workers.follow(operations, ref);
+  const next = await workers.follow(operations, ref, result.workerId);
   return next.attempt !== ref.attempt && report(next);
 }
 
@@ -237,7 +240,19 @@ export async function updateByReference(
   if (taskId === undefined) return undefined;
   const earlier = placeOf(taskId).kind === "entry" ? await readTask(operations, taskId) : undefined;
   const outputData = { ...earlier?.outputData, ...read(Payload, body ?? {}) };
-  await update(operations, workers, { taskId, status, outputData, workerId });
+  const { reasonForIncompletion, callbackAfterSeconds = 0 } = earlier ?? {};
+  // What the task has said so far stays. A WAIT shows more seconds than a job can wait.
+  const kept = {
+    reasonForIncompletion,
+    callbackAfterSeconds: Math.min(callbackAfterSeconds, DELAY_MS_MAX / 1_000),
+  };
+  await update(operations, workers, {
+    ...kept,
+    taskId,
+    status,
+    outputData,
+    workerId: workerId ?? earlier?.workerId,
+  });
   return taskId;
 }
 
