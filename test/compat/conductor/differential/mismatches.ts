@@ -48,7 +48,10 @@ export function differencesOf(
   }
   const rank = ({ path }: Difference): number =>
     path.length === 2 && LEADING.includes(path[1] ?? "") ? 0 : 1;
-  return found.sort((one, other) => rank(one) - rank(other));
+  // Conductor does not store the flag if the decision that sets it also completes the workflow, which a JOIN can race for.
+  const isLastFlag = ({ path: [key = "", field] }: Difference): boolean =>
+    field === "executed" && conductor.state[key.replace(/:.*/, "")]?.["status"] === "COMPLETED";
+  return found.filter((one) => !isLastFlag(one)).sort((one, other) => rank(one) - rank(other));
 }
 
 function typeOf(task: Fields): string {

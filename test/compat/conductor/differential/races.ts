@@ -1,9 +1,11 @@
 /** Where two plays of one scenario on Conductor differ. */
-import type { Fields } from "./json.ts";
-import type { Move } from "./listed-differences.ts";
-import { entryOf, hasFailed, membersOf, tasksOf } from "./state.ts";
+import { isDeepStrictEqual } from "node:util";
 
-export const OVERTAKEN = "Conductor's JOIN saw a failure before the decision to retry or to go on";
+import { fieldsOf, textOf, type Fields } from "./json.ts";
+import type { Move } from "./listed-differences.ts";
+import { entryOf, hasFailed, isOpen, membersOf, taskOf, tasksOf, type TaskEntry } from "./state.ts";
+
+export const OVERTAKEN = "the thread of a JOIN or WAIT came between an update and its decision";
 
 /** Threads of Conductor poll these, as often as time allows. */
 const POLLED = new Set(["JOIN", "WAIT"]);
@@ -22,27 +24,52 @@ export function isRacy(task: Fields, field: string): boolean {
   return POLLED.has(type) && ["pollCount", "callbackAfterSeconds"].includes(field);
 }
 
-/** Whether a `JOIN` has won the race against the decision that follows a failure. Mostly it loses, as in Baton. */
-export function isOvertaken({ outline, action, before, after }: Move): boolean {
+/**
+ * Whether a `JOIN` has seen a failure before the decision to retry or to go on, or a `WAIT` has overwritten its own
+ * update. Mostly they come too late for that, as in Baton.
+ */
+export function isOvertaken(move: Move): boolean {
+  const { action, before, after } = move;
   if ("execution" in action && action.kind !== "terminate") return false;
-  return tasksOf(after).some((join) => {
-    if (join.type !== "JOIN" || entryOf(before, join.key).status !== "IN_PROGRESS") return false;
-    if (entryOf(before, join.execution).status !== "RUNNING") return false;
-    const members = membersOf(after, join).filter((member) => member !== undefined);
-    if (join.status === "COMPLETED") {
-      return members.some(
-        ({ key, type, status }) =>
-          type !== "JOIN" &&
-          status === "COMPLETED_WITH_ERRORS" &&
-          entryOf(before, key).status === "IN_PROGRESS",
-      );
-    }
+  return (
+    isUpdateLost(move) ||
+    tasksOf(after).some(
+      (task) =>
+        task.type === "JOIN" &&
+        entryOf(before, task.key).status === "IN_PROGRESS" &&
+        entryOf(before, task.execution).status === "RUNNING" &&
+        hasSeenFailure(move, task),
+    )
+  );
+}
+
+function isUpdateLost({ action, before, after }: Move): boolean {
+  if (action.kind !== "update" && action.kind !== "updateByReference") return false;
+  const status = action.kind === "update" ? action.result["status"] : action.status;
+  const task = taskOf(after, action.task);
+  return (
+    task.type === "WAIT" &&
+    isOpen(task) &&
+    status !== "IN_PROGRESS" &&
+    isOpen(entryOf(before, task.execution))
+  );
+}
+
+function hasSeenFailure({ outline, before, after }: Move, join: TaskEntry): boolean {
+  const isPermissive = (task: TaskEntry): boolean =>
+    outline.positions.get(task.reference)?.task["permissive"] === true;
+  const members = membersOf(after, join).filter((member) => member !== undefined);
+  if (members.some((member) => hasFailed(member) && isPermissive(member))) return false;
+  if (join.status === "FAILED") return true;
+  return membersOf(before, join).some((was) => {
+    if (was === undefined || !isOpen(was) || was.type === "JOIN") return false;
+    const { status, fields } = entryOf(after, was.key);
+    if (status === "COMPLETED_WITH_ERRORS") return join.status === "COMPLETED";
+    const collected = fieldsOf(join.fields["outputData"])[textOf(fields["referenceTaskName"])];
     return (
-      join.status === "FAILED" &&
-      !members.some(
-        (member) =>
-          hasFailed(member) && outline.positions.get(member.reference)?.task["permissive"] === true,
-      )
+      status.startsWith("FAILED") &&
+      isDeepStrictEqual(collected, fields["outputData"]) &&
+      !isDeepStrictEqual(collected, was.fields["outputData"])
     );
   });
 }
