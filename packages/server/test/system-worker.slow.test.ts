@@ -30,6 +30,24 @@ it("runs script and jq without a worker of users, in each namespace", async (t) 
   );
 });
 
+it("takes large results of scripts only in workflows of Conductor", async () => {
+  await using baton = await startBaton();
+  const script = "'a'.repeat(2_000_000)";
+  const inputParameters = { evaluatorType: "javascript", expression: script };
+  const task = { name: "make", taskReferenceName: "make", type: "INLINE", inputParameters };
+  const body = JSON.stringify({ name: "large", workflowDef: { name: "large", tasks: [task] } });
+  const { runs } = baton.client;
+
+  const started = await fetch(`${baton.url}/api/workflow`, {
+    method: "POST",
+    body: Buffer.from(body),
+  });
+  const native = await runs.start({ definition: { name: "own", steps: { make: { script } } } });
+
+  assert.equal((await runs.wait(await started.text())).state, "succeeded");
+  assert.match((await runs.wait(native.id)).error?.message ?? "", /1048576/);
+});
+
 it("lets stand-ins run these steps in tests", async () => {
   await using baton = await startBaton({
     tasks: standIns({ http: ({ url }: { url: string }) => ({ body: `of ${url}` }) }),

@@ -16,7 +16,10 @@ describe("large payloads of Conductor", () => {
 
   it("keeps a workflow input and a task output of almost 10 MiB", async () => {
     const text = "a".repeat(10 * MIB - 1_000);
-    const workflowDef = { name: "large", tasks: [aTask("read")], outputParameters: { n: 1 } };
+    const workflowDef = {
+      name: "large",
+      tasks: [aTask("read", { inputParameters: { text: "${workflow.input.text}" } })],
+    };
 
     const started = await door.call("POST", "/workflow", {
       name: "large",

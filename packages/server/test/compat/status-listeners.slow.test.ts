@@ -82,9 +82,8 @@ it("posts nothing that users have made up", async (t) => {
   const { runId }: { runId: string } = JSON.parse(await call("/v1/runs", { definition }));
   const event = await start("quiet", { type: "EVENT", sink: "conductor", inputParameters: input });
   await until(async () => (await hasEnded(runId)) && hasEnded(event));
-  const workflowId = await start("heard", { type: "NOOP" });
 
   assert.match(await call(`/v1/runs/${runId}`), /Workflows cannot use the task/);
   assert.match(submitted, /only servers create its jobs/);
-  assert.partialDeepStrictEqual(JSON.parse((await workflows.next()).body), { workflowId });
+  assert.partialDeepStrictEqual(JSON.parse((await workflows.next()).body), { workflowId: event });
 });

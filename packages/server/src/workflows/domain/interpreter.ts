@@ -12,6 +12,8 @@ import type { Program, Step } from "./program.ts";
 import type { RunState, StepState } from "./run-state.ts";
 
 export interface Interpreter {
+  /** Of the inputs and outputs of its runs. @default the server's */
+  readonly payloadBytesMax?: number | undefined;
   canRun(program: Program): boolean;
   /** @returns the end of the run, if it has one @throws RefusedChange, UnchangedRun */
   decide(host: RunHost, happenings: readonly Happening[]): Promise<RunEnd | undefined>;

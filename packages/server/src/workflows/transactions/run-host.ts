@@ -80,7 +80,7 @@ export class LockedRunHost implements RunHost {
     this.memo = state.journal?.memo;
     this.spend = spend;
     this.nowMs = row.now_ms;
-    this.payloadBytesMax = parts.payloadBytesMax;
+    this.payloadBytesMax = parts.interpreter?.payloadBytesMax ?? parts.payloadBytesMax;
     this.steps = new StepStates(state.steps);
     this.run = {
       id: row.id,

@@ -14,6 +14,8 @@ export interface Publishing {
   readonly hasWorkflowListener: boolean;
   /** Those that it gets. @default all */
   readonly workflowEvents?: readonly string[] | undefined;
+  /** Also those of workflows that do not enable the listener, as Conductor's HTTP publisher does. */
+  readonly hearsAllEnds?: boolean;
   /** Statuses of tasks that have a listener. */
   readonly taskStatuses: ReadonlySet<string>;
 }

@@ -35,6 +35,7 @@ export function publishingOf({ published }: PublisherConfig): Publishing {
     hasKafka: published?.runsKafkaPublish === true,
     hasWorkflowListener: workflowListener !== undefined,
     workflowEvents: workflowEvents ?? usual,
+    hearsAllEnds: isUrl(workflowListener ?? ""),
     taskStatuses: new Set(taskListener === undefined ? [] : (taskStatuses ?? ["SCHEDULED"])),
   };
 }

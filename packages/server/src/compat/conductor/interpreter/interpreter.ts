@@ -2,6 +2,8 @@
  * Runs Conductor's definitions as Conductor does: an execution is a list of tasks, one for each attempt, from which each decision
  * finds what follows. Tasks of workers are jobs. test/compat/conductor/differential compares it with the real server.
  */
+import { CONDUCTOR_PAYLOAD_BYTES_MAX_DEFAULT } from "../../../base/limits.ts";
+import type { Config } from "../../../config/config.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
 import { buffer, remember } from "../../../workflows/domain/decider/wait.ts";
 import { RefusedChange, type Happening, type RunEnd } from "../../../workflows/domain/decision.ts";
@@ -31,7 +33,7 @@ const SIGNALLED: ReadonlySet<string> = new Set(["WAIT", "HUMAN", "HTTP", "EVENT"
 const EXPOSED = "CONDUCTOR_ENV_";
 
 export function conductorTranslations(
-  config: Parameters<typeof publishingOf>[0] | undefined,
+  config: Config | undefined,
   variables: Readonly<Record<string, string | undefined>>,
 ): Translations {
   const exposed = Object.entries(variables).flatMap(([name, value]) =>
@@ -44,6 +46,7 @@ export function conductorTranslations(
     environment: new Map(exposed),
   };
   const interpreter: Interpreter = {
+    payloadBytesMax: config?.conductorPayloadBytesMax ?? CONDUCTOR_PAYLOAD_BYTES_MAX_DEFAULT,
     canRun: ({ origin }) => knownDefinition(origin) !== undefined,
     decide: (host, happenings) => decide(host, happenings, options),
   };

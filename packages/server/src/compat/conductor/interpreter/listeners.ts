@@ -32,11 +32,9 @@ const STEP_STATES = {
 
 export async function announce(execution: Execution, event: WorkflowEvent): Promise<void> {
   const { publishing } = execution.options;
-  if (
-    !publishing.hasWorkflowListener ||
-    execution.tasks.workflow.workflowStatusListenerEnabled !== true
-  )
-    return;
+  const isEnabled = execution.tasks.workflow.workflowStatusListenerEnabled === true;
+  const isForced = publishing.hearsAllEnds === true && ["COMPLETED", "TERMINATED"].includes(event);
+  if (!publishing.hasWorkflowListener || !(isEnabled || isForced)) return;
   const job = workflowStatusJob(publishing, event, await showNow(execution, false));
   if (job !== undefined) deliver(execution, job);
 }

@@ -46,8 +46,13 @@ export function startSystemJob(
   { task, input }: SystemJob,
   delayMs?: number,
 ): string {
+  const resultBytesMax = execution.host.payloadBytesMax;
   const job = { task, queue: SYSTEM_QUEUE, maxAttempts: 1, priority: execution.priority };
-  return execution.host.startJob(place, { ...job, input: jobInput(execution, input) }, delayMs);
+  return execution.host.startJob(
+    place,
+    { ...job, resultBytesMax, input: jobInput(execution, input) },
+    delayMs,
+  );
 }
 
 export function isEvaluating({ memo }: Execution): boolean {
