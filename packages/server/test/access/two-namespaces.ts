@@ -4,6 +4,7 @@ import { randomBytes } from "node:crypto";
 import type { Operations } from "../../src/app/operations.ts";
 import type { App } from "../../src/app/start-app.ts";
 import { LOCAL_ADMINISTRATOR } from "../../src/base/scope.ts";
+import { startExecution } from "../../src/compat/conductor/routes/executions.ts";
 import type { AttemptRef } from "../../src/engine/domain/job.ts";
 import { aPlayedWorker, refOf, type PlayedWorker } from "../an-engine.ts";
 import { present } from "../engine/a-job.ts";
@@ -25,6 +26,8 @@ export interface BusyTenant extends Tenant {
   readonly deadId: string;
   readonly bulkChangeId: string;
   readonly runIds: Readonly<Record<"waiting" | "paused" | "failed" | "approving", string>>;
+  /** Of an execution of Conductor whose first task is a WAIT with a line of log. */
+  readonly executionId: string;
   /** Of the run that waits for approval. */
   readonly approvalToken: string;
   /** The name of a schedule. */
@@ -110,8 +113,22 @@ async function aBusyTenant(engine: App, namespace: string, hookUrl: string): Pro
   return {
     ...{ namespace, operations, workerId: worker.instance, queuedId, runningId, deadId },
     ...{ bulkChangeId, runIds, schedule: "s", ids: {} },
+    executionId: await anExecutionId(operations),
     approvalToken: await approvalTokenOf(operations, runIds.approving),
   };
+}
+
+export async function anExecutionId(operations: Operations): Promise<string> {
+  const tasks = [
+    { name: "wait", taskReferenceName: "wait", type: "WAIT" },
+    { name: "later", taskReferenceName: "later", type: "NOOP" },
+  ];
+  const workflowDef = { name: "execution", tasks };
+  const runId = await startExecution(operations, { workflowDef, correlationId: SECRET });
+  await operations.entryNoteAdd({ runId, number: 1 }, [
+    JSON.stringify({ log: SECRET, createdTime: 1 }),
+  ]);
+  return runId;
 }
 
 /** The workflow `w`, whose runs wait for a signal. */
@@ -209,6 +226,16 @@ export async function contentsOf({ operations }: Tenant): Promise<string> {
     operations.recordList("schema"),
     operations.workflowList({}),
     operations.runList({}),
+    operations
+      .runList({ filter: { workflow: "execution" } })
+      .then(({ items }) =>
+        Promise.all(
+          items.flatMap(({ id }) => [
+            operations.journalGet(id, "heads"),
+            operations.entryNoteList({ runId: id, number: 1 }),
+          ]),
+        ),
+      ),
     // Their progress moves by itself.
     operations.bulkList().then((changes) => changes.map(({ id }) => id)),
   ]);

@@ -100,6 +100,16 @@ const BUGS: Readonly<Record<string, (move: Move) => boolean>> = {
         entryOf(before, task.execution).status === "COMPLETED",
     ),
 
+  "recovery also runs attempts again that later ones have replaced": (move) =>
+    tasksOf(move.after).some(
+      (task) =>
+        task.key !== rerunTask(move)?.key &&
+        move.before[task.key]?.["retried"] === true &&
+        (isOpen(task) ||
+          task.fields["retried"] !== true ||
+          task.status !== move.before[task.key]?.["status"]),
+    ),
+
   "a rerun from a skipped task schedules it without its definition": (move) =>
     rerunTask(move)?.status === "SKIPPED",
 
@@ -133,8 +143,16 @@ const BUGS: Readonly<Record<string, (move: Move) => boolean>> = {
     ),
 };
 
+/** What Conductor has at a mismatch. */
+interface Situation {
+  readonly state: State;
+  /** The task or execution that differs. */
+  readonly task: Fields;
+  readonly wasRerun: boolean;
+}
+
 /** Values that may differ. The comparison goes on after them. */
-const VALUES: Readonly<Record<string, (mismatch: Mismatch, task: Fields) => boolean>> = {
+const VALUES: Readonly<Record<string, (mismatch: Mismatch, situation: Situation) => boolean>> = {
   "an optional task that has failed is COMPLETED_WITH_ERRORS, also as the last one": ({
     path,
     conductor,
@@ -144,11 +162,41 @@ const VALUES: Readonly<Record<string, (mismatch: Mismatch, task: Fields) => bool
     baton === "COMPLETED_WITH_ERRORS" &&
     /FAILED|TIMED_OUT|CANCELED/.test(textOf(conductor)),
 
-  "a skipped task names its workflow and its definition": ({ path }, task) =>
+  "after a rerun, tasks have the execution's correlationId, and a task starts without the worker and the times of its last run":
+    ({ path }, { wasRerun }) =>
+      wasRerun &&
+      ["correlationId", "workerId", "pollCount", "startTime", "lastRetriedTime"].includes(
+        path.at(-1) ?? "",
+      ),
+
+  "a DO_WHILE that is rerun is IN_PROGRESS": ({ conductor, baton }, { task }) =>
+    task["workflowTask"] === "DO_WHILE" && conductor === "SCHEDULED" && baton === "IN_PROGRESS",
+
+  "a task that has ended has no callbackAfterSeconds, and one that has completed no reason": (
+    { path, baton },
+    { task },
+  ) =>
+    (path[1] === "callbackAfterSeconds" && baton === 0 && task["endTime"] === 1) ||
+    (path[1] === "reasonForIncompletion" && baton === undefined && task["status"] === "COMPLETED"),
+
+  "a JOIN has the present outputs of its tasks, and not what they gave while it looked": (
+    { path },
+    { state },
+  ) =>
+    tasksOf(state).some(
+      ({ fields, status }) =>
+        path.slice(2).includes(textOf(fields["referenceTaskName"])) &&
+        path.some((name) => /^output/.test(name)) &&
+        (status !== "COMPLETED" ||
+          fields["taskType"] === "TERMINATE" ||
+          Object.keys(fieldsOf(fields["outputData"])).length === 0),
+    ),
+
+  "a skipped task names its workflow and its definition": ({ path }, { task }) =>
     task["status"] === "SKIPPED" &&
     ["workflowType", "workflowTask", "taskDefName"].includes(path[1] ?? ""),
 
-  "an attempt keeps its input when it is retried by hand": ({ path }, task) =>
+  "an attempt keeps its input when it is retried by hand": ({ path }, { task }) =>
     path[1] === "inputData" && task["retried"] === true && task["executed"] === true,
 
   "the input of a SUB_WORKFLOW stays without its child's inputTemplate": ({
@@ -165,7 +213,8 @@ const VALUES: Readonly<Record<string, (mismatch: Mismatch, task: Fields) => bool
   "the inputs of a dynamic fork are data, in which no reference is filled in": ({
     conductor,
     baton,
-  }) => conductor === null && baton === "${escaped}",
+  }) =>
+    (conductor === null || conductor === "${escaped}") && /^\$+\{escaped\}$/.test(textOf(baton)),
 
   "a mistake of the client is answered with 4xx, where Conductor answers 500": (mismatch) =>
     mismatch.path.join(".") === "answer.status" &&
@@ -192,13 +241,12 @@ export function listedBug(move: Move): string | undefined {
 
 /**
  * @param errors of the scripts so far, on both servers
- * @param state of Conductor
  * @returns the reason, if the values may differ
  */
 export function listedValue(
   mismatch: Mismatch,
   errors: ReadonlySet<string>,
-  state: State,
+  { state, wasRerun }: Omit<Situation, "task">,
 ): string | undefined {
   // An error is repeated in outputs, and within the reasons of workflows and of their parents.
   const masked = (text: string): string =>
@@ -210,7 +258,7 @@ export function listedValue(
     if (masked(conductor) === masked(baton)) return SCRIPT_ERRORS;
   }
   return Object.entries(VALUES).find(([, applies]) =>
-    applies(mismatch, state[mismatch.path[0] ?? ""] ?? {}),
+    applies(mismatch, { state, wasRerun, task: state[mismatch.path[0] ?? ""] ?? {} }),
   )?.[0];
 }
 

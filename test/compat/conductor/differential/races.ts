@@ -14,6 +14,8 @@ const POLLED = new Set(["JOIN", "WAIT"]);
 export function isRacy(task: Fields, field: string): boolean {
   // Whether it is set depends on how often the store has written the row.
   if (field === "updateTime") return true;
+  // Conductor puts off the decision after the end of a fork's branch.
+  if (field === "executed") return true;
   const type = task["workflowTask"];
   if (typeof type !== "string") return false;
   // The name of the server's machine.

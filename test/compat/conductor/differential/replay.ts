@@ -57,6 +57,8 @@ export async function replay(
     const reason = reasonToCut({ outline, action, before, after: step.state }, step);
     if (reason !== undefined) return { outcome: "cut", reason, steps, listed: [...listed] };
     const answer = await perform(session, scenario, before, action);
+    const wasRerun = recording.slice(0, steps + 1).some((one) => one.action.kind === "rerun");
+    const situation = { state: step.state, wasRerun };
     const deadline = Date.now() + WAIT_MS_MAX;
     let movedAt = Date.now();
     let previous: State = {};
@@ -65,9 +67,9 @@ export async function replay(
       const state = await session.read();
       for (const error of [step.state, state].flatMap(scriptErrors)) errors.add(error);
       const all = differencesOf(step, { answer, state }, ignored);
-      const differences = all.filter((one) => listedValue(one, errors, step.state) === undefined);
+      const differences = all.filter((one) => listedValue(one, errors, situation) === undefined);
       if (differences.length === 0) {
-        for (const one of all) listed.add(listedValue(one, errors, step.state) ?? "");
+        for (const one of all) listed.add(listedValue(one, errors, situation) ?? "");
         break;
       }
       const isIdle = executionsOf(state).every(

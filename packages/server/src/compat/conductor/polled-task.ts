@@ -4,6 +4,7 @@ import type { JobDelivery } from "../../engine/dispatch/workers/worker-session.t
 import type { StepPlace } from "../../workflows/domain/run-view.ts";
 import type { EntryPlace } from "../../workflows/operations/run-journals.ts";
 import { knownDefinition } from "./domain/known-definition.ts";
+import { outputSoFar } from "./domain/reported.ts";
 import { shownTaskDef, shownWorkflowTask } from "./domain/shown-definition.ts";
 import { asObject } from "./domain/system-output.ts";
 import { withTemplate } from "./domain/task-definition.ts";
@@ -74,19 +75,12 @@ export function polledTask(
   };
 }
 
-/** The job of an execution's task. @param outputData what the worker gave when it postponed the task */
+/** The job of an execution's task. */
 export function polledEntry(
   job: JobDelivery,
-  { runId: id, workflow, correlationId, origin }: EntryPlace,
+  { runId: id, workflow, correlationId, origin, job: progress }: EntryPlace,
   task: Task,
-  {
-    shown,
-    outputData,
-    workerId,
-  }: Pick<PolledDefinition, "shown"> & {
-    readonly outputData: object;
-    readonly workerId: string | undefined;
-  },
+  { shown, workerId }: Pick<PolledDefinition, "shown"> & { readonly workerId: string | undefined },
 ): object {
   const { reference: taskReferenceName, name, type } = task;
   const input = asObject(readJson(job.input));
@@ -96,13 +90,12 @@ export function polledEntry(
   const taskDefinition = own ? shownTaskDef(own) : shown;
   return showTask(task, {
     run: { id, workflow, correlationId },
-    job: {
+    job: progress ?? {
       state: "running",
-      attempt: job.attempt,
       leases: [{ worker: workerId ?? null, atMs: Date.now() }],
       error: undefined,
     },
-    ...{ input, output: outputData, taskDefinition },
+    ...{ input, output: outputSoFar(progress) ?? {}, taskDefinition },
     workflowTask: {
       ...shownWorkflowTask(definition ?? { name, taskReferenceName, type }),
       taskDefinition,

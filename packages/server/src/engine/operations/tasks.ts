@@ -20,8 +20,10 @@ export const TASKS = {
     tasks: { listed: (all, tasks) => all.filter(({ name }) => tasks.has(name)) },
     object: "none",
     payloads: "none",
-    run: ({ reads, namespaceId }: EngineContext) =>
-      read(reads, () => laneStore.taskList(reads, namespaceId, TASKS_MAX)),
+    run: ({ reads, namespaceId }: EngineContext, names?: readonly string[]) => {
+      const valid = names?.filter((name) => checkWorkName("name", name) === undefined);
+      return read(reads, () => laneStore.taskList(reads, namespaceId, TASKS_MAX, valid));
+    },
   }),
   taskGet: operation({
     permission: "tasks:read",

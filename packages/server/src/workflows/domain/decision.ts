@@ -56,6 +56,8 @@ export type Happening =
   | Command
   | Repair;
 
+export type Ended = Extract<Happening, { readonly kind: "ended" }>;
+
 /** A change that only the run's interpreter understands. */
 export interface Command {
   readonly kind: "commanded";

@@ -3,13 +3,11 @@ import type { SpecProblem } from "../../base/names.ts";
 import type { JobSpec } from "../../engine/domain/job-spec.ts";
 import type { JobTarget } from "../../engine/domain/job-target.ts";
 import type { JobError } from "../../engine/domain/job.ts";
-import type { Happening, RunEnd, RunFacts } from "./decision.ts";
+import type { Ended, RunEnd, RunFacts } from "./decision.ts";
 import type { WorkflowDefinition } from "./definition.ts";
 import type { Interpreter } from "./interpreter.ts";
 import type { Computation, Program, Step } from "./program.ts";
 import { StepProblem } from "./step-problem.ts";
-
-export type Ended = Extract<Happening, { readonly kind: "ended" }>;
 
 export interface ComputationFacts {
   readonly nowMs: number;

@@ -5,8 +5,7 @@
 import type { JobTarget } from "../../engine/domain/job-target.ts";
 import type { JobError, JobState } from "../../engine/domain/job.ts";
 import type { TaskDefinition } from "../../engine/domain/views/task-view.ts";
-import type { Happening, RunEnd, StartedRun } from "./decision.ts";
-import type { Ended } from "./dialect.ts";
+import type { Ended, Happening, RunEnd, StartedRun } from "./decision.ts";
 import type { Journal, ReadPayloads } from "./journal.ts";
 import type { Program, Step } from "./program.ts";
 import type { RunState, StepState } from "./run-state.ts";
@@ -40,10 +39,9 @@ export interface InterpretedRun {
 
 export interface JobProgress {
   readonly state: JobState;
-  readonly attempt: number;
-  /** Of the attempts that are still known, in order. */
+  /** Of its attempts, in order, without those that were given back unseen. */
   readonly leases: readonly { readonly worker: string | null; readonly atMs: number }[];
-  /** Of a live or cancelled job: how its last attempt ended. */
+  /** Of a live job: how the last one of those has ended. */
   readonly error: JobError | undefined;
 }
 

@@ -28,7 +28,10 @@ export interface EntryRef {
   readonly number: number;
 }
 
-export type EntryPlace = Omit<StepPlace, "step" | "iteration"> & { readonly head: EntryHead };
+export interface EntryPlace extends Omit<StepPlace, "step" | "iteration"> {
+  readonly head: EntryHead;
+  readonly job?: JobProgress | undefined;
+}
 
 /** Of one view. Earlier entries are shown without their payloads. */
 const SHOWN_BYTES_MAX = 8 * RUN_GATHERED_BYTES_MAX;
@@ -63,7 +66,7 @@ export const RUN_JOURNALS = {
     } satisfies Payloads<JournalView>,
     run: journalGet,
   }),
-  /** The entry that a worker works on. @param jobId the job that the worker was given, if that is known */
+  /** The entry that a worker works on. @param jobId of a job on its first attempt, which comes without its progress */
   entryPlace: operation({
     ...OF_WORKER,
     run: async (
@@ -78,7 +81,11 @@ export const RUN_JOURNALS = {
       const row = entry && (await withRetry(db, () => runFull(db, namespaceId, runId)));
       if (entry === undefined || row === undefined) return undefined;
       const program = await withRetry(db, () => runs.programs.get(db, row.program_id));
-      return placeOf({ row, program, head: entry.head });
+      const { head } = entry;
+      const jobs = await withRetry(db, () =>
+        jobProgress(db, head.jobId === undefined ? [] : [head.jobId]),
+      );
+      return { ...placeOf({ row, program, head }), job: jobs.get(head.jobId ?? "") };
     },
   }),
   /** The notes of an entry, and its job. */

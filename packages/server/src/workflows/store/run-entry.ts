@@ -169,17 +169,21 @@ export async function jobProgress(
     Omit<JobProgress, "error"> & { readonly id: string; readonly error: JobError | null }
   >(
     sql`
-    select job.id, job.state, job.attempt, job.error,
-           (select coalesce(json_agg(json_build_object('worker', (select name from baton.worker where id = lease.worker_id),
-                                                       'atMs', ${ms(sql`lease.leased_at`)}) order by lease.attempt), '[]')
-              from (select attempt, worker_id, leased_at from baton.attempt where job_id = job.id and not (job.attempt = 1 and job.is_own)
-                    union all
-                    select job.attempt, job.worker_id, job.leased_at where job.is_own) as lease
-             where lease.leased_at is not null) as leases
-      from (select id, state, attempt, worker_id, leased_at, state = 'running' as is_own, error from baton.job where id = any(${given}::uuid[])
+    select job.id, job.state, coalesce(earlier.leases, '[]') as leases, case when job.is_live then earlier.error end as error
+      from (select id, state, attempt, worker_id, leased_at, state = 'running' as is_own, true as is_live
+              from baton.job where id = any(${given}::uuid[])
             union all
-            select id, state, attempt, worker_id, leased_at, outcome is not null, case when state = 'cancelled' then error end
-              from baton.job_finished where id = any(${given}::uuid[])) as job`,
+            select id, state, attempt, worker_id, leased_at, outcome is not null, false
+              from baton.job_finished where id = any(${given}::uuid[])) as job
+     cross join lateral (
+             select json_agg(json_build_object('worker', (select name from baton.worker where id = lease.worker_id),
+                                               'atMs', ${ms(sql`lease.leased_at`)}) order by attempt) as leases,
+                    (array_agg(error order by attempt desc) filter (where error is not null))[1] as error
+               from (select attempt, worker_id, leased_at, error from baton.attempt
+                      where job_id = job.id and not (job.attempt = 1 and job.is_own) and (outcome <> 'snoozed' or error is not null)
+                     union all
+                     select job.attempt, job.worker_id, job.leased_at, null where job.is_own) as lease
+              where leased_at is not null) as earlier`,
     "job_progress",
   );
   return new Map(rows.map(({ id, error, ...job }) => [id, { ...job, error: error ?? undefined }]));

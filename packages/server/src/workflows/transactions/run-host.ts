@@ -7,8 +7,7 @@ import type { JobError } from "../../engine/domain/job.ts";
 import type { TaskDefinition } from "../../engine/domain/views/task-view.ts";
 import { taskList } from "../../engine/store/lane.ts";
 import type { OwnedJob } from "../../engine/transactions/job-owner.ts";
-import type { StepChange } from "../domain/decision.ts";
-import type { Ended } from "../domain/dialect.ts";
+import type { Ended, StepChange } from "../domain/decision.ts";
 import type {
   ChildStart,
   InterpretedRun,

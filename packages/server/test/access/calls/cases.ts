@@ -2,6 +2,7 @@
 import type { OperationName } from "../../../src/app/operations.ts";
 import { ACCESS_CASES } from "./access.ts";
 import type { Case, Cases } from "./call.ts";
+import { JOURNAL_CASES } from "./conductor.ts";
 import { JOB_CASES } from "./jobs.ts";
 import { QUEUE_CASES } from "./queues.ts";
 import { SCHEDULE_CASES } from "./schedules.ts";
@@ -16,6 +17,7 @@ export const CAPABILITIES: Readonly<Record<string, Cases>> = {
   schedules: SCHEDULE_CASES,
   settings: SETTING_CASES,
   workflows: WORKFLOW_CASES,
+  journals: JOURNAL_CASES,
   workers: WORKER_CASES,
   access: ACCESS_CASES,
   servers: SERVER_CASES,
@@ -27,6 +29,7 @@ export const CASES: Readonly<Record<OperationName, Case>> = {
   ...SCHEDULE_CASES,
   ...SETTING_CASES,
   ...WORKFLOW_CASES,
+  ...JOURNAL_CASES,
   ...WORKER_CASES,
   ...ACCESS_CASES,
   ...SERVER_CASES,

@@ -1,11 +1,12 @@
 /** Calls of Conductor's API. Most of its routes combine several operations. */
 import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
 
 import { aTask } from "../../compat/a-conductor-door.ts";
 import { present } from "../../engine/a-job.ts";
 import { until } from "../../until.ts";
 import { marker } from "../markers.ts";
-import type { BusyTenant } from "../two-namespaces.ts";
+import { anExecutionId, type BusyTenant } from "../two-namespaces.ts";
 import {
   again,
   named,
@@ -13,6 +14,7 @@ import {
   rest,
   withOwnKey,
   type Call,
+  type Cases,
   type Given,
   type Renew,
   type RestOptions,
@@ -149,6 +151,61 @@ function api(route: string, options?: RestOptions): Call {
 function each(renew: Renew, calls: readonly Call[]): readonly Call[] {
   return calls.map((call) => ({ ...call, renew }));
 }
+
+const waitingTask: Given<string> = ({ executionId }) => `${executionId}_s1`;
+const anotherExecution: Renew = async ({ operations }) => ({
+  executionId: await anExecutionId(operations),
+});
+
+/** The operations that only Conductor's API calls. */
+export const JOURNAL_CASES = {
+  journalGet: {
+    shows: [
+      {
+        ...api("GET /workflow/{id}", { param: ({ executionId }) => executionId }),
+        alsoNeeds: ["tasks:read"],
+      },
+    ],
+  },
+  entryPlace: {
+    same: [
+      refused(api("POST /tasks", { body: { taskId: `${randomUUID()}_w1`, status: "COMPLETED" } })),
+    ],
+    others: [
+      api("POST /tasks", {
+        bodyOf: ({ ids }) => ({ taskId: `${ids.execution}_w1`, status: "COMPLETED" }),
+      }),
+    ],
+    renew: aScheduledTask,
+  },
+  entryNoteList: { shows: [api("GET /tasks/{taskId}/log", { param: waitingTask })] },
+  entryNoteAdd: {
+    changes: [api("POST /tasks/{taskId}/log", { param: waitingTask, body: "line" })],
+  },
+  runTell: {
+    changes: [
+      {
+        ...api("POST /tasks", {
+          bodyOf: (theirs) => ({ taskId: waitingTask(theirs), status: "COMPLETED" }),
+        }),
+        alsoNeeds: ["runs:read"],
+      },
+    ],
+    renew: anotherExecution,
+  },
+  runCommand: {
+    changes: [
+      {
+        ...api("PUT /workflow/{id}/skiptask/{reference}", {
+          param: ({ executionId }) => executionId,
+          step: "later",
+        }),
+        alsoNeeds: ["runs:read"],
+      },
+    ],
+    renew: anotherExecution,
+  },
+} satisfies Cases;
 
 const EVERYTHING = "?includeTasks=true&includeClosed=true";
 

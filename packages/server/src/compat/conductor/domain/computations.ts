@@ -1,5 +1,6 @@
 /** What steps compute from their input in the decision that starts them. Programs are kept, so these names stay. */
-import type { ComputationFacts, Ended } from "../../../workflows/domain/dialect.ts";
+import type { Ended } from "../../../workflows/domain/decision.ts";
+import type { ComputationFacts } from "../../../workflows/domain/dialect.ts";
 import type { Computation, SystemType } from "../../../workflows/domain/program.ts";
 import { readTask } from "./definition.ts";
 import { CANCELLATIONS, failureInput } from "./failure.ts";

@@ -130,7 +130,6 @@ export interface ExecutedTask extends Attempt {
 
 export interface ShownTask extends Omit<ExecutedTask, "workflowTask"> {
   readonly workflowTask: object | undefined;
-  readonly callbackAfterSeconds: number;
 }
 
 export interface Execution {

@@ -1,6 +1,7 @@
 /** What workers have done and said, as the attempts of jobs keep it. The output of one that failed is in place of its stack. */
 import type { JobError } from "../../../engine/domain/job.ts";
 import type { JobProgress } from "../../../workflows/domain/interpreter.ts";
+import { asObject, parseJson } from "./system-output.ts";
 
 const NO_REASON = "The worker gave no reason.";
 const POSTPONED = /^Postponed for (\d+) s\.(?: (.*))?$/s;
@@ -26,6 +27,11 @@ export function reportedReason({ code, message }: JobError): string | undefined 
   return message === NO_REASON ? undefined : message;
 }
 
+/** What the worker has given with the last postponement of a job that is still live. */
+export function outputSoFar(job: JobProgress | undefined): object | undefined {
+  return job?.error?.code === "IN_PROGRESS" ? asObject(parseJson(job.error.stack)) : undefined;
+}
+
 export function reportedSeconds({ message }: JobError): number {
   return Number(POSTPONED.exec(message)?.[1] ?? 0);
 }
@@ -49,13 +55,13 @@ export interface Polls {
   readonly workerId: string | undefined;
 }
 
-export function pollsOf({ attempt = 0, leases = [] }: Partial<JobProgress> = {}): Polls {
+export function pollsOf({ leases = [] }: Partial<JobProgress> = {}): Polls {
   const polls = leases.filter(({ worker }) => worker?.startsWith(UPDATING) !== true);
   const names = leases.map(({ worker }) =>
     worker?.startsWith(UNNAMED) === false ? worker.replace(UPDATING, "") : "",
   );
   return {
-    count: attempt - (leases.length - polls.length),
+    count: polls.length,
     firstMs: polls[0]?.atMs ?? 0,
     workerId: names.findLast(Boolean),
   };

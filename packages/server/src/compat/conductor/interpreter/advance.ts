@@ -113,6 +113,7 @@ async function startOthers(execution: Execution, isJoining: boolean): Promise<bo
 /** Schedules the next attempt of a task that has failed. @returns false when the execution goes on without @throws Failure */
 async function retry(execution: Execution, task: Task, schedule: Schedule): Promise<boolean> {
   const { nowMs } = execution.host;
+  if (task.isFatal === true) throw new Failure(task.reason ?? "", "TIMED_OUT", task);
   const definition = await execution.definitionOf(task);
   const policy = await execution.policyOf(task, definition);
   const isRetriable =

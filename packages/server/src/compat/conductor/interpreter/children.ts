@@ -2,7 +2,7 @@
 import { rounded } from "../../../base/json/exact-json.ts";
 import { checkRunOptions } from "../../../engine/domain/check-spec.ts";
 import type { JobError } from "../../../engine/domain/job.ts";
-import type { Ended } from "../../../workflows/domain/dialect.ts";
+import type { Ended } from "../../../workflows/domain/decision.ts";
 import type { WorkPlace } from "../../../workflows/domain/interpreter.ts";
 import { ConductorWorkflow, type ConductorTask } from "../domain/definition.ts";
 import { childQueues } from "../domain/domains.ts";

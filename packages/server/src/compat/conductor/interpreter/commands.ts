@@ -2,7 +2,7 @@
 import { RefusedChange, UnchangedRun } from "../../../workflows/domain/decision.ts";
 import type { Execution } from "./execution.ts";
 import { finish } from "./finish.ts";
-import { childReopened, rerun, restart, skipAhead } from "./repairs.ts";
+import { childReopened, reopen, rerun, restart, skipAhead } from "./repairs.ts";
 import type { Payload } from "./task-list.ts";
 import { hasEnded, type Status, type Task } from "./task.ts";
 
@@ -22,6 +22,8 @@ export type Command =
       readonly reason: string | undefined;
       readonly workerId: string | undefined;
       readonly callbackSeconds: number;
+      /** To what the task has so far. */
+      readonly isAdded: boolean;
     }
   | {
       readonly kind: "skip";
@@ -51,7 +53,17 @@ export async function carryOut(execution: Execution, command: Command): Promise<
     case "update": {
       const task = taskOf(execution, command.taskId);
       if (hasEnded(task) || memo.status !== undefined) throw new UnchangedRun();
-      const { status, output, reason, workerId, callbackSeconds } = command;
+      const earlier: Partial<Task> = command.isAdded ? task : {};
+      const {
+        status,
+        callbackSeconds,
+        reason = earlier.reason,
+        workerId = earlier.workerId,
+      } = command;
+      const output = {
+        ...(command.isAdded && (await execution.tasks.ownOutput(task))),
+        ...command.output,
+      };
       execution.change(task, { reason, workerId, callbackSeconds }, { output });
       if (status !== "IN_PROGRESS") endFromOutside(execution, task, { status, reason });
       return;
@@ -65,10 +77,12 @@ export async function carryOut(execution: Execution, command: Command): Promise<
     case "rerun":
       if (memo.status === undefined)
         throw new RefusedChange(`Workflow ${host.run.id} has not ended.`);
+      await reopen(execution);
       await replaceStart(execution, command);
       if (command.taskId === undefined) return restart(execution, "RERAN");
       return rerun(execution, taskOf(execution, command.taskId), command.taskInput);
     case "follow":
+      await reopen(execution);
       await replaceStart(execution, command);
       return childReopened(execution, taskOf(execution, command.taskId), true);
   }

@@ -4,11 +4,13 @@ import { readJson } from "../../../base/json/exact-json.ts";
 import type { RunEnd } from "../../../workflows/domain/decision.ts";
 import { StepProblem } from "../../../workflows/domain/step-problem.ts";
 import { FAILURE_WORKFLOW, fitExecution, followerName } from "../domain/failure.ts";
+import { outputSoFar } from "../domain/reported.ts";
 import { startExecution } from "./children.ts";
 import { Failure, type EndStatus, type Execution } from "./execution.ts";
 import { announce, showNow } from "./listeners.ts";
 import { asPayload, resolve } from "./resolve.ts";
 import { cancelScripts } from "./scripts.ts";
+import { EARLIER_OUTPUT } from "./show.ts";
 import type { Payload } from "./task-list.ts";
 import { hasEnded, hasFailed, shownReference, type Task } from "./task.ts";
 
@@ -32,7 +34,7 @@ export async function finish(
   const { memo, tasks, host } = execution;
   // The output of an execution that completes is made while it runs.
   if (status !== "COMPLETED") memo.status = status;
-  await freezeJoins(execution);
+  await keepProgress(execution);
   const made = await outputOf(execution);
   const isBroken = typeof made === "string" && status === "COMPLETED";
   if (isBroken)
@@ -52,28 +54,29 @@ export async function finish(
     const id = await startFailureWorkflow(execution, failure.task);
     if (id !== undefined) execution.output = { ...execution.output, [FAILURE_WORKFLOW]: id };
   }
+  if (status !== "COMPLETED") keepOutput(execution, execution.output);
   await announce(execution, status === "COMPLETED" ? status : "TERMINATED");
   await announce(execution, "FINALIZED");
   host.state.signals = {};
 }
 
-/** A JOIN that is cancelled keeps the outputs that it had before this decision. */
-async function freezeJoins(execution: Execution): Promise<void> {
-  const { tasks, changed } = execution;
-  const hasJustFailed = (task: Task): boolean =>
-    hasFailed(task) && changed.has(task) && changed.get(task) !== task.status;
-  for (const join of [...tasks.open].filter((task) => task.type === "JOIN" && !hasEnded(task))) {
-    const members = await tasks.membersOf(join);
-    const children = members
-      .filter(hasJustFailed)
-      .flatMap((task) =>
-        task.child ? [[shownReference(task), { subWorkflowId: task.child.id }] as const] : [],
-      );
-    const kept = members.flatMap((task) =>
-      hasJustFailed(task) ? (task.retryOf ?? []) : task.number,
-    );
-    execution.change(join, { members: kept }, { output: Object.fromEntries(children) });
+/** Tasks that are cancelled keep their outputs so far. */
+async function keepProgress(execution: Execution): Promise<void> {
+  const { tasks, host } = execution;
+  const running = [...tasks.open].filter((task) => !hasEnded(task));
+  const ids = running.flatMap(({ isPolled, jobId }) => (isPolled && jobId) ?? []);
+  const jobs = ids.length === 0 ? undefined : await host.jobs(ids);
+  for (const task of running) {
+    const output = outputSoFar(jobs?.get(task.jobId ?? ""));
+    if (output !== undefined) execution.change(task, { reason: undefined }, { output });
+    if (task.type !== "JOIN") continue;
+    const members = (await tasks.membersOf(task)).filter((member) => !hasFailed(member));
+    execution.change(task, { members: members.map(({ number }) => number) });
   }
+}
+
+export function keepOutput({ host }: Execution, output: Payload): void {
+  host.journal.put({ number: EARLIER_OUTPUT }, { input: "{}", output: JSON.stringify(output) });
 }
 
 export function cancelTasks(execution: Execution): void {
@@ -87,7 +90,11 @@ export function cancelTasks(execution: Execution): void {
 export async function runEndOf(execution: Execution): Promise<RunEnd | undefined> {
   const { status, reason } = execution.memo;
   if (status === undefined) return undefined;
-  const made = execution.output ?? (await outputOf(execution));
+  const made =
+    execution.output ??
+    (await (status === "COMPLETED"
+      ? outputOf(execution)
+      : execution.tasks.ownOutput({ number: EARLIER_OUTPUT })));
   const output = JSON.stringify(typeof made === "string" ? {} : made);
   const message = reason ?? "The run was cancelled.";
   switch (status) {

@@ -3,7 +3,7 @@ import { RefusedChange } from "../../../workflows/domain/decision.ts";
 import { allTasks, typeOf } from "../domain/definition.ts";
 import { childEnded } from "./children.ts";
 import type { Execution } from "./execution.ts";
-import { cancelTasks, outputOf } from "./finish.ts";
+import { cancelTasks, keepOutput, outputOf } from "./finish.ts";
 import { announce, markStep } from "./listeners.ts";
 import { itemsOf } from "./operators.ts";
 import { Schedule } from "./schedule.ts";
@@ -104,7 +104,7 @@ async function followChild(execution: Execution, task: Task): Promise<void> {
   if (end !== undefined) childEnded(execution, task, end);
 }
 
-/** Runs a task again, and all that follows from it. Parallel branches keep what they have done. */
+/** Runs a task again, and all that follows from it. Parallel branches keep what they have done, and a SUB_WORKFLOW runs alone. */
 export async function rerun(
   execution: Execution,
   task: Task,
@@ -115,14 +115,18 @@ export async function rerun(
   cancelTasks(execution);
   await reopen(execution);
   forgetFailures(execution);
+  const isAlone = task.type === "SUB_WORKFLOW";
   const isRemade = isFork(task.type) || isSwitch(task.type);
   const follows = (other: Task): boolean =>
-    other.seq > task.seq && other.path.length > 0 && orderOf(other.path, task.path) !== "parallel";
+    !isAlone &&
+    other.seq > task.seq &&
+    other.path.length > 0 &&
+    orderOf(other.path, task.path) !== "parallel";
   remove(
     execution,
     [...tasks.all].filter((other) => follows(other) || (isRemade && other === task)),
   );
-  for (const other of tasks.all) {
+  for (const other of isAlone ? [] : tasks.all) {
     const isLoop = other.type === "DO_WHILE" && isInside(task.path, other.path);
     if (isLoop) await rewind(execution, other, Number(task.path[other.path.length]));
     const isJoin = other.type === "JOIN" && isInside(task.path, beside(other.path, -1));
@@ -140,7 +144,7 @@ export async function rerun(
       endMs: undefined,
       scheduledMs: execution.host.nowMs,
     };
-    resume(execution, task, fresh);
+    resume(execution, task, { ...fresh, reason: isAlone ? undefined : task.reason });
     execution.change(
       task,
       {},
@@ -242,6 +246,7 @@ function resume(execution: Execution, task: Task, changes: Partial<Task>): void 
       ...{ status: isWatching ? "IN_PROGRESS" : "SCHEDULED", reason: undefined, isExecuted: false },
       ...{
         hasWork: false,
+        isFatal: undefined,
         jobId: undefined,
         isCalled: false,
         child: undefined,
@@ -259,14 +264,12 @@ function resume(execution: Execution, task: Task, changes: Partial<Task>): void 
   );
 }
 
-async function reopen(execution: Execution): Promise<void> {
-  const { memo, host } = execution;
-  if (memo.status === undefined) return;
-  const output = await outputOf(execution);
-  host.journal.put(
-    { number: EARLIER_OUTPUT },
-    { input: "{}", output: JSON.stringify(typeof output === "string" ? {} : output) },
-  );
+/** Lets an execution that has ended run again. It shows its last output until its next end. */
+export async function reopen(execution: Execution): Promise<void> {
+  const { memo } = execution;
+  // That of any other end is kept already.
+  const output = memo.status === "COMPLETED" ? await outputOf(execution) : undefined;
+  if (typeof output === "object") keepOutput(execution, output);
   Object.assign(memo, { status: undefined, reason: undefined });
 }
 

@@ -35,8 +35,7 @@ export function showTask(task: Task, facts: TaskFacts): ShownTask {
     job.state !== "scheduled" &&
     job.state !== "queued" &&
     job.state !== "waiting";
-  const postponed =
-    job?.error?.code === "IN_PROGRESS" && task.status !== "TIMED_OUT" ? job.error : undefined;
+  const postponed = job?.error?.code === "IN_PROGRESS" && !hasEnded(task) ? job.error : undefined;
   const { count: pollCount, firstMs: startTime, workerId } = pollsOfTask(task, job);
   const iteration = task.iteration ?? iterationOf(task.path);
   const { retryOf, scheduledMs, endMs = 0 } = task;

@@ -8,6 +8,7 @@ import { workflowStatus, type ShownTask, type WorkflowStatus } from "../domain/e
 import type { ShownExecution } from "../domain/failure.ts";
 import { knownDefinition } from "../domain/known-definition.ts";
 import { memberOf } from "../domain/references.ts";
+import { outputSoFar } from "../domain/reported.ts";
 import { shownWorkflow, shownWorkflowTask, type TaskDefs } from "../domain/shown-definition.ts";
 import { readMemo, type Given, type Memo } from "./execution.ts";
 import { asPayload } from "./resolve.ts";
@@ -80,8 +81,8 @@ export async function readShown(view: JournalView, taskDefs?: TaskDefs): Promise
 
 /** Only the job of a postponed task has what its worker has given so far. */
 function withOutputSoFar(entry: JournalView["entries"][number]): Entry {
-  const { code, stack = "{}" } = entry.job?.error ?? {};
-  return code === "IN_PROGRESS" && entry.output !== null ? { ...entry, output: stack } : entry;
+  const output = entry.output === null ? undefined : outputSoFar(entry.job);
+  return output === undefined ? entry : { ...entry, output: JSON.stringify(output) };
 }
 
 export async function showExecution(

@@ -10,7 +10,6 @@ import {
 import { memberOf } from "../domain/references.ts";
 import {
   beside,
-  hasEnded,
   isFork,
   isInside,
   isTask,
@@ -244,19 +243,20 @@ export class TaskList {
     }
   }
 
-  /** Of a member without an output so far, that of its last attempt counts. */
   async #joined(join: Task, around: readonly Task[]): Promise<Payload> {
     const members =
       join.members?.flatMap((number) => this.numbered(number) ?? []) ??
       (await this.membersOf(join));
-    const given: (readonly [string, Payload])[] = [];
-    for (const [member, latest] of await this.#outputs(members, around)) {
-      let [task, output]: readonly [Task | undefined, Payload] = [member, latest];
-      while (isEmpty(output) && !hasEnded(member) && (task = this.numbered(task?.retryOf ?? -1)))
-        output = await this.ownOutput(task);
-      if (!isEmpty(output)) given.push([joinName(member, join), output]);
-    }
-    return Object.fromEntries(given);
+    const given = (await this.#outputs(members, around)).filter(
+      ([, output]) => Object.keys(output).length > 0,
+    );
+    // In a loop, they are named with the number of the JOIN's iteration.
+    return Object.fromEntries(
+      given.map(([{ reference }, output]) => [
+        shownReference({ reference, path: join.path }),
+        output,
+      ]),
+    );
   }
 
   async #outputs(
@@ -283,15 +283,6 @@ export class TaskList {
       return value;
     });
   }
-}
-
-/** In a loop, a JOIN names its members with the number of its own iteration. */
-function joinName({ reference }: Task, { path }: Task): string {
-  return shownReference({ reference, path });
-}
-
-function isEmpty(output: Payload): boolean {
-  return Object.keys(output).length === 0;
 }
 
 function isOfEarlierIteration(path: Path, other: Path): boolean {

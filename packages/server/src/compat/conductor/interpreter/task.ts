@@ -39,6 +39,8 @@ export interface Task extends EntryHead {
   retryCount: number;
   /** The number of the attempt before it. */
   readonly retryOf?: number | undefined;
+  /** It has timed out, and the execution with it. */
+  isFatal?: boolean | undefined;
   /** A later attempt has taken its place. */
   isRetried?: boolean | undefined;
   /** It has ended, and what follows it is scheduled. */

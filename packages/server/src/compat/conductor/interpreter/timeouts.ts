@@ -4,8 +4,7 @@
  */
 import type { JobProgress } from "../../../workflows/domain/interpreter.ts";
 import type { ConductorTaskDef } from "../domain/definition.ts";
-import { pollsOf, reportedSeconds } from "../domain/reported.ts";
-import { asObject, parseJson } from "../domain/system-output.ts";
+import { outputSoFar, pollsOf, reportedSeconds } from "../domain/reported.ts";
 import { Failure, type Execution } from "./execution.ts";
 import { hasEnded, type Task } from "./task.ts";
 
@@ -43,24 +42,23 @@ export async function checkTimeouts(execution: Execution): Promise<void> {
   const due = [...tasks.open.values().filter(({ checkMs = Infinity }) => checkMs <= host.nowMs)];
   if (due.length === 0) return;
   const jobs = await host.jobs(due.flatMap(({ jobId }) => jobId ?? []));
-  for (const task of due.filter((one) => !hasEnded(one))) {
-    const policy = await execution.policyOf(task, await execution.definitionOf(task));
-    const job = jobs.get(task.jobId ?? "");
-    const [{ dueMs, reason } = { dueMs: undefined, reason: undefined }] = limitsOf(
-      execution,
-      task,
-      policy,
-      job,
-    );
-    if (reason === undefined || dueMs > host.nowMs) {
-      execution.change(task, { checkMs: dueMs });
-      continue;
-    }
-    const output =
-      job?.error?.code === "IN_PROGRESS" ? asObject(parseJson(job.error.stack)) : undefined;
-    execution.stop(task, { status: "TIMED_OUT", reason, output });
-    if (policy.timeoutPolicy !== "RETRY") throw new Failure(reason, "TIMED_OUT", task);
+  for (const task of due.filter((one) => !hasEnded(one)))
+    await checkTask(execution, task, jobs.get(task.jobId ?? ""));
+}
+
+/** Ends a task whose time is over, or notes when to look again. */
+export async function checkTask(
+  execution: Execution,
+  task: Task,
+  job: JobProgress | undefined,
+): Promise<void> {
+  const policy = await execution.policyOf(task, await execution.definitionOf(task));
+  const [first] = limitsOf(execution, task, policy, job);
+  if (first?.reason === undefined || first.dueMs > execution.host.nowMs) {
+    return execution.change(task, { checkMs: first?.dueMs });
   }
+  task.isFatal = policy.timeoutPolicy !== "RETRY";
+  execution.stop(task, { status: "TIMED_OUT", reason: first.reason, output: outputSoFar(job) });
 }
 
 /** Asks for a decision when something can be due. */

@@ -4,7 +4,7 @@ import { mayNameSecrets } from "../../../base/secret-text.ts";
 import { DEFAULT_QUEUE, EVENT_TASK } from "../../../engine/domain/new-job.ts";
 import type { JobTarget } from "../../../engine/domain/job-target.ts";
 import { handed } from "../../../workflows/domain/decider/wait.ts";
-import type { Ended } from "../../../workflows/domain/dialect.ts";
+import type { Ended } from "../../../workflows/domain/decision.ts";
 import { StepProblem } from "../../../workflows/domain/step-problem.ts";
 import type { ConductorTask } from "../domain/definition.ts";
 import { queueOf } from "../domain/domains.ts";
@@ -23,7 +23,7 @@ import { jobInput } from "./secrets.ts";
 import { shownType } from "./show-task.ts";
 import type { Payload } from "./task-list.ts";
 import { hasEnded, isOperator, isScript, shownReference, type Status, type Task } from "./task.ts";
-import { watchTime } from "./timeouts.ts";
+import { checkTask, watchTime } from "./timeouts.ts";
 
 /** What Conductor shows for a WAIT without an end. */
 const FOR_EVER_SECONDS = 2 ** 31 - 1;
@@ -217,6 +217,18 @@ function mock(execution: Execution, task: Task): boolean {
 export async function workEnded(execution: Execution, ended: Ended): Promise<void> {
   const task = execution.tasks.ofWork(ended.jobId ?? ended.childId ?? "");
   if (task === undefined) return void scriptEnded(execution, ended);
+  if (
+    ended.error?.code === "heartbeat_timed_out" &&
+    task.checkMs !== undefined &&
+    !hasEnded(task)
+  ) {
+    // Its other timeouts come first, if they are over too.
+    await checkTask(
+      execution,
+      task,
+      (await execution.host.jobs([task.jobId ?? ""])).get(task.jobId ?? ""),
+    );
+  }
   if (hasEnded(task)) return;
   if (task.child !== undefined) return childEnded(execution, task, ended);
   const end =

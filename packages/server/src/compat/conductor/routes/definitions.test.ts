@@ -40,6 +40,10 @@ describe("definitions of Conductor", () => {
     await door.json("POST", "/metadata/taskdefs", [{ name: "fetch", inputTemplate }]);
 
     const id = await door.start([aTask("fetch", { type: "HTTP" })]);
+
+    const [step] = (await door.operations.runGet(id)).steps;
+    const { input = "{}" } = await door.operations.jobGet(step?.jobId ?? "");
+    assert.equal(JSON.parse(input).url, "http://localhost/1");
   });
 
   it("let an EVENT with asyncComplete wait for its output", async () => {
@@ -73,9 +77,6 @@ describe("definitions of Conductor", () => {
     const { text } = await door.call("POST", `/tasks/${id}/call/COMPLETED`, { answer: 42 });
 
     assert.notEqual(text, "");
-    const [step] = (await door.operations.runGet(id)).steps;
-    const taskId = jobTaskId({ jobId: step?.jobId ?? "", attempt: 1 });
-    await door.call("POST", "/tasks", { taskId, status: "COMPLETED" });
     assert.deepEqual((await door.ended(id)).output, { seen: 42 });
   });
 

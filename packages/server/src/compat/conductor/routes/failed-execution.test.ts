@@ -11,7 +11,6 @@ import { suiteCleanup } from "../../../../test/suite.ts";
 import { until } from "../../../../test/until.ts";
 import { RUN_DEPTH_MAX } from "../../../base/limits.ts";
 import { EVENT_TASK, SYSTEM_QUEUE } from "../../../engine/domain/new-job.ts";
-import type { JobView } from "../../../engine/domain/views/job-view.ts";
 
 interface Execution {
   readonly workflowId: string;
@@ -129,11 +128,6 @@ describe("a failure workflow of Conductor", () => {
     assert.equal(found.totalHits, 0);
   });
 
-  /** The jobs that start failure workflows, the newest first. */
-  const events = async (): Promise<readonly JobView[]> => {
-    const filter = { task: EVENT_TASK };
-    return (await door.operations.jobList({ filter, includePayloads: true, limit: 100 })).items;
-  };
   /** Executions of a workflow. */
   const countOf = async (workflow: string): Promise<number> =>
     (await door.operations.runList({ filter: { workflow } })).items.length;

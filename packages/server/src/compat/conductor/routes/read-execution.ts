@@ -5,7 +5,7 @@ import { readJson } from "../../../base/json/exact-json.ts";
 import { LIST_LIMIT_MAX } from "../../../base/limits.ts";
 import type { AttemptView, JobView } from "../../../engine/domain/views/job-view.ts";
 import type { RunView } from "../../../workflows/domain/run-view.ts";
-import { readTask as readDefinedTask } from "../domain/definition.ts";
+import { allTasks, readTask as readDefinedTask } from "../domain/definition.ts";
 import {
   executionOf,
   outputOf,
@@ -185,7 +185,12 @@ async function readJournal(
   hasTasks: boolean,
 ): Promise<Shown | undefined> {
   const view = await operations.journalGet(id, hasTasks ? "payloads" : "none");
-  return view && readShown(view, await readTaskDefs(operations));
+  if (view === undefined) return undefined;
+  const defined = allTasks(knownDefinition(view.origin)?.workflow.tasks ?? []);
+  const names = [...defined, ...view.entries.map(({ head }) => head).filter(isTask)].map(
+    ({ name }) => name ?? "",
+  );
+  return readShown(view, await readTaskDefs(operations, [...new Set(names)]));
 }
 
 async function readFacts(
@@ -236,8 +241,8 @@ async function readFacts(
 }
 
 /** Without a definition, only a SIMPLE task is tried again. */
-async function readTaskDefs(operations: Operations): Promise<TaskDefs> {
-  const tasks = await operations.taskList();
+async function readTaskDefs(operations: Operations, names?: readonly string[]): Promise<TaskDefs> {
+  const tasks = await operations.taskList(names);
   const known = new Map(tasks.flatMap(({ name, origin }) => (origin ? [[name, origin]] : [])));
   return (name, type) => {
     const none = {

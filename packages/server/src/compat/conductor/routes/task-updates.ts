@@ -7,8 +7,9 @@ import { AppError } from "../../../base/errors.ts";
 import { DELAY_MS_MAX } from "../../../base/limits.ts";
 import type { AttemptRef } from "../../../engine/domain/job.ts";
 import type { ReportedOutcome } from "../../../engine/domain/outcome.ts";
+import type { JobProgress } from "../../../workflows/domain/interpreter.ts";
 import { option, Payload } from "../domain/json-schemas.ts";
-import { reportedError } from "../domain/reported.ts";
+import { outputSoFar, reportedError, reportedReason } from "../domain/reported.ts";
 import {
   entryTaskId,
   jobTaskId,
@@ -20,7 +21,7 @@ import type { Command } from "../interpreter/commands.ts";
 import { hasEnded, isNamed, isTask, type Task } from "../interpreter/task.ts";
 import type { PolledWorkers } from "../polled-workers.ts";
 import { read } from "./conductor-error.ts";
-import { headsOf, readTask, readTasks, taskNotFound } from "./read-execution.ts";
+import { headsOf, readTasks, taskNotFound } from "./read-execution.ts";
 import { stepOf } from "./recovery.ts";
 
 export const STATUSES = [
@@ -69,15 +70,21 @@ export function placeOf(taskId: string): TaskPlace {
   throw taskNotFound(taskId);
 }
 
-/** Late updates change nothing, and are no error: Conductor's workers expect that. */
+/**
+ * Late updates change nothing, and are no error: Conductor's workers expect that.
+ *
+ * @param isAdded the output, the reason and the worker that the task has so far stay, unless the result has others
+ */
 export async function update(
   operations: Operations,
   workers: PolledWorkers,
   result: TaskResult,
+  isAdded = false,
 ): Promise<void> {
   const place = placeOf(result.taskId);
   if (place.kind === "job") return void (await updateJob(operations, workers, place, result));
-  if (place.kind === "entry") return updateEntry(operations, workers, place, result);
+  if (place.kind === "entry")
+    return updateEntry(operations, workers, place, { ...result, isAdded });
   // A task can name itself by `CPEWF_TASK_ID` before it has a job.
   const taskId = await taskOfStep(operations, place.runId, place.reference);
   const isOther = taskId !== undefined && placeOf(taskId).kind !== "step";
@@ -90,22 +97,27 @@ async function updateEntry(
   operations: Operations,
   workers: PolledWorkers,
   place: EntryPlace,
-  result: TaskResult,
+  result: TaskResult & { readonly isAdded: boolean },
 ): Promise<void> {
-  const { taskId, extendLease, logs } = result;
-  const polled = workers.polledAs(taskId);
+  const { taskId, extendLease, logs, isAdded } = result;
+  const polled = isAdded ? undefined : workers.polledAs(taskId);
   if (polled !== undefined && (await updateJob(operations, workers, polled, result))) return;
-  const task = place.by === "worker" ? await polledEntry(operations, place, taskId) : undefined;
+  const { task, job } = place.by === "worker" ? await polledEntry(operations, place, taskId) : {};
   if (task !== undefined && hasEnded(task)) return;
   if (task?.jobId !== undefined) {
-    return void (await updateJob(
-      operations,
-      workers,
-      await attemptOf(operations, task.jobId),
-      result,
-    ));
+    const added = isAdded && {
+      outputData: { ...outputSoFar(job), ...result.outputData },
+      reasonForIncompletion: job?.error === undefined ? task.reason : reportedReason(job.error),
+    };
+    const attempt = await attemptOf(operations, task.jobId);
+    return void (await updateJob(operations, workers, attempt, { ...result, ...added }));
   }
-  if (task === undefined) await readTask(operations, taskId);
+  const isThere =
+    task ??
+    (await headsOf(operations, place.runId)).find(
+      (one) => entryTaskId(place.runId, one) === taskId,
+    );
+  if (isThere === undefined) throw taskNotFound(taskId);
   await keepLogs(operations, workers, taskId, logs ?? []);
   if (extendLease === true) return;
   const command: Command = {
@@ -120,6 +132,7 @@ async function updateEntry(
       workerId: result.workerId ?? undefined,
     },
     callbackSeconds: result.callbackAfterSeconds ?? 0,
+    isAdded,
   };
   // The end of a SUB_WORKFLOW can leave out approvals in its child.
   await unlessFinished(
@@ -132,9 +145,10 @@ async function polledEntry(
   operations: Operations,
   place: EntryPlace,
   taskId: string,
-): Promise<Task> {
-  const { head } = (await operations.entryPlace(place)) ?? {};
-  if (head !== undefined && isTask(head) && entryTaskId(place.runId, head) === taskId) return head;
+): Promise<{ readonly task: Task; readonly job: JobProgress | undefined }> {
+  const { head, job } = (await operations.entryPlace(place)) ?? {};
+  if (head !== undefined && isTask(head) && entryTaskId(place.runId, head) === taskId)
+    return { task: head, job };
   throw taskNotFound(taskId);
 }
 
@@ -238,21 +252,12 @@ export async function updateByReference(
       (task) => task.referenceTaskName === reference && task.endTime === 0,
     )?.taskId;
   if (taskId === undefined) return undefined;
-  const earlier = placeOf(taskId).kind === "entry" ? await readTask(operations, taskId) : undefined;
-  const outputData = { ...earlier?.outputData, ...read(Payload, body ?? {}) };
-  const { reasonForIncompletion, callbackAfterSeconds = 0 } = earlier ?? {};
-  // What the task has said so far stays. A WAIT shows more seconds than a job can wait.
-  const kept = {
-    reasonForIncompletion,
-    callbackAfterSeconds: Math.min(callbackAfterSeconds, DELAY_MS_MAX / 1_000),
-  };
-  await update(operations, workers, {
-    ...kept,
-    taskId,
-    status,
-    outputData,
-    workerId: workerId ?? earlier?.workerId,
-  });
+  await update(
+    operations,
+    workers,
+    { taskId, status, outputData: read(Payload, body ?? {}), workerId },
+    true,
+  );
   return taskId;
 }
 
@@ -291,7 +296,7 @@ export async function keepLogs(
   if (place.kind === "step" || logs.length === 0) return;
   const polled = workers.polledAs(taskId);
   if (polled !== undefined) return keepJobLogs(operations, workers, polled, logs);
-  const task = place.by === "worker" ? await polledEntry(operations, place, taskId) : undefined;
+  const { task } = place.by === "worker" ? await polledEntry(operations, place, taskId) : {};
   const attempt =
     task?.jobId === undefined || hasEnded(task)
       ? undefined

@@ -58,20 +58,22 @@ export function taskRoutes(app: HttpApp, { longRequests, workers }: TaskRoutesOp
     const steps = owner?.kind === "run" ? [{ runId: owner.id, step: owner.step }] : [];
     const [entry, definition] = await Promise.all([
       steps[0] &&
-        operations.entryPlace({ ...steps[0], number: unpackStep(steps[0].step).execution }, job.id),
+        operations.entryPlace(
+          { ...steps[0], number: unpackStep(steps[0].step).execution },
+          job.attempt === 1 ? job.id : undefined,
+        ),
       definitions.find(operations, job.lane.task),
     ]);
-    const wasPostponed = job.attempt - 1 > job.failureCount + job.lostCount;
     if (entry !== undefined && isTask(entry.head)) {
       // A rerun has given the task another job, and this one is being cancelled.
       if (entry.head.jobId !== job.id || hasEnded(entry.head)) return void workers.giveBack([job]);
-      const { outputData = {} } = wasPostponed ? await outputSoFar(operations, job) : {};
       workers.name(job, entryTaskId(entry.runId, entry.head));
-      return polledEntry(job, entry, entry.head, { shown: definition.shown, outputData, workerId });
+      return polledEntry(job, entry, entry.head, { shown: definition.shown, workerId });
     }
     const [place] = await operations.stepPlaces(steps);
     const task = polledTask(job, place, definition, workerId);
-    if (!wasPostponed) return task;
+    if (job.attempt - 1 <= job.failureCount + job.lostCount) return task;
+    // It was put off.
     const timeoutMs = job.options?.attemptTimeoutMs ?? definition.timeoutMs;
     if (timeoutMs > 0 && (await timeSoFarMs(operations, job)) >= timeoutMs) {
       workers.timeOut(job);

@@ -1,7 +1,7 @@
 /** Retries and time limits of steps that are no jobs: see `StepAttempts`. */
 import type { JobError } from "../../../engine/domain/job.ts";
 import { retryDelayMs } from "../../../engine/domain/retry.ts";
-import type { Ended } from "../dialect.ts";
+import type { Ended } from "../decision.ts";
 import type { RunDraft } from "./run-draft.ts";
 
 export function limitAttempt(run: RunDraft, step: number): void {

@@ -4,7 +4,7 @@
  */
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
 import type { JobError } from "../../../engine/domain/job.ts";
-import type { Ended } from "../dialect.ts";
+import type { Ended } from "../decision.ts";
 import type { RunState, UndoLog } from "../run-state.ts";
 import { StepProblem } from "../step-problem.ts";
 import { errorOf } from "./attempts.ts";

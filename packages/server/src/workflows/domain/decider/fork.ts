@@ -2,7 +2,7 @@
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
 import type { JobError } from "../../../engine/domain/job.ts";
-import type { Ended } from "../dialect.ts";
+import type { Ended } from "../decision.ts";
 import type { EachAction } from "../program.ts";
 import type { Fork } from "../run-state.ts";
 import { StepProblem } from "../step-problem.ts";

@@ -1,5 +1,5 @@
 /** What the end of a job or a child run means for its step. */
-import type { Ended } from "../dialect.ts";
+import type { Ended } from "../decision.ts";
 import { errorOf, failAttempt, timeOut } from "./attempts.ts";
 import { compensationEnded, stopForLeftovers, succeed } from "./compensate.ts";
 import { branchEnded } from "./fork.ts";
