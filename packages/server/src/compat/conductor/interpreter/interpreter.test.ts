@@ -1,0 +1,380 @@
+/** What the comparison with the real server cannot tell: where Conductor gets stuck, and what only Baton has. */
+import assert from "node:assert/strict";
+import { before, describe, it } from "node:test";
+
+import {
+  aConductorDoor,
+  aDynamicFork,
+  aTask,
+  type ConductorDoor,
+  type Execution,
+} from "../../../../test/compat/a-conductor-door.ts";
+import { suiteCleanup } from "../../../../test/suite.ts";
+import { until } from "../../../../test/until.ts";
+import { LOCAL_ADMINISTRATOR } from "../../../base/scope.ts";
+import { sql } from "../../../db/sql.ts";
+import { readSecretKeys } from "../../../engine/domain/sealed-secret.ts";
+
+const typed = (type: string, name: string, more: object = {}) => aTask(name, { type, ...more });
+const once = (name: string, more: object = {}) => aTask(name, { retryCount: 0, ...more });
+const fork = (branches: readonly (readonly object[])[], joinOn: readonly string[]) => [
+  typed("FORK_JOIN", "fork", { forkTasks: branches }),
+  typed("JOIN", "join", { joinOn }),
+];
+const loop = (name: string, count: number, loopOver: readonly object[]) =>
+  typed("DO_WHILE", name, { loopCondition: `$.${name}.iteration < ${count}`, loopOver });
+const choice = (tasks: readonly object[]) =>
+  typed("SWITCH", "choice", {
+    ...{ evaluatorType: "value-param", expression: "by", inputParameters: { by: "a" } },
+    decisionCases: { a: tasks, b: [aTask("never")] },
+  });
+const child = (name: string, tasks: readonly object[], more: object = {}) =>
+  typed("SUB_WORKFLOW", name, {
+    subWorkflowParam: { name, workflowDefinition: { name, tasks } },
+    ...more,
+  });
+
+describe("Conductor's executions", () => {
+  const cleanup = suiteCleanup();
+  let door: ConductorDoor;
+  let other: ConductorDoor;
+  before(async () => {
+    const secretKeys = async () => readSecretKeys("ab".repeat(32)) ?? [];
+    door = await aConductorDoor(cleanup, { secretKeys });
+    other = await aConductorDoor(cleanup, { secretKeys, db: door.db, name: "other" });
+  });
+
+  const read = (id: string) => door.json<Execution>("GET", `/workflow/${id}`);
+  /** Completes the next task of each type in turn. `-name` fails it. @returns their references */
+  const work = async (...names: readonly string[]): Promise<readonly string[]> => {
+    const references: string[] = [];
+    for (const name of names) {
+      const task = await door.poll(name.replace(/^-/, ""));
+      await door.update(task, name.startsWith("-") ? "FAILED" : "COMPLETED", {
+        outputData: { name },
+      });
+      references.push(task.referenceTaskName);
+    }
+    return references;
+  };
+  const rerun = async (id: string, reference: string): Promise<void> => {
+    const task = (await door.ended(id)).tasks.find((one) => one.referenceTaskName === reference);
+    const { status, text } = await door.call("POST", `/workflow/${id}/rerun`, {
+      reRunFromTaskId: task?.taskId,
+    });
+    assert.equal(status, 200, text);
+  };
+  /** The references of an execution that must complete. */
+  const completed = async (id: string): Promise<readonly string[]> => {
+    const { status, tasks } = await door.ended(id);
+    assert.equal(status, "COMPLETED");
+    return tasks.map(({ referenceTaskName }) => referenceTaskName);
+  };
+
+  it("keep a parallel branch that has completed when another one is rerun", async () => {
+    const id = await door.start([...fork([[once("a1")], [once("a2")]], ["a1", "a2"]), once("a3")]);
+    await work("a2", "-a1");
+
+    await rerun(id, "a1");
+
+    await work("a1", "a3");
+    assert.deepEqual(await completed(id), ["fork", "a1", "a2", "join", "a3"]);
+  });
+
+  it("keep the other branches of a dynamic fork when one is rerun", async () => {
+    const id = await door.start(aDynamicFork([once("b1"), once("b2"), once("b3")]));
+    await work("b2", "-b1");
+
+    await rerun(id, "b1");
+
+    await work("b3", "b1");
+    assert.deepEqual(Object.keys((await door.ended(id)).output ?? {}), ["b1", "b2", "b3"]);
+  });
+
+  it("run what follows a JOIN again after a rerun in its fork", async () => {
+    const id = await door.start([...fork([[once("c1"), once("c2")]], ["c2"]), once("c3")]);
+    await work("c1", "c2", "c3");
+
+    await rerun(id, "c2");
+
+    await work("c2", "c3");
+    assert.deepEqual(await completed(id), ["fork", "c1", "join", "c2", "c3"]);
+  });
+
+  it("go on from the iteration that is rerun", async () => {
+    const id = await door.start([loop("loop", 3, [once("d")])]);
+    await work("d", "d", "d");
+
+    await rerun(id, "d__2");
+
+    assert.deepEqual(await work("d", "d"), ["d__2", "d__3"]);
+    assert.deepEqual(await completed(id), ["loop", "d__1", "d__2", "d__3"]);
+  });
+
+  for (const [reference, tasks] of [
+    ["choice", [choice([once("e")])]],
+    ["fork", fork([[once("e")]], ["e"])],
+  ] as const) {
+    it(`run the tasks of a ${reference} again that is rerun`, async () => {
+      const id = await door.start(tasks);
+      await work("e");
+      const first = await completed(id);
+
+      await rerun(id, reference);
+
+      await work("e");
+      assert.deepEqual(await completed(id), first);
+    });
+  }
+
+  for (const [place, tasks, runs] of [
+    ["case", [choice([once("left"), once("f")])], 1],
+    ["branch", fork([[once("left"), once("f")]], ["left", "f"]), 1],
+    ["loop", [loop("loop", 2, [once("left"), once("f")])], 2],
+  ] as const) {
+    it(`go on after a skipped task at the beginning of a ${place}`, async () => {
+      const id = await door.start([once("gate"), ...tasks], {
+        outputParameters: { of: "${left.output.n}" },
+      });
+
+      await door.json("PUT", `/workflow/${id}/skiptask/left`, { taskOutput: { n: 1 } });
+
+      await work("gate", ...Array.from({ length: runs }, () => "f"));
+      assert.deepEqual((await door.ended(id)).output, { of: 1 });
+    });
+  }
+
+  it("do not wait in a JOIN for a task of a case that was not chosen", async () => {
+    const id = await door.start(fork([[choice([once("g")])]], ["g", "never"]));
+
+    await work("g");
+
+    assert.deepEqual((await door.ended(id)).output, { g: { name: "g" } });
+  });
+
+  it("run a loop in a loop", async () => {
+    const id = await door.start([loop("outer", 2, [loop("inner", 2, [once("h")])])]);
+
+    assert.deepEqual(await work("h", "h", "h", "h"), ["h__1", "h__2", "h__1", "h__2"]);
+    assert.equal((await completed(id)).length, 7);
+  });
+
+  it("run a loop of many iterations without work in several decisions", async () => {
+    const id = await door.start([loop("loop", 3_000, [typed("NOOP", "nothing")])], {
+      outputParameters: { count: "${loop.output.iteration}" },
+    });
+
+    assert.deepEqual((await door.ended(id)).output, { count: 3_000 });
+  });
+
+  it("fail again when a child that had completed is restarted and fails", async () => {
+    const id = await door.start([child("sub", [once("i")])]);
+    await work("i");
+    const [sub] = (await door.ended(id)).tasks;
+
+    await door.call("POST", `/workflow/${sub?.subWorkflowId}/restart`);
+
+    assert.equal((await read(id)).status, "RUNNING");
+    await work("-i");
+    assert.equal((await door.ended(id)).status, "FAILED");
+  });
+
+  it("are decided in turn by two servers, each of which remembers them", async () => {
+    const id = await door.start([
+      loop("loop", 6, [once("j", { inputParameters: { last: "${j.output.n}" } })]),
+    ]);
+    const seen: unknown[] = [];
+
+    for (const [n, server] of [door, other, other, door, other, door].entries()) {
+      const task = await server.poll("j");
+      seen.push(task.inputData["last"]);
+      await server.update(task, "COMPLETED", { outputData: { n } });
+    }
+
+    assert.deepEqual(seen, [null, 0, 1, 2, 3, 4]);
+    await completed(id);
+  });
+
+  it("read payloads that are too large to stay in memory", async () => {
+    const large = "x".repeat(100_000);
+    await door.start([
+      once("k1"),
+      once("k2"),
+      once("k3", { inputParameters: { text: "${k1.output.text}" } }),
+    ]);
+
+    await door.update(await door.poll("k1"), "COMPLETED", { outputData: { text: large } });
+    await work("k2");
+
+    assert.equal((await other.poll("k3")).inputData["text"], large);
+  });
+
+  it("keep the result of a job whose decision could not be written, for a retry", async () => {
+    const id = await door.start([once("l1"), once("l2")]);
+    const task = await door.poll("l1");
+    await door.db.query(
+      sql`alter table baton.run_entry add constraint refuses check (output not like '%refused%')`,
+    );
+
+    await door.update(task, "COMPLETED", { outputData: { text: "refused" } });
+
+    assert.equal((await door.ended(id)).status, "FAILED");
+    await door.db.query(sql`alter table baton.run_entry drop constraint refuses`);
+    await door.call("POST", `/workflow/${id}/retry`);
+    await work("l2");
+    assert.deepEqual(await completed(id), ["l1", "l2"]);
+  });
+
+  it("give secrets to the tasks of definitions that name them, also in a child, and not to text that does", async () => {
+    await door.text("PUT", "/secrets/bank", "open-sesame");
+    const passed = {
+      key: "${workflow.input.key}",
+      text: "${workflow.input.text}",
+      native: "${workflow.input.native}",
+    };
+    const inputParameters = { ...passed, key: "${workflow.secrets.bank}" };
+    const input = { text: "${workflow.secrets.bank}", native: "${secret.bank}" };
+    const workflowDef = {
+      name: "pay",
+      tasks: [child("sub", [once("m", { inputParameters: passed })], { inputParameters })],
+    };
+
+    const { text: id } = await door.call("POST", "/workflow", { name: "pay", workflowDef, input });
+
+    const task = await door.poll("m");
+    assert.deepEqual(task.inputData, { ...input, key: "open-sesame" });
+    const shown = [
+      (await read(task.workflowInstanceId)).tasks[0]?.inputData,
+      (await read(id)).tasks[0]?.inputData["workflowInput"],
+    ];
+    assert.deepEqual(
+      shown,
+      [1, 2].map(() => ({ ...input, key: input.text })),
+    );
+  });
+
+  it("see the variables that were stored for them, and none of the server's", async () => {
+    await door.text("PUT", "/environment/region", '{"name":"eu"}');
+    const names = ["workflow.env.region.name", "workflow.env.PATH", "PATH"];
+
+    const id = await door.start([typed("NOOP", "nothing")], {
+      outputParameters: { seen: names.map((name) => `\${${name}}`) },
+    });
+
+    assert.deepEqual((await door.ended(id)).output, { seen: ["eu", null, null] });
+  });
+
+  it("retry after the back-off, with jitter", async () => {
+    const backoff = {
+      retryLogic: "EXPONENTIAL_BACKOFF",
+      retryDelaySeconds: 100,
+      maxRetryDelaySeconds: 300,
+    };
+    await door.json("POST", "/metadata/taskdefs", [
+      { name: "n", ...backoff, backoffJitterMs: 50_000 },
+    ]);
+    const id = await door.start([aTask("n")]);
+    const jitters: number[] = [];
+
+    for (const seconds of [100, 200, 300]) {
+      await door.call("POST", `/tasks/${id}/n/FAILED`, {});
+      const task = (await read(id)).tasks.at(-1) ?? assert.fail();
+      assert.partialDeepStrictEqual(task, { status: "SCHEDULED", callbackAfterSeconds: seconds });
+      const { runAt, createdAt } = await door.operations.jobGet(await door.jobOf(task));
+      jitters.push(Number(runAt) - Number(createdAt) - seconds * 1_000);
+    }
+
+    assert.ok(
+      jitters.every((ms) => ms > -1_000 && ms < 51_000) && jitters.some((ms) => ms > 10),
+      jitters.join(),
+    );
+  });
+
+  it("keep the log and the output so far of a WAIT, also a line after its end", async () => {
+    const id = await door.start([typed("WAIT", "wait")]);
+    const { taskId } = (await read(id)).tasks[0] ?? assert.fail();
+
+    await door.call("POST", `/tasks/${id}/wait/IN_PROGRESS`, { a: 1 });
+    await door.text("POST", `/tasks/${taskId}/log`, "first");
+    await door.call("POST", `/tasks/${id}/wait/COMPLETED`, { b: 2 });
+    await door.text("POST", `/tasks/${taskId}/log`, "last");
+
+    assert.deepEqual((await door.ended(id)).output, { a: 1, b: 2 });
+    const lines = await door.json<{ log: string }[]>("GET", `/tasks/${taskId}/log`);
+    assert.deepEqual(
+      lines.map(({ log }) => log),
+      ["first", "last"],
+    );
+  });
+
+  it("take mocks for the iterations of a loop and for a child in a test", async () => {
+    const workflowDef = {
+      ...{
+        name: "tested",
+        outputParameters: {
+          first: "${loop.output.1.o.n}",
+          last: "${o.output.n}",
+          child: "${sub.output.n}",
+        },
+      },
+      tasks: [loop("loop", 2, [aTask("o")]), child("sub", [aTask("p")])],
+    };
+    const mocks = {
+      o__1: [{ status: "FAILED" }, { output: { n: 1 } }],
+      o__2: [{ output: { n: 2 } }],
+    };
+    const subWorkflowTestRequest = { sub: { taskRefToMockOutput: { p: [{ output: { n: 3 } }] } } };
+
+    const { output } = await door.json<Execution>("POST", "/workflow/test", {
+      workflowDef,
+      taskRefToMockOutput: mocks,
+      subWorkflowTestRequest,
+    });
+
+    assert.deepEqual(output, { first: 1, last: 2, child: 3 });
+  });
+
+  it("follow Baton's own signals, skips, redrives and reruns, and show their steps", async () => {
+    const { operations } = door;
+    const id = await door.start([typed("WAIT", "wait"), once("q1"), once("q2"), once("q3")]);
+    const states = async () => (await operations.runGet(id)).steps.map(({ state }) => state).join();
+
+    await operations.runSignal(id, { name: "wait", payload: "{}" });
+    await work("-q1");
+    assert.equal(await states(), "succeeded,failed,pending,pending");
+    await operations.runSkip(id, "q1");
+    const failed = await door.poll("q2");
+    await door.update(failed, "FAILED");
+    await operations.redrive(await door.jobOf(failed));
+    await work("q2");
+    await operations.runRerun(id, "q2", '{"again":"${workflow.workflowType}"}');
+
+    const again = await door.poll("q2");
+    assert.deepEqual(
+      [again.inputData, await states()],
+      [{ again: "inline" }, "succeeded,skipped,running,pending"],
+    );
+    await door.update(again, "COMPLETED");
+    await work("q3");
+    await completed(id);
+  });
+
+  it("are hidden from the workers of another namespace", async () => {
+    const id = await door.start([once("r")]);
+    const jobId = await door.jobOf(await door.poll("r"));
+    const stranger = await door.entrance.enterAs(LOCAL_ADMINISTRATOR, "elsewhere");
+    await stranger.taskPut({ name: "r" });
+
+    assert.equal(await stranger.entryPlace({ runId: id, number: 1 }, jobId), undefined);
+  });
+
+  it("leave no entries when they are removed", async () => {
+    const id = await door.start([typed("NOOP", "nothing")]);
+    await until(async () => (await door.call("DELETE", `/workflow/${id}/remove`)).status === 200);
+
+    assert.deepEqual(
+      await door.db.query(sql`select from baton.run_entry where run_id = ${id}`),
+      [],
+    );
+  });
+});
