@@ -43,6 +43,9 @@ export async function record(target: Target, scenario: Scenario): Promise<Record
     if (!("parentWorkflowId" in fields))
       await session.call("DELETE", `/workflow/${session.idOf(key)}`);
   }
+  // With Redis, Conductor reads all task definitions again whenever one is registered.
+  for (const name of outline.taskDefinitions.keys())
+    await session.call("DELETE", `/metadata/taskdefs/${name}`);
   return steps;
 }
 

@@ -96,7 +96,7 @@ export async function replay(
 }
 
 /** @returns why a step of Conductor is not compared, if so */
-export function reasonToCut(move: Move, { unsettled }: Step): string | undefined {
+function reasonToCut(move: Move, { unsettled }: Step): string | undefined {
   if (isOvertaken(move)) return OVERTAKEN;
   return listedBug(move) ?? (unsettled === undefined ? undefined : UNSETTLED);
 }
