@@ -83,7 +83,10 @@ describe("runs", () => {
         database.transaction((tx) => work(aroundQueries(tx, restartAfterFirst))),
     };
 
-    await pauseRun(raced, NO_PARTS, DEFAULT_NAMESPACE.namespaceId, runId, { by: "ada", reason: undefined });
+    await pauseRun(raced, NO_PARTS, DEFAULT_NAMESPACE.namespaceId, runId, {
+      by: "ada",
+      reason: undefined,
+    });
 
     assert.equal((await operations.runGet(runId)).pause?.by, "ada");
   });

@@ -186,7 +186,7 @@ const VALUES: Readonly<Record<string, (mismatch: Mismatch, situation: Situation)
     tasksOf(state).some(
       ({ fields, status }) =>
         path.slice(2).includes(textOf(fields["referenceTaskName"])) &&
-        path.some((name) => /^output/.test(name)) &&
+        path.some((name) => name.startsWith("output")) &&
         (status !== "COMPLETED" ||
           fields["taskType"] === "TERMINATE" ||
           Object.keys(fieldsOf(fields["outputData"])).length === 0),

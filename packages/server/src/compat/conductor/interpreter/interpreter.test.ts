@@ -213,13 +213,16 @@ describe("Conductor's executions", () => {
     const id = await door.start([once("l1"), once("l2")]);
     const task = await door.poll("l1");
     await door.db.query(
-      sql`alter table baton.run_entry add constraint refuses check (output not like '%refused%')`,
+      sql`create function refuse() returns trigger language plpgsql as $$ begin raise 'refused'; end $$`,
     );
+    await door.db.query(sql`
+      create trigger refuses before insert or update on baton.run_entry
+         for each row when (new.output like '%refused%') execute function refuse()`);
 
     await door.update(task, "COMPLETED", { outputData: { text: "refused" } });
 
     assert.equal((await door.ended(id)).status, "FAILED");
-    await door.db.query(sql`alter table baton.run_entry drop constraint refuses`);
+    await door.db.query(sql`drop trigger refuses on baton.run_entry`);
     await door.call("POST", `/workflow/${id}/retry`);
     await work("l2");
     assert.deepEqual(await completed(id), ["l1", "l2"]);
@@ -362,8 +365,8 @@ describe("Conductor's executions", () => {
   it("are hidden from the workers of another namespace", async () => {
     const id = await door.start([once("r")]);
     const jobId = await door.jobOf(await door.poll("r"));
+    await (await door.entrance.enterAs(LOCAL_ADMINISTRATOR, "elsewhere")).taskPut({ name: "r" });
     const stranger = await door.entrance.enterAs(LOCAL_ADMINISTRATOR, "elsewhere");
-    await stranger.taskPut({ name: "r" });
 
     assert.equal(await stranger.entryPlace({ runId: id, number: 1 }, jobId), undefined);
   });

@@ -261,8 +261,8 @@ export class Schedule {
   #caseOf(task: Started, definition: ConductorTask, input: Payload): Evaluated | undefined {
     const { evaluatorType, expression, caseExpression, caseValueParam } = definition;
     const isDecision = task.type === "DECISION";
-    const isScript = isDecision ? Boolean(caseExpression?.trim()) : evaluatorType !== "value-param";
-    if (!isScript)
+    const hasCode = isDecision ? Boolean(caseExpression?.trim()) : evaluatorType !== "value-param";
+    if (!hasCode)
       return { value: memberOf(input, [(isDecision ? caseValueParam : expression) ?? ""]) };
     const execution = this.#execution;
     const place = execution.placeOf({ ...task, number: 0, seq: 0 });

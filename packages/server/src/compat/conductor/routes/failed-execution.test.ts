@@ -82,7 +82,7 @@ describe("a failure workflow of Conductor", () => {
 
   it("gets the execution without its payloads when these are too large", async () => {
     const id = await start({ tasks: [simple("pack"), simple("pay")] }, { order: 8 });
-    await end(await poll("pack"), { outputData: { text: "x".repeat(900_000) } });
+    await end(await poll("pack"), { outputData: { text: "x".repeat(3_000_000) } });
     const pay = await poll("pay");
     await end(pay, { status: "FAILED_WITH_TERMINAL_ERROR", reasonForIncompletion: "no money" });
     const { failed, taskId } = await told();

@@ -216,6 +216,7 @@ describe("the door of Conductor", () => {
       await Promise.all(tasks.map((task) => end(task, { n: task.inputData["n"] })));
       left -= tasks.length;
     }
+    await until(async () => (await execution(id)).status !== "RUNNING");
     const { status, output, tasks } = await execution(id);
     assert.equal(status, "COMPLETED");
     assert.deepEqual(output, input.inputs);

@@ -115,15 +115,15 @@ describe("statuses of Conductor's executions", () => {
     const { tasks } = await door.ended(id);
     assert.deepEqual(
       tasks.map(({ status }) => status),
-      ["COMPLETED", "SKIPPED"],
+      ["SKIPPED", "COMPLETED"],
     );
   });
 
   for (const [optional, expected] of [
     [true, ["COMPLETED", "COMPLETED_WITH_ERRORS", "COMPLETED_WITH_ERRORS"]],
-    [false, ["COMPLETED", "FAILED", "FAILED"]],
+    [false, ["COMPLETED", "FAILED", "CANCELED"]],
   ] as const) {
-    it(`show a branch that is ${expected[1]} in its JOIN, not in its fork`, async () => {
+    it(`show a JOIN as ${expected[2]} when its branch is ${expected[1]}`, async () => {
       const id = await door.start(aDynamicFork([aTask("branch", { optional })]));
 
       await door.update(await door.poll("branch"), "FAILED");

@@ -66,7 +66,10 @@ export function taskRoutes(app: HttpApp, { longRequests, workers }: TaskRoutesOp
     ]);
     if (entry !== undefined && isTask(entry.head)) {
       // A rerun has given the task another job, and this one is being cancelled.
-      if (entry.head.jobId !== job.id || hasEnded(entry.head)) return void workers.giveBack([job]);
+      if (entry.head.jobId !== job.id || hasEnded(entry.head)) {
+        workers.giveBack([job]);
+        return undefined;
+      }
       workers.name(job, entryTaskId(entry.runId, entry.head));
       return polledEntry(job, entry, entry.head, { shown: definition.shown, workerId });
     }

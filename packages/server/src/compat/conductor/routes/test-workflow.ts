@@ -36,7 +36,7 @@ async function untilUnmocked(
   const isUnmocked = ({ isPolled, type, dueMs }: Task): boolean =>
     isPolled ?? (type === "HUMAN" || (type === "WAIT" && dueMs === undefined));
   try {
-    for await (const _run of operations.watchRun(id, signal)) {
+    for await (const _ of operations.watchRun(id, signal)) {
       const open = (await headsOf(operations, id)).filter((task) => !hasEnded(task));
       if (open.some(isUnmocked)) return true;
       for (const { child } of open)

@@ -6,6 +6,7 @@ import {
   aDynamicFork,
   aTask,
   type ConductorDoor,
+  type Execution,
 } from "../../../../test/compat/a-conductor-door.ts";
 import { suiteCleanup } from "../../../../test/suite.ts";
 import { until } from "../../../../test/until.ts";
@@ -118,32 +119,27 @@ describe("timeouts of Conductor's tasks", { concurrency: true }, () => {
     await own.update(await own.poll("long"), "IN_PROGRESS");
     await clockSkip(own.db, 301_000);
 
-    await until(async () => {
-      assert.deepEqual(await own.json("GET", "/tasks/poll/batch/long"), []);
-      return (await own.operations.runGet(id)).state !== "running";
-    });
-
     assert.equal((await own.ended(id)).status, "TIMED_OUT");
+    assert.deepEqual(await own.json("GET", "/tasks/poll/batch/long"), []);
   });
 
-  for (const [name, tasks, attempts] of [
-    ["named", [aTask("named")], 4],
-    ["dynamic", aDynamicFork([aTask("dynamic")]), 1],
+  for (const [name, tasks, isRetried] of [
+    ["named", [aTask("named")], true],
+    ["dynamic", aDynamicFork([aTask("dynamic")]), false],
   ] as const) {
-    it(`gives a ${name} task without a definition ${attempts} attempts, and an hour to respond`, async () => {
+    it(`gives a ${name} task without a definition ${isRetried ? "retries" : "one attempt"}, and an hour to respond`, async () => {
       // Its worker has polled before the second one starts.
       for (const round of ["first", "second"]) {
-        await door.start(tasks);
+        const id = await door.start(tasks);
 
-        const { taskId } = await door.poll(name);
+        const task = await door.poll(name);
 
-        const { maxAttempts } = await door.operations.jobGet(taskId.slice(0, 36));
         const { attemptTimeoutMs, heartbeatTimeoutMs } = await door.operations.taskGet(name);
-        assert.deepEqual(
-          [maxAttempts, attemptTimeoutMs, heartbeatTimeoutMs],
-          [attempts, 0, 3_600_000],
-          round,
-        );
+        assert.deepEqual([attemptTimeoutMs, heartbeatTimeoutMs], [0, 3_600_000], round);
+        await door.update(task, "FAILED");
+        const { tasks: shown } = await door.json<Execution>("GET", `/workflow/${id}`);
+        const attempts = shown.filter(({ taskType }) => taskType === name);
+        assert.equal(attempts.length, isRetried ? 2 : 1, round);
       }
     });
   }
