@@ -817,6 +817,16 @@ CREATE INDEX run_paused ON baton.run USING btree (namespace_id) WHERE (paused_at
 alter table baton.run alter column state set statistics 0;
 alter table baton.run alter column input set statistics 0;
 
+create table baton.run_entry (
+  run_id uuid not null,
+  number integer not null,
+  head text not null,
+  input text not null,
+  output text not null,
+  notes text[] default '{}'::text[] not null,
+  constraint run_entry_pkey PRIMARY KEY (run_id, number)
+) with (fillfactor=70);
+
 create table baton.run_finished (
   id uuid not null,
   created_at timestamp with time zone not null,

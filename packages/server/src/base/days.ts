@@ -56,3 +56,9 @@ export function weekdaysOf(month: number, weekdays: number): number {
 export function showLocalTime(localSecond: number): string {
   return new Date(localSecond * 1_000).toISOString().slice(0, 19);
 }
+
+/** Whether a text is a date of the calendar, `YYYY-MM-DD`. `Date.parse` alone takes 30 February for a day in March. */
+export function isDate(text: string): boolean {
+  if (!/^\d{4}-\d\d-\d\d$/.test(text)) return false;
+  return !Number.isNaN(Date.parse(text)) && new Date(text).toISOString().startsWith(text);
+}

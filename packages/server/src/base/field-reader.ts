@@ -1,7 +1,7 @@
 /** Reads the fields of a JSON object of unknown shape, and collects everything that is wrong with them. */
 import { cutText } from "./cut-text.ts";
 import { END_SECOND, FIRST_SECOND } from "./days.ts";
-import { isDate } from "./is-date.ts";
+import { isDate } from "./days.ts";
 import { isJsonObject, rounded } from "./json/exact-json.ts";
 import { checkName, type SpecProblem } from "./names.ts";
 import { nearestName } from "./nearest-name.ts";

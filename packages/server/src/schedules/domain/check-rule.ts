@@ -10,7 +10,7 @@ import {
   readText,
   withoutUndefined,
 } from "../../base/field-reader.ts";
-import { isDate } from "../../base/is-date.ts";
+import { isDate } from "../../base/days.ts";
 import {
   CALENDAR_DATES_MAX,
   CATCH_UP_WINDOW_MS_MAX,

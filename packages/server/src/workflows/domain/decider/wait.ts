@@ -1,6 +1,6 @@
 /** Waits for times, signals and approvals. */
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
-import { isDate } from "../../../base/is-date.ts";
+import { isDate } from "../../../base/days.ts";
 import { RUN_SIGNALS_CHARACTERS_MAX } from "../../../base/limits.ts";
 import { approvedStep } from "../approval-link.ts";
 import { readDecision, requireApprover } from "../approvers.ts";
