@@ -123,6 +123,19 @@ const BUGS: Readonly<Record<string, (move: Move) => boolean>> = {
           !("reasonForIncompletion" in task.fields),
       ),
 
+  "a parent completes although its child, which was run again, has failed or still runs": ({
+    after,
+  }) =>
+    tasksOf(after).some(
+      (task) =>
+        task.type === "SUB_WORKFLOW" &&
+        (isOpen(task) ||
+          (hasFailed(task) &&
+            task.fields["executed"] === true &&
+            task.fields["retried"] !== true)) &&
+        entryOf(after, task.execution).status === "COMPLETED",
+    ),
+
   "a JOIN waits for ever for a task that never runs": ({ action, after }) =>
     action.kind !== "start" &&
     tasksOf(after).some((join) => {
@@ -168,6 +181,18 @@ const VALUES: Readonly<Record<string, (mismatch: Mismatch, situation: Situation)
       ["correlationId", "workerId", "pollCount", "startTime", "lastRetriedTime"].includes(
         path.at(-1) ?? "",
       ),
+
+  "a SUB_WORKFLOW whose child runs again has no endTime": ({ path, baton }, { task }) =>
+    task["taskType"] === "SUB_WORKFLOW" &&
+    task["status"] === "IN_PROGRESS" &&
+    path[1] === "endTime" &&
+    baton === 0,
+
+  "failureTaskId names the task of this failure, and not that of the first one": (
+    { path },
+    { state },
+  ) =>
+    path.at(-1) === "failureTaskId" && Object.keys(state).some((key) => key.includes("failure~")),
 
   "a DO_WHILE that is rerun is IN_PROGRESS": ({ conductor, baton }, { task }) =>
     task["workflowTask"] === "DO_WHILE" && conductor === "SCHEDULED" && baton === "IN_PROGRESS",

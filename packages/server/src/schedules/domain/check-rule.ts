@@ -1,5 +1,5 @@
 /** Checks rules, policies and calendars that come from outside, and tells every problem at once. */
-import { MONTHS_END } from "../../base/days.ts";
+import { isDate, MONTHS_END } from "../../base/days.ts";
 import {
   FieldReader,
   readBoolean,
@@ -10,7 +10,6 @@ import {
   readText,
   withoutUndefined,
 } from "../../base/field-reader.ts";
-import { isDate } from "../../base/days.ts";
 import {
   CALENDAR_DATES_MAX,
   CATCH_UP_WINDOW_MS_MAX,

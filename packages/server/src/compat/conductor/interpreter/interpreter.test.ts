@@ -195,6 +195,20 @@ describe("Conductor's executions", () => {
     await completed(id);
   });
 
+  it("offer a task that was put off at once after a reset of callbacks, with its output so far", async () => {
+    const id = await door.start([once("later")]);
+    const first = await door.poll("later");
+    await door.update(first, "IN_PROGRESS", { callbackAfterSeconds: 600, outputData: { n: 1 } });
+
+    await other.call("POST", `/workflow/${id}/resetcallbacks`);
+
+    const again = await door.poll("later");
+    const expected = { taskId: first.taskId, pollCount: 2, outputData: { n: 1 } };
+    assert.partialDeepStrictEqual(again, expected);
+    await door.update(again, "COMPLETED");
+    await completed(id);
+  });
+
   it("read payloads that are too large to stay in memory", async () => {
     const large = "x".repeat(100_000);
     await door.start([

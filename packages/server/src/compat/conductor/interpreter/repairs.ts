@@ -84,7 +84,12 @@ export async function childReopened(
   execution.memo.retriedMs = execution.host.nowMs;
   for (const other of [task, ...failed]) {
     if (other.child !== undefined) {
-      execution.change(other, { status: "IN_PROGRESS", reason: undefined, isExecuted: false });
+      execution.change(other, {
+        status: "IN_PROGRESS",
+        reason: undefined,
+        endMs: undefined,
+        isExecuted: false,
+      });
       await followChild(execution, other);
     } else if (
       other.type === "JOIN" ||

@@ -17,6 +17,7 @@ import { option, Payload } from "../domain/json-schemas.ts";
 import { knownDefinition } from "../domain/known-definition.ts";
 import type { Command } from "../interpreter/commands.ts";
 import type { Given } from "../interpreter/execution.ts";
+import type { PolledWorkers } from "../polled-workers.ts";
 import { invalid, read } from "./conductor-error.ts";
 import { translated } from "./metadata.ts";
 import { readExecution } from "./read-execution.ts";
@@ -30,6 +31,7 @@ import {
   stepOf,
   terminate,
 } from "./recovery.ts";
+import { resetCallbacks } from "./task-updates.ts";
 
 const hide = { schema: { hide: true } } as const;
 
@@ -62,7 +64,7 @@ const GetQuery = z.object({ includeTasks: flag });
 const StatusQuery = z.object({ includeOutput: flag, includeVariables: flag });
 const Reason = z.object({ reason: z.string().optional() });
 
-export function executionRoutes(app: HttpApp): void {
+export function executionRoutes(app: HttpApp, workers: PolledWorkers): void {
   const runOf = ({ params }: FastifyRequest): string => read(Id, params).id;
 
   app.post("/workflow", hide, async ({ operations, body }, reply) =>
@@ -133,7 +135,7 @@ export function executionRoutes(app: HttpApp): void {
     const id = runOf(request);
     const { state } = await request.operations.runGet(id);
     if (state !== "running") throw new AppError("run_finished", `Workflow ${id} has ended.`);
-    // Tasks that were put off come back when their time has passed.
+    await resetCallbacks(request.operations, workers, id);
     return reply.code(204).send();
   });
   app.post("/workflow/:id/restart", hide, async (request, reply) => {

@@ -110,8 +110,9 @@ export function conductorDoor(app: HttpApp, options: ConductorDoorOptions): void
       request.body = exactJson(request.body, request.bodyText);
       done();
     });
+    const workers = new PolledWorkers({ outlivesServer: true, taskDefaults: WITHOUT_DEFINITION });
     metadataRoutes(scope);
-    executionRoutes(scope);
+    executionRoutes(scope, workers);
     executeRoutes(scope, longRequests);
     testRoutes(scope, longRequests);
     searchRoutes(scope);
@@ -124,7 +125,6 @@ export function conductorDoor(app: HttpApp, options: ConductorDoorOptions): void
     settingRoutes(scope);
     removalRoutes(scope);
     signalRoutes(scope, longRequests);
-    const workers = new PolledWorkers({ outlivesServer: true, taskDefaults: WITHOUT_DEFINITION });
     taskRoutes(scope, { longRequests, workers });
     adminRoutes(scope, workers);
   });

@@ -96,13 +96,12 @@ async function wayTo(
 
 /** The deepest execution that has failed below the first failed task. @returns undefined when no task has failed */
 async function failedChild(operations: Operations, id: string): Promise<string | undefined> {
-  const failed = (await headsOf(operations, id)).filter(
-    (task) => hasFailed(task) && task.isRetried !== true,
-  );
+  const attempts = (await headsOf(operations, id)).filter(hasFailed);
+  const failed = attempts.filter((task) => task.isRetried !== true);
   const [first] = failed;
   const { child } =
     (first?.type === "DO_WHILE" ? failed.find(({ type }) => type === "SUB_WORKFLOW") : first) ?? {};
-  return first && ((child && (await failedChild(operations, child.id))) ?? id);
+  return attempts[0] && ((child && (await failedChild(operations, child.id))) ?? id);
 }
 
 const NOT_RETRYABLE =

@@ -9,7 +9,13 @@ import type { AttemptRef } from "../../../engine/domain/job.ts";
 import type { ReportedOutcome } from "../../../engine/domain/outcome.ts";
 import type { JobProgress } from "../../../workflows/domain/interpreter.ts";
 import { option, Payload } from "../domain/json-schemas.ts";
-import { outputSoFar, reportedError, reportedReason } from "../domain/reported.ts";
+import {
+  outputSoFar,
+  reportedError,
+  reportedReason,
+  reportedSeconds,
+  type Report,
+} from "../domain/reported.ts";
 import {
   entryTaskId,
   jobTaskId,
@@ -105,10 +111,7 @@ async function updateEntry(
   const { task, job } = place.by === "worker" ? await polledEntry(operations, place, taskId) : {};
   if (task !== undefined && hasEnded(task)) return;
   if (task?.jobId !== undefined) {
-    const added = isAdded && {
-      outputData: { ...outputSoFar(job), ...result.outputData },
-      reasonForIncompletion: job?.error === undefined ? task.reason : reportedReason(job.error),
-    };
+    const added = isAdded && reportSoFar(task, job, result.outputData);
     const attempt = await attemptOf(operations, task.jobId);
     return void (await updateJob(operations, workers, attempt, { ...result, ...added }));
   }
@@ -138,6 +141,42 @@ async function updateEntry(
   await unlessFinished(
     (place.by === "child" ? operations.runCommand : operations.runTell)(place.runId, command),
   );
+}
+
+function reportSoFar(
+  task: Task,
+  job: JobProgress | undefined,
+  more?: TaskResult["outputData"],
+): Pick<TaskResult, keyof Report> {
+  const error = job?.error;
+  return {
+    outputData: { ...outputSoFar(job), ...more },
+    reasonForIncompletion: error === undefined ? task.reason : reportedReason(error),
+    callbackAfterSeconds:
+      error === undefined || job?.state === "running" ? 0 : reportedSeconds(error),
+  };
+}
+
+/** Offers the tasks of an execution that wait for a callback or a retry to workers now. */
+export async function resetCallbacks(
+  operations: Operations,
+  workers: PolledWorkers,
+  runId: string,
+): Promise<void> {
+  for (const task of await headsOf(operations, runId)) {
+    const { jobId, number } = task;
+    if (jobId === undefined || task.isPolled !== true || hasEnded(task)) continue;
+    const { job } = (await operations.entryPlace({ runId, number })) ?? {};
+    if (job?.state !== "scheduled") continue;
+    const connection = await workers.connectionFor(operations, await attemptOf(operations, jobId));
+    const attempt = await connection.take(jobId);
+    if (attempt === undefined) continue;
+    const error = reportedError("IN_PROGRESS", {
+      ...reportSoFar(task, job),
+      callbackAfterSeconds: 0,
+    });
+    await connection.polledOutcome({ jobId, attempt, kind: "snoozed", delayMs: 0, error });
+  }
 }
 
 /** @throws AppError step_not_found */
