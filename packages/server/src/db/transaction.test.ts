@@ -51,6 +51,17 @@ describe("a transaction", () => {
     await assert.rejects(transaction, { message: "division by zero" });
   });
 
+  it("fails a part with the reason too, so that a bad item does not look like trouble of the database", async () => {
+    await db.transaction(async (tx) => {
+      const failing = tx.savepoint(async (part) => {
+        await part.query(sql`select 1 / 0`).catch(() => undefined);
+        await part.query(note(12));
+      });
+
+      await assert.rejects(failing, { message: "division by zero" });
+    });
+  });
+
   it("writes nothing more once one of several statements has failed", async () => {
     const late = Promise.withResolvers<unknown>();
     const transaction = db.transaction((tx) =>

@@ -30,7 +30,8 @@ export async function inTransaction<Result>(
   // The sender of a statement behind it hears of its failure.
   begun.catch(() => undefined);
   let reason: unknown;
-  const tx = new Part(async (statement, name) => {
+  const reasonFor = (error: unknown): unknown => (isAftermath(error) ? (reason ?? error) : error);
+  const tx = new Part(reasonFor, async (statement, name) => {
     const answer = connection.query<never>(statement, name);
     answer.catch((error: unknown) => {
       if (!isAftermath(error)) reason = error;
@@ -48,7 +49,7 @@ export async function inTransaction<Result>(
   } catch (error) {
     tx.undo();
     await connection.query(sql`rollback`).catch(() => undefined);
-    throw isAftermath(error) ? (reason ?? error) : error;
+    throw reasonFor(error);
   }
   tx.committed();
   return result;
@@ -61,12 +62,15 @@ function isAftermath(error: unknown): boolean {
 
 /** A transaction, or a part of one that can be rolled back alone. */
 class Part implements Transaction {
+  /** The error of the statement that has failed first, in place of its aftermath. */
+  readonly #reasonFor: (error: unknown) => unknown;
   readonly #send: Db["query"];
   readonly #undos: (() => void)[] = [];
   readonly #acts: (() => void)[] = [];
   #isOver = false;
 
-  constructor(send: Db["query"]) {
+  constructor(reasonFor: (error: unknown) => unknown, send: Db["query"]) {
+    this.#reasonFor = reasonFor;
     this.#send = send;
   }
 
@@ -79,7 +83,7 @@ class Part implements Transaction {
   async savepoint<Result>(work: (part: Transaction) => Promise<Result>): Promise<Result> {
     const set = this.query(sql`savepoint part`);
     set.catch(() => undefined);
-    const part = new Part((statement, name) => this.query(statement, name));
+    const part = new Part(this.#reasonFor, (statement, name) => this.query(statement, name));
     try {
       const result = await work(part);
       await set;
@@ -97,7 +101,7 @@ class Part implements Transaction {
       ];
       // When the connection broke, what happened first says why.
       await Promise.all(undone).catch(() => undefined);
-      throw error;
+      throw this.#reasonFor(error);
     }
   }
 
