@@ -209,6 +209,19 @@ describe("Conductor's executions", () => {
     await completed(id);
   });
 
+  it("start one child in a rerun from an attempt of a SUB_WORKFLOW that a later one has replaced", async () => {
+    const id = await door.start([child("twice", [once("inner")])]);
+    await work("-inner");
+    await door.ended(id);
+    await door.call("POST", `/workflow/${id}/retry`);
+    await work("-inner");
+
+    await rerun(id, "twice");
+
+    await work("inner");
+    assert.deepEqual(await completed(id), ["twice"]);
+  });
+
   it("read payloads that are too large to stay in memory", async () => {
     const large = "x".repeat(100_000);
     await door.start([

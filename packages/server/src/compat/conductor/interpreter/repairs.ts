@@ -8,7 +8,7 @@ import { announce, markStep } from "./listeners.ts";
 import { itemsOf } from "./operators.ts";
 import { Schedule } from "./schedule.ts";
 import { EARLIER_OUTPUT } from "./show.ts";
-import type { Payload } from "./task-list.ts";
+import { keyOf, type Payload } from "./task-list.ts";
 import {
   beside,
   hasEnded,
@@ -123,10 +123,11 @@ export async function rerun(
   const isAlone = task.type === "SUB_WORKFLOW";
   const isRemade = isFork(task.type) || isSwitch(task.type);
   const follows = (other: Task): boolean =>
-    !isAlone &&
     other.seq > task.seq &&
     other.path.length > 0 &&
-    orderOf(other.path, task.path) !== "parallel";
+    (isAlone
+      ? keyOf(other.path) === keyOf(task.path)
+      : orderOf(other.path, task.path) !== "parallel");
   remove(
     execution,
     [...tasks.all].filter((other) => follows(other) || (isRemade && other === task)),
@@ -135,7 +136,7 @@ export async function rerun(
     const isLoop = other.type === "DO_WHILE" && isInside(task.path, other.path);
     if (isLoop) await rewind(execution, other, Number(task.path[other.path.length]));
     const isJoin = other.type === "JOIN" && isInside(task.path, beside(other.path, -1));
-    if (isLoop || isJoin) resume(execution, other, {});
+    if (isLoop || isJoin) resume(execution, other, { endMs: undefined });
   }
   for (const other of failedTasks(execution))
     if (other !== task)
