@@ -6,6 +6,7 @@ import {
   aDynamicFork,
   aTask,
   type ConductorDoor,
+  type Execution,
 } from "../../../../test/compat/a-conductor-door.ts";
 import { suiteCleanup } from "../../../../test/suite.ts";
 
@@ -134,6 +135,25 @@ describe("statuses of Conductor's executions", () => {
       );
     });
   }
+
+  it("end a WAIT by a result that repeats the task's fields, as the Java SDK makes it", async () => {
+    const id = await door.start([aTask("rest", { type: "WAIT" })]);
+    const [wait] = (await door.json<Execution>("GET", `/workflow/${id}`)).tasks;
+
+    const { status, text } = await door.call("POST", "/tasks", { ...wait, status: "COMPLETED" });
+
+    assert.equal(status, 200, text);
+    assert.equal((await door.ended(id)).status, "COMPLETED");
+  });
+
+  it("do not pretend to decide an approval of Baton's own", async () => {
+    await door.operations.workflowPut({ name: "asks", steps: { boss: { approval: {} } } });
+    const { text: id } = await door.call("POST", "/workflow/asks", {});
+
+    const { status } = await door.call("POST", `/tasks/${id}/boss/COMPLETED`, {});
+
+    assert.equal(status, 409);
+  });
 
   it("keep the order of the tasks around one that is skipped ahead of time", async () => {
     const id = await door.start([aTask("before"), aTask("left"), aTask("behind")]);

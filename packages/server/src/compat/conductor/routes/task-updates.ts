@@ -43,12 +43,8 @@ export const TaskResult = z.object({
   status: z.enum(STATUSES).nullish(),
   outputData: Payload.nullish(),
   reasonForIncompletion: z.string().nullish(),
-  callbackAfterSeconds: option(
-    z
-      .number()
-      .min(0)
-      .max(DELAY_MS_MAX / 1_000),
-  ).nullish(),
+  // Clients send back that of a WAIT, which can be longer than any delay of a job.
+  callbackAfterSeconds: option(z.number().min(0).max(Number.MAX_SAFE_INTEGER)).nullish(),
   workerId: z.string().nullish(),
   extendLease: z.boolean().nullish(),
   logs: z
@@ -246,18 +242,23 @@ function outcomeOf(result: TaskResult): ReportedOutcome {
   if (status !== "IN_PROGRESS") return { kind: status === "FAILED" ? "retry" : "failed", error };
   return {
     kind: "snoozed",
-    delayMs: Math.round((result.callbackAfterSeconds ?? 0) * 1_000),
+    delayMs: Math.min(Math.round((result.callbackAfterSeconds ?? 0) * 1_000), DELAY_MS_MAX),
     error,
   };
 }
 
-/** Ends a task that waits for something outside. */
+/** Ends a task that waits for something outside. @throws AppError change_refused */
 export async function signal(
   operations: Operations,
   { runId, reference }: Extract<TaskPlace, { readonly kind: "step" }>,
   { status, outputData, reasonForIncompletion }: TaskResult,
 ): Promise<void> {
   if (status === "IN_PROGRESS") return;
+  const { steps } = await operations.runGet(runId);
+  if (steps.some(({ name, kind }) => name === reference && kind === "approval")) {
+    const way = `baton runs approve ${runId} ${reference}`;
+    throw new AppError("change_refused", `Step ${reference} is an approval. Use "${way}".`);
+  }
   const message = reasonForIncompletion ?? `The task was ended as ${status}.`;
   await unlessFinished(
     operations.runSignal(runId, {
