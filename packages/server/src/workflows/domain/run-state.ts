@@ -160,7 +160,13 @@ export interface RunState extends Inherited {
   /** For its interpreter, from who started it. */
   readonly given?: object | undefined;
   /** Of an interpreted run. See `Journals` for the stamp; `memo` is the interpreter's. */
-  journal?: { readonly stamp: string; readonly wakeMs?: number | undefined; readonly memo: object };
+  journal?: {
+    readonly stamp: string;
+    readonly wakeMs?: number | undefined;
+    readonly memo: object;
+    /** In place of the state's own while the run is live. */
+    readonly isStarted?: boolean | undefined;
+  };
   delay?: RunDelay;
   /** When `timeoutMs` is over. Earlier timers are void. */
   timeoutAtMs?: number;
@@ -278,8 +284,9 @@ export function isLinkVoid(
 }
 
 /** When a delayed run starts; undefined for all others, and once it has started. */
-export function startsAtMs({ delay, isStarted }: RunState, createdMs: number): number | undefined {
-  if (delay === undefined || isStarted === true) return undefined;
+export function startsAtMs(state: RunState, createdMs: number): number | undefined {
+  const { delay } = state;
+  if (delay === undefined || hasStarted(state)) return undefined;
   return "forMs" in delay ? createdMs + delay.forMs : delay.untilMs;
 }
 
@@ -334,4 +341,8 @@ export function copyState(state: RunState): RunState {
 function isEmpty(value: unknown): boolean {
   if (Array.isArray(value)) return value.length === 0;
   return typeof value === "object" && value !== null && Object.keys(value).length === 0;
+}
+
+export function hasStarted({ isStarted, journal }: Partial<RunState>): boolean {
+  return isStarted === true || journal?.isStarted === true;
 }

@@ -20,7 +20,7 @@ import {
 } from "../domain/decision.ts";
 import type { Program } from "../domain/program.ts";
 import { limitOfRun } from "../domain/run-limit.ts";
-import { initialState, writeState, type Repair } from "../domain/run-state.ts";
+import { hasStarted, initialState, writeState, type Repair } from "../domain/run-state.ts";
 import { runDescendantsForget, runsEndedWith } from "../store/run-tree.ts";
 import * as store from "../store/run.ts";
 import { timerDeleteTimeouts } from "../store/timer.ts";
@@ -283,7 +283,7 @@ async function restartWithLimit(
   await requireOwnRoom(tx, parts, after);
   await store.runLimitSet(tx, after);
   const hasNext = await wakeWaiting(tx, [before]);
-  const kind = before.state.isStarted === true ? "restarted" : "started";
+  const kind = hasStarted(before.state) ? "restarted" : "started";
   const effects = await advanceRuns(tx, parts, [after], () => [{ kind }]);
   return mergeEffects([effects, { timerInMs: hasNext ? 0 : undefined }]);
 }

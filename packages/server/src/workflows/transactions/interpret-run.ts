@@ -5,15 +5,22 @@ import { begin } from "../domain/decider/begin.ts";
 import type { Happening, RunEnd, StartedTimer } from "../domain/decision.ts";
 import { isOutline, type Interpreter } from "../domain/interpreter.ts";
 import type { Program } from "../domain/program.ts";
-import { readState, type Ending } from "../domain/run-state.ts";
+import { hasStarted, readState, type RunState } from "../domain/run-state.ts";
 import type { RunRow } from "../store/run.ts";
 import { LockedRunHost } from "./run-host.ts";
 import type { BatchBudget, DecidedRun, RunParts } from "./run-parts.ts";
 
-/** In every stored state: a server of 0.1.0 then fails the run, which can be retried, in place of losing what happens to it. */
-const OLD_SERVER_ENDING: Ending = {
-  state: "failed",
-  error: { code: "run_broken", message: "The run needs a newer server. Retry it on one." },
+/**
+ * In the state of every live run. A server of 0.1.0 then takes whatever happens to the run for its start, and fails it at once, so that
+ * it can be retried. To a run that has started, it would drop the end of a job that is none of its steps.
+ */
+const FOR_OLD_SERVERS: Partial<RunState> = {
+  isStarted: false,
+  isClosing: true,
+  ending: {
+    state: "failed",
+    error: { code: "run_broken", message: "The run needs a newer server. Retry it on one." },
+  },
 };
 
 /**
@@ -39,7 +46,8 @@ export async function interpretRun(
   happenings: readonly Happening[],
   budget: BatchBudget,
 ): Promise<Omit<DecidedRun, "stateText">> {
-  const { ending: _ending, ...state } = readState(row.state, program);
+  const { ending: _ending, isClosing: _isClosing, ...stored } = readState(row.state, program);
+  const state: RunState = { ...stored, isStarted: hasStarted(stored) };
   const journal = await parts.journals.take(tx, row);
   const untilMs = performance.now() + budget.ms;
   const spend = (changes: number): boolean => {
@@ -74,9 +82,9 @@ export async function interpretRun(
     state: {
       ...state,
       ...(timers.length > 0 && { hasTimers: true }),
-      ...(end === undefined && { ending: OLD_SERVER_ENDING }),
+      ...(end === undefined && FOR_OLD_SERVERS),
       steps: host.steps.toString(),
-      journal: { stamp, wakeMs, memo: host.memo ?? {} },
+      journal: { stamp, wakeMs, memo: host.memo ?? {}, isStarted: state.isStarted },
     },
     end,
   };
