@@ -58,7 +58,8 @@ const GROUPS = [
         ...(renew && { renew }),
         ...call,
         operation,
-        isRead,
+        // A call with a renewal of its own uses something up.
+        isRead: isRead && call.renew === undefined,
       }));
     });
     return {

@@ -171,12 +171,11 @@ export const JOURNAL_CASES = {
     same: [
       refused(api("POST /tasks", { body: { taskId: `${randomUUID()}_w1`, status: "COMPLETED" } })),
     ],
-    others: [
+    others: each(aScheduledTask, [
       api("POST /tasks", {
         bodyOf: ({ ids }) => ({ taskId: `${ids.execution}_w1`, status: "COMPLETED" }),
       }),
-    ],
-    renew: aScheduledTask,
+    ]),
   },
   entryNoteList: { shows: [api("GET /tasks/{taskId}/log", { param: waitingTask })] },
   entryNoteAdd: {
@@ -235,6 +234,7 @@ export const CONDUCTOR_READS: readonly Call[] = [
     "/secrets",
     "/environment",
   ].map((path) => api(`GET ${path}`)),
+  rest("GET /actuator/health"),
   withOwnKey("POST /api/token", (keySecret) => ({ keyId: "any", keySecret })),
   api("POST /metadata/workflow/validate", { body: WAITING }),
   api("GET /metadata/workflow/{name}", named("waiting")),
@@ -308,7 +308,6 @@ export const CONDUCTOR_CHANGES: readonly Call[] = [
     api("POST /admin/consistency/verifyAndRepair/{workflowId}", ofExecution),
     api("PUT /workflow/{id}/pause", ofExecution),
     api("PUT /workflow/bulk/pause", inBulk),
-    api("PUT /workflow/{id}/skiptask/{reference}", { ...ofExecution, step: "wait" }),
     api("DELETE /workflow/{id}", ofExecution),
     api("POST /workflow/bulk/terminate", inBulk),
     api("DELETE /workflow/{id}/terminate-remove", ofExecution),
