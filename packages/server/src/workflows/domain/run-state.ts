@@ -157,14 +157,14 @@ export interface Inherited {
 
 export interface RunState extends Inherited {
   isStarted?: boolean;
-  /** For its interpreter, from who started it. */
+  /** Start options for the run's interpreter. */
   readonly given?: object | undefined;
   /** Of an interpreted run. See `Journals` for the stamp; `memo` is the interpreter's. */
   journal?: {
     readonly stamp: string;
     readonly wakeMs?: number | undefined;
     readonly memo: object;
-    /** In place of the state's own while the run is live. */
+    /** Overrides `RunState.isStarted`, which a live interpreted run stores as false for old servers. */
     readonly isStarted?: boolean | undefined;
   };
   delay?: RunDelay;

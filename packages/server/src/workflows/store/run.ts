@@ -399,7 +399,7 @@ export async function runRestart(
      where id = ${id}`);
 }
 
-/** Gives a live run what is not absent. @param given `input` is JSON text */
+/** Replaces the input and correlation id of a live run; undefined keeps the stored value. @param given `input` is JSON text */
 export async function runStartSet(
   tx: Db,
   id: string,

@@ -139,7 +139,7 @@ export async function timerDeleteTimeouts(tx: Db, runId: string): Promise<void> 
   await tx.query(sql`delete from baton.timer where run_id = ${runId} and what = 'run_timeout'`);
 }
 
-/** Deletes the orders to cancel a run that goes on after all. */
+/** Deletes the pending cancellation timers of a run that continues. */
 export async function timerDeleteCancels(tx: Db, runId: string): Promise<void> {
   await tx.query(sql`delete from baton.timer where run_id = ${runId} and what = 'cancel'`);
 }

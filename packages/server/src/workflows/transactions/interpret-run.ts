@@ -11,8 +11,8 @@ import { LockedRunHost } from "./run-host.ts";
 import type { BatchBudget, DecidedRun, RunParts } from "./run-parts.ts";
 
 /**
- * In the state of every live run. A server of 0.1.0 then takes whatever happens to the run for its start, and fails it at once, so that
- * it can be retried. To a run that has started, it would drop the end of a job that is none of its steps.
+ * Stored in the state of every live interpreted run. A 0.1.0 server then treats any event as the run's start and fails it, so that it
+ * can be retried. For a started run, that server would ignore the completion of an unknown job, and the run would be stuck.
  */
 const FOR_OLD_SERVERS: Partial<RunState> = {
   isStarted: false,

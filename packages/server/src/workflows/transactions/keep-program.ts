@@ -18,7 +18,7 @@ export async function keepNewProgram(db: Db, definition: WorkflowDefinition): Pr
   return keepProgram(db, definition);
 }
 
-/** Whether a server runs that could not run it. */
+/** Whether the definition needs an interpreter while a server without one is still running. */
 export async function mustWait(db: Db, { dialect, steps }: WorkflowDefinition): Promise<boolean> {
   return isOutline({ dialect, steps: Object.values(steps) }) && (await hasServerOf010(db));
 }

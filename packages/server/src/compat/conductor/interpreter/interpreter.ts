@@ -87,7 +87,7 @@ async function decide(
   return runEndOf(execution);
 }
 
-/** Adds what the definition gives for input that is missing, whoever has started the execution. */
+/** Fills missing input fields from the definition's `inputTemplate`, once for each execution. */
 async function begin(execution: Execution): Promise<void> {
   const { host, memo, tasks } = execution;
   if (memo.isBegun === true) return;

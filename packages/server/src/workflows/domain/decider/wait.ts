@@ -107,7 +107,7 @@ export function signalled(
   if (decision && by) run.record(waiting, { ...decision, by: by.name });
 }
 
-/** Notes the id of a signal, by which a repeat is known. */
+/** Records the id of a signal for deduplication. */
 export function remember({ state }: Pick<RunDraft, "state">, id: string | undefined): void {
   if (id !== undefined && state.signalIds.push(id) > KEPT_SIGNALS_MAX) state.signalIds.shift();
 }
