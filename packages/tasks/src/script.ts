@@ -11,8 +11,8 @@ import type { ScriptRequest } from "./script/serve-scripts.ts";
 const CODE_CHARACTERS_MAX = 100_000;
 const TIMEOUT_MS_DEFAULT = 1_000;
 const TIMEOUT_MS_MAX = 60_000;
-/** For a thread that starts, and loads what it needs, on a busy machine. */
-const START_MS_MAX = 5_000;
+/** For a thread that loads its engine on a busy machine. */
+const LOAD_MS_MAX = 5_000;
 /** Scripts have 64 MB of their own, outside of this heap. */
 const THREAD_MEGABYTES_MAX = 128;
 
@@ -68,7 +68,7 @@ export function scriptTasks() {
     signal: AbortSignal,
   ): Promise<string> => {
     try {
-      return await threads.run(request, { timeoutMs: timeoutMs + START_MS_MAX, signal });
+      return await threads.run(request, { timeoutMs: timeoutMs + LOAD_MS_MAX, signal });
     } catch (error) {
       if (!(error instanceof IsolationError) || error.kind === "failed") throw error;
       throw fatal(error.fault ?? "script_failed", error.message, { cause: error });

@@ -64,6 +64,15 @@ for (const kind of ["thread", "process"] as const) {
       assert.equal(await run({ kind: "sleep", ms: 1 }), "slept");
     });
 
+    it("does not count its start as time of the work", async () => {
+      const module = new URL("../../test/slowly-loaded-work.ts", import.meta.url);
+      const slow = new IsolatedPool({ kind, module, countMax: 1, heapMegabytesMax: 32 });
+
+      const result = await slow.run({ kind: "sleep", ms: 1 }, { timeoutMs: 4_000, signal: NEVER });
+
+      assert.equal(result, "slept");
+    });
+
     it("ends with the signal's reason when it aborts", async () => {
       const controller = new AbortController();
       const reason = new Error("cancelled");

@@ -15,7 +15,7 @@ import { Worker } from "node:worker_threads";
 
 import type { FaultCode } from "../faults.ts";
 import { Places } from "../places.ts";
-import type { Answer } from "./serve.ts";
+import { PING, type Answer } from "./serve.ts";
 
 export interface IsolatedPoolOptions {
   readonly kind: "thread" | "process";
@@ -28,7 +28,7 @@ export interface IsolatedPoolOptions {
 }
 
 export interface IsolatedRunOptions {
-  /** From when the work starts; waiting for a place does not count. */
+  /** From when the work starts; waiting for a place, and the start of a thread or process, do not count. */
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
 }
@@ -54,6 +54,9 @@ export class IsolationError extends Error {
 
 type Isolated = Worker | ChildProcess;
 
+/** For a thread or process to load its modules on a busy machine. */
+const START_MS_MAX = 120_000;
+
 /** Places for one kind of work. They are started when needed; idle ones keep no process alive. */
 export class IsolatedPool<Request extends object, Result> {
   readonly #options: IsolatedPoolOptions;
@@ -73,9 +76,11 @@ export class IsolatedPool<Request extends object, Result> {
    */
   async run(request: Request, options: IsolatedRunOptions): Promise<Result> {
     return this.#places.use(options.signal, async () => {
-      const isolated = this.#idle.pop() ?? start(this.#options);
+      const idle = this.#idle.pop();
+      const isolated = idle ?? start(this.#options);
       try {
         setReferenced(isolated, true);
+        if (idle === undefined) await ask(isolated, PING, { ...options, timeoutMs: START_MS_MAX });
         const answer = await ask<Result>(isolated, request, options);
         setReferenced(isolated, false);
         this.#idle.push(isolated);
@@ -119,7 +124,7 @@ function start(options: IsolatedPoolOptions): Isolated {
 
 async function ask<Result>(
   isolated: Isolated,
-  request: object,
+  request: object | typeof PING,
   { timeoutMs, signal }: IsolatedRunOptions,
 ): Promise<Answer<Result>> {
   const deadline = AbortSignal.timeout(timeoutMs);

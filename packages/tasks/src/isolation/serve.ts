@@ -9,6 +9,9 @@ export type Answer<Result> =
   | { readonly kind: "refused"; readonly fault: FaultCode; readonly message: string }
   | { readonly kind: "failed"; readonly message: string };
 
+/** Answered without work, as soon as the module has loaded. */
+export const PING = "ping";
+
 /** What the work refuses: trying again cannot help. */
 export class Refused extends Error {
   readonly fault: FaultCode;
@@ -45,7 +48,7 @@ async function answer<Request>(
   request: Request,
 ): Promise<Answer<unknown>> {
   try {
-    return { kind: "result", result: await handle(request) };
+    return { kind: "result", result: request === PING ? undefined : await handle(request) };
   } catch (error) {
     const message = error instanceof Error ? error.message : String(error);
     return error instanceof Refused
