@@ -29,7 +29,11 @@ const TIMEOUTS_MS = {
   slow: { test: 30 * 60_000, file: 31 * 60_000, run: 120 * 60_000 },
 };
 /** These load every processor for minutes. Others beside them would be measured by that load. */
-const ALONE = ["test/torture/kill.test.ts", "test/deploy/image.slow.test.ts"];
+const ALONE = [
+  "test/torture/kill.test.ts",
+  "test/deploy/image.slow.test.ts",
+  "scripts/demo.slow.test.ts",
+];
 /** More than the cores, because tests also wait; few enough for the connections of their PostgreSQL. */
 const PROCESSES = Math.min(availableParallelism() + 2, 8);
 const EXIT_INTERRUPTED = 130;

@@ -575,14 +575,14 @@ describe("Kafka", { skip: missing }, () => {
       [message?.key.toString("hex"), String(message?.value), String(message?.headerEntries)],
       ["00000102", '{"n":1}', "attempt,2"],
     );
-    const changes = await readTopic(statuses, (read) => read.length >= 2);
-    assert.partialDeepStrictEqual(
-      changes.map(({ value }): unknown => JSON.parse(String(value))),
-      [
-        { workflowName: "paid", eventType: "STARTED", payload: { input: { n: 1 } } },
-        { eventType: "COMPLETED", payload: { status: "COMPLETED" } },
-      ],
-    );
+    const changes = await readTopic(statuses, (read) => read.length >= 3);
+    const events: { eventType: string }[] = changes.map(({ value }) => JSON.parse(String(value)));
+    // Each is a job of its own, so they arrive in any order.
+    assert.partialDeepStrictEqual(Object.fromEntries(events.map((one) => [one.eventType, one])), {
+      STARTED: { workflowName: "paid", payload: { input: { n: 1 } } },
+      COMPLETED: { payload: { status: "COMPLETED" } },
+      FINALIZED: { payload: { status: "COMPLETED" } },
+    });
     assert.match(await publish({ bootStrapServers: broker.scramAddress }), /must name one of/);
     assert.match(await publish({ topic: jobs }), /topic of Baton's jobs/);
     assert.match(await publish({ topic: statuses }), /reserved for a status listener/);
