@@ -63,6 +63,7 @@ export class LockedRunHost implements RunHost {
   readonly #parts: RunParts;
   #row: RunRow;
   #readBytes = 0;
+  #input: Promise<string> | undefined;
   #environment: Promise<ReadonlyMap<string, unknown>> | undefined;
 
   constructor(
@@ -110,7 +111,7 @@ export class LockedRunHost implements RunHost {
   };
 
   input(): Promise<string> {
-    return runInput(this.#tx, this.#row);
+    return (this.#input ??= runInput(this.#tx, this.#row));
   }
 
   async taskDefinition(name: string): Promise<TaskDefinition | undefined> {
@@ -164,6 +165,7 @@ export class LockedRunHost implements RunHost {
     const { input = this.#row.input, correlationId = this.run.correlationId } = start;
     await runStartSet(this.#tx, this.run.id, start);
     this.#row = { ...this.#row, input, correlation_id: correlationId ?? null };
+    this.#input = undefined;
     this.run = { ...this.run, correlationId };
   }
 

@@ -2,6 +2,7 @@
 import { z } from "zod";
 
 import { cutText } from "../../../base/cut-text.ts";
+import { readJson } from "../../../base/json/exact-json.ts";
 import { checkWorkName } from "../../../base/names.ts";
 import { isWithoutDefinition } from "../../../engine/domain/new-job.ts";
 import type { RunHost, WorkPlace } from "../../../workflows/domain/interpreter.ts";
@@ -107,6 +108,7 @@ export class Execution {
   output: Payload | undefined;
   /** The code of the error with which Baton has given the run up. */
   brokenCode: string | undefined;
+  #input: { readonly text: string; readonly value: unknown } | undefined;
 
   constructor(host: RunHost, known: KnownDefinition, options: InterpreterOptions) {
     this.host = host;
@@ -128,6 +130,13 @@ export class Execution {
   /** Schedules give their runs queues only. */
   get taskToDomain(): Readonly<Record<string, string>> {
     return this.given.taskToDomain ?? this.host.state.jobDefaults?.queues ?? {};
+  }
+
+  /** Parsed once for a decision, as each branch of a fork can refer to it. */
+  async input(): Promise<unknown> {
+    const text = await this.host.input();
+    if (this.#input?.text !== text) this.#input = { text, value: readJson(text) };
+    return this.#input.value;
   }
 
   idOf(task: Parameters<typeof entryTaskId>[1]): string {

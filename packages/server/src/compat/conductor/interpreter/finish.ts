@@ -1,6 +1,5 @@
 /** The end of an execution: its output, the tasks that it cancels, and its failure workflow. */
 import { cutText } from "../../../base/cut-text.ts";
-import { readJson } from "../../../base/json/exact-json.ts";
 import type { RunEnd } from "../../../workflows/domain/decision.ts";
 import { StepProblem } from "../../../workflows/domain/step-problem.ts";
 import { FAILURE_WORKFLOW, fitExecution, followerName } from "../domain/failure.ts";
@@ -151,7 +150,7 @@ async function startFailureWorkflow(
   const { failureWorkflow, failureWorkflowVersion: version } = tasks.workflow;
   if (!failureWorkflow?.trim()) return undefined;
   const text = await host.input();
-  const input = asPayload(readJson(text));
+  const input = asPayload(await execution.input());
   const name = followerName(failureWorkflow, input);
   const left = host.payloadBytesMax - Buffer.byteLength(text) - OTHER_BYTES_MAX;
   // A character takes up to three bytes, and a task of that workflow gets more than this.

@@ -4,7 +4,6 @@
  */
 import { CONDUCTOR_PAYLOAD_BYTES_MAX_DEFAULT } from "../../../base/limits.ts";
 import type { Config } from "../../../config/config.ts";
-import { readJson } from "../../../base/json/exact-json.ts";
 import { buffer, remember } from "../../../workflows/domain/decider/wait.ts";
 import { RefusedChange, type Happening, type RunEnd } from "../../../workflows/domain/decision.ts";
 import type { Translations } from "../../../workflows/domain/dialect.ts";
@@ -93,7 +92,7 @@ async function begin(execution: Execution): Promise<void> {
   if (memo.isBegun === true) return;
   memo.isBegun = true;
   const defaults = Object.entries(tasks.workflow.inputTemplate ?? {});
-  const input = defaults.length === 0 ? {} : asPayload(readJson(await host.input()));
+  const input = defaults.length === 0 ? {} : asPayload(await execution.input());
   const lacking = defaults.filter(([name]) => !Object.hasOwn(input, name));
   if (lacking.length > 0) {
     await host.replaceStart({

@@ -1,6 +1,5 @@
 /** What others learn of a decision: status listeners, and Baton's own view of the run. */
 import { cutText } from "../../../base/cut-text.ts";
-import { readJson } from "../../../base/json/exact-json.ts";
 import { SYSTEM_QUEUE } from "../../../engine/domain/new-job.ts";
 import type { StepState } from "../../../workflows/domain/run-state.ts";
 import { StepProblem } from "../../../workflows/domain/step-problem.ts";
@@ -93,7 +92,7 @@ async function shownOf(execution: Execution): Promise<Shown> {
   return {
     ...{ ...host.run, version, priority, taskToDomain, status, reason: memo.reason },
     ...{ endMs: memo.endMs ?? 0, memo, given, tasks, jobs: new Map() },
-    ...{ input: asPayload(readJson(await host.input())), output, variables: host.state.variables },
+    ...{ input: asPayload(await execution.input()), output, variables: host.state.variables },
   };
 }
 

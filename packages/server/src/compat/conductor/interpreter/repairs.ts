@@ -52,7 +52,7 @@ export async function retry(execution: Execution): Promise<void> {
     execution.change(task, { isRetried: true, isExecuted: true });
   }
   schedule.commit();
-  tasks.remove([]);
+  tasks.reindex();
   await announce(execution, "RETRIED");
 }
 
@@ -100,7 +100,7 @@ export async function childReopened(
       resume(execution, other, isKeptInPlace(other) ? {} : { retryCount: other.retryCount + 1 });
     }
   }
-  execution.tasks.remove([]);
+  execution.tasks.reindex();
   await announce(execution, "RETRIED");
 }
 
@@ -157,7 +157,7 @@ export async function rerun(
       { output: {}, ...(input && task.type !== "SUB_WORKFLOW" && { input }) },
     );
   }
-  tasks.remove([]);
+  tasks.reindex();
   await announce(execution, "RETRIED");
 }
 
@@ -216,7 +216,7 @@ export function skipAhead(
     { number: memo.count, seq: 0, path: [], retryCount: 0, priority, ...names, ...ended },
     { input: JSON.stringify(payloads.input), output: JSON.stringify(payloads.output) },
   );
-  tasks.remove([]);
+  tasks.reindex();
 }
 
 /** Baton's own skip: also of a task that runs or has failed. The others that have failed are retried. */

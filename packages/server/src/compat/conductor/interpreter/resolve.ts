@@ -1,5 +1,5 @@
 /** Fills in references such as `${charge.output.id}`, from the execution as it is. What does not exist is null. */
-import { isJsonObject, isNested, readJson } from "../../../base/json/exact-json.ts";
+import { isJsonObject, isNested } from "../../../base/json/exact-json.ts";
 import { RUN_GATHERED_BYTES_MAX } from "../../../base/limits.ts";
 import { findByPath, parseJsonPath, type Roots } from "../domain/json-path.ts";
 import { parseJson } from "../domain/system-output.ts";
@@ -46,7 +46,6 @@ class Resolver {
   readonly #execution: Execution;
   readonly #resolving: Resolving;
   #characters = 0;
-  #input: Promise<unknown> | undefined;
 
   constructor(execution: Execution, resolving: Resolving) {
     this.#execution = execution;
@@ -144,7 +143,7 @@ class Resolver {
     const { host, memo, given, version } = this.#execution;
     const { id, workflow, correlationId, parentId, isPaused } = host.run;
     return {
-      input: needs(rest, "input") ? await (this.#input ??= host.input().then(readJson)) : null,
+      input: needs(rest, "input") ? await this.#execution.input() : null,
       output: {},
       status: memo.status ?? (isPaused ? "PAUSED" : "RUNNING"),
       workflowId: id,

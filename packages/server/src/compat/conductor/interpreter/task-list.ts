@@ -153,9 +153,13 @@ export class TaskList {
     else this.#index.add(task);
   }
 
-  /** Removes tasks, and puts those that were opened again into their order. */
   remove(tasks: Iterable<Task>): void {
     for (const { number } of [...tasks]) this.#journal.remove(number);
+    this.reindex();
+  }
+
+  /** Puts tasks that were opened again into the order of `seq`. */
+  reindex(): void {
     this.#index = new Index(this.#journal);
     indexes.set(this.#journal, this.#index);
   }
