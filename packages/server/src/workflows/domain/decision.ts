@@ -48,7 +48,8 @@ export type Happening =
       /** Whether compensations and `finally` are stopped too. Absent: the second time. */
       readonly isForced?: boolean | undefined;
     }
-  | { readonly kind: "restarted" }
+  /** @param isLatest with the latest versions of workflows */
+  | { readonly kind: "restarted"; readonly isLatest?: boolean }
   /** The parent of a run that has ended retries it. */
   | { readonly kind: "continued" }
   /** The parent of an item that has ended undoes it. */

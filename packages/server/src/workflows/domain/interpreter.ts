@@ -64,6 +64,8 @@ export interface RunHost {
   /** JSON text. */
   input(): Promise<string>;
   taskDefinition(name: string): Promise<TaskDefinition | undefined>;
+  /** Undefined for a workflow that does not exist. */
+  latestVersion(workflow: string): Promise<number | undefined>;
   /** What clients of the compatibility API have stored as environment variables. */
   environment(): Promise<ReadonlyMap<string, unknown>>;
   isServed(task: string, queue: string): Promise<boolean>;

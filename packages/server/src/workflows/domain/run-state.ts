@@ -116,8 +116,13 @@ export interface Ending {
 /** An operator's command that resets or continues steps. */
 export type Repair =
   | { readonly kind: "retried" }
-  /** @param step see `packStep` */
-  | { readonly kind: "redriven"; readonly step: number; readonly branch?: number | undefined }
+  /** @param step see `packStep` @param childId the run that goes on; absent for a job */
+  | {
+      readonly kind: "redriven";
+      readonly step: number;
+      readonly branch?: number | undefined;
+      readonly childId?: string;
+    }
   | { readonly kind: "rerun"; readonly step: number; readonly input?: unknown }
   | { readonly kind: "skipped"; readonly step: number };
 

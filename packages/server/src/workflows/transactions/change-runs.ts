@@ -144,7 +144,8 @@ async function reopenParent(tx: Transaction, parts: RunParts, row: store.RunRow)
   if (!isItem(row) && !parts.dialectOf(program).isReopenedByChild) return NO_EFFECTS;
   const outcome = await store.runOutcome(tx, namespaceId, row.id);
   if (outcome !== "running" && outcome !== "succeeded") return NO_EFFECTS;
-  const redriven = { kind: "redriven", step, branch: row.parent_branch ?? undefined } as const;
+  const branch = row.parent_branch ?? undefined;
+  const redriven = { kind: "redriven", step, branch, childId: row.id } as const;
   try {
     return await tx.savepoint((part) =>
       repairIn(part, parts, namespaceId, parentId, () => redriven),
@@ -244,9 +245,11 @@ export function restartRun(
       ...restarted,
       input: input ?? before.input,
     });
-    if (moved !== undefined) return restartWithLimit(tx, parts, row, moved);
+    if (moved !== undefined) return restartWithLimit(tx, parts, row, moved, isLatest);
     if (wasOver) await requireOwnRoom(tx, parts, row);
-    const effects = await advanceRuns(tx, parts, [restarted], () => [{ kind: "restarted" }]);
+    const effects = await advanceRuns(tx, parts, [restarted], () => [
+      { kind: "restarted", isLatest },
+    ]);
     return mergeEffects([effects, await reopenParent(tx, parts, row)]);
   });
 }
@@ -278,13 +281,14 @@ async function restartWithLimit(
   parts: RunParts,
   before: store.RunRow,
   after: store.RunRow,
+  isLatest: boolean,
 ): Promise<Effects> {
   await lockForEnds(tx, parts.owners, [before, after]);
   await requireOwnRoom(tx, parts, after);
   await store.runLimitSet(tx, after);
   const hasNext = await wakeWaiting(tx, [before]);
   const kind = hasStarted(before.state) ? "restarted" : "started";
-  const effects = await advanceRuns(tx, parts, [after], () => [{ kind }]);
+  const effects = await advanceRuns(tx, parts, [after], () => [{ kind, isLatest }]);
   return mergeEffects([effects, { timerInMs: hasNext ? 0 : undefined }]);
 }
 

@@ -23,6 +23,7 @@ import { entryPayloads, isTaskServed, jobEndRead, jobProgress } from "../store/r
 import { runFull } from "../store/run-read.ts";
 import { runInput, runStartSet, type RunRow } from "../store/run.ts";
 import { resumeTimer, timerDeleteCancels } from "../store/timer.ts";
+import { workflowProgram } from "../store/workflow.ts";
 import { startChildren } from "./child-runs.ts";
 import type { Children, RunParts } from "./run-parts.ts";
 
@@ -123,6 +124,10 @@ export class LockedRunHost implements RunHost {
     const key = `${namespaceId} ${name}`;
     if (!found.has(key)) found.set(key, (await taskList(this.#tx, namespaceId, 1, [name]))[0]);
     return found.get(key);
+  }
+
+  async latestVersion(workflow: string): Promise<number | undefined> {
+    return (await workflowProgram(this.#tx, this.#row.namespace_id, workflow, undefined))?.version;
   }
 
   environment(): Promise<ReadonlyMap<string, unknown>> {

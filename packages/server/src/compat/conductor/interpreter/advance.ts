@@ -9,7 +9,7 @@ import { Failure, NATIVE, type EndStatus, type Execution } from "./execution.ts"
 import { runJoin, runOperator, TERMINATIONS } from "./operators.ts";
 import { Schedule } from "./schedule.ts";
 import { isEvaluating } from "./scripts.ts";
-import { hasEnded, hasFailed, isOperator, isScript, type Task } from "./task.ts";
+import { hasEnded, hasFailed, isOperator, isScript, orderOf, type Task } from "./task.ts";
 import { checkTimeouts, endWaits } from "./timeouts.ts";
 import { isUnstarted, startWork } from "./work.ts";
 
@@ -73,7 +73,9 @@ async function round(execution: Execution): Promise<boolean> {
       ended.set(task, { isExecuted: true });
     }
   }
-  if (tasks.termination !== undefined) return complete(execution, tasks.termination);
+  const { termination } = tasks;
+  if (termination !== undefined && !running.some((task) => isRerunBefore(task, termination)))
+    return complete(execution, termination);
   if (schedule.isWaiting) return false;
   const before = memo.count;
   schedule.commit();
@@ -95,13 +97,18 @@ async function round(execution: Execution): Promise<boolean> {
   return hasChanged;
 }
 
+/** A SUB_WORKFLOW is rerun alone: the TERMINATE after it stays, and must not cancel it. */
+function isRerunBefore({ type, scheduledMs, path }: Task, termination: Task): boolean {
+  const isLater = scheduledMs > termination.scheduledMs;
+  return type === "SUB_WORKFLOW" && isLater && orderOf(path, termination.path) === "before";
+}
+
 /** @returns whether a task has ended */
 async function startOthers(execution: Execution, isJoining: boolean): Promise<boolean> {
   let hasEnds = false;
   const open = [...execution.tasks.open];
   for (const task of open) {
-    if (isUnstarted(task) && !isInRound(task))
-      hasEnds = (await startWork(execution, task)) || hasEnds;
+    if (isUnstarted(task)) hasEnds = (await startWork(execution, task)) || hasEnds;
   }
   if (endWaits(execution) || hasEnds) return true;
   for (const task of isJoining ? open : []) {

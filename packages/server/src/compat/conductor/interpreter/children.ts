@@ -1,5 +1,6 @@
 /** The executions that SUB_WORKFLOW and START_WORKFLOW start. */
 import { rounded } from "../../../base/json/exact-json.ts";
+import { checkWorkName } from "../../../base/names.ts";
 import { checkRunOptions } from "../../../engine/domain/check-spec.ts";
 import type { JobError } from "../../../engine/domain/job.ts";
 import type { Ended } from "../../../workflows/domain/decision.ts";
@@ -30,6 +31,20 @@ export interface StartRequest {
 
 const PRIORITY_MAX = 99;
 
+/** Notes the latest versions of the sub-workflows, so that a deployment does not change an execution that runs. */
+export async function pinVersions({ host, memo, known }: Execution): Promise<void> {
+  const names = known.tasks.values().flatMap(({ subWorkflowParam: given }) => {
+    const isLatest = given && (given.version ?? given.workflowDefinition ?? null) === null;
+    return isLatest && typeof given.name === "string" ? [given.name] : [];
+  });
+  const versions: (readonly [string, number])[] = [];
+  for (const name of new Set(names)) {
+    const version = checkWorkName("name", name) ? undefined : await host.latestVersion(name);
+    if (version !== undefined) versions.push([name, version]);
+  }
+  memo.versions = versions.length === 0 ? undefined : versions;
+}
+
 /** The input of a SUB_WORKFLOW task, which says what it starts. @throws Failure */
 export async function childInput(
   execution: Execution,
@@ -47,9 +62,10 @@ export async function childInput(
   const parsed = isReference ? undefined : ConductorWorkflow.safeParse(inline).data;
   const definition =
     (isReference ? given["workflowDefinition"] : parsed && shownWorkflow(parsed)) ?? inline ?? null;
+  const pinned = fork ? undefined : new Map(execution.memo.versions).get(looseText(others.name));
   return {
     subWorkflowName: given["name"] ?? name,
-    subWorkflowVersion: definition === null ? (given["version"] ?? null) : null,
+    subWorkflowVersion: definition === null ? (given["version"] ?? pinned ?? null) : null,
     subWorkflowDefinition: definition,
     subWorkflowTaskToDomain: given["taskToDomain"] ?? null,
     priority: given["priority"] ?? null,

@@ -119,7 +119,7 @@ export async function outputOf(execution: Execution): Promise<Payload | string> 
   try {
     const hasParameters = Object.keys(workflow.outputParameters ?? {}).length > 0;
     const isOfTask = termination !== undefined || !hasParameters;
-    if (last === undefined) return {};
+    if (last === undefined) return await tasks.ownOutput({ number: EARLIER_OUTPUT });
     const output = await (isOfTask
       ? tasks.output(termination ?? last)
       : resolve(execution, workflow.outputParameters));

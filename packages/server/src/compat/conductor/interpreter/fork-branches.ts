@@ -1,5 +1,5 @@
 /** The branches of a dynamic fork, in each of the three forms that its input can have. */
-import { isJsonObject } from "../../../base/json/exact-json.ts";
+import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
 import { readTask, type ConductorTask } from "../domain/definition.ts";
 import { literal } from "../domain/parameters.ts";
 import { looseText, memberOf } from "../domain/references.ts";
@@ -7,18 +7,35 @@ import { Failure } from "./execution.ts";
 import { asPayload } from "./resolve.ts";
 import type { Payload } from "./task-list.ts";
 
+interface Forking {
+  /** The execution has no dynamic fork yet. */
+  readonly isFirst: boolean;
+  readonly forkId: string;
+  readonly isSystemType: (type: string) => boolean;
+}
+
 /**
- * References in the definitions of branches are filled in later. Their inputs are data, and stay as they are.
+ * References in the definitions of branches are filled in later. Their inputs are data, and stay as they are. `${CPEWF_TASK_ID}` in
+ * the fork's parameters is the id of each branch.
  *
- * @param isFirst the execution has no dynamic fork yet @throws Failure
+ * @throws Failure
  */
 export function forkBranches(
   fork: ConductorTask,
   input: Payload,
-  {
-    isFirst,
-    isSystemType,
-  }: { readonly isFirst: boolean; readonly isSystemType: (type: string) => boolean },
+  forking: Forking,
+): readonly ConductorTask[] {
+  return givenBranches(fork, input, forking).map((task) => {
+    const text = JSON.stringify(task);
+    if (!text.includes(forking.forkId)) return task;
+    return branch(readJson(text.replaceAll(forking.forkId, "${CPEWF_TASK_ID}")));
+  });
+}
+
+function givenBranches(
+  fork: ConductorTask,
+  input: Payload,
+  { isFirst, isSystemType }: Forking,
 ): readonly ConductorTask[] {
   const member = (name: string | null | undefined): unknown =>
     memberOf(input, [name ?? ""]) ?? undefined;

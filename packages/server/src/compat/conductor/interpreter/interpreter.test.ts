@@ -179,6 +179,80 @@ describe("Conductor's executions", () => {
     assert.equal((await door.ended(id)).status, "FAILED");
   });
 
+  it("stay as they are when a child is retried that a rerun has replaced", async () => {
+    const id = await door.start([child("replaced", [once("k")])]);
+    await work("-k");
+    const [first] = (await door.ended(id)).tasks;
+    await rerun(id, "replaced");
+    await work("-k");
+    const { tasks } = await door.ended(id);
+
+    await door.call("POST", `/workflow/${first?.subWorkflowId}/retry`);
+
+    assert.partialDeepStrictEqual(await read(id), { status: "FAILED", tasks });
+  });
+
+  it("wait for a SUB_WORKFLOW that is rerun before their TERMINATE", async () => {
+    const inputParameters = { terminationStatus: "COMPLETED" };
+    const end = typed("TERMINATE", "end", { inputParameters });
+    const id = await door.start([child("early", [once("l")]), end]);
+    await work("l");
+
+    await rerun(id, "early");
+
+    assert.equal((await read(id)).status, "RUNNING");
+    await work("-l");
+    assert.equal((await door.ended(id)).status, "FAILED");
+  });
+
+  it("give each branch of a dynamic fork its own CPEWF_TASK_ID", async () => {
+    const inputParameters = { key: "pay-${CPEWF_TASK_ID}" };
+    await door.start(aDynamicFork(["m1", "m2"].map((name) => once(name, { inputParameters }))));
+
+    for (const { taskId, inputData } of [await door.poll("m1"), await door.poll("m2")])
+      assert.deepEqual(inputData, { key: `pay-${taskId}` });
+  });
+
+  it("keep the versions that their sub-workflows had at the start, until a restart with the latest", async () => {
+    const register = (name: string, version: number, tasks: readonly object[]) =>
+      door.json("POST", "/metadata/workflow", {
+        name,
+        version,
+        tasks,
+        ownerEmail: "a@example.com",
+      });
+    const sub = typed("SUB_WORKFLOW", "sub", { subWorkflowParam: { name: "versioned" } });
+    const versionIn = async (id: string) =>
+      (await door.ended(id)).tasks[1]?.inputData["subWorkflowVersion"];
+    await register("versioned", 1, [typed("NOOP", "old")]);
+    await register("pinning", 1, [once("n"), sub]);
+    const id = (await door.call("POST", "/workflow/pinning", {})).text;
+    await register("versioned", 2, [typed("NOOP", "new")]);
+    const versions: unknown[] = [];
+
+    for (const isLatest of [false, true, false]) {
+      await work("n");
+      versions.push(await versionIn(id));
+      await door.call("POST", `/workflow/${id}/restart?useLatestDefinitions=${isLatest}`);
+    }
+
+    assert.deepEqual(versions, [1, 1, 2]);
+  });
+
+  it("accept a log for a task that a restart has removed", async () => {
+    const id = await door.start([once("o")]);
+    await work("o");
+    const [removed] = (await door.ended(id)).tasks;
+    await door.call("POST", `/workflow/${id}/restart`);
+
+    await door.text("POST", `/tasks/${removed?.taskId}/log`, "late");
+
+    assert.equal(
+      (await door.call("GET", `/tasks/${(await door.poll("o")).taskId}/log`)).status,
+      204,
+    );
+  });
+
   it("are decided in turn by two servers, each of which remembers them", async () => {
     const id = await door.start([
       loop("loop", 6, [once("j", { inputParameters: { last: "${j.output.n}" } })]),

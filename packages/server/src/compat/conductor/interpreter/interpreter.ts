@@ -16,6 +16,7 @@ import { NO_PUBLISHING } from "../domain/published.ts";
 import { asObject } from "../domain/system-output.ts";
 import { publishingOf } from "../events/publisher.ts";
 import { advance } from "./advance.ts";
+import { pinVersions } from "./children.ts";
 import { carryOut, endFromOutside, isCommand } from "./commands.ts";
 import { Execution, Failure, readMemo, type InterpreterOptions } from "./execution.ts";
 import { finish, runEndOf } from "./finish.ts";
@@ -86,11 +87,12 @@ async function decide(
   return runEndOf(execution);
 }
 
-/** Fills missing input fields from the definition's `inputTemplate`, once for each execution. */
+/** Once for each execution. The definition's `inputTemplate` fills missing input fields. */
 async function begin(execution: Execution): Promise<void> {
   const { host, memo, tasks } = execution;
   if (memo.isBegun === true) return;
   memo.isBegun = true;
+  await pinVersions(execution);
   const defaults = Object.entries(tasks.workflow.inputTemplate ?? {});
   const input = defaults.length === 0 ? {} : asPayload(await execution.input());
   const lacking = defaults.filter(([name]) => !Object.hasOwn(input, name));
@@ -135,6 +137,7 @@ async function take(execution: Execution, happening: Happening): Promise<void> {
         failure: { task: undefined },
       });
     case "restarted":
+      if (happening.isLatest === true) await pinVersions(execution);
       return restart(execution, "RESTARTED");
     case "retried":
       return retry(execution);
@@ -145,8 +148,10 @@ async function take(execution: Execution, happening: Happening): Promise<void> {
       });
     case "redriven": {
       const task = tasks.numbered(unpackStep(happening.step).execution);
-      if (task?.child !== undefined) return childReopened(execution, task, false);
-      if (task !== undefined && hasFailed(task) && task.isRetried !== true) return retry(execution);
+      if (task !== undefined && task.child?.id === happening.childId) {
+        if (task.child !== undefined) return childReopened(execution, task, false);
+        if (hasFailed(task) && task.isRetried !== true) return retry(execution);
+      }
       throw new RefusedChange("The execution has gone on without this attempt.");
     }
     case "rerun": {

@@ -81,9 +81,7 @@ export async function runJoin(execution: Execution, join: Task): Promise<boolean
   const ignored = members.filter(
     ({ status, isOptional }) => isOptional && status === "COMPLETED_WITH_ERRORS",
   );
-  const shown =
-    failed[0] === undefined ? members : members.slice(0, members.indexOf(failed[0]) + 1);
-  join.members = shown.map(({ number }) => number);
+  join.members = members.map(({ number }) => number);
   if (failed.length > 0) {
     execution.end(join, {
       status: "FAILED",

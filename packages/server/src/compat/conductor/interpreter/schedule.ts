@@ -171,7 +171,6 @@ export class Schedule {
         "Fork task definition is not followed by a join task.  Check the blueprint",
       );
     }
-    const isJoined = !tasks.isSkipped(join.taskReferenceName);
     const input = await this.#input(task, definition);
     const { scheduledMs: nowMs, path } = task;
     const fork = {
@@ -186,7 +185,7 @@ export class Schedule {
       for (const index of (definition.forkTasks ?? []).keys()) {
         await this.at({ ...task, path: [...path, String(index), 0] });
       }
-      return isJoined ? this.at(joinPlace) : undefined;
+      return this.at(joinPlace);
     }
     const branches = this.#branches(task, definition, input);
     const forkedTasks = branches.map((one) => one.taskReferenceName);
@@ -198,7 +197,7 @@ export class Schedule {
       await this.at({ path: [...path, String(index), 0], fork: [step, index] });
       joinOn.push(this.#added.at(-1)?.task.reference ?? "");
     }
-    if (!isJoined) return;
+    if (tasks.isSkipped(join.taskReferenceName)) return;
     const joining = {
       ...this.#taskOf(join, joinPlace),
       status: "IN_PROGRESS",
@@ -212,6 +211,7 @@ export class Schedule {
     const isFirst = !tasks.all.values().some(({ type }) => type === "FORK_JOIN_DYNAMIC");
     const branches = forkBranches(definition, input, {
       isFirst,
+      forkId: this.#nextId(task),
       isSystemType: (type) => this.#isSystemType(type),
     });
     const names = new Set<string>();
@@ -311,12 +311,16 @@ export class Schedule {
     const hasTemplate =
       task.isPolled ?? (isScript(task.type) || ["HTTP", "KAFKA_PUBLISH"].includes(task.type));
     return resolve(execution, definition.inputParameters, {
-      taskId: execution.idOf({ ...task, number: execution.memo.count + this.count + 1 }),
+      taskId: this.#nextId(task),
       isForeign: task.fork !== undefined,
       template: hasTemplate
         ? (await execution.policyOf(task, definition)).inputTemplate
         : undefined,
     });
+  }
+
+  #nextId(task: Started): string {
+    return this.#execution.idOf({ ...task, number: this.#execution.memo.count + this.count + 1 });
   }
 
   #add(started: Started, given: Payload, output: object = {}): void {

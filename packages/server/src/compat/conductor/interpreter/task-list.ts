@@ -184,7 +184,9 @@ export class TaskList {
     const isLastOver = task.status === "COMPLETED" || task.status.startsWith("FAILED");
     const iterations: Record<number, object> = {};
     for (let number = (task.iteration ?? 0) - (isLastOver ? 0 : 1); number > 0; number -= 1) {
-      const outputs = await this.#outputs(this.inIteration(task, number), inner);
+      // The branches of a dynamic fork are only in the output of their JOIN.
+      const body = this.inIteration(task, number).filter(({ fork }) => !fork || task.fork);
+      const outputs = await this.#outputs(body, inner);
       if (outputs.length === 0) break;
       iterations[number] = Object.fromEntries(
         outputs.map(([one, output]) => [one.reference, output]),

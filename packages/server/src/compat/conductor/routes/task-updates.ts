@@ -104,7 +104,7 @@ async function updateEntry(
   const { taskId, extendLease, logs, isAdded } = result;
   const polled = isAdded ? undefined : workers.polledAs(taskId);
   if (polled !== undefined && (await updateJob(operations, workers, polled, result))) return;
-  const { task, job } = place.by === "worker" ? await polledEntry(operations, place, taskId) : {};
+  const { task, job } = await polledEntry(operations, place, taskId);
   if (task !== undefined && hasEnded(task)) return;
   if (task?.jobId !== undefined) {
     const added = isAdded && reportSoFar(task, job, result.outputData);
@@ -145,11 +145,11 @@ function reportSoFar(
   more?: TaskResult["outputData"],
 ): Pick<TaskResult, keyof Report> {
   const error = job?.error;
+  const seconds = error === undefined ? (task.callbackSeconds ?? 0) : reportedSeconds(error);
   return {
     outputData: { ...outputSoFar(job), ...more },
     reasonForIncompletion: error === undefined ? task.reason : reportedReason(error),
-    callbackAfterSeconds:
-      error === undefined || job?.state === "running" ? 0 : reportedSeconds(error),
+    callbackAfterSeconds: job?.state === "running" ? 0 : seconds,
   };
 }
 
@@ -175,16 +175,16 @@ export async function resetCallbacks(
   }
 }
 
-/** @throws AppError step_not_found */
+/** @returns nothing for a task that is gone, or that no worker polls */
 async function polledEntry(
   operations: Operations,
   place: EntryPlace,
   taskId: string,
-): Promise<{ readonly task: Task; readonly job: JobProgress | undefined }> {
+): Promise<{ readonly task?: Task; readonly job?: JobProgress | undefined }> {
+  if (place.by !== "worker") return {};
   const { head, job } = (await operations.entryPlace(place)) ?? {};
-  if (head !== undefined && isTask(head) && entryTaskId(place.runId, head) === taskId)
-    return { task: head, job };
-  throw taskNotFound(taskId);
+  const isThere = head !== undefined && isTask(head) && entryTaskId(place.runId, head) === taskId;
+  return isThere ? { task: head, job } : {};
 }
 
 /** The attempt that runs, or the next one. */
@@ -336,7 +336,9 @@ export async function keepLogs(
   if (place.kind === "step" || logs.length === 0) return;
   const polled = workers.polledAs(taskId);
   if (polled !== undefined) return keepJobLogs(operations, workers, polled, logs);
-  const { task } = place.by === "worker" ? await polledEntry(operations, place, taskId) : {};
+  const { task } = await polledEntry(operations, place, taskId);
+  // A rerun or a restart has removed it.
+  if (place.by === "worker" && task === undefined) return;
   const attempt =
     task?.jobId === undefined || hasEnded(task)
       ? undefined
