@@ -1,11 +1,16 @@
-/** Where Baton differs from Conductor on purpose. */
-import { fieldsOf, listOf, textOf, type Fields } from "./json.ts";
+/** Bugs of Conductor that Baton does not have. listed-values.ts has the other differences. */
+import { isDeepStrictEqual } from "node:util";
+
+import { fieldsOf, listOf, textOf } from "./json.ts";
 import type { Outline, Position } from "./outline.ts";
 import type { Action } from "./scenario.ts";
 import {
+  childOf,
   entryOf,
+  executionsOf,
   hasFailed,
   isOpen,
+  membersOf,
   taskOf,
   tasksOf,
   type State,
@@ -20,15 +25,7 @@ export interface Move {
   readonly after: State;
 }
 
-/** A value that is not equal. */
-export interface Mismatch {
-  /** Such as `["main:simple2", "outputData", "v"]` or `["answer", "status"]`. */
-  readonly path: readonly string[];
-  readonly conductor: unknown;
-  readonly baton: unknown;
-}
-
-/** Bugs of Conductor. A scenario is compared up to the action to which one applies. */
+/** A scenario is compared up to the action to which one applies. */
 const BUGS: Readonly<Record<string, (move: Move) => boolean>> = {
   "a rerun from a task in a fork drops the parallel branches that were scheduled later": (move) => {
     const from = rerunTask(move);
@@ -92,7 +89,7 @@ const BUGS: Readonly<Record<string, (move: Move) => boolean>> = {
     action,
     before,
   }) =>
-    ["retry", "rerun", "restart"].includes(action.kind) &&
+    isRecovery(action) &&
     tasksOf(before).some(
       (task) =>
         hasFailed(task) &&
@@ -139,13 +136,13 @@ const BUGS: Readonly<Record<string, (move: Move) => boolean>> = {
   "a JOIN waits for ever for a task that never runs": ({ action, after }) =>
     action.kind !== "start" &&
     tasksOf(after).some((join) => {
-      if (join.type !== "JOIN" || !isOpen(join)) return false;
+      if (!join.type.endsWith("JOIN") || !isOpen(join)) return false;
       const tasks = tasksOf(after, join.execution);
       const isAbsent = (member: unknown): boolean =>
         !tasks.some(({ reference }) => reference === textOf(member));
       return (
         entryOf(after, join.execution).status === "RUNNING" &&
-        tasks.filter(isOpen).every(({ type }) => type === "JOIN" || type === "DO_WHILE") &&
+        tasks.filter(isOpen).every(({ type }) => type.endsWith("JOIN") || type === "DO_WHILE") &&
         listOf(fieldsOf(join.fields["inputData"])["joinOn"]).some(isAbsent)
       );
     }),
@@ -156,148 +153,173 @@ const BUGS: Readonly<Record<string, (move: Move) => boolean>> = {
     ),
 };
 
-/** What Conductor has at a mismatch. */
-interface Situation {
-  readonly state: State;
-  /** The task or execution that differs. */
-  readonly task: Fields;
-  readonly wasRerun: boolean;
-}
-
-/** Values that may differ. The comparison goes on after them. */
-const VALUES: Readonly<Record<string, (mismatch: Mismatch, situation: Situation) => boolean>> = {
-  "an optional task that has failed is COMPLETED_WITH_ERRORS, also as the last one": ({
-    path,
-    conductor,
-    baton,
-  }) =>
-    path.at(-1) === "status" &&
-    baton === "COMPLETED_WITH_ERRORS" &&
-    /FAILED|TIMED_OUT|CANCELED/.test(textOf(conductor)),
-
-  "after a rerun, tasks have the execution's correlationId, and a task starts without the worker and the times of its last run":
-    ({ path }, { wasRerun }) =>
-      wasRerun &&
-      ["correlationId", "workerId", "pollCount", "startTime", "lastRetriedTime"].includes(
-        path.at(-1) ?? "",
+/**
+ * Bugs of Conductor that show only sometimes. The comparison goes on while the states are equal, and ends at a difference to which
+ * one applies.
+ */
+const OCCASIONAL_BUGS: Readonly<Record<string, (move: Move) => boolean>> = {
+  "a JOIN fails with a task that is being retried, or whose paused workflow has not decided about it":
+    ({ action, before, after }) =>
+      tasksOf(after).some(
+        (join) =>
+          join.type === "JOIN" &&
+          !isOpen(join) &&
+          (entryOf(after, join.execution).status === "PAUSED"
+            ? membersOf(after, join).some((member) => member && hasFailed(member))
+            : isRecovery(action) &&
+              hasFailed(join) &&
+              entryOf(before, join.key).status === "CANCELED" &&
+              (join.status === "FAILED" || endsByItself(after, join))),
       ),
 
-  "a SUB_WORKFLOW whose child runs again has no endTime": ({ path, baton }, { task }) =>
-    task["taskType"] === "SUB_WORKFLOW" &&
-    task["status"] === "IN_PROGRESS" &&
-    path[1] === "endTime" &&
-    baton === 0,
+  "a rerun takes the first child of a SUB_WORKFLOW again, unless that has failed, and runs nothing":
+    (move) =>
+      move.action.kind === "rerun" &&
+      tasksOf(move.after).some(
+        (task) =>
+          task.type === "SUB_WORKFLOW" &&
+          (task.key === rerunTask(move)?.key || hasFailed(entryOf(move.before, task.key))) &&
+          childOf(task) in move.before &&
+          !hasFailed(entryOf(move.before, childOf(task))),
+      ),
 
-  "failureTaskId names the task of this failure, and not that of the first one": (
-    { path },
-    { state },
-  ) =>
-    path.at(-1) === "failureTaskId" && Object.keys(state).some((key) => key.includes("failure~")),
+  "recovery is accepted, but a parent that fails again at once terminates the child wherever it has got to":
+    ({ action, before, after }) =>
+      isRecovery(action) &&
+      executionsOf(after).some(
+        ({ key, fields }) =>
+          textOf(fields["reasonForIncompletion"]).startsWith(
+            "Parent workflow has been terminated",
+          ) &&
+          (("execution" in action && action.execution === key) ||
+            !isDeepStrictEqual(tasksOf(before, key), tasksOf(after, key)) ||
+            ("task" in action && action.task?.startsWith(`${key}:`) === true)),
+      ),
 
-  "a DO_WHILE that is rerun is IN_PROGRESS": ({ conductor, baton }, { task }) =>
-    task["workflowTask"] === "DO_WHILE" && conductor === "SCHEDULED" && baton === "IN_PROGRESS",
+  "a child that its parent no longer waits for overwrites the task that has ended": ({
+    outline,
+    action,
+    before,
+    after,
+  }) =>
+    tasksOf(after).some((task) => {
+      const was = entryOf(before, task.key);
+      const child = childOf(task);
+      return (
+        task.type === "SUB_WORKFLOW" &&
+        task.key in before &&
+        (!isRecovery(action) || outline.positions.get(task.reference)?.task["optional"] === true) &&
+        !isOpen(was) &&
+        !isOpen(task) &&
+        entryOf(before, child).status !== entryOf(after, child).status
+      );
+    }),
 
-  "a task that has ended has no callbackAfterSeconds, and one that has completed no reason": (
-    { path, baton },
-    { task },
-  ) =>
-    (path[1] === "callbackAfterSeconds" && baton === 0 && task["endTime"] === 1) ||
-    (path[1] === "reasonForIncompletion" && baton === undefined && task["status"] === "COMPLETED"),
-
-  "a JOIN has the present outputs of its tasks, and not what they gave while it looked": (
-    { path },
-    { state },
-  ) =>
-    tasksOf(state).some(
-      ({ fields, status }) =>
-        path.slice(2).includes(textOf(fields["referenceTaskName"])) &&
-        path.some((name) => name.startsWith("output")) &&
-        (status !== "COMPLETED" ||
-          fields["taskType"] === "TERMINATE" ||
-          Object.keys(fieldsOf(fields["outputData"])).length === 0),
+  "a child that a rerun has replaced reopens the parent": ({ action, before }) =>
+    isRecovery(action) &&
+    "execution" in action &&
+    executionsOf(before).some(
+      ({ key, fields }) =>
+        `${action.execution}/`.startsWith(`${key}/`) &&
+        "parentWorkflowId" in fields &&
+        !tasksOf(before).some((task) => childOf(task) === key),
     ),
 
-  "a skipped task names its workflow and its definition": ({ path }, { task }) =>
-    task["status"] === "SKIPPED" &&
-    ["workflowType", "workflowTask", "taskDefName"].includes(path[1] ?? ""),
+  "a SUB_WORKFLOW keeps members of its child's earlier output": ({ after }) =>
+    tasksOf(after).some((task) => {
+      const child = entryOf(after, childOf(task));
+      const isStale = (name: string): boolean =>
+        name !== "subWorkflowId" && !(name in fieldsOf(child.fields["output"]));
+      return (
+        task.type === "SUB_WORKFLOW" &&
+        Object.keys(fieldsOf(task.fields["outputData"])).some(isStale)
+      );
+    }),
 
-  "an attempt keeps its input when it is retried by hand": ({ path }, { task }) =>
-    path[1] === "inputData" && task["retried"] === true && task["executed"] === true,
+  "a parent goes on although its child, which was run again, has failed": ({ outline, after }) =>
+    tasksOf(after).some(
+      (task) =>
+        task.type === "SUB_WORKFLOW" &&
+        hasFailed(task) &&
+        task.fields["executed"] === true &&
+        task.fields["retried"] !== true &&
+        outline.positions.get(task.reference)?.task["permissive"] !== true &&
+        isOpen(entryOf(after, task.execution)),
+    ),
 
-  "the input of a SUB_WORKFLOW stays without its child's inputTemplate": ({
-    path,
-    conductor,
-    baton,
-  }) => path.includes("workflowInput") && conductor === "of template" && baton === undefined,
+  "recovery in a child schedules a task of the parent twice": ({ after }) =>
+    executionsOf(after).some(({ key }) => {
+      const names = tasksOf(after, key)
+        .filter(isOpen)
+        .map(({ fields }) => fields["referenceTaskName"]);
+      return new Set(names).size < names.length;
+    }),
 
-  "CPEWF_TASK_ID is filled in for every type of task": ({ conductor, baton }) =>
-    JSON.stringify(conductor ?? null).includes("${CPEWF_TASK_ID}") &&
-    JSON.stringify(conductor).replaceAll(/\$\{CPEWF_TASK_ID\}|<[^>]+>/g, "") ===
-      JSON.stringify(baton ?? null).replaceAll(/\$\{CPEWF_TASK_ID\}|<[^>]+>/g, ""),
-
-  "the inputs of a dynamic fork are data, in which no reference is filled in": ({
-    conductor,
-    baton,
+  "a parent that fails again within a rerun starts its failure workflow twice": ({
+    action,
+    after,
   }) =>
-    (conductor === null || conductor === "${escaped}") && /^\$+\{escaped\}$/.test(textOf(baton)),
+    action.kind === "poll" &&
+    action.task.includes("failure~") &&
+    entryOf(after, action.task).status === "SCHEDULED",
 
-  "a mistake of the client is answered with 4xx, where Conductor answers 500": (mismatch) =>
-    mismatch.path.join(".") === "answer.status" &&
-    mismatch.conductor === 500 &&
-    [400, 404, 409].includes(Number(mismatch.baton)),
+  "resumeSubworkflowTasks goes by the first attempt that has failed, also if a later one has replaced it":
+    ({ action, before }) =>
+      action.kind === "retry" &&
+      action.resumesChildren &&
+      executionsOf(before).some(
+        ({ key }) =>
+          `${key}/`.startsWith(`${action.execution}/`) &&
+          tasksOf(before, key).find(hasFailed)?.fields["retried"] === true &&
+          tasksOf(before, key).some(({ type }) => type === "SUB_WORKFLOW"),
+      ),
 
-  "a Conductor without an index keeps no logs": ({ path, conductor }) =>
-    (path.join(".") === "answer.readStatus" && conductor === 204) ||
-    (path.join(".") === "answer.logs" && listOf(conductor).length === 0),
+  "a DO_WHILE fails with an optional script": (move) =>
+    tasksOf(move.after).some(
+      (task) =>
+        hasFailed(task) &&
+        move.outline.positions.get(task.reference)?.task["optional"] === true &&
+        containersOf(move, task, "DO_WHILE").some(
+          ({ reference }) =>
+            entryOf(move.after, `${task.execution}:${reference}`).status === "FAILED",
+        ),
+    ),
 
-  "an object in a string is JSON, and not the text of a Java map": ({ conductor, baton }) => {
-    const bare = (text: unknown): string => textOf(text).replace(/[" ]/g, "").replaceAll("=", ":");
-    return /\{\w+=/.test(textOf(conductor)) && bare(conductor) === bare(baton);
-  },
+  "keepLastN leaves the branches of dynamic forks behind": ({ outline, after }) =>
+    tasksOf(after).some(
+      ({ reference, execution, fields }) =>
+        !outline.positions.has(reference) &&
+        !tasksOf(after, execution).some(
+          (fork) =>
+            fork.type === "FORK_JOIN_DYNAMIC" && fork.fields["iteration"] === fields["iteration"],
+        ),
+    ),
+
+  "recovery in a child resumes a parent that is paused": ({ action, before, after }) =>
+    isRecovery(action) &&
+    executionsOf(before).some(
+      ({ key, status }) => status === "PAUSED" && entryOf(after, key).status === "RUNNING",
+    ),
 };
-
-const SCRIPT_ERRORS = "the errors of scripts and HTTP calls have other words";
-const SCRIPTS = new Set(["INLINE", "LAMBDA", "JSON_JQ_TRANSFORM", "HTTP"]);
 
 /** @returns the reason, if Conductor has a bug in this move */
 export function listedBug(move: Move): string | undefined {
   return Object.entries(BUGS).find(([, applies]) => applies(move))?.[0];
 }
 
-/**
- * @param errors of the scripts so far, on both servers
- * @returns the reason, if the values may differ
- */
-export function listedValue(
-  mismatch: Mismatch,
-  errors: ReadonlySet<string>,
-  { state, wasRerun }: Omit<Situation, "task">,
-): string | undefined {
-  // An error is repeated in outputs, and within the reasons of workflows and of their parents.
-  const masked = (text: string): string =>
-    [...errors]
-      .sort((one, other) => other.length - one.length)
-      .reduce((rest, error) => rest.replaceAll(error, "<error>"), text);
-  const { conductor, baton } = mismatch;
-  if (typeof conductor === "string" && typeof baton === "string") {
-    if (masked(conductor) === masked(baton)) return SCRIPT_ERRORS;
-  }
-  return Object.entries(VALUES).find(([, applies]) =>
-    applies(mismatch, { state, wasRerun, task: state[mismatch.path[0] ?? ""] ?? {} }),
-  )?.[0];
+/** @returns the reason, if a bug of Conductor explains a difference after this move */
+export function occasionalBug(move: Move): string | undefined {
+  return Object.entries(OCCASIONAL_BUGS).find(([, applies]) => applies(move))?.[0];
 }
 
-/** The texts with which scripts have failed. */
-export function scriptErrors(state: State): readonly string[] {
-  return tasksOf(state)
-    .filter(({ type }) => SCRIPTS.has(type))
-    .flatMap(({ fields }) => [
-      textOf(fields["reasonForIncompletion"]),
-      ...["error", "response"]
-        .map((name) => fieldsOf(fields["outputData"])[name])
-        .filter((text) => typeof text === "string"),
-    ])
-    .filter((text) => text !== "");
+export function isRecovery({ kind }: Action): boolean {
+  return kind === "retry" || kind === "rerun" || kind === "restart";
+}
+
+/** A JOIN that sees a cancelled task terminates its workflow, and is cancelled with it. */
+function endsByItself(state: State, { execution, fields }: TaskEntry): boolean {
+  const reason = textOf(entryOf(state, execution).fields["reasonForIncompletion"]);
+  return reason.includes(`${textOf(fields["taskId"])} failed with status`);
 }
 
 /** The task that a rerun starts from, unless the rerun is refused because the execution has not ended. */

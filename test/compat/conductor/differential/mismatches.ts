@@ -1,6 +1,6 @@
 /** Compares one step of two plays. */
 import { fieldsOf, isFields, listOf, textOf, type Fields } from "./json.ts";
-import type { Mismatch } from "./listed-differences.ts";
+import type { Mismatch } from "./listed-values.ts";
 import { isRacy } from "./races.ts";
 import type { Step } from "./recording.ts";
 

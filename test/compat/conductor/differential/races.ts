@@ -48,7 +48,11 @@ export function isOvertaken(move: Move): boolean {
 function isUpdateLost({ action, before, after }: Move): boolean {
   if (action.kind !== "update" && action.kind !== "updateByReference") return false;
   const status = action.kind === "update" ? action.result["status"] : action.status;
-  const task = taskOf(after, action.task);
+  const { execution, fields } = taskOf(after, action.task);
+  const isNamed = (one: TaskEntry): boolean =>
+    one.fields["referenceTaskName"] === fields["referenceTaskName"];
+  const latest = action.kind === "update" ? undefined : tasksOf(after, execution).findLast(isNamed);
+  const task = latest ?? taskOf(after, action.task);
   return (
     task.type === "WAIT" &&
     isOpen(task) &&

@@ -2,7 +2,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 
-import { listedBug, listedValue, scriptErrors, type Move } from "./listed-differences.ts";
+import { isRecovery, listedBug, occasionalBug, type Move } from "./listed-differences.ts";
+import { listedValue, scriptErrors } from "./listed-values.ts";
 import { differencesOf, type Difference } from "./mismatches.ts";
 import { outlineOf } from "./outline.ts";
 import { perform } from "./perform.ts";
@@ -54,11 +55,22 @@ export async function replay(
   let before: State = {};
   for (const [steps, step] of recording.entries()) {
     const { action } = step;
-    const reason = reasonToCut({ outline, action, before, after: step.state }, step);
+    const move = { outline, action, before, after: step.state };
+    const reason = reasonToCut(move, step);
     if (reason !== undefined) return { outcome: "cut", reason, steps, listed: [...listed] };
     const answer = await perform(session, scenario, before, action);
-    const wasRerun = recording.slice(0, steps + 1).some((one) => one.action.kind === "rerun");
-    const situation = { state: step.state, wasRerun };
+    const actions = recording.slice(0, steps + 1).map((one) => one.action);
+    const wasRerun = actions.some(({ kind }) => kind === "rerun");
+    const situation = {
+      action,
+      state: step.state,
+      wasRerun,
+      wasRetried: (key: string): boolean =>
+        recording
+          .slice(0, steps + 1)
+          .some(({ state }) => state[key]?.["retried"] === true && state[key]["executed"] === true),
+      wasRecovered: actions.some(isRecovery),
+    };
     const deadline = Date.now() + WAIT_MS_MAX;
     let movedAt = Date.now();
     let previous: State = {};
@@ -85,6 +97,8 @@ export async function replay(
         movedAt = Date.now();
       previous = state;
       if (readAt > Math.min(deadline, movedAt + stillMsMax)) {
+        const bug = occasionalBug(move);
+        if (bug !== undefined) return { outcome: "cut", reason: bug, steps, listed: [...listed] };
         return { outcome: "different", differences, state, steps, listed: [...listed] };
       }
       await sleep(pauseMs);

@@ -15,6 +15,8 @@ import { stepNumber } from "../domain/view-steps.ts";
 import { runRemove } from "../store/run-remove.ts";
 import {
   changeRun,
+  commandRuns,
+  type RunCommand,
   pauseRun,
   repairRun,
   requireStep,
@@ -125,11 +127,15 @@ export const RUN_CHANGES = {
         context.caller,
       ),
   }),
-  /** Gives a command to the interpreter of a run, which goes on if it has ended. @throws AppError change_refused */
+  /** Gives a command to the interpreter of a run, which goes on if it has ended. @param above for its ancestors, which get theirs first @throws AppError change_refused */
   runCommand: operation({
     ...CHANGES_RUN,
-    run: (context: WorkflowContext, runId: string, command: object) =>
-      apply(context, runId, repairRun, () => ({ kind: "commanded", command }), context.caller),
+    run: (
+      context: WorkflowContext,
+      runId: string,
+      command: object,
+      above: readonly RunCommand[] = [],
+    ) => apply(context, runId, commandRuns, [...above, { runId, command }], context.caller),
   }),
   /** Tells the interpreter of a live run of something from outside, as a signal does. @throws AppError run_finished, change_refused */
   runTell: operation({

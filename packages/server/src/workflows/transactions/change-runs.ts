@@ -82,11 +82,37 @@ export function repairRun(
   parts: RunParts,
   namespaceId: number,
   runId: string,
-  repairOf: (program: Program) => Repair | Command,
+  repairOf: (program: Program) => Repair,
   by?: Decider,
 ): Promise<Effects> {
   return database
     .transaction((tx) => repairIn(tx, parts, namespaceId, runId, repairOf, by))
+    .catch((error: unknown) => unlessRefused(error, runId));
+}
+
+export interface RunCommand {
+  readonly runId: string;
+  readonly command: object;
+}
+
+/** Gives commands to the interpreters of runs, in this order and in one transaction. @param runId is named in a refusal */
+export function commandRuns(
+  database: Database,
+  parts: RunParts,
+  namespaceId: number,
+  runId: string,
+  commands: readonly RunCommand[],
+  by?: Decider,
+): Promise<Effects> {
+  return database
+    .transaction(async (tx) => {
+      const effects: Effects[] = [];
+      for (const { runId: id, command } of commands)
+        effects.push(
+          await repairIn(tx, parts, namespaceId, id, () => ({ kind: "commanded", command }), by),
+        );
+      return mergeEffects(effects);
+    })
     .catch((error: unknown) => unlessRefused(error, runId));
 }
 

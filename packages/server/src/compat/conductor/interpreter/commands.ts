@@ -2,7 +2,7 @@
 import { RefusedChange, UnchangedRun } from "../../../workflows/domain/decision.ts";
 import type { Execution } from "./execution.ts";
 import { finish } from "./finish.ts";
-import { childReopened, reopen, rerun, restart, skipAhead } from "./repairs.ts";
+import { expectChild, reopen, rerun, restart, skipAhead } from "./repairs.ts";
 import type { Payload } from "./task-list.ts";
 import { hasEnded, type Status, type Task } from "./task.ts";
 
@@ -39,7 +39,7 @@ export type Command =
       readonly taskId: string | undefined;
       readonly taskInput: Payload | undefined;
     } & Start)
-  /** The child of the task has been rerun. */
+  /** The child of the task is rerun next, in the same transaction. */
   | ({ readonly kind: "follow"; readonly taskId: string } & Start);
 
 export function isCommand(command: object): command is Command {
@@ -84,7 +84,7 @@ export async function carryOut(execution: Execution, command: Command): Promise<
     case "follow":
       await reopen(execution);
       await replaceStart(execution, command);
-      return childReopened(execution, taskOf(execution, command.taskId), true);
+      return expectChild(execution, taskOf(execution, command.taskId));
   }
 }
 

@@ -253,6 +253,33 @@ describe("Conductor's executions", () => {
     );
   });
 
+  it("are rerun after a skip of a DO_WHILE", async () => {
+    const id = await door.start([once("p1"), loop("left_out", 2, [once("never")]), once("p2")]);
+    await door.call("PUT", `/workflow/${id}/skiptask/left_out`, {});
+    await work("-p1");
+
+    await rerun(id, "p1");
+
+    await work("p1", "p2");
+    await completed(id);
+  });
+
+  for (const optional of [false, true]) {
+    it(`have their new input when a child ends within its rerun, optional: ${optional}`, async () => {
+      const inner = [typed("NOOP", "nothing")];
+      const id = await door.start([child("quick", inner, { optional })], {
+        outputParameters: { n: "${workflow.input.n}" },
+      });
+      const [sub] = (await door.ended(id)).tasks;
+      const [task] = (await read(sub?.subWorkflowId ?? "")).tasks;
+      const request = { reRunFromTaskId: task?.taskId, workflowInput: { n: 2 } };
+
+      await door.call("POST", `/workflow/${id}/rerun`, request);
+
+      assert.deepEqual((await door.ended(id)).output, { n: 2 });
+    });
+  }
+
   it("are decided in turn by two servers, each of which remembers them", async () => {
     const id = await door.start([
       loop("loop", 6, [once("j", { inputParameters: { last: "${j.output.n}" } })]),

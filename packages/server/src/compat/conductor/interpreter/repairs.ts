@@ -22,6 +22,7 @@ import {
 } from "./task.ts";
 import { workEnded } from "./work.ts";
 
+const NOT_AWAITED = "The parent does not wait for this execution any more.";
 const NOTHING_TO_RETRY =
   "There are no retryable tasks! Use restart if you want to attempt entire workflow execution again.";
 
@@ -70,14 +71,15 @@ async function catchUp(execution: Execution): Promise<void> {
 }
 
 /** A child that had ended runs again. Its task waits for it, and what was cancelled because of it goes on. */
-export async function childReopened(
-  execution: Execution,
-  task: Task,
-  isForced: boolean,
-): Promise<void> {
-  if (task.isRetried === true || (task.isOptional === true && !isForced)) {
-    throw new RefusedChange("The parent does not wait for this execution any more.");
-  }
+export async function childReopened(execution: Execution, task: Task): Promise<void> {
+  if (task.isOptional === true && hasEnded(task)) throw new RefusedChange(NOT_AWAITED);
+  if (hasEnded(task)) await expectChild(execution, task);
+  await followChild(execution, task);
+}
+
+/** Prepares for {@link childReopened} in the same transaction, also if the task is optional. */
+export async function expectChild(execution: Execution, task: Task): Promise<void> {
+  if (task.isRetried === true) throw new RefusedChange(NOT_AWAITED);
   const failed = failedTasks(execution).filter((other) => other !== task);
   await reopen(execution);
   forgetFailures(execution);
@@ -90,7 +92,7 @@ export async function childReopened(
         endMs: undefined,
         isExecuted: false,
       });
-      await followChild(execution, other);
+      if (other !== task) await followChild(execution, other);
     } else if (
       other.type === "JOIN" ||
       (other.type === "DO_WHILE" && isInside(task.path, other.path))
@@ -273,10 +275,11 @@ function resume(execution: Execution, task: Task, changes: Partial<Task>): void 
 /** Lets an execution that has ended run again. It shows its last output until its next end. */
 export async function reopen(execution: Execution): Promise<void> {
   const { memo } = execution;
-  // That of any other end is kept already.
-  const output = memo.status === "COMPLETED" ? await outputOf(execution) : undefined;
-  if (typeof output === "object") keepOutput(execution, output);
+  const hadCompleted = memo.status === "COMPLETED";
   Object.assign(memo, { status: undefined, reason: undefined });
+  // That of any other end is kept already.
+  const output = hadCompleted ? await outputOf(execution) : undefined;
+  if (typeof output === "object") keepOutput(execution, output);
 }
 
 function forgetFailures({ memo }: Execution): void {

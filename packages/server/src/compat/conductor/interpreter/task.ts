@@ -134,8 +134,13 @@ export function isNamed(task: Task, reference: string): boolean {
   return task.reference === reference || shownReference(task) === reference;
 }
 
+/** Nothing is inside of a task that was skipped before its turn. */
 export function isInside(path: Path, outer: Path): boolean {
-  return path.length > outer.length && outer.every((part, depth) => path[depth] === part);
+  return (
+    outer.length > 0 &&
+    path.length > outer.length &&
+    outer.every((part, depth) => path[depth] === part)
+  );
 }
 
 /** The path of the task before or after one in its list. */

@@ -60,14 +60,15 @@ export async function rerun(
     taskInput,
     ...(above.length === 0 ? own : none),
   };
-  await operations.runCommand(first.runId, command);
   // The others go on with their child by themselves.
-  for (const { runId, task } of above) {
+  const told = above.toReversed().flatMap(({ runId, task }) => {
     const start = runId === id ? own : none;
     const follow: Command = { kind: "follow", taskId: entryTaskId(runId, task), ...start };
-    if (task.isOptional ?? start.input ?? start.correlationId)
-      await operations.runCommand(runId, follow);
-  }
+    return (task.isOptional ?? start.input ?? start.correlationId) === undefined
+      ? []
+      : [{ runId, command: follow }];
+  });
+  await operations.runCommand(first.runId, command, told);
 }
 
 /** A task, and the SUB_WORKFLOW tasks above it up to an execution. All their executions have ended. @throws AppError invalid_argument, change_refused */
@@ -117,6 +118,8 @@ export async function retry(operations: Operations, id: string, isInChild = fals
     throw new AppError("run_not_found", `Workflow is still running.  status=${status}`);
   }
   if (await hasJournal(operations, id)) {
+    if (status === "TIMED_OUT" && (await headsOf(operations, id)).length === 0)
+      throw new AppError("change_refused", "Workflow has not started yet", { runId: id });
     const failedId = isInChild ? await failedChild(operations, id) : id;
     return failedId === undefined ? undefined : operations.runRetry(failedId);
   }
