@@ -1,6 +1,6 @@
 /**
  * What Conductor's API costs, over HTTP as its SDKs call it: `node --conditions=source bench/src/conductor.ts`. It starts a Baton
- * server on an embedded PostgreSQL, or measures the server at `--url`, such as a real Conductor.
+ * server on an embedded PostgreSQL. With `--url`, it then gives the same work to that server, such as a real Conductor.
  */
 import { Agent, request } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -268,39 +268,48 @@ async function profile(house: OwnedHouse, pid: number): Promise<void> {
   }
 }
 
-const DATABASE = "conductor";
-await using stack = new AsyncDisposableStack();
-if (values.url === undefined) {
-  const house = stack.use(await openHouse({ hasStatements: values.statements }));
-  const databaseUrl = await house.createDatabase(DATABASE);
-  const server = stack.use(await startServer({ DATABASE_URL: databaseUrl }));
-  ({ origin } = server);
-  if (values.statements) {
-    await profile(house, server.pid);
-    await stack.disposeAsync();
-    process.exit();
-  }
-} else {
-  origin = values.url;
+/** @returns the figures of the server at `url`, by their headings */
+async function measure(url: string): Promise<ReadonlyMap<string, number>> {
+  origin = url;
+  const [tasks, slots] = [Number(values.tasks), Number(values.slots)];
+  const [samples, branches] = [Number(values.samples), Number(values.branches)];
+  await throughput(tasks / 2, slots);
+  const figures = new Map([
+    ["tasks a second by poll/batch and update-v2", await throughput(tasks, slots)],
+  ]);
+  const gap = await gaps(samples);
+  figures.set("update until the next task is at a waiting poll, p50, ms", percentile(gap, 50));
+  figures.set("the same, p99, ms", percentile(gap, 99));
+  figures.set(
+    "last of 10 branches until the task behind the JOIN, p50, ms",
+    percentile(await joins(samples), 50),
+  );
+  if (branches > 0)
+    figures.set(`dynamic fork of ${branches}, s`, await dynamicFork(branches, slots));
+  return figures.set("WAIT of 3 s, late by, ms", percentile(await lateness(3), 50));
 }
-const samples = Number(values.samples);
-const table = new Table({ head: ["what", "measured"] });
-const tell = (what: string, value: number, unit: string): void => {
-  table.push([what, `${value < 10 ? value.toFixed(1) : Math.round(value)} ${unit}`]);
-};
-await throughput(Number(values.tasks) / 10, Number(values.slots));
-const speed = await throughput(Number(values.tasks), Number(values.slots));
-tell("tasks by poll/batch and update-v2", speed, "a second");
-const gap = await gaps(samples);
-tell("update until the next task is at a waiting poll, p50", percentile(gap, 50), "ms");
-tell("the same, p99", percentile(gap, 99), "ms");
-tell(
-  "last of 10 branches until the task behind the JOIN, p50",
-  percentile(await joins(samples), 50),
-  "ms",
-);
-const wide = Number(values.branches);
-if (wide > 0) tell(`dynamic fork of ${wide}`, await dynamicFork(wide, Number(values.slots)), "s");
-tell("WAIT of 3 s, late by", percentile(await lateness(3), 50), "ms");
-console.log(table.toString());
+
+/** @returns no figures with `--statements` */
+async function measureBaton(): Promise<ReadonlyMap<string, number>> {
+  await using house = await openHouse({ hasStatements: values.statements });
+  await using server = await startServer({ DATABASE_URL: await house.createDatabase(DATABASE) });
+  if (!values.statements) return await measure(server.origin);
+  ({ origin } = server);
+  await profile(house, server.pid);
+  return new Map();
+}
+
+const DATABASE = "conductor";
+const baton = await measureBaton();
+if (baton.size > 0) {
+  const sides = [baton, ...(values.url === undefined ? [] : [await measure(values.url)])];
+  const table = new Table({
+    head: ["what", "Baton", ...(values.url === undefined ? [] : [values.url])],
+  });
+  for (const what of baton.keys()) {
+    const figures = sides.map((side) => side.get(what) ?? Number.NaN);
+    table.push([what, ...figures.map((value) => value.toFixed(value < 100 ? 1 : 0))]);
+  }
+  console.log(table.toString());
+}
 agent.destroy();

@@ -15,11 +15,11 @@ it("answers as Conductor did", { concurrency: 4 }, async (t) => {
     readRecorded().map(({ name, scenario, recording }) =>
       t.test(`in the scenario ${name}`, async () => {
         const verdict = await replay(baton, scenario, recording, { stillMsMax: 20_000 });
-        assert.notEqual(
-          verdict.outcome,
-          "different",
-          describeDifference({ recording, verdict }, 5),
-        );
+        const why =
+          verdict.outcome === "cut"
+            ? verdict.reason
+            : describeDifference({ recording, verdict }, 5);
+        assert.equal(verdict.outcome, "equal", why);
       }),
     ),
   );
