@@ -131,6 +131,34 @@ describe("baton import conductor", () => {
     ]);
   });
 
+  it("refuses in a dry run what the import refuses", async (t) => {
+    const folder = await mkdtemp(path.join(tmpdir(), "baton-import-"));
+    t.after(() => rm(folder, { recursive: true }));
+    const twins = ["one", "other"].map((description) => ({
+      ...WORKFLOW,
+      name: "twin",
+      description,
+    }));
+    const handler = { name: "idle", event: "conductor:a:b", actions: [{ action: "fail_task" }] };
+    const all = [{ name: "negative", retryCount: -1 }, ...twins, handler];
+    await writeFile(path.join(folder, "all.json"), JSON.stringify(all));
+
+    const [preview, real] = [
+      await run(t, "--dir", folder, "--dry-run"),
+      await run(t, "--dir", folder),
+    ];
+
+    const refused = ["task negative", "workflow twin", "workflow twin", "event handler idle"];
+    assert.deepEqual(
+      real.results,
+      refused.map((one) => `${one}: refused`),
+    );
+    assert.deepEqual(preview.results, real.results);
+    await writeFile(path.join(folder, "package.json"), '{"name": "mine", "version": "1.0.0"}');
+    const { stderr } = await runCli(t, ["import", "conductor", "--to", to, "--dir", folder]);
+    assert.match(stderr, /package\.json does not contain Conductor definitions/);
+  });
+
   it("says why a definition in a folder cannot be taken, and keeps what is there", async (t) => {
     const folder = await mkdtemp(path.join(tmpdir(), "baton-import-"));
     t.after(() => rm(folder, { recursive: true }));

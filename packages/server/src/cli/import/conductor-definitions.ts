@@ -34,6 +34,9 @@ export interface Definition {
 }
 
 const FILES_MAX = 10_000;
+/** Members that tell a task's definition from other JSON with a name, such as a `package.json`. */
+const OF_TASKS =
+  /^(?:owner|retry|rateLimit|backoff|concurrentExec|(?:in|out)put[KST])|[tT]imeout(?:Seconds|Policy)$/;
 
 /** All definitions of a running server. */
 export async function definitionsOfServer(server: ConductorApi): Promise<readonly Definition[]> {
@@ -100,7 +103,10 @@ function kindOf(body: Readonly<Record<string, unknown>>): DefinitionKind | undef
   if ("startWorkflowRequest" in body) return "schedule";
   if ("tasks" in body) return "workflow";
   if ("actions" in body && "event" in body) return "event handler";
-  return typeof body["name"] === "string" ? "task" : undefined;
+  const { name, description: _description, ...others } = body;
+  const members = Object.keys(others);
+  const isTask = members.length === 0 || members.some((member) => OF_TASKS.test(member));
+  return typeof name === "string" && isTask ? "task" : undefined;
 }
 
 export function nameOf({ name, wfName }: Definition["body"]): string {

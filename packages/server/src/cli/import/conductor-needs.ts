@@ -37,6 +37,7 @@ const PRIVATE_NAME = /^[^.]+$|\.(localhost|local|internal|svc|lan|corp|home|intr
 const PRIVATE_SETTING =
   "BATON_TASKS_ALLOWED_ADDRESSES, or BATON_TASKS_ALLOW_PRIVATE_ADDRESSES=true, on the servers";
 const KAFKA: Need = { kind: "kafka", message: "Set BATON_KAFKA_BROKERS on the servers." };
+const AGENT: Need = { kind: "unsupported", message: "Baton does not start agents." };
 const LISTENER: Need = {
   kind: "listener",
   message:
@@ -57,6 +58,9 @@ export function needsOf({ kind, body }: Definition, present: Present): readonly 
   const needs = [
     ...referenceNeeds(JSON.stringify(body), present),
     ...(kind === "event handler" ? queueNeeds(body["event"]) : []),
+    ...objects
+      .filter(({ action }) => kind === "event handler" && action === "start_agent")
+      .map(() => AGENT),
     ...(body["workflowStatusListenerEnabled"] === true ? [LISTENER] : []),
     ...started.flatMap((target) => workflowNeeds(target, present)),
     ...objects.filter(isTask).flatMap((task) => taskNeeds(task, present)),

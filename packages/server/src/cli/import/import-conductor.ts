@@ -45,6 +45,7 @@ const OWN_FIELDS: ReadonlySet<string> = new Set([
   ...["createTime", "updateTime", "updatedTime", "createdBy", "updatedBy", "ownerApp"],
   ...["nextRunTime", "paused", "pausedReason", "status"],
 ]);
+const AMBIGUOUS = "Several different definitions have this name and version. Keep one of them.";
 const PAUSED = {
   paused: true,
   pausedReason: "Imported. Resume it when the old server has stopped.",
@@ -63,6 +64,7 @@ export async function importDefinitions(
     const present = new Map(
       (Array.isArray(value) ? value : []).filter(isJsonObject).map((body) => [keyOf(body), body]),
     );
+    const twins = Map.groupBy(given, ({ body }) => keyOf(body));
     for (const definition of given) {
       const there = present.get(keyOf(definition.body));
       const whole = kind === "workflow" ? withTaskDefinitions(definition, definitions) : definition;
@@ -70,7 +72,13 @@ export async function importDefinitions(
         options.isDryRun
           ? check(target, whole)
           : save(target, definition, there !== undefined, options);
-      results.push([await importOne(definition, there, options, take), whole]);
+      const { name, body } = definition;
+      const isAmbiguous = twins.get(keyOf(body))?.some((twin) => !isSameJson(twin.body, body));
+      const saved: Saved =
+        isAmbiguous === true
+          ? { kind, name, version: versionOf(body), result: "refused", reason: AMBIGUOUS }
+          : await importOne(definition, there, options, take);
+      results.push([saved, whole]);
     }
   }
   const present = await presentAfter(
@@ -142,7 +150,7 @@ async function save(
   isThere: boolean,
   { isRunningSchedules }: ImportOptions,
 ): Promise<string | undefined> {
-  const pause = isRunningSchedules ? {} : PAUSED;
+  const pause = isRunningSchedules || body["paused"] === true ? {} : PAUSED;
   switch (kind) {
     case "task":
       return refusal(target.call("POST", PATHS[kind], [body]));
@@ -166,6 +174,7 @@ async function check(
 ): Promise<string | undefined> {
   switch (kind) {
     case "workflow":
+    case "event handler":
       return refusal(target.call("POST", `${PATHS[kind]}/validate`, body));
     case "schedule": {
       const { cronExpression: line } = body;
@@ -174,9 +183,11 @@ async function check(
       return refusal(target.call("GET", `/scheduler/nextFewSchedules?${query}`));
     }
     case "task":
-      return checkWorkName("name", name)?.message;
+      return (
+        checkWorkName("name", name)?.message ??
+        refusal(target.call("POST", `${PATHS[kind]}/validate`, body))
+      );
     case "scheduled workflow":
-    case "event handler":
       return undefined;
   }
 }

@@ -237,6 +237,14 @@ export const CONDUCTOR_READS: readonly Call[] = [
   rest("GET /actuator/health"),
   withOwnKey("POST /api/token", (keySecret) => ({ keyId: "any", keySecret })),
   api("POST /metadata/workflow/validate", { body: WAITING }),
+  api("POST /metadata/taskdefs/validate", { body: { name: "checked" } }),
+  api("POST /event/validate", {
+    body: {
+      name: "checked",
+      event: "conductor:a:b",
+      actions: [{ action: "fail_task", fail_task: {} }],
+    },
+  }),
   api("GET /metadata/workflow/{name}", named("waiting")),
   api("GET /metadata/workflow/{name}/versions", named("waiting")),
   api("GET /metadata/taskdefs/{name}", named("defined")),

@@ -31,6 +31,10 @@ export function eventRoutes(app: HttpApp): void {
     await put(operations, handler);
     return reply.send();
   });
+  app.post("/event/validate", hide, async ({ body }, reply) => {
+    read(EventHandler, body);
+    return reply.send();
+  });
   app.put("/event", hide, async ({ operations, body }, reply) => {
     const handler = read(EventHandler, body);
     if ((await find(operations, handler.name)) === undefined) throw notFound(handler.name);

@@ -117,6 +117,10 @@ export function metadataRoutes(app: HttpApp): void {
     for (const task of tasks) await operations.taskPut(task);
     return reply.send();
   });
+  app.post("/metadata/taskdefs/validate", hide, async ({ body }, reply) => {
+    toTask(body, {});
+    return reply.send();
+  });
   app.put("/metadata/taskdefs", hide, async ({ operations, body }, reply) => {
     const before = await requireOrigin(operations, read(Named, body).name);
     const createTime = "createTime" in before ? before.createTime : 0;
