@@ -64,6 +64,51 @@ describe("event handlers of Conductor", () => {
     await until(async () => (await started("c-7")).results[0]?.status === "COMPLETED");
   });
 
+  const handle = (event: string, actions: readonly object[], more: object = {}) =>
+    door.json("POST", "/event", { name: event, event, active: true, actions, ...more });
+
+  for (const [where, own, domain] of [
+    ["the handler", { taskToDomain: { ship: "own" } }, "own"],
+    ["the event", {}, "inherited"],
+  ] as const) {
+    it(`starts a workflow in the domains of ${where}`, async () => {
+      const [event, correlationId] = [`conductor:ship:${domain}`, domain];
+      const start_workflow = { name: "react", correlationId, ...own };
+      await handle(event, [{ action: "start_workflow", start_workflow }]);
+
+      await publish(event, { taskToDomain: { ship: "inherited" } });
+
+      const id = (await started(correlationId)).results[0]?.workflowId;
+      const expected = { event, taskToDomain: { ship: domain } };
+      assert.partialDeepStrictEqual(await door.json("GET", `/workflow/${id}`), expected);
+    });
+  }
+
+  it("fails a task by its reference, from JSON in a string, after actions that cannot be done", async () => {
+    const [event, workflowId] = ["conductor:bank:refused", await door.start([HUMAN])];
+    const fail_task = { workflowId, taskRefName: "ask", reasonForIncompletion: "${body.why}" };
+    const actions = [
+      { action: "start_workflow", start_workflow: { name: "missing" } },
+      { action: "update_workflow_variables", update_workflow_variables: { workflowId } },
+      {
+        action: "fail_task",
+        fail_task: { ...fail_task, output: { n: 1 } },
+        expandInlineJSON: true,
+      },
+    ];
+    await handle(event, actions, { evaluatorType: "value-param", condition: "isFinal" });
+
+    await publish(event, { body: '{"why": "too early"}', isFinal: false });
+    const jobId = await publish(event, { body: '{"why": "no funds"}', isFinal: true });
+
+    const [task] = (await door.ended(workflowId)).tasks;
+    assert.partialDeepStrictEqual(task, {
+      ...{ status: "FAILED", reasonForIncompletion: "no funds" },
+      outputData: { n: 1, workflowId, taskRefName: "ask", "conductor.event.name": event },
+    });
+    assert.equal((await door.operations.logList({ jobId })).items.length, 2);
+  });
+
   it("hears of EVENT tasks", async () => {
     await door.json("POST", "/event", {
       ...{ name: "hear", event: "conductor:shop:sold", active: true },

@@ -3,7 +3,6 @@
  * database or a server is unreachable. Each server runs these jobs itself.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { z } from "zod";
 
 import type { Entrance } from "../../app/entrance.ts";
 import type { Operations } from "../../app/operations.ts";
@@ -15,15 +14,12 @@ import type { JobDelivery } from "../../engine/dispatch/workers/worker-session.t
 import { STATUS_TASK } from "../../engine/domain/check-spec.ts";
 import { EVENT_TASK, SYSTEM_QUEUE } from "../../engine/domain/new-job.ts";
 import type { ReportedOutcome } from "../../engine/domain/outcome.ts";
-import { fillAction, type EventAction, type EventHandler } from "./domain/event-handler.ts";
 import { KafkaPublish, StatusChange } from "./domain/published.ts";
+import { Event, followHandler } from "./events/follow-handler.ts";
 import { executionOf, Publisher } from "./events/publisher.ts";
 import { PolledWorkers } from "./polled-workers.ts";
 import { handlersOf } from "./routes/events.ts";
-import { startExecution } from "./routes/executions.ts";
 import { FailedRun, startFailureWorkflow } from "./routes/failed-execution.ts";
-import { terminate } from "./routes/recovery.ts";
-import { update, updateByReference } from "./routes/task-updates.ts";
 
 export interface EventWorkerOptions {
   readonly entrance: Pick<Entrance, "enterAs">;
@@ -38,10 +34,6 @@ const CALLER: Caller = { name: "event handlers", permissions: "all" };
 const EVENTS_AT_ONCE = 100;
 const POLL_MS = 50_000;
 const RETRY_MS = 1_000;
-const CONDITION_MS_MAX = 30_000;
-
-const Event = z.looseObject({ event_produced: z.string() });
-type Event = z.infer<typeof Event>;
 
 export class EventWorker {
   readonly #options: EventWorkerOptions;
@@ -122,8 +114,9 @@ export class EventWorker {
           };
           await this.#publisher.event(sink, message);
         } else {
+          const handling = { operations, workers: this.#workers, event, eventId: job.id, log };
           for (const handler of await handlersOf(operations, sink))
-            if (handler.active) await this.#follow(operations, job.id, handler, event, log);
+            if (handler.active) await followHandler(handling, handler);
         }
       }
     } catch (error) {
@@ -151,107 +144,10 @@ export class EventWorker {
     this.#reading = starting.catch(() => undefined);
     return starting;
   }
-
-  /** What a handler cannot do stands in the log of the event's job: the other handlers go on, as in Conductor. */
-  async #follow(
-    operations: Operations,
-    eventId: string,
-    { name, condition, actions }: EventHandler,
-    event: Event,
-    log: (message: string) => Promise<void>,
-  ): Promise<void> {
-    try {
-      const conditionId = `${eventId}_${name}_condition`;
-      if (condition && !(await isTrue(operations, conditionId, condition, event))) return;
-      for (const [index, action] of actions.entries()) {
-        const filled = fillAction(action, event);
-        if (filled.kind === "problem") throw new AppError("invalid_argument", filled.problem);
-        // An event that is handled again starts nothing twice.
-        const id = `${eventId}_${name}_${index}`;
-        await this.#act(operations, filled.action, id, event);
-      }
-    } catch (error) {
-      if (!(error instanceof AppError) || ERRORS[error.code].isRetryable) throw error;
-      await log(`Event handler ${name}: ${error.message}`);
-    }
-  }
-
-  async #act(operations: Operations, action: EventAction, id: string, event: Event): Promise<void> {
-    const { start_workflow: start, terminate_workflow: end } = action;
-    switch (action.action) {
-      case "start_workflow":
-        await startExecution(operations, {
-          ...start,
-          input: {
-            ...start?.input,
-            "conductor.event.messageId": id,
-            "conductor.event.name": event.event_produced,
-          },
-          idempotencyKey: id,
-          idempotencyStrategy: "RETURN_EXISTING",
-        });
-        return;
-      case "complete_task":
-      case "fail_task": {
-        const isDone = action.action === "complete_task";
-        const task = isDone ? action.complete_task : action.fail_task;
-        const status = isDone ? "COMPLETED" : "FAILED";
-        const { taskId, workflowId, taskRefName: reference, output } = task ?? {};
-        if (taskId) {
-          const { reasonForIncompletion } = task ?? {};
-          const result = { taskId, status, outputData: output, reasonForIncompletion } as const;
-          return update(operations, this.#workers, result);
-        }
-        if (!workflowId || !reference) {
-          const message = "names neither a taskId nor a workflowId and a taskRefName";
-          throw new AppError("invalid_argument", `${action.action} ${message}.`);
-        }
-        const place = { workflowId, reference, status } as const;
-        await updateByReference(operations, this.#workers, place, output ?? {});
-        return;
-      }
-      case "terminate_workflow":
-        await terminate(operations, end?.workflowId ?? "", end?.terminationReason ?? undefined);
-    }
-  }
 }
 
 /** Jobs with one key run in turn: the status changes of an execution. */
 function orderKey({ id, lane, input }: JobDelivery): string {
   const change = lane.task === STATUS_TASK && StatusChange.safeParse(readJson(input)).data;
   return change ? executionOf(change) : id;
-}
-
-/** Conditions are JavaScript, which runs where all scripts run. */
-async function isTrue(
-  operations: Operations,
-  id: string,
-  condition: string,
-  event: Event,
-): Promise<boolean> {
-  const input = { code: `const $ = input; ${condition}`, input: event };
-  // The worker for scripts starts with the first event of a namespace.
-  const known = await operations.taskList();
-  if (!known.some(({ name }) => name === "script")) {
-    throw new AppError("unavailable", "No worker has the task script yet.");
-  }
-  // When it takes long, the next try waits for the same job.
-  const options = { queue: SYSTEM_QUEUE, maxAttempts: 1, idempotencyKey: id };
-  const [submitted] = await operations.submit([
-    { task: "script", input: JSON.stringify(input), ...options },
-  ]);
-  if (submitted === undefined) throw new Error("submit answered one job with no result");
-  const late = AbortSignal.timeout(CONDITION_MS_MAX);
-  try {
-    for await (const job of operations.watchJob(submitted.jobId, late)) {
-      if (job.state === "succeeded") return job.result === "true";
-      if (job.state === "dead" || job.state === "cancelled") {
-        const message = `the condition failed: ${job.error?.message ?? job.state}`;
-        throw new AppError("invalid_argument", message);
-      }
-    }
-  } catch (error) {
-    if (!late.aborted) throw error;
-  }
-  throw new AppError("unavailable", "The condition still waits for its worker.");
 }

@@ -15,6 +15,8 @@ export type RunRequest = RunTarget & {
   readonly tags?: readonly string[] | undefined;
   /** A second call with the same key and the same request gives the first run. */
   readonly idempotencyKey?: string | undefined;
+  /** Takes the key from an earlier run that has ended. */
+  readonly isKeyFreedAtEnd?: boolean | undefined;
   /** At most `count` runs with this key run at the same time. */
   readonly limit?: { readonly key: string; readonly count: number } | undefined;
   /** What happens beyond the limit. Default: `wait`. */

@@ -207,6 +207,7 @@ function keyedRun(
             ]),
           ),
           keepMs: context.idempotencyMs,
+          isFreedAtEnd: request.isKeyFreedAtEnd === true,
         };
   return { start, keys: { idempotency, whenFull } };
 }

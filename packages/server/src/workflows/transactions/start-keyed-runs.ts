@@ -4,17 +4,26 @@ import type { Database } from "../../db/db.ts";
 import { requireReplicated } from "../../db/replication.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import type { WhenFull } from "../../engine/domain/when-full.ts";
-import { idempotencyClaim, idempotencyHeld } from "../../engine/store/jobs/job-enqueue.ts";
+import {
+  idempotencyClaim,
+  idempotencyHeld,
+  idempotencyRelease,
+} from "../../engine/store/jobs/job-enqueue.ts";
 import { receiptInsert } from "../../engine/store/jobs/receipt.ts";
 import type { Effects } from "../../engine/transactions/effects.ts";
 import type { StartedRun } from "../domain/run-view.ts";
-import { runsPresent } from "../store/run.ts";
+import { runOutcome, runsPresent } from "../store/run.ts";
 import type { RunParts, RunStart } from "./run-parts.ts";
 import { startLimitedRuns } from "./start-limited-runs.ts";
 
 export interface RunKeys {
   readonly idempotency:
-    | { readonly key: string; readonly fingerprint: string; readonly keepMs: number }
+    | {
+        readonly key: string;
+        readonly fingerprint: string;
+        readonly keepMs: number;
+        readonly isFreedAtEnd: boolean;
+      }
     | undefined;
   /** What happens when as many runs as allowed have the limit key. `replace` cancels them. */
   readonly whenFull: WhenFull;
@@ -98,9 +107,16 @@ async function holdersOf(
     (await idempotencyHeld(tx, namespaceId, keys)).map((holder) => [holder.key, holder]),
   );
   const holders = new Map<string, string>();
-  for (const { key, given, jobId, fingerprint } of claims) {
+  for (const claim of claims) {
+    const { key, given, jobId, fingerprint, isFreedAtEnd } = claim;
     const holder = held.get(key);
     if (holder === undefined || holder.job_id === jobId) continue;
+    // The failed claim has locked the key, so one caller at a time takes it.
+    if (isFreedAtEnd && (await runOutcome(tx, namespaceId, holder.job_id)) !== "running") {
+      await idempotencyRelease(tx, namespaceId, [{ key, jobId: holder.job_id }]);
+      await idempotencyClaim(tx, namespaceId, [claim], first.keepMs);
+      continue;
+    }
     if (holder.fingerprint !== fingerprint) throw conflictOf(given, holder.job_id);
     holders.set(jobId, holder.job_id);
   }

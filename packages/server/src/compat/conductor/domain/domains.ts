@@ -7,7 +7,7 @@ import { looseText } from "./references.ts";
 
 /** The queue of one domain of a list. */
 export function queueOf(domain: string): string {
-  return domain.trim() === "NO_DOMAIN" ? DEFAULT_QUEUE : domain.trim();
+  return ["", "NO_DOMAIN"].includes(domain.trim()) ? DEFAULT_QUEUE : domain.trim();
 }
 
 /** For a step that starts a workflow. Who will poll is not known yet, so the last of several domains counts. */

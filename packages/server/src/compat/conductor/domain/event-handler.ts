@@ -1,13 +1,16 @@
 /** What Conductor does when an event comes: conditions, and actions whose texts refer to the event's payload. */
 import { z } from "zod";
 
-import { canonicalJson, isJsonNumber } from "../../../base/json/exact-json.ts";
+import { canonicalJson, isJsonNumber, isJsonObject } from "../../../base/json/exact-json.ts";
 import { option, Payload } from "./json-schemas.ts";
 import { resolveParameters } from "./parameters.ts";
+import { parseJson } from "./system-output.ts";
 
 /** What a payload fills in may be a number. */
 const text = z.union([z.string(), z.custom(isJsonNumber).transform(canonicalJson)]).nullish();
 const values = Payload.nullish();
+
+export const Domains = z.record(z.string(), z.string());
 
 const TaskEnd = z.object({
   workflowId: text,
@@ -21,6 +24,7 @@ export const EventAction = z
   .object({
     action: z.enum([
       ...["start_workflow", "complete_task", "fail_task", "terminate_workflow"],
+      ...["update_workflow_variables", "start_agent"],
     ] as const),
     start_workflow: z
       .object({
@@ -28,11 +32,15 @@ export const EventAction = z
         version: option(z.int32()).nullish(),
         correlationId: text,
         input: values,
+        taskToDomain: Domains.nullish(),
       })
       .nullish(),
     complete_task: TaskEnd.nullish(),
     fail_task: TaskEnd.nullish(),
     terminate_workflow: z.object({ workflowId: text, terminationReason: text }).nullish(),
+    // Accepted, and never carried out.
+    update_workflow_variables: values,
+    start_agent: values,
     expandInlineJSON: z.boolean().default(false),
   })
   .refine((action) => action[action.action], "needs the object that its action names");
@@ -57,8 +65,22 @@ export type FilledAction =
 
 /** An action with what its texts name in the payload. What is missing there is null. */
 export function fillAction(action: EventAction, payload: object): FilledAction {
-  const parsed = EventAction.safeParse(resolveParameters(action, new Map(Object.entries(payload))));
+  const members = Object.entries(action.expandInlineJSON ? expanded(payload) : payload);
+  const parsed = EventAction.safeParse(resolveParameters(action, new Map(members)));
   if (parsed.success) return { kind: "action", action: parsed.data };
   const [issue] = parsed.error.issues;
   return { kind: "problem", problem: `${issue?.path.join(".")}: ${issue?.message}` };
+}
+
+/** An object whose members that are JSON in a string are read, at any depth. Strings in lists stay. */
+export function expanded(payload: object): object {
+  const inner = (value: unknown): unknown => {
+    if (Array.isArray(value)) return value.map(inner);
+    return isJsonObject(value) ? expanded(value) : value;
+  };
+  const member = (value: unknown): unknown =>
+    typeof value === "string" && /^\s*[[{]/.test(value)
+      ? (parseJson(value) ?? value)
+      : inner(value);
+  return Object.fromEntries(Object.entries(payload).map(([name, value]) => [name, member(value)]));
 }

@@ -73,6 +73,8 @@ export const TestRequest: z.ZodType<TestRequest> = z.lazy(() =>
 /** What an execution gets at its start besides its input. */
 export interface Given {
   readonly taskToDomain?: Readonly<Record<string, string>> | undefined;
+  /** The event whose handler has started it. */
+  readonly event?: string | undefined;
   readonly parentTaskId?: string | undefined;
   readonly seal?: string | undefined;
   readonly test?: TestRequest | undefined;

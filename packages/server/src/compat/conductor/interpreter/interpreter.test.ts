@@ -280,6 +280,28 @@ describe("Conductor's executions", () => {
     });
   }
 
+  it("start once among many calls with FAIL_ON_RUNNING, and again after their end", async () => {
+    const key = { idempotencyKey: "nightly", idempotencyStrategy: "FAIL_ON_RUNNING" };
+    const request = { name: "keyed", workflowDef: { name: "keyed", tasks: [once("r")] }, ...key };
+    const ids = new Set<string>();
+
+    for (const n of [1, 1, 2]) {
+      const starts = [door, other, door, other].map((server) =>
+        server.call("POST", "/workflow", { ...request, input: { n } }),
+      );
+      const answers = (await Promise.all(starts)).toSorted((a, b) => a.status - b.status);
+      assert.deepEqual(
+        answers.map(({ status }) => status),
+        [200, 409, 409, 409],
+      );
+      ids.add(answers[0]?.text ?? "");
+      await work("r");
+      await completed(answers[0]?.text ?? "");
+    }
+
+    assert.equal(ids.size, 3);
+  });
+
   it("are decided in turn by two servers, each of which remembers them", async () => {
     const id = await door.start([
       loop("loop", 6, [once("j", { inputParameters: { last: "${j.output.n}" } })]),

@@ -108,6 +108,7 @@ export async function showExecution(
     output: plain(shown.output),
     correlationId: shown.correlationId,
     reasonForIncompletion: shown.reason,
+    event: shown.given.event,
     taskToDomain: shown.taskToDomain,
     failedReferenceTaskNames: memo.failedReferences ?? [],
     workflowDefinition: shownWorkflow(shown.tasks.workflow, shown.taskDefs),

@@ -154,7 +154,7 @@ export function executionRoutes(app: HttpApp, workers: PolledWorkers): void {
 /** @returns the id of the execution */
 export async function startExecution(
   operations: Operations,
-  request: StartRequest & Pick<RunRequest, "depth"> & Pick<Given, "test">,
+  request: StartRequest & Pick<RunRequest, "depth"> & Pick<Given, "test" | "event">,
 ): Promise<string> {
   const { correlationId, taskToDomain, idempotencyKey, idempotencyStrategy } = request;
   const priority = request.priority ?? 0;
@@ -169,15 +169,12 @@ export async function startExecution(
     input: JSON.stringify({ ...inputTemplate, ...request.input }),
     ...(typeof correlationId === "string" && { correlationId }),
     depth: request.depth,
-    given: { ...(queues.length > 0 && { taskToDomain }), test: request.test },
+    given: { ...(queues.length > 0 && { taskToDomain }), test: request.test, event: request.event },
     ...(Object.keys(jobDefaults).length > 0 && { jobDefaults }),
     ...(typeof idempotencyKey === "string" && idempotencyKey !== "" && { idempotencyKey }),
+    isKeyFreedAtEnd: idempotencyStrategy === "FAIL_ON_RUNNING",
   });
   if (!isDuplicate || idempotencyStrategy === "RETURN_EXISTING") return runId;
-  if (idempotencyStrategy === "FAIL_ON_RUNNING") {
-    const { state } = await operations.runGet(runId);
-    if (state !== "running") return runId;
-  }
   const message = `Workflow ${runId} was started with the idempotency key ${idempotencyKey}.`;
   throw new AppError("idempotency_conflict", message, { runId });
 }

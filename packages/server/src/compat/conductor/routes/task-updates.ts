@@ -285,12 +285,7 @@ export async function updateByReference(
   body: unknown,
   workerId?: string,
 ): Promise<string | undefined> {
-  const taskId =
-    (await taskOfStep(operations, workflowId, reference)) ??
-    // Those of loops and dynamic forks have names that no step has.
-    (await readTasks(operations, workflowId)).find(
-      (task) => task.referenceTaskName === reference && task.endTime === 0,
-    )?.taskId;
+  const taskId = await taskIdOf(operations, workflowId, reference);
   if (taskId === undefined) return undefined;
   await update(
     operations,
@@ -299,6 +294,21 @@ export async function updateByReference(
     true,
   );
   return taskId;
+}
+
+/** @returns undefined when no task of that name waits or runs */
+export async function taskIdOf(
+  operations: Operations,
+  workflowId: string,
+  reference: string,
+): Promise<string | undefined> {
+  return (
+    (await taskOfStep(operations, workflowId, reference)) ??
+    // Those of loops and dynamic forks have names that no step has.
+    (await readTasks(operations, workflowId)).find(
+      (task) => task.referenceTaskName === reference && task.endTime === 0,
+    )?.taskId
+  );
 }
 
 /** The id of the task that a step runs now. */
