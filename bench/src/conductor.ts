@@ -1,6 +1,7 @@
 /**
  * What Conductor's API costs, over HTTP as its SDKs call it: `node --conditions=source bench/src/conductor.ts`. It starts a Baton
  * server on an embedded PostgreSQL. With `--url`, it then gives the same work to that server, such as a real Conductor.
+ * Start that one when it is asked for: an idle Conductor takes processor time from Baton.
  */
 import { Agent, request } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -271,6 +272,8 @@ async function profile(house: OwnedHouse, pid: number): Promise<void> {
 /** @returns the figures of the server at `url`, by their headings */
 async function measure(url: string): Promise<ReadonlyMap<string, number>> {
   origin = url;
+  console.error(`Measuring ${url} as soon as it answers.`);
+  while (!(await call("GET", "/metadata/taskdefs").catch(() => ""))) await sleep(1_000);
   const [tasks, slots] = [Number(values.tasks), Number(values.slots)];
   const [samples, branches] = [Number(values.samples), Number(values.branches)];
   await throughput(tasks / 2, slots);

@@ -193,7 +193,7 @@ const OCCASIONAL_BUGS: Readonly<Record<string, (move: Move) => boolean>> = {
           ) &&
           (("execution" in action && action.execution === key) ||
             !isDeepStrictEqual(tasksOf(before, key), tasksOf(after, key)) ||
-            ("task" in action && action.task?.startsWith(`${key}:`) === true)),
+            ("task" in action && action.task?.startsWith(`${key}:`))),
       ),
 
   "a child that its parent no longer waits for overwrites the task that has ended": ({
@@ -270,7 +270,9 @@ const OCCASIONAL_BUGS: Readonly<Record<string, (move: Move) => boolean>> = {
       executionsOf(before).some(
         ({ key }) =>
           `${key}/`.startsWith(`${action.execution}/`) &&
-          tasksOf(before, key).find(hasFailed)?.fields["retried"] === true &&
+          tasksOf(before, key).find((task) => hasFailed(task) && task.type !== "DO_WHILE")?.fields[
+            "retried"
+          ] === true &&
           tasksOf(before, key).some(({ type }) => type === "SUB_WORKFLOW"),
       ),
 
