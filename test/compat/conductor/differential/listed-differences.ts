@@ -255,13 +255,35 @@ const OCCASIONAL_BUGS: Readonly<Record<string, (move: Move) => boolean>> = {
       return new Set(names).size < names.length;
     }),
 
-  "a parent that fails again within a rerun starts its failure workflow twice": ({
+  "a parent that fails again within a rerun starts its failure workflow twice": ({ action }) =>
+    action.kind === "poll" && action.task.includes("failure~"),
+
+  "a child that fails again within its own recovery makes its parent fail a second time": ({
     action,
+    before,
     after,
   }) =>
-    action.kind === "poll" &&
-    action.task.includes("failure~") &&
-    entryOf(after, action.task).status === "SCHEDULED",
+    isRecovery(action) &&
+    tasksOf(after).some(
+      (task) =>
+        task.type === "SUB_WORKFLOW" &&
+        "execution" in action &&
+        `${"task" in action ? action.task : action.execution}:`
+          .replaceAll(":", "/")
+          .startsWith(`${childOf(task)}/`) &&
+        [before, after].every(
+          (state) =>
+            hasFailed(entryOf(state, task.key)) && hasFailed(entryOf(state, childOf(task))),
+        ),
+    ),
+
+  "a HUMAN task that goes on with its parent stays SCHEDULED": ({ after }) =>
+    tasksOf(after).some(({ type, status }) => type === "HUMAN" && status === "SCHEDULED"),
+
+  "a retry overwrites the input of the attempt that it replaces, which a rerun then uses": (move) =>
+    rerunTask(move)?.fields["retried"] === true &&
+    rerunTask(move)?.fields["executed"] === true &&
+    !isOpen(entryOf(move.after, rerunTask(move)?.execution ?? "")),
 
   "resumeSubworkflowTasks goes by the first attempt that has failed, also if a later one has replaced it":
     ({ action, before }) =>

@@ -105,6 +105,38 @@ const VALUES: Readonly<Record<string, (mismatch: Mismatch, situation: Situation)
     path.slice(1).join(".") === `outputData.${String(task["iteration"])}` &&
     baton === undefined,
 
+  "with keepLastN, a DO_WHILE that is cancelled still shows the iteration before": (
+    { path, conductor },
+    { state, task },
+  ) =>
+    task["workflowTask"] === "DO_WHILE" &&
+    task["status"] === "CANCELED" &&
+    conductor === undefined &&
+    path.slice(1).join(".") === `outputData.${Number(task["iteration"]) - 1}` &&
+    tasksOf(state).every(({ fields }) => String(fields["iteration"]) !== path[2]),
+
+  "a DO_WHILE that has failed also shows the tasks after the failed one": (
+    { path, conductor },
+    { task },
+  ) =>
+    task["workflowTask"] === "DO_WHILE" &&
+    task["status"] === "FAILED" &&
+    path[1] === "outputData" &&
+    path.length === 4 &&
+    conductor === undefined,
+
+  "a JOIN counts no retries": ({ path, baton }, { task }) =>
+    task["workflowTask"] === "JOIN" && path[1] === "retryCount" && baton === 0,
+
+  "a task that is cancelled in the decision that schedules it has no responseTimeoutSeconds": (
+    { path, baton },
+    { task },
+  ) =>
+    task["status"] === "CANCELED" &&
+    task["pollCount"] === 0 &&
+    path[1] === "responseTimeoutSeconds" &&
+    baton === 0,
+
   "after a recovery, a JOIN or DO_WHILE has the present outputs of its tasks": (
     { path },
     { task, wasRecovered },
@@ -144,14 +176,14 @@ const VALUES: Readonly<Record<string, (mismatch: Mismatch, situation: Situation)
       path.length === 3 &&
       (conductor === undefined ? task["status"] === "FAILED" : wasRecovered)) ||
     tasksOf(state).some(
-      ({ fields, status, execution }) =>
+      ({ fields, status }) =>
         path.slice(2).includes(textOf(fields["referenceTaskName"])) &&
         path.some((name) => /^(?:out|in)put/.test(name)) &&
         (status !== "COMPLETED" ||
           fields["taskType"] === "TERMINATE" ||
           Object.keys(fieldsOf(fields["outputData"])).length === 0 ||
           // The output of its earlier end.
-          (path[0] === execution && isOpen(entryOf(state, execution)))),
+          (path[1] === "output" && isOpen(entryOf(state, path[0] ?? "")))),
     ),
 
   "a skipped task names its workflow and its definition": ({ path }, { task }) =>
@@ -161,11 +193,14 @@ const VALUES: Readonly<Record<string, (mismatch: Mismatch, situation: Situation)
   "an attempt keeps its input when it is retried by hand": ({ path }, { wasRetried }) =>
     path[1] === "inputData" && wasRetried(path[0] ?? ""),
 
-  "the input of a SUB_WORKFLOW stays without its child's inputTemplate": ({
-    path,
-    conductor,
-    baton,
-  }) => path.includes("workflowInput") && conductor === "of template" && baton === undefined,
+  "the input of a SUB_WORKFLOW stays without its child's inputTemplate": (
+    { path, conductor, baton },
+    { state, task },
+  ) => {
+    const child = fieldsOf(state[textOf(task["subWorkflowId"]).slice(1, -1)]?.["input"]);
+    const isOfChild = conductor === "of template" || conductor === child[path.at(-1) ?? ""];
+    return path.includes("workflowInput") && isOfChild && baton === undefined;
+  },
 
   "CPEWF_TASK_ID is filled in for every type of task": ({ conductor, baton }, { task }) =>
     // In Conductor, a later task has filled in its own.

@@ -113,6 +113,13 @@ export interface Ending {
   readonly by?: number | undefined;
 }
 
+export interface ChildEnd {
+  readonly state: "succeeded" | "dead" | "cancelled";
+  /** JSON text. */
+  readonly result?: string | undefined;
+  readonly error?: JobError | undefined;
+}
+
 /** An operator's command that resets or continues steps. */
 export type Repair =
   | { readonly kind: "retried" }
@@ -122,6 +129,8 @@ export type Repair =
       readonly step: number;
       readonly branch?: number | undefined;
       readonly childId?: string;
+      /** That run has failed again at once. Only an interpreter takes note. */
+      readonly failure?: ChildEnd;
     }
   | { readonly kind: "rerun"; readonly step: number; readonly input?: unknown }
   | { readonly kind: "skipped"; readonly step: number };

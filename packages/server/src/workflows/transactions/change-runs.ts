@@ -26,6 +26,7 @@ import * as store from "../store/run.ts";
 import { timerDeleteTimeouts } from "../store/timer.ts";
 import { workflowFind } from "../store/workflow.ts";
 import { advanceRuns, isItem } from "./advance-runs.ts";
+import { childEnded } from "./child-runs.ts";
 import { guardRepair, guardRestart } from "./guard-repair.ts";
 import { handSignals, lockWaitingItem } from "./hand-signals.ts";
 import { programOf } from "./programs.ts";
@@ -168,10 +169,13 @@ async function reopenParent(tx: Transaction, parts: RunParts, row: store.RunRow)
   if (parentId === null || step === null || !row.is_parent_told) return NO_EFFECTS;
   const program = await parts.programs.get(tx, row.program_id);
   if (!isItem(row) && !parts.dialectOf(program).isReopenedByChild) return NO_EFFECTS;
-  const outcome = await store.runOutcome(tx, namespaceId, row.id);
-  if (outcome !== "running" && outcome !== "succeeded") return NO_EFFECTS;
   const branch = row.parent_branch ?? undefined;
-  const redriven = { kind: "redriven", step, branch, childId: row.id } as const;
+  const [end] = await store.runEndRead(tx, [row.id]);
+  const failure = end &&
+    end.outcome !== "succeeded" && { failure: childEnded(step, branch, row.id, end) };
+  if (failure && (await runFull(tx, namespaceId, parentId))?.state.journal === undefined)
+    return NO_EFFECTS;
+  const redriven = { kind: "redriven", step, branch, childId: row.id, ...failure } as const;
   try {
     return await tx.savepoint((part) =>
       repairIn(part, parts, namespaceId, parentId, () => redriven),

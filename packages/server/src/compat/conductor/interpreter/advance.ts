@@ -6,7 +6,7 @@
 import { backoffSeconds, retriesOf } from "../domain/task-definition.ts";
 import { finish } from "./finish.ts";
 import { Failure, NATIVE, type EndStatus, type Execution } from "./execution.ts";
-import { runJoin, runOperator, TERMINATIONS } from "./operators.ts";
+import { isIterationDue, runJoin, runOperator, TERMINATIONS } from "./operators.ts";
 import { Schedule } from "./schedule.ts";
 import { isEvaluating } from "./scripts.ts";
 import { hasEnded, hasFailed, isOperator, isScript, orderOf, type Task } from "./task.ts";
@@ -60,6 +60,10 @@ async function isWaitingForScripts(execution: Execution): Promise<boolean> {
 /** @returns whether anything has changed */
 async function round(execution: Execution): Promise<boolean> {
   const { tasks, memo, host } = execution;
+  // An iteration that has waited for a script belongs to the round before.
+  for (const task of [...tasks.open.values().filter(({ type }) => type === "DO_WHILE")])
+    if (isIterationDue(execution, task) && !hasEnded(task)) await runOperator(execution, task);
+  if (isEvaluating(execution)) return false;
   const schedule = new Schedule(execution);
   for (const path of memo.due) await schedule.at({ ...tasks.at(path.slice(0, -2)), path });
   const ended = new Map<Task, Partial<Task>>();

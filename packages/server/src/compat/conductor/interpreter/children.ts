@@ -3,8 +3,8 @@ import { rounded } from "../../../base/json/exact-json.ts";
 import { checkWorkName } from "../../../base/names.ts";
 import { checkRunOptions } from "../../../engine/domain/check-spec.ts";
 import type { JobError } from "../../../engine/domain/job.ts";
-import type { Ended } from "../../../workflows/domain/decision.ts";
 import type { WorkPlace } from "../../../workflows/domain/interpreter.ts";
+import type { ChildEnd } from "../../../workflows/domain/run-state.ts";
 import { ConductorWorkflow, type ConductorTask } from "../domain/definition.ts";
 import { childQueues } from "../domain/domains.ts";
 import { CANCELLATIONS, FAILURE_WORKFLOW, TIMEOUTS } from "../domain/failure.ts";
@@ -176,7 +176,7 @@ export async function startExecution(
 export function childEnded(
   execution: Execution,
   task: Task,
-  { state, result, error }: Ended,
+  { state, result, error }: ChildEnd,
 ): void {
   const { id, title } = task.child ?? {};
   const { [FAILURE_WORKFLOW]: _follower, ...own } = asPayload(asObject(parseJson(result)));
@@ -186,7 +186,7 @@ export function childEnded(
   execution.end(task, { status: statusOf(state, error), reason, output });
 }
 
-function statusOf(state: Ended["state"], error: JobError | undefined): Status {
+function statusOf(state: ChildEnd["state"], error: JobError | undefined): Status {
   if (state === "cancelled" || CANCELLATIONS.has(error?.code)) return "CANCELED";
   return TIMEOUTS.has(error?.code) ? "TIMED_OUT" : "FAILED";
 }

@@ -302,6 +302,23 @@ describe("Conductor's executions", () => {
     assert.equal(ids.size, 3);
   });
 
+  it("fail when a child that had completed fails within its rerun", async () => {
+    const end = typed("TERMINATE", "end", { inputParameters: { terminationStatus: "FAILED" } });
+    const tasks = [{ ...choice([end]), inputParameters: { by: "${workflow.input.by}" } }];
+    const id = await door.start([child("brief", tasks)]);
+    await completed(id);
+    const [sub] = (await read(id)).tasks;
+
+    await door.call("POST", `/workflow/${sub?.subWorkflowId}/rerun`, {
+      workflowInput: { by: "a" },
+    });
+
+    assert.partialDeepStrictEqual(await read(id), {
+      status: "FAILED",
+      tasks: [{ status: "FAILED" }],
+    });
+  });
+
   it("are decided in turn by two servers, each of which remembers them", async () => {
     const id = await door.start([
       loop("loop", 6, [once("j", { inputParameters: { last: "${j.output.n}" } })]),

@@ -123,7 +123,7 @@ async function runLoop(execution: Execution, loop: Task): Promise<boolean> {
   }
   if (body.some((task) => tasks.open.has(task))) return false;
   const definition = await execution.definitionOf(loop);
-  if (iteration > 0 && body.length === 0) {
+  if (isIterationDue(execution, loop)) {
     const schedule = new Schedule(execution);
     await schedule.at({ ...loop, path: [...loop.path, iteration, 0] });
     if (schedule.isWaiting) return false;
@@ -149,6 +149,11 @@ async function runLoop(execution: Execution, loop: Task): Promise<boolean> {
   execution.change(loop, { iteration: next }, { output: { iteration: next, ...item } });
   if (!execution.host.spend(1)) await runLoop(execution, loop);
   return true;
+}
+
+/** Whether the loop's iteration lacks its first task. */
+export function isIterationDue({ tasks }: Execution, loop: Task): boolean {
+  return Boolean(loop.iteration) && tasks.inIteration(loop, loop.iteration ?? 0).length === 0;
 }
 
 /** Removes the tasks of the iteration that `keepLastN` leaves out. The loop shows their outputs until its next iteration. */

@@ -1,5 +1,6 @@
 /** What people do to executions: retry, rerun, restart and skip. All functions throw RefusedChange. */
 import { RefusedChange } from "../../../workflows/domain/decision.ts";
+import type { ChildEnd } from "../../../workflows/domain/run-state.ts";
 import { allTasks, typeOf } from "../domain/definition.ts";
 import { childEnded } from "./children.ts";
 import type { Execution } from "./execution.ts";
@@ -70,11 +71,21 @@ async function catchUp(execution: Execution): Promise<void> {
   }
 }
 
-/** A child that had ended runs again. Its task waits for it, and what was cancelled because of it goes on. */
-export async function childReopened(execution: Execution, task: Task): Promise<void> {
-  if (task.isOptional === true && hasEnded(task)) throw new RefusedChange(NOT_AWAITED);
+/**
+ * A child that had ended runs again. Its task waits for it, and what was cancelled because of it goes on.
+ *
+ * @param failure it has failed already, which is news only to a task that has not
+ */
+export async function childReopened(
+  execution: Execution,
+  task: Task,
+  failure: ChildEnd | undefined,
+): Promise<void> {
+  if ((task.isOptional === true && hasEnded(task)) || (failure !== undefined && hasFailed(task)))
+    throw new RefusedChange(NOT_AWAITED);
   if (hasEnded(task)) await expectChild(execution, task);
-  await followChild(execution, task);
+  if (failure === undefined) await followChild(execution, task);
+  else childEnded(execution, task, failure);
 }
 
 /** Prepares for {@link childReopened} in the same transaction, also if the task is optional. */
