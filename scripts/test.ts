@@ -34,8 +34,14 @@ const ALONE = [
   "test/deploy/image.slow.test.ts",
   "scripts/demo.slow.test.ts",
 ];
-/** More than the cores, because tests also wait; few enough for the connections of their PostgreSQL. */
-const PROCESSES = Math.min(availableParallelism() + 2, 8);
+/**
+ * More than the cores, because tests also wait; few enough for the connections of their PostgreSQL. Slow tests start servers and
+ * browsers of their own.
+ */
+const PROCESSES = {
+  fast: Math.min(availableParallelism() + 2, 8),
+  slow: Math.min(availableParallelism() + 1, 8),
+};
 const EXIT_INTERRUPTED = 130;
 
 interface Flags {
@@ -79,7 +85,8 @@ onParentExit(() => interrupt.abort());
 process.stdout.on("error", () => interrupt.abort());
 
 const files = chooseFiles(ROOT, tierOf(options), parts);
-const timeoutsMs = TIMEOUTS_MS[files.some(isSlow) ? "slow" : "fast"];
+const pace = files.some(isSlow) ? "slow" : "fast";
+const timeoutsMs = TIMEOUTS_MS[pace];
 if (files.length === 0) {
   console.error(`No test file matches ${parts.join(" ")}.`);
   process.exitCode = 1;
@@ -153,7 +160,7 @@ async function* runInTurn(all: readonly string[], report: TestReport): AsyncGene
   const isAlone = (file: string): boolean => ALONE.includes(relative(ROOT, file));
   for (const [some, concurrency] of [
     [all.filter(isAlone), 1],
-    [all.filter((file) => !isAlone(file)), PROCESSES],
+    [all.filter((file) => !isAlone(file)), PROCESSES[pace]],
   ] as const) {
     if (some.length === 0 || interrupt.signal.aborted) continue;
     const events: AsyncIterable<TestEvent> = run({
