@@ -1,4 +1,4 @@
-/** Bugs of Conductor that Baton does not have. listed-values.ts has the other differences. */
+/** Bugs and races of Conductor that end a comparison. listed-values.ts has the other differences. */
 import { isDeepStrictEqual } from "node:util";
 
 import { fieldsOf, listOf, textOf } from "./json.ts";

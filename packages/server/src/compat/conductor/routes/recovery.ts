@@ -60,13 +60,16 @@ export async function rerun(
     taskInput,
     ...(above.length === 0 ? own : none),
   };
-  // The others go on with their child by themselves.
-  const told = above.toReversed().flatMap(({ runId, task }) => {
-    const start = runId === id ? own : none;
-    const follow: Command = { kind: "follow", taskId: entryTaskId(runId, task), ...start };
-    return (task.isOptional ?? start.input ?? start.correlationId) === undefined
-      ? []
-      : [{ runId, command: follow }];
+  // Otherwise parents go on with their child by themselves.
+  const isTold =
+    (input ?? correlationId) !== undefined || above.some(({ task }) => task.isOptional);
+  const told = (isTold ? above.toReversed() : []).map(({ runId, task }) => {
+    const follow: Command = {
+      kind: "follow",
+      taskId: entryTaskId(runId, task),
+      ...(runId === id ? own : none),
+    };
+    return { runId, command: follow };
   });
   await operations.runCommand(first.runId, command, told);
 }
