@@ -40,7 +40,7 @@ describe("conditions of Conductor's event handlers", () => {
     await send("/metadata/workflow", { name: "react", version: 1, tasks: [task("HUMAN")] });
     const event = task("EVENT", {
       sink: "conductor",
-      inputParameters: { amount: "${workflow.input.amount}" },
+      inputParameters: { amount: "${workflow.input.amount}", note: "${workflow.input.note}" },
     });
     await send("/metadata/workflow", { name: "pay", version: 1, tasks: [event] });
     await send("/event", {
@@ -52,7 +52,8 @@ describe("conditions of Conductor's event handlers", () => {
 
     const payments = [
       await send("/workflow/pay", { amount: 5 }),
-      await send("/workflow/pay", { amount: 50 }),
+      // Text of an event names no secret.
+      await send("/workflow/pay", { amount: 50, note: "${secret.absent}" }),
     ];
 
     for (const id of payments) {

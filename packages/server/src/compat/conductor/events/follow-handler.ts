@@ -4,6 +4,7 @@ import { z } from "zod";
 import type { Operations } from "../../../app/operations.ts";
 import { AppError, ERRORS } from "../../../base/errors.ts";
 import { rounded } from "../../../base/json/exact-json.ts";
+import { withoutReferences } from "../../../base/secret-text.ts";
 import { SYSTEM_QUEUE } from "../../../engine/domain/new-job.ts";
 import {
   Domains,
@@ -116,7 +117,9 @@ async function isTrue(
     const value = rounded(memberOf(event, [condition]));
     return value === true || (typeof value === "number" && value > 0);
   }
-  const input = { code: `const $ = input; ${condition}`, input: expanded(event) };
+  const data = expanded(event);
+  const code = `const $ = input; ${condition}`;
+  const input = { code, input: withoutReferences(data, JSON.stringify(data)) };
   // The worker for scripts starts with the first event of a namespace.
   const known = await operations.taskList();
   if (!known.some(({ name }) => name === "script")) {
