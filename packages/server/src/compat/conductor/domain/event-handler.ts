@@ -2,15 +2,13 @@
 import { z } from "zod";
 
 import { canonicalJson, isJsonNumber, isJsonObject } from "../../../base/json/exact-json.ts";
-import { option, Payload } from "./json-schemas.ts";
+import { Domains, option, Payload } from "./json-schemas.ts";
 import { resolveParameters } from "./parameters.ts";
 import { parseJson } from "./system-output.ts";
 
 /** What a payload fills in may be a number. */
 const text = z.union([z.string(), z.custom(isJsonNumber).transform(canonicalJson)]).nullish();
 const values = Payload.nullish();
-
-export const Domains = z.record(z.string(), z.string());
 
 const TaskEnd = z.object({
   workflowId: text,

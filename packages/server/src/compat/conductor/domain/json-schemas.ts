@@ -10,3 +10,6 @@ export function option(schema: z.ZodType<number>): z.ZodType<number> {
 
 /** An input or an output. An exact number is no object. */
 export const Payload = z.preprocess(rounded, z.record(z.string(), z.unknown()));
+
+/** `taskToDomain`: comma-separated domains by task type. */
+export const Domains = z.record(z.string(), z.string());

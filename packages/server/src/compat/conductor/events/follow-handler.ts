@@ -7,12 +7,12 @@ import { rounded } from "../../../base/json/exact-json.ts";
 import { withoutReferences } from "../../../base/secret-text.ts";
 import { SYSTEM_QUEUE } from "../../../engine/domain/new-job.ts";
 import {
-  Domains,
   expanded,
   fillAction,
   type EventAction,
   type EventHandler,
 } from "../domain/event-handler.ts";
+import { Domains } from "../domain/json-schemas.ts";
 import { memberOf } from "../domain/references.ts";
 import type { PolledWorkers } from "../polled-workers.ts";
 import { startExecution } from "../routes/executions.ts";

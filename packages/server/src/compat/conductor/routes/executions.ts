@@ -13,7 +13,7 @@ import type { RunSummary, RunView } from "../../../workflows/domain/run-view.ts"
 import { ConductorWorkflow } from "../domain/definition.ts";
 import { queueOf } from "../domain/domains.ts";
 import { outputOf, workflowStatus } from "../domain/execution.ts";
-import { option, Payload } from "../domain/json-schemas.ts";
+import { Domains, option, Payload } from "../domain/json-schemas.ts";
 import { knownDefinition } from "../domain/known-definition.ts";
 import type { Command } from "../interpreter/commands.ts";
 import type { Given } from "../interpreter/execution.ts";
@@ -42,7 +42,7 @@ export const StartRequest = z.object({
   version: option(z.int32()).nullish(),
   correlationId: z.string().nullish(),
   input: Payload.nullish(),
-  taskToDomain: z.record(z.string(), z.string()).nullish(),
+  taskToDomain: Domains.nullish(),
   priority: Priority.nullish(),
   workflowDef: z.unknown().optional(),
   idempotencyKey: z.string().nullish(),
