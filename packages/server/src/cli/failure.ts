@@ -138,7 +138,7 @@ function hintFor(code: string, command: string): string | undefined {
   switch (code) {
     case "connection_failed":
       if (command === "import conductor")
-        return "--url and --to take the HTTP addresses of servers that run.";
+        return "Are both servers running? --url and --to are their HTTP addresses.";
       return (
         `Is a server running? "${baton} dev" starts one. Its gRPC address is set by --address or BATON_ADDRESS; ` +
         "the default is localhost:9000."

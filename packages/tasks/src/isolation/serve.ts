@@ -9,7 +9,7 @@ export type Answer<Result> =
   | { readonly kind: "refused"; readonly fault: FaultCode; readonly message: string }
   | { readonly kind: "failed"; readonly message: string };
 
-/** Answered without work, as soon as the module has loaded. */
+/** Readiness check: answered as soon as the module has loaded. */
 export const PING = "ping";
 
 /** What the work refuses: trying again cannot help. */

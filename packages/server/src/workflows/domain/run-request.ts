@@ -15,7 +15,7 @@ export type RunRequest = RunTarget & {
   readonly tags?: readonly string[] | undefined;
   /** A second call with the same key and the same request gives the first run. */
   readonly idempotencyKey?: string | undefined;
-  /** Takes the key from an earlier run that has ended. */
+  /** Reuses the idempotency key if the run that holds it has ended. */
   readonly isKeyFreedAtEnd?: boolean | undefined;
   /** At most `count` runs with this key run at the same time. */
   readonly limit?: { readonly key: string; readonly count: number } | undefined;

@@ -129,7 +129,7 @@ export type Repair =
       readonly step: number;
       readonly branch?: number | undefined;
       readonly childId?: string;
-      /** That run has failed again at once. Only an interpreter takes note. */
+      /** Set if the child failed within its recovery. Only interpreted parents receive it. */
       readonly failure?: ChildEnd;
     }
   | { readonly kind: "rerun"; readonly step: number; readonly input?: unknown }

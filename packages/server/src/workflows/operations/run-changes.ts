@@ -127,7 +127,7 @@ export const RUN_CHANGES = {
         context.caller,
       ),
   }),
-  /** Gives a command to the interpreter of a run, which goes on if it has ended. @param above for its ancestors, which get theirs first @throws AppError change_refused */
+  /** Gives a command to the interpreter of a run, which goes on if it has ended. @param above commands for its ancestors, applied first in the same transaction @throws AppError change_refused */
   runCommand: operation({
     ...CHANGES_RUN,
     run: (

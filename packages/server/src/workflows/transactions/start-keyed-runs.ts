@@ -111,7 +111,7 @@ async function holdersOf(
     const { key, given, jobId, fingerprint, isFreedAtEnd } = claim;
     const holder = held.get(key);
     if (holder === undefined || holder.job_id === jobId) continue;
-    // The failed claim has locked the key, so one caller at a time takes it.
+    // The conflicting insert has locked the key's row, which serializes concurrent callers.
     if (isFreedAtEnd && (await runOutcome(tx, namespaceId, holder.job_id)) !== "running") {
       await idempotencyRelease(tx, namespaceId, [{ key, jobId: holder.job_id }]);
       await idempotencyClaim(tx, namespaceId, [claim], first.keepMs);

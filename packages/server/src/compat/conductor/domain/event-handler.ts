@@ -36,7 +36,7 @@ export const EventAction = z
     complete_task: TaskEnd.nullish(),
     fail_task: TaskEnd.nullish(),
     terminate_workflow: z.object({ workflowId: text, terminationReason: text }).nullish(),
-    // Accepted, and never carried out.
+    // Accepted for compatibility, but not supported.
     update_workflow_variables: values,
     start_agent: values,
     expandInlineJSON: z.boolean().default(false),
@@ -70,7 +70,7 @@ export function fillAction(action: EventAction, payload: object): FilledAction {
   return { kind: "problem", problem: `${issue?.path.join(".")}: ${issue?.message}` };
 }
 
-/** An object whose members that are JSON in a string are read, at any depth. Strings in lists stay. */
+/** Parses members that hold JSON in a string, at any depth. Strings in arrays are not parsed. */
 export function expanded(payload: object): object {
   const inner = (value: unknown): unknown => {
     if (Array.isArray(value)) return value.map(inner);

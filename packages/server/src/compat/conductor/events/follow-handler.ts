@@ -1,4 +1,4 @@
-/** Does what one handler says about one event. */
+/** Runs the actions of one event handler for one event. */
 import { z } from "zod";
 
 import type { Operations } from "../../../app/operations.ts";
@@ -28,13 +28,13 @@ export interface Handling {
   readonly event: Event;
   /** The id of the event's job. */
   readonly eventId: string;
-  /** To that job. */
+  /** Writes to that job's log. */
   readonly log: (message: string) => Promise<void>;
 }
 
 const CONDITION_MS_MAX = 30_000;
 
-/** What cannot be done is logged, and the other actions go on, as in Conductor. @throws what a later attempt may overcome */
+/** Logs a permanent error and continues with the next action, as in Conductor. @throws transient errors */
 export async function followHandler(handling: Handling, handler: EventHandler): Promise<void> {
   const { operations, event, eventId, log } = handling;
   const logRefusal = async (error: unknown): Promise<false> => {

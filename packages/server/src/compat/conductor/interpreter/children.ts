@@ -31,7 +31,7 @@ export interface StartRequest {
 
 const PRIORITY_MAX = 99;
 
-/** Notes the latest versions of the sub-workflows, so that a deployment does not change an execution that runs. */
+/** Pins the latest versions of the sub-workflows, so that a deployment does not change a running execution. */
 export async function pinVersions({ host, memo, known }: Execution): Promise<void> {
   const names = known.tasks.values().flatMap(({ subWorkflowParam: given }) => {
     const isLatest = given && (given.version ?? given.workflowDefinition ?? null) === null;

@@ -31,7 +31,7 @@ export interface Memo {
   due: Path[];
   /** The scripts that switches and loops wait for, by the keys of their paths. */
   scripts: Record<string, { readonly jobId: string; value?: unknown; problem?: string }>;
-  /** Of the sub-workflows that the definition names without one, as they were at the start. */
+  /** Versions pinned at the start for sub-workflows that the definition names without a version. */
   versions?: readonly (readonly [name: string, version: number])[] | undefined;
   isBegun?: boolean | undefined;
   status?: EndStatus | undefined;

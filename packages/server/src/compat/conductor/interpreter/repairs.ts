@@ -74,7 +74,7 @@ async function catchUp(execution: Execution): Promise<void> {
 /**
  * A child that had ended runs again. Its task waits for it, and what was cancelled because of it goes on.
  *
- * @param failure it has failed already, which is news only to a task that has not
+ * @param failure the child failed within its recovery; refused if the task has failed too
  */
 export async function childReopened(
   execution: Execution,

@@ -134,7 +134,7 @@ export function isNamed(task: Task, reference: string): boolean {
   return task.reference === reference || shownReference(task) === reference;
 }
 
-/** Nothing is inside of a task that was skipped before its turn. */
+/** False for an empty `outer`, the path of a task that was skipped before it was scheduled. */
 export function isInside(path: Path, outer: Path): boolean {
   return (
     outer.length > 0 &&

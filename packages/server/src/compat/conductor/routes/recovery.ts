@@ -60,10 +60,10 @@ export async function rerun(
     taskInput,
     ...(above.length === 0 ? own : none),
   };
-  // Otherwise parents go on with their child by themselves.
-  const isTold =
+  // A rerun reopens the parents implicitly, but not through an optional task or with a new input.
+  const needsCommands =
     (input ?? correlationId) !== undefined || above.some(({ task }) => task.isOptional);
-  const told = (isTold ? above.toReversed() : []).map(({ runId, task }) => {
+  const commands = (needsCommands ? above.toReversed() : []).map(({ runId, task }) => {
     const follow: Command = {
       kind: "follow",
       taskId: entryTaskId(runId, task),
@@ -71,7 +71,7 @@ export async function rerun(
     };
     return { runId, command: follow };
   });
-  await operations.runCommand(first.runId, command, told);
+  await operations.runCommand(first.runId, command, commands);
 }
 
 /** A task, and the SUB_WORKFLOW tasks above it up to an execution. All their executions have ended. @throws AppError invalid_argument, change_refused */
