@@ -11,6 +11,11 @@ export class Lease {
     this.#expiresAt = Math.max(this.#expiresAt, sentAt + leaseMs);
   }
 
+  /** Gives up what is left, until the next renewal. */
+  end(): void {
+    this.#expiresAt = Number.NEGATIVE_INFINITY;
+  }
+
   isOver(now: number): boolean {
     return now >= this.#expiresAt;
   }

@@ -31,7 +31,8 @@ export interface SessionEvents {
   readonly onWelcome: (welcome: Welcome) => void;
   /** The server has answered something that was sent at `sentAt`: the lease lasts `leaseMs` from there. */
   readonly onContact: (sentAt: number, leaseMs: number) => void;
-  readonly onJobs: (jobs: readonly LeasedJob[]) => void;
+  /** @param leaseMsMin with less lease left, they must wait for the answer to the heartbeat that is sent next */
+  readonly onJobs: (jobs: readonly LeasedJob[], leaseMsMin: number) => void;
   readonly onAck: (ack: OutcomesAck) => void;
   readonly onStop: (attempts: readonly StopAttempt[]) => void;
   /** Whether the worker holds nothing: no attempt, and no outcome without its acknowledgement. */
@@ -176,7 +177,7 @@ export class Session {
       case "welcome":
         return this.#welcome(message.value);
       case "jobs":
-        this.#events.onJobs(message.value.jobs);
+        this.#events.onJobs(message.value.jobs, this.#leaseMsMin());
         return this.#stopResting();
       case "outcomesAck":
         return this.#events.onAck(message.value);
@@ -222,11 +223,20 @@ export class Session {
     this.#planBeat(this.#idleHeartbeatIntervalMs);
   }
 
+  /** A rest may have used up nearly all of the lease. A job started on what is left would be aborted before it is renewed. */
+  #leaseMsMin(): number {
+    return this.#isResting && this.#isBeatDue() ? 2 * this.#heartbeatIntervalMs : 0;
+  }
+
+  #isBeatDue(): boolean {
+    return this.#clock.now() - this.#beatAt >= this.#heartbeatIntervalMs;
+  }
+
   /** The worker was given something: if it has rested for longer than it may now, it beats at once. */
   #stopResting(): void {
     if (!this.#isResting || this.#isEnded || this.#isClosing) return;
     this.#isResting = false;
-    if (this.#clock.now() - this.#beatAt >= this.#heartbeatIntervalMs) this.#sendHeartbeat();
+    if (this.#isBeatDue()) this.#sendHeartbeat();
     else this.#planBeat(this.#heartbeatIntervalMs);
   }
 

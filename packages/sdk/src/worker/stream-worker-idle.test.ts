@@ -129,6 +129,22 @@ describe("a worker that holds nothing", () => {
     assert.deepEqual([sequence, startedBefore], [1, 0]);
   });
 
+  for (const restMs of [LEASE_MS / 2 + 1, LEASE_MS - 1]) {
+    it(`loses no job that comes ${LEASE_MS - restMs} ms before its lease would end`, async (t) => {
+      const { connection, clock, manual } = await anIdleWorker(t);
+      clock.advance(restMs);
+
+      connection.jobs(JOB);
+      const { sequence } = await connection.next("heartbeat");
+      const startedBefore = manual.startedCount;
+      clock.advance(1_999);
+      connection.send({ $case: "heartbeatAck", value: { sequence, leaseMs: LEASE_MS } });
+      const run = await manual.runs.take();
+
+      assert.deepEqual([startedBefore, run.ctx.signal.aborted], [0, false]);
+    });
+  }
+
   it("is aborted a lease after it sent that heartbeat, however late the answer", async (t) => {
     const { connection, clock, manual } = await anIdleWorker(t);
     clock.advance(10_000);

@@ -4,7 +4,7 @@
  * What it guarantees:
  * - An outcome is kept until the server has acknowledged it, and presented again on every new stream.
  * - No attempt is worked on past the worker's lease: without contact for so long, all handlers are aborted.
- * - No attempt is started without a lease: one that reaches a worker which has rested waits for the next answer.
+ * - No attempt is started without a lease: one that reaches a worker which has rested for half of it waits for the next answer.
  * - A job that arrives again while it is held is not run again.
  * - Whatever a handler does after its attempt is over changes nothing.
  * - Everything that waits is bounded; at a bound no further job is started.
@@ -209,7 +209,7 @@ class StreamWorker implements Worker {
     const events: SessionEvents = {
       onWelcome: (welcome) => this.#onWelcome(welcome),
       onContact: (sentAt, leaseMs) => this.#onContact(sentAt, leaseMs),
-      onJobs: (jobs) => this.#onJobs(jobs),
+      onJobs: (jobs, leaseMsMin) => this.#onJobs(jobs, leaseMsMin),
       isIdle: () => this.#attempts.isIdle,
       onAck: (ack) => this.#onAck(ack),
       onStop: (stops) => this.#attempts.stop(stops),
@@ -274,7 +274,8 @@ class StreamWorker implements Worker {
     if (this.#isWelcomed) this.#attempts.pump();
   }
 
-  #onJobs(jobs: readonly LeasedJob[]): void {
+  #onJobs(jobs: readonly LeasedJob[], leaseMsMin: number): void {
+    if (this.#lease.remainingMs(this.#environment.clock.now()) < leaseMsMin) this.#lease.end();
     this.#attempts.accept(jobs);
     this.#guardLease();
   }
