@@ -68,7 +68,8 @@ exerciseTask("data_analysis", () => {
       "no source": { source: {}, format },
       "two sources": { source: { text: "a", file: "sales.csv" }, format },
       "no format": { source },
-      "an unknown format": { source, format: "xlsx" },
+      "an unknown format": { source, format: "ods" },
+      "no workbook": { source, format: "xlsx" },
       "an extension that says nothing": { source: { file: "photo.png" } },
       "a missing file": { source: { file: "none.csv" } },
       "a way out of the folder": { source: { file: "../data/sales.csv" } },
@@ -369,7 +370,7 @@ describe("data_analysis, locked down", () => {
       source: { file: "a.csv" },
       sql: "select unnest(value::varchar[]) as path from duckdb_settings() where name = 'allowed_paths'",
     })) as Rows;
-    const path = String(setting.rows[0]?.["path"]);
+    const path = String(setting.rows.find((row) => row["path"] === file)?.["path"]);
 
     await assert.rejects(
       run(aTask(tree.path), {

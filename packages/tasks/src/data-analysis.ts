@@ -3,22 +3,24 @@ import type { DuckDBPreparedStatement, Json } from "@duckdb/node-api";
 import { z } from "zod";
 
 import { fatal } from "./faults.ts";
+import { jsonReader } from "./analysis/json-reader.ts";
 import { jsonConverter } from "./analysis/json-values.ts";
-import {
-  AnalysisSession,
-  DATA_FORMATS,
-  interruptedBy,
-  type DataFormat,
-} from "./analysis/session.ts";
+import { AnalysisSession, interruptedBy, quoted, type Reader } from "./analysis/session.ts";
 import { placeSource, type SourceFile } from "./analysis/source-file.ts";
 import { summarize } from "./analysis/summarize.ts";
 import { PATH_CHARACTERS_MAX, type AllowedFolder } from "./files/allowed-folder.ts";
 import { Places } from "./places.ts";
+import { tableOptions } from "./table/options.ts";
+import { TableError } from "./table/table-error.ts";
 import { orTestData, TEST_RESULT, TEST_RUN } from "./test-data.ts";
 import { untilAborted } from "./until-aborted.ts";
 
+const DATA_FORMATS = ["csv", "xlsx", "json", "parquet"] as const;
+type DataFormat = (typeof DATA_FORMATS)[number];
+
 const SQL_CHARACTERS_MAX = 64 * 1024;
 const PARAMETERS_MAX = 100;
+const WARNINGS_MAX = 100;
 const ROWS_MAX_DEFAULT = 1_000;
 const ROWS_MAX = 100_000;
 /** Fits into a result of the default size, 1 MiB, with room for what surrounds the rows. */
@@ -49,14 +51,14 @@ const input = z
     format: z
       .enum(DATA_FORMATS)
       .optional()
-      .describe("Absent: by the file's extension (.csv, .tsv, .json, .jsonl, .ndjson, .parquet)."),
-    csv: z
-      .strictObject({
-        delimiter: z.string().length(1).optional(),
-        hasHeader: z.boolean().optional(),
-      })
+      .describe(
+        "Absent: by the file's extension (.csv, .tsv, .xlsx, .json, .jsonl, .ndjson, .parquet).",
+      ),
+    csv: tableOptions
       .default({})
-      .describe("For csv: { delimiter?, hasHeader? }. Omitted options are detected from the data."),
+      .describe(
+        "For csv and xlsx: the options under Tables. Omitted ones are detected from the data.",
+      ),
     sql: z
       .string()
       .min(1)
@@ -105,12 +107,12 @@ export interface DataAnalysisOptions {
   readonly memoryMegabytesMax?: number | undefined;
 }
 
-/** Runs SQL over CSV, JSON or Parquet data, or summarises it, by DuckDB. */
+/** Runs SQL over CSV, xlsx, JSON or Parquet data, or summarises it, by DuckDB. */
 export function dataAnalysisTask(options: DataAnalysisOptions) {
   const places = new Places(ANALYSES_MAX);
   return task({
     name: "data_analysis",
-    description: "Runs SQL over CSV, JSON or Parquet data, or summarises its columns.",
+    description: "Runs SQL over CSV, xlsx, JSON or Parquet data, or summarises its columns.",
     attemptTimeoutMs: TIMEOUT_MS_MAX + OVERHEAD_MS,
     input: orTestData(input),
     async run(request, ctx) {
@@ -121,7 +123,9 @@ export function dataAnalysisTask(options: DataAnalysisOptions) {
         // DuckDB is interrupted too; it may need a moment, which the job does not wait for.
         const onStart = () => ctx.progress({ step: "running" });
         const work = places.use(signal, () => analyse(options, request, signal, onStart));
-        return await untilAborted(work, signal);
+        const result = await untilAborted(work, signal);
+        for (const warning of result.warnings) ctx.log.warn(warning);
+        return result;
       } catch (error) {
         ctx.signal.throwIfAborted();
         if (deadline.aborted) {
@@ -144,18 +148,33 @@ async function analyse(
   const startedAtMs = performance.now();
   await using file = await placeSource(options.files, request.source);
   signal.throwIfAborted();
-  using session = await openSession(options, request, file);
-  onStart();
-  const result = await interruptedBy(session.connection, signal, answer(session, request, signal));
+  using session = await AnalysisSession.open(
+    [file.path, file.copyPath],
+    options.memoryMegabytesMax ?? ANALYSIS_MEGABYTES_MAX_DEFAULT,
+  );
+  const work = async () => {
+    const { sql, detected, warnings = [] } = await readerOf(session, file, request, signal);
+    await session.connection.run(`create view data as from ${sql}`);
+    onStart();
+    const result = await answer(session, request, signal);
+    return { ...result, ...(detected && { detected }), warnings: warnings.slice(0, WARNINGS_MAX) };
+  };
+  const result = await interruptedBy(session.connection, signal, work());
   return { ...result, durationMs: Math.round(performance.now() - startedAtMs) };
 }
 
-function openSession(options: DataAnalysisOptions, request: Input, file: SourceFile) {
+async function readerOf(
+  session: AnalysisSession,
+  file: SourceFile,
+  request: Input,
+  signal: AbortSignal,
+): Promise<Reader> {
   const format = request.format ?? formatOfName(request.source.file ?? "") ?? "csv";
-  return AnalysisSession.open(
-    { file: file.path, format, csv: request.csv },
-    options.memoryMegabytesMax ?? ANALYSIS_MEGABYTES_MAX_DEFAULT,
-  );
+  if (format === "parquet") return { sql: `read_parquet(${quoted(file.path)})` };
+  if (format === "json") return jsonReader(session, file);
+  const { tableReader } = await import("./analysis/table-reader.ts");
+  const nameOf = (option: string): string => `csv.${option}`;
+  return tableReader(session, file, { format, options: request.csv, nameOf, signal });
 }
 
 async function answer(session: AnalysisSession, request: Input, signal: AbortSignal) {
@@ -199,6 +218,8 @@ async function readRows(
 const EXTENSIONS: Readonly<Record<string, DataFormat>> = {
   csv: "csv",
   tsv: "csv",
+  xlsx: "xlsx",
+  xlsm: "xlsx",
   json: "json",
   jsonl: "json",
   ndjson: "json",
@@ -212,6 +233,7 @@ function formatOfName(file: string): DataFormat | undefined {
 /** What DuckDB says of the data or the SQL will not change, so it is Fatal; trouble with the disk may pass. */
 function classified(error: unknown, request: Input, options: DataAnalysisOptions): unknown {
   if (error instanceof Fatal || !(error instanceof Error)) return error;
+  if (error instanceof TableError) return fatal("analysis_failed", error.message, { cause: error });
   const [kind = ""] = error.message.split(":", 1);
   if (kind === "IO Error" || "code" in error) return error;
   if (kind === "Out of Memory Error") {
@@ -227,7 +249,7 @@ function classified(error: unknown, request: Input, options: DataAnalysisOptions
   const isOfSql = request.sql !== undefined && error.message.includes("LINE ");
   return fatal(
     "analysis_failed",
-    `${isOfSql ? "The SQL" : "The data or the SQL"} cannot be used. ${message}`,
+    `${isOfSql ? "The SQL" : "The data or the SQL"} cannot be used. ${message.replaceAll(/"[^"]*baton-analysis-[^"]*"/g, JSON.stringify(request.source.file ?? "source"))}`,
     { cause: error },
   );
 }

@@ -2,7 +2,7 @@
  * A DuckDB that sees one data source and nothing else. Guarantees that SQL from a job reads no other file, writes none,
  * reaches no network, loads no extension, cannot lift these limits, and stays within a bound of memory:
  *
- * - `allowed_paths` holds the one source file, `enable_external_access` is off;
+ * - `allowed_paths` holds the source file and its rewritten copy, `enable_external_access` is off;
  * - extensions are neither installed nor loaded on demand (CSV, JSON and Parquet are built in);
  * - the configuration is locked before the job's SQL is seen;
  * - only one SELECT statement is run, so nothing can overwrite the source file, which DuckDB may open;
@@ -15,21 +15,14 @@ import type * as DuckDb from "@duckdb/node-api";
 import type { DuckDBConnection, DuckDBPreparedStatement, DuckDBValue } from "@duckdb/node-api";
 
 import { fatal } from "../faults.ts";
+import type { Detected } from "../table/table.ts";
 
-export const DATA_FORMATS = ["csv", "json", "parquet"] as const;
-export type DataFormat = (typeof DATA_FORMATS)[number];
-
-export interface DataSource {
-  readonly file: string;
-  readonly format: DataFormat;
-  readonly csv: CsvOptions;
-}
-
-/** Absent: DuckDB finds out. */
-export interface CsvOptions {
-  /** One character. */
-  readonly delimiter?: string | undefined;
-  readonly hasHeader?: boolean | undefined;
+/** How DuckDB reads a source. */
+export interface Reader {
+  /** What follows `from`. */
+  readonly sql: string;
+  readonly detected?: Detected;
+  readonly warnings?: readonly string[];
 }
 
 export type SqlParameters = Readonly<Record<string, string | number | boolean | null>>;
@@ -49,8 +42,11 @@ export class AnalysisSession implements Disposable {
     this.#close = close;
   }
 
-  /** Opens a locked session in which the source is the table `data`. */
-  static async open(source: DataSource, memoryMegabytesMax: number): Promise<AnalysisSession> {
+  /** Opens a locked session that can read these files. */
+  static async open(
+    files: readonly string[],
+    memoryMegabytesMax: number,
+  ): Promise<AnalysisSession> {
     const duckdb = await import("@duckdb/node-api");
     const instance = await duckdb.DuckDBInstance.create(":memory:", {
       threads: String(Math.min(THREADS_MAX, availableParallelism())),
@@ -67,10 +63,9 @@ export class AnalysisSession implements Disposable {
       instance.closeSync();
     };
     try {
-      await connection.run(`set allowed_paths = [${quoted(source.file)}]`);
+      await connection.run(`set allowed_paths = [${files.map(quoted).join(", ")}]`);
       await connection.run("set enable_external_access = false");
       await connection.run("set lock_configuration = true");
-      await connection.run(`create view data as from ${reader(source)}`);
     } catch (error) {
       close();
       throw error;
@@ -129,22 +124,11 @@ export async function interruptedBy<Result>(
   }
 }
 
-function reader({ file, format, csv }: DataSource): string {
-  switch (format) {
-    case "csv": {
-      const options = [
-        csv.delimiter === undefined ? "" : `, delim = ${quoted(csv.delimiter)}`,
-        csv.hasHeader === undefined ? "" : `, header = ${csv.hasHeader}`,
-      ];
-      return `read_csv(${quoted(file)}${options.join("")})`;
-    }
-    case "json":
-      return `read_json(${quoted(file)})`;
-    case "parquet":
-      return `read_parquet(${quoted(file)})`;
-  }
+/** Text as a literal of SQL. */
+export function quoted(text: string): string {
+  return `'${text.replaceAll("'", "''")}'`;
 }
 
-function quoted(text: string): string {
-  return `'${text.replaceAll("'", "''")}'`;
+export function identifier(name: string): string {
+  return `"${name.replaceAll('"', '""')}"`;
 }

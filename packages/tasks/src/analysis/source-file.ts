@@ -1,7 +1,11 @@
+import { createReadStream } from "node:fs";
 import { mkdtemp, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { pipeline } from "node:stream";
+import { createGunzip, createZstdDecompress } from "node:zlib";
 
+import { fatal } from "../faults.ts";
 import { existingFile, type AllowedFolder } from "../files/allowed-folder.ts";
 
 /** Where the data of a job comes from; exactly one is given. */
@@ -14,6 +18,10 @@ export interface AnalysisSource {
 /** The data as a file of a temporary folder, which is removed when the scope ends. */
 export interface SourceFile extends AsyncDisposable {
   readonly path: string;
+  /** Where a rewritten copy may be put. */
+  readonly copyPath: string;
+  /** Decompressed. */
+  readonly bytes: () => AsyncIterable<Uint8Array>;
 }
 
 /**
@@ -31,13 +39,44 @@ export async function placeSource(
   const remove = () => rm(directory, { recursive: true, force: true });
   try {
     // The end of the name tells DuckDB about compression.
-    const path = join(directory, `data${/\.(gz|zst)$/.exec(original ?? "")?.[0] ?? ""}`);
+    const compression = /\.(gz|zst)$/i.exec(original ?? "")?.[0].toLowerCase() ?? "";
+    const path = join(directory, `data${compression}`);
     if (original !== undefined) await symlink(original, path, "file");
     else if (text !== undefined) await writeFile(path, text);
     else await writeFile(path, base64 ?? "", "base64");
-    return { path, [Symbol.asyncDispose]: remove };
+    const bytes = (): AsyncIterable<Uint8Array> => decompressed(path, compression);
+    return { path, copyPath: join(directory, "copy"), bytes, [Symbol.asyncDispose]: remove };
   } catch (error) {
     await remove();
     throw error;
+  }
+}
+
+async function* decompressed(path: string, compression: string): AsyncGenerator<Uint8Array> {
+  const stream = createReadStream(path);
+  if (compression === "") return yield* stream;
+  const inflater = compression === ".gz" ? createGunzip() : createZstdDecompress();
+  try {
+    // Errors of either stream reach the reader.
+    yield* pipeline(stream, inflater, () => undefined);
+  } catch (cause) {
+    if (!(cause instanceof Error) || "syscall" in cause) throw cause;
+    throw fatal("file_unusable", `Cannot decompress the file: ${cause.message}.`, { cause });
+  }
+}
+
+/** A compressed file must not fill the disk. */
+const COPY_CHARACTERS_MAX = 4 * 1024 ** 3;
+
+/** The text of a copy. @throws Fatal file_too_large */
+export async function* bounded(chunks: AsyncIterable<string>): AsyncGenerator<string> {
+  let count = 0;
+  for await (const chunk of chunks) {
+    count += chunk.length;
+    if (count > COPY_CHARACTERS_MAX) {
+      const message = "The data needs a temporary copy of more than 4 GiB. Convert it to Parquet.";
+      throw fatal("file_too_large", message);
+    }
+    yield chunk;
   }
 }

@@ -1,0 +1,396 @@
+/** Tables as people save them, read through the task. */
+import assert from "node:assert/strict";
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { describe, it } from "node:test";
+import { gzipSync } from "node:zlib";
+
+import fc from "fast-check";
+import { strToU8, unzipSync, zipSync } from "fflate";
+import writeExcelFile from "write-excel-file/node";
+
+import { run } from "../../test/exercise-task.ts";
+import { endsForGood } from "../../test/refusals.ts";
+import { temporaryFolder } from "../../test/temporary-folder.ts";
+import { dataAnalysisTask } from "../data-analysis.ts";
+import { TableError } from "./table-error.ts";
+import { openTableFile } from "./table-file.ts";
+import { profileTable, readValues } from "./table.ts";
+
+interface Result {
+  readonly rows: readonly Record<string, unknown>[];
+  readonly warnings: readonly string[];
+  readonly detected: unknown;
+}
+
+async function analyse(data: string | Buffer, input: object = {}, directory?: string) {
+  const task = dataAnalysisTask({ files: { name: "files", setting: "FILES", directory } });
+  const source = { base64: Buffer.from(data).toString("base64") };
+  return (await run(task, { source, format: "csv", sql: "from data", ...input })) as Result;
+}
+
+/** Without DuckDB, and in chunks of any size. */
+async function valuesOf(bytes: Buffer, chunkBytes: number) {
+  const chunks = Array.from({ length: Math.ceil(bytes.length / chunkBytes) }, (_, index) =>
+    bytes.subarray(index * chunkBytes, (index + 1) * chunkBytes),
+  );
+  const file = await openTableFile({
+    format: "csv",
+    bytes: () => chunks,
+    options: {},
+    nameOf: String,
+    signal: new AbortController().signal,
+  });
+  const table = await profileTable(file);
+  const rows = (await Array.fromAsync(readValues(table))).flat();
+  return { table, rows: rows.map(({ values }) => values) };
+}
+
+const refused = (message: RegExp) => endsForGood("analysis_failed", message);
+const column = (result: Result) => result.rows.map((row) => Object.values(row).at(-1));
+const lines = (count: number, row: (index: number) => string) =>
+  Array.from({ length: count }, (_, index) => `${row(index)}\n`).join("");
+
+describe("a table, however it is saved", () => {
+  const aRow = fc.record({
+    name: fc.constantFrom<string>(
+      "Ann",
+      "Müller €",
+      'the "best"',
+      "Smith, Cid",
+      "a;b",
+      "two\nlines",
+      "#1",
+      "NA",
+    ),
+    cents: fc.option(fc.integer({ min: -99_999_999, max: 99_999_999 })),
+    day: fc.date({ min: new Date("1990-01-01"), max: new Date("2060-01-01"), noInvalidDate: true }),
+    id: fc.stringMatching(/^\d{1,25}$/),
+  });
+  const aStyle = fc.record({
+    delimiter: fc.constantFrom(",", ";", "\t", "|", ", "),
+    lineEnds: fc.subarray(["\n", "\r\n", "\r"], { minLength: 1 }),
+    encoding: fc.constantFrom("utf-8", "bom", "utf-16le", "utf-16be", "windows-1252"),
+    above: fc.constantFrom("nothing", "sep", "title", "padded title", "details"),
+    number: fc.constantFrom("plain", "en-US", "de-DE", "fr-FR", "de-CH"),
+    date: fc.constantFrom("sv-SE", "en-US", "en-GB", "de-DE", "ja-JP"),
+    missing: fc.constantFrom("", "n/a", "NULL", "-"),
+    quotesAll: fc.boolean(),
+    endsWithDelimiter: fc.boolean(),
+    blank: fc.constantFrom(undefined, "", "  "),
+    chunkBytes: fc.constantFrom(3, 7, 65_536),
+  });
+  type Row = typeof aRow extends fc.Arbitrary<infer Value> ? Value : never;
+  type Style = typeof aStyle extends fc.Arbitrary<infer Value> ? Value : never;
+
+  function save(rows: readonly Row[], style: Style): Buffer {
+    const { delimiter, lineEnds, encoding } = style;
+    const quote = (cell: string) =>
+      style.quotesAll || /["\n]/.test(cell) || cell.includes(delimiter.trim() || delimiter)
+        ? `"${cell.replaceAll('"', '""')}"`
+        : cell;
+    const line = (cells: readonly string[]) =>
+      cells.map(quote).join(delimiter) + (style.endsWithDelimiter ? delimiter : "");
+    const amount = (cents: number) =>
+      style.number === "plain"
+        ? (cents / 100).toFixed(2)
+        : (cents / 100).toLocaleString(style.number, { minimumFractionDigits: 2 });
+    const above = {
+      nothing: [],
+      sep: delimiter.length === 1 ? [`sep=${delimiter}`] : [],
+      title: ["Sales report", ""],
+      "padded title": [line(["Sales report", "", "", ""]), line(["", "", "", ""])],
+      details: [line(["Exported", "2026-01-05"]), line(["By", "Ann"]), ""],
+    }[style.above];
+    const body = rows.flatMap(({ name, cents, day, id }) => [
+      line([
+        name,
+        cents === null ? style.missing : amount(cents),
+        day.toLocaleDateString(style.date, { timeZone: "UTC" }),
+        id,
+      ]),
+      ...(style.blank === undefined ? [] : [style.blank]),
+    ]);
+    const all = [...above, line(["name", "amount", "day", "id"]), ...body];
+    const text = all.map((one, index) => one + lineEnds[index % lineEnds.length]).join("");
+    if (encoding === "windows-1252")
+      return Buffer.from(
+        text.replaceAll("€", "\x80").replaceAll("’", "\x92").replaceAll("\u202F", "\xA0"),
+        "latin1",
+      );
+    if (encoding === "utf-8" || encoding === "bom")
+      return Buffer.from(encoding === "bom" ? `\uFEFF${text}` : text);
+    const wide = Buffer.from(`\uFEFF${text}`, "utf16le");
+    return encoding === "utf-16le" ? wide : wide.swap16();
+  }
+
+  it("has the same values", async () => {
+    const first = { name: "Zoë", cents: 150, day: new Date("2026-03-25"), id: "007" };
+    await fc.assert(
+      fc.asyncProperty(
+        fc.array(aRow, { minLength: 2, maxLength: 8 }),
+        aStyle,
+        async (more, style) => {
+          const rows = [first, ...more];
+
+          const read = await valuesOf(save(rows, style), style.chunkBytes);
+
+          assert.deepEqual(
+            read.table.columns.map(({ name }) => name),
+            ["name", "amount", "day", "id"],
+          );
+          assert.deepEqual(
+            read.rows,
+            rows.map(({ name, cents, day, id }) => [
+              name,
+              cents === null ? null : (cents / 100).toFixed(2),
+              day.toISOString().slice(0, 10),
+              id,
+            ]),
+          );
+        },
+      ),
+      { numRuns: 120 },
+    );
+  });
+
+  it("accounts for every line of any text, or names a line", async () => {
+    const aPart = fc.constantFrom("a", "b c", "1", "2.5", "", ",", ",", ";", "\n", "\n", '"', "\t");
+    await fc.assert(
+      fc.asyncProperty(fc.array(aPart, { maxLength: 40 }), async (parts) => {
+        const text = parts.join("");
+
+        const read = await valuesOf(Buffer.from(text), 65_536).catch((error: unknown) => {
+          assert.ok(error instanceof TableError && error.line !== undefined, String(error));
+        });
+
+        fc.pre(read !== undefined);
+        const { skipRows, hasHeader, names } = read.table.file.layout;
+        const digitsOf = (one: string) => one.replaceAll(/[^a-c125]/g, "");
+        const below = text.split("\n").slice(skipRows).join("");
+        const header = hasHeader ? names.map((name) => name.replace(/^column\d+$|_\d+$/, "")) : [];
+        assert.equal(digitsOf([header, read.rows].join()), digitsOf(below));
+        const isTold = read.table.warnings.some(({ message }) => message.startsWith("Skipped"));
+        assert.ok(isTold || digitsOf(text) === digitsOf(below));
+      }),
+      { numRuns: 500 },
+    );
+  });
+});
+
+describe("values of a table", () => {
+  const cases: readonly (readonly [string, readonly unknown[], (RegExp | undefined)?, object?])[] = [
+    ["order,n\n1000,1\n#1001,2\n1002,3", [1, 2, 3], /"#1001" on line 3/],
+    ["name;price;quantity\nA;9,50;1.200\nB;10,25;7", [1200, 7]],
+    ["name;n\nA;1.200\nB;7", [1.2, 7], /"1.200" on line 2.* Set csv.decimal/],
+    ["name;n\nA;1.200\nB;7", [1200, 7], undefined, { decimal: "," }],
+    ["name,n\nA,1.200\nB,7", [1.2, 7]],
+    ['name,n\nA,"1,200"\nB,7', [1200, 7], /"1,200" on line 2.* Set csv.decimal/],
+    ['ids,n\n"1,2",1.200', [1200], /"1.200" on line 2.* Set csv.decimal/],
+    ["price\n9,50\n10,25", [9.5, 10.25]],
+    ["id\n89490200001234567891\n2", ["89490200001234567891", "2"]],
+    ["id\n9007199254740993\n2", ["9007199254740993", 2]],
+    ["n\n1234567890123456.78\n2", ["1234567890123456.78", 2]],
+    ["n\n0.30000000000000004\n1e3", [0.30000000000000004, 1000]],
+    ["zip\n01234\n98765", ["01234", "98765"]],
+    ["zip\n01234\n98765", [1234, 98765], undefined, { types: { zip: "number" } }],
+    ["zip\n12345", ["12345"], undefined, { types: { zip: "text" } }],
+    ["phone\n+4915112345678\n612 345 678", ["+4915112345678", "612 345 678"]],
+    ["host\n192.168.100.200", ["192.168.100.200"]],
+    ["version\n1.2.10\n1.3.11", ["1.2.10", "1.3.11"]],
+    ["n\n9\n10\nn/a", [9, 10, null]],
+    ["n\n9\n-999", [9, null], undefined, { nullValues: ["-999"] }],
+    ["country\nNA\nNO", ["NA", "NO"]],
+    ["paid\nYes\nno", [true, false]],
+    ["n\n9\n#DIV/0!", ["9", "#DIV/0!"], /"#DIV\/0!" on line 3 is not a number/],
+    ["n\n$9\n$10", ["$9", "$10"], /"\$9" on line 2 is not a number/],
+    ["day\n01/05/2026\n02/10/2026", ["2026-05-01", "2026-10-02"], /ambiguous.*csv.dateFormat/],
+    ["day\n01/05/2026", ["2026-01-05"], undefined, { dateFormat: "MM/DD/YYYY" }],
+    ["day\n01/05/26", ["2026-01-05"], undefined, { dateFormat: "%m/%d/%y" }],
+    ["paid,day\n12/25/2026,01/05/2026", ["2026-01-05"]],
+    ["day\n05/01/26\n25/03/26", ["2026-01-05", "2026-03-25"], /"05\/01\/26".*csv.dateFormat/],
+    ['day\n5 Jan 2026\n"March 7, 2026"', ["2026-01-05", "2026-03-07"]],
+    ["day\n2026-02-28\n2026-02-30", ["2026-02-28", "2026-02-30"], /line 3 is not a date/],
+    ["at\n1/25/2026 12:05 AM", ["2026-01-25T00:05:00"]],
+    ["at\n2026-01-05T10:00:00+0100", ["2026-01-05T09:00:00.000Z"]],
+    ["2025,2026\n1,2", [2]],
+    ["1,2\n3,4", [2, 4], /Line 1 looks like data.*csv.hasHeader/],
+    ["name,n\nA,1\nB,2\nTotal,3", [1, 2, 3], /Line 4 .* total.*csv.skipLastRows/],
+    ["name,n\nA,1\nEnd of report", [1], undefined, { skipLastRows: 1 }],
+    ["x,y\nname,n\nA,1", [1], undefined, { skipRows: 1 }],
+    ["n,name\n1, A ", [" A "], undefined, { trim: false }],
+    ['n,name\n1,"say \\"hi\\""', ['say "hi"']],
+    ["", [], /no header and no rows/],
+  ];
+  for (const [text, expected, warning, csv] of cases) {
+    it(`reads ${JSON.stringify(text)} ${JSON.stringify(csv) ?? "without options"}`, async () => {
+      const result = await analyse(text, { csv });
+
+      assert.deepEqual(column(result), expected);
+      assert.match(result.warnings.join("\n"), warning ?? /^$/);
+    });
+  }
+
+  const malformed: readonly (readonly [string | Buffer, RegExp, object?])[] = [
+    ["name,n\nAnn,1\nBob,2\nSmith, Cid,3\n", /^Line 4 has 3 values, but line 1 has 2/],
+    ["name,n\nAnn,1\nBob\nCid,3\n", /^Line 3 has 1 value/],
+    ["name,city\nAnn,Rome\nSmith,Cid,\n", /^Line 3 has 3 values/],
+    ["name,price\nA,9,50\nB,10,25\n", /^Line 2 has 3 values/],
+    ['name,n\n"two\nlines",1\n"Bob,2\nCid,3\n', /^Line 4 has a quote that is not closed/],
+    ["n\n1\nx\n", /^Line 3 has "x" in column "n"/, { types: { n: "number" } }],
+    ["n\n1\n", /csv.types names "m"/, { types: { m: "text" } }],
+    [Buffer.from("n\n\xC3\xBC\n\xFC\n", "latin1"), /not valid utf-8.*csv.encoding/],
+  ];
+  for (const [text, message, csv] of malformed) {
+    it(`refuses ${JSON.stringify(String(text))}`, async () => {
+      await assert.rejects(analyse(text, { csv }), refused(message));
+    });
+  }
+
+  it("says what it detected", async () => {
+    const text = "Report\n\nname;price;day\nM\xFCller;9,50;25.03.2026\nB;n/a;\n";
+
+    const { detected, warnings } = await analyse(Buffer.from(text, "latin1"));
+
+    assert.deepEqual(detected, {
+      encoding: "windows-1252",
+      delimiter: ";",
+      skipRows: 2,
+      hasHeader: true,
+      rowCount: 2,
+      columns: [
+        { name: "name", type: "VARCHAR" },
+        { name: "price", type: "DOUBLE", decimal: ",", nullValues: ["n/a"] },
+        { name: "day", type: "DATE", dateFormat: "DMY" },
+      ],
+    });
+    assert.match(warnings.join("\n"), /Windows-1252.*\nSkipped .*"Report"/);
+  });
+});
+
+describe("a large table", () => {
+  const START = `name,n,price,day,note\n${lines(9_000, (index) => `N${index},${index},1.5,2026-01-05,`)}`;
+  const LAST = "select * from data offset 9000";
+  const ends = [
+    "A,1,2.5,2026-01-06,",
+    "A,0.4,2.5,2026-01-06,",
+    "A,007,2.5,2026-01-06,",
+    "A,n/a,2.5,2026-01-06,",
+    "A,1,1234567890123456.78,2026-01-06,",
+    "A,1,2.5,2026-02-30,",
+    "A,1,2.5,2026-01-06 10:00,",
+    "A,1,2.5,2026-01-06,5",
+    " A ,1,2.5,2026-01-06,",
+    '"A\r\nB",1,2.5,2026-01-06,\r',
+    ",,,,\n  \nA,1,2.5,2026-01-06,",
+  ];
+  for (const end of ends) {
+    it(`reads ${JSON.stringify(end)} at its end as a small one does`, async () => {
+      const small = START.split("\n").slice(0, 4).join("\n");
+
+      const large = await analyse(`${START}${end}\n`, { sql: LAST });
+
+      const expected = await analyse(`${small}\n${end}\n`, { sql: "from data offset 3" });
+      assert.deepEqual(large.rows, expected.rows);
+      assert.partialDeepStrictEqual(large.detected, { rowCount: 9_001 });
+    });
+  }
+
+  for (const end of [
+    "A,1,2.5,2026-01-06,,x",
+    "A,1,2.5,2026-01-06,,",
+    "A,1",
+    '"A,1,2.5,2026-01-06,',
+  ]) {
+    it(`refuses ${JSON.stringify(end)} at its end`, async () => {
+      await assert.rejects(analyse(`${START}${end}\n`), refused(/^Line 9002 /));
+    });
+  }
+
+  it("is read from a compressed file, and refused if that is cut short", async () => {
+    await using tree = await temporaryFolder();
+    const packed = gzipSync(`price\n${"1\n".repeat(90_000)}0,4\n`);
+    await writeFile(join(tree.path, "a.CSV.GZ"), packed);
+    await writeFile(join(tree.path, "cut.csv.gz"), packed.subarray(0, -20));
+    const sum = (file: string) =>
+      analyse("", { source: { file }, sql: "select sum(price) from data" }, tree.path);
+
+    assert.deepEqual(column(await sum("a.CSV.GZ")), [90_000.4]);
+    await assert.rejects(sum("cut.csv.gz"), endsForGood("file_unusable", /decompress/));
+  });
+});
+
+describe("a workbook", () => {
+  const day = { value: new Date("2026-01-05T10:20:30Z"), type: Date, format: "m/d/yy h:mm" };
+  const orders = [["Orders"], [], ["zip", "price", "at", "paid"], ["01234", 1.234, day, true]];
+  const aWorkbook = () =>
+    writeExcelFile([
+      { sheet: "Orders", data: orders },
+      { sheet: "Notes", data: [["note"], ["a, b"]] },
+    ]).toBuffer();
+
+  async function changed(change: (xml: string) => string): Promise<Buffer> {
+    const parts = unzipSync(await aWorkbook());
+    const name = "xl/worksheets/sheet1.xml";
+    parts[name] = strToU8(change(Buffer.from(parts[name] ?? []).toString()));
+    return Buffer.from(zipSync(parts));
+  }
+
+  it("gives its first sheet, and names the others", async () => {
+    const { rows, warnings } = await analyse(await aWorkbook(), { format: "xlsx" });
+
+    assert.deepEqual(rows, [{ zip: "01234", price: 1.234, at: "2026-01-05T10:20:30", paid: true }]);
+    assert.match(warnings.join("\n"), /"Orders" is read, and not "Notes". Set csv.sheet/);
+  });
+
+  it("gives the sheet that is asked for", async () => {
+    const ask = async (sheet: string) =>
+      analyse(await aWorkbook(), { format: "xlsx", csv: { sheet } });
+
+    assert.partialDeepStrictEqual(await ask("Notes"), { rows: [{ note: "a, b" }], warnings: [] });
+    await assert.rejects(ask("Other"), refused(/no sheet "Other", only "Orders", "Notes"/));
+  });
+
+  it("shows errors and formulas without a value", async () => {
+    const price = /<c r="B4".*?<\/c>/;
+    const error = await changed((xml) => xml.replace(price, '<c r="B4" t="e"><v>#REF!</v></c>'));
+    const formula = await changed((xml) => xml.replace(price, '<c r="B4"><f>1+1</f><v></v></c>'));
+
+    assert.equal((await analyse(error, { format: "xlsx" })).rows[0]?.["price"], "#REF!");
+    const { warnings } = await analyse(formula, { format: "xlsx" });
+    assert.match(warnings.join("\n"), /formulas without saved values/);
+  });
+});
+
+describe("JSON data", () => {
+  const read = async (data: string | Buffer, sql = "from data") =>
+    (await analyse(data, { format: "json", sql })).rows;
+
+  it("may have a byte order mark, or be UTF-16", async () => {
+    for (const encoding of ["utf8", "utf16le"] as const) {
+      assert.deepEqual(await read(Buffer.from('\uFEFF[{"a":"ü"}]', encoding)), [{ a: "ü" }]);
+    }
+  });
+
+  it("keeps long integers and short dates at any depth", async () => {
+    const text =
+      '{"id":89490200001234567891,"in":[{"id":89490200001234567892,"n":1.5}],"day":"05-01-26","at":"2026-01-05T10:00:00+01:00"}';
+
+    assert.deepEqual(await read(text), [
+      {
+        id: "89490200001234567891",
+        in: [{ id: "89490200001234567892", n: 1.5 }],
+        day: "05-01-26",
+        at: "2026-01-05T09:00:00.000Z",
+      },
+    ]);
+  });
+
+  it("has the types of all its rows", async () => {
+    const text = `${'{"n":1}\n'.repeat(30_000)}{"n":0.5,"late":1}\n`;
+
+    assert.deepEqual(await read(text, "select sum(n) as n, sum(late) as late from data"), [
+      { n: 30_000.5, late: 1 },
+    ]);
+  });
+});
