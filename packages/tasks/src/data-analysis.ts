@@ -57,7 +57,7 @@ const input = z
     csv: tableOptions
       .default({})
       .describe(
-        "For csv and xlsx: the options under Tables. Omitted ones are detected from the data.",
+        "For csv and xlsx: options such as delimiter, decimal, dateFormat and sheet. Omitted ones are detected.",
       ),
     sql: z
       .string()

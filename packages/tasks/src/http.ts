@@ -16,6 +16,10 @@ import {
 import { errorOfStatus } from "./network/response-status.ts";
 
 const METHODS = ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"] as const;
+/** In any letter case. A pattern of JSON Schema has no flags. */
+const METHOD = new RegExp(
+  `^(?:${METHODS.join("|").replaceAll(/\w/g, (letter) => `[${letter}${letter.toLowerCase()}]`)})$`,
+);
 const HEADERS_MAX = 64;
 const HEADER_CHARACTERS_MAX = 8_192;
 const TIMEOUT_MS_DEFAULT = 30_000;
@@ -57,7 +61,12 @@ const input = z
       .min(1)
       .max(URL_CHARACTERS_MAX)
       .describe("http or https, without user name and password."),
-    method: z.enum(METHODS).default("GET").describe("The HTTP method."),
+    method: z
+      .string()
+      .regex(METHOD, `expected one of ${METHODS.join(", ")}`)
+      .toUpperCase()
+      .default("GET")
+      .describe(`${METHODS.join(", ")}, in any letter case.`),
     headers: z
       .record(
         headerName,

@@ -133,8 +133,8 @@ function checkedAddresses(blocks: readonly string[] | undefined): readonly strin
 
 function readBoolean(environment: Environment, name: string): boolean {
   const text = environment[name]?.trim() ?? "";
-  if (text === "" || text === "false") return false;
-  if (text === "true") return true;
+  if (/^(?:false)?$/i.test(text)) return false;
+  if (/^true$/i.test(text)) return true;
   throw new Error(`${name} must be true or false; it is "${text}".`);
 }
 

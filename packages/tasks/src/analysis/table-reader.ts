@@ -26,7 +26,10 @@ export async function tableReader(
   const sample = await profileTable(file, SAMPLE_ROWS);
   const rowCount = sample.isComplete ? undefined : await countIfClean(session, source, sample);
   if (rowCount !== undefined)
-    return readerOf({ ...sample, rowCount }, original(source, file.layout, columnsOf(sample.columns)));
+    return readerOf(
+      { ...sample, rowCount },
+      original(source, file.layout, columnsOf(sample.columns)),
+    );
   const table = sample.isComplete ? sample : await profileTable(file);
   await pipeline(bounded(cleanText(table)), createWriteStream(source.copyPath));
   const sql = `read_csv(${quoted(source.copyPath)}, auto_detect = false, header = false, delim = ',',
@@ -100,7 +103,10 @@ async function countIfClean(
   const faults = [
     `c${columns.length} is not null`,
     columns.map((_, index) => `c${index} = ''`).join(" and "),
-    ...columns.map((column, index) => `c${index} is null or (c${index} <> '' and (${faultOf(column, `c${index}`)}))`),
+    ...columns.map(
+      (column, index) =>
+        `c${index} is null or (c${index} <> '' and (${faultOf(column, `c${index}`)}))`,
+    ),
   ];
   // With padding, DuckDB overlooks a last row whose quote is not closed.
   const strictCount = `select count(*) from ${original(source, layout, columnsOf(columns))}`;
