@@ -35,10 +35,11 @@ import type {
 import type { Middleware } from "./middleware/middleware.ts";
 import type { Channels } from "./notifications/channels.ts";
 import type { Calendars, Schedules } from "./schedules/schedules.ts";
+import type { Durations } from "./time/duration.ts";
 import type { ConnectionOptions } from "./transport/connection.ts";
 import type { Runs, Workflows } from "./workflows/workflows.ts";
 
-export interface ClientOptions extends ConnectionOptions {
+export interface ClientOptions extends ConnectionOptions, Durations<"timeout" | "connectTimeout"> {
   /** Of one call, repetitions included. @default 30,000 */
   readonly timeoutMs?: number | undefined;
   /** How long to retry while no server can be reached. The default covers a restart. @default 10,000 */
@@ -86,7 +87,7 @@ export interface Client {
     options?: EnqueueOptions,
   ): Promise<JobHandle<Output>>;
   /**
-   * Submits 1 to 10,000 jobs, all or none, in order. Options are the same for all, or made for each by a function.
+   * Submits up to 10,000 jobs, all or none, in order. Options are the same for all, or made for each by a function.
    * The last form takes jobs of different tasks.
    *
    * @throws BatonError bulk_rejected with `details.items: {index, code, message}[]`; else as {@link enqueue}

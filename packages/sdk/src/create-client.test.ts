@@ -57,6 +57,10 @@ const NOT_JSON = [
     { "first name": 1n },
     'input["first name"] must be JSON, got a BigInt; send it as a string',
   ],
+  ["a Set", { s: new Set([1]) }, "input.s must be JSON, got a Set; use [...set]"],
+  ["a Map", [new Map([[1, 2]])], "input[0] must be JSON, got a Map; use Object.fromEntries(map)"],
+  ["NaN", { n: Number.NaN }, "input.n must be JSON, got NaN; use null or a string"],
+  ["a Promise", { p: Promise.resolve(1) }, "input.p must be JSON, got a Promise; await it"],
   ["a function", () => undefined, "input must be JSON, got a function"],
   ["a class", Buffer, "input must be JSON, got the function Buffer"],
   ["a symbol", Symbol("x"), "input must be JSON, got Symbol(x)"],
@@ -251,23 +255,23 @@ describe("client.enqueue", () => {
   });
 
   const badOptions: readonly [string, object, RegExp][] = [
-    ["an option that does not exist", { delay: 5 }, /unknown option "delay"; options are queue/],
+    ["an option that does not exist", { wait: 5 }, /unknown option "wait"; options are queue/],
     [
       "an option of the wrong kind",
       { priority: "high" },
       /option priority must be an integer, got "high"/,
     ],
-    ["half a millisecond", { delayMs: 0.5 }, /option delayMs must be an integer, got 0\.5/],
+    ["a misspelt retry option", { retry: { attempts: 5 } }, /unknown option "attempts"/],
     ["an instant that is none", { runAt: new Date("soon") }, /option runAt must be a valid Date/],
     [
       "a cron string where a time belongs",
       { runAt: "* * * * *" },
-      /runAt must be a valid Date, got "\* \*/,
+      /runAt must be a Date or .* looks like a cron expression/,
     ],
     ["tags that are no strings", { tags: [1] }, /option tags must be an array of strings/],
     [
       "a retry delay that is no integer",
-      { retry: { baseMs: "1s" } },
+      { retry: { baseMs: "soon" } },
       /retry\.baseMs must be an integer/,
     ],
   ];
@@ -647,7 +651,7 @@ describe("a call of a client", () => {
     });
   });
 
-  for (const timeoutMs of [Number.NaN, -1, "30s", {}]) {
+  for (const timeoutMs of [Number.NaN, -1, "soon", {}]) {
     it(`refuses the timeout ${inspect(timeoutMs)}`, () => {
       assert.throws(() => Reflect.apply(createClient, undefined, [{ timeoutMs }]), {
         code: "invalid_argument",

@@ -29,6 +29,7 @@ import type { JobSpec, SubmitResponse } from "./gen/baton/v1/job.ts";
 import type { TaskDefinition as WireTaskDefinition } from "./gen/baton/v1/worker.ts";
 import { makeBulkChanges } from "./jobs/bulk-changes.ts";
 import type { EnqueueOptions } from "./jobs/enqueue-options.ts";
+import { waitExplainer } from "./jobs/explain-wait.ts";
 import { toChangeFilter, toWireFilter } from "./jobs/filter.ts";
 import {
   isJson,
@@ -77,6 +78,7 @@ import { watchEvents, watchJob, type WatchTarget } from "./jobs/watch.ts";
 import { clientMiddleware } from "./middleware/client-middleware.ts";
 import { makeChannels } from "./notifications/channels.ts";
 import { makeCalendars, makeSchedules } from "./schedules/schedules.ts";
+import { readOptions } from "./time/time-options.ts";
 import { checkMessage } from "./transport/check-message.ts";
 import { resolveConnection } from "./transport/connection.ts";
 import { checkBulkBytes } from "./transport/message-size.ts";
@@ -119,6 +121,11 @@ const PASSING_HOLDS: ReadonlySet<string> = new Set([
   "limit_reached",
   "slots_busy",
   "crash_suspected",
+  "run_limit_reached",
+  "run_awaited",
+  "signal_awaited",
+  "approval_awaited",
+  "time_awaited",
 ]);
 
 /**
@@ -127,8 +134,7 @@ const PASSING_HOLDS: ReadonlySet<string> = new Set([
  * @throws BatonError invalid_argument: an unknown option, a malformed address
  */
 export function createClient(options: ClientOptions = {}): Client {
-  checkOptionNames(options, OPTION_NAMES);
-  return new BatonClient(options);
+  return new BatonClient(readOptions(options, OPTION_NAMES));
 }
 
 /** The client, with methods that take any task: for callers that have checked their types already. */
@@ -167,7 +173,14 @@ export class BatonClient implements Client {
     this.#safe = { timeoutMs, connectTimeoutMs, repeat: "safe" };
     this.#once = { timeoutMs, connectTimeoutMs, repeat: "once" };
     this.#warnings = new Warnings(logger);
+    const explainWait = waitExplainer(
+      async (kind, id) => (await this.explain(kind, id)).holds,
+      (kind, id, hold) => {
+        if (!PASSING_HOLDS.has(hold.kind)) this.#warnings.tell(hold.message, { [kind]: id });
+      },
+    );
     this.#batchCalls = {
+      explainWait,
       countJobs: (filter) => this.countJobs(filter),
       pollJobs: (filter, signal) => this.#count(filter, { ...THROUGH_OUTAGES, signal }),
       jobs: <Output>(filter: JobFilter) => this.#jobs<Output>(filter, true),
@@ -197,6 +210,7 @@ export class BatonClient implements Client {
       ask: (method, request) => this.#ask(method, request),
       once: (method, request) => this.#call(method, request, this.#once),
       job: (id) => this.job(id),
+      explainWait,
     };
     this.bulkChanges = makeBulkChanges(calls);
     this.schedules = makeSchedules(calls);
@@ -249,6 +263,7 @@ export class BatonClient implements Client {
   ): Promise<JobBatch<Output>> {
     const requests =
       typeof first === "string" || isTask(first) ? requestsOf(first, inputs, options) : first;
+    if (requests.length === 0) return new SubmittedBatch(this.#batchCalls, []);
     const jobs: JobSpec[] = [];
     for (const [index, request] of requests.entries()) {
       const spec = toJobSpec(request, { index });

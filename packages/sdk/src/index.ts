@@ -63,6 +63,7 @@ export type { BatonErrorCode, ClientErrorCode, ServerErrorCode } from "./base/er
 export type { BatchProgress, JobBatch } from "./jobs/job-batch.ts";
 export type { JobHandle, ResultOptions } from "./jobs/job-handle.ts";
 export type { JobRequest } from "./jobs/job-spec.ts";
+export type { Duration, Durations } from "./time/duration.ts";
 export type { JsonOf } from "./base/json-type.ts";
 export type { RetryPolicy } from "./jobs/retry-policy.ts";
 export { schedulesOf } from "./schedules/schedule-message.ts";

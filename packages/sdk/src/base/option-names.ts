@@ -27,7 +27,12 @@ export function checkOptionNames(
   }
 }
 
+/** `delay` beside `delayMs`. */
+type Alias<Name> = Name extends `${infer Stem}Ms` ? Stem : never;
+
 /** The names of an interface's members, all of them: a new member that is forgotten here does not compile. */
-export function optionNames<Options>(names: Readonly<Record<keyof Options, true>>): string[] {
+export function optionNames<Options>(
+  names: Readonly<Record<Exclude<keyof Options, Alias<keyof Options>>, true>>,
+): string[] {
   return Object.keys(names);
 }

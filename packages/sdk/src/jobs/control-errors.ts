@@ -4,6 +4,7 @@
  */
 import { brand } from "../base/brand.ts";
 import { DELAY_MS_MAX } from "../base/limits.ts";
+import { readDuration, type Duration } from "../time/duration.ts";
 
 /** Marks control errors, so that they are known even across two copies of this package. */
 const CONTROL: unique symbol = Symbol.for("@baton/sdk control error");
@@ -41,7 +42,11 @@ export class RetryAfter extends Error {
   readonly delayMs: number;
 
   /** @param delayMs 0 to ten years. @throws RangeError otherwise */
-  constructor(delayMs: number, message = `retry after ${delayMs} ms`, options?: ErrorOptions) {
+  constructor(
+    delayMs: number | Duration,
+    message = `retry after ${msOf(delayMs)} ms`,
+    options?: ErrorOptions,
+  ) {
     super(message, options);
     this.name = "RetryAfter";
     this.delayMs = checkedDelay("RetryAfter", delayMs);
@@ -61,7 +66,7 @@ export class Snooze extends Error {
   readonly delayMs: number;
 
   /** @param delayMs 0 to ten years. @throws RangeError otherwise */
-  constructor(delayMs: number, message = `snoozed for ${delayMs} ms`) {
+  constructor(delayMs: number | Duration, message = `snoozed for ${msOf(delayMs)} ms`) {
     super(message);
     this.name = "Snooze";
     this.delayMs = checkedDelay("Snooze", delayMs);
@@ -86,7 +91,7 @@ export class RateLimited extends Error {
   readonly delayMs: number;
 
   /** @param delayMs 0 to ten years. @throws RangeError otherwise */
-  constructor(delayMs: number, message = `rate limited for ${delayMs} ms`) {
+  constructor(delayMs: number | Duration, message = `rate limited for ${msOf(delayMs)} ms`) {
     super(message);
     this.name = "RateLimited";
     this.delayMs = checkedDelay("RateLimited", delayMs);
@@ -177,10 +182,15 @@ function isControlError(thrown: unknown): thrown is { readonly [CONTROL]: Contro
   return thrown instanceof Error && CONTROL in thrown;
 }
 
-function checkedDelay(name: string, delayMs: number): number {
+function msOf(delay: number | Duration): number {
+  return typeof delay === "string" ? (readDuration(delay) ?? Number.NaN) : delay;
+}
+
+function checkedDelay(name: string, delay: number | Duration): number {
+  const delayMs = msOf(delay);
   if (!Number.isFinite(delayMs) || delayMs < 0 || delayMs > DELAY_MS_MAX) {
     throw new RangeError(
-      `${name} needs a delay of 0 to ${DELAY_MS_MAX} milliseconds, got ${String(delayMs)}`,
+      `${name} needs a delay of 0 to ${DELAY_MS_MAX} milliseconds, got ${String(delay)}`,
     );
   }
   return Math.ceil(delayMs);

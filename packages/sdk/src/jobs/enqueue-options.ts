@@ -1,21 +1,27 @@
 /** How a job shall be run: options of one submission, checked before they are sent. */
 import { BatonError } from "../base/errors.ts";
-import { checkOptionNames } from "../base/option-names.ts";
 import { shown } from "../base/shown.ts";
 import type { RetryPolicy as WireRetryPolicy } from "../gen/baton/v1/job.ts";
+import type { Durations } from "../time/duration.ts";
+import { readOptions, toDate } from "../time/time-options.ts";
 import type { RetryPolicy } from "./retry-policy.ts";
 import type { WorkerWants } from "./wants.ts";
 
-/** Absent options come from the task's definition, then from the server's defaults. Durations are milliseconds. */
-export interface EnqueueOptions extends WorkerWants {
+/** The time limits of a job, as text. */
+export type JobDurations = Durations<
+  "attemptTimeout" | "queueTimeout" | "deadline" | "heartbeatTimeout" | "cancelGrace"
+>;
+
+/** Absent options come from the task's definition, then from the server's defaults. */
+export interface EnqueueOptions extends WorkerWants, JobDurations, Durations<"delay"> {
   /** @default the task's queue, or "default" */
   readonly queue?: string | undefined;
   /** -100 to 100, higher first. @default 0 */
   readonly priority?: number | undefined;
   /** Earliest start from now, 0 to 10 years. Not together with `runAt`. */
   readonly delayMs?: number | undefined;
-  /** Earliest start. */
-  readonly runAt?: Date | undefined;
+  /** Earliest start. Text is RFC 3339 with an offset. */
+  readonly runAt?: Date | string | undefined;
   /** Failed attempts until the job is dead, 1 to 1,000. @default 3 */
   readonly maxAttempts?: number | undefined;
   readonly retry?: RetryPolicy | undefined;
@@ -44,13 +50,21 @@ export interface EnqueueOptions extends WorkerWants {
   readonly inputContentType?: string | undefined;
 }
 
+/** With durations as milliseconds. */
+export type ReadEnqueueOptions = EnqueueOptions & { readonly runAt?: Date | undefined };
+
 /**
  * Checks names and kinds of options; ranges are the server's to check.
  *
  * @throws BatonError invalid_argument: an unknown option or a value of the wrong kind
  */
-export function checkEnqueueOptions(options: EnqueueOptions): void {
-  checkOptionNames(options, NAMES);
+export function readEnqueueOptions(given: EnqueueOptions): ReadEnqueueOptions {
+  const read = readOptions(given, NAMES);
+  const options = {
+    ...read,
+    runAt: toDate("option runAt", read.runAt),
+    retry: readRetryPolicy(read.retry),
+  };
   for (const [name, value] of Object.entries(options)) {
     const kind = KIND_BY_NAME.get(name);
     if (kind !== undefined && value !== undefined && !CHECKS[kind](value)) {
@@ -61,6 +75,14 @@ export function checkEnqueueOptions(options: EnqueueOptions): void {
       );
     }
   }
+  return options;
+}
+
+const RETRY_NAMES = ["strategy", "baseMs", "maxMs", "jitter"];
+
+/** With durations as milliseconds. @throws BatonError invalid_argument: an unknown option */
+export function readRetryPolicy(retry: RetryPolicy | undefined): RetryPolicy | undefined {
+  return typeof retry === "object" && retry !== null ? readOptions(retry, RETRY_NAMES) : retry;
 }
 
 /** A retry policy as a message. @throws BatonError invalid_argument: a delay that is no integer */
@@ -86,7 +108,7 @@ export function toWireRetryPolicy(retry: RetryPolicy | undefined): WireRetryPoli
 
 type Kind = "text" | "integer" | "instant" | "texts" | "labels" | "object";
 
-const KINDS: Readonly<Record<keyof EnqueueOptions, Kind>> = {
+const KINDS: Readonly<Record<Exclude<keyof EnqueueOptions, keyof JobDurations | "delay">, Kind>> = {
   queue: "text",
   priority: "integer",
   delayMs: "integer",

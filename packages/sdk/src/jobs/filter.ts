@@ -1,6 +1,8 @@
 import { BatonError } from "../base/errors.ts";
 import { shown } from "../base/shown.ts";
 import type { JobFilter as WireJobFilter } from "../gen/baton/v1/job.ts";
+import { readBound } from "../time/instant.ts";
+import { toDate } from "../time/time-options.ts";
 import { checkMessage } from "../transport/check-message.ts";
 import type { JobFilter } from "./views.ts";
 
@@ -36,7 +38,15 @@ export function toWireFilter(filter: JobFilter): WireJobFilter {
       );
     }
   }
-  checkMessage(filter, "filter.");
+  const bound = (field: `${"created" | "finished"}${"After" | "Before"}`): Date | undefined =>
+    toDate(`filter.${field}`, filter[field], (text) => readBound(text, Date.now()));
+  const bounds = {
+    createdAfter: bound("createdAfter"),
+    createdBefore: bound("createdBefore"),
+    finishedAfter: bound("finishedAfter"),
+    finishedBefore: bound("finishedBefore"),
+  };
+  checkMessage({ ...filter, ...bounds }, "filter.");
   // On the wire no ids would mean every job.
   if (filter.jobIds?.length === 0) {
     throw new BatonError("invalid_argument", "filter.jobIds must hold at least one id, got none", {
@@ -48,12 +58,9 @@ export function toWireFilter(filter: JobFilter): WireJobFilter {
     queue: filter.queue ?? "",
     task: filter.task ?? "",
     tag: filter.tag ?? "",
-    createdAfter: filter.createdAfter,
-    createdBefore: filter.createdBefore,
     jobIds: [...(filter.jobIds ?? [])],
     errorCode: filter.errorCode ?? "",
-    finishedAfter: filter.finishedAfter,
-    finishedBefore: filter.finishedBefore,
+    ...bounds,
   };
 }
 

@@ -1,6 +1,7 @@
 import { BatonError, JobFailedError } from "../base/errors.ts";
 import { pause, withTimeout } from "../base/timeout.ts";
-import type { JobHandle, ResultOptions } from "./job-handle.ts";
+import type { ExplainWait } from "./explain-wait.ts";
+import { readWaitOptions, type JobHandle, type ResultOptions } from "./job-handle.ts";
 import type { Job, JobCounts, JobFilter, JobState } from "./views.ts";
 import { isAborted } from "./watch.ts";
 
@@ -29,6 +30,13 @@ export interface JobBatch<Output = unknown> extends ReadonlyArray<JobHandle<Outp
    *   `timeoutMs`; the signal's reason when it aborts
    */
   results(options?: ResultOptions): Promise<readonly Output[]>;
+  /**
+   * Waits until all jobs have ended, like `Promise.allSettled`.
+   *
+   * @returns for each job, in the order of the batch, its result as `value` or a `JobFailedError` as `reason`
+   * @throws BatonError deadline_exceeded after `timeoutMs`; the signal's reason when it aborts
+   */
+  settled(options?: ResultOptions): Promise<readonly PromiseSettledResult<Output>[]>;
 }
 
 /** What a batch asks its client for. */
@@ -36,6 +44,7 @@ export interface BatchCalls {
   countJobs(filter: JobFilter): Promise<JobCounts>;
   /** The same for a watch: it outlasts an outage of the server. @throws the signal's reason */
   pollJobs(filter: JobFilter, signal: AbortSignal | undefined): Promise<JobCounts>;
+  readonly explainWait: ExplainWait;
   /** With payloads. */
   jobs<Output>(filter: JobFilter): AsyncIterable<Job<Output>>;
 }
@@ -65,6 +74,7 @@ export class SubmittedBatch<Output> extends Array<JobHandle<Output>> implements 
 
   async progress(): Promise<BatchProgress> {
     const jobIds = this.#jobIds();
+    if (jobIds.length === 0) return NO_PROGRESS;
     return progressOf(jobIds.length, await this.#calls.countJobs({ jobIds }));
   }
 
@@ -73,6 +83,7 @@ export class SubmittedBatch<Output> extends Array<JobHandle<Output>> implements 
   ): AsyncGenerator<BatchProgress, void, undefined> {
     const { signal } = options;
     const jobIds = this.#jobIds();
+    if (jobIds.length === 0) return yield NO_PROGRESS;
     let shown = "";
     let restMs = LOOK_MS_MIN;
     while (!isAborted(signal)) {
@@ -93,20 +104,46 @@ export class SubmittedBatch<Output> extends Array<JobHandle<Output>> implements 
   }
 
   async results(options: ResultOptions = {}): Promise<readonly Output[]> {
-    const results = await withTimeout(options, async (signal) => {
-      for await (const progress of this.watch({ signal })) {
-        if (progress.failedCount > 0) throw await this.#failure();
-        if (progress.endedCount === progress.totalCount) return this.#read();
+    const outcomes = await this.#wait(options, async ({ failedCount }) => {
+      if (failedCount > 0) throw await this.#failure();
+    });
+    return outcomes.map((outcome) => {
+      if (outcome.status === "fulfilled") return outcome.value;
+      throw outcome.reason;
+    });
+  }
+
+  settled(options: ResultOptions = {}): Promise<readonly PromiseSettledResult<Output>[]> {
+    return this.#wait(options, async () => undefined);
+  }
+
+  async #wait(
+    given: ResultOptions,
+    onProgress: (progress: BatchProgress) => Promise<void>,
+  ): Promise<readonly PromiseSettledResult<Output>[]> {
+    const options = readWaitOptions(given);
+    const stopExplaining = this.#calls.explainWait("job", () => this.#firstQueued());
+    const outcomes = await withTimeout(options, async (signal) => {
+      while (!isAborted(signal)) {
+        for await (const progress of this.watch({ signal })) await onProgress(progress);
+        const read = isAborted(signal) ? undefined : await this.#read();
+        if (read !== undefined) return read;
       }
       return undefined;
-    });
-    if (results !== undefined) return results;
+    }).finally(stopExplaining);
+    if (outcomes !== undefined) return outcomes;
     const { timeoutMs } = options;
     throw new BatonError(
       "deadline_exceeded",
       `the ${this.length} jobs of the batch have not ended within ${timeoutMs} ms; they continue`,
       { timeoutMs },
     );
+  }
+
+  async #firstQueued(): Promise<readonly string[]> {
+    for await (const { id } of this.#calls.jobs({ jobIds: this.#jobIds(), states: ["queued"] }))
+      return [id];
+    return [];
   }
 
   async #failure(): Promise<Error> {
@@ -117,26 +154,40 @@ export class SubmittedBatch<Output> extends Array<JobHandle<Output>> implements 
     return new BatonError("job_failed", "a job of the batch had failed and was redriven since");
   }
 
-  async #read(): Promise<readonly Output[]> {
+  /** @returns undefined if a job was redriven meanwhile */
+  async #read(): Promise<readonly PromiseSettledResult<Output>[] | undefined> {
     const jobIds = this.#jobIds();
-    const results = new Map<string, Output>();
+    const outcomes = new Map<string, PromiseSettledResult<Output>>();
     for (let from = 0; from < jobIds.length; from += RESULTS_PER_CALL) {
       const some = jobIds.slice(from, from + RESULTS_PER_CALL);
       for await (const job of this.#calls.jobs<Output>({ jobIds: some })) {
-        if (job.result !== undefined) results.set(job.id, job.result);
+        if (job.state === "dead" || job.state === "cancelled")
+          outcomes.set(job.id, { status: "rejected", reason: new JobFailedError(job) });
+        else if (job.state !== "succeeded") return undefined;
+        else if (job.result !== undefined)
+          outcomes.set(job.id, { status: "fulfilled", value: job.result });
       }
     }
-    return this.map(({ id }) => {
-      const result = results.get(id);
-      if (result !== undefined) return result;
-      throw new BatonError("job_not_found", `the result of job ${id} has been deleted`);
-    });
+    return this.map(
+      ({ id }) =>
+        outcomes.get(id) ?? {
+          status: "rejected",
+          reason: new BatonError("job_not_found", `the result of job ${id} has been deleted`),
+        },
+    );
   }
 
   #jobIds(): readonly string[] {
     return [...new Set(this.map(({ id }) => id))];
   }
 }
+
+const NO_PROGRESS: BatchProgress = {
+  totalCount: 0,
+  endedCount: 0,
+  failedCount: 0,
+  counts: { waiting: 0, scheduled: 0, queued: 0, running: 0, succeeded: 0, dead: 0, cancelled: 0 },
+};
 
 function progressOf(totalCount: number, { counts }: JobCounts): BatchProgress {
   const failedCount = counts.dead + counts.cancelled;

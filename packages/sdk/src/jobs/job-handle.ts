@@ -1,5 +1,7 @@
 import { BatonError, JobFailedError } from "../base/errors.ts";
 import { withTimeout } from "../base/timeout.ts";
+import type { Durations } from "../time/duration.ts";
+import { readDurations } from "../time/time-options.ts";
 import type { Hold, Job, JobState, LogLine } from "./views.ts";
 
 /** One job, from wherever its id came. `Output` is what its task returns, after its trip through JSON. */
@@ -33,10 +35,15 @@ export interface JobHandle<Output = unknown> {
   logs(): AsyncIterable<LogLine>;
 }
 
-export interface ResultOptions {
+export interface ResultOptions extends Durations<"timeout"> {
   readonly signal?: AbortSignal | undefined;
   /** @default no limit */
   readonly timeoutMs?: number | undefined;
+}
+
+/** With the timeout as milliseconds. @throws BatonError invalid_argument */
+export function readWaitOptions(options: ResultOptions): ResultOptions {
+  return readDurations(options, ["signal", "timeoutMs"]);
 }
 
 /**
@@ -49,7 +56,8 @@ export async function awaitResult<Output>(
   jobId: string,
   options: ResultOptions & { readonly onHold: (hold: Hold) => void },
 ): Promise<Output> {
-  const result = await withTimeout(options, async (signal) => {
+  const read = readWaitOptions(options);
+  const result = await withTimeout(read, async (signal) => {
     for await (const job of watch(signal)) {
       if (job.state === "succeeded") return job.result;
       if (job.state === "dead" || job.state === "cancelled") throw new JobFailedError(job);
@@ -58,7 +66,7 @@ export async function awaitResult<Output>(
     return undefined;
   });
   if (result !== undefined) return result;
-  const { timeoutMs } = options;
+  const { timeoutMs } = read;
   throw new BatonError(
     "deadline_exceeded",
     `job ${jobId} has not ended within ${timeoutMs} ms; it continues`,

@@ -1,8 +1,8 @@
 /** The part of the client that is about limits of jobs. */
-import { checkOptionNames, optionNames } from "../base/option-names.ts";
 import { toView, type View } from "../base/view.ts";
 import type * as wire from "../gen/baton/v1/limit.ts";
 import type { Calls } from "../transport/services.ts";
+import { checkLimit } from "./check-limit.ts";
 import { toWhenFull, toWireLimit, type TaskLimit } from "./task-limit.ts";
 
 /** A limit of jobs. */
@@ -28,23 +28,11 @@ export interface JobLimits {
   delete(name: string): Promise<void>;
 }
 
-const LIMIT_NAMES = optionNames<JobLimit>({
-  name: true,
-  queue: true,
-  task: true,
-  key: true,
-  count: true,
-  rate: true,
-  permits: true,
-  weight: true,
-  whenFull: true,
-});
-
 export function makeJobLimits({ services: { limits }, ask }: Calls): JobLimits {
   return {
     list: async () => (await ask(limits.list, {})).limits.map(toLimit),
     set: async (limit) => {
-      checkOptionNames(limit, LIMIT_NAMES, ["keys", "updatedAt"]);
+      checkLimit(limit);
       return toLimit(await ask(limits.put, toWireLimit(limit)));
     },
     delete: async (name) => void (await ask(limits.delete, { name })),

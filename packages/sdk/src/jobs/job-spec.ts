@@ -1,6 +1,6 @@
 /** From what a producer says to the message that is sent. */
 import { BatonError } from "../base/errors.ts";
-import { jsonFault } from "../base/json-fault.ts";
+import { jsonText } from "../base/json-text.ts";
 import { invalidInput, type Validation } from "../base/schema.ts";
 import { shown } from "../base/shown.ts";
 import { activeTraceParent } from "../base/tracing.ts";
@@ -8,7 +8,12 @@ import type { JobSpec } from "../gen/baton/v1/job.ts";
 import type { TaskDefinition as WireTaskDefinition } from "../gen/baton/v1/worker.ts";
 import { checkMessage, checkText } from "../transport/check-message.ts";
 import { checkJobBytes } from "../transport/message-size.ts";
-import { checkEnqueueOptions, toWireRetryPolicy, type EnqueueOptions } from "./enqueue-options.ts";
+import {
+  readEnqueueOptions,
+  toWireRetryPolicy,
+  type EnqueueOptions,
+  type ReadEnqueueOptions,
+} from "./enqueue-options.ts";
 import { isJson } from "./from-wire.ts";
 import { toWireLimit } from "./task-limit.ts";
 import { isTask, stepsOf, type Task } from "./task.ts";
@@ -36,8 +41,7 @@ export function toJobSpec(
   request: JobRequest,
   details: Readonly<Record<string, unknown>> = {},
 ): JobSpec | Promise<JobSpec> {
-  const options = request.options ?? NO_OPTIONS;
-  checkEnqueueOptions(options);
+  const options = request.options ? readEnqueueOptions(request.options) : NO_OPTIONS;
   const task = taskName(request.task);
   checkText("task", task, details);
   checkMessage(options, "", details);
@@ -77,7 +81,7 @@ export function toJobSpec(
     : validated(spec, answer, details);
 }
 
-const NO_OPTIONS: EnqueueOptions = {};
+const NO_OPTIONS: ReadEnqueueOptions = {};
 /** Of messages that are only written. */
 const NO_TAGS: string[] = [];
 
@@ -133,21 +137,7 @@ export function encodeInput(
 ): Buffer {
   if (!isJson(contentType)) return encodeBytes(task, input, contentType, details);
   if (input instanceof Uint8Array) throw bytesWithoutType(input, { ...details, task });
-  let text: string | undefined;
-  try {
-    text = JSON.stringify(input === undefined ? null : input);
-  } catch (cause) {
-    throw new BatonError(
-      "invalid_argument",
-      jsonFault("input", input, cause),
-      { ...details, task },
-      { cause },
-    );
-  }
-  if (text === undefined) {
-    throw new BatonError("invalid_argument", jsonFault("input", input), { ...details, task });
-  }
-  return Buffer.from(text);
+  return Buffer.from(jsonText("input", input ?? null, { ...details, task }));
 }
 
 /** As JSON they would become an object with a property for each byte. */

@@ -1,5 +1,7 @@
+import type { Durations } from "../time/duration.ts";
+
 /** How long to wait before the next attempt. */
-export interface RetryPolicy {
+export interface RetryPolicy extends Durations<"base" | "max"> {
   /** fixed: base; linear: base · n; exponential: base · 2^(n−1) before attempt n+1. @default "exponential" */
   readonly strategy?: "fixed" | "linear" | "exponential" | undefined;
   /** First delay, 0 to 24 hours. @default 1,000 */

@@ -59,7 +59,11 @@ export function toWireLimit(
     task,
     key,
     count,
-    rate: rate && { burst: undefined, ...rate, isWindowed: rate.isWindowed ?? false },
+    rate: rate && {
+      burst: undefined,
+      ...rate,
+      isWindowed: rate.isWindowed ?? false,
+    },
     permits: String(permits),
     weight: String(weight),
     whenFull,

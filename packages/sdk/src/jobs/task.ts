@@ -1,7 +1,7 @@
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
 import { BatonError } from "../base/errors.ts";
-import { checkOptionNames, optionNames } from "../base/option-names.ts";
+import { optionNames } from "../base/option-names.ts";
 import {
   invalidInput,
   isStandardSchema,
@@ -12,16 +12,19 @@ import {
 import { shown } from "../base/shown.ts";
 import {
   addSchedule,
-  checkScheduleOptions,
+  readScheduleOptions,
   type TaskSchedule,
 } from "../schedules/schedule-options.ts";
+import { readOptions } from "../time/time-options.ts";
+import { checkLimit } from "./check-limit.ts";
 import type { HandlerContext, TaskContext } from "./context.ts";
+import { readRetryPolicy, type JobDurations } from "./enqueue-options.ts";
 import type { RetryPolicy } from "./retry-policy.ts";
 import type { TaskLimit } from "./task-limit.ts";
 import type { WorkerWants } from "./wants.ts";
 
-/** Everything of a task but its input and its code. All durations are milliseconds. */
-export interface TaskSettings extends WorkerWants {
+/** Everything of a task but its input and its code. */
+export interface TaskSettings extends WorkerWants, JobDurations {
   /** 1 to 128 characters without `*`, such as `send-mail`; what jobs are enqueued for. */
   readonly name: string;
   /** For people. */
@@ -123,7 +126,8 @@ export function task<Schema extends StandardSchemaV1, Output>(
 export function task<Input = unknown, Output = unknown>(
   options: PlainTaskOptions<Input, Output>,
 ): Task<Input, Output>;
-export function task(options: LooseTaskOptions): Task {
+export function task(given: LooseTaskOptions): Task {
+  const options = readOptions(given, OPTION_NAMES);
   checkOptions(options);
   const { input: schema, run: handle, ...settings } = options;
   const schedules: TaskSchedule[] = [];
@@ -138,13 +142,14 @@ export function task(options: LooseTaskOptions): Task {
       : { hasSchema: true, validate: (input) => validate(schema, input), handle, schedules };
   const made: Task<unknown> = Object.freeze({
     ...settings,
+    ...(settings.retry && { retry: readRetryPolicy(settings.retry) }),
     run: async (input: unknown, ctx: TaskContext) => {
       const validation = await steps.validate(input);
       if (validation.kind === "invalid") throw invalidInput(settings.name, validation);
       return steps.handle(validation.value, ctx);
     },
     schedule: (schedule: TaskSchedule) => {
-      checkScheduleOptions(schedule);
+      readScheduleOptions(schedule);
       addSchedule(schedules, schedule, { kind: "task", name: settings.name });
       return made;
     },
@@ -213,8 +218,8 @@ const OPTION_NAMES = optionNames<LooseTaskOptions>({
 });
 
 function checkOptions(options: LooseTaskOptions): void {
-  checkOptionNames(options, OPTION_NAMES);
-  const { name, input, run } = options;
+  const { name, input, run, limits = [] } = options;
+  for (const limit of limits) checkLimit(limit);
   if (typeof name !== "string" || !NAME.test(name)) {
     throw new BatonError(
       "invalid_argument",

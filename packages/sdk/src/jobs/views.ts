@@ -65,15 +65,16 @@ export interface JobFilter {
   readonly queue?: string | undefined;
   readonly task?: string | undefined;
   readonly tag?: string | undefined;
-  readonly createdAfter?: Date | undefined;
-  readonly createdBefore?: Date | undefined;
+  /** As text, these four bounds are RFC 3339, a date (midnight UTC), or an age such as `15m`. */
+  readonly createdAfter?: Date | string | undefined;
+  readonly createdBefore?: Date | string | undefined;
   /** Any of these, 1 to 10,000. */
   readonly jobIds?: readonly string[] | undefined;
   /** Code of the latest error. */
   readonly errorCode?: string | undefined;
   /** Only finished jobs. */
-  readonly finishedAfter?: Date | undefined;
-  readonly finishedBefore?: Date | undefined;
+  readonly finishedAfter?: Date | string | undefined;
+  readonly finishedBefore?: Date | string | undefined;
 }
 
 /** Jobs by state. */

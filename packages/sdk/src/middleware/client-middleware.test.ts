@@ -2,12 +2,16 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
 import { stderrLogger } from "../base/logger.ts";
-import type { EnqueueOptions } from "../jobs/enqueue-options.ts";
+import type { EnqueueOptions, JobDurations } from "../jobs/enqueue-options.ts";
 import { toJobSpec } from "../jobs/job-spec.ts";
 import { clientMiddleware } from "./client-middleware.ts";
 
 /** A new option that is missing here does not compile. */
-const EVERY_OPTION: { readonly [Name in keyof EnqueueOptions]-?: EnqueueOptions[Name] } = {
+const EVERY_OPTION: {
+  readonly [
+    Name in Exclude<keyof EnqueueOptions, keyof JobDurations | "delay">
+  ]-?: EnqueueOptions[Name];
+} = {
   ...{ queue: "q", priority: 0, delayMs: 0, runAt: new Date(5), maxAttempts: 7, tags: ["a"] },
   ...{
     attemptTimeoutMs: 0,

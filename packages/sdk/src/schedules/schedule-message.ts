@@ -14,9 +14,10 @@ import { toRetryPolicy, type ParseJson } from "../jobs/from-wire.ts";
 import { toJobSpec } from "../jobs/job-spec.ts";
 import { isTask, stepsOf, type Task } from "../jobs/task.ts";
 import { toWants } from "../jobs/wants.ts";
+import { readDurations } from "../time/time-options.ts";
 import { extrasOf, type Workflow } from "../workflows/workflow-builder.ts";
 import {
-  checkScheduleOptions,
+  readScheduleOptions,
   type Instant,
   type ScheduleRule,
   type TaskSchedule,
@@ -30,8 +31,8 @@ export interface ScheduleRequest extends TaskSchedule {
 }
 
 /** @throws BatonError invalid_argument, invalid_input; what a rule means is the server's to check */
-export async function toWireSchedule({ task, ...schedule }: ScheduleRequest): Promise<WireSpec> {
-  checkScheduleOptions(schedule);
+export async function toWireSchedule({ task, ...given }: ScheduleRequest): Promise<WireSpec> {
+  const schedule = readScheduleOptions(given);
   const { queue, priority, maxAttempts, retry, tags, requires, prefers, slots } = schedule;
   const { attemptTimeoutMs, queueTimeoutMs, deadlineMs, heartbeatTimeoutMs, cancelGraceMs } =
     schedule;
@@ -65,8 +66,10 @@ export async function toWireSchedule({ task, ...schedule }: ScheduleRequest): Pr
   };
 }
 
-export function toWireRule(rule: ScheduleRule): WireRule {
-  const { every, custom, calendars, clockChange } = rule;
+export function toWireRule(given: ScheduleRule): WireRule {
+  const rule = readDurations(given, ["spreadMs"]);
+  const { custom, calendars, clockChange } = rule;
+  const every = intervalOf(rule.every);
   return {
     cron: listOf("cron", rule.cron).map(String),
     dialect: rule.dialect ?? "",
@@ -89,6 +92,12 @@ export function toWireRule(rule: ScheduleRule): WireRule {
     tickCount: rule.tickCount,
     spreadMs: rule.spreadMs,
   };
+}
+
+function intervalOf(every: ScheduleRule["every"]): Exclude<ScheduleRule["every"], string> {
+  if (typeof every !== "string") return every && readDurations(every, ["intervalMs"]);
+  const text: { readonly every: string; readonly everyMs?: number } = { every };
+  return { intervalMs: readDurations(text, ["everyMs"]).everyMs ?? 0 };
 }
 
 export function toWireCalendar(calendar: Calendar): WireCalendar {

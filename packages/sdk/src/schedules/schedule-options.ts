@@ -1,19 +1,22 @@
 /** What a schedule is to its author: when it ticks, what it does when it is busy or late, and the job of each tick. */
 import { BatonError } from "../base/errors.ts";
-import { checkOptionNames, optionNames } from "../base/option-names.ts";
+import { optionNames } from "../base/option-names.ts";
 import type { EnqueueOptions } from "../jobs/enqueue-options.ts";
+import type { Duration, Durations } from "../time/duration.ts";
+import { readOptions } from "../time/time-options.ts";
 
-/** An instant: a `Date`, or RFC 3339 text with an offset. */
+/** An instant: a `Date`, or RFC 3339 text. Without an offset, it is a local time in the `timeZone` of its rule. */
 export type Instant = Date | string;
 
 /** When a schedule ticks. Exactly one of `cron`, `every`, `at` and `custom` is given. */
-export interface ScheduleRule {
+export interface ScheduleRule extends Durations<"spread"> {
   /** One line or several, such as `0 9 * * 1-5`; the schedule ticks when any of them does. */
   readonly cron?: string | readonly string[] | undefined;
   /** standard: five fields or a macro; quartz and spring: six, from seconds on. @default "standard" */
   readonly dialect?: "standard" | "quartz" | "spring" | undefined;
   /** A fixed interval in elapsed time, whatever clocks do. Ticks lie whole intervals from `anchorAt`. */
   readonly every?:
+    | Duration
     | { readonly intervalMs: number; readonly anchorAt?: Instant | undefined }
     | undefined;
   readonly at?: Instant | readonly Instant[] | undefined;
@@ -48,7 +51,7 @@ export interface ScheduleRule {
   readonly spreadMs?: number | undefined;
 }
 
-export interface SchedulePolicy {
+export interface SchedulePolicy extends Durations<"catchUpWindow"> {
   /** What a tick does while the job of an earlier one has not ended, retries included. @default "skip" */
   readonly overlap?: "skip" | "allow" | "buffer_one" | "buffer_all" | "cancel_running" | undefined;
   /** Which ticks still run that an outage delayed. @default "last" */
@@ -64,7 +67,7 @@ export interface SchedulePolicy {
 /** Options of the job of each tick. */
 export type ScheduledJobOptions = Omit<
   EnqueueOptions,
-  "delayMs" | "runAt" | "idempotencyKey" | "uniqueKey" | "onConflict" | "inputContentType"
+  "delay" | "delayMs" | "runAt" | "idempotencyKey" | "uniqueKey" | "onConflict" | "inputContentType"
 >;
 
 /** A schedule of a task: rule, policy and job options side by side. */
@@ -125,14 +128,14 @@ const JOB_NAMES = optionNames<ScheduledJobOptions>({
 });
 const COMMON_NAMES = ["name", "description", "input", ...RULE_NAMES, ...POLICY_NAMES];
 
-/** @throws BatonError invalid_argument: an unknown option */
-export function checkScheduleOptions(schedule: TaskSchedule): void {
-  checkOptionNames(schedule, [...COMMON_NAMES, ...JOB_NAMES]);
+/** With durations as milliseconds. @throws BatonError invalid_argument: an unknown option */
+export function readScheduleOptions<Schedule extends TaskSchedule>(schedule: Schedule): Schedule {
+  return readOptions(schedule, [...COMMON_NAMES, ...JOB_NAMES]);
 }
 
 /** @throws BatonError invalid_argument: an unknown option */
 export function checkWorkflowSchedule(schedule: WorkflowSchedule): void {
-  checkOptionNames(schedule, [...COMMON_NAMES, "tags"]);
+  readOptions(schedule, [...COMMON_NAMES, "tags"]);
 }
 
 /** Adds a schedule to those of a task or a workflow. @throws BatonError invalid_argument: one of them has its name */

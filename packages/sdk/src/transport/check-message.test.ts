@@ -60,8 +60,8 @@ const wrongKinds: readonly (readonly [string, (client: Client) => Promise<unknow
   ],
   [
     "an instant",
-    (c) => c.listJobs({ createdAfter: loose("2026-01-01") }),
-    /^filter\.createdAfter must be a valid Date, got "2026-01-01"$/,
+    (c) => c.listJobs({ createdAfter: loose(2026) }),
+    /^filter\.createdAfter must be a valid Date, got 2026$/,
   ],
   ["an id", (c) => c.getJob(loose(7)), /^jobId must be a string, got 7$/],
   ["a limit", (c) => c.listJobs({}, { limit: loose("5") }), /^limit must be an? .*, got "5"$/],
@@ -134,9 +134,9 @@ describe("what the wire cannot carry", () => {
   it("refuses a duration that is no integer", async (t) => {
     const client = await aClient(t);
 
-    await assert.rejects(client.tasks.put(aTask({ attemptTimeoutMs: 0.5 })), {
+    await assert.rejects(client.tasks.put(aTask({ attemptTimeoutMs: Infinity })), {
       code: "invalid_argument",
-      message: /^attemptTimeoutMs must be an integer, got 0\.5$/,
+      message: /^attemptTimeoutMs must be an integer, got Infinity$/,
     });
   });
 

@@ -28,12 +28,13 @@ export interface TlsOptions {
  */
 export function resolveTls(given: TlsOptions | boolean | undefined): TlsOptions | undefined {
   const { BATON_CA_FILE, BATON_CERT_FILE, BATON_KEY_FILE, BATON_TLS } = process.env;
-  if (given === false) return undefined;
+  // In plain JavaScript, the option often comes from an environment variable.
+  if (given === false || (typeof given === "string" && /^false$/i.test(given))) return undefined;
   const options = given === true || given === undefined ? {} : given;
   const caFile = options.caFile ?? (BATON_CA_FILE || undefined);
   const certFile = options.certFile ?? (BATON_CERT_FILE || undefined);
   const keyFile = options.keyFile ?? (BATON_KEY_FILE || undefined);
-  const isWanted = given !== undefined || BATON_TLS === "true";
+  const isWanted = given !== undefined || BATON_TLS?.toLowerCase() === "true";
   return isWanted || (caFile ?? certFile) !== undefined
     ? { ...options, caFile, certFile, keyFile }
     : undefined;

@@ -1,6 +1,7 @@
 /** The services of the gRPC API on one channel, with their methods as plain functions. */
 import type { Client, ClientReadableStream, Metadata, MethodDefinition } from "@grpc/grpc-js";
 
+import type { ExplainWait } from "../jobs/explain-wait.ts";
 import * as wire from "../wire.ts";
 import type { ParseJson } from "../jobs/from-wire.ts";
 import type { JobHandle } from "../jobs/job-handle.ts";
@@ -57,6 +58,7 @@ type Call = <Request extends object, Response>(
 
 /** What the parts of a client share: `ask` for calls that may be retried, `once` for those that may not. */
 export interface Calls {
+  readonly explainWait: ExplainWait;
   readonly services: Services;
   readonly ask: Call;
   readonly once: Call;

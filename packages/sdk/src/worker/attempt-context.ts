@@ -1,5 +1,5 @@
 import { BatonError } from "../base/errors.ts";
-import { jsonFault } from "../base/json-fault.ts";
+import { jsonText } from "../base/json-text.ts";
 import { PROGRESS_BYTES_MAX } from "../base/limits.ts";
 import type { LeasedJob } from "../gen/baton/v1/worker.ts";
 import type {
@@ -123,14 +123,8 @@ export function toJobInfo(attempt: Attempt): HandlerJobInfo {
 }
 
 function encodeProgress(value: unknown): Buffer {
-  let text: string | undefined;
-  try {
-    text = JSON.stringify(value === undefined ? null : value);
-  } catch (cause) {
-    throw new BatonError("invalid_argument", jsonFault("progress", value, cause), {}, { cause });
-  }
-  if (text === undefined) throw new BatonError("invalid_argument", jsonFault("progress", value));
-  const bytes = Buffer.from(text);
+  // A percentage of nothing is NaN, which must not fail the job.
+  const bytes = Buffer.from(jsonText("progress", value ?? null, {}, { mayLose: true }));
   if (bytes.length <= PROGRESS_BYTES_MAX) return bytes;
   throw new BatonError(
     "payload_too_large",

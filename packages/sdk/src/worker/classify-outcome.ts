@@ -1,5 +1,5 @@
 /** Decides what a settlement means for the job. */
-import { jsonFault } from "../base/json-fault.ts";
+import { jsonText } from "../base/json-text.ts";
 import { invalidInput } from "../base/schema.ts";
 import { controlOf } from "../jobs/control-errors.ts";
 import type { Ending, StopReason } from "./attempt.ts";
@@ -80,17 +80,15 @@ function classifyError(error: unknown): Ending {
 }
 
 function encodeResult(value: unknown, facts: EndingFacts): Ending {
-  let text: string | undefined;
+  if (value === undefined || typeof value === "function" || typeof value === "symbol")
+    return { kind: "succeeded", result: undefined };
+  let text: string;
   try {
-    text = JSON.stringify(value);
+    text = jsonText("result", value);
   } catch (error) {
     // The next attempt would return the same: there is no use in trying again.
-    return {
-      kind: "failed",
-      error: wireError("invalid_result", jsonFault("result", value, error)),
-    };
+    return { kind: "failed", error: wireError("invalid_result", messageOf(error)) };
   }
-  if (text === undefined) return { kind: "succeeded", result: undefined };
   const result = Buffer.from(text);
   if (result.length <= facts.resultBytesMax) return { kind: "succeeded", result };
   return {

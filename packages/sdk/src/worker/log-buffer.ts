@@ -6,7 +6,7 @@
  * costs another one its lines (dynamic queue thresholds, Choudhury and Hahne 1998). What an attempt writes beyond its
  * share is counted, and one line says at its place how many are missing; the attempt is heard again when that is sent.
  */
-import { jsonFault } from "../base/json-fault.ts";
+import { jsonFault } from "../base/json-text.ts";
 import {
   LOG_BATCH_BYTES_MAX,
   LOG_BATCH_LINES_MAX,

@@ -10,12 +10,14 @@ import {
   WORKER_SLOTS_MAX,
 } from "../base/limits.ts";
 import { stderrLogger, type WorkerLogger } from "../base/logger.ts";
-import { checkOptionNames, optionNames } from "../base/option-names.ts";
+import { optionNames } from "../base/option-names.ts";
 import { shown } from "../base/shown.ts";
 import type { HandlerJobInfo } from "../jobs/context.ts";
 import { toWireTaskDefinition } from "../jobs/job-spec.ts";
 import { isCollectingTasks, isTask, type Task } from "../jobs/task.ts";
 import { layersOf, type Middleware, type RunMiddleware } from "../middleware/middleware.ts";
+import type { Durations } from "../time/duration.ts";
+import { readOptions } from "../time/time-options.ts";
 import { checkMessage, checkText } from "../transport/check-message.ts";
 import {
   resolveConnection,
@@ -25,7 +27,7 @@ import {
 import { isWorkflow, type Workflow } from "../workflows/workflow-builder.ts";
 import { isolatedFile } from "./isolate/run-isolated.ts";
 
-export interface WorkerOptions extends ConnectionOptions {
+export interface WorkerOptions extends ConnectionOptions, Durations<"lease"> {
   /** 1 to 500, with different names. */
   readonly tasks: readonly Task[];
   /**
@@ -132,8 +134,8 @@ const OPTION_NAMES = optionNames<WorkerOptions>({
 });
 
 /** @throws BatonError invalid_argument that names the option and what it was */
-export function resolveWorkerOptions(options: WorkerOptions): WorkerSettings {
-  checkOptionNames(options, OPTION_NAMES);
+export function resolveWorkerOptions(given: WorkerOptions): WorkerSettings {
+  const options = readOptions(given, OPTION_NAMES);
   if (isCollectingTasks()) {
     const message = "the module of an isolated task must not make a worker; move the task out";
     throw new BatonError("invalid_argument", message);

@@ -1,8 +1,8 @@
 /** Tells the server of the workflows that a worker brings along. */
+import { jsonText } from "../base/json-text.ts";
 import { CALL_TIMEOUT_MS_DEFAULT, CONNECT_TIMEOUT_MS_DEFAULT } from "../base/limits.ts";
 import { openServices } from "../transport/services.ts";
 import { callUnary } from "../transport/unary.ts";
-import { jsonText } from "../workflows/workflow-message.ts";
 import type { WorkerSettings } from "./options.ts";
 
 const REPEATED = {

@@ -1,6 +1,7 @@
 /** The types of the workflow builder's steps: they know their inputs, and refer to the outputs of others. */
 import type { JsonOf } from "../base/json-type.ts";
 import type { Task } from "../jobs/task.ts";
+import type { Duration } from "../time/duration.ts";
 import type { Reference, ReferenceTo, Template } from "./reference.ts";
 import type { Workflow } from "./typed-workflow.ts";
 import type {
@@ -60,7 +61,10 @@ type Condition = string | ReferenceTo<boolean | null | undefined>;
 type Needs = Readonly<Record<string, NamedStep>>;
 
 /** When and whether a step runs. Steps that it refers to are needed without being named. */
-export interface StepOptions<Needed extends Needs = Needs> extends Omit<StepOrder, "delayMs"> {
+export interface StepOptions<Needed extends Needs = Needs> extends Omit<
+  StepOrder,
+  "delay" | "delayMs"
+> {
   /** @example { needs: { pay, reserve } } */
   readonly needs?: Needed | undefined;
   /** The step is left out when this is false. @example text`${check.output.total} > 100` */
@@ -68,7 +72,7 @@ export interface StepOptions<Needed extends Needs = Needs> extends Omit<StepOrde
 }
 
 export interface TaskStepOptions<Needed extends Needs = Needs>
-  extends StepOptions<Needed>, StepJobOptions, Pick<StepOrder, "delayMs"> {}
+  extends StepOptions<Needed>, StepJobOptions, Pick<StepOrder, "delay" | "delayMs"> {}
 
 /** An input, or a function that gets the steps of `needs`. */
 type StepInput<Input, Needed extends Needs> =
@@ -178,6 +182,7 @@ export interface Flow {
     name: string,
     what: {
       readonly forMs?: number | undefined;
+      readonly for?: Duration | undefined;
       readonly until?: Template<string> | undefined;
       readonly signal?: string | undefined;
     },
@@ -186,7 +191,11 @@ export interface Flow {
   /** Waits until a person decides. */
   approval(
     name: string,
-    limit?: { readonly timeoutMs?: number | undefined; readonly approvers?: Approvers | undefined },
+    limit?: {
+      readonly timeoutMs?: number | undefined;
+      readonly timeout?: Duration | undefined;
+      readonly approvers?: Approvers | undefined;
+    },
     options?: StepOptions,
   ): Step;
   /** Sets variables of the run, which later steps read as `variables`. */

@@ -2,6 +2,7 @@
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
 import { BatonError } from "../base/errors.ts";
+import { jsonText } from "../base/json-text.ts";
 import type { JsonOf } from "../base/json-type.ts";
 import { parseTrusted } from "../jobs/from-wire.ts";
 import {
@@ -15,7 +16,6 @@ import { Draft, refuseAsync } from "./step-list.ts";
 import { WORKFLOW, type Workflow } from "./typed-workflow.ts";
 import type { WorkflowDefinition } from "./workflow-definition.ts";
 import { inputSchemaOf } from "./workflow-input.ts";
-import { jsonText } from "./workflow-message.ts";
 
 export type { Workflow };
 

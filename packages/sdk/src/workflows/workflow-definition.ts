@@ -1,9 +1,11 @@
 /** A workflow as JSON or YAML says it. docs/workflow-reference.md explains each field. */
+import type { JobDurations } from "../jobs/enqueue-options.ts";
 import type { RetryPolicy } from "../jobs/retry-policy.ts";
 import type { WhenFull } from "../jobs/task-limit.ts";
 import type { WorkerWants } from "../jobs/wants.ts";
+import type { Duration, Durations } from "../time/duration.ts";
 
-export interface WorkflowDefinition {
+export interface WorkflowDefinition extends Durations<"timeout"> {
   readonly name: string;
   readonly description?: string | undefined;
   /** JSON Schema of the input. */
@@ -38,7 +40,7 @@ export interface WorkflowLimit {
 export type StepDefinitions = Readonly<Record<string, StepDefinition>>;
 
 /** Options of the job of a step. */
-export interface StepJobOptions extends WorkerWants {
+export interface StepJobOptions extends WorkerWants, JobDurations {
   readonly queue?: string | undefined;
   readonly priority?: number | undefined;
   readonly maxAttempts?: number | undefined;
@@ -52,7 +54,7 @@ export interface StepJobOptions extends WorkerWants {
 }
 
 /** When and whether a step runs. */
-export interface StepOrder {
+export interface StepOrder extends Durations<"delay"> {
   /** Start when the first of `needs` has succeeded. @default when all have ended */
   readonly needsAny?: boolean | undefined;
   /** Of the steps before it: none failed, all ended, or one failed. @default "succeeded" */
@@ -119,12 +121,17 @@ export interface StepDefinition extends StepJobOptions, StepOrder, StepBranchLim
   readonly wait?:
     | {
         readonly forMs?: number | undefined;
+        readonly for?: Duration | undefined;
         readonly until?: string | undefined;
         readonly signal?: string | undefined;
       }
     | undefined;
   readonly approval?:
-    | { readonly timeoutMs?: number | undefined; readonly approvers?: Approvers | undefined }
+    | {
+        readonly timeoutMs?: number | undefined;
+        readonly timeout?: Duration | undefined;
+        readonly approvers?: Approvers | undefined;
+      }
     | undefined;
   /** Variables of the run. */
   readonly set?: Readonly<Record<string, unknown>> | undefined;

@@ -2,9 +2,9 @@
 import { isDeepStrictEqual } from "node:util";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
+import { jsonText } from "../base/json-text.ts";
 import { invalidInput, jsonSchemaOf, validate } from "../base/schema.ts";
 import { warn } from "../base/template-check.ts";
-import { jsonText } from "./workflow-message.ts";
 
 const ONLY_HERE =
   "only client.runs.start(workflow, …) runs the validator, not schedules, parent runs or starts by name. " +

@@ -1,6 +1,5 @@
 /** Workflows and runs as messages. */
 import { BatonError } from "../base/errors.ts";
-import { jsonFault } from "../base/json-fault.ts";
 import { toView } from "../base/view.ts";
 import type * as wire from "../gen/baton/v1/workflow.ts";
 import {
@@ -32,19 +31,6 @@ const STEP_STATES: readonly StepState[] = [
   "blocked",
   "cancelled",
 ];
-
-/** @throws BatonError invalid_argument: it is no JSON */
-export function jsonText(name: string, value: unknown): string {
-  let text: string | undefined;
-  let thrown: unknown;
-  try {
-    text = JSON.stringify(value);
-  } catch (error) {
-    thrown = error;
-  }
-  if (text !== undefined) return text;
-  throw new BatonError("invalid_argument", jsonFault(name, value, thrown), { field: name });
-}
 
 export function toWorkflowView(
   workflow: wire.Workflow | undefined,

@@ -1,6 +1,7 @@
 /** The part of the client that is about workflows and their runs. */
 import { brand } from "../base/brand.ts";
 import { BatonError, hasItemCode } from "../base/errors.ts";
+import { jsonText } from "../base/json-text.ts";
 import { PAGE_RUNS } from "../base/limits.ts";
 import { checkOptionNames, optionNames } from "../base/option-names.ts";
 import { withTimeout } from "../base/timeout.ts";
@@ -11,18 +12,20 @@ import type {
   StartRunResponse,
   StartRunsResponse,
 } from "../gen/baton/v1/workflow.ts";
-import { checkEnqueueOptions } from "../jobs/enqueue-options.ts";
-import type { ResultOptions } from "../jobs/job-handle.ts";
+import { readEnqueueOptions } from "../jobs/enqueue-options.ts";
+import { readWaitOptions, type ResultOptions } from "../jobs/job-handle.ts";
 import { submitOnce } from "../jobs/submit-once.ts";
 import type { WhenFull } from "../jobs/task-limit.ts";
 import { resumed } from "../jobs/watch.ts";
+import type { Durations } from "../time/duration.ts";
+import { readOptions } from "../time/time-options.ts";
 import { checkInt32, checkMessage } from "../transport/check-message.ts";
 import type { Calls } from "../transport/services.ts";
 import type { CallLimits } from "../transport/unary.ts";
 import { extrasOf, isWorkflow, type Workflow } from "./workflow-builder.ts";
 import type { WorkflowDefinition } from "./workflow-definition.ts";
 import { validatedInput } from "./workflow-input.ts";
-import { jsonText, toRun, toRunLogLine, toRunSummary, toWorkflowView } from "./workflow-message.ts";
+import { toRun, toRunLogLine, toRunSummary, toWorkflowView } from "./workflow-message.ts";
 import type { Run, RunLogLine, RunState, RunSummary, WorkflowView } from "./workflow-views.ts";
 
 export interface Workflows {
@@ -45,7 +48,7 @@ export interface Workflows {
   delete(name: string, version: number): Promise<void>;
 }
 
-export interface StartRunOptions {
+export interface StartRunOptions extends Durations<"delay"> {
   /** Of the workflow. @default the latest */
   readonly version?: number | undefined;
   /** An id of yours, such as that of an order, by which runs are found. */
@@ -63,7 +66,7 @@ export interface StartRunOptions {
    */
   readonly delayMs?: number | undefined;
   /** When the first steps and the timeout start. */
-  readonly runAt?: Date | undefined;
+  readonly runAt?: Date | string | undefined;
 }
 
 export interface RunFilter {
@@ -132,7 +135,7 @@ export interface Runs {
     options?: StartRunOptions,
   ): Promise<RunHandle<Output>>;
   /**
-   * Starts 1 to 1,000 runs of a workflow in one call, all or none. Options are the same for all, or made for each by a
+   * Starts up to 1,000 runs of a workflow in one call, all or none. Options are the same for all, or made for each by a
    * function.
    *
    * @returns their handles, in order
@@ -240,11 +243,11 @@ type StartedWorkflow = string | Workflow | { readonly definition: WorkflowDefini
 async function startRequest(
   workflow: StartedWorkflow,
   input: unknown,
-  options: StartRunOptions,
+  given: StartRunOptions,
 ): Promise<StartRunRequest> {
-  checkOptionNames(options, START_OPTION_NAMES);
-  const { version, correlationId = "", tags = [], idempotencyKey = "", delayMs, runAt } = options;
-  checkEnqueueOptions({ delayMs, runAt });
+  const options = readOptions(given, START_OPTION_NAMES);
+  const { version, correlationId = "", tags = [], idempotencyKey = "" } = options;
+  const { delayMs, runAt } = readEnqueueOptions({ delayMs: options.delayMs, runAt: options.runAt });
   const request = {
     workflow: "",
     definition: "",
@@ -289,7 +292,7 @@ export function makeWorkflows({ services: { workflows, parseJson }, ask, once }:
   };
 }
 
-export function makeRuns({ services, ask, once }: Calls, limits: CallLimits): Runs {
+export function makeRuns({ services, ask, once, explainWait }: Calls, limits: CallLimits): Runs {
   const { runs, workflows, parseJson } = services;
   const watch = async function* <Output>(
     runId: string,
@@ -304,14 +307,19 @@ export function makeRuns({ services, ask, once }: Calls, limits: CallLimits): Ru
       yield toRun<Output>(message, parseJson);
   };
   const wait = async <Output>(runId: string, options: WaitOptions = {}): Promise<Run<Output>> => {
-    const ended = await withTimeout(options, async (signal) => {
-      for await (const run of watch<Output>(runId, { signal })) {
-        if (run.state !== "running") return run;
+    const { signal: given, timeoutMs } = readWaitOptions(options);
+    const ended = await withTimeout({ signal: given, timeoutMs }, async (signal) => {
+      const stopExplaining = explainWait("run", async () => [runId]);
+      try {
+        for await (const run of watch<Output>(runId, { signal })) {
+          if (run.state !== "running") return run;
+        }
+        return undefined;
+      } finally {
+        stopExplaining();
       }
-      return undefined;
     });
     if (ended !== undefined) return ended;
-    const { timeoutMs } = options;
     throw new BatonError(
       "deadline_exceeded",
       `run ${runId} has not ended within ${timeoutMs} ms; it continues`,
@@ -365,6 +373,7 @@ export function makeRuns({ services, ask, once }: Calls, limits: CallLimits): Ru
       inputs: readonly unknown[],
       options: StartRunsOptions<unknown> = {},
     ) => {
+      if (inputs.length === 0) return [];
       const requests: StartRunRequest[] = [];
       for (const [index, input] of inputs.entries()) {
         const own = typeof options === "function" ? options(input, index) : options;

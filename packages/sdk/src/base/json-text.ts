@@ -1,6 +1,46 @@
-/** Says why a value is not JSON, and where. */
+/** Writes values as JSON, or says why that would fail or lose data, and where. */
+import { types } from "node:util";
+
 import { messageOf } from "../worker/job-error.ts";
+import { BatonError } from "./errors.ts";
 import { shown } from "./shown.ts";
+
+/** @param name of the value, for instance `input` @throws BatonError invalid_argument */
+export function jsonText(
+  name: string,
+  value: unknown,
+  details: Readonly<Record<string, unknown>> = { field: name },
+  { mayLose = false }: { readonly mayLose?: boolean } = {},
+): string {
+  let cause: unknown;
+  try {
+    const text: string | undefined = JSON.stringify(value);
+    // What JSON loses becomes one of these two, so most values need no second look.
+    const isSuspect =
+      !mayLose && text !== undefined && (text.includes("{}") || text.includes("null"));
+    if (text !== undefined && !(isSuspect && hasLoss(value))) return text;
+  } catch (error) {
+    cause = error;
+  }
+  throw new BatonError("invalid_argument", jsonFault(name, value, cause), details, { cause });
+}
+
+/** For a value that `JSON.stringify` has accepted, so it has no cycle. */
+function hasLoss(value: unknown): boolean {
+  if (typeof value !== "object" || value === null) return lossOf(value) !== undefined;
+  if ("toJSON" in value) return false;
+  return lossOf(value) !== undefined || Object.values(value).some(hasLoss);
+}
+
+/** What to say of a value that `JSON.stringify` would write as `{}` or `null`. */
+function lossOf(value: unknown): string | undefined {
+  if (typeof value === "number")
+    return Number.isFinite(value) ? undefined : `${value}; use null or a string`;
+  if (typeof value !== "object" || value === null || value.constructor === Object) return undefined;
+  if (types.isSet(value)) return "a Set; use [...set]";
+  if (types.isMap(value)) return "a Map; use Object.fromEntries(map)";
+  return types.isPromise(value) ? "a Promise; await it" : undefined;
+}
 
 /**
  * The error message for a value that `JSON.stringify` refused or had no text for: `input.user.id must be JSON, got a
@@ -38,6 +78,8 @@ function findFault(
   if (typeof written === "bigint") {
     return `${place} must be JSON, got a BigInt; send it as a string`;
   }
+  const loss = lossOf(written);
+  if (loss !== undefined) return `${place} must be JSON, got ${loss}`;
   // Below the top, `JSON.stringify` leaves out functions and symbols.
   if (parents.length === 0 && (typeof written === "function" || typeof written === "symbol")) {
     return `${place} must be JSON, got ${shown(written)}`;

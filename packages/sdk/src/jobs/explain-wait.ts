@@ -1,0 +1,41 @@
+/** Tells a caller who waits for a run or a batch why it does not go on, such as that no worker has a task. */
+import type { Hold } from "./views.ts";
+
+type WaitKind = "job" | "run";
+
+/** @param ids of those that still wait @returns stops it */
+export type ExplainWait = (kind: WaitKind, ids: () => Promise<readonly string[]>) => () => void;
+
+const FIRST_MS = 2_000;
+const INTERVAL_MS_MAX = 60_000;
+
+/** A client asks for one wait at a time, however many there are. */
+export function waitExplainer(
+  holdsOf: (kind: WaitKind, id: string) => Promise<readonly Hold[]>,
+  tell: (kind: WaitKind, id: string, hold: Hold) => void,
+): ExplainWait {
+  let freeAtMs = 0;
+  return (kind, ids) => {
+    let isOver = false;
+    let timer: NodeJS.Timeout;
+    const ask = async (): Promise<void> => {
+      if (performance.now() < freeAtMs) return;
+      freeAtMs = performance.now() + FIRST_MS / 2;
+      for (const id of await ids()) {
+        for (const hold of await holdsOf(kind, id)) if (!isOver) tell(kind, id, hold);
+      }
+    };
+    const plan = (delayMs: number): void => {
+      timer = setTimeout(() => {
+        // An older server, or a key without the permission, gives no reasons. The wait goes on without them.
+        ask().catch(() => undefined);
+        plan(Math.min(2 * delayMs, INTERVAL_MS_MAX));
+      }, delayMs).unref();
+    };
+    plan(FIRST_MS);
+    return () => {
+      isOver = true;
+      clearTimeout(timer);
+    };
+  };
+}
