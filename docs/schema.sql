@@ -357,6 +357,7 @@ create table baton.idempotency (
   fingerprint text not null,
   job_id uuid not null,
   expires_at timestamp with time zone not null,
+  unordered_fingerprint text,
   constraint idempotency_pkey PRIMARY KEY (namespace_id, key)
 );
 CREATE INDEX idempotency_expiring ON baton.idempotency USING btree (expires_at);

@@ -86,6 +86,8 @@ schedules delete yearly
 calendars delete holidays
 import crontab crontab --dry-run
 import crontab crontab
+import kubernetes cron-job.json --dry-run
+import kubernetes cron-job.json
 channels apply channels.json
 channels list
 channels test ops
@@ -148,6 +150,14 @@ export function sampleFiles(webhookUrl: string): Readonly<Record<string, string 
   return {
     "jobs.jsonl": { task: "copy", input: 1, queue: "idle" },
     crontab: "0 0 1 1 * true\n",
+    "cron-job.json": {
+      kind: "CronJob",
+      metadata: { name: "report" },
+      spec: {
+        schedule: "0 0 1 1 *",
+        jobTemplate: { spec: { template: { spec: { containers: [{ image: "report:1" }] } } } },
+      },
+    },
     "calendars.json": {
       calendars: [{ name: "holidays", dates: ["2020-03-26"], yearlyDates: ["12-25"] }],
     },

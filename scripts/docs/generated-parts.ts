@@ -2,6 +2,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 import { commandOverview, commandReference, exitCodeTable } from "./command-reference.ts";
+import { fileSchemas } from "./file-schemas.ts";
 import { importTable } from "./import-table.ts";
 import { metricsTable, workerMetricsTable } from "./metrics-table.ts";
 import { permissionTable } from "./permission-table.ts";
@@ -43,21 +44,28 @@ const PARTS = [
   },
 ] as const;
 
-/** Writes the generated parts of the documents anew. */
+/** Writes the generated parts of the documents, and the JSON Schemas of files, anew. */
 export function writeGeneratedParts(root: string): void {
   for (const part of PARTS) {
     const path = join(root, part.file);
     writeFileSync(path, withPart(readFileSync(path, "utf8"), part));
   }
+  for (const [file, text] of fileSchemas()) writeFileSync(join(root, file), text);
 }
 
 /** Names the generated parts that are not what the code gives. */
 export function stalePartProblems(root: string): readonly string[] {
-  return PARTS.flatMap((part) => {
+  const schemas = [...fileSchemas()].flatMap(([file, text]) =>
+    readFileSync(join(root, file), "utf8") === text
+      ? []
+      : [`${file} is out of date; run npm run docs`],
+  );
+  const parts = PARTS.flatMap((part) => {
     const text = readFileSync(join(root, part.file), "utf8");
     if (withPart(text, part) === text) return [];
     return [`${part.file}: ${part.name} is not what ${part.source} says; run npm run docs`];
   });
+  return [...parts, ...schemas];
 }
 
 function withPart(text: string, { file, name, make }: (typeof PARTS)[number]): string {

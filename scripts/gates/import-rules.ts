@@ -55,7 +55,11 @@ export const IMPORT_RULES: readonly ImportRule[] = [
     only: [
       ...["cli", "main.ts", "base", "config", "telemetry/tracing.ts", "api/ports.ts"],
       "plugins/start-plugins.ts",
-      ...["db/{check-database,db,errors,migrate}.ts", "db/embedded", "workflows/domain"],
+      ...[
+        "db/{check-database,db,errors,migrate}.ts",
+        "db/embedded",
+        "{schedules,workflows}/domain",
+      ],
     ],
     why: "it is a client of the SDK, which also starts servers and checks files",
   },

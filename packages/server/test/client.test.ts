@@ -47,7 +47,7 @@ describe("a client and a worker", () => {
     cleanup.after(() => client.close());
     const worker = createWorker({
       address,
-      tasks: [double, first],
+      tasks: [double, first, task({ name: "collect", run: () => ({ seen: new Set([1]) }) })],
       logger: { ...logger, info: quiet, warn: quiet },
     });
     cleanup.after(() => worker.stop());
@@ -94,6 +94,69 @@ describe("a client and a worker", () => {
     const batch = await client.enqueueMany(double, [1, -1], { delayMs: 0 });
 
     await assert.rejects(batch.results(), { code: "job_failed", message: /negative/ });
+  });
+
+  it("give the outcome of each job of a batch", async () => {
+    const batch = await client.enqueueMany(double, [1, -1, 3]);
+
+    const outcomes = await batch.settled({ timeout: "1m" });
+
+    assert.deepEqual(
+      outcomes.map((one) => (one.status === "fulfilled" ? one.value : one.reason.job.state)),
+      [2, "dead", 6],
+    );
+  });
+
+  it("take empty batches", async () => {
+    const batch = await client.enqueueMany(double, []);
+
+    assert.deepEqual(
+      [await batch.results(), await batch.settled(), (await batch.progress()).totalCount],
+      [[], [], 0],
+    );
+    assert.deepEqual(await client.runs.startMany("any", []), []);
+  });
+
+  it("fail a job whose result JSON would empty", async () => {
+    const job = await client.enqueue("collect");
+
+    await assert.rejects(job.result(), { message: /result\.seen must be JSON, got a Set/ });
+  });
+
+  it("take the members of an input in any order as the same request", async () => {
+    const inputs = [
+      { to: "a", in: [{ x: 1, y: 2 }] },
+      { in: [{ y: 2, x: 1 }], to: "a" },
+    ];
+    const flow = { definition: { name: "keyed", steps: { only: { pass: 1 } } } };
+    const options = { idempotencyKey: "order", delay: "1h" };
+    const other = { to: "a", in: [{ x: 2, y: 1 }] };
+    const repeats = [];
+
+    for (const input of inputs) {
+      repeats.push((await client.enqueue("double", input, options)).isDuplicate);
+      repeats.push((await client.runs.start(flow, input, options)).isDuplicate);
+    }
+
+    assert.deepEqual(repeats, [false, false, true, true]);
+    await assert.rejects(client.enqueue("double", other, options), {
+      code: "idempotency_conflict",
+    });
+    await assert.rejects(client.runs.start(flow, other, options), { code: "idempotency_conflict" });
+  });
+
+  it("say that no worker has the task of an awaited run", async () => {
+    const run = await client.runs.start({
+      definition: { name: "typo", steps: { a: { task: "DOUBLE" } } },
+    });
+    const isOver = assert.rejects(run.result(), { code: "run_failed" });
+
+    await until(() =>
+      warnings.some((text) => text.includes('No connected worker has the task "DOUBLE"')),
+    );
+
+    await client.runs.cancel(run.id);
+    await isOver;
   });
 
   it("do not wait for a batch for longer than they are told", async () => {

@@ -1,8 +1,9 @@
 /** Reads the fields of a JSON object of unknown shape, and collects everything that is wrong with them. */
+import { withMilliseconds } from "@baton/sdk/contract";
+
 import { cutText } from "./cut-text.ts";
-import { END_SECOND, FIRST_SECOND } from "./days.ts";
-import { isDate } from "./days.ts";
 import { isJsonObject, rounded } from "./json/exact-json.ts";
+import { memberNamed } from "./json/typed-values.ts";
 import { checkName, type SpecProblem } from "./names.ts";
 import { nearestName } from "./nearest-name.ts";
 
@@ -16,6 +17,8 @@ export class FieldReader {
   /** What fields that do not exist were most likely meant to be. */
   readonly meant = new Set<string>();
   readonly #path: string;
+  /** Durations that are given, but cannot be read. */
+  readonly #refused = new Set<string>();
   readonly #fields: ReadonlyMap<string, unknown>;
 
   /** @param names of all fields that the object may have */
@@ -28,7 +31,11 @@ export class FieldReader {
     this.problems = problems;
     this.#path = path;
     const isObject = isJsonObject(value);
-    this.#fields = new Map(isObject ? Object.entries(value) : []);
+    const fields = withMilliseconds(isObject ? value : {}, names, ({ field, problem }) => {
+      this.#refused.add(`${field}Ms`);
+      this.note(`${path}.${field}`, problem);
+    });
+    this.#fields = new Map(Object.entries(fields));
     if (!isObject) this.refuse(path, "an object", value);
     for (const name of this.#fields.keys()) {
       if (names.includes(name)) continue;
@@ -41,8 +48,11 @@ export class FieldReader {
   }
 
   /** Notes that a field is not what it must be. */
-  refuse(field: string, expected: string, value: unknown): undefined {
-    this.problems.push({ field, message: `${field} must be ${expected}, got ${show(value)}` });
+  refuse(field: string, expected: string, value: unknown, hint = ""): undefined {
+    this.problems.push({
+      field,
+      message: `${field} must be ${expected}, got ${show(value)}${hint}`,
+    });
     return undefined;
   }
 
@@ -53,7 +63,7 @@ export class FieldReader {
   }
 
   has(name: string): boolean {
-    return (this.#fields.get(name) ?? undefined) !== undefined;
+    return this.#refused.has(name) || (this.#fields.get(name) ?? undefined) !== undefined;
   }
 
   /** Whether a field is there and null, where that is a value. */
@@ -119,25 +129,7 @@ export function readInteger(min: number, max: number): Read<number> {
 
 export function readMember<T extends string>(members: readonly T[]): Read<T> {
   return (reader, value, field) =>
-    members.find((member) => member === value) ??
-    reader.refuse(field, `one of ${members.join(", ")}`, value);
-}
-
-const INSTANT = /^(\d{4}-\d\d-\d\d)T\d\d:\d\d(?::\d\d(?:\.\d{1,3})?)?(?:Z|[+-]\d\d:\d\d)$/;
-
-/** An ISO 8601 instant that says its offset. */
-export function readInstant(
-  reader: FieldReader,
-  value: unknown,
-  field: string,
-): string | undefined {
-  const date = typeof value === "string" ? INSTANT.exec(value)?.[1] : undefined;
-  if (typeof value === "string" && date !== undefined && isDate(date)) {
-    const second = Date.parse(value) / 1_000;
-    if (second >= FIRST_SECOND && second <= END_SECOND) return value;
-  }
-  const example = "2026-03-29T09:00:00Z or 2026-03-29T09:00:00+01:00";
-  return reader.refuse(field, `an instant before 2100 like ${example}`, value);
+    memberNamed(members, value) ?? reader.refuse(field, `one of ${members.join(", ")}`, value);
 }
 
 function show(value: unknown): string {

@@ -1,6 +1,7 @@
 /** Paging, and the checks of arguments that operations and APIs share. */
 import { decodeCursor, encodeCursor } from "./cursor.ts";
 import { AppError } from "./errors.ts";
+import { memberNamed } from "./json/typed-values.ts";
 import type { SpecProblem } from "./names.ts";
 import type { Page } from "./page.ts";
 
@@ -62,7 +63,7 @@ export function memberOf<Kind extends string>(
   text: string,
   field = "kind",
 ): Kind {
-  const kind = kinds.find((one) => one === text);
+  const kind = memberNamed(kinds, text);
   if (kind !== undefined) return kind;
   throw new AppError(
     "invalid_argument",

@@ -8,9 +8,9 @@ import { nodeVersionProblem } from "./run/node-version.ts";
 if (nodeVersionProblem(process.versions.node) === undefined) {
   module.enableCompileCache(compileCacheDirectory());
   const { run } = await import("./run.ts");
-  await run(process.argv.slice(2));
+  const command = await run(process.argv.slice(2));
   // A plugin that leaves a timer or a connection open must not keep the process.
-  if (import.meta.main && ["dev", "plugins", "server"].includes(process.argv[2] ?? ""))
+  if (import.meta.main && ["dev", "plugins", "server"].includes(command))
     setTimeout(() => process.exit(), 1_000).unref();
 } else {
   const { relaunch } = await import("./run/relaunch.ts");

@@ -4,6 +4,8 @@ import { Command } from "commander";
 import { VERSION } from "../base/version.ts";
 import { EXIT_MEANINGS } from "./exit-codes.ts";
 import { groupItems } from "./help-groups.ts";
+import { ENV_FILE_OPTION } from "./input/env-file.ts";
+import { acceptTypedOptions } from "./input/typed-options.ts";
 import { forTerminal, paint } from "./output/terminal.ts";
 
 interface CommandModule {
@@ -82,6 +84,7 @@ export async function createProgram(argv: readonly string[]): Promise<Command> {
   const program = new Command("baton")
     .description("Baton: a distributed job scheduler and workflow orchestrator.")
     .version(VERSION, "-V, --version", "print the version")
+    .option(`${ENV_FILE_OPTION} <file>`, "set the variables of a .env file; for every command")
     .helpOption("-h, --help", "print help")
     .exitOverride()
     .configureOutput({ outputError: () => undefined })
@@ -108,6 +111,7 @@ export async function createProgram(argv: readonly string[]): Promise<Command> {
 /** Commander does so itself only for commands that are made by `program.command()`. */
 function inherit(command: Command, from: Command): void {
   command.copyInheritedSettings(from).helpOption("-h, --help", "print help").helpCommand(false);
+  acceptTypedOptions(command);
   for (const child of command.commands) inherit(child, command);
 }
 

@@ -3,19 +3,23 @@ import { type Command, CommanderError } from "commander";
 
 import { EXIT } from "./exit-codes.ts";
 import { describeFailure, failureJson, failureText } from "./failure.ts";
+import { loadEnvFiles } from "./input/env-file.ts";
 import { endWithReader } from "./output/output.ts";
 import { createProgram } from "./program.ts";
 
-/** @param argv arguments after the program's name */
-export async function run(argv: readonly string[]): Promise<void> {
+/** @param given arguments after the program's name @returns the name of the command */
+export async function run(given: readonly string[]): Promise<string> {
   endWithReader();
   let program: Command | undefined;
+  let argv = given;
   try {
+    argv = loadEnvFiles(given);
     program = await createProgram(argv);
     await program.parseAsync(argv, { from: "user" });
   } catch (error) {
     process.exitCode = report(error, commandIn(program, argv), argv.includes("--json"));
   }
+  return argv[0] ?? "";
 }
 
 /** The names of the command and its subcommand at the start of the arguments; empty when there is no such command. */

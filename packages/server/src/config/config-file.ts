@@ -1,12 +1,11 @@
 /** Reads a configuration file. */
 import { readFileSync } from "node:fs";
 
-import { parse, YAMLParseError } from "yaml";
-
+import { reasonOf } from "../base/error-reason.ts";
 import { AppError } from "../base/errors.ts";
 import { isJsonObject } from "../base/json/exact-json.ts";
 import { nearestText } from "./config.ts";
-import { decodeText } from "./decode-text.ts";
+import { problemText, readSettingsFile } from "./definition-file.ts";
 import { OTHER_GROUPS, OTHER_KEYS, type Entry, type Environment } from "./other-keys.ts";
 import { keyOf, settingDocs } from "./settings.ts";
 
@@ -19,6 +18,7 @@ export interface FileSettings {
   readonly otherKeys: ReadonlySet<string>;
   /** What a server refuses, as messages. */
   readonly unknown: readonly string[];
+  readonly warnings: readonly string[];
 }
 
 const OWN_KEYS: readonly string[] = [
@@ -34,7 +34,11 @@ const OWN_KEYS: readonly string[] = [
  * @throws AppError invalid_config
  */
 export function readConfigFile(file: string, environment: Environment): FileSettings {
-  const leaves = [...leavesOf(contentOf(file, "failsafe"), file)];
+  const bytes = bytesOf(file);
+  const content = readSettingsFile(file, bytes, true);
+  const leaves = [...leavesOf(content.value, file)];
+  // Settings of plugins keep their structure, and have the types of YAML.
+  const typed = leaves.some(([key]) => key === PLUGINS) ? readSettingsFile(file, bytes) : undefined;
   const otherKeys = new Set(
     leaves.map(([key]) => key.toLowerCase()).filter((key) => OTHER_KEYS.has(key)),
   );
@@ -45,8 +49,9 @@ export function readConfigFile(file: string, environment: Environment): FileSett
   const unknown: string[] = [];
   for (const [key, text] of leaves) {
     const expand = (one: string): string => expanded(one, environment, `${file}: ${key}`);
-    const read = (): string => (key === PLUGINS ? pluginsOf(file, expand) : expand(text));
-    const entry = { key, from: `${key} in ${file}`, isOfFile: true, read };
+    const read = (): string => (key === PLUGINS ? pluginsOf(typed?.value, expand) : expand(text));
+    const { line } = content.placeOf(key);
+    const entry = { key, from: `${key} in ${file}`, line, isOfFile: true, read };
     const lower = key.toLowerCase();
     // `cluster:` without keys is an empty group.
     const isInOtherGroup = OTHER_GROUPS.some(
@@ -54,40 +59,37 @@ export function readConfigFile(file: string, environment: Environment): FileSett
     );
     if (OWN_KEYS.includes(key)) own.set(key, entry);
     else if (!isForeign && !isInOtherGroup) {
-      unknown.push(`${key}: unknown setting (${nearestText(key, [...OWN_KEYS, ...OTHER_KEYS])})`);
+      unknown.push(
+        `line ${line}: ${key}: unknown setting (${nearestText(key, [...OWN_KEYS, ...OTHER_KEYS])})`,
+      );
     } else if (others.has(lower)) throw invalid(file, `${key} is there twice; remove one`);
     else if (!["", "~", "null"].includes(text)) others.set(lower, entry);
   }
-  return { own, others, otherKeys, unknown };
+  const above = (line: number): string | undefined =>
+    leaves.findLast(([key]) => content.placeOf(key).line <= line)?.[0];
+  const warnings = [
+    ...content.warnings,
+    ...(typed?.warnings ?? []).filter(({ line }) => above(line) === PLUGINS),
+  ];
+  return { own, others, otherKeys, unknown, warnings: [...new Set(warnings.map(problemText))] };
 }
 
 const PLUGINS = "plugins";
 
-/** As JSON. Settings of plugins keep their structure, and have the types of YAML. */
-function pluginsOf(file: string, expand: (text: string) => string): string {
-  const content = contentOf(file, "core");
+/** As JSON. */
+function pluginsOf(content: unknown, expand: (text: string) => string): string {
   const plugins = isJsonObject(content) ? content[PLUGINS] : undefined;
   return JSON.stringify(plugins ?? [], (_name, value: unknown) =>
     typeof value === "string" ? expand(value) : value,
   );
 }
 
-/** @param schema `failsafe` keeps all values as they are written: 1.10 is a name, and no number */
-function contentOf(file: string, schema: "failsafe" | "core"): unknown {
+function bytesOf(file: string): Buffer {
   try {
-    return parse(decodeText(readFileSync(file)), { schema, merge: true });
-  } catch (error) {
-    if (error instanceof YAMLParseError) {
-      // The lines below the first show the text of the file, where secrets may stand.
-      throw invalid(file, (error.message.split("\n")[0] ?? "").replace(/:$/, ""), error);
-    }
-    const message = error instanceof Error ? error.message : String(error);
-    throw new AppError(
-      "invalid_config",
-      `Cannot read the configuration file ${file}: ${message}`,
-      { file },
-      { cause: error },
-    );
+    return readFileSync(file);
+  } catch (cause) {
+    const message = `Cannot read the configuration file ${file}: ${reasonOf(cause)}`;
+    throw new AppError("invalid_config", message, { file }, { cause });
   }
 }
 
@@ -133,6 +135,6 @@ function expanded(text: string, environment: Environment, place: string): string
   );
 }
 
-function invalid(file: string, problem: string, cause?: unknown): AppError {
-  return new AppError("invalid_config", `${file}: ${problem}`, { file }, { cause });
+function invalid(file: string, problem: string): AppError {
+  return new AppError("invalid_config", `${file}: ${problem}`, { file });
 }

@@ -19,6 +19,7 @@ const NO_FILE: FileSettings = {
   others: new Map(),
   otherKeys: new Set(),
   unknown: [],
+  warnings: [],
 };
 
 /** Where the other schedulers keep their files. */
@@ -39,13 +40,14 @@ export function readSources(environment: Environment, directory = "."): ConfigSo
   const { CONDUCTOR_PROFILE: otherProfile, CONFIG_PATH: otherPath } = environment;
   const name = environment["BATON_PROFILE"] || otherProfile;
   const profile = PROFILES.find((one) => one === name) ?? "development";
-  const usual = [`baton.${profile}.yaml`, "baton.yaml"];
-  if (otherProfile) usual.push(OTHER_FILES[profile]);
+  const warnings: string[] = [];
+  const otherFile = path.join(directory, OTHER_FILES[profile]);
   const chosen =
     environment["BATON_CONFIG_FILE"] ||
-    (/\.ya?ml$/.test(otherPath ?? "") ? otherPath : undefined) ||
-    usual.map((one) => path.join(directory, one)).find((one) => existsSync(one));
-  const warnings: string[] = [];
+    (/\.ya?ml$/i.test(otherPath ?? "") ? otherPath : undefined) ||
+    (yamlFile(directory, `baton.${profile}`, warnings) ??
+      yamlFile(directory, "baton", warnings) ??
+      (otherProfile && existsSync(otherFile) ? otherFile : undefined));
   const found =
     chosen === undefined && profile === "development"
       ? otherDefaultFile(directory, warnings)
@@ -59,7 +61,19 @@ export function readSources(environment: Environment, directory = "."): ConfigSo
       `These security variables are ignored without CONDUCTOR_PROFILE: ${unusedVariables.join(", ")}.`,
     );
   }
-  return { ...content, file, others: entries, warnings };
+  return { ...content, file, others: entries, warnings: [...warnings, ...content.warnings] };
+}
+
+/** With the extension .yaml or .yml, in any letter case. */
+function yamlFile(directory: string, stem: string, warnings: string[]): string | undefined {
+  const extensions = [".yaml", ".yml", ".YAML", ".YML", ".Yaml", ".Yml"];
+  const [first, ...others] = extensions
+    .map((one) => path.join(directory, stem + one))
+    .filter((one) => existsSync(one));
+  // On some file systems, two names are one file.
+  const ignored = others.find((other) => other.toLowerCase() !== first?.toLowerCase());
+  if (ignored !== undefined) warnings.push(`${ignored} is not read, because ${first} exists.`);
+  return first;
 }
 
 /** The file that the other schedulers read when nothing names one. */

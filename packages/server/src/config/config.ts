@@ -4,6 +4,7 @@ import { hostname } from "node:os";
 
 import type { ClaimRules, SingleSignOnConfig, TokenRules } from "../access/domain/access.ts";
 import { AppError } from "../base/errors.ts";
+import { memberNamed } from "../base/json/typed-values.ts";
 import { CALLS_PER_SECOND_DEFAULT, IDENTITIES_PER_ADDRESS } from "../base/limits.ts";
 import { nearestName } from "../base/nearest-name.ts";
 import type { CallLimits } from "../base/token-bucket.ts";
@@ -153,7 +154,17 @@ export function readConfig(
     ([name, value = ""]) => value !== "" && !isServiceVariable(name, value),
   );
   const known = Object.fromEntries(given.filter(([name]) => name in Settings.shape));
-  const parsed = Settings.safeParse(known);
+  let parsed = Settings.safeParse(known);
+  if (!parsed.success) {
+    // Choices count in any letter case: `False` is a boolean of YAML.
+    for (const issue of parsed.error.issues) {
+      const name = String(issue.path[0]);
+      const choice =
+        issue.code === "invalid_value" ? memberNamed(issue.values, known[name]) : undefined;
+      if (choice !== undefined) known[name] = String(choice);
+    }
+    parsed = Settings.safeParse(known);
+  }
   const unknown = given.flatMap(([name]) => (isUnknown(name) ? [name] : []));
   if (!parsed.success || unknown.length > 0) {
     const secrets = new Set(settingDocs().flatMap((doc) => (doc.isSecret ? [doc.name] : [])));

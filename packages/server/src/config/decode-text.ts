@@ -6,11 +6,7 @@ import { isUtf8 } from "node:buffer";
  * @throws Error for other encodings: a guess could change a password
  */
 export function decodeText(bytes: Buffer): string {
-  // YAML 1.2 §5.2: a file starts with a byte order mark or an ASCII character.
-  const [first, second] = bytes;
-  const isBigEndian = first === 0 || (first === 0xfe && second === 0xff);
-  const isLittleEndian = second === 0 || (first === 0xff && second === 0xfe);
-  const encoding = isBigEndian ? "utf-16be" : isLittleEndian ? "utf-16le" : "utf-8";
+  const encoding = markedEncoding(bytes);
   const text = new TextDecoder(encoding).decode(bytes).replaceAll(/\r\n?/g, "\n");
   if (text.includes("\0")) throw new Error("it is neither UTF-8 nor UTF-16. Save it as UTF-8.");
   if (encoding !== "utf-8" || isUtf8(bytes)) return text;
@@ -18,4 +14,10 @@ export function decodeText(bytes: Buffer): string {
   const line = text.split("\n").findIndex((one) => one.replace(/(^|\s)#.*/, "").includes("\uFFFD"));
   if (line >= 0) throw new Error(`line ${line + 1} is not UTF-8. Save the file as UTF-8.`);
   return text;
+}
+
+/** YAML 1.2 §5.2: a file starts with a byte order mark or an ASCII character. */
+export function markedEncoding([first, second]: Uint8Array): "utf-8" | "utf-16le" | "utf-16be" {
+  if (first === 0 || (first === 0xfe && second === 0xff)) return "utf-16be";
+  return second === 0 || (first === 0xff && second === 0xfe) ? "utf-16le" : "utf-8";
 }

@@ -76,13 +76,26 @@ describe("loadConfig", () => {
     assert.equal(config.serverName, "${PASSWORD}");
   });
 
+  it("reads baton.yml, and choices in any letter case", (t) => {
+    const directory = aDirectory(t, {
+      "baton.yml": "kafka_tls: False\nlog_level: DEBUG\nattempt_timeout_ms: 1h 5min",
+    });
+
+    const { config } = loadConfig({ environment: {}, directory });
+
+    assert.equal(config.logLevel, "debug");
+  });
+
   for (const [text, message] of [
-    ["htp_port: 1", /baton\.yaml: htp_port: unknown setting \(did you mean http_port\?\)$/],
+    ["htp_port: 1", /baton\.yaml: line 1: htp_port: unknown setting \(did you mean http_port\?\)$/],
     ["log: {level: info}\nhost: localhost\nacess: on", /acess: unknown .*did you mean access\?\)$/],
-    ["http_port: many", /http_port in .*baton\.yaml: must be a whole number .*, got "many"$/],
+    [
+      "http_port: many",
+      /http_port in .*baton\.yaml, line 1: must be a whole number .*, got "many"$/,
+    ],
     ["server_name: ${NAME}", /server_name: the variable NAME is not set\..*\$\{NAME:-\}/],
     ["http_port: 1\ncluster: {http_port: 1}", /http_port and cluster\.http_port are the same/],
-    ["http_port: 1\nhttp_port: 2", /baton\.yaml: Map keys must be unique at line 2, column 1$/],
+    ["http_port: 1\nhttp_port: 2", /baton\.yaml:2:1: http_port is there twice$/],
     ["[http_port]", /expected settings such as "http_port: 8080", got \["http_port"\]$/],
     ["config_file: other.yaml", /config_file: unknown setting/],
   ] as const) {

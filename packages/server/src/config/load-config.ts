@@ -120,6 +120,10 @@ class GivenSettings implements SettingSink {
     return this.#entries.get(name)?.read() || undefined;
   }
 
+  lineOf(name: string): number | undefined {
+    return this.#entries.get(name)?.line;
+  }
+
   keyOf(name: string): string {
     return this.#entries.get(name)?.key ?? name;
   }
@@ -142,12 +146,14 @@ function configOf(
   given: Map<string, Given>,
   environment: Environment,
   address: Entry | undefined,
-  sink: SettingSink,
+  sink: GivenSettings,
 ): Config {
   const read = (): Config => {
     const values = Object.fromEntries([...given].map(([name, { value }]) => [name, value]));
     return readConfig({ ...environment, ...values }, (name) => {
       const from = given.get(name)?.from ?? name;
+      const line = sink.lineOf(name);
+      if (line !== undefined) return `${from}, line ${line}`;
       return from.startsWith("option ") ? name : from.replace(/^variable /, "");
     });
   };

@@ -10,6 +10,7 @@ export interface Entry {
   readonly key: string;
   /** The same with its place, for messages. */
   readonly from: string;
+  readonly line?: number | undefined;
   readonly isOfFile: boolean;
   /** Only values that count are read, so a file may name an unset variable in the others. @throws AppError invalid_config */
   readonly read: () => string;

@@ -46,7 +46,7 @@ describe("readPolicyFile", () => {
   });
 
   for (const [text, message] of [
-    ['{\n"roles": [\n', /policies\.json: .* at line 3, column 1$/],
+    ['{\n"roles": [\n', /policies\.json:3:1: /],
     ["[]", /line 1: must be an object, got \[\]/],
     ["{}", /line 1: roles must be a list, got nothing/],
     [

@@ -1,15 +1,14 @@
 /** Reads a policy file: roles that an operator keeps in a file, instead of making them by the API. */
 import { readFile } from "node:fs/promises";
 
-import { isNode, LineCounter, parseDocument, type Document } from "yaml";
-
 import { ADMINISTRATOR_ROLE, permissionsNamed, type RoleView } from "../access/domain/access.ts";
+import { reasonOf } from "../base/error-reason.ts";
 import { AppError } from "../base/errors.ts";
 import { FieldReader, readText } from "../base/field-reader.ts";
 import { DESCRIPTION_CHARACTERS_MAX, ROLES_MAX } from "../base/limits.ts";
-import { checkName, type SpecProblem } from "../base/names.ts";
+import { checkName } from "../base/names.ts";
 import { PERMISSIONS } from "../base/scope.ts";
-import { decodeText } from "./decode-text.ts";
+import { readSettingsFile } from "./definition-file.ts";
 
 const PROBLEMS_SHOWN_MAX = 5;
 
@@ -41,19 +40,11 @@ const ADMINISTRATOR_PERMISSIONS = [
  * @throws AppError invalid_config that names the wrong lines and fields
  */
 export async function readPolicyFile(file: string): Promise<readonly RoleView[]> {
-  const text = await readFile(file)
-    .then(decodeText)
-    .catch((error: unknown) => {
-      const reason = error instanceof Error ? error.message : String(error);
-      throw invalid(`Cannot read the policy file ${file}: ${reason}`, error);
-    });
-  const lines = new LineCounter();
-  const document = parseDocument(text, { lineCounter: lines });
-  const [mistake] = document.errors;
-  if (mistake !== undefined) {
-    throw invalid(`${file}: ${(mistake.message.split("\n")[0] ?? "").replace(/:$/, "")}`, mistake);
-  }
-  const reader = new FieldReader(document.toJS(), "", ["roles", "policies"]);
+  const bytes = await readFile(file).catch((error: unknown) => {
+    throw invalid(`Cannot read the policy file ${file}: ${reasonOf(error)}`, error);
+  });
+  const definition = readSettingsFile(file, bytes);
+  const reader = new FieldReader(definition.value, "", ["roles", "policies"]);
   if (!reader.has("roles")) reader.refuse(".roles", "a list", undefined);
   const roles = reader.list("roles", ROLES_MAX, readRole) ?? [];
   reader.list("policies", Object.keys(METHODS).length, checkPolicy);
@@ -61,7 +52,9 @@ export async function readPolicyFile(file: string): Promise<readonly RoleView[]>
   if (reader.problems.length === 0) return roles;
   const problems = reader.problems
     .slice(0, PROBLEMS_SHOWN_MAX)
-    .map((problem) => `line ${lineOf(problem, document, lines)}: ${problem.message.slice(1)}`);
+    .map(
+      (problem) => `line ${definition.placeOf(problem.field).line}: ${problem.message.slice(1)}`,
+    );
   throw invalid(`${file}: ${problems.join(". ")}`);
 }
 
@@ -127,19 +120,6 @@ function noteRepeated(reader: FieldReader, roles: readonly RoleView[]): void {
     const first = names.indexOf(name);
     if (first < index) reader.note(`.roles[${index}].name`, `is that of roles[${first}], too`);
   }
-}
-
-/** Of the field, or of what it is missing in. */
-function lineOf({ field }: SpecProblem, document: Document, lines: LineCounter): number {
-  const path = [...field.matchAll(/\[(\d+)\]|([^.[\]]+)/g)].map(([, index, name]) =>
-    index === undefined ? name : Number(index),
-  );
-  while (path.length > 0) {
-    const node = document.getIn(path, true);
-    if (isNode(node) && node.range) return lines.linePos(node.range[0]).line;
-    path.pop();
-  }
-  return 1;
 }
 
 function invalid(message: string, cause?: unknown): AppError {

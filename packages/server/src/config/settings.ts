@@ -3,6 +3,7 @@
  * docs/configuration.md all come from here.
  */
 import { isIPv6 } from "node:net";
+import { readMilliseconds } from "@baton/sdk/contract";
 import { z } from "zod";
 
 import {
@@ -54,23 +55,11 @@ const nameList = z
   .refine((parts) => parts.every((part) => part !== ""), "must be names separated by commas");
 const addressRange = z.union([z.ipv4(), z.ipv6(), z.cidrv4(), z.cidrv6()]);
 const port = whole(0, 65_535);
-const UNIT_MS: Readonly<Record<string, number>> = {
-  ms: 1,
-  s: 1_000,
-  m: 60_000,
-  h: 3_600_000,
-};
 /** Milliseconds, or numbers with units such as `5m` and `1m30s`. */
 export const duration = (most: number) =>
   z
     .string()
-    .transform((text) => {
-      if (/^\d{1,15}$/.test(text)) return Number(text);
-      const parts = [...text.matchAll(/(\d{1,15}(?:\.\d+)?)(ms|s|m|h)/gy)];
-      if (text === "" || parts.map(([part]) => part).join("") !== text) return Number.NaN;
-      const each = parts.map(([, number, unit = ""]) => Number(number) * (UNIT_MS[unit] ?? 0));
-      return Math.ceil(each.reduce((sum, ms) => sum + ms));
-    })
+    .transform((text) => readMilliseconds(text) ?? Number.NaN)
     .refine((ms) => ms <= most, "must be milliseconds, or a number with a unit such as 90s or 5m")
     .meta({ type: ["integer", "string"] });
 export const JWT_SECRET_CHARACTERS_MIN = 32;

@@ -1,6 +1,6 @@
 /** Jobs from plugins are checked like those of `POST /api/v1/jobs`. */
 import { memberOf } from "../api/http/json-body.ts";
-import { compileShape, shapeError } from "../api/http/shape.ts";
+import { compileShape, requireShape } from "../api/http/shape.ts";
 import { type JobBody as Body, JobBody, jobSpecOf } from "../api/rest/jobs/job-body.ts";
 import { AppError } from "../base/errors.ts";
 import { exactJson } from "../base/json/exact-json.ts";
@@ -16,7 +16,7 @@ export function jobOfBody(job: object): JobSpec {
   );
   if (json.kind === "invalid") throw new AppError(json.code, json.message);
   const { value: body } = json;
-  if (!checkBody(body)) throw shapeError(checkBody.errors);
+  requireShape(checkBody, body);
   return jobSpecOf(body, memberOf(exactJson(body, json.text), "input"));
 }
 

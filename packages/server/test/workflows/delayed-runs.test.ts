@@ -58,7 +58,7 @@ describe("a delayed run", () => {
 
   for (const [options, message] of [
     [{ delayMs: -1 }, /delayMs must be a whole number from 0/],
-    [{ delayMs: 1.5 }, /delayMs must be an integer/],
+    [{ delay: "soon" }, /delay must be a duration/],
     [{ runAt: new Date("2300-01-01") }, /runAt must be an instant from 1970 to 2200/],
     [{ delayMs: 1, runAt: new Date(0) }, /mutually exclusive/],
   ] as const) {

@@ -2,6 +2,8 @@
 import { Ajv, type ErrorObject, type ValidateFunction } from "ajv";
 import { AppError } from "../../base/errors.ts";
 import { faultPath, faultText } from "../../base/json/schema-fault.ts";
+import { readTyped } from "../../base/json/typed-values.ts";
+import type { SpecProblem } from "../../base/names.ts";
 
 const OPTIONS = {
   // Known only from `verbose`: what was received, and which properties there are.
@@ -41,8 +43,33 @@ export function validatorCompiler(route: {
   let check: ValidateFunction | undefined;
   return (value) => {
     check ??= compileShape(route.schema, part);
-    return check(value) || { error: shapeError(check.errors, part) };
+    if (check(value)) return true;
+    const error = faultAsTyped(check, value, part);
+    return error === undefined || { error };
   };
+}
+
+/** Checks a body, whose durations and names may be as people type them. Changes the value. @throws AppError invalid_argument */
+export function requireShape<Shape>(
+  check: ValidateFunction<Shape>,
+  value: unknown,
+): asserts value is Shape {
+  const fault = check(value) ? undefined : faultAsTyped(check, value);
+  if (fault !== undefined) throw fault;
+}
+
+/** Checks a value that has failed again, after reading its durations and names as people type them. Changes the value. */
+function faultAsTyped(
+  check: ValidateFunction,
+  value: unknown,
+  part: RequestPart = "body",
+): AppError | undefined {
+  const problems: SpecProblem[] = [];
+  if (typeof check.schema === "object") readTyped(check.schema, value, problems);
+  const [problem] = problems;
+  if (problem !== undefined)
+    return new AppError("invalid_argument", problem.message, { field: problem.field });
+  return check(value) ? undefined : shapeError(check.errors, part);
 }
 
 /** The mistake that a check found. */

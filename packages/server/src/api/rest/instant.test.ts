@@ -91,7 +91,7 @@ describe("parseOptionalInstantOrAge", () => {
     });
   }
 
-  for (const text of ["24", "-1h", "1w", "h"]) {
+  for (const text of ["24", "-1h", "1M", "h"]) {
     it(`refuses ${text}`, () => {
       assert.throws(() => parseOptionalInstantOrAge("createdAfter", text, now), {
         code: "invalid_argument",

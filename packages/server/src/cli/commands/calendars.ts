@@ -56,10 +56,14 @@ function applyCommand(): Command {
       .description(
         "Creates and replaces calendars from a file. Changes apply to schedules immediately.",
       )
-      .argument("<file>", 'JSON, such as {"calendars": [{"name": "holidays", …}]}, or "-"'),
-  ).action(async (file: string, flags: ClientFlags) => {
+      .argument("<file>", 'YAML or JSON with "calendars", an .ics file, or "-"')
+      .option(
+        "--name <name>",
+        "name of the calendar of an .ics file (default: the name of the file)",
+      ),
+  ).action(async (file: string, flags: ClientFlags & { readonly name?: string }) => {
     const { readCalendarFile } = await import("../input/schedule-file.ts");
-    const calendars = await readCalendarFile(file);
+    const calendars = await readCalendarFile(file, flags.name);
     const applied = await useClient(flags, async (client) => {
       const items: Calendar[] = [];
       for (const calendar of calendars) items.push(await client.calendars.put(calendar));

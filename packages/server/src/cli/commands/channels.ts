@@ -1,14 +1,10 @@
 import type { ChannelsAndRules, Delivery } from "@baton/sdk";
 import { Command } from "commander";
-import { z } from "zod";
 
 import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
 import { EXIT } from "../exit-codes.ts";
-import { CliError } from "../failure.ts";
-import { decodeUtf8, readInput } from "../input/input.ts";
 import { parseInteger } from "../input/option-values.ts";
 import { countText } from "../output/count-text.ts";
-import { parseJsonText } from "../output/json-text.ts";
 import { note, writeJson, writeLine } from "../output/output.ts";
 import { tableText, type Column } from "../output/table.ts";
 import { agoText } from "../output/time-text.ts";
@@ -38,10 +34,17 @@ function applyCommand(): Command {
   return withClientOptions(
     new Command("apply")
       .description("Replaces the namespace's channels and rules with those in a file.")
-      .argument("<file>", 'JSON with "channels" and "rules", or "-" for standard input'),
+      .argument("<file>", 'YAML or JSON with "channels" and "rules", or "-" for standard input'),
   ).action(async (file: string, flags: ClientFlags) => {
-    const wanted = parseFile(file, await readInput(file));
-    await print(await useClient(flags, (client) => client.channels.apply(wanted)), flags);
+    const { readShapedFile, withLines } = await import("../input/definitions.ts");
+    const { ChannelsFile } = await import("../input/file-shapes.ts");
+    const { value, placed } = await readShapedFile(file, ChannelsFile, "channels");
+    const applied = await useClient(flags, (client) => client.channels.apply(value)).catch(
+      (error: unknown) => {
+        throw withLines(error, placed);
+      },
+    );
+    await print(applied, flags);
   });
 }
 
@@ -126,25 +129,4 @@ async function print({ channels, rules }: ChannelsAndRules, flags: ClientFlags):
   );
   const idle = used.filter((channel) => channel.rules.length === 0).length;
   if (idle > 0) note(`${countText(idle, "channel")} without a rule: nothing is sent through it.`);
-}
-
-const File = z.object({
-  channels: z.array(z.looseObject({ name: z.string(), kind: z.string() })),
-  rules: z
-    .array(
-      z.looseObject({
-        name: z.string(),
-        events: z.array(z.string()).optional(),
-        channels: z.array(z.string()),
-      }),
-    )
-    .default([]),
-});
-
-function parseFile(file: string, bytes: Uint8Array): ChannelsAndRules {
-  const parsed = File.safeParse(parseJsonText(decodeUtf8(bytes, file), file));
-  if (parsed.success) return parsed.data;
-  const [issue] = parsed.error.issues;
-  const message = `${file}: ${issue?.path.join(".")} ${issue?.message ?? "has a wrong shape"}`;
-  throw new CliError("invalid_argument", message);
 }

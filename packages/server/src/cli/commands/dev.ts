@@ -34,7 +34,7 @@ export function createCommand(): Command {
     );
   return withSettingOptions(command).action(async (flags: Flags & SettingFlags) => {
     process.exitCode = await runDev({
-      config: configOf(flags),
+      config: configOf(flags, "all"),
       settings: settingsGiven(flags),
       taskFiles: flags.tasks ?? [],
       slots: flags.slots,

@@ -1,39 +1,29 @@
 import { Command } from "commander";
-import { z } from "zod";
 
-import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
+import { withClientOptions } from "../client.ts";
 import { EXIT } from "../exit-codes.ts";
 import { usageError } from "../failure.ts";
 import { ConductorApi } from "../import/conductor-api.ts";
 import { definitionsOfFolder, definitionsOfServer } from "../import/conductor-definitions.ts";
-import { readCrontab } from "../import/crontab.ts";
 import {
   IMPORT_RESULTS,
   importDefinitions,
   missingSecrets,
   type Imported,
 } from "../import/import-conductor.ts";
-import { decodeUtf8, readInput } from "../input/input.ts";
-import { countText } from "../output/count-text.ts";
+import type { CrontabFlags } from "../import/import-crontab.ts";
+import type { KubernetesFlags } from "../import/import-kubernetes.ts";
 import { note, writeJson, writeLine } from "../output/output.ts";
-import { schedulesText } from "../output/schedule-text.ts";
 import { tableText, type Column } from "../output/table.ts";
 import { commandName } from "../output/terminal.ts";
 import { apiKeyFor } from "../saved-keys.ts";
-
-interface Flags extends ClientFlags {
-  readonly system?: true;
-  readonly prefix: string;
-  readonly timeZone?: string;
-  readonly source: string;
-  readonly dryRun?: true;
-}
 
 /** `baton import` */
 export function createCommand(): Command {
   return new Command("import")
     .description("Imports schedules and definitions from other schedulers.")
     .addCommand(crontabCommand())
+    .addCommand(kubernetesCommand())
     .addCommand(conductorCommand());
 }
 
@@ -44,40 +34,44 @@ function crontabCommand(): Command {
       .argument("<file>", 'a crontab; "-" is standard input: crontab -l | baton import crontab -')
       .option(
         "--system",
-        "lines contain a user, as in /etc/crontab and /etc/cron.d (detected automatically there)",
+        "lines contain a user, as in /etc/crontab and /etc/cron.d (default: detected)",
+      )
+      .option("--no-system", "lines contain no user")
+      .option("--prefix <text>", "prefix of the schedules' names", "")
+      .option(
+        "--time-zone <name>",
+        "time zone of lines without CRON_TZ (default: that of this machine)",
+      )
+      .option("--source <name>", "the source that owns the schedules", "crontab")
+      .option("--prune", "delete schedules whose lines are no longer in this file")
+      .option(
+        "--dry-run",
+        "only check the file and print the schedules as JSON, for baton schedules apply",
+      ),
+  ).action(async (file: string, flags: CrontabFlags) => {
+    const { importCrontab } = await import("../import/import-crontab.ts");
+    await importCrontab(file, flags);
+  });
+}
+
+function kubernetesCommand(): Command {
+  return withClientOptions(
+    new Command("kubernetes")
+      .description("Creates a schedule of the task container for each CronJob.")
+      .argument(
+        "<files...>",
+        'manifests; "-" is standard input: kubectl get cronjobs -o yaml | baton import kubernetes -',
       )
       .option("--prefix <text>", "prefix of the schedules' names", "")
-      .option("--time-zone <name>", "time zone of lines without CRON_TZ (default: UTC)")
-      .option("--source <name>", "the source that owns the schedules", "crontab")
-      .option("--dry-run", "only print the schedules as JSON, for baton schedules apply"),
-  ).action(async (file: string, flags: Flags) => {
-    const text = decodeUtf8(await readInput(file), file);
-    const { schedules, warnings } = readCrontab(text, {
-      isSystem: flags.system ?? /^\/etc\/(crontab$|cron\.d\/)/.test(file),
-      prefix: flags.prefix,
-      timeZone: flags.timeZone,
-    });
-    for (const warning of warnings) note(warning);
-    if (schedules.length === 0) return note(`${file} has no lines to import.`);
-    if (flags.dryRun) return writeJson({ schedules: schedules.map(fileEntry) });
-    const names = new Set(schedules.map(({ name }) => name));
-    const { applied, made } = await useClient(flags, async (client) => {
-      const results = await client.schedules.apply(schedules, { source: flags.source });
-      return {
-        applied: results,
-        made: await Promise.all([...names].map((name) => client.schedules.get(name))),
-      };
-    });
-    if (flags.json) return writeJson({ items: applied });
-    await writeLine(schedulesText(made));
-    const commands = new Set(schedules.map(({ input }) => shellOf(input).command));
-    const variables = new Set(schedules.flatMap(({ input }) => Object.keys(shellOf(input).env)));
-    const allowed =
-      variables.size === 0 ? "" : `BATON_TASKS_SHELL_ENVIRONMENT=${[...variables].join(",")} `;
-    note(
-      `\n${countText(schedules.length, "schedule")}. They need a worker that may run the shell:\n` +
-        `  BATON_TASKS_SHELL_COMMANDS=${[...commands].join(",")} ${allowed}${commandName()} worker`,
-    );
+      .option("--time-zone <name>", "time zone of CronJobs without one (default: UTC)")
+      .option("--source <name>", "the source that owns the schedules", "kubernetes")
+      .option(
+        "--dry-run",
+        "only check the files and print the schedules as JSON, for baton schedules apply",
+      ),
+  ).action(async (files: readonly string[], flags: KubernetesFlags) => {
+    const { importKubernetes } = await import("../import/import-kubernetes.ts");
+    await importKubernetes(files, flags);
   });
 }
 
@@ -160,19 +154,4 @@ function importedText(results: readonly Imported[], isDryRun: boolean): string {
       return `${title}:\n${one.needs.map(({ message }) => `  ${message}\n`).join("")}\n`;
     });
   return `${tableText(columns, results)}\n\n${needs.join("")}${isDryRun ? "Nothing was changed: " : ""}${summary}.`;
-}
-
-type ImportedLine = ReturnType<typeof readCrontab>["schedules"][number];
-
-/** As `baton schedules apply` reads it. */
-function fileEntry({ name, description, cron, timeZone, overlap, catchUp, ...job }: ImportedLine) {
-  return { name, description, rule: { cron, timeZone }, policy: { overlap, catchUp }, job };
-}
-
-/** What {@link readCrontab} made. */
-function shellOf(input: unknown): { readonly command: string; readonly env: object } {
-  const { command, env } = z
-    .object({ command: z.string(), env: z.record(z.string(), z.string()).default({}) })
-    .parse(input);
-  return { command, env };
 }

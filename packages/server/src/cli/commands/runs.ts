@@ -5,7 +5,7 @@ import { Command, Option } from "commander";
 import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
 import { CliError } from "../failure.ts";
 import { onlyApproval } from "../find-approval.ts";
-import { decodeUtf8, readInput, STDIN } from "../input/input.ts";
+import { readText, STDIN } from "../input/input.ts";
 import { parseChoices, parseDuration, parseInstant, parseInteger } from "../input/option-values.ts";
 import { parseJsonText } from "../output/json-text.ts";
 import { note, writeJson, writeLine, writeViewLine } from "../output/output.ts";
@@ -175,9 +175,9 @@ function startCommand(): Command {
     };
     const input =
       text === STDIN
-        ? parseJsonText(decodeUtf8(await readInput(STDIN), "the input"), "the input")
+        ? parseJsonText(await readText(STDIN, "the input"), "the input")
         : parseJsonText(text ?? "null", "the input");
-    const workflow = /\.(ya?ml|json|[cm]?[jt]s)$/.test(name)
+    const workflow = /\.(ya?ml|json|[cm]?[jt]s)$/i.test(name)
       ? { definition: await definitionIn(name) }
       : name;
     await useClient(flags, async (client) => {

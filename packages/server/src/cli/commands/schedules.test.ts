@@ -30,7 +30,7 @@ describe("baton schedules", () => {
     const { exitCode, stderr } = await baton(["schedules", "put", "bad", "mail", ...rule]);
 
     assert.equal(exitCode, 2);
-    assert.match(stderr, /minute must be from 0 to 59, got 61; .*did you mean Europe\/Lisbon\?/);
+    assert.match(stderr, /did you mean Europe\/Lisbon\?.*; .*minute must be from 0 to 59, got 61/);
   });
 
   it("marks clock changes in a preview", async () => {

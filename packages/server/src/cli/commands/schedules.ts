@@ -1,6 +1,7 @@
 import type { AppliedSchedule, Client, PlannedTick, Schedule, Tick } from "@baton/sdk";
 import { Command } from "commander";
 
+import { expectedZone } from "../../base/time/time-zone.ts";
 import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
 import { usageError } from "../failure.ts";
 import { enqueueOptionsOf, withScheduledJobOptions, type JobFlags } from "../input/job-options.ts";
@@ -130,7 +131,7 @@ function applyCommand(): Command {
       .description("Creates and updates schedules from a file.")
       .argument(
         "<file>",
-        'JSON, a module whose tasks or workflows have schedules, or "-" for standard input',
+        'YAML, JSON, a module whose tasks or workflows have schedules, or "-" for standard input',
       )
       .option("--source <name>", "the application that owns the schedules", "cli")
       .option(
@@ -140,7 +141,7 @@ function applyCommand(): Command {
       .option("--prune", "delete schedules of this source that are not in the file"),
   ).action(async (file: string, flags: ApplyFlags) => {
     const { readScheduleFile } = await import("../input/schedule-file.ts");
-    const { calendars, schedules } = await readScheduleFile(file);
+    const { calendars, schedules, explained } = await readScheduleFile(file);
     const applied = await useClient(flags, async (client) => {
       for (const calendar of calendars) await client.calendars.put(calendar);
       return client.schedules.apply(schedules, {
@@ -148,6 +149,8 @@ function applyCommand(): Command {
         version: flags.sourceVersion,
         isPruning: flags.prune,
       });
+    }).catch((error: unknown) => {
+      throw explained(error);
     });
     if (flags.json) return writeJson({ items: applied });
     if (applied.length === 0) return note(`${file} has no schedules.`);
@@ -381,10 +384,8 @@ async function take<Item>(
 }
 
 function checkZone(zone: string | undefined): string | undefined {
-  if (zone === undefined) return undefined;
-  try {
-    return new Intl.DateTimeFormat("en-US", { timeZone: zone }).resolvedOptions().timeZone;
-  } catch {
-    throw usageError(`Expected a time zone such as Europe/Lisbon, got ${JSON.stringify(zone)}.`);
-  }
+  const expected = zone === undefined ? undefined : expectedZone(zone);
+  if (expected !== undefined)
+    throw usageError(`Expected ${expected}, got ${JSON.stringify(zone)}.`);
+  return zone && new Intl.DateTimeFormat("en-US", { timeZone: zone }).resolvedOptions().timeZone;
 }

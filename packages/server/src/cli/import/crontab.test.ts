@@ -1,9 +1,21 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { readCrontab, type CrontabOptions } from "./crontab.ts";
+import { withoutReferences } from "./imported-schedule.ts";
+import { AS_CRON, readCrontab as readLines, type CrontabOptions } from "./crontab.ts";
 
-const USER: CrontabOptions = { isSystem: false, prefix: "", timeZone: undefined };
+function readCrontab(text: string, options: CrontabOptions) {
+  const { lines, warnings } = readLines(text, options);
+  const schedules = lines.map(({ entry: { name, rule, policy, job } }) => ({
+    name,
+    ...rule,
+    ...policy,
+    ...job,
+  }));
+  return { schedules, warnings };
+}
+
+const USER: CrontabOptions = { isSystem: undefined, prefix: "" };
 
 /** The shell's part of each schedule. */
 function commandsOf(text: string, options = USER): readonly unknown[] {
@@ -13,7 +25,7 @@ function commandsOf(text: string, options = USER): readonly unknown[] {
 const shell = (line: string, more: object = {}): object => ({
   timeoutMs: 86_400_000,
   command: "/bin/sh",
-  args: ["-c", line],
+  args: ["-c", withoutReferences(AS_CRON) + line],
   ...more,
 });
 
@@ -44,14 +56,11 @@ describe("readCrontab", () => {
   });
 
   it("reads the time zone of the lines below CRON_TZ", () => {
-    const { schedules } = readCrontab("0 1 * * * a\nCRON_TZ=Europe/Lisbon\n0 1 * * * b", {
-      ...USER,
-      timeZone: "Asia/Tokyo",
-    });
+    const { schedules } = readCrontab("0 1 * * * a\nCRON_TZ=Europe/Lisbon\n0 1 * * * b", USER);
 
     assert.deepEqual(
       schedules.map((schedule) => schedule.timeZone),
-      ["Asia/Tokyo", "Europe/Lisbon"],
+      [undefined, "Europe/Lisbon"],
     );
   });
 
@@ -76,7 +85,10 @@ describe("readCrontab", () => {
       schedules.map(({ name }) => name),
       ["run-parts-cron.hourly", "php-a.php"],
     );
-    assert.deepEqual(warnings, ["line 2: runs as the worker's user, not as www-data"]);
+    assert.deepEqual(warnings, [
+      "line 1: runs as the worker's user, not as root",
+      "line 2: runs as the worker's user, not as www-data",
+    ]);
   });
 
   it("names what it cannot take over, with its line", () => {
@@ -89,12 +101,17 @@ describe("readCrontab", () => {
     ]);
   });
 
-  it("gives commands with one name numbers", () => {
-    const { schedules } = readCrontab("0 1 * * * a.sh\n0 2 * * * a.sh\n0 3 * * * a.sh", USER);
-
-    assert.deepEqual(
-      schedules.map(({ name }) => name),
-      ["a.sh", "a.sh-2", "a.sh-3"],
-    );
-  });
+  const doubts = {
+    "30 2 * * * root /usr/bin/backup": /line 1: names a user, so this is read as a system crontab/,
+    "30 2 * * * deploy /usr/bin/backup": /line 1: if deploy is a user .* --system/,
+    "* * * * * * * echo hi": /line 1: has more than five fields/,
+    "MAILTO=ops@example.com": /line 1: MAILTO: no mail is sent/,
+    "TZ=Asia/Tokyo": /line 1: TZ: .* CRON_TZ does/,
+    'MAILTO=""\n30 2 * * * php /usr/bin/backup': /^$/,
+  };
+  for (const [text, warning] of Object.entries(doubts)) {
+    it(`says what it makes of ${JSON.stringify(text)}`, () => {
+      assert.match(readCrontab(text, USER).warnings.join("\n"), warning);
+    });
+  }
 });

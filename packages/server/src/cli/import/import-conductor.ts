@@ -175,7 +175,7 @@ async function check(
   switch (kind) {
     case "workflow":
     case "event handler":
-      return refusal(target.call("POST", `${PATHS[kind]}/validate`, body));
+      return invalidity(target, PATHS[kind], body);
     case "schedule": {
       const { cronExpression: line } = body;
       if (typeof line !== "string") return undefined;
@@ -183,10 +183,7 @@ async function check(
       return refusal(target.call("GET", `/scheduler/nextFewSchedules?${query}`));
     }
     case "task":
-      return (
-        checkWorkName("name", name)?.message ??
-        refusal(target.call("POST", `${PATHS[kind]}/validate`, body))
-      );
+      return checkWorkName("name", name)?.message ?? invalidity(target, PATHS[kind], body);
     case "scheduled workflow":
       return undefined;
   }
@@ -195,6 +192,16 @@ async function check(
 async function refusal(answer: ReturnType<ConductorApi["call"]>): Promise<string | undefined> {
   const { status, message } = await answer;
   return status < 300 ? undefined : message || `the server answered ${status}`;
+}
+
+async function invalidity(
+  target: ConductorApi,
+  path: string,
+  body: unknown,
+): Promise<string | undefined> {
+  const answer = target.call("POST", `${path}/validate`, body);
+  // An older server has no such route.
+  return [404, 405].includes((await answer).status) ? undefined : refusal(answer);
 }
 
 function keyOf(body: Definition["body"]): string {

@@ -2,11 +2,12 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { parseDocument } from "yaml";
 
-import { keepDigits, yamlText } from "./exact-yaml.ts";
+import { keepTyped } from "../../config/yaml-scalars.ts";
+import { yamlText } from "./exact-yaml.ts";
 
 function read(yaml: string): unknown {
   const document = parseDocument(yaml);
-  keepDigits(document);
+  keepTyped(document);
   return document.toJS();
 }
 

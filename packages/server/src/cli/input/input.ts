@@ -3,6 +3,8 @@ import { createReadStream } from "node:fs";
 import { readFile, stat } from "node:fs/promises";
 import { TextDecoder } from "node:util";
 
+import { reasonOf } from "../../base/error-reason.ts";
+import { decodeText } from "../../config/decode-text.ts";
 import { CliError, usageError } from "../failure.ts";
 
 /** Far above what a server takes; a file by mistake must not fill the memory. */
@@ -41,6 +43,26 @@ export async function requireFile(
   });
   if (found.isDirectory()) throw unreadable(path, new Error("it is a directory"));
   return { size: found.size, isRegular: found.isFile() };
+}
+
+/** Whether a file is JavaScript or TypeScript. */
+export function isModuleFile(path: string): boolean {
+  return /\.[cm]?[jt]s$/i.test(path);
+}
+
+/** Reads UTF-8 or UTF-16, with any kind of line end. @throws CliError file_unreadable, payload_too_large, malformed_json */
+export async function readText(path: string, what = path): Promise<string> {
+  const bytes = await readInput(path);
+  try {
+    const text = decodeText(bytes);
+    // JSON has no comments, in which such bytes do no harm.
+    return what === path || !text.includes("\uFFFD") || bytes.includes(0)
+      ? text
+      : decodeUtf8(bytes, what);
+  } catch (cause) {
+    if (cause instanceof CliError) throw cause;
+    throw new CliError("malformed_json", `Cannot read ${what}: ${reasonOf(cause)}`, {}, { cause });
+  }
 }
 
 /** Bytes as text. @throws CliError malformed_json: not UTF-8 */

@@ -85,7 +85,7 @@ describe("readJobLines", () => {
       '{"input":1}',
       /^Line 1 is not a valid job: task: expected the name of a task, got none\.$/,
     ],
-    ["an unknown member", '{"task":"a","delay":5}', /^Line 1 is not a valid job: .*"delay"/],
+    ["an unknown member", '{"task":"a","wait":5}', /^Line 1 is not a valid job: .*"wait"/],
     [
       "a wrong type",
       '{"task":"a","priority":"high"}',

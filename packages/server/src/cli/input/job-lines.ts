@@ -3,13 +3,16 @@
  * cut at line feeds only, because other separators are legal inside of JSON strings.
  */
 import type { EnqueueOptions, JobRequest } from "@baton/sdk";
+import { INSTANT_EXAMPLES, readInstant } from "@baton/sdk/contract";
 import { z } from "zod";
 
+import { readTyped } from "../../base/json/typed-values.ts";
+import type { SpecProblem } from "../../base/names.ts";
 import { CliError } from "../failure.ts";
 import { parseJsonText, withPlainOptions } from "../output/json-text.ts";
 import { decodeUtf8, INPUT_BYTES_MAX } from "./input.ts";
 import { JITTERS, ON_CONFLICT, STRATEGIES } from "./job-options.ts";
-import { instantHint, readInstant, shown } from "./option-values.ts";
+import { shown } from "./option-values.ts";
 import { WrongLines } from "./wrong-lines.ts";
 
 /** One line that is not empty. */
@@ -39,9 +42,9 @@ const JobObject = z.strictObject({
     .string()
     .transform((text, context) => {
       const instant = readInstant(text);
-      if (instant !== undefined) return instant;
+      if (instant.kind === "instant") return new Date(instant.ms);
       context.addIssue(
-        `expected a date and time with an offset such as 2026-11-22T14:00:00Z, got ${shown(text)}${instantHint(text)}`,
+        `expected a date and time with an offset such as ${INSTANT_EXAMPLES}, got ${shown(text)}${instant.hint}`,
       );
       return z.NEVER;
     })
@@ -64,7 +67,12 @@ const JobObject = z.strictObject({
   idempotencyKey: wellFormed.optional(),
   uniqueKey: wellFormed.optional(),
   onConflict: z.enum(ON_CONFLICT).optional(),
+  requires: z.record(wellFormed, wellFormed).optional(),
+  prefers: z.record(wellFormed, wellFormed).optional(),
+  slots: z.int32().min(1).optional(),
 });
+/** The members of a job. */
+export const JOB_SCHEMA = z.toJSONSchema(JobObject, { io: "input" });
 
 /**
  * Reads jobs from chunks of a file. At a wrong line it looks at the others of the same chunk and names all that are
@@ -143,15 +151,29 @@ function readLine({ number, bytes }: Line, defaults: LineDefaults): ReadLine {
 }
 
 function parseLine(line: number, text: string, defaults: LineDefaults): JobRequest {
-  const value = withPlainOptions(withLine(line, () => parseJsonText(text, `line ${line}`)));
-  const parsed = JobObject.safeParse(value);
+  return jobOf(
+    line,
+    withLine(line, () => parseJsonText(text, `line ${line}`)),
+    defaults,
+  );
+}
+
+/** @throws CliError invalid_argument */
+export function jobOf(line: number, given: unknown, defaults: LineDefaults): JobRequest {
+  const value = withPlainOptions(given);
+  let parsed = JobObject.safeParse(value);
+  if (!parsed.success) {
+    const problems: SpecProblem[] = [];
+    parsed = JobObject.safeParse(readTyped(JOB_SCHEMA, value, problems));
+    if (problems[0] !== undefined) throw wrongLine(line, problems[0].message);
+  }
   if (!parsed.success) throw wrongLine(line, problemOf(parsed.error.issues, value));
-  const { task = defaults.task, input, ...given } = parsed.data;
+  const { task = defaults.task, input, ...own } = parsed.data;
   if (task === undefined) throw wrongLine(line, "task: expected the name of a task, got none");
   const { delayMs, runAt, ...untimed } = defaults.options;
   // A line's own time replaces the other kind of time, too.
-  const isTimed = given.runAt !== undefined || given.delayMs !== undefined;
-  const options = { ...untimed, ...(!isTimed && { delayMs, runAt }), ...given };
+  const isTimed = own.runAt !== undefined || own.delayMs !== undefined;
+  const options = { ...untimed, ...(!isTimed && { delayMs, runAt }), ...own };
   return { task, input: inputOf(line, input, options.inputContentType), options };
 }
 

@@ -51,7 +51,7 @@ describe("parseDuration", () => {
     ["*/5 * * * *", /got "\*\/5 \* \* \* \*", which looks like a cron expression/],
     ["@hourly", /which looks like a cron expression/],
     ["1.5", /got "1\.5"/],
-    ["5 minutes", /got "5 minutes"/],
+    ["5 months", /got "5 months"; months and years differ/],
     ["", /got ""/],
     ["99999999999999999d", /got "99999999999999999d"/],
   ];

@@ -1,12 +1,12 @@
 /** When a schedule ticks, and what it does when it is busy or late: options of `baton schedules`. */
-import type { SchedulePolicy, ScheduleRule } from "@baton/sdk";
+import type { Instant, SchedulePolicy, ScheduleRule } from "@baton/sdk";
 import { InvalidArgumentError, Option, type Command } from "commander";
 
 import { reasonOf } from "../../base/error-reason.ts";
 import { usageError } from "../failure.ts";
 import {
   parseDuration,
-  parseInstant,
+  parseRuleInstant,
   parseInteger,
   parseList,
   parseOneMore,
@@ -24,8 +24,8 @@ export interface RuleFlags {
   readonly cron?: readonly string[];
   readonly dialect?: (typeof DIALECTS)[number];
   readonly every?: number;
-  readonly anchorAt?: Date;
-  readonly at?: readonly Date[];
+  readonly anchorAt?: Instant;
+  readonly at?: readonly Instant[];
   readonly custom?: string;
   readonly customOptions?: unknown;
   readonly timeZone?: string;
@@ -34,8 +34,8 @@ export interface RuleFlags {
   readonly leaveOut?: readonly string[];
   readonly keep?: readonly string[];
   readonly nextDay?: true;
-  readonly startAt?: Date;
-  readonly endAt?: Date;
+  readonly startAt?: Instant;
+  readonly endAt?: Instant;
   readonly tickCount?: number;
   readonly spreadMs?: number;
 }
@@ -58,11 +58,13 @@ export function withRuleOptions(command: Command): Command {
     ),
     new Option("--dialect <name>", "cron dialect (default: standard)").choices(DIALECTS),
     new Option("--every <duration>", "a fixed interval, such as 90s").argParser(parseDuration),
-    new Option("--anchor-at <instant>", "a time at which --every ticks").argParser(parseInstant),
+    new Option("--anchor-at <instant>", "a time at which --every ticks").argParser(
+      parseRuleInstant,
+    ),
     new Option("--at <instant>", "a time; can be given several times").argParser(
-      (text: string, before: readonly Date[] | undefined) => [
+      (text: string, before: readonly Instant[] | undefined) => [
         ...(before ?? []),
-        parseInstant(text),
+        parseRuleInstant(text),
       ],
     ),
     new Option("--custom <kind>", "a kind of rule that a plugin adds"),
@@ -84,8 +86,8 @@ export function withRuleOptions(command: Command): Command {
       "tick only on the days and hours of these calendars",
     ).argParser(parseList),
     new Option("--next-day", "run a skipped tick on the next allowed day"),
-    new Option("--start-at <instant>", "earliest time of a tick").argParser(parseInstant),
-    new Option("--end-at <instant>", "no ticks at or after this time").argParser(parseInstant),
+    new Option("--start-at <instant>", "earliest time of a tick").argParser(parseRuleInstant),
+    new Option("--end-at <instant>", "no ticks at or after this time").argParser(parseRuleInstant),
     new Option(
       "--tick-count <n>",
       "end the schedule after this number of ticks, counted from --start-at",

@@ -5,6 +5,7 @@ import type { Config } from "../../config/config.ts";
 import { settingDocs } from "../../config/settings.ts";
 import { loadConfig, optionOf, type LoadedConfig } from "../../config/load-config.ts";
 import { note } from "../output/output.ts";
+import { ignoredEnvFile } from "./env-file.ts";
 
 /** Options by the names that commander gives them. */
 export type SettingFlags = Readonly<Record<string, unknown>>;
@@ -31,17 +32,20 @@ export function withSettingOptions(command: Command, names?: readonly string[]):
 /**
  * The settings from options, environment and file; the first wins. Warnings go to standard error.
  *
+ * @param variables of an ignored `.env` that are worth a warning; by default only settings
  * @throws AppError invalid_config
  */
-export function configOf(flags: SettingFlags): Config {
-  const { config, warnings } = loadedConfigOf(flags);
+export function configOf(flags: SettingFlags, variables?: "all"): Config {
+  const { config, warnings } = loadedConfigOf(flags, variables);
   for (const warning of warnings) note(`warning: ${warning}`);
   return config;
 }
 
 /** The same with where each comes from. @throws AppError invalid_config */
-export function loadedConfigOf(flags: SettingFlags): LoadedConfig {
-  return loadConfig({ options: settingsGiven(flags), environment: process.env });
+export function loadedConfigOf(flags: SettingFlags, variables?: "all"): LoadedConfig {
+  const loaded = loadConfig({ options: settingsGiven(flags), environment: process.env });
+  const ignored = ignoredEnvFile(variables ?? "settings");
+  return ignored === undefined ? loaded : { ...loaded, warnings: [...loaded.warnings, ignored] };
 }
 
 /** The settings among the options, by the names of their variables. */

@@ -1,4 +1,4 @@
-/** `baton submit --file`: jobs as JSON lines, streamed. */
+/** `baton submit --file`: jobs from JSON Lines or a table, streamed. */
 import {
   BatonError,
   type JobRequest,
@@ -9,13 +9,15 @@ import {
 import { useClient, type ClientFlags } from "../client.ts";
 import { CliError } from "../failure.ts";
 import { countText } from "../output/count-text.ts";
-import { writeJson, writeLine } from "../output/output.ts";
+import { writeJson, writeJsonLine, writeLine } from "../output/output.ts";
 import { openProgress } from "../output/progress.ts";
-import { readChunks, requireFile, STDIN } from "./input.ts";
-import { checkJobLines, readJobLines, type LineDefaults } from "./job-lines.ts";
+import type { LineDefaults } from "./job-lines.ts";
 import { enqueueOptionsOf, type JobFlags } from "./job-options.ts";
+import { openJobSource, type JobSource } from "./job-source.ts";
+import type { TableFlags } from "./table-options.ts";
 
-export interface SubmitFileOptions extends ClientFlags, JobFlags {
+export interface SubmitFileOptions extends ClientFlags, JobFlags, TableFlags {
+  readonly dryRun?: true;
   /** `-`: standard input. */
   readonly file: string;
   /** Of lines that name none. */
@@ -30,11 +32,19 @@ export interface SubmitFileOptions extends ClientFlags, JobFlags {
  */
 export async function submitFile(options: SubmitFileOptions): Promise<void> {
   const defaults: LineDefaults = { task: options.task, options: enqueueOptionsOf(options) };
-  const total = await checkFile(options.file, defaults);
+  const source = await openJobSource(options.file, options, defaults).catch((error: unknown) => {
+    throw error instanceof CliError && error.code !== "file_unreadable"
+      ? withEnd(error, NOTHING_SUBMITTED)
+      : error;
+  });
+  if (options.dryRun) {
+    for await (const { request } of source.jobs()) await writeJsonLine(lineOf(request));
+    return;
+  }
   const lines = new LineNumbers();
-  const progress = openProgress({ label: "submitting", unit: "jobs", total });
+  const progress = openProgress({ label: "submitting", unit: "jobs", total: source.count });
   const result = await useClient(options, (client) =>
-    client.submitStream(requests(options.file, defaults, lines), {
+    client.submitStream(requests(source, lines), {
       onProgress: ({ sentCount }) => {
         lines.sentCount = sentCount;
         progress.update(sentCount);
@@ -48,23 +58,22 @@ export async function submitFile(options: SubmitFileOptions): Promise<void> {
   await report(options, result, lines);
 }
 
-/** Reads the whole file once; undefined where that is not possible. */
-async function checkFile(path: string, defaults: LineDefaults): Promise<number | undefined> {
-  if (path === STDIN) return undefined;
-  const { isRegular } = await requireFile(path);
-  if (!isRegular) return undefined;
-  return checkJobLines(readChunks(path), defaults).catch((error: unknown) => {
-    throw error instanceof CliError ? withEnd(error, NOTHING_SUBMITTED) : error;
-  });
+/** As a line of JSON Lines. */
+function lineOf({ task, input, options }: JobRequest): object {
+  const given = Object.entries(options ?? {}).filter(([, value]) => value !== undefined);
+  return {
+    task,
+    input: Buffer.isBuffer(input) ? input.toString("base64") : input,
+    ...Object.fromEntries(given),
+  };
 }
 
 async function* requests(
-  path: string,
-  defaults: LineDefaults,
+  source: JobSource,
   lines: LineNumbers,
 ): AsyncGenerator<JobRequest, void, undefined> {
   try {
-    for await (const { line, request } of readJobLines(readChunks(path), defaults)) {
+    for await (const { line, request } of source.jobs()) {
       lines.add(line);
       yield request;
     }

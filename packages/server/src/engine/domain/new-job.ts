@@ -1,7 +1,5 @@
 /** What follows from a job's spec alone, before anything is looked up or written. */
-import { createHash } from "node:crypto";
-
-import { withCanonicalNumbers } from "../../base/json/exact-json.ts";
+import { fingerprintsOf, type Fingerprints } from "../../base/json/fingerprints.ts";
 import type { SpecProblem } from "../../base/names.ts";
 import { jobOptions, type JobOptions } from "./check-spec.ts";
 import type { Share } from "./fair-share.ts";
@@ -125,20 +123,22 @@ export function newJobExtra(
 }
 
 /** Tells whether two jobs with one idempotency key ask for the same. */
-export function fingerprintOf(spec: JobSpec): string {
+export function fingerprintOf(spec: JobSpec): Fingerprints {
   const { idempotencyKey: _key, traceParent: _trace, retry, ...rest } = spec;
-  // What is left away means the same as its default.
-  const filled = {
-    ...rest,
-    input: spec.inputContentType === undefined ? withCanonicalNumbers(spec.input) : spec.input,
-    queue: spec.queue ?? DEFAULT_QUEUE,
-    priority: spec.priority ?? 0,
-    retry: retry && [retry.strategy, retry.baseMs, retry.maxMs, retry.jitter],
+  const around = (input = spec.input): unknown => {
+    // What is left away means the same as its default.
+    const filled = {
+      ...rest,
+      input,
+      queue: spec.queue ?? DEFAULT_QUEUE,
+      priority: spec.priority ?? 0,
+      retry: retry && [retry.strategy, retry.baseMs, retry.maxMs, retry.jitter],
+    };
+    return Object.entries(filled)
+      .filter(([, value]) => value !== undefined)
+      .sort(([a], [b]) => (a < b ? -1 : 1));
   };
-  const sorted = Object.entries(filled)
-    .filter(([, value]) => value !== undefined)
-    .sort(([a], [b]) => (a < b ? -1 : 1));
-  return createHash("sha256").update(JSON.stringify(sorted)).digest("base64url");
+  return fingerprintsOf(around, spec.inputContentType === undefined ? spec.input : undefined);
 }
 
 /** Whether a task has only the default options that a compatibility API gives to undefined tasks. */

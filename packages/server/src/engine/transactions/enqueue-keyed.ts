@@ -14,7 +14,7 @@ import { findPlaces, takePlaces } from "./place-shared.ts";
 /** A job with its keys, on its way in. */
 export interface EnqueueItem extends Submitter {
   readonly job: NewJob;
-  readonly idempotency: { readonly key: string; readonly fingerprint: string } | undefined;
+  readonly idempotency: Omit<store.IdempotencyClaim, "jobId"> | undefined;
   readonly onConflict: "return_existing" | "reject";
 }
 
@@ -166,10 +166,10 @@ async function insertKeyed(
   const held = await claimKeys(tx, namespaceId, items, options.keepMs);
   for (const { job, idempotency } of items) {
     const holder = idempotency && held.get(idempotency.key);
-    if (holder === undefined || holder.job_id === job.id) continue;
+    if (idempotency === undefined || holder === undefined || holder.job_id === job.id) continue;
     results.set(
       job.id,
-      holder.fingerprint === idempotency?.fingerprint
+      store.isHeldFor(holder, idempotency)
         ? { kind: "duplicate", jobId: holder.job_id, state: undefined }
         : { kind: "idempotency_conflict", jobId: holder.job_id },
     );

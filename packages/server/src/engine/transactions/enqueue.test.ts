@@ -37,7 +37,11 @@ describe("jobs with keys", () => {
     idempotency:
       keys.idempotency === undefined
         ? undefined
-        : { key: keys.idempotency, fingerprint: keys.fingerprint ?? "same" },
+        : {
+            key: keys.idempotency,
+            fingerprint: keys.fingerprint ?? "same",
+            unordered: keys.fingerprint ?? "same",
+          },
     onConflict: keys.onConflict ?? "return_existing",
   });
   const enqueue = async (
@@ -224,7 +228,7 @@ describe("a submit with a limit that is repeated after a lost answer", () => {
     const cap = { key, limit: "one", permits: 1, whenFull: "refuse" } as const;
     const item = (): EnqueueItem => ({
       job: aNewJob(laneId, { extra: { permits: { [key]: 1 }, caps: [cap] } }),
-      idempotency: { key: "pay", fingerprint: "same" },
+      idempotency: { key: "pay", fingerprint: "same", unordered: "same" },
       onConflict: "return_existing",
     });
     const options = { keepMs: 60_000, isAllOrNone: false, isRepeat: false };

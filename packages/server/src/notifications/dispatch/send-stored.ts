@@ -51,7 +51,10 @@ export async function sendStored(
     );
     const filled = fillSecrets(text, secrets, undefined);
     if (filled.kind === "refused") return failed(filled.error.message);
-    const checked = checkChannel(JSON.parse(filled.input), "channel", new Map(), channelKinds);
+    const checked = checkChannel(JSON.parse(filled.input), "channel", new Map(), {
+      kinds: channelKinds,
+      isStored: true,
+    });
     if (checked.kind === "problems") {
       const fields = checked.problems.map(({ field }) => field).join(", ");
       return failed(`With the values of the channel's secrets, ${fields} is invalid.`);

@@ -168,29 +168,36 @@ export function checkChannel(
   value: unknown,
   path: string,
   known: ReadonlyMap<string, Channel>,
-  kinds: ChannelKinds = new Map(),
+  {
+    kinds = new Map(),
+    isStored = false,
+  }: { readonly kinds?: ChannelKinds | undefined; readonly isStored?: boolean } = {},
 ): CheckedChannel {
   const given = String(memberOf(value, "kind"));
   const kind = CHANNEL_KINDS.find((one) => one === given);
   const own = Object.entries(isJsonObject(value) ? value : {}).filter(
-    ([name]) => !BASE_FIELDS.includes(name),
+    ([field]) => !BASE_FIELDS.includes(field),
   );
   const reader = new FieldReader(value, path, [
     ...BASE_FIELDS,
-    ...(kind === undefined ? own.map(([name]) => name) : FIELDS[kind]),
+    ...(kind === undefined ? own.map(([field]) => field) : CHANNEL_FIELDS[kind]),
   ]);
   const { problems } = reader;
-  const need: Need = (name, read, fallback) =>
-    reader.has(name)
-      ? (reader.field(name, read) ?? fallback)
-      : (read(reader, undefined, `${path}.${name}`) ?? fallback);
-  const base = {
-    name: need("name", readChannelName, ""),
-    quietHours: reader.field("quietHours", (_, hours, field) =>
-      checkQuietHours(hours, field, problems),
+  const need: Need = (field, read, fallback) =>
+    reader.has(field)
+      ? (reader.field(field, read) ?? fallback)
+      : (read(reader, undefined, `${path}.${field}`) ?? fallback);
+  const name = need("name", readChannelName, "");
+  const before = known.get(name);
+  const quietHours = reader.field("quietHours", (_, hours, field) =>
+    checkQuietHours(
+      hours,
+      field,
+      problems,
+      isStored ? memberOf(hours, "timeZone") : before?.quietHours?.timeZone,
     ),
-  };
-  const before = known.get(base.name);
+  );
+  const base = { name, quietHours };
   const added = kinds.get(given);
   let channel: Specific<Channel>;
   if (kind !== undefined) {
@@ -257,7 +264,7 @@ interface Given {
 
 type Specific<Each> = Each extends Channel ? Omit<Each, keyof ChannelBase> : never;
 
-const FIELDS = {
+export const CHANNEL_FIELDS = {
   webhook: ["url", "secret"],
   slack: ["url"],
   email: ["host", "port", "security", "username", "password", "from", "to"],

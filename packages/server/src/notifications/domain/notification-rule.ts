@@ -102,7 +102,7 @@ export type CheckedNotificationRule =
   | { readonly kind: "rule"; readonly rule: NotificationRule }
   | { readonly kind: "problems"; readonly problems: readonly SpecProblem[] };
 
-const RULE_FIELDS = [
+export const RULE_FIELDS = [
   "name",
   "events",
   "expect",
@@ -119,7 +119,7 @@ const RULE_FIELDS = [
   "text",
 ] as const satisfies readonly (keyof NotificationRule)[];
 
-const EXPECT_FIELDS = [
+export const EXPECT_FIELDS = [
   "startWithinMs",
   "finishWithinMs",
   "runEveryMs",

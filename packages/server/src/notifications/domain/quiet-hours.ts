@@ -1,8 +1,8 @@
 /** Hours in which people are not to be disturbed. */
 import { FieldReader } from "../../base/field-reader.ts";
 import type { SpecProblem } from "../../base/names.ts";
-import { readTimeZone } from "../../schedules/domain/check-rule.ts";
 import { compileRule } from "../../schedules/domain/compile-rule.ts";
+import { zoneReader } from "../../schedules/domain/read-times.ts";
 
 export interface QuietHours {
   /** Local time, such as 22:00. */
@@ -18,11 +18,12 @@ export function checkQuietHours(
   value: unknown,
   field: string,
   problems: SpecProblem[],
+  storedZone?: unknown,
 ): QuietHours | undefined {
   const reader = new FieldReader(value, field, ["from", "to", "timeZone"], problems);
   const from = readTime(reader, Reflect.get(Object(value), "from"), `${field}.from`);
   const to = readTime(reader, Reflect.get(Object(value), "to"), `${field}.to`);
-  const timeZone = reader.field("timeZone", readTimeZone);
+  const timeZone = reader.field("timeZone", zoneReader([storedZone]));
   if (from === undefined || to === undefined) return undefined;
   if (from === to) return reader.note(`${field}.to`, `must be another time than ${field}.from`);
   return { from, to, ...(timeZone !== undefined && { timeZone }) };

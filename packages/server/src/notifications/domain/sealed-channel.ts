@@ -44,7 +44,7 @@ export function openChannel(
   if (text === undefined) return undefined;
   const channel: unknown = JSON.parse(text);
   if (isPluginChannel(channel)) return channel;
-  const checked = checkChannel(channel, "channel", new Map());
+  const checked = checkChannel(channel, "channel", new Map(), { isStored: true });
   return checked.kind === "channel" ? checked.channel : undefined;
 }
 

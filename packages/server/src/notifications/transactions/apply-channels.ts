@@ -48,7 +48,7 @@ function readWanted(
   refuseMany("rules", wanted.rules, NOTIFICATION_RULES_MAX);
   const byName = new Map(known.map((channel) => [channel.name, channel]));
   const checkedChannels = wanted.channels.map((channel, index) =>
-    checkChannel(channel, `channels[${index}]`, byName, kinds),
+    checkChannel(channel, `channels[${index}]`, byName, { kinds }),
   );
   const channels = checkedChannels.flatMap((one) => (one.kind === "channel" ? one.channel : []));
   const names = new Set(channels.map(({ name }) => name));
@@ -66,6 +66,7 @@ function readWanted(
   if (first === undefined) return { channels, rules };
   throw new AppError("invalid_argument", problems.map(({ message }) => message).join(". "), {
     field: first.field,
+    problems,
   });
 }
 

@@ -3,6 +3,7 @@ import { describe, it } from "node:test";
 import fc from "fast-check";
 
 import { checkCalendar, checkPolicy, checkRule } from "./check-rule.ts";
+import { describeRule } from "./describe-rule.ts";
 import type { Calendar } from "./rule.ts";
 
 const CALENDARS: readonly Calendar[] = [
@@ -89,7 +90,7 @@ describe("checkRule", () => {
     [{ at: [] }, "rule.at must have 1 to 1000 entries, got 0"],
     [
       { at: ["2026-02-30T00:00Z"] },
-      'rule.at[0] must be an instant before 2100 like 2026-03-29T09:00:00Z or 2026-03-29T09:00:00+01:00, got "2026-02-30T00:00Z"',
+      'rule.at[0] must be an instant before 2100 like 2026-11-22T14:00:00Z or 2026-11-22T15:00:00+01:00, got "2026-02-30T00:00Z", which is not in the calendar',
     ],
     [
       { cron: ["@daily"], at: ["2026-01-01T00:00Z"] },
@@ -208,4 +209,66 @@ describe("checkPolicy", () => {
       },
     ]);
   });
+});
+
+describe("times as people type them", () => {
+  const read = (rule: object, stored?: object) => {
+    const checked = checkRule(rule, { stored });
+    return checked.kind === "rule"
+      ? checked.rule
+      : checked.problems.map(({ message }) => message).join();
+  };
+  const BERLIN = "Europe/Berlin";
+
+  it("are stored in a form that every server reads", () => {
+    const at = [
+      "2027-03-26T09:00:00.123456+00:00",
+      "2027-03-27 09:00+0100",
+      "2027-07-01 09:00",
+      "2027-12-01",
+    ];
+
+    assert.deepEqual(read({ at, timeZone: BERLIN }), {
+      at: [
+        "2027-03-26T09:00:00.123Z",
+        "2027-03-27T08:00:00.000Z",
+        "2027-07-01T07:00:00.000Z",
+        "2027-11-30T23:00:00.000Z",
+      ],
+      timeZone: BERLIN,
+    });
+  });
+
+  const refused: readonly (readonly [object, RegExp])[] = [
+    [{ at: ["2027-07-01 09:00"] }, /no offset; add one, or give the rule a timeZone/],
+    [{ at: ["2027-03-28 02:30"], timeZone: BERLIN }, /clock change skips/],
+    [{ at: ["2027-10-31 02:30"], timeZone: BERLIN }, /clock change repeats/],
+    [{ cron: ["0 9 * * *"], timeZone: "BST" }, /like Europe\/London, not an abbreviation/],
+    [{ cron: ["CRON_TZ=ist 0 9 * * *"] }, /not an abbreviation/],
+    [{ cron: ["0 9 * * 5#2"] }, /dialect spring or quartz; in spring, write "0 0 9 \* \* 5#2"/],
+    [{ cron: ["@every 5m"] }, /use every instead of cron/],
+  ];
+  for (const [rule, message] of refused) {
+    it(`are refused in ${JSON.stringify(rule)}`, () =>
+      assert.match(JSON.stringify(read(rule)).replaceAll('\\"', '"'), message));
+  }
+
+  it("keep an abbreviation that the stored rule has", () => {
+    const rule = { cron: ["0 9 * * *"], timeZone: "PST" };
+
+    assert.deepEqual(read(rule, { cron: ["0 8 * * *"], timeZone: "PST" }), rule);
+  });
+
+  const described = {
+    "*/60 * * * *": /^every hour/,
+    "0 */24 * * *": /^every day at 00:00/,
+    "*/45 * * * *": /^at 0 and 45 minutes past the hour/,
+    "CRON_TZ=Asia/Tokyo 0 9 1 January monday": /Monday.*January in Asia\/Tokyo/,
+  };
+  for (const [line, words] of Object.entries(described)) {
+    it(`take the cron line ${line}`, () => {
+      assert.deepEqual(read({ cron: [line] }), { cron: [line] });
+      assert.match(describeRule({ cron: [line] }), words);
+    });
+  }
 });

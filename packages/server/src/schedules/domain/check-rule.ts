@@ -3,7 +3,6 @@ import { isDate, MONTHS_END } from "../../base/days.ts";
 import {
   FieldReader,
   readBoolean,
-  readInstant,
   readInteger,
   readMember,
   readName,
@@ -30,6 +29,7 @@ import { daysOfLine } from "./cron-search.ts";
 import { NO_KINDS, orRuleFailure, type CustomKinds } from "./custom-ticks.ts";
 import { CATCH_UPS, OVERLAPS, type SchedulePolicy } from "./decide-ticks.ts";
 import { parseCron, splitZone, type CronLine } from "./parse-cron.ts";
+import { instantReader, zoneReader, type ReadTime } from "./read-times.ts";
 import {
   CRON_DIALECTS,
   DOUBLED_TIMES,
@@ -58,6 +58,8 @@ export interface RuleBounds {
   readonly kinds?: CustomKinds;
   /** Least time between two ticks. */
   readonly tickIntervalMsMin?: number;
+  /** The rule that this one replaces. */
+  readonly stored?: ScheduleRule | undefined;
 }
 
 const RULE_FIELDS = [
@@ -98,19 +100,22 @@ export function checkRule(value: unknown, bounds: RuleBounds = {}): CheckedRule 
     );
   }
   const dialect = reader.field("dialect", readMember(CRON_DIALECTS));
+  const readZone = zoneReader(zonesOf(bounds.stored));
+  const timeZone = reader.field("timeZone", readZone);
+  const readInstant = instantReader(timeZone);
   const rule: ScheduleRule = {
     cron: reader.list("cron", CRON_LINES_MAX, (_, text, field) =>
-      readCron(reader, text, field, dialect ?? "standard"),
+      readCron(reader, text, field, { dialect: dialect ?? "standard", readZone }),
     ),
     dialect,
     every: reader.field("every", (_, every, field) =>
-      readEvery(every, field, problems, tickIntervalMsMin),
+      readEvery(every, field, problems, { tickIntervalMsMin, readInstant }),
     ),
     at: reader.list("at", SCHEDULE_INSTANTS_MAX, readInstant),
     custom: reader.field("custom", (_, custom, field) =>
       readCustom(custom, field, problems, kinds),
     ),
-    timeZone: reader.field("timeZone", readTimeZone),
+    timeZone,
     clockChange: reader.field("clockChange", (_, policy, field) => {
       const fields = new FieldReader(policy, field, ["skipped", "doubled"], problems);
       return withoutUndefined({
@@ -134,6 +139,11 @@ export function checkRule(value: unknown, bounds: RuleBounds = {}): CheckedRule 
   return problems.length > 0
     ? { kind: "problems", problems }
     : { kind: "rule", rule: withoutUndefined(rule) };
+}
+
+function zonesOf(rule: ScheduleRule | undefined): readonly string[] {
+  const zones = [rule?.timeZone, ...(rule?.cron ?? []).map((line) => splitZone(line).timeZone)];
+  return zones.filter((zone) => zone !== undefined);
 }
 
 /** The policy in a JSON value, without fields that are null; or everything that is wrong with it. */
@@ -246,13 +256,12 @@ function readCron(
   reader: FieldReader,
   value: unknown,
   field: string,
-  dialect: CronDialect,
+  { dialect, readZone }: { readonly dialect: CronDialect; readonly readZone: ReadTime },
 ): string | undefined {
   const text = readText(reader, value, field);
   if (text === undefined) return undefined;
   const { line, timeZone } = splitZone(text);
-  if (timeZone !== undefined && readTimeZone(reader, timeZone, field) === undefined)
-    return undefined;
+  if (timeZone !== undefined && readZone(reader, timeZone, field) === undefined) return undefined;
   const parsed = parseCron(line, dialect);
   if (parsed.kind === "problems") {
     for (const problem of parsed.problems) reader.note(field, problem);
@@ -291,10 +300,16 @@ function readEvery(
   value: unknown,
   path: string,
   problems: SpecProblem[],
-  intervalMsMin: number,
+  {
+    tickIntervalMsMin,
+    readInstant,
+  }: { readonly tickIntervalMsMin: number; readonly readInstant: ReadTime },
 ): ScheduleRule["every"] {
   const fields = new FieldReader(value, path, ["intervalMs", "anchorAt"], problems);
-  const intervalMs = fields.field("intervalMs", readInteger(intervalMsMin, TICK_INTERVAL_MS_MAX));
+  const intervalMs = fields.field(
+    "intervalMs",
+    readInteger(tickIntervalMsMin, TICK_INTERVAL_MS_MAX),
+  );
   const anchorAt = fields.field("anchorAt", readInstant);
   if (!fields.has("intervalMs")) fields.note(`${path}.intervalMs`, "must be given, got nothing");
   return intervalMs === undefined ? undefined : withoutUndefined({ intervalMs, anchorAt });
@@ -329,29 +344,6 @@ function readCustom(
   }
   problems.push(...added.problemsOf(JSON.parse(text), `${path}.options`));
   return withoutUndefined({ kind, options });
-}
-
-/** Reads the name of a time zone. */
-export function readTimeZone(
-  reader: FieldReader,
-  value: unknown,
-  field: string,
-): string | undefined {
-  if (typeof value === "string" && isTimeZone(value)) return value;
-  const names = Intl.supportedValuesOf("timeZone");
-  const nearest = typeof value === "string" ? nearestName(value, names) : undefined;
-  const hint = nearest === undefined ? "like Europe/Lisbon" : `(did you mean ${nearest}?)`;
-  return reader.refuse(field, `an IANA time zone ${hint}`, value);
-}
-
-function isTimeZone(text: string): boolean {
-  // `Intl` also knows offsets such as +01:00, which are no zones: they do not say when clocks change.
-  if (!/^[A-Za-z]/.test(text)) return false;
-  try {
-    return new Intl.DateTimeFormat("en-US", { timeZone: text }).resolvedOptions().timeZone !== "";
-  } catch {
-    return false;
-  }
 }
 
 function readCalendars(

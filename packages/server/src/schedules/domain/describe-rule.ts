@@ -52,7 +52,7 @@ function describeLine(text: string, dialect: CronDialect): string {
   const parsed = parseCron(text, dialect);
   const common = parsed.kind === "line" ? describeCommon(parsed.line) : undefined;
   if (common !== undefined) return common;
-  const words = cronstrue.toString(text, {
+  const words = cronstrue.toString(forCronstrue(text, dialect), {
     use24HourTimeFormat: true,
     dayOfWeekStartIndexZero: dialect !== "quartz",
     logicalAndDayFields: dialect !== "standard",
@@ -63,6 +63,33 @@ function describeLine(text: string, dialect: CronDialect): string {
       ? words.replace("of the month, and ", "of the month, or ")
       : words;
   return `${clear.charAt(0).toLowerCase()}${clear.slice(1)}`;
+}
+
+/** The first value and the number of values, from seconds to months. */
+const CYCLES = [
+  [0, 60],
+  [0, 60],
+  [0, 24],
+  [1, 31],
+  [1, 12],
+] as const;
+
+/** Names have three letters. A step starts anew in each cycle, so `*\/45` is minutes 0 and 45, not every 45 minutes. */
+function forCronstrue(text: string, dialect: CronDialect): string {
+  if (text.trim().startsWith("@")) return text;
+  const fields = text
+    .trim()
+    .split(/\s+/)
+    .map((field, index) => {
+      const [first = 0, count = 0] = CYCLES[dialect === "standard" ? index + 1 : index] ?? [];
+      const step = Number(/^(?:\*|0)?\/(\d+)$/.exec(field)?.[1] ?? 1);
+      if (count === 0 || (count % step === 0 && step < count) || (count === 31 && step < 7))
+        return field.replaceAll(/([a-z]{3})[a-z]*?(?:y|h|il|e|st|er)\b/gi, "$1");
+      return Array.from({ length: Math.ceil(count / step) }, (_, at) => first + at * step).join(
+        ",",
+      );
+    });
+  return fields.join(" ");
 }
 
 const ALL_WEEKDAYS = 0b111_1111;

@@ -167,7 +167,7 @@ describe("cron lines", () => {
     ["standard", "0 0 0 * *", "day of month must be from 1 to 31, got 0"],
     ["standard", "0 0 * FOO *", 'month must be from 1 to 12, or JAN to DEC, got "FOO"'],
     ["standard", "0 0 ? * *", 'day of month must be *, a number, a range or a list, got "?"'],
-    ["standard", "*/0 * * * *", "minute step must be from 1 to 59, got 0"],
+    ["standard", "*/0 * * * *", "minute step must be from 1 to 9999, got 0"],
     ["standard", "0 17-9 * * *", 'hour range must not end before it begins, got "17-9"'],
     ["standard", "1,,2 * * * *", 'minute must be *, a number, a range or a list, got ""'],
     ["quartz", "0 0 0 ? * 0", "day of week must be from 1 to 7, or SUN to SAT, got 0"],

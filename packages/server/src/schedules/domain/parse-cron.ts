@@ -63,9 +63,14 @@ const MONTH: Field = {
   name: "month",
   min: 1,
   max: 12,
-  names: { first: 1, list: "JAN FEB MAR APR MAY JUN JUL AUG SEP OCT NOV DEC".split(" ") },
+  names: {
+    first: 1,
+    list: "JANUARY FEBRUARY MARCH APRIL MAY JUNE JULY AUGUST SEPTEMBER OCTOBER NOVEMBER DECEMBER".split(
+      " ",
+    ),
+  },
 };
-const WEEKDAY_NAMES = "SUN MON TUE WED THU FRI SAT".split(" ");
+const WEEKDAY_NAMES = "SUNDAY MONDAY TUESDAY WEDNESDAY THURSDAY FRIDAY SATURDAY".split(" ");
 /** 0 and 7 are Sunday. */
 const WEEKDAY: Field = {
   name: "day of week",
@@ -118,10 +123,10 @@ const MACROS: ReadonlyMap<string, string> = new Map([
   ["@hourly", "0 * * * *"],
 ]);
 
-/** A line, and the time zone that it names: `TZ=Asia/Tokyo 0 9 * * *`. Without one, it is read in that of its rule. */
+/** A line, and the time zone that it names with `TZ=` or `CRON_TZ=`. Without one, it is read in that of its rule. */
 export function splitZone(text: string): { readonly line: string; readonly timeZone?: string } {
-  const [, timeZone, line = ""] = /^\s*TZ=(\S+)\s+(.*)$/s.exec(text) ?? [];
-  return timeZone === undefined ? { line: text } : { line, timeZone };
+  const [, timeZone, line = ""] = /^\s*(?:CRON_)?TZ=["']?([^\s"']+)["']?\s(.*)$/s.exec(text) ?? [];
+  return timeZone === undefined ? { line: text } : { line: line.trim(), timeZone };
 }
 
 /** Reads a line without a time zone, or tells everything that is wrong with it. */
@@ -131,7 +136,10 @@ export function parseCron(text: string, dialect: CronDialect): ParsedCron {
   }
   const line = expandMacro(text.trim(), dialect);
   if (line === undefined) {
-    return refuse(`macro must be one of ${[...MACROS.keys()].join(", ")}, got ${text.trim()}`);
+    const hint = /^\s*@every\b/i.test(text) ? "; for an interval, use every instead of cron" : "";
+    return refuse(
+      `macro must be one of ${[...MACROS.keys()].join(", ")}, got ${text.trim()}${hint}`,
+    );
   }
   const parts = line === "" ? [] : line.split(/\s+/);
   const fields = FIELDS[dialect];
@@ -152,6 +160,13 @@ export function parseCron(text: string, dialect: CronDialect): ParsedCron {
     problems.push(
       `must have ? either as day of month or as day of week, got ${show(`${parts[3]} ${parts[4]} ${parts[5]}`)}`,
     );
+  }
+  if (dialect === "standard" && problems.length > 0) {
+    const wider = `0 ${parts.join(" ")}`;
+    if (parseCron(wider, "spring").kind === "line" && /[LW?#]/i.test(wider))
+      problems.push(
+        `has L, W, ? or #, which need the dialect spring or quartz; in spring, write ${show(wider)}`,
+      );
   }
   if (problems.length > 0) return { kind: "problems", problems };
 
@@ -220,6 +235,7 @@ interface Range {
   readonly step: number;
 }
 
+const STEP_MAX = 9_999;
 const RANGE = /^(?:(\*)|([A-Z0-9]+)(?:-([A-Z0-9]+))?)?(?:\/(\d+))?$/;
 
 /** Reads `*`, `5`, `MON-FRI`, `10/5` or `0-30/10`, or says what is wrong. */
@@ -229,7 +245,9 @@ function readRange(part: string, field: Field): Range | string {
   if (match === null) return `must be *, a number, a range or a list, got ${show(part)}`;
   const [, star, from, to, every] = match;
   const step = every === undefined ? 1 : Number(every);
-  if (step < 1 || step > max) return `step must be from 1 to ${max}, got ${every}`;
+  // Cron takes any step, so `*/60` is minute 0. Quartz does not.
+  const stepMax = field.isCircular === true ? max : STEP_MAX;
+  if (step < 1 || step > stepMax) return `step must be from 1 to ${stepMax}, got ${every}`;
   // Quartz reads `/5` as `*/5`.
   if (star !== undefined || from === undefined) {
     return { first: field.starMin ?? min, last: max, step };
@@ -249,11 +267,11 @@ function readRange(part: string, field: Field): Range | string {
 }
 
 function readValue(text: string, { min, max, names }: Field): number | string {
-  const name = names?.list.indexOf(text) ?? -1;
+  const name = names?.list.findIndex((one) => text === one || text === one.slice(0, 3)) ?? -1;
   if (names !== undefined && name >= 0) return names.first + name;
   const value = /^\d+$/.test(text) ? Number(text) : Number.NaN;
   if (value >= min && value <= max) return value;
-  const [first, last] = [names?.list[0], names?.list.at(-1)];
+  const [first, last] = [names?.list[0]?.slice(0, 3), names?.list.at(-1)?.slice(0, 3)];
   const named = first === undefined ? "" : `, or ${first} to ${last}`;
   return `must be from ${min} to ${max}${named}, got ${Number.isNaN(value) ? show(text) : text}`;
 }

@@ -4,7 +4,7 @@ import { DESCRIPTION_CHARACTERS_MAX } from "../../base/limits.ts";
 import { checkText, checkName, type SpecProblem } from "../../base/names.ts";
 import { checkRunOptions, checkSpec } from "../../engine/domain/check-spec.ts";
 import type { JobTarget, RunOptions } from "../../engine/domain/job-target.ts";
-import { checkPolicy, checkRule } from "./check-rule.ts";
+import { checkPolicy, checkRule, type RuleBounds } from "./check-rule.ts";
 import type { CustomKinds } from "./custom-ticks.ts";
 import type { SchedulePolicy } from "./decide-ticks.ts";
 import type { Calendar, ScheduleRule } from "./rule.ts";
@@ -46,10 +46,10 @@ export type CheckedSchedule =
 export function checkSchedule(
   request: ScheduleRequest,
   calendars: readonly Calendar[],
-  kinds: CustomKinds,
+  { kinds, stored }: Pick<RuleBounds, "stored"> & { readonly kinds: CustomKinds },
 ): CheckedSchedule {
   const { name, description, job, run, origin } = request;
-  const rule = checkRule(withLists(request.rule), { calendars, kinds });
+  const rule = checkRule(withLists(request.rule), { calendars, kinds, stored });
   const policy = checkPolicy(request.policy ?? {});
   const problems = [
     checkName("name", name),

@@ -16,7 +16,12 @@ import { advanceSchedule, runTickNow } from "../domain/advance-schedule.ts";
 import { compileRule } from "../domain/compile-rule.ts";
 import { orRuleFailure } from "../domain/custom-ticks.ts";
 import type { Calendar } from "../domain/rule.ts";
-import { checkSchedule, type ScheduleRequest, type ScheduleSpec } from "../domain/schedule-spec.ts";
+import {
+  checkSchedule,
+  type CheckedSchedule,
+  type ScheduleRequest,
+  type ScheduleSpec,
+} from "../domain/schedule-spec.ts";
 import type { AppliedSchedule, ApplyResult } from "../domain/schedule-view.ts";
 import * as store from "../store/schedule.ts";
 import {
@@ -392,7 +397,7 @@ async function checkIn(
   request: ScheduleRequest,
 ): Promise<CheckedSpec> {
   const calendars = await calendarsFor(db, namespaceId, request.rule);
-  const checked = checkSchedule(request, calendars, parts.kinds);
+  const checked = await checkAgainstStored(db, parts, namespaceId, request, calendars);
   if (checked.kind === "problems") throw badSchedule(checked.problems);
   return { spec: checked.spec, calendars };
 }
@@ -408,7 +413,7 @@ async function checkAll(
   const specs: CheckedSpec[] = [];
   for (const request of requests) {
     const calendars = await calendarsFor(db, namespaceId, request.rule);
-    const checked = checkSchedule(request, calendars, parts.kinds);
+    const checked = await checkAgainstStored(db, parts, namespaceId, request, calendars);
     if (checked.kind === "schedule") specs.push({ spec: checked.spec, calendars });
     else {
       const named = checked.problems.map(({ field, message }) => ({
@@ -420,6 +425,27 @@ async function checkAll(
   }
   if (problems.length > 0) throw badSchedule(problems);
   return specs;
+}
+
+/** The stored rule is read only for a request that fails without it. */
+async function checkAgainstStored(
+  db: Db,
+  { kinds }: ScheduleParts,
+  namespaceId: number,
+  request: ScheduleRequest,
+  calendars: readonly Calendar[],
+): Promise<CheckedSchedule> {
+  const checked = checkSchedule(request, calendars, { kinds });
+  if (checked.kind === "schedule" || checked.problems.some(({ field }) => field === "name"))
+    return checked;
+  const found = await store.scheduleFind(db, namespaceId, [request.name]);
+  const [row] = await store.scheduleRead(
+    db,
+    found.map(({ id }) => id),
+  );
+  return row === undefined
+    ? checked
+    : checkSchedule(request, calendars, { kinds, stored: row.rule });
 }
 
 /** All calendars of a namespace, if a rule names any: an unknown one is answered with the nearest name. */

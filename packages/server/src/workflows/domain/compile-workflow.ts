@@ -349,7 +349,8 @@ class Compiler {
       };
     }
     if (definition.steps !== undefined) return { kind: "group" };
-    if (wait !== undefined) return { kind: "wait", ...wait };
+    if (wait !== undefined)
+      return { kind: "wait", ...wait, ...(wait.until !== undefined && { needsOffset: true }) };
     if (approval !== undefined) {
       const { timeoutMs, approvers } = approval;
       const signal = approvalSignal(this.#placed[number]?.name ?? "");

@@ -185,6 +185,8 @@ export interface WaitAction {
   readonly forMs?: number | undefined;
   /** A template of an instant. */
   readonly until?: string | undefined;
+  /** Absent in programs of earlier releases, where a time without an offset is in the zone of the server. */
+  readonly needsOffset?: true | undefined;
   /** The name of the signal. With a time as well, the step fails when the signal does not come in time. */
   readonly signal?: string | undefined;
   /** People decide: the signal comes by a link. */

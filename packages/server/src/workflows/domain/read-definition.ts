@@ -24,6 +24,7 @@ import {
   WORKER_SLOTS_MAX,
 } from "../../base/limits.ts";
 import { checkWorkName, type SpecProblem } from "../../base/names.ts";
+import { INSTANT_EXAMPLES, readInstant } from "../../base/time/instant.ts";
 import { checkWanted } from "../../engine/domain/check-spec.ts";
 import { RETRY_JITTERS, RETRY_STRATEGIES, type RetryPolicy } from "../../engine/domain/retry.ts";
 import type { Labels } from "../../engine/domain/wants.ts";
@@ -50,7 +51,7 @@ const ITERATIONS_MAX = 100_000;
 const KEPT_ITERATIONS_MAX = 100;
 const BRANCHES_MAX = 100_000;
 
-const WORKFLOW_FIELDS = [
+export const WORKFLOW_FIELDS = [
   "name",
   "description",
   "inputSchema",
@@ -104,7 +105,7 @@ const JOB_FIELDS = [
   "delayMs",
 ] as const satisfies readonly (keyof StepDefinition)[];
 
-const STEP_FIELDS = [
+export const STEP_FIELDS = [
   ...ACTION_FIELDS,
   "needs",
   "needsAny",
@@ -380,9 +381,18 @@ function readWait(
   }
   return present({
     forMs: reader.field("forMs", readInteger(0, DELAY_MS_MAX)),
-    until: reader.field("until", readText),
+    until: reader.field("until", readUntil),
     signal: reader.field("signal", readText),
   });
+}
+
+function readUntil(reader: FieldReader, value: unknown, field: string): string | undefined {
+  const text = readText(reader, value, field);
+  if (text === undefined || text.includes("${")) return text;
+  const read = readInstant(text);
+  if (read.kind === "instant" || read.kind === "date") return text;
+  reader.refuse(field, `an instant such as ${INSTANT_EXAMPLES}`, text, read.hint);
+  return text;
 }
 
 function readApproval(

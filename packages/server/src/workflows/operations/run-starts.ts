@@ -2,9 +2,8 @@
 import { setImmediate } from "node:timers/promises";
 
 import { AppError, invalidWorkflow, refuseBadJobs, type BadJob } from "../../base/errors.ts";
-import { hashText } from "../../base/hash-text.ts";
 import { newJobId } from "../../base/job-id.ts";
-import { withCanonicalNumbers } from "../../base/json/exact-json.ts";
+import { fingerprintsOf } from "../../base/json/fingerprints.ts";
 import {
   BULK_RUNS_MAX,
   KEY_CHARACTERS_MAX,
@@ -195,16 +194,17 @@ function keyedRun(
       ? undefined
       : {
           key: idempotencyKey,
-          fingerprint: hashText(
-            JSON.stringify([
+          ...fingerprintsOf(
+            (text) => [
               program,
-              withCanonicalNumbers(request.input),
+              text,
               correlationId,
               tags,
               request.limit,
               // Stored fingerprints of runs without a delay stay valid.
               ...(delay === undefined ? [] : [delay]),
-            ]),
+            ],
+            request.input,
           ),
           keepMs: context.idempotencyMs,
           isFreedAtEnd: request.isKeyFreedAtEnd === true,

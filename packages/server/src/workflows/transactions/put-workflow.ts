@@ -69,7 +69,9 @@ export async function storedBefore(
 ): Promise<WorkflowRow | undefined> {
   const { definition, problems } = readDefinition(given);
   const { name } = definition;
-  if (problems.length > 0 || checkWorkName("name", name) !== undefined) return undefined;
+  // Earlier releases took any text as the end of a wait.
+  const isReadable = problems.every(({ field }) => field.endsWith(".wait.until"));
+  if (!isReadable || checkWorkName("name", name) !== undefined) return undefined;
   const isKnown = await workflowHad(db, namespaceId, name, JSON.stringify(definition));
   return isKnown ? workflowFind(db, namespaceId, name) : undefined;
 }

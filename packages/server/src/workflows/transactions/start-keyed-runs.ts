@@ -8,6 +8,8 @@ import {
   idempotencyClaim,
   idempotencyHeld,
   idempotencyRelease,
+  isHeldFor,
+  type IdempotencyClaim,
 } from "../../engine/store/jobs/job-enqueue.ts";
 import { receiptInsert } from "../../engine/store/jobs/receipt.ts";
 import type { Effects } from "../../engine/transactions/effects.ts";
@@ -18,12 +20,10 @@ import { startLimitedRuns } from "./start-limited-runs.ts";
 
 export interface RunKeys {
   readonly idempotency:
-    | {
-        readonly key: string;
-        readonly fingerprint: string;
+    | (Omit<IdempotencyClaim, "jobId"> & {
         readonly keepMs: number;
         readonly isFreedAtEnd: boolean;
-      }
+      })
     | undefined;
   /** What happens when as many runs as allowed have the limit key. `replace` cancels them. */
   readonly whenFull: WhenFull;
@@ -108,7 +108,7 @@ async function holdersOf(
   );
   const holders = new Map<string, string>();
   for (const claim of claims) {
-    const { key, given, jobId, fingerprint, isFreedAtEnd } = claim;
+    const { key, given, jobId, isFreedAtEnd } = claim;
     const holder = held.get(key);
     if (holder === undefined || holder.job_id === jobId) continue;
     // The conflicting insert has locked the key's row, which serializes concurrent callers.
@@ -117,7 +117,7 @@ async function holdersOf(
       await idempotencyClaim(tx, namespaceId, [claim], first.keepMs);
       continue;
     }
-    if (holder.fingerprint !== fingerprint) throw conflictOf(given, holder.job_id);
+    if (!isHeldFor(holder, claim)) throw conflictOf(given, holder.job_id);
     holders.set(jobId, holder.job_id);
   }
   return holders;

@@ -20,7 +20,9 @@ export interface Wish {
 }
 
 export interface KeyedWish extends Wish {
-  readonly idempotency: { readonly key: string; readonly fingerprint: string } | undefined;
+  readonly idempotency:
+    | { readonly key: string; readonly fingerprint: string; readonly unordered: string }
+    | undefined;
   readonly onConflict: "return_existing" | "reject";
 }
 

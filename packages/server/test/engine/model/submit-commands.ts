@@ -89,7 +89,7 @@ export const submitKeyed = fc
           ...wishOf(shape, index),
           uniqueKey: keys.hasUniqueKey ? `unique ${index}` : undefined,
           idempotency: keys.hasIdempotencyKey
-            ? { key: `key ${index}`, fingerprint: keys.fingerprint }
+            ? { key: `key ${index}`, fingerprint: keys.fingerprint, unordered: keys.fingerprint }
             : undefined,
           onConflict: keys.onConflict,
         }));

@@ -33,7 +33,7 @@ describe("jobFilterFromMessage", () => {
   });
 
   const bad = [
-    ["an unknown state", { states: ["queued", "Queued"] }, /got "Queued"/],
+    ["an unknown state", { states: ["queued", "queud"] }, /got "queud"/],
     ["an instant beyond dates", { createdAfter: new Date(Number.NaN) }, /filter.createdAfter/],
     ["an instant beyond dates", { createdBefore: new Date(Number.NaN) }, /filter.createdBefore/],
   ] as const;

@@ -5,7 +5,7 @@ import { AppError } from "../../../base/errors.ts";
 import { exactJson } from "../../../base/json/exact-json.ts";
 import { show } from "../../../base/json/schema-fault.ts";
 import { memberOf } from "../../http/json-body.ts";
-import { compileShape, shapeError } from "../../http/shape.ts";
+import { compileShape, requireShape, shapeError } from "../../http/shape.ts";
 import { readEach, type ReadSpecs } from "../../read-each.ts";
 
 /** Checks a body with one list, but not the items in it. @param name of the list @param bounds `minItems` and `maxItems` */
@@ -39,7 +39,7 @@ export function readList<Shape, Item>(
       const message = `the ${name.slice(0, -1)} must be an object, got ${show(item)}`;
       throw new AppError("invalid_argument", message);
     }
-    if (!hasShape(item)) throw shapeError(hasShape.errors);
+    requireShape(hasShape, item);
     return read(item, memberOf(exact, index));
   });
 }

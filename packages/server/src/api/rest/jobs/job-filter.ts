@@ -6,7 +6,7 @@ import { State } from "../../../engine/domain/views/job-view.ts";
 import { withoutNulls } from "../../http/view-json.ts";
 import { parseOptionalInstantOrAge } from "../instant.ts";
 
-const INSTANT = "RFC 3339 with an offset, or an age such as 15m, 24h or 7d.";
+const INSTANT = "RFC 3339 with an offset, a date (midnight UTC), or an age such as 15m, 24h or 7d.";
 const FINISHED = `Only finished jobs. ${INSTANT}`;
 const ERROR_CODE = "Code of the latest error.";
 

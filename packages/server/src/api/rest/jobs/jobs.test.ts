@@ -140,8 +140,8 @@ describe("GET /api/v1/jobs", () => {
     });
   }
 
-  it("refuses a date without time", async () => {
-    const response = await anHttpApp().inject("/api/v1/jobs?createdAfter=2026-11-22");
+  it("refuses a time without offset", async () => {
+    const response = await anHttpApp().inject("/api/v1/jobs?createdAfter=2026-11-22T10:00");
 
     assert.match(problemLine(response), /^400 invalid_argument: createdAfter must be .*no offset$/);
   });

@@ -3,9 +3,14 @@ import { Command } from "commander";
 
 import { useClient, withClientOptions, type ClientFlags } from "../../client.ts";
 import { CliError, usageError } from "../../failure.ts";
-import { decodeUtf8, readInput, STDIN } from "../../input/input.ts";
+import { readInput, readText, STDIN } from "../../input/input.ts";
 import { enqueueOptionsOf, withJobOptions, type JobFlags } from "../../input/job-options.ts";
 import { parseDuration } from "../../input/option-values.ts";
+import {
+  isTableOptionGiven,
+  withTableOptions,
+  type TableFlags,
+} from "../../input/table-options.ts";
 import { progressText, stateText } from "../../output/job-text.ts";
 import { parseJsonText } from "../../output/json-text.ts";
 import { note, redrawNote, writeJson, writeLine, writeView } from "../../output/output.ts";
@@ -13,7 +18,8 @@ import { commandName } from "../../output/terminal.ts";
 import { warn } from "../../output/warnings.ts";
 import { endsWithin } from "../../run/lifetime.ts";
 
-interface Flags extends ClientFlags, JobFlags {
+interface Flags extends ClientFlags, JobFlags, TableFlags {
+  readonly dryRun?: true;
   readonly inputFile?: string;
   readonly file?: string;
   readonly wait?: true;
@@ -23,7 +29,7 @@ interface Flags extends ClientFlags, JobFlags {
 /** `baton submit` */
 export function createCommand(): Command {
   const command = new Command("submit")
-    .description("Submits a job, or one for each line of a file.")
+    .description("Submits a job, or one for each row or line of a file.")
     .argument("[task]", "name of the task; with --file, the task of lines that do not name one")
     .argument("[input]", 'JSON; "-" reads it from standard input (default: null)')
     .option("--input-file <path>", 'read the input from a file; "-" is standard input')
@@ -35,9 +41,10 @@ export function createCommand(): Command {
     )
     .option(
       "--file <path>",
-      'submit each line of a file, {"task", "input", …options}; "-" is standard input',
-    );
-  withClientOptions(withJobOptions(command));
+      'submit each row of a table, or each line of JSON Lines, {"task", "input", …options}; "-" is standard input',
+    )
+    .option("--dry-run", "with --file, only print the jobs as JSON Lines");
+  withClientOptions(withJobOptions(withTableOptions(command)));
   return command.action(
     async (task: string | undefined, input: string | undefined, flags: Flags) => {
       requireFitting(task, input, flags);
@@ -58,6 +65,8 @@ function requireFitting(task: string | undefined, input: string | undefined, fla
     if (input !== undefined && flags.inputFile !== undefined) {
       throw usageError("Expected the input as an argument or by --input-file, got both.");
     }
+    if (flags.dryRun || flags.format !== undefined || isTableOptionGiven(flags))
+      throw usageError("--dry-run, --format and the options for tables require --file.");
     if (flags.waitTimeoutMs !== undefined && !flags.wait) {
       throw usageError("--wait-timeout-ms requires --wait.");
     }
@@ -90,7 +99,7 @@ async function inputOf(text: string | undefined, flags: Flags): Promise<unknown>
     return path === undefined ? Buffer.from(text ?? "") : readInput(path);
   }
   if (path === undefined) return text === undefined ? null : parseJsonText(text, "the input");
-  return parseJsonText(decodeUtf8(await readInput(path), "the input"), "the input");
+  return parseJsonText(await readText(path, "the input"), "the input");
 }
 
 async function waitFor(client: Client, id: string, flags: Flags): Promise<void> {

@@ -216,9 +216,7 @@ function toItem(job: CheckedJob, { callerTasks }: SubmitCall): EnqueueItem {
     task: lane.task,
     callerTasks,
     idempotency:
-      keyed === undefined || key === undefined
-        ? undefined
-        : { key, fingerprint: fingerprintOf(keyed) },
+      keyed === undefined || key === undefined ? undefined : { key, ...fingerprintOf(keyed) },
     onConflict: keyed?.onConflict === "reject" ? "reject" : "return_existing",
   };
 }

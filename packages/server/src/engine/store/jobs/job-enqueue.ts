@@ -1,4 +1,5 @@
 /** Statements that bring jobs in. */
+import type { Fingerprints } from "../../../base/json/fingerprints.ts";
 import { bigintArray, integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
@@ -278,16 +279,23 @@ export function jobByUniqueKey(
     select id, state, unique_key from baton.job where unique_key = any(${keys}::text[])`);
 }
 
-export interface IdempotencyClaim {
+export interface IdempotencyClaim extends Fingerprints {
   readonly key: string;
-  readonly fingerprint: string;
   readonly jobId: string;
 }
 
 export interface HeldKey {
   readonly key: string;
   readonly fingerprint: string;
+  readonly unordered_fingerprint: string | null;
   readonly job_id: string;
+}
+
+/** Whether a key is held for the same request. */
+export function isHeldFor(holder: HeldKey, { fingerprint, unordered }: Fingerprints): boolean {
+  return (
+    holder.fingerprint === fingerprint || holder.unordered_fingerprint === unordered + holder.job_id
+  );
 }
 
 /**
@@ -303,19 +311,21 @@ export function idempotencyClaim(
   keepMs: number,
 ): Promise<readonly HeldKey[]> {
   return tx.query<HeldKey>(sql`
-    insert into baton.idempotency (namespace_id, key, fingerprint, job_id, expires_at)
-    select ${namespaceId}::integer, claim.key, claim.fingerprint, claim.job_id,
+    insert into baton.idempotency (namespace_id, key, fingerprint, unordered_fingerprint, job_id, expires_at)
+    select ${namespaceId}::integer, claim.key, claim.fingerprint, claim.unordered || claim.job_id, claim.job_id,
            baton.clock() + ${keepMs}::bigint * interval '1 ms'
       from unnest(
              ${claims.map((claim) => claim.key)}::text[],
              ${claims.map((claim) => claim.fingerprint)}::text[],
+             ${claims.map((claim) => claim.unordered)}::text[],
              ${claims.map((claim) => claim.jobId)}::uuid[]
-           ) with ordinality as claim(key, fingerprint, job_id, n)
+           ) with ordinality as claim(key, fingerprint, unordered, job_id, n)
      order by claim.n
     on conflict (namespace_id, key) do update
-       set fingerprint = excluded.fingerprint, job_id = excluded.job_id, expires_at = excluded.expires_at
+       set fingerprint = excluded.fingerprint, unordered_fingerprint = excluded.unordered_fingerprint,
+           job_id = excluded.job_id, expires_at = excluded.expires_at
      where idempotency.expires_at <= baton.clock()
-    returning key, fingerprint, job_id`);
+    returning key, fingerprint, unordered_fingerprint, job_id`);
 }
 
 /** Who holds these keys. */
@@ -325,7 +335,7 @@ export function idempotencyHeld(
   keys: readonly string[],
 ): Promise<readonly HeldKey[]> {
   return tx.query<HeldKey>(sql`
-    select key, fingerprint, job_id
+    select key, fingerprint, unordered_fingerprint, job_id
       from baton.idempotency
      where namespace_id = ${namespaceId} and key = any(${keys}::text[])`);
 }

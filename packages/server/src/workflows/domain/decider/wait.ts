@@ -1,7 +1,7 @@
 /** Waits for times, signals and approvals. */
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
-import { isDate } from "../../../base/days.ts";
 import { RUN_SIGNALS_CHARACTERS_MAX } from "../../../base/limits.ts";
+import { readInstant } from "../../../base/time/instant.ts";
 import { approvedStep } from "../approval-link.ts";
 import { readDecision, requireApprover } from "../approvers.ts";
 import { RefusedChange, type Happening } from "../decision.ts";
@@ -35,16 +35,18 @@ export function startWait(
 
 function dueOf(
   run: RunDraft,
-  { forMs, until }: WaitAction,
+  { forMs, until, needsOffset }: WaitAction,
   context: ExpressionContext,
 ): number | undefined {
   if (forMs !== undefined) return run.facts.nowMs + forMs;
   if (until === undefined) return undefined;
   const text = asText(run.values.fill(until, context));
-  const dueMs = Date.parse(text);
-  const [date] = /^\d{4}-\d\d-\d\d/.exec(text) ?? [];
-  if (!Number.isNaN(dueMs) && (date === undefined || isDate(date))) return dueMs;
-  throw new StepProblem("not_an_instant", `until must be an instant, got ${JSON.stringify(text)}`);
+  const read = readInstant(text);
+  if (read.kind === "instant" || read.kind === "date") return read.ms;
+  const isLocal = read.kind === "local" || /^[a-z]{3,9} \d\d?, \d{4}/i.test(text);
+  if (isLocal && needsOffset !== true && !Number.isNaN(Date.parse(text))) return Date.parse(text);
+  const message = `until must be an instant, got ${JSON.stringify(text)}${read.hint}`;
+  throw new StepProblem("not_an_instant", message);
 }
 
 export function waitOver(run: RunDraft, step: number): void {

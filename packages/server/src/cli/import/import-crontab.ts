@@ -1,0 +1,149 @@
+/** `baton import crontab` */
+import { hostname } from "node:os";
+import path from "node:path";
+
+import { checkName } from "../../base/names.ts";
+import { useClient, type ClientFlags } from "../client.ts";
+import { usageError } from "../failure.ts";
+import { refuseProblems } from "../input/definitions.ts";
+import type { ScheduleEntry } from "../input/file-shapes.ts";
+import { readText, STDIN } from "../input/input.ts";
+import { requestOf } from "../input/schedule-file.ts";
+import { countText } from "../output/count-text.ts";
+import { note, writeJson, writeLine } from "../output/output.ts";
+import { schedulesText } from "../output/schedule-text.ts";
+import { commandName } from "../output/terminal.ts";
+import { warn } from "../output/warnings.ts";
+import { filesOf, fileTagOf, identify, type Present } from "./crontab-identity.ts";
+import { readCrontab, type CrontabLine } from "./crontab.ts";
+import { presentSchedules, problemsOf } from "./imported-schedule.ts";
+
+export interface CrontabFlags extends ClientFlags {
+  readonly system?: boolean;
+  readonly prefix: string;
+  readonly timeZone?: string;
+  readonly source: string;
+  readonly dryRun?: true;
+  readonly prune?: true;
+}
+
+export async function importCrontab(file: string, flags: CrontabFlags): Promise<void> {
+  const { prefix, source } = flags;
+  const badSource = checkName("--source", source);
+  if (badSource !== undefined) throw usageError(badSource.message);
+  const absolute = path.resolve(file);
+  const isSystem = flags.system ?? (/\/etc\/crontab$|\/cron\.d\//.test(absolute) || undefined);
+  const { lines, warnings } = readCrontab(await readText(file), { isSystem, prefix });
+  for (const warning of warnings) warn(warning);
+  if (lines.length === 0) note(`${file} has no lines to import.`);
+  const fileTag = fileTagOf(file === STDIN ? file : `${hostname()}:${absolute}`);
+  const plan = (present: readonly Present[]): Plan => {
+    const { entries, left } = identify(
+      lines.map(({ entry }) => entry),
+      present,
+      { source, fileTag, timeZone: flags.timeZone ?? localZone() },
+    );
+    return { entries: entries.map(({ entry, stored }) => withZone(entry, stored, flags)), left };
+  };
+  const check = ({ entries }: Plan): void =>
+    refuseProblems(
+      lines.flatMap((line, index) =>
+        problemsOf(file, { ...line, entry: entries[index] ?? line.entry }),
+      ),
+    );
+  const present = await useClient(
+    flags,
+    (client) => presentSchedules(client, prefix),
+    flags.dryRun && 0,
+  ).catch((error: unknown) => {
+    // A wrong file is wrong without a server, too.
+    check(plan([]));
+    if (flags.dryRun === undefined && lines.length > 0) throw error;
+    if (lines.length > 0)
+      note(`No schedules were read from ${flags.address}, so names may differ at the import.`);
+    return [];
+  });
+  const planned = plan(present);
+  check(planned);
+  const pruned = tellLeft(planned.left, flags);
+  if (flags.dryRun)
+    return lines.length === 0 ? undefined : writeJson({ schedules: planned.entries });
+  if (lines.length + pruned.length > 0) await apply(planned.entries, pruned, flags);
+  if (!flags.json && lines.length > 0) note(workerText(lines));
+}
+
+interface Plan {
+  readonly entries: readonly ScheduleEntry[];
+  readonly left: readonly Present[];
+}
+
+function localZone(): string {
+  return Intl.DateTimeFormat().resolvedOptions().timeZone ?? "UTC";
+}
+
+/** Cron uses the zone of its machine. A schedule that exists keeps its own. */
+function withZone(
+  entry: ScheduleEntry,
+  stored: Present | undefined,
+  flags: CrontabFlags,
+): ScheduleEntry {
+  const given = entry.rule.timeZone ?? flags.timeZone;
+  const local = localZone();
+  const zone = given ?? (stored === undefined ? local : (stored.rule.timeZone ?? "UTC"));
+  if (given === undefined && (zone !== "UTC" || local !== "UTC")) {
+    const why =
+      stored === undefined ? "the time zone of this machine" : "the time zone of their schedules";
+    warn(`Lines without CRON_TZ are in ${zone}, ${why}. Set --time-zone to change that.`);
+  }
+  return {
+    ...entry,
+    rule: { ...entry.rule, timeZone: given === undefined && zone === "UTC" ? undefined : zone },
+  };
+}
+
+/** @returns the names of those to delete */
+function tellLeft(left: readonly Present[], { prune }: CrontabFlags): readonly string[] {
+  const pruned: string[] = [];
+  for (const one of left) {
+    const start = `The line of the schedule ${one.name} is no longer in this file`;
+    if (filesOf(one).length > 1)
+      warn(`${start}. It still runs, because another file had that line, too.`);
+    else if (prune) pruned.push(one.name);
+    else warn(`${start}, but it still runs. Add --prune to delete it.`);
+  }
+  if (pruned.length > 0) note(`Deleting, because their lines are gone: ${pruned.join(", ")}`);
+  return pruned;
+}
+
+async function apply(
+  entries: readonly ScheduleEntry[],
+  pruned: readonly string[],
+  flags: CrontabFlags,
+): Promise<void> {
+  await useClient(flags, async (client) => {
+    const applied = await client.schedules.apply(entries.map(requestOf), { source: flags.source });
+    for (const name of pruned) await client.schedules.delete(name);
+    for (const { name, result } of applied)
+      if (result === "newer" || result === "foreign")
+        warn(`The schedule ${name} was not changed: another program keeps it.`);
+    if (flags.json)
+      return writeJson({
+        items: [...applied, ...pruned.map((name) => ({ name, result: "removed" }))],
+      });
+    if (entries.length > 0)
+      await writeLine(
+        schedulesText(await Promise.all(entries.map(({ name }) => client.schedules.get(name)))),
+      );
+  });
+}
+
+function workerText(lines: readonly CrontabLine[]): string {
+  const shells = new Set(lines.map(({ shell }) => shell));
+  const variables = new Set(lines.flatMap((line) => line.variables));
+  const allowed =
+    variables.size === 0 ? "" : `BATON_TASKS_SHELL_ENVIRONMENT=${[...variables].join(",")} `;
+  return (
+    `\n${countText(lines.length, "schedule")}. They need a worker that may run the shell:\n` +
+    `  BATON_TASKS_SHELL_COMMANDS=${[...shells].join(",")} ${allowed}${commandName()} worker`
+  );
+}

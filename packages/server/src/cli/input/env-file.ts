@@ -1,0 +1,73 @@
+/** `.env` files, which are read only on request. */
+import { readFileSync } from "node:fs";
+import { parseEnv } from "node:util";
+
+import { reasonOf } from "../../base/error-reason.ts";
+import { decodeText } from "../../config/decode-text.ts";
+import { CliError, usageError } from "../failure.ts";
+
+export const ENV_FILE_OPTION = "--env-file";
+const SETTING = /^(?:BATON_|DATABASE_URL$)/;
+
+/**
+ * Sets the variables of each `--env-file`, before any option is read. The environment wins, and then the last file.
+ *
+ * @returns the other arguments
+ * @throws CliError invalid_usage, invalid_file
+ */
+export function loadEnvFiles(argv: readonly string[]): readonly string[] {
+  const rest: string[] = [];
+  const variables: NodeJS.ProcessEnv = {};
+  const given = argv.values();
+  for (const argument of given) {
+    if (argument === "--") rest.push(argument, ...given);
+    else if (argument.split("=", 1)[0] !== ENV_FILE_OPTION) rest.push(argument);
+    else {
+      const file =
+        argument === ENV_FILE_OPTION
+          ? given.next().value
+          : argument.slice(ENV_FILE_OPTION.length + 1);
+      if (!file) throw usageError(`${ENV_FILE_OPTION} needs the name of a file.`);
+      Object.assign(variables, variablesOf(file));
+    }
+  }
+  for (const [name, value] of Object.entries(variables)) process.env[name] ??= value;
+  return rest;
+}
+
+function variablesOf(file: string): NodeJS.ProcessEnv {
+  let text: string;
+  try {
+    text = decodeText(readFileSync(file));
+  } catch (cause) {
+    throw new CliError(
+      "invalid_file",
+      `Cannot read ${file}: ${reasonOf(cause)}`,
+      { path: file },
+      { cause },
+    );
+  }
+  const variables = parseEnv(text);
+  // Node skips a line that it cannot read, or takes it into the next name.
+  const line = text.split("\n").findIndex((one) => {
+    const name = /^\s*(?:export\s+)?(\w+)/.exec(one)?.[1] ?? "";
+    return SETTING.test(name) && !Object.hasOwn(variables, name);
+  });
+  if (line < 0) return variables;
+  throw new CliError("invalid_file", `${file}:${line + 1}: expected NAME=value`, { path: file });
+}
+
+/** A warning if `.env` has variables that are not set. @param which all, or only Baton's settings */
+export function ignoredEnvFile(which: "all" | "settings"): string | undefined {
+  let names: readonly string[];
+  try {
+    names = Object.keys(variablesOf(".env"));
+  } catch {
+    return undefined;
+  }
+  const isMissed = (name: string): boolean =>
+    process.env[name] === undefined && (which === "all" || SETTING.test(name));
+  return names.some(isMissed)
+    ? `.env is not read. To use its variables, add ${ENV_FILE_OPTION} .env.`
+    : undefined;
+}

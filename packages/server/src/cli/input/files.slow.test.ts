@@ -1,0 +1,217 @@
+/** Commands that read files, as a shell would run them. */
+import assert from "node:assert/strict";
+import { userInfo } from "node:os";
+import { before, describe, it, type TestContext } from "node:test";
+
+import { createClient, createWorker, type Client } from "@baton/sdk";
+import { builtInTasks } from "@baton/tasks";
+
+import { aDirectory } from "../../../test/a-directory.ts";
+import { aServer, runCli } from "../../../test/cli.ts";
+import { suiteCleanup } from "../../../test/suite.ts";
+
+describe("files", () => {
+  const cleanup = suiteCleanup();
+  let address = "";
+  let client: Client;
+  before(async () => {
+    ({ address } = await aServer(cleanup));
+    client = createClient({ address });
+    cleanup.after(() => client.close());
+    for (const name of ["pay", "never"]) await client.tasks.put({ name });
+  });
+  const inFolder = (
+    t: TestContext,
+    files: Parameters<typeof aDirectory>[1],
+    env: Record<string, string> = {},
+  ) => {
+    const cwd = aDirectory(t, files);
+    return (line: string, input = "") =>
+      runCli(t, line.split(" "), {
+        cwd,
+        input,
+        env: { BATON_ADDRESS: address, TZ: "UTC", ...env },
+      });
+  };
+  const schedulesOf = (namePrefix: string) =>
+    Array.fromAsync(client.schedules.list({ namePrefix }));
+
+  it("give a job for each row of a table, once for each key", async (t) => {
+    const text =
+      "Payouts\r\n\r\nref;name;zip;amount;day\r\n7;Müller;01234;1.200,50;25.03.2026\r\n8;Ann;98765;n/a;01.04.2026\r\n";
+    const baton = inFolder(t, { "pay.CSV": Buffer.from(text, "latin1") });
+
+    const first = await baton("submit pay --file pay.CSV --key-column ref --delay 1h");
+    const again = await baton("submit pay --file pay.CSV --key-column ref --delay 60min");
+
+    assert.deepEqual(
+      [first.stdout, again.stdout],
+      ["Accepted: 2 jobs.\n", "Accepted: 2 jobs, 2 of them submitted before.\n"],
+    );
+    const { jobs: items } = await client.listJobs({ task: "pay" }, { includePayloads: true });
+    assert.deepEqual(items.map(({ input }) => input).toReversed(), [
+      { ref: 7, name: "Müller", zip: "01234", amount: 1200.5, day: "2026-03-25" },
+      { ref: 8, name: "Ann", zip: "98765", amount: null, day: "2026-04-01" },
+    ]);
+  });
+
+  it("give tasks and options from columns", async (t) => {
+    const baton = inFolder(t, {
+      "jobs.csv": 'task,input.n,priority,tags,idempotencyKey,delay\necho,1,5,"a, b",1.10,5m\n',
+    });
+
+    const { stdout } = await baton("submit --file jobs.csv --dry-run");
+
+    assert.deepEqual(JSON.parse(stdout), {
+      task: "echo",
+      input: { n: 1 },
+      priority: 5,
+      tags: ["a", "b"],
+      idempotencyKey: "1.10",
+      delayMs: 300_000,
+    });
+  });
+
+  const refused = {
+    "day\n01/05/2026\n": /ambiguous.*--date-format/,
+    "name,n\nAnn,1\nSmith, Cid,3\n": /Line 3 has 3 values/,
+    "name,n\nAnn,1\nBob,2\nTotal,3\n": /may be a total.*--skip-last-rows/,
+    "input.n,priority\n1,1\n2,high\n": /Line 3 is not a valid job: priority/,
+  };
+  for (const [text, message] of Object.entries(refused)) {
+    it(`give no job for ${JSON.stringify(text)}`, async (t) => {
+      const { exitCode, stderr } = await inFolder(t, {})(
+        "submit never --file - --format csv",
+        text,
+      );
+
+      assert.notEqual(exitCode, 0);
+      assert.match(stderr, message);
+      assert.deepEqual((await client.listJobs({ task: "never" })).jobs, []);
+    });
+  }
+
+  it("give jobs from JSON Lines in UTF-16", async (t) => {
+    const baton = inFolder(t, { "a.jsonl": Buffer.from('\uFEFF{"input":"ü"}\r\n', "utf16le") });
+
+    assert.equal(
+      (await baton("submit echo --file a.jsonl --dry-run")).stdout,
+      '{"task":"echo","input":"ü"}\n',
+    );
+  });
+
+  it("name the lines of what the server refuses", async (t) => {
+    const baton = inFolder(t, {
+      "s.YML": "- name: a\n  job: { task: echo }\n  rule:\n    cron: 61 * * * *\n",
+      "c.yaml": "channels:\n  - name: ops\n    kind: slack\n    url: nowhere\n",
+    });
+
+    assert.match((await baton("schedules apply s.YML")).stderr, /s.YML:4:5: .*minute must be/);
+    assert.match((await baton("channels apply c.yaml")).stderr, /c.yaml:4:5: channels\[0\].url/);
+  });
+
+  it("of variables are read on request, and otherwise mentioned", async (t) => {
+    const baton = inFolder(
+      t,
+      { ".env": "\uFEFFBATON_RETENTION_DEAD_DAYS=45\r\nBATON_HTTP_PORT=1\r\n" },
+      { BATON_HTTP_PORT: "2" },
+    );
+
+    const [ignored, read] = [await baton("config"), await baton("config --env-file .env")];
+
+    assert.match(ignored.stderr, /\.env is not read/);
+    assert.match(read.stdout, /^retention_dead_days +45 /m);
+    assert.match(read.stdout, /^http_port +2 /m);
+    assert.equal(read.stderr, "");
+  });
+
+  it("of cron keep their schedules apart, and lose them only when pruned", async (t) => {
+    const line = (folder: string) => `0 3 29 2 * cd /srv/${folder} && echo nightly\n`;
+    const baton = inFolder(t, { shop: line("shop"), blog: line("blog") }, { TZ: "Europe/Berlin" });
+    const commands = async () =>
+      (await schedulesOf("echo-nightly")).map(
+        ({ description, rule }) => `${description?.slice(8, 12)} ${rule.timeZone}`,
+      );
+    for (const file of ["shop", "blog", "shop"]) await baton(`import crontab ${file}`);
+    await baton("import crontab -", line("wiki"));
+
+    const { stderr } = await baton("import crontab -", line("mail"));
+    const kept = await commands();
+    await baton("import crontab - --prune", line("mail"));
+
+    assert.match(stderr, /echo-nightly-3 is no longer in this file, but it still runs/);
+    assert.deepEqual(
+      kept,
+      ["shop", "blog", "wiki", "mail"].map((one) => `${one} Europe/Berlin`),
+    );
+    assert.deepEqual(await commands(), kept.toSpliced(2, 1));
+  });
+
+  it("of cron run their commands at home", async (t) => {
+    const tasks = builtInTasks({ shell: { allowedCommands: ["/bin/sh"] } });
+    const worker = createWorker({ address, tasks: tasks.filter(({ name }) => name === "shell") });
+    t.after(() => worker.stop());
+    await worker.start();
+    await inFolder(t, {})(
+      "import crontab - --prefix home.",
+      '0 0 29 2 * echo ; echo "$LOGNAME" ~ "${HOME}" "$PWD"\n',
+    );
+
+    const job = await client.schedules.run("home.echo");
+
+    const { username, homedir } = userInfo();
+    assert.partialDeepStrictEqual(await job.result(), {
+      stdout: `\n${username} ${homedir} ${homedir} ${homedir}\n`,
+    });
+  });
+
+  it("of cron are refused alike by the dry run and the import", async (t) => {
+    const baton = inFolder(t, {
+      bad: "*/60 * * * * fine\n61 * * * * late\nCRON_TZ=BST\n0 1 * * * zoned\n",
+    });
+
+    const [dry, real] = [
+      await baton("import crontab bad --dry-run"),
+      await baton("import crontab bad"),
+    ];
+
+    assert.deepEqual(dry, real);
+    assert.match(
+      real.stderr,
+      /2 problems, nothing was changed.\nbad:2:1: .*\nbad:4:1: .*abbreviation/,
+    );
+  });
+
+  it("of Kubernetes give the schedules that they can, and name the others", async (t) => {
+    const cronJob = (name: string, more: string, container = "") =>
+      `kind: CronJob\nmetadata: { name: ${name} }\nspec:\n  schedule: "* * * * *"\n  ${more}\n  jobTemplate: { spec: { template: { spec: { containers: [{ image: "a:1"${container} }] } } } }\n`;
+    const text = [
+      cronJob("k-rests", "suspend: true"),
+      "kind: Service\n",
+      cronJob("k-mounts", "", ", volumeMounts: [{}]"),
+    ].join("---\n");
+    const baton = inFolder(t, { "all.yaml": text });
+
+    const [dry, real] = [
+      await baton("import kubernetes all.yaml --dry-run"),
+      await baton("import kubernetes all.yaml"),
+    ];
+
+    assert.deepEqual([dry.exitCode, dry.exitCode === 0], [real.exitCode, false]);
+    assert.match(real.stderr, /all.yaml:15:\d+: .*volumeMounts has no equivalent/);
+    const schedules = await schedulesOf("k-");
+    assert.deepEqual(
+      schedules.map(({ name, pause, rule, lastAt }) => [name, pause?.reason, rule.startAt, lastAt]),
+      [["k-rests", "suspended in Kubernetes", undefined, undefined]],
+    );
+  });
+
+  it("of iCalendar give a calendar", async (t) => {
+    const text =
+      "BEGIN:VCALENDAR\r\nBEGIN:VEVENT\r\nDTSTART;VALUE=DATE:20271225\r\nEND:VEVENT\r\nEND:VCALENDAR\r\n";
+
+    await inFolder(t, { "holidays.ICS": text })("calendars apply holidays.ICS");
+
+    assert.deepEqual(await client.calendars.list(), [{ name: "holidays", dates: ["2027-12-25"] }]);
+  });
+});

@@ -1,0 +1,69 @@
+/** Where `baton submit --file` takes its jobs from: JSON Lines, or the rows of a table. */
+import { TextDecoder } from "node:util";
+
+import { markedEncoding } from "../../config/decode-text.ts";
+import { CliError, usageError } from "../failure.ts";
+import { readChunks, requireFile, STDIN } from "./input.ts";
+import { checkJobLines, readJobLines, type JobLine, type LineDefaults } from "./job-lines.ts";
+import { isTableOptionGiven, type TableFlags } from "./table-options.ts";
+
+export interface JobSource {
+  /** Undefined: it can be read only once, so it was not checked. */
+  readonly count: number | undefined;
+  readonly jobs: () => AsyncIterable<JobLine>;
+}
+
+/** Checks all jobs, where the file can be read twice. @throws CliError that names the wrong lines */
+export async function openJobSource(
+  path: string,
+  flags: TableFlags,
+  defaults: LineDefaults,
+): Promise<JobSource> {
+  const format = flags.format ?? formatOf(path);
+  const isRegular = path !== STDIN && (await requireFile(path)).isRegular;
+  if (format !== "jsonl") {
+    const { openJobTable } = await import("./job-table.ts");
+    return openJobTable({ path, isRegular, format }, flags, defaults);
+  }
+  if (isTableOptionGiven(flags))
+    throw usageError("Options for tables need a .csv, .tsv or .xlsx file, or --format.");
+  const chunks = (): AsyncIterable<Buffer> => asJsonLines(path, readChunks(path));
+  const count = isRegular ? await checkJobLines(chunks(), defaults) : undefined;
+  return { count, jobs: () => readJobLines(chunks(), defaults) };
+}
+
+function formatOf(path: string): NonNullable<TableFlags["format"]> {
+  if (/\.[ct]sv$/i.test(path)) return "csv";
+  return /\.xls[xm]?$/i.test(path) ? "xlsx" : "jsonl";
+}
+
+/** UTF-8 with line feeds, by what the first chunk shows. Another kind of file gets one error, and not one for each line. */
+async function* asJsonLines(path: string, chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  let decoder: TextDecoder | undefined;
+  let hasOnlyReturns: boolean | undefined;
+  for await (const given of chunks) {
+    if (hasOnlyReturns === undefined && markedEncoding(given) !== "utf-8")
+      decoder = new TextDecoder(markedEncoding(given));
+    const chunk =
+      decoder === undefined ? given : Buffer.from(decoder.decode(given, { stream: true }));
+    if (hasOnlyReturns === undefined) requireJsonLines(path, chunk.toString());
+    hasOnlyReturns ??= !chunk.includes("\n") && /\}\r\{/.test(chunk.toString());
+    yield hasOnlyReturns ? Buffer.from(chunk.map((byte) => (byte === 0x0d ? 0x0a : byte))) : chunk;
+  }
+}
+
+function requireJsonLines(path: string, start: string): void {
+  const advice = /^\s*\[\s*\{/.test(start)
+    ? "it is one JSON array. Convert it with: jq -c '.[]'"
+    : /^\s*\{[ \r]*\n/.test(start)
+      ? "its objects span several lines. Convert it with: jq -c ."
+      : /^[^\n{]*[,;\t][^\n{]*\n[^{]/.test(start)
+        ? "it looks like a table. Add --format csv"
+        : undefined;
+  if (advice === undefined) return;
+  const name = path === STDIN ? "standard input" : path;
+  throw new CliError(
+    "malformed_json",
+    `Expected JSON Lines in ${name}, with one job on each line, but ${advice}`,
+  );
+}

@@ -1,0 +1,125 @@
+import assert from "node:assert/strict";
+import { globSync, readFileSync } from "node:fs";
+import path from "node:path";
+import { describe, it } from "node:test";
+
+import { Ajv } from "ajv";
+import fc from "fast-check";
+import { stringify } from "yaml";
+
+import { problemText, readDefinitions } from "./definition-file.ts";
+
+const read = (text: string | Buffer, file = "a.yaml") => readDefinitions(file, Buffer.from(text));
+
+describe("a definition file", () => {
+  it("has the same value however it is saved", () => {
+    const aValue = fc.dictionary(
+      fc.constantFrom("a", "ü", "c d"),
+      fc.oneof(fc.integer(), fc.boolean(), fc.string(), fc.array(fc.nat())),
+      { minKeys: 1, noNullPrototype: true },
+    );
+    const aStyle = fc.record({
+      file: fc.constantFrom("a.yaml", "a.YML", "a.JSON", "-"),
+      isJson: fc.boolean(),
+      end: fc.constantFrom("\n", "\r\n", "\r"),
+      mark: fc.constantFrom("", "\uFEFF"),
+      encoding: fc.constantFrom("utf8", "utf16le"),
+    });
+    fc.assert(
+      fc.property(aValue, aStyle, (value, { file, isJson, end, mark, encoding }) => {
+        const whole = { $schema: "x", ...value };
+        const text =
+          isJson || file === "a.JSON"
+            ? JSON.stringify(whole, undefined, "\t")
+            : `---\n${stringify(whole)}---\n`;
+
+        const { definitions, problems, warnings } = read(
+          Buffer.from(mark + text.replaceAll("\n", end), encoding),
+          file,
+        );
+
+        assert.deepEqual(
+          [definitions.map((one) => one.value), problems, warnings],
+          [[value], [], []],
+        );
+      }),
+    );
+  });
+
+  it("has a warning for each value that YAML changes", () => {
+    const text =
+      "zip: 01234\nphone: +4915112345678\nsha: 1234e56\nv: 1.10\ntitle: Order #5\nid: 1234567890123456789\nprice: 9.50 # net\nc: NO\n";
+
+    const { warnings, definitions } = read(text);
+
+    assert.deepEqual(
+      warnings.map(({ line }) => line),
+      [1, 2, 3, 4, 5],
+    );
+    assert.equal(
+      warnings.map(problemText)[0],
+      "a.yaml:1:6: 01234 is read as the number 1234; put it in quotes to keep it as text",
+    );
+    assert.match(
+      JSON.stringify(definitions[0]?.value),
+      /"id":1234567890123456789,"price":9.50,"c":"NO"/,
+    );
+  });
+
+  const wrong: readonly (readonly [string | Buffer, string, RegExp])[] = [
+    ["a: 1\nb: [\n", "a.yaml", /^a.yaml:3:1: /],
+    ["a: 1\na: 2\n", "a.yml", /^a.yml:2:1: a is there twice/],
+    ['{\n"a": 1,\n"a": 2}', "a.json", /^a.json:3:1: a is there twice/],
+    ['{\n"a": 1,\n}', "a.Json", /^a.Json:3:1: must be valid JSON/],
+    ["```yaml\na: 1\n```\n", "a.yaml", /^a.yaml:1:1: is a code fence/],
+    ["name:\u00A0a\nb: 1\n", "a.yaml", /^a.yaml:1:1: has a no-break space/],
+    [Buffer.from("a: 1\nb: M\xFCller\n", "latin1"), "a.yaml", /line 2 is not UTF-8/],
+    ["[".repeat(100_000), "a.yaml", /^a.yaml/],
+  ];
+  for (const [text, file, problem] of wrong) {
+    it(`is refused: ${String(problem)}`, () => {
+      assert.match(read(text, file).problems.map(problemText).join("\n"), problem);
+    });
+  }
+});
+
+describe("the JSON Schemas for editors", () => {
+  const ROOT = path.resolve(import.meta.dirname, "../../../..");
+  const checkOf = (name: string) =>
+    new Ajv({ strict: false }).compile(
+      JSON.parse(readFileSync(path.join(ROOT, `packages/server/schemas/${name}.json`), "utf8")),
+    );
+  const examples = globSync("docs/*.md", { cwd: ROOT })
+    .flatMap((file) => [
+      ...readFileSync(path.join(ROOT, file), "utf8").matchAll(/^```(?:yaml|json).*\n([^`]*)^```/gm),
+    ])
+    .flatMap(([, text = ""]) =>
+      read(text).definitions.map(({ value }) => Object(JSON.parse(JSON.stringify(value)))),
+    );
+  const kinds = {
+    workflow: ["name", "steps"],
+    schedules: ["schedules"],
+    calendars: ["calendars"],
+    channels: ["channels", "rules"],
+    policy: ["roles"],
+  };
+
+  for (const [name, keys] of Object.entries(kinds)) {
+    it(`accept the manual's examples of ${name}, and no unknown field`, () => {
+      const check = checkOf(name);
+      const own = examples.filter(
+        (one) =>
+          keys.every((key) => key in one) &&
+          Object.keys(one).every(
+            (key) => name === "workflow" || ["calendars", "policies", ...keys].includes(key),
+          ),
+      );
+
+      assert.notEqual(own.length, 0);
+      for (const example of own) {
+        assert.ok(check(example), JSON.stringify([example, check.errors]));
+        assert.equal(check(Object.assign({ misspelt: 1 }, example)), false);
+      }
+    });
+  }
+});

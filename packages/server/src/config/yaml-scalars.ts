@@ -1,0 +1,50 @@
+/** YAML values that keep all their digits, as those of JSON do, and remarks where YAML changes what was typed. */
+import { isPair, visit, type Document } from "yaml";
+
+import { canonicalJson, readNumber } from "../base/json/exact-json.ts";
+
+export interface Remark {
+  /** An offset in the text. */
+  readonly at: number;
+  readonly message: string;
+}
+
+const DECIMAL = /^(?:\+|(-))?(\d*)(?:(\.\d+)|\.)?([eE][-+]?\d+)?$/;
+/** A postal code, a phone number, or a hash such as 1234e56. */
+const NO_NUMBER = /^(?:-?0[\dxo]|\+|\d{2,}e\d+$|-?\.[a-z])/i;
+
+/** Replaces the doubles of a document with exact numbers, where they differ. A key becomes text. */
+export function keepTyped(document: Document): readonly Remark[] {
+  const remarks: Remark[] = document.warnings.map(({ pos: [at], message }) => ({ at, message }));
+  visit(document, {
+    Scalar: (role, node, path) => {
+      const { source = "", comment, range } = node;
+      const remark = (message: string): void => void remarks.push({ at: range?.[0] ?? 0, message });
+      if (node.type === "PLAIN" && source !== "" && /^\d/.test(comment ?? ""))
+        remark("the value ends at #, which starts a comment; put it in quotes to keep the rest");
+      if (typeof node.value !== "number") return;
+      const text = inJsonSyntax(source);
+      // YAML 1.1 has other rules: there, 010 is 8.
+      const number =
+        text === undefined || Number(text) !== node.value ? node.value : readNumber(text);
+      const pair = path.at(-1);
+      const isVersion =
+        isPair(pair) && /^v$|version/i.test(String(pair.key)) && /\.\d+0$/.test(source);
+      if (NO_NUMBER.test(source) || isVersion)
+        remark(
+          `${source} is read as the number ${canonicalJson(number)}; put it in quotes to keep it as text`,
+        );
+      node.value = role === "key" ? canonicalJson(number) : number;
+    },
+  });
+  return remarks;
+}
+
+/** `+.50` as `0.50`; undefined for `.inf` and the like. */
+function inJsonSyntax(source: string): string | undefined {
+  if (/^0(?:x[\da-fA-F]+|o[0-7]+)$/.test(source)) return String(BigInt(source));
+  const match = DECIMAL.exec(source);
+  if (match === null) return undefined;
+  const [, minus = "", whole = "", fraction = "", exponent = ""] = match;
+  return `${minus}${whole.replace(/^0+/, "") || "0"}${fraction}${exponent}`;
+}

@@ -1,0 +1,154 @@
+/** Each of Baton's own parsers answers any text with a value or a named error, and soon. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+
+import { durationHint, readDuration, readInstant } from "@baton/sdk/contract";
+import fc from "fast-check";
+
+import { ExpressionError, parseExpression } from "../../src/base/expression/parse-expression.ts";
+import { checkTemplate, templateInput } from "../../src/base/expression/template-input.ts";
+import { readCrontab } from "../../src/cli/import/crontab.ts";
+import { describeRule } from "../../src/schedules/domain/describe-rule.ts";
+import { parseCron, splitZone } from "../../src/schedules/domain/parse-cron.ts";
+import { CRON_DIALECTS } from "../../src/schedules/domain/rule.ts";
+
+const CPU_MS_MAX = 50;
+const CHARACTERS_MAX = 20_000;
+
+/** Tokens of a language in any order, and long runs of them, on which regular expressions backtrack. */
+function textOf(...tokens: readonly string[]): fc.Arbitrary<string> {
+  const some = (maxLength: number) =>
+    fc
+      .array(
+        fc.oneof(
+          { weight: 9, arbitrary: fc.constantFrom(...tokens) },
+          fc.string({ unit: "binary", maxLength: 2 }),
+        ),
+        { maxLength },
+      )
+      .map((parts) => parts.join(""));
+  const long = fc
+    .tuple(some(3), some(2), some(2))
+    .map(([start, run, end]) => start + "".padEnd(CHARACTERS_MAX, run) + end);
+  return fc.oneof(some(12), some(30), long);
+}
+
+/** The thread's CPU time, which other processes do not add to. The least of three leaves out compiling and garbage collection. */
+function cpuMsOf(parse: () => void): number {
+  let least = Infinity;
+  for (let round = 0; round < 3 && least > CPU_MS_MAX; round += 1) {
+    const before = process.threadCpuUsage();
+    parse();
+    const { user, system } = process.threadCpuUsage(before);
+    least = Math.min(least, (user + system) / 1_000);
+  }
+  return least;
+}
+
+const CRON = [
+  "*",
+  "*",
+  " ",
+  " ",
+  " ",
+  "1",
+  "60",
+  "-",
+  "/",
+  ",",
+  "?",
+  "L",
+  "W",
+  "#",
+  "MON",
+  "@daily",
+  "TZ=",
+  "CRON_TZ=UTC ",
+  "* * * * ",
+];
+const EXPRESSION = [
+  "a",
+  ".",
+  "b",
+  "[",
+  "]",
+  "0",
+  "(",
+  ")",
+  "!",
+  " ",
+  "==",
+  "&&",
+  "||",
+  "??",
+  "'",
+  '"',
+  "\\",
+  "-",
+  "1e9",
+];
+
+const PARSERS: Readonly<Record<string, readonly [fc.Arbitrary<string>, (text: string) => void]>> = {
+  cron: [
+    textOf(...CRON),
+    (text) => {
+      for (const dialect of CRON_DIALECTS) {
+        const parsed = parseCron(splitZone(text).line, dialect);
+        const said =
+          parsed.kind === "line" ? describeRule({ cron: [text], dialect }) : parsed.problems[0];
+        assert.doesNotMatch(said ?? "undefined", /^undefined|error occurred/i);
+      }
+    },
+  ],
+  crontab: [
+    textOf(...CRON, "* * * * * ", "\n", "A", "=", '"', "%", "\\", ";", "root", "/bin/x", "\t"),
+    (text) => {
+      const { lines } = readCrontab(text, { isSystem: undefined, prefix: "" });
+      for (const { entry } of lines) assert.match(entry.name, /^[A-Za-z0-9][\w.-]{0,79}$/);
+    },
+  ],
+  expressions: [
+    textOf(...EXPRESSION),
+    (text) => {
+      try {
+        parseExpression(text);
+      } catch (error) {
+        if (!(error instanceof ExpressionError)) throw error;
+      }
+    },
+  ],
+  templates: [
+    textOf(...EXPRESSION, "${", "${", "}", "$", "${a}", "secret."),
+    (text) => {
+      checkTemplate({ text }, ["a"], {});
+      assert.equal(typeof templateInput({ text }, { a: { b: [1] } }).kind, "string");
+    },
+  ],
+  durations: [
+    textOf("1", "0", ".", " ", ",", "h", "m", "s", "min", "P", "T", "-", "w"),
+    (text) => {
+      const ms = readDuration(text);
+      assert.ok(
+        ms === undefined ? typeof durationHint(text) === "string" : Number.isInteger(ms) && ms >= 0,
+      );
+    },
+  ],
+  instants: [
+    textOf("2027-03-04", "T", " ", "09:00", ":60", ".", "1", "Z", "+01", "-", "Mar", "GMT", "("),
+    (text) => {
+      const read = readInstant(text);
+      assert.ok(read.kind === "invalid" || !Number.isNaN(new Date(read.ms).getTime()));
+    },
+  ],
+};
+
+describe("any text", () => {
+  for (const [name, [aText, parse]] of Object.entries(PARSERS)) {
+    it(`gives a value or a named error in the parser of ${name}`, () => {
+      fc.assert(
+        fc.property(aText, (text) => cpuMsOf(() => parse(text)) <= CPU_MS_MAX),
+        { numRuns: 400, endOnFailure: true },
+      );
+    });
+  }
+});
