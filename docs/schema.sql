@@ -867,7 +867,8 @@ create table baton.run_step (
   run_id uuid not null,
   at timestamp with time zone default baton.clock() not null,
   revision integer not null,
-  changes json not null
+  changes json not null,
+  happened_at timestamp with time zone
 ) partition by range (at);
 alter table baton.run_step replica identity full;
 CREATE INDEX run_step_run ON baton.run_step USING btree (run_id, revision);

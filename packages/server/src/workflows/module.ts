@@ -11,6 +11,7 @@ import { RunStarts } from "./dispatch/run-starts.ts";
 import { DueBatches } from "../engine/dispatch/loops/due-batches.ts";
 import { RUN_JOURNALS } from "./operations/run-journals.ts";
 import { entryPrune } from "./store/run-entry.ts";
+import { runChildrenRenew, runHistoryRenew } from "./store/run-retention.ts";
 import { timerNextDue } from "./store/timer.ts";
 import { failWaking, fireDueTimers } from "./transactions/fire-timers.ts";
 import { WorkflowLookup } from "./dispatch/workflow-lookup.ts";
@@ -22,7 +23,7 @@ import { RUN_READS } from "./operations/run-reads.ts";
 import { RUN_STARTS } from "./operations/run-starts.ts";
 import { WORKFLOWS } from "./operations/workflows.ts";
 import { linkKey } from "./store/link-key.ts";
-import { runChildrenRenew, runTreePrune } from "./store/run-tree.ts";
+import { runTreePrune } from "./store/run-tree.ts";
 import { runValuePrune } from "./store/run-value.ts";
 import { ApprovalLinks } from "./transactions/approval-links.ts";
 import { Journals } from "./transactions/journals.ts";
@@ -101,6 +102,9 @@ export async function workflowModule(
   };
 }
 
+/** In one statement; each can have thousands of changes. */
+const RENEWED_RUNS_MAX = 100;
+
 /** Failed runs can be retried as long as dead jobs can be redriven. */
 export const pruneRuns: Prune = (db, retention) => {
   const days = historyDays(retention);
@@ -109,6 +113,9 @@ export const pruneRuns: Prune = (db, retention) => {
     runs: async () => {
       // Each round reaches the children of those before.
       while ((await runChildrenRenew(db, days, SWEEP_BATCH_MAX)) > 0);
+      let afterId: string | undefined;
+      do afterId = await runHistoryRenew(db, days, { afterId, limit: RENEWED_RUNS_MAX });
+      while (afterId !== undefined);
       for (const table of ["run_finished", "run_step"] as const)
         await partitionDrop(db, table, days);
     },

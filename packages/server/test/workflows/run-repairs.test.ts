@@ -150,7 +150,7 @@ describe("a run that is repaired", () => {
     });
   });
 
-  it("keeps the items that it may have to undo beyond their retention", async () => {
+  it("keeps its times, and the items that it may have to undo, beyond their retention", async () => {
     const inner = { each: [1], steps: { charge: job("charge", { compensate: job("refund") }) } };
     const steps = {
       all: { each: [1], steps: { inner } },
@@ -158,6 +158,12 @@ describe("a run that is repaired", () => {
     };
     const runId = await bench.start({ steps });
     await until(async () => (await bench.operations.runGet(runId)).steps[1]?.state === "running");
+    const timesOf = async () =>
+      (await bench.operations.runGet(runId)).steps.map(({ startedAt, finishedAt }) => [
+        startedAt,
+        finishedAt,
+      ]);
+    const times = await timesOf();
     await clockSkip(bench.database, 33 * 86_400_000);
     const tables = () =>
       bench.database.query(sql`select count(*) from pg_class where relname like 'run\\_step\\_2%'`);
@@ -168,6 +174,7 @@ describe("a run that is repaired", () => {
       pruneRuns(bench.database, { finishedDays: 7, deadDays: 30 }),
     );
     assert.notDeepEqual(await tables(), before);
+    assert.deepEqual(await timesOf(), times);
     await bench.operations.runCancel(runId, undefined);
     assert.deepEqual(
       [(await bench.over(runId)).state, bench.ran],

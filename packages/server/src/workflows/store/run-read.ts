@@ -123,7 +123,7 @@ export function runHistory(
   limit: number,
 ): Promise<readonly { readonly at: Date; readonly changes: readonly StepChange[] }[]> {
   return db.query(sql`
-    select at, changes from baton.run_step where run_id = ${id} order by revision limit ${limit}`);
+    select coalesce(happened_at, at) as at, changes from baton.run_step where run_id = ${id} order by revision limit ${limit}`);
 }
 
 /** The jobs of a run's steps, without those of branches, in the order in which they were made. */

@@ -218,27 +218,6 @@ export async function signalWaitDelete(
     delete from baton.signal_wait where owner_id = ${ownerId} and signal_hash = ${hashText(signal)} and number = ${number}`);
 }
 
-/**
- * Moves finished children to today's partition that are about to be dropped before their parents, which can still continue or undo
- * them. @returns how many of at most `limit`
- */
-export async function runChildrenRenew(db: Db, daysKept: number, limit: number): Promise<number> {
-  // A day early, because midnight can pass before the drop.
-  const expiry = sql`(select date_trunc('day', baton.clock(), 'UTC') - make_interval(hours => 24 * ${Math.max(0, daysKept - 1)}::integer))`;
-  const rows = await db.query(sql`
-    update baton.run_finished set finished_at = baton.clock()
-     where finished_at < ${expiry} and id = any(array(
-             select id
-               from baton.run_finished as child
-              where finished_at < ${expiry} and parent_id is not null
-                and (outcome <> 'succeeded' or program_id in (select id from baton.program where program::text like '%"isInSaga":true%'))
-                and (exists (select from baton.run where id = child.parent_id offset 0)
-                     or exists (select from baton.run_finished where id = child.parent_id and finished_at >= ${expiry} offset 0))
-              limit ${limit}))
-    returning id`);
-  return rows.length;
-}
-
 /** Deletes the waits of items that have ended, and the counts of runs that are gone. @returns how many, of at most `limit` each */
 export async function runTreePrune(db: Db, limit: number): Promise<number> {
   const waits = await db.query(sql`

@@ -1,0 +1,53 @@
+/** Keeps what unfinished runs still need from partitions that are about to be dropped. */
+import type { Db } from "../../db/db.ts";
+import { sql, type Statement } from "../../db/sql.ts";
+
+/** A day early, because midnight can pass before the drop. */
+function expiryOf(daysKept: number): Statement {
+  return sql`(select date_trunc('day', baton.clock(), 'UTC') - make_interval(hours => 24 * ${Math.max(0, daysKept - 1)}::integer))`;
+}
+
+/**
+ * Moves finished children to today's partition that are about to be dropped before their parents, which can still continue or undo
+ * them. @returns how many of at most `limit`
+ */
+export async function runChildrenRenew(db: Db, daysKept: number, limit: number): Promise<number> {
+  const expiry = expiryOf(daysKept);
+  const rows = await db.query(sql`
+    update baton.run_finished set finished_at = baton.clock()
+     where finished_at < ${expiry} and id = any(array(
+             select id
+               from baton.run_finished as child
+              where finished_at < ${expiry} and parent_id is not null
+                and (outcome <> 'succeeded' or program_id in (select id from baton.program where program::text like '%"isInSaga":true%'))
+                and (exists (select from baton.run where id = child.parent_id offset 0)
+                     or exists (select from baton.run_finished where id = child.parent_id and finished_at >= ${expiry} offset 0))
+              limit ${limit}))
+    returning id`);
+  return rows.length;
+}
+
+/**
+ * Moves the old history of running runs to today's partition, for `limit` runs after the one with the id `afterId`.
+ *
+ * @returns the last of these runs; undefined when there are no more
+ */
+export async function runHistoryRenew(
+  db: Db,
+  daysKept: number,
+  { afterId, limit }: { readonly afterId: string | undefined; readonly limit: number },
+): Promise<string | undefined> {
+  const expiry = expiryOf(daysKept);
+  const [last] = await db.query<{ id: string }>(sql`
+    with old as (
+      select id from baton.run
+       where id > ${afterId ?? "00000000-0000-0000-0000-000000000000"}::uuid and created_at < ${expiry}
+       order by id
+       limit ${limit}
+    ), moved as (
+      update baton.run_step set happened_at = coalesce(happened_at, at), at = baton.clock()
+       where at < ${expiry} and run_id = any(array(select id from old))
+    )
+    select id from old order by id desc limit 1`);
+  return last?.id;
+}
