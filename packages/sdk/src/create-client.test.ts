@@ -60,6 +60,12 @@ const NOT_JSON = [
   ["a Set", { s: new Set([1]) }, "input.s must be JSON, got a Set; use [...set]"],
   ["a Map", [new Map([[1, 2]])], "input[0] must be JSON, got a Map; use Object.fromEntries(map)"],
   ["NaN", { n: Number.NaN }, "input.n must be JSON, got NaN; use null or a string"],
+  ["an invalid Date", [new Date("soon")], "input[0] must be JSON, got an invalid Date"],
+  [
+    "a RegExp",
+    [/a/],
+    "input[0] must be JSON, got an object of the class RegExp, which has no members for JSON",
+  ],
   ["a Promise", { p: Promise.resolve(1) }, "input.p must be JSON, got a Promise; await it"],
   ["a function", () => undefined, "input must be JSON, got a function"],
   ["a class", Buffer, "input must be JSON, got the function Buffer"],

@@ -491,7 +491,7 @@ function requestsOf(
   inputs: readonly unknown[],
   options: BulkOptions<unknown> | undefined,
 ): readonly JobRequest[] {
-  return inputs.map((input, index) => ({
+  return Array.from(inputs, (input, index) => ({
     task,
     input,
     options: typeof options === "function" ? options(input, index) : options,

@@ -28,7 +28,7 @@ export function jsonText(
 /** For a value that `JSON.stringify` has accepted, so it has no cycle. */
 function hasLoss(value: unknown): boolean {
   if (typeof value !== "object" || value === null) return lossOf(value) !== undefined;
-  if ("toJSON" in value) return false;
+  if ("toJSON" in value) return types.isDate(value) && lossOf(value) !== undefined;
   return lossOf(value) !== undefined || Object.values(value).some(hasLoss);
 }
 
@@ -39,7 +39,15 @@ function lossOf(value: unknown): string | undefined {
   if (typeof value !== "object" || value === null || value.constructor === Object) return undefined;
   if (types.isSet(value)) return "a Set; use [...set]";
   if (types.isMap(value)) return "a Map; use Object.fromEntries(map)";
-  return types.isPromise(value) ? "a Promise; await it" : undefined;
+  if (types.isPromise(value)) return "a Promise; await it";
+  if (types.isDate(value)) return Number.isNaN(value.getTime()) ? "an invalid Date" : undefined;
+  // Others keep their data out of sight, too: a RegExp, a Blob, an iterator. Reasons of failures are often errors, and stay allowed.
+  const kind = Object.prototype.toString.call(value).slice("[object ".length, -1);
+  const isHidden =
+    !["Object", "Array", "Error"].includes(kind) &&
+    !types.isBoxedPrimitive(value) &&
+    Object.keys(value).length === 0;
+  return isHidden ? `an object of the class ${kind}, which has no members for JSON` : undefined;
 }
 
 /**
@@ -78,7 +86,7 @@ function findFault(
   if (typeof written === "bigint") {
     return `${place} must be JSON, got a BigInt; send it as a string`;
   }
-  const loss = lossOf(written);
+  const loss = lossOf(written ?? value);
   if (loss !== undefined) return `${place} must be JSON, got ${loss}`;
   // Below the top, `JSON.stringify` leaves out functions and symbols.
   if (parents.length === 0 && (typeof written === "function" || typeof written === "symbol")) {

@@ -373,12 +373,12 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
       inputs: readonly unknown[],
       options: StartRunsOptions<unknown> = {},
     ) => {
-      if (inputs.length === 0) return [];
       const requests: StartRunRequest[] = [];
-      for (const [index, input] of inputs.entries()) {
+      for (const [index, input] of [...inputs].entries()) {
         const own = typeof options === "function" ? options(input, index) : options;
         requests.push(await startRequest(workflow, input, own));
       }
+      if (requests.length === 0) return [];
       const submission = {
         method: runs.startMany,
         request: { runs: requests },

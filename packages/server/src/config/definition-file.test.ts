@@ -48,13 +48,13 @@ describe("a definition file", () => {
 
   it("has a warning for each value that YAML changes", () => {
     const text =
-      "zip: 01234\nphone: +4915112345678\nsha: 1234e56\nv: 1.10\ntitle: Order #5\nid: 1234567890123456789\nprice: 9.50 # net\nc: NO\n";
+      "zip: 01234\nphone: +4915112345678\nsha: 1234e56\nv: 1.10\ntitle: Order #5\nid: 1234567890123456789\nprice: 9.50 # net\nc: NO\ncolor: #ff0000\nl: { amount: 1,50 }\n";
 
     const { warnings, definitions } = read(text);
 
     assert.deepEqual(
       warnings.map(({ line }) => line),
-      [1, 2, 3, 4, 5],
+      [1, 2, 3, 4, 5, 9, 10],
     );
     assert.equal(
       warnings.map(problemText)[0],

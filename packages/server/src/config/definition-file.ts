@@ -87,7 +87,12 @@ export function readDefinitions(
       ...(options.isAllText === true && { schema: "failsafe" }),
     });
     const faults = documents.flatMap((document) => [
-      ...(isJson ? [] : document.errors.map(({ pos: [at], message }) => ({ at, message }))),
+      ...(isJson
+        ? []
+        : document.errors.map(({ pos: [at], message }) => ({
+            at,
+            message: message.replace(/: ".*/s, ""),
+          }))),
       ...repeatedKeys(document),
     ]);
     if (faults.length > 0) return refuse(...placed([...pasted(text), ...faults]));

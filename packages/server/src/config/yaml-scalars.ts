@@ -20,7 +20,7 @@ export function keepTyped(document: Document): readonly Remark[] {
     Scalar: (role, node, path) => {
       const { source = "", comment, range } = node;
       const remark = (message: string): void => void remarks.push({ at: range?.[0] ?? 0, message });
-      if (node.type === "PLAIN" && source !== "" && /^\d/.test(comment ?? ""))
+      if (node.type === "PLAIN" && /^[\da-f]{3,8}$|^\d/i.test(comment ?? ""))
         remark("the value ends at #, which starts a comment; put it in quotes to keep the rest");
       if (typeof node.value !== "number") return;
       const text = inJsonSyntax(source);
@@ -28,11 +28,15 @@ export function keepTyped(document: Document): readonly Remark[] {
       const number =
         text === undefined || Number(text) !== node.value ? node.value : readNumber(text);
       const pair = path.at(-1);
+      if (role === "key" && isPair(pair) && pair.value === null)
+        remark(
+          `${source} is a key without a value; a comma ends the value before it, so put that in quotes`,
+        );
       const isVersion =
         isPair(pair) && /^v$|version/i.test(String(pair.key)) && /\.\d+0$/.test(source);
       if (NO_NUMBER.test(source) || isVersion)
         remark(
-          `${source} is read as the number ${canonicalJson(number)}; put it in quotes to keep it as text`,
+          `${source} is read as the number ${Number.isFinite(node.value) ? canonicalJson(number) : node.value}; put it in quotes to keep it as text`,
         );
       node.value = role === "key" ? canonicalJson(number) : number;
     },

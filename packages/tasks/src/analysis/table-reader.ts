@@ -78,7 +78,7 @@ const CLEAN: Readonly<Record<string, string>> = {
   BOOLEAN: "(?i)true|false",
 };
 /** White space at an end, a carriage return, or the label of a total. */
-const UNCLEAN_TEXT = String.raw`^[\s\pZ\x{B}\x{FEFF}]|[\s\pZ\x{B}\x{FEFF}]$|\r|(?i:${TOTAL.source})`;
+const UNCLEAN_TEXT = String.raw`^[\s\pZ\x{B}\x{1A}\x{FEFF}]|[\s\pZ\x{B}\x{FEFF}]$|\r|(?i:${TOTAL.source})`;
 
 /** The number of rows, if the rest of a file has the types of its sample and nothing that needs a rewrite. */
 async function countIfClean(
@@ -102,7 +102,10 @@ async function countIfClean(
   const reading = `null_padding = true, parallel = false, nullstr = chr(30), ${columnsOf(cells)}`;
   const faults = [
     `c${columns.length} is not null`,
-    columns.map((_, index) => `c${index} = ''`).join(" and "),
+    // A blank row, or a total without a label.
+    (columns[0]?.hasGaps === true ? columns : columns.slice(0, 1))
+      .map((_, index) => `c${index} = ''`)
+      .join(" and "),
     ...columns.map(
       (column, index) =>
         `c${index} is null or (c${index} <> '' and (${faultOf(column, `c${index}`)}))`,

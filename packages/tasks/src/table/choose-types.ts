@@ -19,6 +19,7 @@ export interface Column {
   /** DuckDB's. */
   readonly type: string;
   readonly isEmpty: boolean;
+  readonly hasGaps: boolean;
   /** Absent for text. */
   readonly reading?: Reading;
   /** That of the reading, if another would not give the same values. */
@@ -56,6 +57,7 @@ export interface TypeContext {
   readonly nameOf: OptionNames;
   /** Where commas separate cells, `1.200` is an ordinary decimal. */
   readonly hasCommas: boolean;
+  readonly rowCount: number;
 }
 
 export function chooseTypes(
@@ -69,12 +71,13 @@ export function chooseTypes(
     const warn = (message: string, isAmbiguity: boolean): void =>
       void warnings.push({ message: `Column ${shown(name)} ${message}`, isAmbiguity });
     const isEmpty = profile.valueCount === 0;
+    const hasGaps = profile.valueCount < context.rowCount;
     const [first] = fits;
     if (first === undefined) {
       const reason = kind === "text" ? undefined : whyText(profile, context.nameOf);
       if (reason !== undefined) warn(reason, false);
       const nullValues = context.options.nullValues === undefined ? [] : [...profile.missing];
-      return { name, type: "VARCHAR", isEmpty, nullValues };
+      return { name, type: "VARCHAR", isEmpty, hasGaps, nullValues };
     }
     const known = new Set(
       proven
@@ -85,7 +88,7 @@ export function chooseTypes(
     const doubt = doubtOf(
       fit,
       fits.length > 1 ? profile.ambiguous : undefined,
-      known.size,
+      { knownCount: known.size, isAsked: kind !== undefined },
       context,
     );
     if (doubt !== undefined) warn(doubt, true);
@@ -95,14 +98,17 @@ export function chooseTypes(
     const { reading } = fit;
     const matters = fits.length === 1 || profile.ambiguous !== undefined;
     const convention = matters ? reading.convention : undefined;
-    return { name, type, isEmpty, reading, convention, nullValues: [...profile.missing] };
+    return { name, type, isEmpty, hasGaps, reading, convention, nullValues: [...profile.missing] };
   });
   return { columns, warnings };
 }
 
-function completeFits({ kind, profile }: ProfiledColumn): readonly Fit[] {
+function completeFits({ name, kind, profile }: ProfiledColumn): readonly Fit[] {
   const isAsked = kind !== undefined;
   if (profile.valueCount === 0 && !isAsked) return [];
+  // Version 1.10 is not version 1.1.
+  if (!isAsked && /version$/i.test(name) && profile.fits.some(({ forms }) => forms.has("fraction")))
+    return [];
   return profile.fits.filter((fit) => fit.missCount === 0 && typeOf(fit, isAsked) !== undefined);
 }
 
@@ -134,18 +140,23 @@ function typeOf(fit: Fit, isAsked: boolean): string | undefined {
 }
 
 function doubtOf(
-  { reading, shortYear }: Fit,
+  { reading, doubtful, firstFraction }: Fit,
   ambiguous: Cell | undefined,
-  knownCount: number,
+  { knownCount, isAsked }: { readonly knownCount: number; readonly isAsked: boolean },
   { options, nameOf, hasCommas }: TypeContext,
 ): string | undefined {
   const readAs = (cell: Cell): string =>
     `has ${place(cell)}, which is ambiguous and is read as ${reading.read(cell.text)?.text}.`;
   if (reading.kind === "date") {
-    const cell = shortYear ?? (knownCount === 1 ? undefined : ambiguous);
+    const cell = doubtful ?? (knownCount === 1 ? undefined : ambiguous);
     if (cell === undefined || options.dateFormat !== undefined) return undefined;
     return `${readAs(cell)} Set ${nameOf("dateFormat")}, such as DD/MM/YYYY or MM/DD/YYYY.`;
   }
+  // 12E3 may be a code, and 1,2 among decimal points a list.
+  const odd =
+    doubtful ?? (knownCount > 1 && reading.convention === "," ? firstFraction : undefined);
+  if (odd !== undefined && !isAsked)
+    return `${readAs(odd)} Set ${nameOf("types")} to number or text for it.`;
   if (ambiguous === undefined) return undefined;
   // Between commas, "1,2" may be a list, so it proves nothing for other columns.
   const isSure = hasCommas

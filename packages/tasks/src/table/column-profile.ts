@@ -13,7 +13,8 @@ export interface Fit {
   hitCount: number;
   missCount: number;
   firstMiss?: Cell;
-  shortYear?: Cell;
+  doubtful?: Cell;
+  firstFraction?: Cell;
   /** Digits before and after the decimal point. */
   wholeDigitsMax: number;
   fractionDigitsMax: number;
@@ -62,7 +63,8 @@ export class ColumnProfile {
       }
       fit.hitCount += 1;
       fit.forms.add(value.form);
-      if (value.hasShortYear === true) fit.shortYear ??= { line, text };
+      if (value.isDoubtful === true) fit.doubtful ??= { line, text };
+      if (value.form === "fraction") fit.firstFraction ??= { line, text };
       const point = value.text.indexOf(".");
       fit.wholeDigitsMax = Math.max(fit.wholeDigitsMax, point < 0 ? value.text.length : point);
       if (point >= 0)

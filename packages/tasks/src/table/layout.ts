@@ -1,8 +1,8 @@
 /** Finds the delimiter, the header and the columns of a table in its first lines. */
+import { headerWarnings, looksLikeHeader, titleCountOf } from "./header.ts";
 import type { OptionNames, TableOptions } from "./options.ts";
 import { isBlank, splitRecords, type CsvRecord, type Dialect } from "./records.ts";
 import { shown, TableError, type TableWarning } from "./table-error.ts";
-import { isMissing, isTyped } from "./values.ts";
 
 export interface Layout {
   readonly dialect: Dialect;
@@ -10,6 +10,8 @@ export interface Layout {
   readonly skipRows: number;
   readonly hasHeader: boolean;
   readonly names: readonly string[];
+  /** Empty columns to the left of the table. */
+  readonly offset: number;
   /** Cells that a row may have. Those behind the last column must be empty. */
   readonly cellCounts: readonly number[];
   readonly warnings: readonly TableWarning[];
@@ -26,7 +28,6 @@ export const NO_DELIMITER = "\u001F";
 /** Of equally good ones the first wins: decimal commas can look like delimiters, and semicolons are no decimals. */
 const DELIMITERS = ["\t", ";", ",", "|", "; ", ", "];
 const SAMPLE_ROWS = 200;
-const TITLE_ROWS_MAX = 30;
 /** As in Excel. */
 const COLUMNS_MAX = 16_384;
 
@@ -77,38 +78,6 @@ function sampleOf(dialect: Dialect, records: readonly CsvRecord[], findsTitles: 
   return { dialect, titles: filled.slice(0, start), rows, score };
 }
 
-/** Rows are taken for a title only if the row below them looks like a header. */
-function titleCountOf(rows: readonly CsvRecord[]): number {
-  const counts = rows.map(({ cells }) => cells.filter((cell) => cell !== "").length);
-  const usual = counts.toSorted((a, b) => b - a)[Math.floor(counts.length / 4)] ?? 0;
-  // A header may lack the first name, as that of pandas does.
-  const isFull = (index: number): boolean =>
-    ((counts[index] ?? 0) + (rows[index]?.cells[0] === "" ? 1 : 0)) * 2 > usual;
-  const isHeader = (index: number): boolean =>
-    isFull(index) && index < TITLE_ROWS_MAX && hasOnlyNames(rows[index]?.cells ?? []);
-  const first = rows.findIndex((_, index) => isFull(index));
-  // Export details: pairs of name and value, and a blank line.
-  const belowGap = rows.findIndex(
-    ({ line }, index) => index > first && line > (rows[index - 1]?.line ?? 0) + 1,
-  );
-  const isBelowDetails =
-    isHeader(belowGap) &&
-    rows[belowGap + 1]?.cells.some(isTyped) === true &&
-    counts.slice(0, belowGap).every((count) => count <= 2) &&
-    (!isHeader(first) || (counts[belowGap] ?? 0) > 2);
-  if (isBelowDetails) return belowGap;
-  return isHeader(first) ? first : 0;
-}
-
-/** Consecutive years count as names. */
-function hasOnlyNames(cells: readonly string[]): boolean {
-  const typed = cells.filter(isTyped);
-  const isNextYear = (cell: string, index: number): boolean =>
-    /^(?:19|20)\d\d$/.test(cell) &&
-    (index === 0 || Math.abs(Number(cell) - Number(typed[index - 1])) === 1);
-  return typed.length === 0 || (typed.length > 1 && typed.every(isNextYear));
-}
-
 function layoutOf(
   { dialect, titles, rows }: Sample,
   options: TableOptions,
@@ -122,58 +91,44 @@ function layoutOf(
   if (first === undefined) {
     const warnings = [{ message: "The table has no header and no rows.", isAmbiguity: false }];
     const skipRows = options.skipRows ?? 1;
-    return { dialect, skipRows, hasHeader: false, names: ["column0"], cellCounts: [1], warnings };
+    return {
+      dialect,
+      skipRows,
+      hasHeader: false,
+      names: ["column0"],
+      offset: 0,
+      cellCounts: [1],
+      warnings,
+    };
   }
   const hasHeader = options.hasHeader ?? looksLikeHeader(first, others);
   const isUsed = (column: number): boolean => rows.some(({ cells }) => Boolean(cells[column]));
   const width = first.cells.findLastIndex((_, column) => isUsed(column)) + 1;
-  const given = first.cells.slice(0, hasHeader ? width : undefined);
+  const offset = hasHeader
+    ? Math.max(
+        0,
+        first.cells.findIndex((_, column) => isUsed(column)),
+      )
+    : 0;
+  const given = first.cells.slice(offset, hasHeader ? width : undefined);
   const names = namesOf(hasHeader ? given : given.map(() => ""));
-  const warnings: TableWarning[] = [];
-  const warn = (message: string, isAmbiguity: boolean): void =>
-    void warnings.push({ message, isAmbiguity });
-  if (titles[0] !== undefined) {
-    warn(
-      `Skipped the text above the header on line ${first.line}, starting with ` +
-        `${shown(titles[0].cells.find((cell) => cell !== "") ?? "")}. Set ${nameOf("skipRows")} to choose the header.`,
-      false,
-    );
-  }
-  if (!hasHeader && options.hasHeader === undefined) {
-    warn(
-      `Line ${first.line} looks like data, so the columns are named ${names[0]} and so on. Set ${nameOf("hasHeader")} if it is the header.`,
-      true,
-    );
-  }
+  const warnings = [...headerWarnings({ titles, first, others, hasHeader }, options, nameOf)];
   const renamed = names.find((name, column) => hasHeader && name !== given[column]?.normalize());
   if (renamed !== undefined) {
-    warn(
-      `A name in the header on line ${first.line} is empty or repeated: its column is ${shown(renamed)}.`,
-      false,
-    );
+    const message = `A name in the header on line ${first.line} is empty or repeated: its column is ${shown(renamed)}.`;
+    warnings.push({ message, isAmbiguity: false });
   }
   // Some programs end each row with a delimiter, but not the header.
   const hasEndMark = others.length > 0 && others.every(({ cells }) => cells.at(-1) === "");
   const usualCount = hasEndMark && others.length > 1 ? commonCount(others) : undefined;
-  const cellCounts = [first.cells.length, names.length];
+  const cellCounts = [first.cells.length, offset + names.length];
   if (usualCount === first.cells.length + 1) cellCounts.push(usualCount);
-  return { dialect, skipRows: first.line - 1, hasHeader, names, cellCounts, warnings };
+  return { dialect, skipRows: first.line - 1, hasHeader, names, offset, cellCounts, warnings };
 }
 
 function commonCount(rows: readonly CsvRecord[]): number | undefined {
   const [count, other] = new Set(rows.map(({ cells }) => cells.length));
   return other === undefined ? count : undefined;
-}
-
-/** Also with numbers among the names, if text stands above a column of numbers. */
-function looksLikeHeader({ cells }: CsvRecord, rows: readonly CsvRecord[]): boolean {
-  const isAboveData = (cell: string, column: number): boolean => {
-    const below = rows.map((row) => row.cells[column] ?? "").filter((one) => one !== "");
-    return (
-      cell !== "" && !isTyped(cell) && !isMissing(cell) && below.length > 0 && below.every(isTyped)
-    );
-  };
-  return hasOnlyNames(cells) || cells.some(isAboveData);
 }
 
 /** As DuckDB names them: `column3` for an empty name, `a_1` for a second `a`. */

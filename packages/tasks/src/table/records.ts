@@ -86,6 +86,9 @@ export async function* readRecords(
   yield splitRecords(rest, dialect, { firstLine: line, hasMore: false, countsRecords }).records;
 }
 
+/** Of DOS. */
+const END_OF_FILE = "\u001A";
+
 export function isBlank({ cells, isMalformed }: CsvRecord): boolean {
-  return !isMalformed && cells.every((cell) => cell.trim() === "");
+  return !isMalformed && cells.every((cell) => cell.trim() === "" || cell === END_OF_FILE);
 }

@@ -96,13 +96,14 @@ export async function* readRows(
 }
 
 function fitted(record: CsvRecord, file: TableFile): CsvRecord {
-  const { names, cellCounts } = file.layout;
+  const { names, offset, cellCounts } = file.layout;
   const cells =
     file.options.trim === false ? record.cells : record.cells.map((cell) => cell.trim());
-  if (cells.length === names.length) return { line: record.line, cells, isMalformed: false };
-  const isRestEmpty = cells.slice(names.length).every((cell) => cell.trim() === "");
+  const end = offset + names.length;
+  if (offset === 0 && cells.length === end) return { line: record.line, cells, isMalformed: false };
+  const isRestEmpty = cells.toSpliced(offset, names.length).every((cell) => cell.trim() === "");
   if (!cellCounts.includes(cells.length) || !isRestEmpty) throw malformed(record, file);
-  return { ...record, cells: cells.slice(0, names.length) };
+  return { ...record, cells: cells.slice(offset, end) };
 }
 
 function malformed(

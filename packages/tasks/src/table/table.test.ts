@@ -192,7 +192,7 @@ describe("values of a table", () => {
       ["id\n89490200001234567891\n2", ["89490200001234567891", "2"]],
       ["id\n9007199254740993\n2", ["9007199254740993", 2]],
       ["n\n1234567890123456.78\n2", ["1234567890123456.78", 2]],
-      ["n\n0.30000000000000004\n1e3", [0.30000000000000004, 1000]],
+      ["n\n0.30000000000000004\n1e+3", [0.30000000000000004, 1000]],
       ["zip\n01234\n98765", ["01234", "98765"]],
       ["zip\n01234\n98765", [1234, 98765], undefined, { types: { zip: "number" } }],
       ["zip\n12345", ["12345"], undefined, { types: { zip: "text" } }],
@@ -221,6 +221,27 @@ describe("values of a table", () => {
       ["x,y\nname,n\nA,1", [1], undefined, { skipRows: 1 }],
       ["n,name\n1, A ", [" A "], undefined, { trim: false }],
       ['n,name\n1,"say \\"hi\\""', ['say "hi"']],
+      ["Report\n\nn\n1\n2", [1, 2], /Skipped .*"Report"/],
+      ["Report\n\nemail\na@b.c", ["email", "a@b.c"], /may be a title above line 3.*csv.skipRows/],
+      [",,\n,name,n\n,A,1", [1]],
+      ["a@x.com\nb@x.com", ["a@x.com", "b@x.com"], /Line 1 looks like data/],
+      ["Ann,n/a\nBob,5", [null, 5], /Line 1 looks like data/],
+      ["name,n", [], /no row follows/],
+      ["#TYPE Process\nName\na", ["a"], /Skipped/],
+      ["name\nSmith, John\nDoe, Jane", ["Jane"], /csv.delimiter to a tab/],
+      ["name\nSmith, John", ["Smith, John"], undefined, { delimiter: "\t" }],
+      ["Konto;DE12\nZeitraum;Januar\n\nDatum;Betrag\n13.01.2026;1,50", [1.5], /header on line 4/],
+      ["Report,,\nFrom,2026-01-01,\nname,n,price\na,1,2.5", [2.5], /header on line 3/],
+      [
+        "item;n\na;1\nb;2\nGesamtergebnis;3\nSource: x;",
+        [1, 2, 3, null],
+        /Line 4 .* total.* to 2 /,
+      ],
+      ["item,n\na,1\nb,2\n,3", [1, 2, 3], /Line 4 .* total/],
+      ['price,tags\n1.5,"1,2"', [1.2], /"1,2" on line 2.*csv.types/],
+      ["code\n12E3\n1234", [12_000, 1234], /"12E3" on line 2.*csv.types/],
+      ["version\n1.10\n1.1", ["1.10", "1.1"]],
+      ["a,n\nx,1\n\u001A", [1]],
       ["", [], /no header and no rows/],
     ];
   for (const [text, expected, warning, csv] of cases) {
@@ -283,6 +304,8 @@ describe("a large table", () => {
     "A,1,2.5,2026-01-06,5",
     " A ,1,2.5,2026-01-06,",
     '"A\r\nB",1,2.5,2026-01-06,\r',
+    ",7,2.5,,",
+    "Total,7,2.5,,",
     ",,,,\n  \nA,1,2.5,2026-01-06,",
   ];
   for (const end of ends) {
@@ -292,7 +315,10 @@ describe("a large table", () => {
       const large = await analyse(`${START}${end}\n`, { sql: LAST });
 
       const expected = await analyse(`${small}\n${end}\n`, { sql: "from data offset 3" });
-      assert.deepEqual(large.rows, expected.rows);
+      assert.deepEqual(
+        [large.rows, large.warnings.length],
+        [expected.rows, expected.warnings.length],
+      );
       assert.partialDeepStrictEqual(large.detected, { rowCount: 9_001 });
     });
   }

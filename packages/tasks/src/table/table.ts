@@ -9,7 +9,7 @@ import type { TableOptions } from "./options.ts";
 import type { CsvRecord } from "./records.ts";
 import { shown, TableError, type TableWarning } from "./table-error.ts";
 import { readRows, type TableFile } from "./table-file.ts";
-import { isMissing } from "./values.ts";
+import { isMissing, isTyped } from "./values.ts";
 
 export interface Table {
   readonly file: TableFile;
@@ -27,7 +27,8 @@ export interface Row {
 }
 
 /** The first cell of a row that sums up the others. RE2 reads it too. */
-export const TOTAL = /^(?:(?:grand|sub) ?)?(?:totals?|totale|sum|summe|gesamt)(?:[ :].*)?$/i;
+export const TOTAL =
+  /^(?:(?:grand|sub|overall|gesamt) ?)?(?:totals?|totale|totaal|totalt|sum|summe|suma|gesamt|ergebnis|итого|合計|合计|总计)(?:[ :].*)?$|^(?:all|(?:overall )?result)$/i;
 
 /** Finds the types. @param rowsMax when to stop early @throws TableError */
 export async function profileTable(file: TableFile, rowsMax = Infinity): Promise<Table> {
@@ -35,7 +36,7 @@ export async function profileTable(file: TableFile, rowsMax = Infinity): Promise
   const profiled = profilesOf(file);
   const isNull = nullTest(options);
   let rowCount = 0;
-  let last: CsvRecord | undefined;
+  let last: readonly CsvRecord[] = [];
   let isComplete = true;
   for await (const rows of readRows(file)) {
     isComplete = rowCount < rowsMax;
@@ -50,12 +51,14 @@ export async function profileTable(file: TableFile, rowsMax = Infinity): Promise
     }
     for (const column of profiled) requireKind(column, file);
     rowCount += rows.length;
-    last = rows.at(-1) ?? last;
+    last = [...last, ...rows.slice(-FOOTER_ROWS_MAX)].slice(-FOOTER_ROWS_MAX);
   }
   const hasCommas = layout.dialect.delimiter.startsWith(",");
-  const { columns, warnings } = chooseTypes(profiled, { options, nameOf, hasCommas });
+  const { columns, warnings } = chooseTypes(profiled, { options, nameOf, hasCommas, rowCount });
   const all = [...encodingWarning(file), ...file.warnings, ...warnings];
-  if (isComplete && rowCount > 1) all.push(...totalWarning(last, file));
+  const hasOneGap = profiled[0]?.profile.valueCount === rowCount - 1;
+  if (isComplete && rowCount > 1)
+    all.push(...totalWarning(last.slice(1 - rowCount), hasOneGap && rowCount > 2, file));
   return { file, columns, rowCount, isComplete, warnings: all };
 }
 
@@ -93,13 +96,25 @@ function encodingWarning({ text, options, nameOf }: TableFile): readonly TableWa
   return [{ message, isAmbiguity: false }];
 }
 
+const FOOTER_ROWS_MAX = 3;
+
+/** @param hasOneGap one cell of the first column is empty: a total may have no label */
 function totalWarning(
-  last: CsvRecord | undefined,
+  last: readonly CsvRecord[],
+  hasOneGap: boolean,
   { options, nameOf }: TableFile,
 ): readonly TableWarning[] {
-  const label = last?.cells.find((cell) => cell !== "") ?? "";
-  if (options.skipLastRows !== undefined || !TOTAL.test(label)) return [];
-  const message = `Line ${last?.line} starts with ${shown(label)} and may be a total, but is read as data. Set ${nameOf("skipLastRows")} to 1 to leave it out, or to 0.`;
+  const at = last.findIndex(({ cells }, index) => {
+    const label = cells.find((cell) => cell !== "") ?? "";
+    const isBare =
+      hasOneGap &&
+      index === last.length - 1 &&
+      cells[0] === "" &&
+      cells.every((cell) => cell === "" || isTyped(cell));
+    return TOTAL.test(label) || isBare;
+  });
+  if (options.skipLastRows !== undefined || at < 0) return [];
+  const message = `Line ${last[at]?.line} may be a total, but is read as data. Set ${nameOf("skipLastRows")} to ${last.length - at} to leave it out, or to 0.`;
   return [{ message, isAmbiguity: true }];
 }
 

@@ -26,7 +26,8 @@ export interface Value {
   /** As SQL and JSON write it. */
   readonly text: string;
   readonly form: Form;
-  readonly hasShortYear?: boolean;
+  /** A year of two digits, or a number such as `12E3`. */
+  readonly isDoubtful?: boolean;
 }
 
 export interface Reading {
@@ -64,7 +65,9 @@ function readNumber(cell: string, pattern: RegExp): Value | undefined {
   const text = `${minus}${whole}${fraction === "" ? "" : "."}${fraction}${exponent}`;
   if (sign === "+" || digits.length > whole.length) return { text, form: "code" };
   if (exponent !== "")
-    return Number.isFinite(Number(text)) ? { text, form: "scientific" } : undefined;
+    return Number.isFinite(Number(text))
+      ? { text, form: "scientific", isDoubtful: /^\d+e\d+$/i.test(cell) }
+      : undefined;
   if (fraction !== "") return { text, form: isDouble(text) ? "fraction" : "precise" };
   if (BigInt.asIntN(64, BigInt(text)) !== BigInt(text)) return { text, form: "code" };
   if (!Number.isSafeInteger(Number(text))) return { text, form: "long" };
@@ -114,15 +117,15 @@ export function dateReading(order: DateOrder, isGiven: boolean): Reading {
     const part = (letter: string): string => parts[(shownOrder ?? order).indexOf(letter)] ?? "";
     const date = dateOf(part("Y"), part("M"), part("D"));
     if (date === undefined) return undefined;
-    const hasShortYear = part("Y").length === 2;
-    if (time === undefined) return { text: date, form: "date", hasShortYear };
+    const isDoubtful = part("Y").length === 2;
+    if (time === undefined) return { text: date, form: "date", isDoubtful };
     const offset = OFFSET.exec(time);
     const clock = readTime(time.slice(0, offset?.index));
     if (clock === undefined) return undefined;
     const text = `${date} ${clock.text}`;
-    if (offset === null) return { text, form: "timestamp", hasShortYear };
+    if (offset === null) return { text, form: "timestamp", isDoubtful };
     const zone = offset[1] === undefined ? "Z" : `${offset[1]}:${offset[2] ?? "00"}`;
-    return { text: text + zone, form: "instant", hasShortYear };
+    return { text: text + zone, form: "instant", isDoubtful };
   };
   return { kind: "date", convention: order, read };
 }

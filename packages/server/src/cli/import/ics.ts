@@ -21,7 +21,11 @@ const TIMEOUT_MS = 20_000;
 /** @param name default: that of the file @throws CliError invalid_file, file_unreadable */
 export async function readIcsFile(
   file: string,
-  name = path.parse(file).name.replaceAll(/[^\w.-]+/g, "-"),
+  name = path
+    .parse(file)
+    .name.normalize("NFD")
+    .replaceAll(/\p{M}/gu, "")
+    .replaceAll(/[^\w.-]+/g, "-"),
 ): Promise<Calendar> {
   const bytes = await readInput(file);
   // Only dates matter, so titles may be in any encoding.

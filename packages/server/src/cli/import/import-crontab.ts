@@ -2,11 +2,13 @@
 import { hostname } from "node:os";
 import path from "node:path";
 
+import type { AppliedSchedule, Client } from "@baton/sdk";
+
 import { checkName } from "../../base/names.ts";
 import { useClient, type ClientFlags } from "../client.ts";
 import { usageError } from "../failure.ts";
 import { refuseProblems } from "../input/definitions.ts";
-import type { ScheduleEntry } from "../input/file-shapes.ts";
+import { SchedulesFile, type ScheduleEntry } from "../input/file-shapes.ts";
 import { readText, STDIN } from "../input/input.ts";
 import { requestOf } from "../input/schedule-file.ts";
 import { countText } from "../output/count-text.ts";
@@ -68,7 +70,7 @@ export async function importCrontab(file: string, flags: CrontabFlags): Promise<
   const pruned = tellLeft(planned.left, flags);
   if (flags.dryRun)
     return lines.length === 0 ? undefined : writeJson({ schedules: planned.entries });
-  if (lines.length + pruned.length > 0) await apply(planned.entries, pruned, flags);
+  if (lines.length + pruned.length > 0) await apply({ ...planned, left: pruned }, fileTag, flags);
   if (!flags.json && lines.length > 0) note(workerText(lines));
 }
 
@@ -101,34 +103,52 @@ function withZone(
   };
 }
 
-/** @returns the names of those to delete */
-function tellLeft(left: readonly Present[], { prune }: CrontabFlags): readonly string[] {
-  const pruned: string[] = [];
+/** @returns those to take out of this file */
+function tellLeft(left: readonly Present[], { prune }: CrontabFlags): readonly Present[] {
   for (const one of left) {
     const start = `The line of the schedule ${one.name} is no longer in this file`;
-    if (filesOf(one).length > 1)
-      warn(`${start}. It still runs, because another file had that line, too.`);
-    else if (prune) pruned.push(one.name);
-    else warn(`${start}, but it still runs. Add --prune to delete it.`);
+    if (prune === undefined) warn(`${start}, but it still runs. Add --prune to remove it.`);
+    else
+      note(
+        filesOf(one).length > 1
+          ? `${start}. It stays for another file.`
+          : `${start}, so the import deletes it.`,
+      );
   }
-  if (pruned.length > 0) note(`Deleting, because their lines are gone: ${pruned.join(", ")}`);
-  return pruned;
+  return prune === undefined ? [] : left;
 }
 
-async function apply(
-  entries: readonly ScheduleEntry[],
-  pruned: readonly string[],
-  flags: CrontabFlags,
-): Promise<void> {
+/** Deletes a schedule, unless another file has its line too. */
+async function release(
+  client: Client,
+  { name }: Present,
+  fileTag: string,
+): Promise<AppliedSchedule> {
+  const stored = await client.schedules.get(name);
+  if (filesOf(stored).every((tag) => tag === fileTag)) {
+    await client.schedules.delete(name);
+    return { name, result: "removed" };
+  }
+  const { description, rule, policy, job } = stored;
+  const tags = job.tags?.filter((tag) => tag !== fileTag);
+  const [entry] = SchedulesFile.parse({
+    schedules: [{ name, description, rule, policy, job: { ...job, tags } }],
+  }).schedules;
+  if (entry !== undefined) await client.schedules.put(requestOf(entry));
+  return { name, result: "updated" };
+}
+
+async function apply({ entries, left }: Plan, fileTag: string, flags: CrontabFlags): Promise<void> {
   await useClient(flags, async (client) => {
     const applied = await client.schedules.apply(entries.map(requestOf), { source: flags.source });
-    for (const name of pruned) await client.schedules.delete(name);
+    const released: AppliedSchedule[] = [];
+    for (const one of left) released.push(await release(client, one, fileTag));
     for (const { name, result } of applied)
       if (result === "newer" || result === "foreign")
         warn(`The schedule ${name} was not changed: another program keeps it.`);
     if (flags.json)
       return writeJson({
-        items: [...applied, ...pruned.map((name) => ({ name, result: "removed" }))],
+        items: [...applied, ...released],
       });
     if (entries.length > 0)
       await writeLine(

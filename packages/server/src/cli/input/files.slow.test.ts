@@ -1,6 +1,8 @@
 /** Commands that read files, as a shell would run them. */
 import assert from "node:assert/strict";
+import { writeFile } from "node:fs/promises";
 import { userInfo } from "node:os";
+import path from "node:path";
 import { before, describe, it, type TestContext } from "node:test";
 
 import { createClient, createWorker, type Client } from "@baton/sdk";
@@ -145,6 +147,19 @@ describe("files", () => {
       ["shop", "blog", "wiki", "mail"].map((one) => `${one} Europe/Berlin`),
     );
     assert.deepEqual(await commands(), kept.toSpliced(2, 1));
+  });
+
+  it("of cron that share a line lose its schedule with the last of them", async (t) => {
+    const cwd = aDirectory(t, { a: "0 3 29 2 * shared\n", b: "0 3 29 2 * shared\n" });
+    const counts: number[] = [];
+
+    for (const file of ["a", "b", "a", "b"]) {
+      await runCli(t, ["import", "crontab", file, "--prune", "--address", address], { cwd });
+      await writeFile(path.join(cwd, file), "");
+      counts.push((await schedulesOf("shared")).length);
+    }
+
+    assert.deepEqual(counts, [1, 1, 1, 0]);
   });
 
   it("of cron run their commands at home", async (t) => {

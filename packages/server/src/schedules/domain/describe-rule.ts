@@ -55,7 +55,7 @@ function describeLine(text: string, dialect: CronDialect): string {
   const words = cronstrue.toString(forCronstrue(text, dialect), {
     use24HourTimeFormat: true,
     dayOfWeekStartIndexZero: dialect !== "quartz",
-    logicalAndDayFields: dialect !== "standard",
+    logicalAndDayFields: parsed.kind === "line" && !parsed.line.isEitherDay,
     throwExceptionOnParseError: false,
   });
   const clear =
