@@ -60,11 +60,11 @@ export type ReadEnqueueOptions = EnqueueOptions & { readonly runAt?: Date | unde
  */
 export function readEnqueueOptions(given: EnqueueOptions): ReadEnqueueOptions {
   const read = readOptions(given, NAMES);
-  const options = {
-    ...read,
-    runAt: toDate("option runAt", read.runAt),
-    retry: readRetryPolicy(read.retry),
-  };
+  const retry = readRetryPolicy(read.retry);
+  const options =
+    hasDate(read) && retry === read.retry
+      ? read
+      : { ...read, runAt: toDate("option runAt", read.runAt), retry };
   for (const [name, value] of Object.entries(options)) {
     const kind = KIND_BY_NAME.get(name);
     if (kind !== undefined && value !== undefined && !CHECKS[kind](value)) {
@@ -76,6 +76,10 @@ export function readEnqueueOptions(given: EnqueueOptions): ReadEnqueueOptions {
     }
   }
   return options;
+}
+
+function hasDate(options: EnqueueOptions): options is ReadEnqueueOptions {
+  return typeof options.runAt !== "string";
 }
 
 const RETRY_NAMES = ["strategy", "baseMs", "maxMs", "jitter"];

@@ -128,6 +128,7 @@ export class SubmittedBatch<Output> extends Array<JobHandle<Output>> implements 
         for await (const progress of this.watch({ signal })) await onProgress(progress);
         const read = isAborted(signal) ? undefined : await this.#read();
         if (read !== undefined) return read;
+        await pause(LOOK_MS_MIN, signal);
       }
       return undefined;
     }).finally(stopExplaining);

@@ -95,10 +95,16 @@ export const SchedulesFile = z.strictObject({
 
 export const CalendarsFile = z.strictObject({ calendars: z.array(CalendarShape) });
 
-/** Strict: the file replaces all rules, so a misspelt `rules` would delete them. */
-export const ChannelsFile = z.strictObject({
-  channels: z.array(z.looseObject({ name: z.string(), kind: z.string() })),
-  rules: z
-    .array(z.looseObject({ name: z.string(), events: texts.optional(), channels: texts }))
-    .default([]),
-});
+export const ChannelsFile = z
+  .looseObject({
+    channels: z.array(z.looseObject({ name: z.string(), kind: z.string() })),
+    rules: z
+      .array(z.looseObject({ name: z.string(), events: texts.optional(), channels: texts }))
+      .optional(),
+  })
+  // The file replaces all rules, so a misspelt `rules` would delete them.
+  .refine((file) => file.rules !== undefined || Object.keys(file).length === 1, {
+    path: ["rules"],
+    error: "is missing, and the file has an unknown property instead",
+  })
+  .transform(({ channels, rules = [] }) => ({ channels, rules }));
