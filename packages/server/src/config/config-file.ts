@@ -69,7 +69,10 @@ export function readConfigFile(file: string, environment: Environment): FileSett
     leaves.findLast(([key]) => content.placeOf(key).line <= line)?.[0];
   const warnings = [
     ...content.warnings,
-    ...(typed?.warnings ?? []).filter(({ line }) => above(line) === PLUGINS),
+    // Without the value, which may be a secret.
+    ...(typed?.warnings ?? [])
+      .filter(({ line }) => above(line) === PLUGINS)
+      .map((warning) => ({ ...warning, message: "YAML changes this value; put it in quotes" })),
   ];
   return { own, others, otherKeys, unknown, warnings: [...new Set(warnings.map(problemText))] };
 }

@@ -1,13 +1,5 @@
 /** A job for each row of a table. Nothing is submitted while a row is wrong or a value is ambiguous. */
-import {
-  openTableFile,
-  profileTable,
-  readValues,
-  TableError,
-  tableOptions,
-  type Table,
-  type TableOptions,
-} from "@baton/tasks/table";
+import { readTable, TableError, type ReadTable, type TableOptions } from "@baton/tasks/table";
 
 import { readNumber } from "../../base/json/exact-json.ts";
 import { CliError, usageError } from "../failure.ts";
@@ -32,7 +24,7 @@ export async function openJobTable(
   flags: TableFlags,
   defaults: LineDefaults,
 ): Promise<JobSource> {
-  const table = await readTable(source, flags, defaults).catch((error: unknown) => {
+  const table = await tableOf(source, flags, defaults).catch((error: unknown) => {
     throw asFileError(source.path, error);
   });
   const ambiguities = table.warnings
@@ -46,7 +38,7 @@ export async function openJobTable(
   const objectOf = objectMaker(table, flags, defaults);
   async function* jobs(wrong?: WrongLines): AsyncGenerator<JobLine> {
     try {
-      for await (const rows of readValues(table)) {
+      for await (const rows of table.rows()) {
         for (const { line, values } of rows) {
           try {
             yield { line, request: jobOf(line, objectOf(line, values), defaults) };
@@ -67,32 +59,19 @@ export async function openJobTable(
   return { count: table.rowCount, jobs: () => jobs() };
 }
 
-async function readTable(
+async function tableOf(
   { path, isRegular, format }: TableSource,
   flags: TableFlags,
   defaults: LineDefaults,
-): Promise<Table> {
+): Promise<ReadTable> {
   const piped = isRegular ? undefined : await readInput(path);
   const bytes = (): AsyncIterable<Buffer> | Buffer[] =>
     piped === undefined ? readChunks(path) : [piped];
-  const options = optionsOf(flags);
-  const file = await openTableFile({
-    format,
-    bytes,
-    options,
-    nameOf,
-    signal: new AbortController().signal,
-  });
-  // Options are read by their own rules: a key such as 1.10 is no number.
-  const { names } = file.layout;
-  const ofJobs = hasJobColumns(names, defaults)
-    ? names.filter((name) => !name.startsWith(INPUT_PREFIX))
-    : [];
-  const texts = Object.fromEntries(ofJobs.map((name) => [name, "text"] as const));
-  return profileTable({
-    ...file,
-    options: { ...file.options, types: { ...options.types, ...texts } },
-  });
+  // Options of jobs are read by their own rules: a key such as 1.10 is no number.
+  const textColumns = (names: readonly string[]): readonly string[] =>
+    hasJobColumns(names, defaults) ? names.filter((name) => !name.startsWith(INPUT_PREFIX)) : [];
+  const { signal } = new AbortController();
+  return readTable({ format, bytes, options: optionsOf(flags), nameOf, textColumns, signal });
 }
 
 const FLAGS: Partial<Record<keyof TableOptions, string>> = {
@@ -108,11 +87,11 @@ function nameOf(option: keyof TableOptions): string {
   );
 }
 
-function optionsOf(flags: TableFlags): TableOptions {
+function optionsOf(flags: TableFlags): Partial<Record<keyof TableOptions, unknown>> {
   const { sheet, quote, escape, encoding, skipRows, skipLastRows, decimal, dateFormat, trim } =
     flags;
   const delimiter = /^(?:tab|\\t)$/i.test(flags.delimiter ?? "") ? "\t" : flags.delimiter;
-  const checked = tableOptions.safeParse({
+  return {
     ...{
       sheet,
       delimiter,
@@ -126,10 +105,7 @@ function optionsOf(flags: TableFlags): TableOptions {
       trim,
     },
     ...{ hasHeader: flags.header, nullValues: flags.nullValue, types: flags.type },
-  });
-  if (checked.success) return checked.data;
-  const [issue] = checked.error.issues;
-  throw usageError(`${nameOf(tableOptions.keyof().parse(issue?.path[0]))}: ${issue?.message}.`);
+  };
 }
 
 const INPUT_PREFIX = "input.";
@@ -145,7 +121,7 @@ type Values = readonly (string | null)[];
 
 /** Makes a row into what a line of JSON Lines would be. */
 function objectMaker(
-  { columns }: Table,
+  { columns }: ReadTable,
   { keyColumn }: TableFlags,
   defaults: LineDefaults,
 ): (line: number, values: Values) => object {
