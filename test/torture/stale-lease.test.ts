@@ -41,7 +41,8 @@ test("a worker of the SDK that is halted past its lease loses its attempt to ano
 
   await t.test("baton status shows both attempts with their outcomes", async () => {
     const text = await baton("status", jobId, "--address", address);
-    assert.match(text, /^ *1 +lost +halted .*worker_lost/m);
+    // A process that is halted while its event loop is busy cannot tell that from a blocking handler.
+    assert.match(text, /^ *1 +lost +halted .*(?:worker_lost|event_loop_blocked)/m);
     assert.match(text, /^ *2 +succeeded +second /m);
 
     const job = JSON.parse(await baton("status", jobId, "--address", address, "--json"));
