@@ -429,7 +429,10 @@ proves(
   {
     files: {
       [`${MIGRATIONS}/9999-harmless.sql`]: "select;\n",
-      ...replaced("export interface ResultOptions {", "$&\n  harmless?: 1;"),
+      ...replaced(
+        'export interface ResultOptions extends Durations<"timeout"> {',
+        "$&\n  harmless?: 1;",
+      ),
     },
     allows: { "additions, and records none": /harmless|recorded/ },
   },

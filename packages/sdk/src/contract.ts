@@ -11,19 +11,4 @@ export { redactJson, Redactor, SHORT_SECRET_CHARACTERS_MAX } from "./base/redact
 // Servers call the middleware and the validators of plugins by the same rules as the SDK.
 export { aroundEnqueue, type EnqueueLayer } from "./middleware/around-enqueue.ts";
 export { readFields } from "./plugins/read-fields.ts";
-// Servers and their commands read durations and instants as the SDK does.
-export {
-  DURATION_EXAMPLES,
-  durationHint,
-  readDuration,
-  readMilliseconds,
-  withMilliseconds,
-} from "./time/duration.ts";
-export {
-  INSTANT_EXAMPLES,
-  isCronLike,
-  readBound,
-  readInstant,
-  type ReadInstant,
-} from "./time/instant.ts";
 export * from "./wire.ts";

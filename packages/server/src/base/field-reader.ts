@@ -1,5 +1,5 @@
 /** Reads the fields of a JSON object of unknown shape, and collects everything that is wrong with them. */
-import { withMilliseconds } from "@baton/sdk/contract";
+import { withMilliseconds } from "@baton/sdk/time";
 
 import { cutText } from "./cut-text.ts";
 import { isJsonObject, rounded } from "./json/exact-json.ts";

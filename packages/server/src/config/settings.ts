@@ -3,7 +3,7 @@
  * docs/configuration.md all come from here.
  */
 import { isIPv6 } from "node:net";
-import { readMilliseconds } from "@baton/sdk/contract";
+import { readMilliseconds } from "@baton/sdk/time";
 import { z } from "zod";
 
 import {

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { durationHint, readDuration, readInstant } from "@baton/sdk/contract";
+import { durationHint, readDuration, readInstant } from "@baton/sdk/time";
 import fc from "fast-check";
 
 import { ExpressionError, parseExpression } from "../../src/base/expression/parse-expression.ts";

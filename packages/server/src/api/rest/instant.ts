@@ -1,4 +1,4 @@
-import { INSTANT_EXAMPLES, readBound, readInstant, type ReadInstant } from "@baton/sdk/contract";
+import { INSTANT_EXAMPLES, readBound, readInstant, type ReadInstant } from "@baton/sdk/time";
 
 import { cutText } from "../../base/cut-text.ts";
 import { AppError } from "../../base/errors.ts";

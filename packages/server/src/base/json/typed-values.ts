@@ -1,5 +1,5 @@
 /** Turns what people type into what a schema asks for: `"5m"` into milliseconds, and `DEAD` into `dead`. */
-import { withMilliseconds } from "@baton/sdk/contract";
+import { withMilliseconds } from "@baton/sdk/time";
 
 import type { SpecProblem } from "../names.ts";
 import { REFERS_TO, type SchemaNode } from "../schema.ts";

@@ -1,5 +1,6 @@
 /** A Kubernetes CronJob as a schedule of the task `container`. What would make it do other work is refused, not dropped. */
-import { issueText, readDuration } from "@baton/sdk/contract";
+import { issueText } from "@baton/sdk/contract";
+import { readDuration } from "@baton/sdk/time";
 import { z } from "zod";
 
 import { MAX_ATTEMPTS_MAX } from "../../base/limits.ts";

@@ -1,5 +1,5 @@
 /** The shapes of the files of schedules, calendars and channels. What they mean is checked by their modules. */
-import { readDuration } from "@baton/sdk/contract";
+import { readDuration } from "@baton/sdk/time";
 import { z } from "zod";
 
 const count = z.int();

@@ -3,7 +3,7 @@
  * cut at line feeds only, because other separators are legal inside of JSON strings.
  */
 import type { EnqueueOptions, JobRequest } from "@baton/sdk";
-import { INSTANT_EXAMPLES, readInstant } from "@baton/sdk/contract";
+import { INSTANT_EXAMPLES, readInstant } from "@baton/sdk/time";
 import { z } from "zod";
 
 import { readTyped } from "../../base/json/typed-values.ts";

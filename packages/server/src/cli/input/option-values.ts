@@ -9,7 +9,7 @@ import {
   readInstant,
   readMilliseconds,
   type ReadInstant,
-} from "@baton/sdk/contract";
+} from "@baton/sdk/time";
 import { InvalidArgumentError } from "commander";
 
 import { memberNamed } from "../../base/json/typed-values.ts";

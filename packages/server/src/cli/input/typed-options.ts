@@ -1,5 +1,5 @@
 /** Lets all options be typed as people expect: choices in any letter case, and `--delay 5m` beside `--delay-ms`. */
-import { DURATION_EXAMPLES, durationHint, readDuration } from "@baton/sdk/contract";
+import { DURATION_EXAMPLES, durationHint, readDuration } from "@baton/sdk/time";
 import { InvalidArgumentError, Option, type Command } from "commander";
 
 import { memberNamed } from "../../base/json/typed-values.ts";
