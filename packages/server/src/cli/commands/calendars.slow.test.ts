@@ -52,6 +52,9 @@ describe("baton calendars", () => {
     const { exitCode, stderr } = await apply({ name: "odd", dates: ["2027-02-30"] });
 
     assert.equal(exitCode, 2);
-    assert.match(stderr, /calendar\.dates\[0\] must be a date like 2026-12-25, got "?2027-02-30/);
+    assert.match(
+      stderr,
+      /-:1:38: calendars\[0\]\.dates\[0\] must be a date like 2026-12-25, got "?2027-02-30/,
+    );
   });
 });
