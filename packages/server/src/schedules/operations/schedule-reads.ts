@@ -20,7 +20,7 @@ import type {
 } from "../domain/schedule-view.ts";
 import * as store from "../store/schedule.ts";
 import { tickList, tickStarts, type TickRow } from "../store/tick.ts";
-import * as change from "../transactions/change-schedules.ts";
+import { badSchedule } from "../transactions/check-requests.ts";
 import {
   calendarsOf,
   rowOf,
@@ -213,7 +213,7 @@ async function checkedRule(
 ): Promise<{ readonly rule: ScheduleRule; readonly calendars: readonly Calendar[] }> {
   const calendars = await calendarsOf(context, value);
   const checked = checkRule(withLists(value), { calendars, kinds: context.schedules.kinds });
-  if (checked.kind === "problems") throw change.badSchedule(checked.problems);
+  if (checked.kind === "problems") throw badSchedule(checked.problems);
   return { rule: checked.rule, calendars };
 }
 

@@ -14,6 +14,7 @@ import type { ScheduleView } from "../domain/schedule-view.ts";
 import * as store from "../store/schedule.ts";
 import type { ScheduleParts } from "../transactions/advance-schedules.ts";
 import * as change from "../transactions/change-schedules.ts";
+import { calendarsFor } from "../transactions/check-requests.ts";
 
 export type ScheduleContext = EngineContext & {
   readonly schedules: ScheduleParts;
@@ -51,7 +52,7 @@ export function calendarsOf(
   { db, namespaceId }: ScheduleContext,
   rule: unknown,
 ): Promise<readonly Calendar[]> {
-  return withRetry(db, () => change.calendarsFor(db, namespaceId, rule));
+  return withRetry(db, () => calendarsFor(db, namespaceId, rule));
 }
 
 export async function viewsOf(

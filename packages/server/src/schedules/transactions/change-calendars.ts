@@ -7,7 +7,7 @@ import { checkCalendar } from "../domain/check-rule.ts";
 import type { Calendar } from "../domain/rule.ts";
 import * as store from "../store/schedule.ts";
 import { DUE_NOW } from "./advance-schedules.ts";
-import { badSchedule } from "./change-schedules.ts";
+import { badSchedule } from "./check-requests.ts";
 
 /** Creates or replaces a calendar; schedules follow it from now on. @throws AppError invalid_argument */
 export function putCalendar(

@@ -6,22 +6,15 @@ import { compareVersions } from "../../base/compare-versions.ts";
 import { AppError } from "../../base/errors.ts";
 import { newJobId } from "../../base/job-id.ts";
 import { BACKFILL_TICKS_MAX, BACKFILL_UNCONFIRMED_TICKS_MAX } from "../../base/limits.ts";
-import type { SpecProblem } from "../../base/names.ts";
 import { readJson } from "../../base/json/exact-json.ts";
-import type { Database, Db } from "../../db/db.ts";
+import type { Database } from "../../db/db.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import { namespaceLock } from "../../engine/store/namespace.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
 import { advanceSchedule, runTickNow } from "../domain/advance-schedule.ts";
 import { compileRule } from "../domain/compile-rule.ts";
 import { orRuleFailure } from "../domain/custom-ticks.ts";
-import type { Calendar } from "../domain/rule.ts";
-import {
-  checkSchedule,
-  type CheckedSchedule,
-  type ScheduleRequest,
-  type ScheduleSpec,
-} from "../domain/schedule-spec.ts";
+import type { ScheduleRequest, ScheduleSpec } from "../domain/schedule-spec.ts";
 import type { AppliedSchedule, ApplyResult } from "../domain/schedule-view.ts";
 import * as store from "../store/schedule.ts";
 import {
@@ -36,6 +29,7 @@ import {
   type ScheduleParts,
 } from "./advance-schedules.ts";
 import { rulesInForce } from "./backfill.ts";
+import { checkAll, checkIn, type CheckedSpec } from "./check-requests.ts";
 
 type Locked = LockedSchedule<store.ScheduleRow>;
 
@@ -379,89 +373,8 @@ function badRange(field: string, expected: string, value: Date): AppError {
   );
 }
 
-interface CheckedSpec {
-  readonly spec: ScheduleSpec;
-  /** Those that the rule may name. */
-  readonly calendars: readonly Calendar[];
-}
-
 interface SpecToWrite extends CheckedSpec {
   readonly source?: store.ScheduleSource;
-}
-
-/** @throws AppError invalid_argument, with every problem */
-async function checkIn(
-  db: Db,
-  parts: ScheduleParts,
-  namespaceId: number,
-  request: ScheduleRequest,
-): Promise<CheckedSpec> {
-  const calendars = await calendarsFor(db, namespaceId, request.rule);
-  const checked = await checkAgainstStored(db, parts, namespaceId, request, calendars);
-  if (checked.kind === "problems") throw badSchedule(checked.problems);
-  return { spec: checked.spec, calendars };
-}
-
-/** @throws AppError invalid_argument, with every problem and the names of the schedules that have them */
-async function checkAll(
-  db: Db,
-  parts: ScheduleParts,
-  namespaceId: number,
-  requests: readonly ScheduleRequest[],
-): Promise<readonly CheckedSpec[]> {
-  const problems: SpecProblem[] = [];
-  const specs: CheckedSpec[] = [];
-  for (const request of requests) {
-    const calendars = await calendarsFor(db, namespaceId, request.rule);
-    const checked = await checkAgainstStored(db, parts, namespaceId, request, calendars);
-    if (checked.kind === "schedule") specs.push({ spec: checked.spec, calendars });
-    else {
-      const named = checked.problems.map(({ field, message }) => ({
-        field,
-        message: `schedule ${JSON.stringify(request.name)}: ${message}`,
-      }));
-      problems.push(...named);
-    }
-  }
-  if (problems.length > 0) throw badSchedule(problems);
-  return specs;
-}
-
-/** The stored rule is read only for a request that fails without it. */
-async function checkAgainstStored(
-  db: Db,
-  { kinds }: ScheduleParts,
-  namespaceId: number,
-  request: ScheduleRequest,
-  calendars: readonly Calendar[],
-): Promise<CheckedSchedule> {
-  const checked = checkSchedule(request, calendars, { kinds });
-  if (checked.kind === "schedule" || checked.problems.some(({ field }) => field === "name"))
-    return checked;
-  const found = await store.scheduleFind(db, namespaceId, [request.name]);
-  const [row] = await store.scheduleRead(
-    db,
-    found.map(({ id }) => id),
-  );
-  return row === undefined
-    ? checked
-    : checkSchedule(request, calendars, { kinds, stored: row.rule });
-}
-
-/** All calendars of a namespace, if a rule names any: an unknown one is answered with the nearest name. */
-export async function calendarsFor(
-  db: Db,
-  namespaceId: number,
-  rule: unknown,
-): Promise<readonly Calendar[]> {
-  const namesAny = typeof rule === "object" && rule !== null && "calendars" in rule;
-  return namesAny ? store.calendarList(db, namespaceId) : [];
-}
-
-/** One error for all that is wrong with a schedule, a rule or a calendar. */
-export function badSchedule(problems: readonly SpecProblem[]): AppError {
-  const message = problems.map((problem) => problem.message).join("; ");
-  return new AppError("invalid_argument", message, { field: problems[0]?.field, problems });
 }
 
 /** @returns undefined when there is a schedule of this name */
