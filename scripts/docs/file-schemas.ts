@@ -18,21 +18,17 @@ const RULE: Readonly<Record<(typeof RULE_FIELDS)[number], z.ZodType>> = {
   expect: z
     .strictObject(Object.fromEntries(EXPECT_FIELDS.map((name) => [name, z.int()])))
     .partial(),
-  ...{
-    tasks: texts,
-    queues: texts,
-    schedules: texts,
-    workflows: texts,
-    workers: texts,
-    channels: texts,
-  },
-  ...{
-    groupMs: z.int(),
-    repeatMs: z.int(),
-    isUrgent: z.boolean(),
-    title: z.string(),
-    text: z.string(),
-  },
+  tasks: texts,
+  queues: texts,
+  schedules: texts,
+  workflows: texts,
+  workers: texts,
+  channels: texts,
+  groupMs: z.int(),
+  repeatMs: z.int(),
+  isUrgent: z.boolean(),
+  title: z.string(),
+  text: z.string(),
 };
 const Channel = z.looseObject({
   name: z.string(),

@@ -102,19 +102,18 @@ const STEP: Readonly<Record<(typeof STEP_FIELDS)[number], z.ZodType>> = {
   requires: labels.describe("Labels that the worker must have."),
   prefers: labels.describe("Labels of preferred workers."),
   slots: count("Slots that the job takes."),
-  ...{
-    workflowVersionFrom: translated,
-    compute: translated,
-    onDemand: translated,
-    setFrom: translated,
-  },
-  ...{
-    definition: translated,
-    definitionFrom: translated,
-    optionalIf: translated,
-    outputAs: translated,
-  },
-  ...{ attempts: translated, queues: translated, optionsFrom: translated, permissive: translated },
+  workflowVersionFrom: translated,
+  compute: translated,
+  onDemand: translated,
+  setFrom: translated,
+  definition: translated,
+  definitionFrom: translated,
+  optionalIf: translated,
+  outputAs: translated,
+  attempts: translated,
+  queues: translated,
+  optionsFrom: translated,
+  permissive: translated,
 };
 const Step: z.ZodType = z.strictObject(STEP).partial();
 
@@ -138,12 +137,10 @@ const WORKFLOW: Readonly<Record<(typeof WORKFLOW_FIELDS)[number], z.ZodType>> = 
   ),
   notify: texts("Channels that are told when a run fails."),
   onFailure: text("A workflow that is started when a run fails."),
-  ...{
-    onFailureInput: translated,
-    onFailureCompute: translated,
-    dialect: translated,
-    origin: translated,
-  },
+  onFailureInput: translated,
+  onFailureCompute: translated,
+  dialect: translated,
+  origin: translated,
 };
 
 export const WorkflowFile = z

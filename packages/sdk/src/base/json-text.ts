@@ -41,7 +41,7 @@ function lossOf(value: unknown): string | undefined {
   if (types.isMap(value)) return "a Map; use Object.fromEntries(map)";
   if (types.isPromise(value)) return "a Promise; await it";
   if (types.isDate(value)) return Number.isNaN(value.getTime()) ? "an invalid Date" : undefined;
-  // Others keep their data out of sight, too: a RegExp, a Blob, an iterator. Reasons of failures are often errors, and stay allowed.
+  // A RegExp, a Blob or an iterator has no enumerable properties either. Errors stay allowed: results often hold them as reasons.
   const kind = Object.prototype.toString.call(value).slice("[object ".length, -1);
   const isHidden =
     !["Object", "Array", "Error"].includes(kind) &&

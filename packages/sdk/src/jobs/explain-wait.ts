@@ -1,15 +1,15 @@
-/** Tells a caller who waits for a run or a batch why it does not go on, such as that no worker has a task. */
+/** Reports why an awaited run or batch makes no progress, for example because no worker has its task. */
 import type { Hold } from "./views.ts";
 
 type WaitKind = "job" | "run";
 
-/** @param ids of those that still wait @returns stops it */
+/** @param ids of the jobs or runs that are still pending @returns a function that stops polling */
 export type ExplainWait = (kind: WaitKind, ids: () => Promise<readonly string[]>) => () => void;
 
 const FIRST_MS = 2_000;
 const INTERVAL_MS_MAX = 60_000;
 
-/** A client asks for one wait at a time, however many there are. */
+/** Polling is rate-limited for the whole client, however many waits it has. */
 export function waitExplainer(
   holdsOf: (kind: WaitKind, id: string) => Promise<readonly Hold[]>,
   tell: (kind: WaitKind, id: string, hold: Hold) => void,

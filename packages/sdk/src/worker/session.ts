@@ -223,7 +223,7 @@ export class Session {
     this.#planBeat(this.#idleHeartbeatIntervalMs);
   }
 
-  /** A rest may have used up nearly all of the lease. A job started on what is left would be aborted before it is renewed. */
+  /** While the worker was idle, its lease may have nearly expired. A job started on what is left would be aborted before it is renewed. */
   #leaseMsMin(): number {
     return this.#isResting && this.#isBeatDue() ? 2 * this.#heartbeatIntervalMs : 0;
   }

@@ -1,4 +1,4 @@
-/** A Kubernetes CronJob as a schedule of the task `container`. What would make it do other work is refused, not dropped. */
+/** A Kubernetes CronJob as a schedule of the task `container`. Unsupported fields that change its behaviour are refused. */
 import { issueText } from "@baton/sdk/contract";
 import { readDuration } from "@baton/sdk/time";
 import { z } from "zod";
@@ -73,14 +73,14 @@ const CronJob = z.object({
 
 /** Kubernetes fills these in, and they do not change the work. */
 const HARMLESS = new Set([
-  ...[
-    "successfulJobsHistoryLimit",
-    "failedJobsHistoryLimit",
-    "ttlSecondsAfterFinished",
-    "dnsPolicy",
-    "schedulerName",
-  ],
-  ...["terminationGracePeriodSeconds", "terminationMessagePath", "terminationMessagePolicy"],
+  "successfulJobsHistoryLimit",
+  "failedJobsHistoryLimit",
+  "ttlSecondsAfterFinished",
+  "dnsPolicy",
+  "schedulerName",
+  "terminationGracePeriodSeconds",
+  "terminationMessagePath",
+  "terminationMessagePolicy",
 ]);
 const OVERLAPS = { Allow: "allow", Forbid: "skip", Replace: "cancel_running" } as const;
 const PULLS = { Always: "always", IfNotPresent: "if_missing", Never: "never" } as const;

@@ -40,7 +40,7 @@ const NOT_KEPT: ReadonlyMap<string, string> = new Map([
   ["RANDOM_DELAY", "commands start without a delay; a schedule's spreadMs adds one"],
   ["TZ", "it is passed to the commands, but does not move their times; CRON_TZ does"],
 ]);
-/** Accounts that are no programs. */
+/** Common Unix user names that are not also commands. */
 const USER = /^(?:root|www-data|nobody|apache|ubuntu|ec2-user|daemon|debian)$/;
 /** Programs that take a path first, and so look like an account before a command. */
 const TAKES_PATH =

@@ -4,9 +4,7 @@ import path from "node:path";
 
 import type { AppliedSchedule, Client } from "@baton/sdk";
 
-import { checkName } from "../../base/names.ts";
 import { useClient, type ClientFlags } from "../client.ts";
-import { usageError } from "../failure.ts";
 import { refuseProblems } from "../input/definitions.ts";
 import { SchedulesFile, type ScheduleEntry } from "../input/file-shapes.ts";
 import { readText, STDIN } from "../input/input.ts";
@@ -18,7 +16,7 @@ import { commandName } from "../output/terminal.ts";
 import { warn } from "../output/warnings.ts";
 import { filesOf, fileTagOf, identify, type Present } from "./crontab-identity.ts";
 import { readCrontab, type CrontabLine } from "./crontab.ts";
-import { presentSchedules, problemsOf } from "./imported-schedule.ts";
+import { checkSource, presentSchedules, problemsOf } from "./imported-schedule.ts";
 
 export interface CrontabFlags extends ClientFlags {
   readonly system?: boolean;
@@ -31,8 +29,7 @@ export interface CrontabFlags extends ClientFlags {
 
 export async function importCrontab(file: string, flags: CrontabFlags): Promise<void> {
   const { prefix, source } = flags;
-  const badSource = checkName("--source", source);
-  if (badSource !== undefined) throw usageError(badSource.message);
+  checkSource(source);
   const absolute = path.resolve(file);
   const isSystem = flags.system ?? (/\/etc\/crontab$|\/cron\.d\//.test(absolute) || undefined);
   const { lines, warnings } = readCrontab(await readText(file), { isSystem, prefix });

@@ -2,10 +2,9 @@
 import type { AppliedSchedule, Client } from "@baton/sdk";
 
 import { isJsonObject } from "../../base/json/exact-json.ts";
-import { checkName } from "../../base/names.ts";
 import { problemText, type Definition, type FileProblem } from "../../config/definition-file.ts";
 import { useClient, type ClientFlags } from "../client.ts";
-import { CliError, usageError } from "../failure.ts";
+import { CliError } from "../failure.ts";
 import { readDefinitionFile } from "../input/definitions.ts";
 import { requestOf } from "../input/schedule-file.ts";
 import { countText } from "../output/count-text.ts";
@@ -15,7 +14,12 @@ import { schedulesText } from "../output/schedule-text.ts";
 import { commandName } from "../output/terminal.ts";
 import { warn } from "../output/warnings.ts";
 import { readCronJob, type ReadCronJob } from "./cron-job.ts";
-import { presentSchedules, problemsOf, type ImportedSchedule } from "./imported-schedule.ts";
+import {
+  checkSource,
+  presentSchedules,
+  problemsOf,
+  type ImportedSchedule,
+} from "./imported-schedule.ts";
 
 export interface KubernetesFlags extends ClientFlags {
   readonly prefix: string;
@@ -32,8 +36,7 @@ export async function importKubernetes(
   files: readonly string[],
   flags: KubernetesFlags,
 ): Promise<void> {
-  const badSource = checkName("--source", flags.source);
-  if (badSource !== undefined) throw usageError(badSource.message);
+  checkSource(flags.source);
   const problems: FileProblem[] = [];
   const read = await readAll(files, flags, problems);
   if (read.length + problems.length === 0)
@@ -103,7 +106,7 @@ async function readAll(
   return [...accepted.values()];
 }
 
-/** `kubectl get` prints a list. Other kinds of objects are none of the import's business. */
+/** `kubectl get` prints a list. Objects of other kinds are skipped. */
 function cronJobsIn({ value, placeOf }: Definition): readonly Definition[] {
   if (!isJsonObject(value)) return [];
   const { kind, items } = value;

@@ -1,15 +1,23 @@
 /** What the imports of schedules share. */
 import { BatonError, type Client, type Schedule } from "@baton/sdk";
 
+import { checkName } from "../../base/names.ts";
 import type { FileProblem, Place } from "../../config/definition-file.ts";
 import { NO_KINDS } from "../../schedules/domain/custom-ticks.ts";
 import { checkSchedule } from "../../schedules/domain/schedule-spec.ts";
+import { usageError } from "../failure.ts";
 import type { ScheduleEntry } from "../input/file-shapes.ts";
 
 export interface ImportedSchedule {
   /** As `baton schedules apply` reads it. */
   readonly entry: ScheduleEntry;
   readonly place: Place;
+}
+
+/** @throws CliError invalid_usage */
+export function checkSource(source: string): void {
+  const problem = checkName("--source", source);
+  if (problem !== undefined) throw usageError(problem.message);
 }
 
 /** What a server would refuse, by the server's own check. A dry run and an import both call it. */

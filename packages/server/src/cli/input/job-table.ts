@@ -92,19 +92,19 @@ function optionsOf(flags: TableFlags): Partial<Record<keyof TableOptions, unknow
     flags;
   const delimiter = /^(?:tab|\\t)$/i.test(flags.delimiter ?? "") ? "\t" : flags.delimiter;
   return {
-    ...{
-      sheet,
-      delimiter,
-      quote,
-      escape,
-      encoding,
-      skipRows,
-      skipLastRows,
-      decimal,
-      dateFormat,
-      trim,
-    },
-    ...{ hasHeader: flags.header, nullValues: flags.nullValue, types: flags.type },
+    sheet,
+    delimiter,
+    quote,
+    escape,
+    encoding,
+    skipRows,
+    skipLastRows,
+    decimal,
+    dateFormat,
+    trim,
+    hasHeader: flags.header,
+    nullValues: flags.nullValue,
+    types: flags.type,
   };
 }
 
