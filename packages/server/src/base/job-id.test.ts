@@ -23,6 +23,14 @@ describe("newJobId", () => {
     assert.equal(ids.size, 100_000);
   });
 
+  it("keeps the order of a batch", () => {
+    for (const nowMs of [2, 3, 4]) {
+      const ids = Array.from({ length: 8_000 }, () => newJobId(nowMs));
+
+      assert.deepEqual(ids.toSorted(), ids);
+    }
+  });
+
   it("sorts by its instant", () => {
     const ids = [1, 2, 1_000, 1_000_000, 1_800_000_000_000].map(newJobId);
 

@@ -16,13 +16,16 @@ const latest = Buffer.from(
   `00000000-0000-7${SHARD.toString(16).padStart(3, "0")}-0000-000000000000`,
   "latin1",
 );
-/** Where each random byte but the first stands; its digits are neighbours. */
-const RANDOM_AT = [21, 24, 26, 28, 30, 32, 34] as const;
+/** Where each random byte stands; its digits are neighbours. */
+const RANDOM_AT = [24, 26, 28, 30, 32, 34] as const;
 const DIGITS = Buffer.from("0123456789abcdef", "latin1");
 let latestMs = -1;
+/** 14 bits. Each millisecond starts it at random in its lower half (RFC 9562 §6.2), so it wraps after 8,192 ids or more. */
+let counter = 0;
 
 /**
- * A UUIDv7 (RFC 9562 §5.7) whose `rand_a` bits are the shard and whose other random bits are random.
+ * A UUIDv7 (RFC 9562 §5.7) whose `rand_a` bits are the shard and whose other bits are a counter and 48 random bits.
+ * The counter keeps the jobs of a batch in order, for lists.
  *
  * @param nowMs milliseconds since 1970; orders ids roughly by acceptance, decides nothing
  */
@@ -33,15 +36,18 @@ export function newJobId(nowMs: number): string {
   }
   if (nowMs !== latestMs) {
     latestMs = nowMs;
+    counter = pool.readUInt16BE(used) >> 3;
     const time = nowMs.toString(16).padStart(12, "0");
     latest.write(time.slice(0, 8), 0, "latin1");
     latest.write(time.slice(8), 9, "latin1");
   }
-  const first = pool[used] ?? 0;
-  // The variant, 10 in binary, takes two bits of the first random digit.
-  latest[19] = digit(8 | ((first >> 4) & 3));
-  latest[20] = digit(first & 15);
-  let from = used;
+  // The variant, 10 in binary, takes two bits of the counter's first digit.
+  latest[19] = digit(8 | ((counter >> 12) & 3));
+  latest[20] = digit((counter >> 8) & 15);
+  latest[21] = digit((counter >> 4) & 15);
+  latest[22] = digit(counter & 15);
+  counter += 1;
+  let from = used + 1;
   for (const at of RANDOM_AT) {
     const byte = pool[(from += 1)] ?? 0;
     latest[at] = digit(byte >> 4);
