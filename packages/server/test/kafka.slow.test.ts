@@ -25,7 +25,7 @@ import { aKafka, kafkaMissing, SCRAM_USER, type KafkaBroker } from "./a-kafka.ts
 import { anEngine, aPlayedWorker, type StartedEngine } from "./an-engine.ts";
 import { aDatabase, aDatabaseConnection, databaseUrl } from "./database.ts";
 import { suiteCleanup, testCleanup } from "./suite.ts";
-import { until } from "./until.ts";
+import { soon, until } from "./until.ts";
 
 const missing = await kafkaMissing();
 
@@ -62,12 +62,6 @@ async function migrateBesideServer(db: Database): Promise<void> {
 
 async function prune(db: Database): Promise<void> {
   for (const step of Object.values(pruneJobs(db, { finishedDays: 1, deadDays: 1 }))) await step();
-}
-
-async function within5Seconds(isSo: () => Promise<boolean>): Promise<void> {
-  const startMs = performance.now();
-  await until(isSo);
-  assert.ok(performance.now() - startMs < 5_000);
 }
 
 describe("Kafka", { skip: missing }, () => {
@@ -255,7 +249,7 @@ describe("Kafka", { skip: missing }, () => {
         insert into baton.event (sequence, kind, namespace_id, subject, data)
         values (baton.event_sequence('worker_left'), 'worker_left', 1, 'workers', ${JSON.stringify({ workers })}::json)`);
 
-      await within5Seconds(async () => {
+      await soon(async () => {
         await readTopic(
           eventsTopic,
           (read) => new Set(read.map(({ key }) => String(key))).size === 2,
@@ -338,7 +332,7 @@ describe("Kafka", { skip: missing }, () => {
         await until(async () => (await baton.setAside()).length > 0);
         await produce(jobsTopic, 0, job(3));
 
-        await within5Seconds(hasJobs(baton, 3));
+        await soon(hasJobs(baton, 3));
         const [note] = await baton.setAside();
         assert.deepEqual(
           [note?.item, note?.content],
@@ -446,7 +440,7 @@ describe("Kafka", { skip: missing }, () => {
       await produce(topic, 0, Buffer.from([0xff]), '{"order":"b","id":9007199254740993}');
 
       for (const baton of both) {
-        await within5Seconds(async () => (await shipped(baton)).length === 2);
+        await soon(async () => (await shipped(baton)).length === 2);
         await until(async () => (await baton.setAside()).length === 2);
         assert.deepEqual(await shipped(baton), ["a", "b"]);
         assert.match((await baton.inputs("conductor-event")).join(), /"id":9007199254740993/);
@@ -603,7 +597,7 @@ describe("Kafka", { skip: missing }, () => {
     await produce(jobsTopic, 0, job("before"));
     await until(hasJobs(baton, 1));
     const { passCount, failedCount } = baton.loop("kafka_intake");
-    await within5Seconds(async () => baton.loop("kafka_intake").passCount >= passCount + 3);
+    await soon(async () => baton.loop("kafka_intake").passCount >= passCount + 3);
 
     await broker.kill();
     await baton.operations.submit([{ task: "pay", input: '"during"' }]);

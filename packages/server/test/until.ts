@@ -1,4 +1,7 @@
+import assert from "node:assert/strict";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
+
+import { onThisMachine } from "../../../test/until.ts";
 
 /** Far above what any wait of a test takes on a busy machine. */
 const WAIT_MS_MAX = 120_000;
@@ -20,4 +23,15 @@ export async function until(isSo: () => boolean | Promise<boolean>): Promise<voi
     if (waitedMs < EACH_TURN_MS) await nextTurn();
     else await sleep(typeof seen === "boolean" ? PAUSE_MS.look : PAUSE_MS.question);
   }
+}
+
+/** The promise for items behind a bad one, and several times what the slowest loop needs. */
+const THROUGH_MS_MAX = 5_000;
+
+/** As {@link until}, and fails when the wait was longer than 5 s, scaled by the machine's load. */
+export async function soon(isSo: () => Promise<boolean>): Promise<void> {
+  const startMs = performance.now();
+  await until(isSo);
+  const tookMs = performance.now() - startMs;
+  assert.ok(tookMs < onThisMachine(THROUGH_MS_MAX), `took ${tookMs} ms`);
 }

@@ -159,7 +159,7 @@ export class TopicConsumer {
     for (const { name, id } of topics) {
       // 7599a007 makes keys without the id, and both must make the same ones during an upgrade.
       const isFirst = (await topicFirstId(db, name, id)) === id;
-      await setAsideClear(db, loop, [`topic ${name}`]);
+      await setAsideClear(db, loop, `topic ${name}`);
       this.#keyPrefixes.set(name, `kafka/${isFirst ? name : id}`);
     }
     if (topics.length > 0)

@@ -94,7 +94,7 @@ export class QueueConsumers {
   async #run(event: string, signal: AbortSignal): Promise<void> {
     const { db, name: loop, plugin, part, consume, onError } = this.#options;
     const item = `queue ${event}`;
-    const clear = (): Promise<unknown> => setAsideClear(db, loop, [item]).catch(onError);
+    const clear = (): Promise<unknown> => setAsideClear(db, loop, item).catch(onError);
     const receive = (body: Uint8Array, id?: string): Promise<void> =>
       this.#receive(event, Buffer.from(body), id ?? randomUUID(), signal);
     while (!signal.aborted) {

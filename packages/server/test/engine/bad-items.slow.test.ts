@@ -4,23 +4,23 @@ import { describe, it, type TestContext } from "node:test";
 
 import { LOCAL_ADMINISTRATOR } from "../../src/base/scope.ts";
 import { clockSkip } from "../../src/db/clock.ts";
+import type { Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
 import type { JobSpec } from "../../src/engine/domain/job-spec.ts";
 import { anEngine, aPlayedWorker } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
-
-import { until } from "../until.ts";
-import { aTrap } from "./a-trap.ts";
+import { soon, until } from "../until.ts";
+import { aTrap, type Trap } from "./a-trap.ts";
 
 const HOUR_MS = 3_600_000;
-/** The promise, and several times what the slowest loop needs. */
-const THROUGH_MS_MAX = 5_000;
 const TABLES = ["job", "timer", "schedule_due", "tick", "pause", "limit_key", "idempotency"];
 
-async function aBench(t: TestContext) {
+/** @param prepare runs before the engine starts */
+async function aBench(t: TestContext, prepare?: (db: Database, trap: Trap) => Promise<void>) {
   const cleanup = cleanupOf(t);
   const db = await aDatabase(cleanup);
   const trap = await aTrap(db, TABLES);
+  await prepare?.(db, trap);
   const engine = await anEngine(db, cleanup);
   const { operations } = engine;
   await operations.taskPut({ name: "noop" });
@@ -68,12 +68,6 @@ function cleanupOf(t: TestContext) {
     for (const stop of stops.toReversed()) await stop();
   });
   return { after: (stop: () => Promise<void>) => void stops.push(stop) };
-}
-
-async function soon(isThrough: () => Promise<boolean>): Promise<void> {
-  const startMs = performance.now();
-  await until(isThrough);
-  assert.ok(performance.now() - startMs < THROUGH_MS_MAX, `took ${performance.now() - startMs} ms`);
 }
 
 describe("one bad item", { concurrency: 3 }, () => {
@@ -397,16 +391,15 @@ describe("one bad item", { concurrency: 3 }, () => {
   });
 
   it("does not stop the retention of other tables", async (t) => {
-    const { db, trap, cleanup, hasSetAside } = await aBench(t);
-    await db.query(sql`
+    const { db, hasSetAside } = await aBench(t, async (before, trap) => {
+      await before.query(sql`
       insert into baton.idempotency (namespace_id, key, fingerprint, job_id, expires_at)
       values (1, 'spoiled', 'f', gen_random_uuid(), baton.clock() + interval '1 hour')`);
-    await db.query(sql`
+      await before.query(sql`
       create table baton.tick_20200101 partition of baton.tick for values from ('2020-01-01Z') to ('2020-01-02Z')`);
-    await trap.set("idempotency", "spoiled");
-    await clockSkip(db, HOUR_MS);
-
-    await anEngine(db, cleanup, { name: "second" });
+      await trap.set("idempotency", "spoiled");
+      await clockSkip(before, HOUR_MS);
+    });
 
     await soon(
       async () =>

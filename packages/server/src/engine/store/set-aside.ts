@@ -1,7 +1,6 @@
 /** Statements about items that background loops could not process. */
 import type { SetAsideCount } from "../domain/findings.ts";
 import type { SetAsideView } from "../domain/views/health-view.ts";
-import { textArray } from "../../db/array-parameter.ts";
 import { cutText, storableText } from "../../base/cut-text.ts";
 import { reasonOf } from "../../base/error-reason.ts";
 import type { Db } from "../../db/db.ts";
@@ -59,10 +58,11 @@ export async function setAsideNote(db: Db, note: SetAside): Promise<number> {
   return row?.wait_ms ?? 0;
 }
 
-/** Deletes the records of items that went through after all. */
-export async function setAsideClear(db: Db, loop: string, items: readonly string[]): Promise<void> {
-  await db.query(sql`
-    delete from baton.set_aside where loop = ${loop} and item = any(${textArray(items.map(storedItem))}::text[])`);
+/** Deletes the record of an item that went through after all. */
+export async function setAsideClear(db: Db, loop: string, item: string): Promise<void> {
+  await db.query(
+    sql`delete from baton.set_aside where loop = ${loop} and item = ${storedItem(item)}`,
+  );
 }
 
 /** Deletes records that have not changed for this many days. */

@@ -132,7 +132,7 @@ export class DueBatches {
         await this.#failOrSetAside(item, error, startMs);
         continue;
       }
-      await setAsideClear(this.#parts.db, this.#work.loop, [this.#nameOf(item)]);
+      await setAsideClear(this.#parts.db, this.#work.loop, this.#nameOf(item));
       this.#aside.delete(item.id);
     }
   }

@@ -12,17 +12,16 @@ export type Steps = Readonly<Record<string, () => Promise<unknown>>>;
  */
 export async function runApart(db: Database, loop: string, steps: Steps): Promise<void> {
   const failures: unknown[] = [];
-  const done: string[] = [];
   for (const [item, step] of Object.entries(steps)) {
     try {
       await step();
-      done.push(item);
+      // Not after the last step: another server may have recorded a newer failure by then.
+      await setAsideClear(db, loop, item);
     } catch (error) {
       if (isUnavailable(error)) throw error;
       failures.push(error);
       if (!isOutage(error)) await setAsideNote(db, { loop, item, error, isRetried: true });
     }
   }
-  if (done.length > 0) await setAsideClear(db, loop, done);
   if (failures.length > 0) throw failures[0];
 }

@@ -193,7 +193,7 @@ export class EndWriter {
     const waitMs = await withEndlessRetry(db, () => setAsideNote(db, note), onError);
     await sleep(waitMs, undefined, { signal: db.abandoned, ref: false });
     const stale = await this.write([end]);
-    await setAsideClear(db, note.loop, [note.item]).catch(onError);
+    await setAsideClear(db, note.loop, note.item).catch(onError);
     return stale;
   }
 }
