@@ -1,8 +1,6 @@
 import assert from "node:assert/strict";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 
-import { onThisMachine } from "../../../test/until.ts";
-
 /** Far above what any wait of a test takes on a busy machine. */
 const WAIT_MS_MAX = 120_000;
 /** Most of what tests wait for comes within so long: it is seen in the turn in which it comes. */
@@ -25,13 +23,13 @@ export async function until(isSo: () => boolean | Promise<boolean>): Promise<voi
   }
 }
 
-/** The promise for items behind a bad one, and several times what the slowest loop needs. */
-const THROUGH_MS_MAX = 5_000;
+/** The longest that a bad item may delay the others; several times what the slowest loop needs. */
+const SOON_MS_MAX = 5_000;
 
-/** As {@link until}, and fails when the wait was longer than 5 s, scaled by the machine's load. */
+/** As {@link until}, and fails when the wait took 5 s or longer. */
 export async function soon(isSo: () => Promise<boolean>): Promise<void> {
   const startMs = performance.now();
   await until(isSo);
   const tookMs = performance.now() - startMs;
-  assert.ok(tookMs < onThisMachine(THROUGH_MS_MAX), `took ${tookMs} ms`);
+  assert.ok(tookMs < SOON_MS_MAX, `took ${tookMs} ms`);
 }
