@@ -16,11 +16,11 @@ const latest = Buffer.from(
   `00000000-0000-7${SHARD.toString(16).padStart(3, "0")}-0000-000000000000`,
   "latin1",
 );
-/** Where each random byte stands; its digits are neighbours. */
+/** The offset in the id of the two hex digits of each random byte. */
 const RANDOM_AT = [24, 26, 28, 30, 32, 34] as const;
 const DIGITS = Buffer.from("0123456789abcdef", "latin1");
 let latestMs = -1;
-/** 14 bits. Each millisecond starts it at random in its lower half (RFC 9562 §6.2), so it wraps after 8,192 ids or more. */
+/** 14 bits, seeded each millisecond with 13 random bits (RFC 9562 §6.2): at least 8,192 ids before rollover. */
 let counter = 0;
 
 /**
@@ -47,6 +47,7 @@ export function newJobId(nowMs: number): string {
   latest[21] = digit((counter >> 4) & 15);
   latest[22] = digit(counter & 15);
   counter += 1;
+  // The first two random bytes are reserved for the counter's seed.
   let from = used + 1;
   for (const at of RANDOM_AT) {
     const byte = pool[(from += 1)] ?? 0;

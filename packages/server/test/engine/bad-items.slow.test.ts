@@ -9,6 +9,7 @@ import { sql } from "../../src/db/sql.ts";
 import type { JobSpec } from "../../src/engine/domain/job-spec.ts";
 import { anEngine, aPlayedWorker } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
+import { testCleanup } from "../suite.ts";
 import { soon, until } from "../until.ts";
 import { aTrap, type Trap } from "./a-trap.ts";
 
@@ -17,7 +18,7 @@ const TABLES = ["job", "timer", "schedule_due", "tick", "pause", "limit_key", "i
 
 /** @param prepare runs before the engine starts */
 async function aBench(t: TestContext, prepare?: (db: Database, trap: Trap) => Promise<void>) {
-  const cleanup = cleanupOf(t);
+  const cleanup = testCleanup(t);
   const db = await aDatabase(cleanup);
   const trap = await aTrap(db, TABLES);
   await prepare?.(db, trap);
@@ -60,14 +61,6 @@ async function aBench(t: TestContext, prepare?: (db: Database, trap: Trap) => Pr
       await until(async () => (await aside()).length === 0);
     },
   };
-}
-
-function cleanupOf(t: TestContext) {
-  const stops: (() => Promise<void>)[] = [];
-  t.after(async () => {
-    for (const stop of stops.toReversed()) await stop();
-  });
-  return { after: (stop: () => Promise<void>) => void stops.push(stop) };
 }
 
 describe("one bad item", { concurrency: 3 }, () => {

@@ -58,7 +58,7 @@ export async function setAsideNote(db: Db, note: SetAside): Promise<number> {
   return row?.wait_ms ?? 0;
 }
 
-/** Deletes the record of an item that went through after all. */
+/** Deletes the record of an item that succeeded on a retry. */
 export async function setAsideClear(db: Db, loop: string, item: string): Promise<void> {
   await db.query(
     sql`delete from baton.set_aside where loop = ${loop} and item = ${storedItem(item)}`,

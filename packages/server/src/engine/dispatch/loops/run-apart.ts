@@ -15,7 +15,7 @@ export async function runApart(db: Database, loop: string, steps: Steps): Promis
   for (const [item, step] of Object.entries(steps)) {
     try {
       await step();
-      // Not after the last step: another server may have recorded a newer failure by then.
+      // Clearing at the end of the pass could delete a newer failure that another server has recorded.
       await setAsideClear(db, loop, item);
     } catch (error) {
       if (isUnavailable(error)) throw error;
