@@ -5,7 +5,7 @@ import { runInNewContext } from "node:vm";
 import type { Calendar } from "@baton/sdk";
 import ICAL from "ical.js";
 
-import { isDate, YEAR_END } from "../../base/days.ts";
+import { isDate, YEAR_END } from "../../base/time/days.ts";
 import { reasonOf } from "../../base/error-reason.ts";
 import { CALENDAR_DATES_MAX } from "../../base/limits.ts";
 import { markedEncoding } from "../../config/decode-text.ts";

@@ -5,7 +5,7 @@
  */
 import assert from "node:assert/strict";
 
-import { DAY_SECONDS, firstDayOf, monthOf, MONTHS_END, weekdaysOf } from "../../base/days.ts";
+import { DAY_SECONDS, firstDayOf, monthOf, MONTHS_END, weekdaysOf } from "../../base/time/days.ts";
 import { nextBit } from "./bits.ts";
 import { WEEKDAYS, type Calendar, type RuleCalendars } from "./rule.ts";
 

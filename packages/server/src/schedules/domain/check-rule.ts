@@ -1,5 +1,5 @@
 /** Checks rules, policies and calendars that come from outside, and tells every problem at once. */
-import { isDate, MONTHS_END } from "../../base/days.ts";
+import { isDate, MONTHS_END } from "../../base/time/days.ts";
 import {
   FieldReader,
   readBoolean,

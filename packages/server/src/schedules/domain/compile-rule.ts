@@ -7,7 +7,7 @@
 import assert from "node:assert/strict";
 import { hash } from "node:crypto";
 
-import { END_SECOND, FIRST_SECOND } from "../../base/days.ts";
+import { END_SECOND, FIRST_SECOND } from "../../base/time/days.ts";
 import { openHoursOf, type OpenHours } from "./calendars.ts";
 import {
   clockChangeAt,

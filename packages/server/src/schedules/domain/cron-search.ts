@@ -12,7 +12,7 @@ import {
   weekdayOf,
   weekdaysOf,
   yearOf,
-} from "../../base/days.ts";
+} from "../../base/time/days.ts";
 import { countBits, countOfSixty, nextBit, nextOfSixty } from "./bits.ts";
 import type { OpenHours } from "./calendars.ts";
 import type { CronLine, SpecialDay } from "./parse-cron.ts";

@@ -10,7 +10,7 @@
  * A line that runs in every hour follows elapsed time: skipped times do not run, and repeated ones run twice. All
  * figures are in seconds.
  */
-import { DAY_SECONDS, END_SECOND, FIRST_SECOND, showLocalTime } from "../../base/days.ts";
+import { DAY_SECONDS, END_SECOND, FIRST_SECOND, showLocalTime } from "../../base/time/days.ts";
 import { countLocal, nextLocal, type LocalPattern } from "./cron-search.ts";
 import type { ClockChangePolicy } from "./rule.ts";
 import type { ClockChangeMark, SkippedTime } from "./tick.ts";

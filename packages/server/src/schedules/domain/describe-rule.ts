@@ -1,7 +1,7 @@
 /** Says in words when a rule ticks. Common cron lines have phrases of their own; the others are read by cronstrue. */
 import cronstrue from "cronstrue";
 
-import { showLocalTime } from "../../base/days.ts";
+import { showLocalTime } from "../../base/time/days.ts";
 import { countBits, countOfSixty, nextBit, nextOfSixty } from "./bits.ts";
 import { parseCron, splitZone, type CronLine } from "./parse-cron.ts";
 import type { CronDialect, ScheduleRule } from "./rule.ts";

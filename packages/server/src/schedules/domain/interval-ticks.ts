@@ -1,5 +1,5 @@
 /** Ticks at a fixed distance in elapsed time, with calendars that leave some out. All figures are in milliseconds. */
-import { END_SECOND } from "../../base/days.ts";
+import { END_SECOND } from "../../base/time/days.ts";
 import type { OpenHours } from "./calendars.ts";
 import type { ZoneOffsets } from "./zone-offsets.ts";
 

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 
-import { YEAR_END } from "../../base/days.ts";
+import { YEAR_END } from "../../base/time/days.ts";
 import { CRON_CHARACTERS_MAX } from "../../base/limits.ts";
 import { sixtyOf, type Sixty } from "./bits.ts";
 import type { CronDialect } from "./rule.ts";

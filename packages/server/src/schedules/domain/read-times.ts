@@ -1,5 +1,5 @@
 /** The instants and time zones of a rule that comes from outside. */
-import { END_SECOND, FIRST_SECOND, DAY_SECONDS } from "../../base/days.ts";
+import { END_SECOND, FIRST_SECOND, DAY_SECONDS } from "../../base/time/days.ts";
 import type { FieldReader } from "../../base/field-reader.ts";
 import { INSTANT_EXAMPLES, readInstant } from "../../base/time/instant.ts";
 import { expectedZone } from "../../base/time/time-zone.ts";
