@@ -48,6 +48,7 @@ cancel --queue idle --yes
 watch $LATER
 dlq list
 dlq errors
+search copy --limit 2
 dlq redrive $DONE
 dlq redrive $DEAD
 dlq redrive --task copy --yes
@@ -109,12 +110,15 @@ runs pause $REFUND --reason test
 runs list
 runs resume $REFUND
 runs signal $REFUND other 1
+runs approvals
+runs change pause --workflow refund
 runs approval-link $REFUND first
 runs approve $REFUND first
 runs skip $REFUND third
 runs approve $REFUND second --reject
 ~ runs watch $REFUND
 runs status $REFUND
+runs history $REFUND
 runs retry $REFUND
 runs cancel $REFUND
 ~ runs watch $REFUND

@@ -54,6 +54,8 @@ const STEP: Readonly<Record<(typeof STEP_FIELDS)[number], z.ZodType>> = {
     {
       timeoutMs: count("Until the step fails."),
       approvers: closed({ names: texts("People."), roles: texts("Roles.") }, "Who may decide."),
+      title: z.string().describe("What approvers are asked. A template."),
+      details: z.unknown().describe("What approvers should know. A template."),
     },
     "Waits until a person decides.",
   ),

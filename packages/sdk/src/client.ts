@@ -9,6 +9,7 @@ import type { JobBatch } from "./jobs/job-batch.ts";
 import type { JobHandle } from "./jobs/job-handle.ts";
 import type { JobLimits } from "./jobs/job-limits.ts";
 import type { JobRequest } from "./jobs/job-spec.ts";
+import type { SearchOptions, SearchPage } from "./jobs/search.ts";
 import type { Secrets } from "./jobs/secrets.ts";
 import type { SubmitStreamOptions, SubmitStreamResult } from "./jobs/submit-stream.ts";
 import type { Task } from "./jobs/task.ts";
@@ -121,8 +122,10 @@ export interface Client {
   ): AsyncIterable<Job>;
   /** How many jobs match, by state. */
   countJobs(filter?: JobFilter): Promise<JobCounts>;
-  /** What jobs died of: dead jobs that match, by task and error code. */
+  /** What jobs died of: dead jobs that match, in groups. */
   errors(filter?: JobFilter, options?: LimitOfGroups): Promise<ErrorGroups>;
+  /** One page of the jobs and runs that match a query such as `4711` or `input.orderId=4711`, newest first. */
+  search(query: string, options?: SearchOptions): Promise<SearchPage>;
   /** Changes of state of matching jobs. Ends quietly when the signal aborts. */
   watch(filter?: JobFilter, options?: WatchOptions): AsyncIterable<JobEvent>;
   /** Cancels up to `limit` unfinished jobs that match. */

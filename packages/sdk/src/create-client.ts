@@ -47,6 +47,8 @@ import { SubmittedBatch, type BatchCalls, type JobBatch } from "./jobs/job-batch
 import type { JobHandle } from "./jobs/job-handle.ts";
 import { makeJobLimits } from "./jobs/job-limits.ts";
 import { toJobSpec, toWireTaskDefinition, type JobRequest } from "./jobs/job-spec.ts";
+import type { SearchOptions, SearchPage } from "./jobs/search.ts";
+import { search } from "./jobs/search.ts";
 import { makeSecrets } from "./jobs/secrets.ts";
 import { submitJob, submitJobs } from "./jobs/submit-jobs.ts";
 import {
@@ -310,6 +312,14 @@ export class BatonClient implements Client {
   async #count(filter: JobFilter, options: UnaryOptions): Promise<JobCounts> {
     const request = { filter: toWireFilter(filter) };
     return toJobCounts(await this.#call(this.#services.jobs.count, request, options));
+  }
+
+  search(query: string, options: SearchOptions = {}): Promise<SearchPage> {
+    return search(
+      { services: this.#services, ask: (method, request) => this.#ask(method, request) },
+      query,
+      options,
+    );
   }
 
   async errors(filter: JobFilter = {}, { limit }: LimitOfGroups = {}): Promise<ErrorGroups> {

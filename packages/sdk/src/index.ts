@@ -225,3 +225,11 @@ export type {
 } from "./plugins/extensions.ts";
 export { definePlugin, isPlugin } from "./plugins/plugin.ts";
 export type { Plugin, PluginContext, PluginOptions } from "./plugins/plugin.ts";
+export type { SearchHit, SearchOptions, SearchPage } from "./jobs/search.ts";
+export type {
+  RunChange,
+  RunChangeFilter,
+  RunHistory,
+  RunTriage,
+  WaitingApproval,
+} from "./workflows/run-triage.ts";

@@ -71,8 +71,14 @@ export function toWireFilter(filter: JobFilter): WireJobFilter {
  */
 export function toChangeFilter(filter: JobFilter): WireJobFilter {
   const message = toWireFilter(filter);
+  refuseEmpty(filter);
+  return message;
+}
+
+/** @throws BatonError invalid_argument */
+export function refuseEmpty(filter: object): void {
   const [field] = Object.entries(filter).find(([, value]) => isEmpty(value)) ?? [];
-  if (field === undefined) return message;
+  if (field === undefined) return;
   throw new BatonError(
     "invalid_argument",
     `filter.${field} must not be empty. Give it a value, or omit it.`,

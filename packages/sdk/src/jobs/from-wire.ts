@@ -115,7 +115,7 @@ export function toJobCounts({ counts, isPartial }: wire.CountJobsResponse): JobC
 export function toErrorGroups({ groups, isPartial }: wire.ListErrorsResponse): ErrorGroups {
   return {
     groups: groups.map(({ firstAt = new Date(0), lastAt = firstAt, ...group }) => ({
-      ...group,
+      ...toView(group),
       firstAt,
       lastAt,
     })),

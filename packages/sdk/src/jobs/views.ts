@@ -70,7 +70,7 @@ export interface JobFilter {
   readonly createdBefore?: Date | string | undefined;
   /** Any of these, 1 to 10,000. */
   readonly jobIds?: readonly string[] | undefined;
-  /** Code of the latest error. */
+  /** Code of the latest error, or the fingerprint of an error group. */
   readonly errorCode?: string | undefined;
   /** Only finished jobs. */
   readonly finishedAfter?: Date | string | undefined;
@@ -84,7 +84,7 @@ export interface JobCounts {
   readonly isPartial: boolean;
 }
 
-/** Dead jobs of one task with one error code. */
+/** Dead jobs of one task with one error code, whose messages differ only in numbers, ids and addresses. */
 export interface ErrorGroup extends View<wire.ErrorGroup> {
   /** When the first and the latest of them died. */
   readonly firstAt: Date;

@@ -195,6 +195,9 @@ export interface Flow {
       readonly timeoutMs?: number | undefined;
       readonly timeout?: Duration | undefined;
       readonly approvers?: Approvers | undefined;
+      /** What approvers are shown, in the inbox and behind the link. */
+      readonly title?: Template<string> | undefined;
+      readonly details?: unknown;
     },
     options?: StepOptions,
   ): Step;

@@ -131,6 +131,9 @@ export interface StepDefinition extends StepJobOptions, StepOrder, StepBranchLim
         readonly timeoutMs?: number | undefined;
         readonly timeout?: Duration | undefined;
         readonly approvers?: Approvers | undefined;
+        /** Templates of what approvers are shown. */
+        readonly title?: string | undefined;
+        readonly details?: unknown;
       }
     | undefined;
   /** Variables of the run. */

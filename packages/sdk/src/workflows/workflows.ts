@@ -22,6 +22,7 @@ import { readOptions } from "../time/time-options.ts";
 import { checkInt32, checkMessage } from "../transport/check-message.ts";
 import type { Calls } from "../transport/services.ts";
 import type { CallLimits } from "../transport/unary.ts";
+import { makeRunTriage, type RunTriage } from "./run-triage.ts";
 import { extrasOf, isWorkflow, type Workflow } from "./workflow-builder.ts";
 import type { WorkflowDefinition } from "./workflow-definition.ts";
 import { validatedInput } from "./workflow-input.ts";
@@ -93,6 +94,8 @@ export interface ApprovalDecision {
   /** @default true */
   readonly isApproved?: boolean | undefined;
   readonly comment?: string | undefined;
+  /** Of the approval that you saw. The decision is refused if the step has made another request since. */
+  readonly execution?: number | undefined;
 }
 
 /** A started run. */
@@ -113,7 +116,7 @@ export type StartRunsOptions<Input> =
   | StartRunOptions
   | ((input: Input, index: number) => StartRunOptions);
 
-export interface Runs {
+export interface Runs extends RunTriage {
   /**
    * Starts a run of the latest version of a workflow, or of a definition for this run alone. Resolves after the server has
    * committed it.
@@ -351,6 +354,7 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
     }
   };
   return {
+    ...makeRunTriage({ services, ask, once }),
     start: async <Output>(
       workflow: StartedWorkflow,
       input: unknown,
@@ -434,10 +438,16 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
       await (id === "" ? once : ask)(runs.signal, request);
     },
     approve: async (runId, step, decision = {}) => {
-      checkOptionNames(decision, ["isApproved", "comment"]);
-      const { isApproved = true, comment = "" } = decision;
+      checkOptionNames(decision, ["isApproved", "comment", "execution"]);
+      const { isApproved = true, comment = "", execution } = decision;
       const payload = jsonText("payload", { isApproved, comment });
-      await once(runs.signal, { runId, name: `approval:${step}`, payload, signalId: "" });
+      await once(runs.signal, {
+        runId,
+        name: `approval:${step}`,
+        payload,
+        signalId: "",
+        execution,
+      });
     },
     retry: async (runId) => void (await once(runs.retry, { runId })),
     rerun: async (runId, step, input) => {

@@ -8,10 +8,12 @@ import { HOLDS } from "./operations/holds.ts";
 import { KEY_ROTATION } from "./operations/key-rotation.ts";
 import { PULL_QUEUE_OPERATIONS, returnPulledOnce } from "./operations/pull-queue.ts";
 import { RECORDS } from "./operations/records.ts";
+import { SEARCH } from "./operations/search.ts";
 
 export const APP_OPERATIONS = {
   ...EXPLANATIONS,
   ...HOLDS,
+  ...SEARCH,
   ...KEY_ROTATION,
   ...RECORDS,
   ...PULL_QUEUE_OPERATIONS,

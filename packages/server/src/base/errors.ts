@@ -61,6 +61,7 @@ export const ERRORS = {
   plugin_failed: { http: 500, rpc: Rpc.INTERNAL, isRetryable: false },
   change_refused: { http: 409, rpc: Rpc.FAILED_PRECONDITION, isRetryable: false },
   run_finished: { http: 409, rpc: Rpc.FAILED_PRECONDITION, isRetryable: false },
+  precondition_failed: { http: 412, rpc: Rpc.FAILED_PRECONDITION, isRetryable: false },
   calendar_in_use: { http: 409, rpc: Rpc.FAILED_PRECONDITION, isRetryable: false },
   stale_lease: { http: 409, rpc: Rpc.FAILED_PRECONDITION, isRetryable: false },
   connection_replaced: { http: 409, rpc: Rpc.ABORTED, isRetryable: true },

@@ -71,3 +71,14 @@ export function memberOf<Kind extends string>(
     { field },
   );
 }
+
+/** A filter as the name of its list. The instants of ages move on from page to page; a position in the list stays right. */
+export function withoutInstants(filter: object): object {
+  return {
+    ...filter,
+    createdAfter: undefined,
+    createdBefore: undefined,
+    finishedAfter: undefined,
+    finishedBefore: undefined,
+  };
+}

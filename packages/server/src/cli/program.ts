@@ -27,6 +27,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<CommandModule>>> = {
   submit: () => import("./commands/jobs/submit.ts"),
   status: () => import("./commands/jobs/status.ts"),
   list: () => import("./commands/jobs/list.ts"),
+  search: () => import("./commands/search.ts"),
   watch: () => import("./commands/jobs/watch.ts"),
   logs: () => import("./commands/jobs/logs.ts"),
   cancel: () => import("./commands/jobs/cancel.ts"),

@@ -38,6 +38,11 @@ export function sql(strings: TemplateStringsArray, ...values: readonly unknown[]
   return new Statement(strings, values);
 }
 
+/** At least one fragment, with a separator between them. */
+export function joined(parts: readonly Statement[], separator: Statement): Statement {
+  return parts.reduce((all, part) => sql`${all}${separator}${part}`);
+}
+
 /**
  * A `json` document with users' values, for operators such as `->`: they refuse the whole document if any string in it has NUL or a
  * lone surrogate. Those become U+FFFD, so take no user's value from it.

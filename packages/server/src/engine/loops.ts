@@ -11,6 +11,7 @@ import {
 import type { Core, Dispatch } from "./core.ts";
 import { applyLimitsOnce, limitRedrivenBy, promoteFairly } from "./dispatch/apply-limits.ts";
 import { Ageing } from "./dispatch/loops/ageing.ts";
+import { BacklogSampler } from "./dispatch/loops/backlog-sampler.ts";
 import { changeBulkOnce, type FailedSteps } from "./dispatch/loops/bulk-changer.ts";
 import { writeFlowsOnce } from "./dispatch/loops/flow-writer.ts";
 import { DueBatches, type DueWork } from "./dispatch/loops/due-batches.ts";
@@ -28,6 +29,8 @@ import { noteRefusedServer } from "./transactions/refuse-server.ts";
 /** Charts are behind by so much. */
 const FLOWS_INTERVAL_MS = 10_000;
 
+/** Keeps the samples of long queues at 1 % of a processor. */
+const SAMPLE_REST_TIMES = 100;
 /** Interval between full reads of tasks, lanes and pauses, in case a notification was lost. */
 const RELOAD_INTERVAL_MS = 30_000;
 
@@ -189,6 +192,7 @@ async function pollJobsOnce({ db }: Core, dispatch: Dispatch): Promise<void> {
 /** Keeps the tables small. */
 function maintenanceLoops(core: Core, { announcer }: Dispatch): Loops {
   const { db, logger, now, stopping } = core;
+  const sampler = new BacklogSampler();
   const vacuumer = new Vacuumer({
     db,
     signal: stopping.signal,
@@ -201,6 +205,11 @@ function maintenanceLoops(core: Core, { announcer }: Dispatch): Loops {
     vacuum: every(VACUUM_INTERVAL_MS, async () => {
       if (await vacuumer.passOnce()) core.counts.vacuums += 1;
     }),
+    sample_backlog: every(
+      FLOWS_INTERVAL_MS,
+      () => sampler.passOnce(db, core.lease.isLeader),
+      SAMPLE_REST_TIMES,
+    ),
     write_job_counts: every(FLOWS_INTERVAL_MS, () => writeFlowsOnce(db, announcer.tally)),
   };
 }

@@ -1,5 +1,6 @@
 /** The engine: jobs, queues, workers, limits, pauses and secrets. All other modules build on it. */
 import { LOOP_REPORT_MS, LoopReports } from "./dispatch/loops/loop-reports.ts";
+import { ERROR_GROUPS } from "./operations/errors.ts";
 import { HEALTH } from "./operations/health.ts";
 import { COUNT_MAX } from "../base/limits.ts";
 import { withRetry } from "../db/retry.ts";
@@ -40,6 +41,7 @@ export const ENGINE_OPERATIONS = {
   ...JOB_CHANGES,
   ...JOB_READS,
   ...JOB_LISTS,
+  ...ERROR_GROUPS,
   ...BULK_CHANGES,
   ...QUEUES,
   ...LIMITS,

@@ -9,7 +9,10 @@ import { provide, type Module } from "../engine/server-module.ts";
 import type { OwnedWork } from "../engine/transactions/job-owner.ts";
 import { RunStarts } from "./dispatch/run-starts.ts";
 import { DueBatches } from "../engine/dispatch/loops/due-batches.ts";
+import { RUN_HISTORIES } from "./operations/run-histories.ts";
 import { RUN_JOURNALS } from "./operations/run-journals.ts";
+import { RUN_LISTS } from "./operations/run-lists.ts";
+import { runCommandPrune } from "./store/run-command.ts";
 import { entryPrune } from "./store/run-entry.ts";
 import { runChildrenRenew, runHistoryRenew } from "./store/run-retention.ts";
 import { timerNextDue } from "./store/timer.ts";
@@ -37,6 +40,8 @@ export const WORKFLOW_OPERATIONS = {
   ...WORKFLOWS,
   ...RUN_STARTS,
   ...RUN_READS,
+  ...RUN_LISTS,
+  ...RUN_HISTORIES,
   ...RUN_CHANGES,
   ...RUN_JOURNALS,
   ...APPROVALS,
@@ -120,6 +125,7 @@ export const pruneRuns: Prune = (db, retention) => {
         await partitionDrop(db, table, days);
     },
     run_value: () => untilDone((limit) => runValuePrune(db, limit)),
+    run_command: () => untilDone((limit) => runCommandPrune(db, limit)),
     run_entry: () => untilDone((limit) => entryPrune(db, limit)),
     run_tree: () => untilDone((limit) => runTreePrune(db, limit)),
   };

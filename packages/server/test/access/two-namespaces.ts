@@ -24,6 +24,8 @@ export interface BusyTenant extends Tenant {
   readonly queuedId: string;
   readonly runningId: string;
   readonly deadId: string;
+  /** Of its error. */
+  readonly fingerprint: string;
   readonly bulkChangeId: string;
   readonly runIds: Readonly<Record<"waiting" | "paused" | "failed" | "approving", string>>;
   /** Of an execution of Conductor whose first task is a WAIT with a line of log. */
@@ -113,6 +115,7 @@ async function aBusyTenant(engine: App, namespace: string, hookUrl: string): Pro
   return {
     ...{ namespace, operations, workerId: worker.instance, queuedId, runningId, deadId },
     ...{ bulkChangeId, runIds, schedule: "s", ids: {} },
+    fingerprint: present((await operations.errorList({})).groups[0]).fingerprint,
     executionId: await anExecutionId(operations),
     approvalToken: await approvalTokenOf(operations, runIds.approving),
   };
@@ -147,7 +150,9 @@ export async function aRun(
     waiting: { workflow: "w" },
     paused: { workflow: "w" },
     failed: { definition: { name: "failing", steps: { end } } },
-    approving: { definition: { name: "approving", steps: { approve: { approval: {} } } } },
+    approving: {
+      definition: { name: "approving", steps: { approve: { approval: { title: SECRET } } } },
+    },
   };
   const input = JSON.stringify(marked("runInput"));
   const { runId } = await operations.runStart({ ...targets[which], input, correlationId: SECRET });
@@ -221,6 +226,7 @@ export async function contentsOf({ operations }: Tenant): Promise<string> {
     operations.calendarList(),
     operations.channelList(),
     operations.secretList(),
+    operations.errorList({}).then(({ groups }) => groups.map(({ known }) => known)),
     operations.refusalList(),
     operations.limitList(),
     operations.recordList("schema"),

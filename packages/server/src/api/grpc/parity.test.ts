@@ -16,6 +16,7 @@ import {
 } from "@bufbuild/protobuf";
 import { FileDescriptorProtoSchema, FileDescriptorSetSchema } from "@bufbuild/protobuf/wkt";
 
+import { SearchPage } from "../../app/domain/search-view.ts";
 import { Diagnosis, Loop } from "../../engine/domain/views/health-view.ts";
 import { AuditEntry, Identity, Key, Role } from "../../access/domain/access-view.ts";
 import { ExplanationSchema } from "../../app/domain/explanation.ts";
@@ -33,6 +34,9 @@ import { Task } from "../../engine/domain/views/task-view.ts";
 import { Worker } from "../../engine/domain/views/worker-view.ts";
 import { DESCRIPTORS } from "../../gen/descriptors.ts";
 import { ScheduleStatus, TickEntry } from "../../schedules/domain/schedule-view.ts";
+import { WaitingApproval } from "../../workflows/domain/approval-view.ts";
+import { RunChanges, RunFilterSchema } from "../../workflows/domain/run-filter.ts";
+import { RunHistory } from "../../workflows/domain/run-history.ts";
 import { Run, Workflow } from "../../workflows/domain/run-schemas.ts";
 import { Delivery } from "../rest/channels.ts";
 import { CalendarEntry } from "../rest/schedule-json.ts";
@@ -58,6 +62,11 @@ const SCHEMAS_BY_MESSAGE: Readonly<Record<string, object>> = {
   Refusal,
   Role,
   Run,
+  RunChanges,
+  RunFilter: RunFilterSchema,
+  RunHistory,
+  SearchResponse: SearchPage,
+  WaitingApproval,
   Schedule: ScheduleStatus,
   Secret,
   Server,
@@ -102,6 +111,14 @@ const FIELD_EXCEPTIONS: Exceptions = {
 
 const ONLY_REST: Exceptions = {
   "browser sessions": ["sessionOpen"],
+  "the dashboard's editors and triage": [
+    "calendarGet",
+    "workflowCheck",
+    "errorMark",
+    "errorUnmark",
+    "runCount",
+    "stepExecutionList",
+  ],
   "the dashboard's charts, live counts and copy of a job": [
     "jobHistory",
     "watchSummary",

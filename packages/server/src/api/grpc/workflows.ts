@@ -7,6 +7,7 @@ import {
   WatchRunRequest,
   WorkflowServiceDefinition,
 } from "@baton/sdk/contract";
+
 import type { Operations } from "../../app/operations.ts";
 import { AppError } from "../../base/errors.ts";
 import { exactJson } from "../../base/json/exact-json.ts";
@@ -14,6 +15,7 @@ import { checkJsonText } from "../../base/json/json-text.ts";
 import { MESSAGE_BYTES_MAX } from "../../base/limits.ts";
 import { memberOf } from "../../base/pages.ts";
 import { WHEN_FULL } from "../../engine/domain/when-full.ts";
+import { RUN_CHANGE_KINDS, RunFilterSchema } from "../../workflows/domain/run-filter.ts";
 import type { RunRequest } from "../../workflows/domain/run-request.ts";
 import { RUN_STATES } from "../../workflows/domain/run-schemas.ts";
 import { readEach } from "../read-each.ts";
@@ -21,7 +23,7 @@ import { runTargetOf } from "../run-target.ts";
 import { decodeMessage } from "./decode.ts";
 import { requestIdOf } from "./entrance-request.ts";
 import { type Method, type MethodContext, serverStream } from "./methods.ts";
-import { presentText } from "./present.ts";
+import { fromMessage, presentText } from "./present.ts";
 import { serve } from "./serve.ts";
 import {
   runEntryMessage,
@@ -92,14 +94,33 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
       pause: ({ runId, reason }, operations) => operations.runPause(runId, presentText(reason)),
       resume: ({ runId }, operations) => operations.runResume(runId),
       cancel: ({ runId, reason }, operations) => operations.runCancel(runId, presentText(reason)),
-      signal: ({ runId, name, payload, signalId }, operations) => {
+      signal: ({ runId, name, payload, signalId, execution }, operations) => {
         const { text } = checkedJson("payload", payload || "null", payloadBytesMax);
-        return operations.runSignal(runId, { name, payload: text, id: presentText(signalId) });
+        return operations.runSignal(runId, {
+          name,
+          payload: text,
+          id: presentText(signalId),
+          execution,
+        });
       },
       retry: ({ runId }, operations) => operations.runRetry(runId),
       rerun: ({ runId, step, input }, operations) =>
         operations.runRerun(runId, step, newInput(input)),
       skip: ({ runId, step }, operations) => operations.runSkip(runId, step),
+      listApprovals: (request, operations) => operations.approvalList(request),
+      getHistory: ({ runId }, operations) => operations.runHistoryGet(runId),
+      changeMany: ({ kind, filter, reason, ...options }, operations) => {
+        if (filter === undefined) {
+          const message = "filter is required. An empty filter matches every run.";
+          throw new AppError("invalid_argument", message, { field: "filter" });
+        }
+        return operations.runChangeMany({
+          ...options,
+          kind: memberOf(RUN_CHANGE_KINDS, kind),
+          filter: fromMessage(RunFilterSchema, filter, "filter."),
+          reason: presentText(reason),
+        });
+      },
       getApprovalLink: ({ runId, step }, operations) => operations.runApprovalLink(runId, step),
     },
     custom,

@@ -4,6 +4,7 @@ import { Type } from "@fastify/type-provider-typebox";
 
 import type { Entrance } from "../../app/entrance.ts";
 import { AppError, ERRORS } from "../../base/errors.ts";
+import { isJsonObject, readJson } from "../../base/json/exact-json.ts";
 import { LOCAL_ADMINISTRATOR, type Caller } from "../../base/scope.ts";
 import type { ApprovalView } from "../../workflows/domain/run-view.ts";
 import type { HttpApp } from "./app.ts";
@@ -57,16 +58,29 @@ export function approvalPage(app: HttpApp, entrance: Entrance): void {
 const SIGN_IN =
   '<p>Only its approvers can decide about this step. <a href="../ui/" target="_blank">Sign in</a> first, then decide on this page.</p>';
 
-function askPage({ workflow, step, approvers, isWaiting }: ApprovalView): string {
-  const what = `<p>Workflow <b>${escapeHtml(workflow)}</b>, step <b>${escapeHtml(step)}</b></p>`;
+function askPage({ workflow, step, title, details, approvers, isWaiting }: ApprovalView): string {
+  const place = workflow === "" ? "Step" : `Workflow <b>${escapeHtml(workflow)}</b>, step`;
+  const what = `<p>${place} <b>${escapeHtml(step)}</b></p>`;
   if (!isWaiting)
     return pageOf("Nothing to decide", `${what}<p>This step is not awaiting approval.</p>`);
   return pageOf(
-    "Approve this step?",
-    `${what}${approvers ? SIGN_IN : ""}<form method="post"><label>Comment<textarea name="comment" maxlength="1000"></textarea></label>` +
+    title === undefined ? "Approve this step?" : escapeHtml(title),
+    `${details === undefined ? "" : detailsHtml(details)}${what}${approvers ? SIGN_IN : ""}<form method="post"><label>Comment<textarea name="comment" maxlength="1000"></textarea></label>` +
       '<button name="decision" value="approve">Approve</button> ' +
       '<button name="decision" value="reject" class="reject">Reject</button></form>',
   );
+}
+
+/** An object as a list of its members, anything else as text. @param details JSON text */
+function detailsHtml(details: string): string {
+  const value = readJson(details);
+  const shown = (one: unknown): string =>
+    escapeHtml(typeof one === "string" ? one : JSON.stringify(one, undefined, 2));
+  if (!isJsonObject(value)) return `<p class="value">${shown(value)}</p>`;
+  const members = Object.entries(value).map(
+    ([name, one]) => `<dt>${shown(name)}<dd class="value">${shown(one)}`,
+  );
+  return `<dl>${members.join("")}</dl>`;
 }
 
 function problemPage({ code, message }: AppError): string {
@@ -75,10 +89,11 @@ function problemPage({ code, message }: AppError): string {
 }
 
 const STYLE =
-  "body{font:16px/1.5 system-ui;max-width:30rem;margin:15vh auto;padding:0 1rem;color-scheme:light dark}" +
+  "html{color-scheme:light dark}body{font:16px/1.5 system-ui;max-width:30rem;margin:8vh auto;padding:0 1rem}" +
   "label,textarea{display:block;width:100%;box-sizing:border-box;margin-bottom:1rem}textarea{min-height:5rem}" +
   "button{font:inherit;padding:.5rem 1.25rem;border:0;border-radius:.5rem;background:#1a7f37;color:#fff}" +
-  ".reject{background:#b42318}";
+  ".reject{background:#b42318}h1,dl,.value{overflow-wrap:anywhere}.value{white-space:pre-wrap}" +
+  "dl{display:grid;grid-template-columns:fit-content(40%) 1fr;gap:.25rem 1rem}dt{opacity:.75}dd{margin:0}";
 
 function pageOf(title: string, content: string): string {
   return (
@@ -101,6 +116,12 @@ async function sendPage(reply: FastifyReply, make: () => Promise<string>): Promi
     .send(page);
 }
 
+/** Also shows the characters that would hide or reorder an amount. */
 function escapeHtml(text: string): string {
-  return text.replaceAll(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`);
+  return text
+    .replaceAll(
+      /(?![\n\t])[\p{Cc}\p{Bidi_Control}]/gu,
+      (hidden) => `\\u${hidden.charCodeAt(0).toString(16).padStart(4, "0")}`,
+    )
+    .replaceAll(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`);
 }

@@ -4,6 +4,7 @@ import type { IncomingMessage } from "node:http";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { TypeBoxTypeProvider } from "@fastify/type-provider-typebox";
 import fastify, { type FastifyBaseLogger, type FastifyInstance, LogController } from "fastify";
+
 import type { Entrance } from "../../app/entrance.ts";
 import {
   EVENT_STREAM_HEARTBEAT_MS,
@@ -16,11 +17,13 @@ import {
 import type { CallTally } from "../call-tally.ts";
 import type { CompatibilityApis, CompatibilitySettings } from "../compatibility.ts";
 import { accessRoutes } from "../rest/access.ts";
+import { approvalRoutes } from "../rest/approvals.ts";
 import { auditRoutes } from "../rest/audit.ts";
 import { channelRoutes } from "../rest/channels.ts";
 import { explainRoutes } from "../rest/explain.ts";
 import { holdRoutes } from "../rest/holds.ts";
 import { bulkChangeRoutes } from "../rest/jobs/bulk-changes.ts";
+import { errorRoutes } from "../rest/jobs/errors.ts";
 import { jobChangeRoutes } from "../rest/jobs/job-change.ts";
 import { jobCountRoutes } from "../rest/jobs/job-counts.ts";
 import { jobEventRoutes } from "../rest/jobs/job-events.ts";
@@ -29,8 +32,10 @@ import { jobRoutes } from "../rest/jobs/jobs.ts";
 import { limitRoutes } from "../rest/limits.ts";
 import { namespaceRoutes } from "../rest/namespaces.ts";
 import { queueRoutes } from "../rest/queues.ts";
+import { runListRoutes } from "../rest/run-lists.ts";
 import { runRoutes } from "../rest/runs.ts";
 import { calendarRoutes, scheduleRoutes } from "../rest/schedules.ts";
+import { searchRoutes } from "../rest/search.ts";
 import { secretRoutes } from "../rest/secrets.ts";
 import { sessionRoutes, type SessionOptions } from "../rest/sessions.ts";
 import { settingsRoutes, type SettingsOptions } from "../rest/settings.ts";
@@ -234,6 +239,10 @@ function nativeApi(app: HttpApp, options: RouteOptions): void {
   explainRoutes(app);
   holdRoutes(app);
   secretRoutes(app);
+  searchRoutes(app);
+  errorRoutes(app);
+  runListRoutes(app);
+  approvalRoutes(app);
 }
 
 /** The caller's own request id if it is plain, so that logs of both sides can be joined. */

@@ -143,11 +143,22 @@ function fullOperations(): Operations {
     jobCount: async () => ({ counts: NO_JOBS, isPartial: false }),
     jobHistory: async () => ({
       stepMs: 60_000,
-      items: [{ at: AT, submitted: 4, succeeded: 2, dead: 1, cancelled: 1 }],
+      items: [{ at: AT, submitted: 4, succeeded: 2, dead: 1, cancelled: 1, backlog: 3, waitMs: 9 }],
     }),
     errorList: async () => ({
       groups: [
-        { task: "t", code: "c", count: 1, firstAt: AT, lastAt: AT, message: "m", jobId: JOB_ID },
+        {
+          task: "t",
+          code: "c",
+          count: 1,
+          firstAt: AT,
+          lastAt: AT,
+          message: "m",
+          jobId: JOB_ID,
+          fingerprint: "f",
+          stepCount: 0,
+          trend: [1],
+        },
       ],
       isPartial: true,
     }),
@@ -246,7 +257,9 @@ function fullOperations(): Operations {
     workflowGet: async () => aWorkflowDetails(),
     runList: async () => ({ items: [aRunView()] }),
     runGet: async () => aRunView(),
-    limitList: async () => [{ name: "l", count: 1, updatedAt: AT, keys: [{ key: "k", inUse: 1 }] }],
+    limitList: async () => [
+      { name: "l", count: 1, updatedAt: AT, keys: [{ key: "k", inUse: 1, waitingCount: 0 }] },
+    ],
     secretList: async () => [{ name: "s", tasks: [], updatedAt: AT, updatedBy: "b" }],
     runLogList: async () => ({
       items: [

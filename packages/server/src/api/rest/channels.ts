@@ -1,10 +1,13 @@
 /** Channels, the rules that use them, and what became of their messages. */
 import { type Static, Type } from "@fastify/type-provider-typebox";
+
+import { contentTag } from "../../base/precondition.ts";
 import { instant, optional, refTo, resource } from "../../base/schema.ts";
 import { CHANNEL_KINDS } from "../../notifications/domain/channel.ts";
 import { NOTIFICATION_EVENTS } from "../../notifications/domain/notification-rule.ts";
 import type { HttpApp } from "../http/app.ts";
 import { pageOf, viewOf } from "../http/view-json.ts";
+import { preconditionOf, setTag } from "./precondition.ts";
 import { refusals } from "./refusals.ts";
 import { closed, paging, routesOf } from "./route.ts";
 
@@ -77,18 +80,24 @@ export function channelRoutes(app: HttpApp): void {
     operationId: "listChannels",
     summary: "All channels and the rules that use them",
     response: { 200: refTo(Channels) },
-    handler: async (request) => shown(await request.operations.channelList()),
+    handler: async ({ operations }, reply) => {
+      const all = await operations.channelList();
+      setTag(reply, contentTag(all));
+      return shown(all);
+    },
   });
 
   route("PUT /channels", {
     operationId: "putChannels",
     summary: "Replaces all channels and rules",
     description:
-      "Deletes channels and rules that are not in the request. An omitted secret is kept if the channel's destination is unchanged.",
+      "Deletes channels and rules that are not in the request. An omitted secret is kept if the channel's destination is unchanged. " +
+      "With If-Match it only replaces the state with the ETag that GET returned.",
     calls: ["channelApply"],
     body: Channels,
-    response: { 200: refTo(Channels), ...refusals(400, 413, 415) },
-    handler: async (request) => shown(await request.operations.channelApply(request.body)),
+    response: { 200: refTo(Channels), ...refusals(400, 412, 413, 415) },
+    handler: async (request) =>
+      shown(await request.operations.channelApply(request.body, preconditionOf(request))),
   });
 
   route("POST /channels/:name/test", {

@@ -4,6 +4,7 @@ import { Type } from "@fastify/type-provider-typebox";
 import { Limit, limitOptions } from "../../engine/domain/views/limit-view.ts";
 import type { HttpApp } from "../http/app.ts";
 import { listOf, viewOf, withoutNulls } from "../http/view-json.ts";
+import { conditionally, preconditionOf } from "./precondition.ts";
 import { refusals } from "./refusals.ts";
 import { closed, routesOf } from "./route.ts";
 
@@ -19,13 +20,15 @@ export function limitRoutes(app: HttpApp): void {
   route("PUT /limits/:name", {
     operationId: "putLimit",
     summary: "Creates or replaces a limit",
-    description:
-      "Applies to new jobs immediately and to waiting jobs within seconds. Running jobs continue.",
+    description: `Applies to new jobs immediately and to waiting jobs within seconds. Running jobs continue. ${conditionally("its updatedAt")}`,
     calls: ["limitPut"],
     body: closed(limitOptions),
-    response: { 200: viewOf(Limit), ...refusals(400, 429) },
-    handler: ({ params, body, operations }) =>
-      operations.limitPut({ name: params.name, ...withoutNulls(body) }),
+    response: { 200: viewOf(Limit), ...refusals(400, 412, 429) },
+    handler: (request) =>
+      request.operations.limitPut(
+        { name: request.params.name, ...withoutNulls(request.body) },
+        preconditionOf(request),
+      ),
   });
 
   route("DELETE /limits/:name", {

@@ -6,6 +6,7 @@ const MEANINGS = {
   401: "The API key or token is missing or not valid.",
   404: "Resource not found.",
   409: "The current state does not allow this.",
+  412: "The condition of If-Match or If-None-Match does not hold.",
   413: "The body is too large.",
   415: "The body is not application/json in UTF-8, or it is compressed.",
   429: "A limit was reached. Try again later.",

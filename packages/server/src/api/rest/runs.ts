@@ -10,8 +10,9 @@ import {
 } from "../../base/limits.ts";
 import { optional } from "../../base/schema.ts";
 import { WHEN_FULL } from "../../engine/domain/when-full.ts";
+import { RunHistory, StepExecutionPage } from "../../workflows/domain/run-history.ts";
 import type { RunRequest } from "../../workflows/domain/run-request.ts";
-import { Run, RunLogPage, RunPage, RunState } from "../../workflows/domain/run-schemas.ts";
+import { Run, RunLogPage } from "../../workflows/domain/run-schemas.ts";
 import type { RunView } from "../../workflows/domain/run-view.ts";
 import type { HttpApp } from "../http/app.ts";
 import { acceptJson, memberOf } from "../http/json-body.ts";
@@ -165,28 +166,6 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     );
   });
 
-  route("GET /runs", {
-    operationId: "listRuns",
-    summary: "Runs, newest first",
-    query: {
-      workflow: Type.Optional(Type.String()),
-      state: Type.Optional(RunState),
-      correlationId: Type.Optional(Type.String()),
-      tag: Type.Optional(Type.String()),
-      parentId: Type.Optional(Type.String({ format: "uuid" })),
-      ...paging(),
-    },
-    response: { 200: viewOf(RunPage), ...refusals(400) },
-    handler: async (request) => {
-      const { limit, cursor, state, ...filter } = request.query;
-      return request.operations.runList({
-        filter: { ...filter, states: state && [state] },
-        limit,
-        cursor,
-      });
-    },
-  });
-
   route("GET /runs/:id", {
     operationId: "getRun",
     summary: "One run with its steps",
@@ -217,6 +196,22 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
       });
       return await reply;
     },
+  });
+
+  route("GET /runs/:id/history", {
+    operationId: "getRunHistory",
+    summary: "Who paused, repaired and approved a run, and which steps failed",
+    response: { 200: viewOf(RunHistory), ...refusals(404) },
+    handler: ({ params, operations }) => operations.runHistoryGet(params.id),
+  });
+
+  route("GET /runs/:id/steps/:step/executions", {
+    operationId: "listStepExecutions",
+    summary: "Every iteration, branch and repetition of a step",
+    query: paging(),
+    response: { 200: viewOf(StepExecutionPage), ...refusals(400, 404) },
+    handler: ({ params, query, operations }) =>
+      operations.stepExecutionList(params.id, params.step, query),
   });
 
   route("GET /runs/:id/logs", {
@@ -304,6 +299,12 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
           description: "Deduplication id: a second signal with the same id is ignored.",
         }),
       ),
+      execution: optional(
+        Type.Integer({
+          description:
+            "Of the approval that you saw. Refused if the step has made another request since.",
+        }),
+      ),
     }),
     response: done,
     handler: async (request) => {
@@ -312,6 +313,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
         name: request.params.name,
         payload: JSON.stringify(payload),
         id: request.body.id ?? undefined,
+        execution: request.body.execution ?? undefined,
       });
     },
   });

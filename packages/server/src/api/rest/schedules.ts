@@ -1,7 +1,9 @@
 /** Schedules, their ticks, and calendars. */
 import { Type } from "@fastify/type-provider-typebox";
+
 import { exactJson } from "../../base/json/exact-json.ts";
 import { PREVIEW_TICKS_DEFAULT } from "../../base/limits.ts";
+import { contentTag } from "../../base/precondition.ts";
 import { optional, refTo } from "../../base/schema.ts";
 import { TickEntry } from "../../schedules/domain/schedule-view.ts";
 import type { HttpApp } from "../http/app.ts";
@@ -12,6 +14,7 @@ import { parseInstant, parseOptionalInstant } from "./instant.ts";
 import { jobSpecOf } from "./jobs/job-body.ts";
 import { reason } from "./jobs/job-change.ts";
 import { Instant } from "./jobs/job-json.ts";
+import { conditionally, preconditionOf, setTag } from "./precondition.ts";
 import { refusals } from "./refusals.ts";
 import { closed, paging, routesOf } from "./route.ts";
 import {
@@ -59,32 +62,37 @@ export function scheduleRoutes(app: HttpApp): void {
     operationId: "getSchedule",
     summary: "One schedule",
     response: { 200: viewOf(Schedule), ...refusals(404) },
-    handler: async (request) =>
-      shownSchedule(await request.operations.scheduleGet(request.params.name)),
+    handler: async ({ params, operations }, reply) => {
+      const schedule = await operations.scheduleGet(params.name);
+      setTag(reply, schedule.updatedAt.toISOString());
+      return shownSchedule(schedule);
+    },
   });
 
   route("PUT /schedules/:name", {
     operationId: "putSchedule",
     summary: "Creates or replaces a schedule",
-    description:
-      "Takes effect immediately. A paused schedule stays paused. 201 if the schedule is new.",
+    description: `Takes effect immediately. A paused schedule stays paused. 201 if the schedule is new. ${conditionally("its updatedAt")}`,
     calls: ["schedulePut"],
     body: ScheduleBody,
     response: {
       200: viewOf(Schedule),
       201: viewOf(Schedule),
-      ...refusals(400, 413, 415, 429),
+      ...refusals(400, 412, 413, 415, 429),
     },
     handler: async (request, reply) => {
       const { description, rule, policy, job } = request.body;
       const input = memberOf(memberOf(exactJson(request.body, request.bodyText), "job"), "input");
-      const schedule = await request.operations.schedulePut({
-        name: request.params.name,
-        description: description ?? undefined,
-        rule,
-        policy,
-        job: jobTargetOf(jobSpecOf(job, input)),
-      });
+      const schedule = await request.operations.schedulePut(
+        {
+          name: request.params.name,
+          description: description ?? undefined,
+          rule,
+          policy,
+          job: jobTargetOf(jobSpecOf(job, input)),
+        },
+        preconditionOf(request),
+      );
       return reply.code(schedule.isNew ? 201 : 200).send(shownSchedule(schedule));
     },
   });
@@ -274,15 +282,29 @@ export function calendarRoutes(app: HttpApp): void {
     handler: async (request) => ({ items: await request.operations.calendarList() }),
   });
 
+  route("GET /calendars/:name", {
+    operationId: "getCalendar",
+    summary: "One calendar",
+    response: { 200: viewOf(CalendarEntry), ...refusals(404) },
+    handler: async ({ params, operations }, reply) => {
+      const calendar = await operations.calendarGet(params.name);
+      setTag(reply, contentTag(calendar));
+      return calendar;
+    },
+  });
+
   route("PUT /calendars/:name", {
     operationId: "putCalendar",
     summary: "Creates or replaces a calendar",
-    description: "Applies immediately to the schedules that use it.",
+    description: `Applies immediately to the schedules that use it. ${conditionally("a header of GET")}`,
     calls: ["calendarPut"],
     body: CalendarBody,
-    response: { 200: viewOf(CalendarEntry), ...refusals(400) },
-    handler: ({ params, body, operations }) =>
-      operations.calendarPut({ ...body, name: params.name }),
+    response: { 200: viewOf(CalendarEntry), ...refusals(400, 412) },
+    handler: (request) =>
+      request.operations.calendarPut(
+        { ...request.body, name: request.params.name },
+        preconditionOf(request),
+      ),
   });
 
   route("DELETE /calendars/:name", {

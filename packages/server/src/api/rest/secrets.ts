@@ -4,6 +4,7 @@ import { Type } from "@fastify/type-provider-typebox";
 import { Secret, SECRET_TASKS } from "../../engine/domain/views/secret-view.ts";
 import type { HttpApp } from "../http/app.ts";
 import { listOf, viewOf } from "../http/view-json.ts";
+import { conditionally, preconditionOf } from "./precondition.ts";
 import { refusals } from "./refusals.ts";
 import { closed, routesOf } from "./route.ts";
 
@@ -19,7 +20,9 @@ export function secretRoutes(app: HttpApp): void {
   route("PUT /secrets/:name", {
     operationId: "putSecret",
     summary: "Creates or replaces a secret",
-    description: "Jobs whose input names `${secret.name}` get the value when they start.",
+    description:
+      "Jobs whose input names `${secret.name}` get the value when they start. " +
+      conditionally("its updatedAt"),
     calls: ["secretPut"],
     body: closed({
       value: Type.String(),
@@ -29,8 +32,12 @@ export function secretRoutes(app: HttpApp): void {
         }),
       ),
     }),
-    response: { 200: viewOf(Secret), ...refusals(400, 409, 429) },
-    handler: ({ params, body, operations }) => operations.secretPut({ ...body, name: params.name }),
+    response: { 200: viewOf(Secret), ...refusals(400, 409, 412, 429) },
+    handler: (request) =>
+      request.operations.secretPut(
+        { ...request.body, name: request.params.name },
+        preconditionOf(request),
+      ),
   });
 
   route("DELETE /secrets/:name", {

@@ -1,6 +1,8 @@
 import type { TSchema } from "@fastify/type-provider-typebox";
+
 import { AuditEntry, Identity, Key, Role } from "../../access/domain/access-view.ts";
 import { ExplanationSchema } from "../../app/domain/explanation.ts";
+import { SearchPage } from "../../app/domain/search-view.ts";
 import { BulkChange, BulkChangeWithJobs } from "../../engine/domain/bulk-change.ts";
 import { HoldSchema } from "../../engine/domain/holds.ts";
 import { PauseSchema } from "../../engine/domain/pause.ts";
@@ -28,6 +30,9 @@ import { Refusal, Server } from "../../engine/domain/views/server-view.ts";
 import { Task } from "../../engine/domain/views/task-view.ts";
 import { Worker } from "../../engine/domain/views/worker-view.ts";
 import { TickEntry } from "../../schedules/domain/schedule-view.ts";
+import { ApprovalList } from "../../workflows/domain/approval-view.ts";
+import { RunChanges, RunCounts } from "../../workflows/domain/run-filter.ts";
+import { RunHistory, StepExecutionPage } from "../../workflows/domain/run-history.ts";
 import {
   Run,
   RunEntry,
@@ -36,6 +41,7 @@ import {
   RunPage,
   RunStep,
   Workflow,
+  WorkflowCheck,
   WorkflowPage,
   WorkflowWithSteps,
 } from "../../workflows/domain/run-schemas.ts";
@@ -96,8 +102,15 @@ export const SHARED_SCHEMAS: readonly TSchema[] = [
   HoldSchema,
   ExplanationSchema,
   PauseSchema,
+  SearchPage,
   Secret,
+  ApprovalList,
+  RunChanges,
+  RunCounts,
+  RunHistory,
+  StepExecutionPage,
   Workflow,
+  WorkflowCheck,
   WorkflowWithSteps,
   WorkflowPage,
   RunEntry,

@@ -4,12 +4,22 @@ import { Type } from "@fastify/type-provider-typebox";
 import { cutText } from "../../base/cut-text.ts";
 import { AppError } from "../../base/errors.ts";
 import { exactJson } from "../../base/json/exact-json.ts";
-import { Workflow, WorkflowPage, WorkflowWithSteps } from "../../workflows/domain/run-schemas.ts";
+import { NO_PLACE, readDefinitions } from "../../config/definition-file.ts";
+import {
+  Workflow,
+  WorkflowCheck,
+  WorkflowPage,
+  WorkflowWithSteps,
+} from "../../workflows/domain/run-schemas.ts";
 import type { HttpApp } from "../http/app.ts";
 import { viewOf } from "../http/view-json.ts";
+import { conditionally, preconditionOf, setTag } from "./precondition.ts";
 import { refusals } from "./refusals.ts";
-import { paging, routesOf } from "./route.ts";
+import { closed, paging, routesOf } from "./route.ts";
 import { WorkflowBody } from "./workflow-json.ts";
+
+/** YAML is parsed in the server's own thread. Larger definitions are checked by `baton workflows validate`. */
+const CHECKED_CHARACTERS_MAX = 100_000;
 
 export function workflowRoutes(app: HttpApp): void {
   const route = routesOf(app, "workflows");
@@ -26,17 +36,24 @@ export function workflowRoutes(app: HttpApp): void {
     summary: "One workflow with its steps",
     query: { version: Type.Optional(Type.Integer({ description: "Default: the latest." })) },
     response: { 200: viewOf(WorkflowWithSteps), ...refusals(404) },
-    handler: ({ params, query, operations }) => operations.workflowGet(params.name, query.version),
+    handler: async ({ params, query, operations }, reply) => {
+      const workflow = await operations.workflowGet(params.name, query.version);
+      setTag(reply, String(workflow.version));
+      return workflow;
+    },
   });
 
   route("PUT /workflows/:name", {
     operationId: "putWorkflow",
     summary: "Stores a definition as the next version of a workflow",
-    description:
-      "Active runs keep their version. 201 if the version is new, 200 if nothing changed.",
+    description: `Active runs keep their version. 201 if the version is new, 200 if nothing changed. ${conditionally("its latest version")}`,
     calls: ["workflowPut"],
     body: WorkflowBody,
-    response: { 200: viewOf(Workflow), 201: viewOf(Workflow), ...refusals(400, 413, 415, 429) },
+    response: {
+      200: viewOf(Workflow),
+      201: viewOf(Workflow),
+      ...refusals(400, 412, 413, 415, 429),
+    },
     handler: async (request, reply) => {
       const { name } = request.params;
       const inBody = request.body.name ?? name;
@@ -46,8 +63,36 @@ export function workflowRoutes(app: HttpApp): void {
       }
       const body = exactJson(request.body, request.bodyText);
       const definition = { ...asObject(body), name };
-      const workflow = await request.operations.workflowPut(definition);
+      const workflow = await request.operations.workflowPut(definition, preconditionOf(request));
       return reply.code(workflow.isNew ? 201 : 200).send(workflow);
+    },
+  });
+
+  route("POST /workflow-checks", {
+    operationId: "checkWorkflow",
+    summary: "Checks the text of a definition, without storing it",
+    calls: ["workflowCheck"],
+    body: closed({
+      text: Type.String({ maxLength: CHECKED_CHARACTERS_MAX, description: "YAML or JSON." }),
+    }),
+    response: { 200: viewOf(WorkflowCheck), ...refusals(400, 413, 415) },
+    handler: async ({ body, operations }) => {
+      const { definitions, problems, warnings } = readDefinitions("text", Buffer.from(body.text));
+      const [first, second] = definitions;
+      const checked = await operations.workflowCheck(first?.value ?? {});
+      if (problems.length > 0) return { problems, warnings, steps: [] };
+      const all = checked.problems.map(({ field, message }) => ({
+        ...(first?.placeOf(field) ?? NO_PLACE),
+        message,
+      }));
+      if (second) all.push({ ...second.placeOf(""), message: "starts a second document; use one" });
+      const definition = all.length === 0 ? JSON.stringify(first?.value) : undefined;
+      return {
+        problems: all.toSorted((a, b) => a.line - b.line),
+        warnings,
+        steps: checked.steps,
+        definition,
+      };
     },
   });
 

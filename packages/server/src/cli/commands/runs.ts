@@ -12,6 +12,7 @@ import { note, writeJson, writeLine, writeViewLine } from "../output/output.ts";
 import { runLogLineText, runsText, runText } from "../output/run-text.ts";
 import { commandName, printable } from "../output/terminal.ts";
 import { watchRun } from "../output/watch-run.ts";
+import { approvalsCommand, changeCommand, historyCommand } from "./run-triage.ts";
 
 const LIST_MAX = 10_000;
 const SHOWN_DEFAULT = 20;
@@ -28,6 +29,7 @@ export function createCommand(): Command {
     .addCommand(statusCommand())
     .addCommand(watchCommand())
     .addCommand(logsCommand())
+    .addCommand(historyCommand())
     .addCommand(
       withReason(
         "pause",
@@ -52,10 +54,12 @@ export function createCommand(): Command {
     .addCommand(retryCommand())
     .addCommand(restartCommand())
     .addCommand(signalCommand())
+    .addCommand(approvalsCommand())
     .addCommand(approveCommand())
     .addCommand(approvalLinkCommand())
     .addCommand(rerunCommand())
-    .addCommand(skipCommand());
+    .addCommand(skipCommand())
+    .addCommand(changeCommand());
 }
 
 const WHEN_FULL = ["wait", "refuse", "drop", "replace"] as const;

@@ -54,7 +54,10 @@ export function withFilterOptions(command: Command, states: readonly JobState[])
       "only jobs submitted before this time, or longer ago than this age",
       parseInstantOrAge,
     )
-    .option("--error <code>", "only jobs whose latest error has this code")
+    .option(
+      "--error <code>",
+      "only jobs whose latest error has this code, or those of this fingerprint",
+    )
     .option(
       "--finished-after <time>",
       "only jobs that ended after this time, or within this age",

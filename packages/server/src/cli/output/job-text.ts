@@ -100,6 +100,7 @@ const ERROR_GROUP_COLUMNS: readonly Column<ErrorGroup>[] = [
   { head: "JOBS", cell: ({ count }) => count.toLocaleString("en-US"), align: "right" },
   { head: "TASK", cell: ({ task }) => task },
   { head: "ERROR", cell: ({ code }) => code, style: () => "red" },
+  { head: "FINGERPRINT", cell: ({ fingerprint }) => fingerprint },
   { head: "FIRST", cell: ({ firstAt }) => agoText(firstAt) },
   { head: "LATEST", cell: ({ lastAt }) => agoText(lastAt) },
   {

@@ -24,7 +24,19 @@ export class TaskTally {
 interface Flow extends Record<FinalState, number> {
   readonly laneId: number;
   submitted: number;
+  attemptCount: number;
+  durationMsSum: number;
+  durationMsMax: number;
 }
+
+const SUMS = [
+  "submitted",
+  "succeeded",
+  "dead",
+  "cancelled",
+  "attemptCount",
+  "durationMsSum",
+] as const;
 
 export class JobTally {
   readonly #lanes: Lanes;
@@ -63,6 +75,10 @@ export class JobTally {
       const { tally, flow } = countsOf(ending.laneId);
       this.#countEnding(tally, ending);
       if (ending.state !== undefined) flow[ending.state] += 1;
+      if (ending.durationMs === undefined) continue;
+      flow.attemptCount += 1;
+      flow.durationMsSum += ending.durationMs;
+      flow.durationMsMax = Math.max(flow.durationMsMax, ending.durationMs);
     }
   }
 
@@ -75,19 +91,26 @@ export class JobTally {
 
   /** Takes back what could not be written. */
   returnFlows(flows: readonly Readonly<Flow>[]): void {
-    for (const { laneId, submitted, succeeded, dead, cancelled } of flows) {
-      const flow = this.#flow(laneId);
-      flow.submitted += submitted;
-      flow.succeeded += succeeded;
-      flow.dead += dead;
-      flow.cancelled += cancelled;
+    for (const returned of flows) {
+      const flow = this.#flow(returned.laneId);
+      for (const name of SUMS) flow[name] += returned[name];
+      flow.durationMsMax = Math.max(flow.durationMsMax, returned.durationMsMax);
     }
   }
 
   #flow(laneId: number): Flow {
     const known = this.#flows.get(laneId);
     if (known !== undefined) return known;
-    const flow = { laneId, submitted: 0, succeeded: 0, dead: 0, cancelled: 0 };
+    const flow = {
+      laneId,
+      submitted: 0,
+      succeeded: 0,
+      dead: 0,
+      cancelled: 0,
+      attemptCount: 0,
+      durationMsSum: 0,
+      durationMsMax: 0,
+    };
     this.#flows.set(laneId, flow);
     return flow;
   }

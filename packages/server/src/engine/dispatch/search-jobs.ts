@@ -30,6 +30,10 @@ export interface Search<Item> {
   readonly idBelow: (before: string | undefined, count: number) => Promise<string | undefined>;
   /** After this time it answers with what it has found. @default SEARCH_MS_MAX */
   readonly searchMs?: number | undefined;
+  /** The same once it has found anything. @default searchMs */
+  readonly foundMs?: number | undefined;
+  /** Stretches grow only as far as they then take about this long. @default any time */
+  readonly stretchMs?: number | undefined;
   /** Monotonic milliseconds; injected so that tests are exact. */
   readonly nowMs?: () => number;
 }
@@ -46,9 +50,10 @@ const CLOCK_DIFFERENCE_MS_MAX = 24 * 60 * 60 * 1_000;
 /** @throws AppError query_timed_out when not even the first stretch could be read in time */
 export async function searchJobs<Item>(search: Search<Item>): Promise<Found<Item>> {
   const { limit, find, idBelow, searchMs = SEARCH_MS_MAX } = search;
-  const { nowMs = () => performance.now() } = search;
+  const { nowMs = () => performance.now(), foundMs = searchMs, stretchMs = Infinity } = search;
   const sinceMs = (search.createdAfter?.getTime() ?? 0) - CLOCK_DIFFERENCE_MS_MAX;
-  const endMs = nowMs() + searchMs;
+  const startMs = nowMs();
+  let tookMs = 0;
   const items: Item[] = [];
   let { before } = search;
   let count = SEARCH_JOBS_FIRST;
@@ -66,7 +71,10 @@ export async function searchJobs<Item>(search: Search<Item>): Promise<Found<Item
         throw error;
       return { items, stoppedAt: before };
     }
-    if (nowMs() >= endMs) return { items, stoppedAt: before };
-    count = Math.min(count * SEARCH_GROWTH, SEARCH_JOBS_MAX);
+    const lastMs = nowMs() - startMs - tookMs;
+    tookMs += lastMs;
+    if (tookMs >= (items.length > 0 ? foundMs : searchMs)) return { items, stoppedAt: before };
+    const growth = Math.min(SEARCH_GROWTH, Math.max(1 / SEARCH_GROWTH, stretchMs / lastMs));
+    count = Math.min(Math.ceil(count * growth), SEARCH_JOBS_MAX);
   }
 }

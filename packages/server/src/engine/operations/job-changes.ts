@@ -129,7 +129,9 @@ export const JOB_CHANGES = {
           const message = `Job ${jobId} is a step. Redriving it continues its run, which needs access to all tasks.`;
           throw new AppError("permission_denied", message);
         }
-        return announce(await withConflictRetry(db, () => repeat(db, namespaceId, owner)));
+        return announce(
+          await withConflictRetry(db, () => repeat(db, namespaceId, owner, context.caller)),
+        );
       }
       const laneIds = await withConflictRetry(db, () =>
         redriveJob(db, limitRedrivenBy(lanes), namespaceId, jobId, context.caller.tasks),

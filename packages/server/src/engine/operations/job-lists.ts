@@ -4,16 +4,23 @@ import { jobIdTimeMs } from "../../base/job-id.ts";
 import { COUNT_MAX, LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../base/limits.ts";
 import { IN_NAMESPACE, operation, stream } from "../../base/operation.ts";
 import type { Page } from "../../base/page.ts";
-import { checkLimit, page, positionOf, refuse, type PageOptions } from "../../base/pages.ts";
+import {
+  checkLimit,
+  page,
+  positionOf,
+  refuse,
+  withoutInstants,
+  type PageOptions,
+} from "../../base/pages.ts";
 import { read } from "../../db/read.ts";
 import { searchJobs } from "../dispatch/search-jobs.ts";
 import type { SharedRead } from "../dispatch/shared-reads.ts";
 import { checkFilter } from "../domain/check-spec.ts";
 import { isFinal } from "../domain/job.ts";
 import type { JobFilter } from "../domain/views/job-filter.ts";
-import type { ErrorGroups, JobCounts } from "../domain/views/job-statistics.ts";
+import type { JobCounts } from "../domain/views/job-statistics.ts";
 import type { JobEventView, JobView } from "../domain/views/job-view.ts";
-import { errorGroups, jobCount } from "../store/jobs/job-count.ts";
+import { jobCount } from "../store/jobs/job-count.ts";
 import {
   finishedJobBelow,
   historyOf,
@@ -32,9 +39,6 @@ const TAGGED_JOBS_MAX = 20_000;
 
 /** Finished jobs that a count for screens looks at: a tenth of a second. */
 const QUICK_COUNT_JOBS = 100_000;
-
-/** Dead jobs whose errors are grouped. */
-const GROUPED_JOBS_MAX = 100_000;
 
 export interface JobListOptions extends PageOptions {
   readonly filter?: JobFilter | undefined;
@@ -90,24 +94,6 @@ export const JOB_LISTS = {
     object: "none",
     run: ({ reads, namespaceId }: EngineContext) =>
       read(reads, () => jobCounts(reads, namespaceId, COUNT_MAX)),
-  }),
-  /** Dead jobs by task and error code, the largest group first; of more than 100,000 the latest. */
-  errorList: operation({
-    ...READS,
-    run: async (
-      { reads, namespaceId, sharedErrors }: EngineContext,
-      filter: JobFilter,
-      limit: number | undefined = LIST_LIMIT_DEFAULT,
-      shared?: SharedRead,
-    ): Promise<ErrorGroups> => {
-      checkLimit(limit, LIST_LIMIT_MAX);
-      refuse(checkFilter(filter));
-      return sharedErrors.read([namespaceId, withoutInstants(filter)], shared, () =>
-        read(reads, () =>
-          errorGroups(reads, namespaceId, filter, { limit, most: GROUPED_JOBS_MAX }),
-        ),
-      );
-    },
   }),
   /** Changes of matching jobs, from now on or after a sequence. @throws AppError resource_exhausted (too slow) */
   watchEvents: stream({
@@ -195,15 +181,4 @@ function wantsHistory({ states = [], jobIds, idPrefix }: JobFilter): boolean {
   return (
     jobIds === undefined && idPrefix === undefined && (states.length === 0 || states.some(isFinal))
   );
-}
-
-/** The instants of ages move on from page to page. They only bound a list; a position in it stays right. */
-function withoutInstants(filter: JobFilter): JobFilter {
-  return {
-    ...filter,
-    createdAfter: undefined,
-    createdBefore: undefined,
-    finishedAfter: undefined,
-    finishedBefore: undefined,
-  };
 }

@@ -4,13 +4,16 @@ import { AppError } from "../../base/errors.ts";
 import { JOB_LIMIT_MAX, JOB_LIMITS_MAX, NAME_CHARACTERS_MAX } from "../../base/limits.ts";
 import { DEFINES, IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.ts";
 import { refuse } from "../../base/pages.ts";
+import { requirePrecondition, type Precondition } from "../../base/precondition.ts";
 import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
+import type { Db } from "../../db/sql.ts";
 import { applyLimitsOf } from "../dispatch/apply-limits.ts";
 import { checkJobLimit, type StoredLimit } from "../domain/job-limit.ts";
 import { RUNNING_QUOTA } from "../domain/running-quota.ts";
 import type { JobLimit, JobLimitView } from "../domain/views/limit-view.ts";
 import { limitDelete, limitList, limitPut, limitUse } from "../store/limits/job-limit.ts";
+import { resourceLock } from "../store/namespace.ts";
 import type { EngineContext } from "./context.ts";
 
 export const LIMITS = {
@@ -29,7 +32,11 @@ export const LIMITS = {
         const keys = Map.groupBy(uses, ({ limitId }) => limitId);
         return limits.map((limit) => ({
           ...limit,
-          keys: (keys.get(limit.id) ?? []).map(({ key, inUse }) => ({ key, inUse })),
+          keys: (keys.get(limit.id) ?? []).map(({ key, inUse, waitingCount }) => ({
+            key,
+            inUse,
+            waitingCount,
+          })),
         }));
       }),
   }),
@@ -43,9 +50,13 @@ export const LIMITS = {
     permission: "queues:change",
     object: itsName,
     payloads: "none",
-    run: async (context: EngineContext, limit: JobLimit): Promise<JobLimitView> => {
+    run: async (
+      context: EngineContext,
+      limit: JobLimit,
+      precondition?: Precondition,
+    ): Promise<JobLimitView> => {
       refuse(checkJobLimit(limit));
-      return { ...(await put(context, limit)), keys: [] };
+      return { ...(await put(context, limit, precondition)), keys: [] };
     },
   }),
   /** Lets all jobs go on that wait for it. @throws AppError limit_not_found */
@@ -72,9 +83,20 @@ export async function putRunningQuota(
 async function put(
   { db, lanes, namespaceId, announce }: EngineContext,
   limit: JobLimit,
+  precondition: Precondition = {},
 ): Promise<StoredLimit> {
+  const write = async (tx: Db): Promise<StoredLimit | undefined> => {
+    await resourceLock(tx, namespaceId, "limit", limit.name);
+    const stored = (await limitList(tx, namespaceId)).find(({ name }) => name === limit.name);
+    requirePrecondition(
+      precondition,
+      `Limit ${JSON.stringify(limit.name)}`,
+      stored?.updatedAt?.toISOString(),
+    );
+    return limitPut(tx, namespaceId, limit, JOB_LIMITS_MAX);
+  };
   const written = await withRetry(db, () =>
-    lanes.limits.inTurn(namespaceId, () => limitPut(db, namespaceId, limit, JOB_LIMITS_MAX)),
+    lanes.limits.inTurn(namespaceId, () => db.transaction(write)),
   );
   if (written === undefined) throw noRoom(limit.name);
   const { id, count = JOB_LIMIT_MAX } = written;

@@ -3,6 +3,7 @@ import { SHORT_SECRET_CHARACTERS_MAX } from "@baton/sdk/contract";
 
 import { AppError } from "../../base/errors.ts";
 import { DEFINES, IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.ts";
+import type { Precondition } from "../../base/precondition.ts";
 import { withRetry } from "../../db/retry.ts";
 import type { SecretView } from "../domain/views/secret-view.ts";
 import { secretDelete, secretList } from "../store/secret.ts";
@@ -29,9 +30,15 @@ export const SECRETS = {
     ...CHANGES,
     ...DEFINES,
     object: itsName,
-    run: async (context: EngineContext, secret: NewSecret): Promise<SecretView> => {
+    run: async (
+      context: EngineContext,
+      secret: NewSecret,
+      precondition?: Precondition,
+    ): Promise<SecretView> => {
       const { db, secretKeys } = context;
-      const view = await withRetry(db, () => writeSecret(db, secretKeys, context, secret));
+      const view = await withRetry(db, () =>
+        writeSecret(db, secretKeys, context, secret, precondition),
+      );
       return secret.value.length > SHORT_SECRET_CHARACTERS_MAX ? view : { ...view, warning: SHORT };
     },
   }),

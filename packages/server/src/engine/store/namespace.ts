@@ -41,6 +41,18 @@ export async function namespaceLock(tx: Db, namespaceId: number): Promise<void> 
   await tx.query(sql`select from baton.namespace where id = ${namespaceId} for no key update`);
 }
 
+/** Makes transactions take turns that write one named resource, whether it exists or not. */
+export async function resourceLock(
+  tx: Db,
+  namespaceId: number,
+  kind: "calendar" | "limit" | "secret",
+  name: string,
+): Promise<void> {
+  await tx.query(
+    sql`select pg_advisory_xact_lock(hashtextextended(${`${kind} ${name}`}, ${namespaceId}))`,
+  );
+}
+
 /** @returns the id of a namespace, when it exists */
 export async function namespaceFind(db: Db, name: string): Promise<number | undefined> {
   const rows = await db.query<{ id: number }>(sql`

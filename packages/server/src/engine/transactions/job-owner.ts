@@ -6,6 +6,7 @@
  * transaction calls {@link lockOwners} before it locks any of them.
  */
 import { reasonOf } from "../../base/error-reason.ts";
+import type { Caller } from "../../base/scope.ts";
 import { isolate } from "../../db/isolate.ts";
 import type { GivenSecret } from "../../base/secret-text.ts";
 import type { Database, Db } from "../../db/db.ts";
@@ -79,7 +80,12 @@ export interface JobOwner {
    */
   fail(tx: Transaction, ended: readonly EndedJob[], failure: JobError): Promise<Effects>;
   /** Repeats the work of a dead job, in a transaction of its own. Absent: the job goes back to its queue. */
-  readonly redrive?: (db: Database, namespaceId: number, owner: Owner) => Promise<Effects>;
+  readonly redrive?: (
+    db: Database,
+    namespaceId: number,
+    owner: Owner,
+    by: Caller,
+  ) => Promise<Effects>;
 }
 
 /** By the kind of owner. */

@@ -10,12 +10,20 @@ import {
 } from "../../base/limits.ts";
 import { checkName, checkWorkName } from "../../base/names.ts";
 import { refuse } from "../../base/pages.ts";
+import { requirePrecondition, type Precondition } from "../../base/precondition.ts";
 import type { Scope } from "../../base/scope.ts";
 import type { SecretValue } from "../../base/secret-text.ts";
-import type { Db } from "../../db/db.ts";
+import type { Database, Db } from "../../db/db.ts";
 import { NONCE_BYTES, openSecret, sealSecret, type SecretKey } from "../domain/sealed-secret.ts";
 import type { SecretView } from "../domain/views/secret-view.ts";
-import { secretGet, secretPut, secretReseal, secretWithOtherKey } from "../store/secret.ts";
+import { resourceLock } from "../store/namespace.ts";
+import {
+  secretGet,
+  secretList,
+  secretPut,
+  secretReseal,
+  secretWithOtherKey,
+} from "../store/secret.ts";
 
 /**
  * The keys, read anew for each use, so that a changed file counts at once. The first one encrypts. While the file is unreadable or
@@ -57,17 +65,27 @@ export interface NewSecret {
 
 /** Creates or replaces a secret. @throws AppError invalid_argument, secret_key_missing, resource_exhausted */
 export async function writeSecret(
-  db: Db,
+  db: Database,
   readKeys: SecretKeys,
   { namespaceId, caller }: Scope,
   secret: NewSecret,
+  precondition: Precondition = {},
 ): Promise<SecretView> {
   checkSecret(secret);
   const { name, value, tasks } = secret;
   const key = await newestKey(readKeys);
   const place = { namespaceId, name };
   const sealed = sealSecret(key, place, value, randomBytes(NONCE_BYTES));
-  const written = await secretPut(db, { ...place, ...sealed, tasks }, caller.name, SECRETS_MAX);
+  const written = await db.transaction(async (tx) => {
+    await resourceLock(tx, namespaceId, "secret", name);
+    const stored = (await secretList(tx, namespaceId)).find((one) => one.name === name);
+    requirePrecondition(
+      precondition,
+      `Secret ${JSON.stringify(name)}`,
+      stored?.updatedAt.toISOString(),
+    );
+    return secretPut(tx, { ...place, ...sealed, tasks }, caller.name, SECRETS_MAX);
+  });
   if (written !== undefined) return written;
   throw new AppError(
     "resource_exhausted",

@@ -8,9 +8,11 @@ import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../base/limits.ts";
 import { DEFINES, IN_NAMESPACE, itself, operation } from "../../base/operation.ts";
 import type { Page } from "../../base/page.ts";
 import { checkLimit, page, positionOf, type PageOptions } from "../../base/pages.ts";
+import { contentTag, requirePrecondition, type Precondition } from "../../base/precondition.ts";
 import { isPermitted } from "../../base/scope.ts";
 import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
+import type { Db } from "../../db/sql.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
 import { sendStored, type SendParts } from "../dispatch/send-stored.ts";
 import { channelView, type ChannelView } from "../domain/channel.ts";
@@ -68,10 +70,19 @@ export const CHANNELS = {
     run: async (
       context: ChannelContext,
       wanted: { readonly channels: readonly unknown[]; readonly rules: readonly unknown[] },
+      precondition: Precondition = {},
     ) => {
       const { db, namespaceId } = context;
       const keys = await context.secretKeys();
-      await withRetry(db, () => applyChannels(db, namespaceId, wanted, keys, context.channelKinds));
+      const check = async (tx: Db): Promise<void> =>
+        requirePrecondition(
+          precondition,
+          "The list of channels and rules",
+          contentTag(await readChannels(tx, context)),
+        );
+      await withRetry(db, () =>
+        applyChannels(db, namespaceId, wanted, keys, context.channelKinds, check),
+      );
       return listChannels(context);
     },
   }),
@@ -125,12 +136,17 @@ export const CHANNELS = {
   }),
 };
 
-async function listChannels(context: ChannelContext): Promise<ChannelsView> {
-  const { db, namespaceId, caller } = context;
-  // Not from `reads`: what a call has just changed must show in its answer.
-  const [channels, rules] = await withRetry(db, () =>
-    Promise.all([channelList(db, namespaceId), notificationRuleList(db, namespaceId)]),
-  );
+/** Not from `reads`: what a call has just changed must show in its answer. */
+function listChannels(context: ChannelContext): Promise<ChannelsView> {
+  return withRetry(context.db, () => readChannels(context.db, context));
+}
+
+async function readChannels(db: Db, context: ChannelContext): Promise<ChannelsView> {
+  const { namespaceId, caller } = context;
+  const [channels, rules] = await Promise.all([
+    channelList(db, namespaceId),
+    notificationRuleList(db, namespaceId),
+  ]);
   const keys = await context.secretKeys();
   const mayChange = isPermitted(caller, "channels:change");
   const views = channels.map((stored) => {

@@ -2,6 +2,7 @@ import { AppError } from "../../base/errors.ts";
 import { CHANNELS_MAX, NOTIFICATION_RULES_MAX } from "../../base/limits.ts";
 import type { SpecProblem } from "../../base/names.ts";
 import type { Database } from "../../db/db.ts";
+import type { Db } from "../../db/sql.ts";
 import type { SecretKey } from "../../engine/domain/sealed-secret.ts";
 import { checkChannel, memberOf, type Channel, type ChannelKinds } from "../domain/channel.ts";
 import { checkNotificationRule, type NotificationRule } from "../domain/notification-rule.ts";
@@ -20,9 +21,11 @@ export function applyChannels(
   wanted: { readonly channels: readonly unknown[]; readonly rules: readonly unknown[] },
   keys: readonly SecretKey[],
   kinds?: ChannelKinds,
+  whenLocked?: (tx: Db) => Promise<void>,
 ): Promise<void> {
   return db.transaction(async (tx) => {
     await channelLock(tx, namespaceId);
+    await whenLocked?.(tx);
     // A channel whose key is lost can be deleted, but not replaced: the password that it keeps would be dropped silently.
     const names = new Set(wanted.channels.map((channel) => memberOf(channel, "name")));
     const known = (await channelList(tx, namespaceId))

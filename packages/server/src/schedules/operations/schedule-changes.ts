@@ -2,6 +2,7 @@
 import { checkName } from "../../base/names.ts";
 import { DEFINES, IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.ts";
 import { refuse } from "../../base/pages.ts";
+import type { Precondition } from "../../base/precondition.ts";
 import { isPermitted, type Permission } from "../../base/scope.ts";
 import { withConflictRetry, withRetry } from "../../db/retry.ts";
 import { checkReason } from "../../engine/domain/check-spec.ts";
@@ -41,7 +42,7 @@ export const SCHEDULE_CHANGES = {
    * Creates a schedule, or replaces what it says; its pause stays. Callers without `payloads:read` are shown the input `null`:
    * when they send that for the same task, the input stays too.
    *
-   * @param adding replaces nothing, see {@link change.addSchedule}
+   * @param options with `otherName` it replaces nothing, see {@link change.addSchedule}
    * @throws AppError invalid_argument
    */
   schedulePut: operation({
@@ -53,17 +54,20 @@ export const SCHEDULE_CHANGES = {
     run: async (
       context: ScheduleContext,
       request: ScheduleRequest,
-      adding?: { readonly otherName: string },
+      { otherName, ...precondition }: Precondition & { readonly otherName?: string } = {},
     ) => {
       const { db, schedules, namespaceId, caller, announce } = context;
       const keepsInput = request.job.input === "null" && !isPermitted(caller, "payloads:read");
       const { name, isNew, effects } = await withRetry(db, async () =>
-        adding === undefined
+        otherName === undefined
           ? {
-              ...(await change.putSchedule(db, schedules, namespaceId, request, { keepsInput })),
+              ...(await change.putSchedule(db, schedules, namespaceId, request, {
+                keepsInput,
+                ...precondition,
+              })),
               name: request.name,
             }
-          : change.addSchedule(db, schedules, namespaceId, request, adding.otherName),
+          : change.addSchedule(db, schedules, namespaceId, request, otherName),
       );
       announce(effects);
       return { ...(await scheduleOf(context, name)), isNew };
@@ -165,8 +169,14 @@ export const SCHEDULE_CHANGES = {
     ...CHANGES,
     ...DEFINES,
     object: itsName,
-    run: async ({ db, namespaceId, announce }: ScheduleContext, value: unknown) => {
-      const { calendar, effects } = await withRetry(db, () => putCalendar(db, namespaceId, value));
+    run: async (
+      { db, namespaceId, announce }: ScheduleContext,
+      value: unknown,
+      precondition: Precondition = {},
+    ) => {
+      const { calendar, effects } = await withRetry(db, () =>
+        putCalendar(db, namespaceId, value, precondition),
+      );
       announce(effects);
       return calendar;
     },

@@ -5,6 +5,7 @@ import { IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.t
 import type { Page } from "../../base/page.ts";
 import { checkLimit, page, positionOf, type PageOptions } from "../../base/pages.ts";
 import { read } from "../../db/read.ts";
+import { withRetry } from "../../db/retry.ts";
 import { checkRule } from "../domain/check-rule.ts";
 import { compileRule } from "../domain/compile-rule.ts";
 import { SKIP_REASONS } from "../domain/decide-ticks.ts";
@@ -20,6 +21,7 @@ import type {
 } from "../domain/schedule-view.ts";
 import * as store from "../store/schedule.ts";
 import { tickList, tickStarts, type TickRow } from "../store/tick.ts";
+import { calendarNotFound } from "../transactions/change-calendars.ts";
 import { badSchedule } from "../transactions/check-requests.ts";
 import {
   calendarsOf,
@@ -198,6 +200,16 @@ export const SCHEDULE_READS = {
         nextAt: row.next_at ?? undefined,
         previousAt: row.previous_at ?? undefined,
       }));
+    },
+  }),
+  /** @throws AppError calendar_not_found */
+  calendarGet: operation({
+    ...READS,
+    object: itself,
+    run: async ({ db, namespaceId }: ScheduleContext, name: string): Promise<Calendar> => {
+      const [calendar] = await withRetry(db, () => store.calendarList(db, namespaceId, [name]));
+      if (calendar === undefined) throw calendarNotFound(name);
+      return calendar;
     },
   }),
   calendarList: operation({

@@ -1,7 +1,8 @@
 /** Calendars, and what their changes mean for schedules. */
 import { AppError } from "../../base/errors.ts";
+import { contentTag, requirePrecondition, type Precondition } from "../../base/precondition.ts";
 import type { Database } from "../../db/db.ts";
-import { namespaceLock } from "../../engine/store/namespace.ts";
+import { namespaceLock, resourceLock } from "../../engine/store/namespace.ts";
 import type { Effects } from "../../engine/transactions/effects.ts";
 import { checkCalendar } from "../domain/check-rule.ts";
 import type { Calendar } from "../domain/rule.ts";
@@ -14,11 +15,19 @@ export function putCalendar(
   database: Database,
   namespaceId: number,
   value: unknown,
+  precondition: Precondition = {},
 ): Promise<{ readonly calendar: Calendar; readonly effects: Effects }> {
   const checked = checkCalendar(value);
   if (checked.kind === "problems") throw badSchedule(checked.problems);
   const { calendar } = checked;
   return database.transaction(async (tx) => {
+    await resourceLock(tx, namespaceId, "calendar", calendar.name);
+    const [stored] = await store.calendarList(tx, namespaceId, [calendar.name]);
+    requirePrecondition(
+      precondition,
+      `Calendar ${JSON.stringify(calendar.name)}`,
+      stored && contentTag(stored),
+    );
     await store.calendarPut(tx, namespaceId, calendar);
     const users = await store.scheduleOfCalendar(tx, namespaceId, calendar.name);
     await store.scheduleRecheck(
@@ -49,10 +58,12 @@ export function deleteCalendar(
       );
     }
     const deleted = await store.calendarDelete(tx, namespaceId, name);
-    if (deleted.length === 0) {
-      throw new AppError("calendar_not_found", `Calendar ${JSON.stringify(name)} not found.`, {
-        calendar: name,
-      });
-    }
+    if (deleted.length === 0) throw calendarNotFound(name);
+  });
+}
+
+export function calendarNotFound(name: string): AppError {
+  return new AppError("calendar_not_found", `Calendar ${JSON.stringify(name)} not found.`, {
+    calendar: name,
   });
 }

@@ -7,6 +7,7 @@ import { AppError } from "../../base/errors.ts";
 import { newJobId } from "../../base/job-id.ts";
 import { BACKFILL_TICKS_MAX, BACKFILL_UNCONFIRMED_TICKS_MAX } from "../../base/limits.ts";
 import { readJson } from "../../base/json/exact-json.ts";
+import { requirePrecondition, type Precondition } from "../../base/precondition.ts";
 import type { Database } from "../../db/db.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import { namespaceLock } from "../../engine/store/namespace.ts";
@@ -42,20 +43,23 @@ export interface ChangedSchedule {
  * Creates a schedule, or gives it a new rule, policy and target.
  *
  * @param options keepsInput: the stored input stays, unless the task changes
- * @throws AppError invalid_argument
+ * @throws AppError invalid_argument, precondition_failed
  */
 export function putSchedule(
   database: Database,
   parts: ScheduleParts,
   namespaceId: number,
   request: ScheduleRequest,
-  { keepsInput = false }: { readonly keepsInput?: boolean } = {},
+  { keepsInput = false, ...precondition }: Precondition & { readonly keepsInput?: boolean } = {},
 ): Promise<ChangedSchedule & { readonly isNew: boolean }> {
   return database.transaction(async (tx) => {
     const checked = await checkIn(tx, parts, namespaceId, request);
     const made = await insert(tx, parts, namespaceId, checked);
+    const what = `Schedule ${JSON.stringify(request.name)}`;
+    if (made !== undefined) requirePrecondition(precondition, what, undefined);
     const replaceStored = async (): Promise<ChangedSchedule> => {
       const stored = await requireLocked(tx, parts, namespaceId, request.name);
+      requirePrecondition(precondition, what, stored.row.updated_at.toISOString());
       const { task, input } = stored.row.target.job;
       if (!keepsInput || task !== request.job.task) return replace(tx, parts, stored, checked);
       const kept = await checkIn(tx, parts, namespaceId, {

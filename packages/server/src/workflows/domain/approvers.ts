@@ -8,15 +8,24 @@ import type { Approvers } from "./program.ts";
 
 export type Decider = Pick<Caller, "name" | "roles">;
 
-/** Only the listed names and roles may decide. Administrators are not exempt. @throws ForbiddenChange */
+/** Only the listed names and roles may decide. Administrators are not exempt. */
+export function isApprover(approvers: Approvers | undefined, by: Decider | undefined): boolean {
+  if (approvers === undefined) return true;
+  const { names = [], roles = [] } = approvers;
+  return (
+    by !== undefined &&
+    (names.includes(by.name) || (by.roles ?? []).some((role) => roles.includes(role)))
+  );
+}
+
+/** @throws ForbiddenChange */
 export function requireApprover(
   step: string,
   approvers: Approvers | undefined,
   by: Decider | undefined,
 ): void {
-  if (approvers === undefined) return;
-  const { names = [], roles = [] } = approvers;
-  if (by && (names.includes(by.name) || by.roles?.some((role) => roles.includes(role)))) return;
+  if (isApprover(approvers, by)) return;
+  const { names = [], roles = [] } = approvers ?? {};
   const allowed = [...names, ...roles.map((role) => `the role ${role}`)].join(", ");
   throw new ForbiddenChange(
     `${JSON.stringify(by?.name ?? "The caller")} is not an approver of step ${step}. Its approvers are: ${allowed}.`,

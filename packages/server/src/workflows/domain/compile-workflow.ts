@@ -352,7 +352,7 @@ class Compiler {
     if (wait !== undefined)
       return { kind: "wait", ...wait, ...(wait.until !== undefined && { needsOffset: true }) };
     if (approval !== undefined) {
-      const { timeoutMs, approvers } = approval;
+      const { timeoutMs, approvers, title, details } = approval;
       const signal = approvalSignal(this.#placed[number]?.name ?? "");
       return {
         kind: "wait",
@@ -360,6 +360,7 @@ class Compiler {
         isApproval: true,
         ...(approvers !== undefined && { approvers }),
         ...(timeoutMs !== undefined && { forMs: timeoutMs }),
+        ...((title ?? details) !== undefined && { request: { title, details } }),
       };
     }
     if (definition.set !== undefined) {
@@ -455,6 +456,8 @@ class Compiler {
       [loop?.items, "loop.items", false],
       [loop?.outputs, "loop.outputs", false],
       [wait?.until, "wait.until", false],
+      [definition.approval?.title, "approval.title", false],
+      [definition.approval?.details, "approval.details", false],
       [set, "set", false],
       [definition.setFrom, "setFrom", false],
       [end?.output, "end.output", false],
@@ -594,7 +597,9 @@ function templatesOf(action: StepAction): unknown {
     case "loop":
       return [action.items ?? null, action.outputs ?? null];
     case "wait":
-      return action.until ?? null;
+      return action.request === undefined
+        ? (action.until ?? null)
+        : [action.request.title ?? null, action.request.details ?? null];
     case "set":
       return action.variables;
     case "end":

@@ -3,7 +3,7 @@ import type { Caller } from "../../base/scope.ts";
 import type { JobTarget } from "../../engine/domain/job-target.ts";
 import type { FinalState, JobError } from "../../engine/domain/job.ts";
 import type { TranslatedLater } from "./program.ts";
-import type { Repair, RunState, StepState } from "./run-state.ts";
+import type { ApprovalRequest, Repair, RunState, StepState } from "./run-state.ts";
 
 /** Something that happened to a run. What belongs to an earlier execution of a step changes nothing. */
 export type Happening =
@@ -36,6 +36,8 @@ export type Happening =
       readonly id?: string | undefined;
       /** Of the approval link by which it comes. */
       readonly executions?: number | undefined;
+      /** Of the step that the sender saw waiting. Another one refuses the signal. */
+      readonly execution?: number | undefined;
       /** Who sends it. */
       readonly by?: Pick<Caller, "name" | "roles"> | undefined;
     }
@@ -45,6 +47,8 @@ export type Happening =
   | {
       readonly kind: "cancelled";
       readonly reason: string | undefined;
+      /** The name of the caller. */
+      readonly by?: string | undefined;
       /** Whether compensations and `finally` are stopped too. Absent: the second time. */
       readonly isForced?: boolean | undefined;
     }
@@ -203,6 +207,8 @@ export interface Decision {
   /** The name of an identity, or `approval link`. */
   readonly by: string;
   readonly comment: string;
+  /** What was asked. */
+  readonly request?: ApprovalRequest | undefined;
 }
 
 export interface RunEnd {

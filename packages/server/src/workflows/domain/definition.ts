@@ -112,7 +112,13 @@ export interface StepDefinition extends Partial<Omit<JobTarget, "task" | "input"
       }
     | undefined;
   readonly approval?:
-    | { readonly timeoutMs?: number | undefined; readonly approvers?: Approvers | undefined }
+    | {
+        readonly timeoutMs?: number | undefined;
+        readonly approvers?: Approvers | undefined;
+        /** Templates of what approvers are shown. */
+        readonly title?: string | undefined;
+        readonly details?: unknown;
+      }
     | undefined;
   readonly set?: Readonly<Record<string, unknown>> | undefined;
   /** In place of what `set` has: a template of all variables. Only for workflows that were translated. */

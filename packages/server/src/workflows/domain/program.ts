@@ -192,6 +192,8 @@ export interface WaitAction {
   /** People decide: the signal comes by a link. */
   readonly isApproval?: boolean | undefined;
   readonly approvers?: Approvers | undefined;
+  /** Templates of what approvers are shown. */
+  readonly request?: { readonly title?: string | undefined; readonly details?: unknown };
 }
 
 /** Who may decide about an approval: identities with one of these names or one of these roles. */

@@ -400,10 +400,17 @@ function readApproval(
   value: unknown,
   field: string,
 ): StepDefinition["approval"] {
-  const reader = new FieldReader(value, field, ["timeoutMs", "approvers"], problems);
+  const reader = new FieldReader(
+    value,
+    field,
+    ["timeoutMs", "approvers", "title", "details"],
+    problems,
+  );
   return present({
     timeoutMs: reader.field("timeoutMs", readInteger(1, DELAY_MS_MAX)),
     approvers: reader.field("approvers", readApprovers),
+    title: reader.field("title", readText),
+    details: reader.field("details", readAny),
   });
 }
 

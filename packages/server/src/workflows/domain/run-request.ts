@@ -1,7 +1,6 @@
 /** What callers ask for when they start and list runs. */
 import type { WhenFull } from "../../engine/domain/when-full.ts";
 import type { JobDefaults } from "./run-state.ts";
-import type { RunOutcome } from "./run-view.ts";
 
 /** A workflow, or a definition that is used for one run alone. */
 export type RunTarget =
@@ -32,13 +31,3 @@ export type RunRequest = RunTarget & {
   /** For a run that follows others: how many, at most RUN_DEPTH_MAX. @default 0 */
   readonly depth?: number | undefined;
 };
-
-export interface RunFilter {
-  readonly workflow?: string | undefined;
-  readonly states?: readonly RunOutcome[] | undefined;
-  readonly correlationId?: string | undefined;
-  readonly tag?: string | undefined;
-  readonly parentId?: string | undefined;
-  /** Any of these. */
-  readonly runIds?: readonly string[] | undefined;
-}

@@ -61,6 +61,19 @@ export const RunPage = resource(
   { $id: "RunPage" },
 );
 
+export const StepApprovers = resource(
+  {
+    names: withDefault(Type.Array(Type.String()), []),
+    roles: withDefault(Type.Array(Type.String()), []),
+  },
+  { description: "Of an approval that names who may decide." },
+);
+
+export const requestFields = {
+  title: optional(Type.String({ description: "What an approval asks." })),
+  details: optional(Type.String({ description: "What its approvers should know, as JSON text." })),
+};
+
 export const RunStep = resource(
   {
     name: Type.String(),
@@ -89,14 +102,10 @@ export const RunStep = resource(
       Type.Unknown({ description: "The payload of the signal that it waited for." }),
     ),
     iteration: optional(Type.Integer()),
-    approvers: optional(
-      resource(
-        {
-          names: withDefault(Type.Array(Type.String()), []),
-          roles: withDefault(Type.Array(Type.String()), []),
-        },
-        { description: "Of an approval that names who may decide." },
-      ),
+    approvers: optional(StepApprovers),
+    ...requestFields,
+    execution: optional(
+      Type.Integer({ description: "Of an approval that waits: send it with the decision." }),
     ),
     decision: optional(
       resource(
@@ -135,6 +144,24 @@ export const WorkflowWithSteps = resource(
   },
   { $id: "WorkflowDetails" },
 );
+const Remarks = Type.Array(
+  resource({
+    line: Type.Integer({ description: "From 1; 0 where it has no place." }),
+    column: Type.Integer(),
+    message: Type.String(),
+  }),
+);
+
+export const WorkflowCheck = resource(
+  {
+    problems: Remarks,
+    warnings: Remarks,
+    definition: optional(Type.String({ description: "As JSON text, if there are no problems." })),
+    steps: Type.Array(refTo(RunStep), { description: "The steps in their initial state." }),
+  },
+  { $id: "WorkflowCheck" },
+);
+
 export const Run = resource(
   {
     ...summary,

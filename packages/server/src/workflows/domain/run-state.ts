@@ -148,6 +148,23 @@ export interface UndoLog {
   undone?: number[];
 }
 
+/** What an approval shows to its approvers. */
+export interface ApprovalRequest {
+  readonly title?: string | undefined;
+  /** JSON text. */
+  readonly details?: string | undefined;
+}
+
+/** What the latest execution of an approval asks, until it has succeeded. */
+export function requestOf(
+  { requests, open }: Partial<RunState>,
+  step: number,
+): ApprovalRequest | undefined {
+  const request = requests?.[step];
+  if (request === undefined || request.execution !== open?.[step]) return undefined;
+  return { title: request.title, details: request.details };
+}
+
 /** Of the start of a run. */
 export type RunDelay = { readonly forMs: number } | { readonly untilMs: number };
 
@@ -209,6 +226,8 @@ export interface RunState extends Inherited {
   entered?: Record<number, true>;
   /** Of approval steps: links are void that were made when there were fewer executions. */
   linksFrom?: Record<number, number>;
+  /** What approvals ask. Servers of 0.1.0 do not update it, so it holds only for its execution. */
+  requests?: Record<number, ApprovalRequest & { readonly execution: number }>;
   /** Steps that an operator has skipped. */
   skips?: number[];
   /** The execution of the `set` step, see `packStep`, that wrote each variable. */

@@ -11,7 +11,7 @@ import type {
   STEP_KINDS,
   Workflow,
 } from "./run-schemas.ts";
-import type { JobDefaults } from "./run-state.ts";
+import type { ApprovalRequest, JobDefaults } from "./run-state.ts";
 
 export type RunOutcome = (typeof RUN_STATES)[number];
 
@@ -78,7 +78,7 @@ export interface RunView extends RunSummary, View<typeof Run> {
 }
 
 /** What an approval link asks. */
-export interface ApprovalView {
+export interface ApprovalView extends ApprovalRequest {
   readonly namespace: string;
   readonly runId: string;
   readonly workflow: string;

@@ -1,8 +1,9 @@
 /** The steps of a run as people see them: from its program, its state and its history. */
-import type { StepChange } from "./decision.ts";
+import type { Decision, StepChange } from "./decision.ts";
 import { graphOf, shownState } from "./program-graph.ts";
 import { approvalOf, isOutputKept, unpackStep, type Program, type Step } from "./program.ts";
 import {
+  requestOf,
   StepStates,
   type Fork,
   type KeptValue,
@@ -28,7 +29,7 @@ export interface StepTimer {
   readonly dueAt: Date;
 }
 
-export interface RunHistory {
+export interface StepHistory {
   readonly entries: readonly { readonly at: Date; readonly changes: readonly StepChange[] }[];
   readonly jobs: readonly StepJob[];
   readonly children: readonly StepWork[];
@@ -47,7 +48,7 @@ export interface StepBranches {
 }
 
 /** Of a run that has not begun. */
-export const NO_HISTORY: RunHistory = {
+export const NO_HISTORY: StepHistory = {
   entries: [],
   jobs: [],
   children: [],
@@ -58,14 +59,14 @@ export const NO_HISTORY: RunHistory = {
 export function viewSteps(
   program: Program,
   state: RunState,
-  { entries, jobs, children, timers, branches }: RunHistory,
+  { entries, jobs, children, timers, branches }: StepHistory,
 ): readonly StepView[] {
   const states = new StepStates(state.steps);
   const started = new Map<number, Date>();
   const finished = new Map<number, Date>();
   const executions = new Map<number, number>();
   const iterations = new Map<number, number>();
-  const decisions = new Map<number, StepView["decision"]>();
+  const decisions = new Map<number, (Decision & { readonly at: Date }) | undefined>();
   for (const { at, changes } of entries) {
     for (const { step, state: to, execution, iteration, decision } of changes) {
       decisions.set(step, decision && { ...decision, at });
@@ -106,6 +107,9 @@ export function viewSteps(
     const fork = state.forks[number];
     const job = jobByStep.get(number);
     const stepState = stateOf(number);
+    // A new iteration makes its steps pending without an entry in the history.
+    const decided = stepState === "pending" ? undefined : decisions.get(number);
+    const isAsking = stepState === "running" && approvalOf(step) !== undefined;
     return {
       name: step.name,
       kind: kindOf(step),
@@ -128,8 +132,14 @@ export function viewSteps(
       output: isOutputKept(step) ? outputOf(state.values[number]) : undefined,
       iteration: state.loops[number]?.iteration ?? iterations.get(number),
       approvers: approvalOf(step)?.approvers,
-      // A new iteration makes its steps pending without an entry in the history.
-      decision: stepState === "pending" ? undefined : decisions.get(number),
+      ...(decided?.request ?? requestOf(state, number)),
+      execution: isAsking ? state.open[number] : undefined,
+      decision: decided && {
+        isApproved: decided.isApproved,
+        by: decided.by,
+        at: decided.at,
+        comment: decided.comment,
+      },
       branches: viewBranches(fork, branchesByStep.get(number)),
     };
   });

@@ -1,9 +1,22 @@
 /** The operations on approval steps. */
-import { operation } from "../../base/operation.ts";
+import { COUNT_MAX, LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../base/limits.ts";
+import { IN_NAMESPACE, operation } from "../../base/operation.ts";
+import { checkLimit, page, positionOf, type PageOptions } from "../../base/pages.ts";
+import { isPermitted } from "../../base/scope.ts";
+import { read } from "../../db/read.ts";
 import { withConflictRetry, withRetry } from "../../db/retry.ts";
-import { decisionText } from "../domain/approvers.ts";
+import type { ApprovalListView } from "../domain/approval-view.ts";
+import { decisionText, isApprover } from "../domain/approvers.ts";
+import { approvalOf } from "../domain/program.ts";
+import { requestOf, StepStates } from "../domain/run-state.ts";
+import {
+  approvalPlaces,
+  approvalPrograms,
+  approvalRead,
+  type ApprovalPlace,
+} from "../store/waiting-approval.ts";
 import { approvalLink, decideApproval, findApproval } from "../transactions/decide-approval.ts";
-import { CHANGES_RUN, type WorkflowContext } from "./context.ts";
+import { CHANGES_RUN, REQUEST_PAYLOADS, type WorkflowContext } from "./context.ts";
 
 /** The first argument is the token of a link: the only credential that these need, and no object for the audit log. */
 const BY_LINK = {
@@ -15,6 +28,23 @@ const BY_LINK = {
 } as const;
 
 export const APPROVALS = {
+  /** The approvals that wait for a decision. */
+  approvalList: operation({
+    ...IN_NAMESPACE,
+    permission: "runs:read",
+    object: "none",
+    payloads: { items: REQUEST_PAYLOADS },
+    run: async (
+      context: WorkflowContext,
+      { limit = LIST_LIMIT_DEFAULT, cursor }: PageOptions,
+    ): Promise<ApprovalListView> => {
+      checkLimit(limit, LIST_LIMIT_MAX);
+      const [id, step] = positionOf("approvals", cursor)?.split(" ") ?? [];
+      const after = id === undefined ? undefined : { id, step: Number(step) };
+      return read(context.reads, () => waitingApprovals(context, after, limit));
+    },
+  }),
+
   /** @throws AppError approval_link_invalid */
   approvalGet: operation({
     ...BY_LINK,
@@ -53,3 +83,45 @@ export const APPROVALS = {
     }),
   }),
 };
+
+async function waitingApprovals(
+  { reads, runs, namespaceId, caller }: WorkflowContext,
+  after: ApprovalPlace | undefined,
+  limit: number,
+): Promise<ApprovalListView> {
+  const programs = await runs.programs.read(reads, await approvalPrograms(reads, namespaceId));
+  const steps = [...programs].flatMap(([programId, program]) =>
+    program.steps.flatMap((one, step) => (approvalOf(one) ? { programId, step } : [])),
+  );
+  if (steps.length === 0) return { items: [], count: 0 };
+  const all = await approvalPlaces(reads, namespaceId, steps, {
+    after: undefined,
+    limit: COUNT_MAX,
+  });
+  const places = after
+    ? await approvalPlaces(reads, namespaceId, steps, { after, limit: limit + 1 })
+    : all;
+  const { items, nextCursor } = page("approvals", places, limit, ({ id, step }) => `${id} ${step}`);
+  const waiting = (await approvalRead(reads, items)).flatMap(({ state, ...row }) => {
+    const step = programs.get(row.program_id)?.steps[row.step];
+    const execution = state.open?.[row.step];
+    const isWaiting = new StepStates(state.steps ?? "").get(row.step) === "running";
+    if (step === undefined || execution === undefined || !isWaiting) return [];
+    const approvers = approvalOf(step)?.approvers;
+    return {
+      ...{
+        runId: row.id,
+        step: step.name,
+        execution,
+        workflow: row.workflow,
+        approvers,
+        since: row.since,
+      },
+      ...requestOf(state, row.step),
+      correlationId: row.correlation_id ?? undefined,
+      dueAt: row.due_at ?? undefined,
+      mayDecide: isPermitted(caller, "runs:change") && isApprover(approvers, caller),
+    };
+  });
+  return { items: waiting, count: all.length, nextCursor };
+}

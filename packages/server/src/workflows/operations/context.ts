@@ -1,4 +1,5 @@
 import { IN_NAMESPACE, itself } from "../../base/operation.ts";
+import { isPermitted, type Caller } from "../../base/scope.ts";
 import type { InputCheck } from "../../engine/dispatch/submit/input-check.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
 import type { RunStarts } from "../dispatch/run-starts.ts";
@@ -26,3 +27,10 @@ export const CHANGES_RUN = {
   object: itself,
   payloads: "none",
 } as const;
+
+/** Hides what an approval asks from callers without `payloads:read`, unless they can get its link, whose page shows it. */
+export const REQUEST_PAYLOADS = { title: forApprovers, details: forApprovers };
+
+function forApprovers(text: string, caller: Caller): string | undefined {
+  return isPermitted(caller, "runs:change") ? text : undefined;
+}

@@ -36,6 +36,8 @@ export interface Signal {
   readonly error?: JobError | undefined;
   /** A second signal with the same id is ignored. */
   readonly id?: string | undefined;
+  /** Of the approval that the caller has seen. */
+  readonly execution?: number | undefined;
 }
 
 export interface RestartOptions {
@@ -56,27 +58,37 @@ export const RUN_CHANGES = {
   }),
   runResume: operation({
     ...CHANGES_RUN,
-    run: (context: WorkflowContext, runId: string) => apply(context, runId, resumeRun),
+    run: (context: WorkflowContext, runId: string) =>
+      apply(context, runId, resumeRun, context.caller.name),
   }),
   /** Stops what runs, and then runs the steps for the end. A second call stops these too. @throws AppError run_finished */
   runCancel: operation({
     ...CHANGES_RUN,
     run: async (context: WorkflowContext, runId: string, reason: string | undefined) => {
       refuse(checkReason(reason));
-      await apply(context, runId, changeRun, { kind: "cancelled", reason });
+      await apply(context, runId, changeRun, {
+        kind: "cancelled",
+        reason,
+        by: context.caller.name,
+      });
     },
   }),
   /** Tells a run something that a step waits for, now or later. @throws AppError run_finished */
   runSignal: operation({
     ...CHANGES_RUN,
     object: signalObject,
-    run: (context: WorkflowContext, runId: string, { name, payload, id, error }: Signal) =>
+    run: (
+      context: WorkflowContext,
+      runId: string,
+      { name, payload, id, error, execution }: Signal,
+    ) =>
       apply(context, runId, changeRun, {
         kind: "signalled",
         signal: name,
         payload: readJson(payload),
         id,
         error,
+        execution,
         by: context.caller,
       }),
   }),
@@ -94,7 +106,7 @@ export const RUN_CHANGES = {
   runRetry: operation({
     ...CHANGES_RUN,
     run: (context: WorkflowContext, runId: string) =>
-      apply(context, runId, repairRun, () => ({ kind: "retried" })),
+      apply(context, runId, repairRun, () => ({ kind: "retried" }), context.caller),
   }),
   /** Runs a step and all that follow it again. @param input a template in place of the step's own; JSON text */
   runRerun: operation({
@@ -171,7 +183,7 @@ function signalObject(runId: string, signal: Signal): string {
 }
 
 /** Runs a transaction about one run, and announces its effects. */
-async function apply<Given extends readonly unknown[]>(
+export async function apply<Given extends readonly unknown[]>(
   { db, runs, namespaceId, announce }: WorkflowContext,
   runId: string,
   change: (

@@ -1,14 +1,6 @@
 /** Operations that show runs. */
-import { cutText } from "../../base/cut-text.ts";
-import { AppError } from "../../base/errors.ts";
 import { isUuid } from "../../base/job-id.ts";
-import {
-  LIST_LIMIT_DEFAULT,
-  LIST_LIMIT_MAX,
-  LOG_LIST_LIMIT_DEFAULT,
-  LOG_LIST_LIMIT_MAX,
-  RUN_HISTORY_MAX,
-} from "../../base/limits.ts";
+import { LOG_LIST_LIMIT_DEFAULT, LOG_LIST_LIMIT_MAX, RUN_HISTORY_MAX } from "../../base/limits.ts";
 import { IN_NAMESPACE, itself, operation, stream } from "../../base/operation.ts";
 import type { Page } from "../../base/page.ts";
 import { checkLimit, page, positionOf, type PageOptions } from "../../base/pages.ts";
@@ -18,23 +10,17 @@ import { withRetry } from "../../db/retry.ts";
 import { withoutOutput } from "../../engine/operations/job-policy.ts";
 import { StepPlaces, type PlacedRun } from "../dispatch/step-places.ts";
 import { unpackStep } from "../domain/program.ts";
-import type { RunFilter } from "../domain/run-request.ts";
 import { readState, startsAtMs } from "../domain/run-state.ts";
 import type { RunLogLine, RunSummary, RunView, StepWorkView } from "../domain/run-view.ts";
 import { viewSteps, type StepBranches } from "../domain/view-steps.ts";
 import * as runs from "../store/run-read.ts";
 import { runNotFound } from "../transactions/change-runs.ts";
-import type { WorkflowContext } from "./context.ts";
+import { REQUEST_PAYLOADS, type WorkflowContext } from "./context.ts";
 
 /** Failed branches that a step names. */
 const FAILURES_MAX = 20;
 
-export interface RunListOptions extends PageOptions {
-  readonly filter?: RunFilter | undefined;
-  readonly includePayloads?: boolean | undefined;
-}
-
-const SUMMARY_PAYLOADS = {
+export const SUMMARY_PAYLOADS = {
   input: omitted,
   output: omitted,
   error: withoutOutput,
@@ -49,7 +35,12 @@ const READS_RUN = {
     input: nullText,
     variables: () => ({}),
     origin: (origin, _caller, { outline }) => outline ?? origin,
-    steps: { output: omitted, error: withoutOutput, decision: { comment: () => "" } },
+    steps: {
+      ...REQUEST_PAYLOADS,
+      output: omitted,
+      error: withoutOutput,
+      decision: { comment: () => "" },
+    },
   } satisfies Payloads<RunView>,
 } as const;
 
@@ -70,31 +61,6 @@ export const RUN_READS = {
         },
         signal,
       );
-    },
-  }),
-  /** Newest first. */
-  runList: operation({
-    ...READS_RUN,
-    object: "none",
-    payloads: { items: SUMMARY_PAYLOADS },
-    run: async (
-      { reads, namespaceId }: WorkflowContext,
-      options: RunListOptions,
-    ): Promise<Page<RunSummary>> => {
-      const { filter = {}, includePayloads, limit = LIST_LIMIT_DEFAULT, cursor } = options;
-      checkLimit(limit, LIST_LIMIT_MAX);
-      if (filter.parentId !== undefined && !isUuid(filter.parentId)) {
-        const message = `parentId must be the id of a run, a UUID, got ${JSON.stringify(cutText(filter.parentId, 80))}`;
-        throw new AppError("invalid_argument", message, { field: "parentId" });
-      }
-      const list = ["runs", filter];
-      const beforeId = positionOf(list, cursor);
-      const rows = await read(reads, () =>
-        runs.runList(reads, namespaceId, filter, {
-          ...{ beforeId, limit: limit + 1, hasPayloads: includePayloads },
-        }),
-      );
-      return page(list, rows.map(runs.toSummary), limit, ({ id }) => id);
     },
   }),
   /** The jobs and child runs of all its steps, up to 20,000, in the order in which they were made. */

@@ -3,8 +3,11 @@ import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../base/limits.ts";
 import { checkWorkName } from "../../base/names.ts";
 import { DEFINES, IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.ts";
 import { checkLimit, page, positionOf, type PageOptions } from "../../base/pages.ts";
+import type { Precondition } from "../../base/precondition.ts";
 import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
+import { checkWorkflow } from "../domain/check-workflow.ts";
+import { compileWorkflow } from "../domain/compile-workflow.ts";
 import type { WorkflowDefinition } from "../domain/definition.ts";
 import { initialState } from "../domain/run-state.ts";
 import type { WorkflowDetails, WorkflowView } from "../domain/run-view.ts";
@@ -20,7 +23,7 @@ import { putWorkflow, storedBefore } from "../transactions/put-workflow.ts";
 import type { WorkflowContext } from "./context.ts";
 import { readDefinition, refuseWorkflow } from "./run-starts.ts";
 
-export interface PutOptions {
+export interface PutOptions extends Precondition {
   /** A definition that any version had changes nothing, for programs that send it each time they start. */
   readonly isNewOnly?: boolean | undefined;
   /** Instead of the next one; it replaces another definition. */
@@ -67,6 +70,22 @@ export const WORKFLOWS = {
       return { ...workflowView(workflow), isNew };
     },
   }),
+  /** Compiles a definition without storing it. @returns its steps as in a run that has not begun, or all that is wrong with it */
+  workflowCheck: operation({
+    ...READS,
+    namespace: "none",
+    run: async (_context: WorkflowContext, given: unknown) => {
+      const checked = checkWorkflow(given);
+      if (checked.kind === "problems") return { problems: checked.problems, steps: [] };
+      const compiled = compileWorkflow(checked.definition);
+      if (compiled.kind === "problems") return { problems: compiled.problems, steps: [] };
+      return {
+        problems: [],
+        steps: viewSteps(compiled.program, initialState(compiled.program), NO_HISTORY),
+      };
+    },
+  }),
+
   /** @throws AppError workflow_not_found */
   workflowGet: operation({
     ...READS,

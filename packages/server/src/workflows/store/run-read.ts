@@ -2,7 +2,7 @@
 import { STEP_NUMBERS } from "../../base/limits.ts";
 import { uuidArray } from "../../db/array-parameter.ts";
 import type { Db } from "../../db/db.ts";
-import { readableJson, sql, type Statement } from "../../db/sql.ts";
+import { readableJson, sql } from "../../db/sql.ts";
 import type { JobError } from "../../engine/domain/job.ts";
 import type { StepChange } from "../domain/decision.ts";
 import type { JobDefaults, RunState } from "../domain/run-state.ts";
@@ -41,63 +41,11 @@ export interface RunFullRow extends RunListRow {
   readonly output: string | null;
 }
 
-const live = sql`id, program_id, workflow, workflow_version, 'running'::baton.run_state as outcome, created_at,
+export const liveColumns = sql`id, program_id, workflow, workflow_version, 'running'::baton.run_state as outcome, created_at,
          null::timestamptz as finished_at, null::json as error, parent_id, correlation_id, tags,
          paused_at, paused_by, pause_reason, is_waiting, generation, limit_key`;
-const finished = sql`id, program_id, workflow, workflow_version, outcome, created_at, finished_at, error, parent_id, correlation_id,
+export const finishedColumns = sql`id, program_id, workflow, workflow_version, outcome, created_at, finished_at, error, parent_id, correlation_id,
          tags, null::timestamptz as paused_at, null::text as paused_by, null::text as pause_reason, false as is_waiting, generation, limit_key`;
-
-export interface RunCondition {
-  readonly workflow?: string | undefined;
-  readonly states?: readonly RunOutcome[] | undefined;
-  readonly correlationId?: string | undefined;
-  readonly tag?: string | undefined;
-  readonly parentId?: string | undefined;
-  /** Any of these. */
-  readonly runIds?: readonly string[] | undefined;
-}
-
-/** Newest first. */
-export function runList(
-  db: Db,
-  namespaceId: number,
-  filter: RunCondition,
-  page: {
-    readonly beforeId: string | undefined;
-    readonly limit: number;
-    readonly hasPayloads?: boolean | undefined;
-  },
-): Promise<readonly RunListRow[]> {
-  const { workflow, correlationId, tag, parentId, states, runIds } = filter;
-  const where = sql`namespace_id = ${namespaceId}
-       ${page.beforeId === undefined ? sql`` : sql`and id < ${page.beforeId}`}
-       ${workflow === undefined ? sql`` : sql`and workflow = ${workflow}`}
-       ${correlationId === undefined ? sql`` : sql`and correlation_id = ${correlationId}`}
-       ${tag === undefined ? sql`` : sql`and ${tag} = any(tags)`}
-       ${parentId === undefined ? sql`` : sql`and parent_id = ${parentId}`}
-       ${runIds === undefined ? sql`` : sql`and id = any(${uuidArray(runIds)}::uuid[])`}`;
-  const payloads = (output: Statement): Statement =>
-    page.hasPayloads === true
-      ? sql`, input, ${output} as output, ${readableJson(sql`state`)} -> 'jobDefaults' as job_defaults`
-      : sql``;
-  const isWanted = (state: RunOutcome): boolean => states?.includes(state) ?? true;
-  const newest = sql`order by id desc limit ${page.limit}`;
-  const parts: Statement[] = [];
-  if (isWanted("running"))
-    parts.push(
-      sql`(select ${live} ${payloads(sql`null::text`)} from baton.run where ${where} ${newest})`,
-    );
-  if (states === undefined || states.some((state) => state !== "running")) {
-    const ofStates =
-      states === undefined ? sql`` : sql`and outcome = any(${states}::baton.run_state[])`;
-    parts.push(
-      sql`(select ${finished} ${payloads(sql`output`)} from baton.run_finished where ${where} ${ofStates} ${newest})`,
-    );
-  }
-  const [first = sql`select`, second] = parts;
-  const both = second === undefined ? first : sql`${first} union all ${second}`;
-  return db.query<RunListRow>(sql`select * from (${both}) as run ${newest}`);
-}
 
 export async function runFull(
   db: Db,
@@ -106,10 +54,10 @@ export async function runFull(
 ): Promise<RunFullRow | undefined> {
   const [row] = await db.query<RunFullRow>(
     sql`
-    select ${live}, namespace_id, parent_step, revision, state, input, null::text as output from baton.run
+    select ${liveColumns}, namespace_id, parent_step, revision, state, input, null::text as output from baton.run
      where id = ${id} and namespace_id = ${namespaceId}
     union all
-    select ${finished}, namespace_id, parent_step, revision, state, input, output from baton.run_finished
+    select ${finishedColumns}, namespace_id, parent_step, revision, state, input, output from baton.run_finished
      where id = ${id} and namespace_id = ${namespaceId}`,
     "run_full",
   );

@@ -10,6 +10,7 @@ import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transaction
 import type { Happening } from "../domain/decision.ts";
 import { EXECUTIONS_MAX, packStep, unpackStep, type Program } from "../domain/program.ts";
 import { breakOff, initialState, readState, writeState } from "../domain/run-state.ts";
+import { runCommandInsert } from "../store/run-command.ts";
 import { runStepWork } from "../store/run-read.ts";
 import { runAncestors, runChildren, type AncestorRow } from "../store/run-tree.ts";
 import * as store from "../store/run.ts";
@@ -78,10 +79,12 @@ export async function advanceRuns(
   const above = new Map(ancestors.map((row) => [row.id, row]));
   const advanced: DecidedRun[] = [];
   const resumedIds: string[] = [];
+  const continuedIds: string[] = [];
   const budget = batchBudget();
   for (const own of rows) {
     const happenings = [...happeningsOf(own)];
     if (happenings.length === 0) continue;
+    if (happenings.some(({ kind }) => kind === "continued")) continuedIds.push(own.id);
     const { isPaused, isStopped } = inherit(own, above, programs);
     if (isStopped) {
       const afterCommands =
@@ -101,6 +104,8 @@ export async function advanceRuns(
     const isResumed = isReleased || happenings.some(({ kind }) => kind === "resumed");
     if (isResumed && own.state.forks !== undefined) resumedIds.push(own.id);
   }
+  if (continuedIds.length > 0)
+    await runCommandInsert(tx, continuedIds, { kind: "retried", by: undefined });
   const resumed = resumedIds.length === 0 ? NO_EFFECTS : await resumeItems(tx, resumedIds);
   return mergeEffects([resumed, await writeRuns(tx, parts, advanced, { isNew: false })]);
 }

@@ -1,4 +1,6 @@
 /** What people do to runs. */
+import { stepOf } from "../domain/decider/refusals.ts";
+import { runCommandInsert, type NewRunCommand } from "../store/run-command.ts";
 import { runFull } from "../store/run-read.ts";
 import { AppError } from "../../base/errors.ts";
 import type { Database, Db } from "../../db/db.ts";
@@ -44,6 +46,12 @@ export function changeRun(
   return database
     .transaction(async (tx) => {
       const row = await lockLive(tx, namespaceId, runId);
+      if (happening.kind === "cancelled")
+        await runCommandInsert(tx, [runId], {
+          kind: "cancelled",
+          by: happening.by,
+          reason: happening.reason,
+        });
       const mayBeForItem = happening.kind === "signalled" && row.state.forks !== undefined;
       if (!mayBeForItem) return advanceRuns(tx, parts, [row], () => [happening]);
       // A decision about an approval is never buffered.
@@ -139,8 +147,20 @@ async function repairIn(
     if (wasOver) await requireOwnRoom(tx, parts, row);
     if (repair.kind === "rerun" || repair.kind === "skipped") await requireChildrenUndone(tx, row);
   }
+  await runCommandInsert(tx, [runId], commandOf(repair, by));
   const effects = await advanceRuns(tx, parts, [row], () => [repair]);
-  return mergeEffects([effects, await reopenParent(tx, parts, row)]);
+  return mergeEffects([effects, await reopenParent(tx, parts, row, by)]);
+}
+
+function commandOf(repair: Repair | Command, by: Decider | undefined): NewRunCommand {
+  const command = { kind: repair.kind, by: by?.name };
+  if (repair.kind === "commanded") return command;
+  const input = repair.kind === "rerun" ? repair.input : undefined;
+  return {
+    ...command,
+    step: stepOf(repair),
+    input: input === undefined ? undefined : JSON.stringify(input),
+  };
 }
 
 /** Refuses to repair a finished item of a saga: its parent would not compensate what it does. @throws AppError change_refused */
@@ -164,7 +184,12 @@ async function requireChildrenUndone(tx: Db, { id, state }: store.RunRow): Promi
 }
 
 /** Continues the step that has failed with a run which now goes on. If the parent cannot, the run goes on alone. */
-async function reopenParent(tx: Transaction, parts: RunParts, row: store.RunRow): Promise<Effects> {
+async function reopenParent(
+  tx: Transaction,
+  parts: RunParts,
+  row: store.RunRow,
+  by: Decider | undefined,
+): Promise<Effects> {
   const { namespace_id: namespaceId, parent_id: parentId, parent_step: step } = row;
   if (parentId === null || step === null || !row.is_parent_told) return NO_EFFECTS;
   const program = await parts.programs.get(tx, row.program_id);
@@ -178,7 +203,7 @@ async function reopenParent(tx: Transaction, parts: RunParts, row: store.RunRow)
   const redriven = { kind: "redriven", step, branch, childId: row.id, ...failure } as const;
   try {
     return await tx.savepoint((part) =>
-      repairIn(part, parts, namespaceId, parentId, () => redriven),
+      repairIn(part, parts, namespaceId, parentId, () => redriven, by),
     );
   } catch (error) {
     const isGoneOrFull =
@@ -261,6 +286,7 @@ export function restartRun(
     const [input] = await parts.checkInputs(namespaceId, inputs);
     if (input instanceof AppError) throw input;
     await store.runRestart(tx, runId, { input, correlationId });
+    await runCommandInsert(tx, [runId], { kind: "restarted", by: by?.name, input });
     await runDescendantsForget(tx, runId);
     if (latest !== undefined) {
       // Executions go on counting: what is left of the old program belongs to none of these.
@@ -280,7 +306,7 @@ export function restartRun(
     const effects = await advanceRuns(tx, parts, [restarted], () => [
       { kind: "restarted", isLatest },
     ]);
-    return mergeEffects([effects, await reopenParent(tx, parts, row)]);
+    return mergeEffects([effects, await reopenParent(tx, parts, row, by)]);
   });
 }
 
@@ -333,6 +359,7 @@ export function pauseRun(
   return database.transaction(async (tx) => {
     const row = await lockLive(tx, namespaceId, runId);
     await store.runPause(tx, runId, pause);
+    await runCommandInsert(tx, [runId], { kind: "paused", ...pause });
     // An interpreter may have listeners to tell.
     const rows = row.state.journal === undefined ? [] : [{ ...row, is_paused: true }];
     return advanceRuns(tx, parts, rows, () => [{ kind: "woken" }]);
@@ -345,9 +372,11 @@ export function resumeRun(
   parts: RunParts,
   namespaceId: number,
   runId: string,
+  by: string,
 ): Promise<Effects> {
   return database.transaction(async (tx) => {
-    await lockLive(tx, namespaceId, runId);
+    const { is_paused: wasPaused } = await lockLive(tx, namespaceId, runId);
+    if (wasPaused) await runCommandInsert(tx, [runId], { kind: "resumed", by });
     await store.runResume(tx, runId);
     const rows = await store.runLock(tx, [runId]);
     return advanceRuns(tx, parts, rows, () => [{ kind: "resumed" }]);

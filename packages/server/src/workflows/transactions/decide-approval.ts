@@ -12,7 +12,7 @@ import { readDecision } from "../domain/approvers.ts";
 import type { Decision } from "../domain/decision.ts";
 import { graphOf } from "../domain/program-graph.ts";
 import { approvalOf, type Program } from "../domain/program.ts";
-import { isLinkVoid, StepStates } from "../domain/run-state.ts";
+import { isLinkVoid, requestOf, StepStates } from "../domain/run-state.ts";
 import type { ApprovalView } from "../domain/run-view.ts";
 import { stepNumber } from "../domain/view-steps.ts";
 import { runFull, runHistory } from "../store/run-read.ts";
@@ -69,6 +69,7 @@ export async function findApproval(
     workflow: row.workflow,
     step: step.name,
     approvers: approvalOf(step)?.approvers,
+    ...requestOf(row.state, number),
     isWaiting: new StepStates(row.state.steps ?? "").get(number) === "running",
   };
   return { view, link, row };

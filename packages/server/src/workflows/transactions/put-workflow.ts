@@ -1,5 +1,6 @@
 /** Saves definitions as versions of workflows. */
 import { checkWorkName } from "../../base/names.ts";
+import { requirePrecondition, type Precondition } from "../../base/precondition.ts";
 import type { Database, Db } from "../../db/db.ts";
 import type { WorkflowDefinition } from "../domain/definition.ts";
 import { readDefinition } from "../domain/read-definition.ts";
@@ -13,7 +14,7 @@ import {
 } from "../store/workflow.ts";
 import { keepNewProgram, mustWait } from "./keep-program.ts";
 
-export interface PutOptions {
+export interface PutOptions extends Precondition {
   readonly isNewOnly?: boolean | undefined;
   readonly version?: number | undefined;
 }
@@ -29,12 +30,17 @@ export function putWorkflow(
   database: Database,
   namespaceId: number,
   definition: WorkflowDefinition,
-  { isNewOnly = false, version: given }: PutOptions = {},
+  { isNewOnly = false, version: given, ...precondition }: PutOptions = {},
 ): Promise<{ readonly workflow: WorkflowRow; readonly isNew: boolean }> {
   const { name } = definition;
   return database.transaction(async (tx) => {
     await workflowLock(tx, namespaceId, name);
     const latest = await workflowFind(tx, namespaceId, name, given);
+    requirePrecondition(
+      precondition,
+      `Workflow ${JSON.stringify(name)}`,
+      latest?.version.toString(),
+    );
     const isSameOrigin =
       JSON.stringify(latest?.definition.origin) === JSON.stringify(definition.origin);
     // Clients register their definitions whenever they start.

@@ -37,10 +37,10 @@ export function runOwner(parts: RunParts): JobOwner {
       return failRuns(tx, parts, rows, failure, () => ended.flatMap(toHappening));
     },
     // Its step starts a new job.
-    redrive: (db, namespaceId, owner) => {
+    redrive: (db, namespaceId, owner, by) => {
       assert(owner.kind === "run");
       const { id, step, branch } = owner;
-      return repairRun(db, parts, namespaceId, id, () => ({ kind: "redriven", step, branch }));
+      return repairRun(db, parts, namespaceId, id, () => ({ kind: "redriven", step, branch }), by);
     },
   };
 }

@@ -20,7 +20,15 @@ import { writeFlowsOnce } from "../../../src/engine/dispatch/loops/flow-writer.t
 import { MasterServiceService } from "../../../src/gen/conductor/master.ts";
 import { OrchestratorService } from "../../../src/gen/orchestrator/orchestrator.ts";
 import { marker, markerJson } from "../markers.ts";
-import { aJob, aTakenJob, KEYS, marked, type Tenant } from "../two-namespaces.ts";
+import {
+  aJob,
+  aTakenJob,
+  KEYS,
+  marked,
+  SECRET,
+  type BusyTenant,
+  type Tenant,
+} from "../two-namespaces.ts";
 import {
   events,
   grpcAnswer,
@@ -86,6 +94,8 @@ const aDeadJob: Renew = async (theirs, { engine }) => {
 };
 
 const UNKNOWN_REQUEST_ID = randomUUID();
+
+const fingerprint = (theirs: BusyTenant): string => theirs.fingerprint;
 
 export const JOB_CASES = {
   submit: {
@@ -164,6 +174,23 @@ export const JOB_CASES = {
       rest("GET /api/v1/jobs/errors"),
       rpc(JobServiceService.listErrors, () => ListErrorsRequest.fromPartial({})),
     ],
+  },
+  search: {
+    shows: [
+      rest("GET /api/v1/search", { query: "?q=nobody" }),
+      rpc(JobServiceService.search, () => ({ query: "nobody", kind: "", cursor: "" })),
+    ],
+  },
+  errorMark: {
+    changes: [
+      rest("PUT /api/v1/jobs/errors/{fingerprint}/known", {
+        param: fingerprint,
+        body: { note: SECRET },
+      }),
+    ],
+  },
+  errorUnmark: {
+    same: [rest("DELETE /api/v1/jobs/errors/{fingerprint}/known", { param: fingerprint })],
   },
   logList: {
     shows: [

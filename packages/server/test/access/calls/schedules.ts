@@ -156,6 +156,9 @@ export const SCHEDULE_CASES = {
       (call) => ({ ...call, sign: () => "2090-12-25" }),
     ),
   },
+  calendarGet: {
+    shows: [{ ...rest("GET /api/v1/calendars/{name}", named("c")), sign: () => "2090-12-25" }],
+  },
   calendarPut: {
     changes: [
       rest("PUT /api/v1/calendars/{name}", { ...named("c"), body: { hours: [9] } }),

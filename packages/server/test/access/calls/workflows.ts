@@ -2,6 +2,7 @@
 import { randomUUID } from "node:crypto";
 
 import {
+  ChangeRunsRequest,
   HoldServiceService,
   ListRunsRequest,
   RunServiceService,
@@ -81,6 +82,45 @@ export const WORKFLOW_CASES = {
     shows: [
       rest("GET /api/v1/runs"),
       rpc(RunServiceService.list, () => ListRunsRequest.fromPartial({})),
+    ],
+  },
+  runCount: { shows: [{ ...rest("GET /api/v1/runs/count"), sign: () => "approving" }] },
+  runChangeMany: {
+    changes: [
+      rest("POST /api/v1/runs/changes", { body: { kind: "cancel", filter: { workflow: "w" } } }),
+      rpc(RunServiceService.changeMany, () =>
+        ChangeRunsRequest.fromPartial({ kind: "cancel", filter: { workflow: "w" } }),
+      ),
+    ],
+  },
+  runHistoryGet: {
+    shows: [
+      rest("GET /api/v1/runs/{id}/history", inRun("paused")),
+      rpc(RunServiceService.getHistory, ofRun("paused", {})),
+    ],
+  },
+  stepExecutionList: {
+    shows: [
+      {
+        ...rest("GET /api/v1/runs/{id}/steps/{step}/executions", {
+          ...inRun("waiting"),
+          step: "wait",
+        }),
+        sign: () => "running",
+      },
+    ],
+  },
+  approvalList: {
+    shows: [
+      rest("GET /api/v1/approvals"),
+      rpc(RunServiceService.listApprovals, () => ({ cursor: "" })),
+    ],
+  },
+  workflowCheck: {
+    same: [
+      rest("POST /api/v1/workflow-checks", {
+        body: { text: "name: a\nsteps: { a: { pass: 1 } }" },
+      }),
     ],
   },
   runGet: {

@@ -305,7 +305,7 @@ export interface JobFilter {
     | undefined;
   /** Any of these, at most 10,000. */
   jobIds: string[];
-  /** Code of the latest error. */
+  /** Code of the latest error, or the fingerprint of an error group. */
   errorCode: string;
   /** Of finished jobs. */
   finishedAfter: Date | undefined;
@@ -360,6 +360,73 @@ export interface ErrorGroup {
   /** Of the latest one. */
   message: string;
   jobId: string;
+  /** As `error_code` of a filter, it matches exactly this group. */
+  fingerprint: string;
+  /** Those that are steps of runs. Retry their runs to repeat them. */
+  stepCount: number;
+  /** Counts of the last 24 hours, oldest first. */
+  trend: number[];
+  known: KnownError | undefined;
+}
+
+export interface KnownError {
+  at: Date | undefined;
+  by: string;
+  note?:
+    | string
+    | undefined;
+  /** Jobs that have died since it was marked. */
+  sinceCount: number;
+}
+
+export interface SearchRequest {
+  /** Terms that must all match, such as `4711` or `input.orderId=4711`. */
+  query: string;
+  /** job or run. "": both. */
+  kind: string;
+  /** The time budget, at most 3,000. Default: 200 once there are hits, otherwise 3,000. */
+  searchMs?:
+    | number
+    | undefined;
+  /** 1 to 1,000, default 50. */
+  limit?: number | undefined;
+  cursor: string;
+}
+
+export interface SearchResponse {
+  items: SearchHit[];
+  /** Empty when the search is complete. Otherwise a page can be short or empty. */
+  nextCursor: string;
+  /** Older jobs and runs were not searched yet. */
+  searchedBackTo:
+    | Date
+    | undefined;
+  /** False without payloads:read. */
+  arePayloadsSearched: boolean;
+}
+
+export interface SearchHit {
+  /** job or run. */
+  kind: string;
+  id: string;
+  /** Its task or workflow. Empty for an item of `each`. */
+  name: string;
+  state: string;
+  createdAt:
+    | Date
+    | undefined;
+  /** The run that it is a step of. */
+  runId?:
+    | string
+    | undefined;
+  /** The start of its error message. */
+  error?:
+    | string
+    | undefined;
+  /** Where the first term is: id, name, tags, correlationId, idempotencyKey, uniqueKey, limitKey, error, input or result. */
+  field: string;
+  /** The text around it. */
+  excerpt: string;
 }
 
 export interface ListJobsRequest {
@@ -3072,7 +3139,19 @@ export const ListErrorsResponse: MessageFns<ListErrorsResponse> = {
 };
 
 function createBaseErrorGroup(): ErrorGroup {
-  return { task: "", code: "", count: 0, firstAt: undefined, lastAt: undefined, message: "", jobId: "" };
+  return {
+    task: "",
+    code: "",
+    count: 0,
+    firstAt: undefined,
+    lastAt: undefined,
+    message: "",
+    jobId: "",
+    fingerprint: "",
+    stepCount: 0,
+    trend: [],
+    known: undefined,
+  };
 }
 
 export const ErrorGroup: MessageFns<ErrorGroup> = {
@@ -3097,6 +3176,22 @@ export const ErrorGroup: MessageFns<ErrorGroup> = {
     }
     if (message.jobId !== "") {
       writer.uint32(58).string(message.jobId);
+    }
+    if (message.fingerprint !== "") {
+      writer.uint32(66).string(message.fingerprint);
+    }
+    if (message.stepCount !== 0) {
+      writer.uint32(72).int64(message.stepCount);
+    }
+    if (message.trend.length !== 0) {
+      writer.uint32(82).fork();
+      for (const v of message.trend) {
+        writer.int64(v);
+      }
+      writer.join();
+    }
+    if (message.known !== undefined) {
+      KnownError.encode(message.known, writer.uint32(90).fork()).join();
     }
     return writer;
   },
@@ -3170,6 +3265,48 @@ export const ErrorGroup: MessageFns<ErrorGroup> = {
             message.jobId = reader.string();
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.fingerprint = reader.string();
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.stepCount = longToNumber(reader.int64());
+            continue;
+          }
+          case 10: {
+            if (tag === 80) {
+              message.trend.push(longToNumber(reader.int64()));
+
+              continue;
+            }
+
+            if (tag === 82) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.trend.push(longToNumber(reader.int64()));
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.known = KnownError.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3194,6 +3331,458 @@ export const ErrorGroup: MessageFns<ErrorGroup> = {
     message.lastAt = object.lastAt ?? undefined;
     message.message = object.message ?? "";
     message.jobId = object.jobId ?? "";
+    message.fingerprint = object.fingerprint ?? "";
+    message.stepCount = object.stepCount ?? 0;
+    message.trend = object.trend?.map((e) => e) || [];
+    message.known = (object.known !== undefined && object.known !== null)
+      ? KnownError.fromPartial(object.known)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseKnownError(): KnownError {
+  return { at: undefined, by: "", note: undefined, sinceCount: 0 };
+}
+
+export const KnownError: MessageFns<KnownError> = {
+  encode(message: KnownError, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.at !== undefined) {
+      Timestamp.encode(toTimestamp(message.at), writer.uint32(10).fork()).join();
+    }
+    if (message.by !== "") {
+      writer.uint32(18).string(message.by);
+    }
+    if (message.note !== undefined) {
+      writer.uint32(26).string(message.note);
+    }
+    if (message.sinceCount !== 0) {
+      writer.uint32(32).int64(message.sinceCount);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): KnownError {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseKnownError();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.at = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.by = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.note = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.sinceCount = longToNumber(reader.int64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<KnownError>, I>>(base?: I): KnownError {
+    return KnownError.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<KnownError>, I>>(object: I): KnownError {
+    const message = createBaseKnownError();
+    message.at = object.at ?? undefined;
+    message.by = object.by ?? "";
+    message.note = object.note ?? undefined;
+    message.sinceCount = object.sinceCount ?? 0;
+    return message;
+  },
+};
+
+function createBaseSearchRequest(): SearchRequest {
+  return { query: "", kind: "", searchMs: undefined, limit: undefined, cursor: "" };
+}
+
+export const SearchRequest: MessageFns<SearchRequest> = {
+  encode(message: SearchRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.query !== "") {
+      writer.uint32(10).string(message.query);
+    }
+    if (message.kind !== "") {
+      writer.uint32(18).string(message.kind);
+    }
+    if (message.searchMs !== undefined) {
+      writer.uint32(24).int32(message.searchMs);
+    }
+    if (message.limit !== undefined) {
+      writer.uint32(32).int32(message.limit);
+    }
+    if (message.cursor !== "") {
+      writer.uint32(42).string(message.cursor);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SearchRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSearchRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.query = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.kind = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.searchMs = reader.int32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.limit = reader.int32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.cursor = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<SearchRequest>, I>>(base?: I): SearchRequest {
+    return SearchRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SearchRequest>, I>>(object: I): SearchRequest {
+    const message = createBaseSearchRequest();
+    message.query = object.query ?? "";
+    message.kind = object.kind ?? "";
+    message.searchMs = object.searchMs ?? undefined;
+    message.limit = object.limit ?? undefined;
+    message.cursor = object.cursor ?? "";
+    return message;
+  },
+};
+
+function createBaseSearchResponse(): SearchResponse {
+  return { items: [], nextCursor: "", searchedBackTo: undefined, arePayloadsSearched: false };
+}
+
+export const SearchResponse: MessageFns<SearchResponse> = {
+  encode(message: SearchResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.items) {
+      SearchHit.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.nextCursor !== "") {
+      writer.uint32(18).string(message.nextCursor);
+    }
+    if (message.searchedBackTo !== undefined) {
+      Timestamp.encode(toTimestamp(message.searchedBackTo), writer.uint32(26).fork()).join();
+    }
+    if (message.arePayloadsSearched !== false) {
+      writer.uint32(32).bool(message.arePayloadsSearched);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SearchResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSearchResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.items.push(SearchHit.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.nextCursor = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.searchedBackTo = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.arePayloadsSearched = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<SearchResponse>, I>>(base?: I): SearchResponse {
+    return SearchResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SearchResponse>, I>>(object: I): SearchResponse {
+    const message = createBaseSearchResponse();
+    message.items = object.items?.map((e) => SearchHit.fromPartial(e)) || [];
+    message.nextCursor = object.nextCursor ?? "";
+    message.searchedBackTo = object.searchedBackTo ?? undefined;
+    message.arePayloadsSearched = object.arePayloadsSearched ?? false;
+    return message;
+  },
+};
+
+function createBaseSearchHit(): SearchHit {
+  return {
+    kind: "",
+    id: "",
+    name: "",
+    state: "",
+    createdAt: undefined,
+    runId: undefined,
+    error: undefined,
+    field: "",
+    excerpt: "",
+  };
+}
+
+export const SearchHit: MessageFns<SearchHit> = {
+  encode(message: SearchHit, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.kind !== "") {
+      writer.uint32(10).string(message.kind);
+    }
+    if (message.id !== "") {
+      writer.uint32(18).string(message.id);
+    }
+    if (message.name !== "") {
+      writer.uint32(26).string(message.name);
+    }
+    if (message.state !== "") {
+      writer.uint32(34).string(message.state);
+    }
+    if (message.createdAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.createdAt), writer.uint32(42).fork()).join();
+    }
+    if (message.runId !== undefined) {
+      writer.uint32(50).string(message.runId);
+    }
+    if (message.error !== undefined) {
+      writer.uint32(58).string(message.error);
+    }
+    if (message.field !== "") {
+      writer.uint32(66).string(message.field);
+    }
+    if (message.excerpt !== "") {
+      writer.uint32(74).string(message.excerpt);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SearchHit {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSearchHit();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.kind = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.state = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.createdAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.runId = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.error = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.field = reader.string();
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.excerpt = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<SearchHit>, I>>(base?: I): SearchHit {
+    return SearchHit.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SearchHit>, I>>(object: I): SearchHit {
+    const message = createBaseSearchHit();
+    message.kind = object.kind ?? "";
+    message.id = object.id ?? "";
+    message.name = object.name ?? "";
+    message.state = object.state ?? "";
+    message.createdAt = object.createdAt ?? undefined;
+    message.runId = object.runId ?? undefined;
+    message.error = object.error ?? undefined;
+    message.field = object.field ?? "";
+    message.excerpt = object.excerpt ?? "";
     return message;
   },
 };
@@ -4202,6 +4791,15 @@ export const JobServiceDefinition = {
       responseStream: false,
       options: {},
     },
+    /** Jobs and runs that match a query, newest first. See docs/search.md. */
+    search: {
+      name: "Search",
+      requestType: SearchRequest as typeof SearchRequest,
+      requestStream: false,
+      responseType: SearchResponse as typeof SearchResponse,
+      responseStream: false,
+      options: {},
+    },
     /** Cancels one job or, by filter, up to `limit` unfinished jobs. */
     cancel: {
       name: "Cancel",
@@ -4341,6 +4939,16 @@ export const JobServiceService = {
     responseSerialize: (value: ListErrorsResponse): Buffer => Buffer.from(ListErrorsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListErrorsResponse => ListErrorsResponse.decode(value),
   },
+  /** Jobs and runs that match a query, newest first. See docs/search.md. */
+  search: {
+    path: "/baton.v1.JobService/Search" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SearchRequest): Buffer => Buffer.from(SearchRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SearchRequest => SearchRequest.decode(value),
+    responseSerialize: (value: SearchResponse): Buffer => Buffer.from(SearchResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SearchResponse => SearchResponse.decode(value),
+  },
   /** Cancels one job or, by filter, up to `limit` unfinished jobs. */
   cancel: {
     path: "/baton.v1.JobService/Cancel" as const,
@@ -4413,6 +5021,8 @@ export interface JobServiceServer extends UntypedServiceImplementation {
   count: handleUnaryCall<CountJobsRequest, CountJobsResponse>;
   /** Why jobs died: dead jobs that match a filter, grouped by task and error code, the largest group first. */
   listErrors: handleUnaryCall<ListErrorsRequest, ListErrorsResponse>;
+  /** Jobs and runs that match a query, newest first. See docs/search.md. */
+  search: handleUnaryCall<SearchRequest, SearchResponse>;
   /** Cancels one job or, by filter, up to `limit` unfinished jobs. */
   cancel: handleUnaryCall<CancelRequest, CancelResponse>;
   /** Puts one dead job or, by filter, up to `limit` dead jobs back to their queues. */
@@ -4559,6 +5169,22 @@ export interface JobServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListErrorsResponse) => void,
+  ): ClientUnaryCall;
+  /** Jobs and runs that match a query, newest first. See docs/search.md. */
+  search(
+    request: SearchRequest,
+    callback: (error: ServiceError | null, response: SearchResponse) => void,
+  ): ClientUnaryCall;
+  search(
+    request: SearchRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SearchResponse) => void,
+  ): ClientUnaryCall;
+  search(
+    request: SearchRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SearchResponse) => void,
   ): ClientUnaryCall;
   /** Cancels one job or, by filter, up to `limit` unfinished jobs. */
   cancel(

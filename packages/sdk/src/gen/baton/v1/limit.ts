@@ -79,6 +79,8 @@ export interface LimitKey {
   key: string;
   /** Permits of running jobs. */
   inUse: number;
+  /** Jobs that wait for it, up to 10,000. */
+  waitingCount: number;
 }
 
 export interface DeleteLimitRequest {
@@ -465,7 +467,7 @@ export const JobRate: MessageFns<JobRate> = {
 };
 
 function createBaseLimitKey(): LimitKey {
-  return { key: "", inUse: 0 };
+  return { key: "", inUse: 0, waitingCount: 0 };
 }
 
 export const LimitKey: MessageFns<LimitKey> = {
@@ -475,6 +477,9 @@ export const LimitKey: MessageFns<LimitKey> = {
     }
     if (message.inUse !== 0) {
       writer.uint32(16).int32(message.inUse);
+    }
+    if (message.waitingCount !== 0) {
+      writer.uint32(24).int32(message.waitingCount);
     }
     return writer;
   },
@@ -508,6 +513,14 @@ export const LimitKey: MessageFns<LimitKey> = {
             message.inUse = reader.int32();
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.waitingCount = reader.int32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -527,6 +540,7 @@ export const LimitKey: MessageFns<LimitKey> = {
     const message = createBaseLimitKey();
     message.key = object.key ?? "";
     message.inUse = object.inUse ?? 0;
+    message.waitingCount = object.waitingCount ?? 0;
     return message;
   },
 };

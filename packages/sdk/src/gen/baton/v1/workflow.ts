@@ -260,7 +260,19 @@ export interface RunStep {
     | StepApprovers
     | undefined;
   /** Of an approval whose latest request was decided. */
-  decision: StepDecision | undefined;
+  decision:
+    | StepDecision
+    | undefined;
+  /** What an approval asks. */
+  title?:
+    | string
+    | undefined;
+  /** What its approvers should know, as JSON text. */
+  details?:
+    | string
+    | undefined;
+  /** Of an approval that waits: send it with the decision. */
+  execution?: number | undefined;
 }
 
 /** Identities with one of these names or one of these roles. */
@@ -326,6 +338,8 @@ export interface SignalRunRequest {
   payload: string;
   /** A second signal with the same id counts for nothing. */
   signalId: string;
+  /** Of the approval that the caller saw. Refused if the step has made another request since. */
+  execution?: number | undefined;
 }
 
 export interface SignalRunResponse {
@@ -380,6 +394,143 @@ export interface DeleteWorkflowRequest {
 }
 
 export interface DeleteWorkflowResponse {
+}
+
+export interface ListApprovalsRequest {
+  limit?: number | undefined;
+  cursor: string;
+}
+
+export interface ListApprovalsResponse {
+  /** Those of the oldest runs first. */
+  items: WaitingApproval[];
+  /** Of all pages. Counting stops at 10,000. */
+  count: number;
+  /** Empty on the last page. */
+  nextCursor: string;
+}
+
+export interface WaitingApproval {
+  /** In an `each`, the run of the item. */
+  runId: string;
+  step: string;
+  /** Send it with the decision. */
+  execution: number;
+  workflow: string;
+  correlationId?: string | undefined;
+  title?:
+    | string
+    | undefined;
+  /** JSON text. */
+  details?: string | undefined;
+  approvers:
+    | StepApprovers
+    | undefined;
+  /** Whether the caller may decide. */
+  mayDecide: boolean;
+  since:
+    | Date
+    | undefined;
+  /** When it times out. */
+  dueAt: Date | undefined;
+}
+
+export interface GetRunHistoryRequest {
+  runId: string;
+}
+
+export interface RunHistory {
+  /** Oldest first. */
+  items: RunHistoryEntry[];
+  /** Only the latest 200 entries are shown. */
+  isPartial: boolean;
+}
+
+export interface RunHistoryEntry {
+  at:
+    | Date
+    | undefined;
+  /**
+   * paused, resumed, cancelled, retried, restarted, rerun, redriven, skipped, commanded (through Conductor's API), approved,
+   * rejected, failed (a step).
+   */
+  kind: string;
+  /** Absent: a failure, or a command of its parent run. */
+  by?: string | undefined;
+  step?:
+    | string
+    | undefined;
+  /** The job that failed. */
+  jobId?:
+    | string
+    | undefined;
+  /** The caller's reason, or the error message. */
+  reason?:
+    | string
+    | undefined;
+  /** Of an approver. */
+  comment?:
+    | string
+    | undefined;
+  /** What the approval asked; details are JSON text. */
+  title?: string | undefined;
+  details?:
+    | string
+    | undefined;
+  /** Whether the command gave another input. */
+  isEdited: boolean;
+  /** That input as JSON text, up to 16,384 characters. */
+  input?: string | undefined;
+}
+
+export interface ChangeRunsRequest {
+  /** retry, cancel, pause, resume. */
+  kind: string;
+  /** Required. An empty one matches every run. */
+  filter: RunFilter | undefined;
+  reason: string;
+  /** Lists and counts the runs, and changes nothing. */
+  isDryRun: boolean;
+  /** 1 to 100, default 100. */
+  limit?: number | undefined;
+  cursor: string;
+}
+
+/** All given conditions must match. */
+export interface RunFilter {
+  workflow: string;
+  states: string[];
+  correlationId: string;
+  tag: string;
+  parentId: string;
+  runIds: string[];
+  /** Runs with an unrepaired dead step that has this error code or fingerprint. */
+  errorCode: string;
+  createdAfter: Date | undefined;
+  createdBefore: Date | undefined;
+  finishedAfter: Date | undefined;
+  finishedBefore: Date | undefined;
+}
+
+export interface RunChanges {
+  /** The runs of this page, newest first. */
+  items: RunChange[];
+  /** Of a dry run: all that match, up to 100,000. */
+  matchedCount?:
+    | number
+    | undefined;
+  /** Repeat the call with it to change the next runs. Empty on the last page. */
+  nextCursor: string;
+}
+
+export interface RunChange {
+  runId: string;
+  workflow: string;
+  correlationId?:
+    | string
+    | undefined;
+  /** Why it was not changed. */
+  refusal?: string | undefined;
 }
 
 function createBaseWorkflow(): Workflow {
@@ -2195,6 +2346,9 @@ function createBaseRunStep(): RunStep {
     dueAt: undefined,
     approvers: undefined,
     decision: undefined,
+    title: undefined,
+    details: undefined,
+    execution: undefined,
   };
 }
 
@@ -2265,6 +2419,15 @@ export const RunStep: MessageFns<RunStep> = {
     }
     if (message.decision !== undefined) {
       StepDecision.encode(message.decision, writer.uint32(178).fork()).join();
+    }
+    if (message.title !== undefined) {
+      writer.uint32(186).string(message.title);
+    }
+    if (message.details !== undefined) {
+      writer.uint32(194).string(message.details);
+    }
+    if (message.execution !== undefined) {
+      writer.uint32(200).int32(message.execution);
     }
     return writer;
   },
@@ -2458,6 +2621,30 @@ export const RunStep: MessageFns<RunStep> = {
             message.decision = StepDecision.decode(reader, reader.uint32());
             continue;
           }
+          case 23: {
+            if (tag !== 186) {
+              break;
+            }
+
+            message.title = reader.string();
+            continue;
+          }
+          case 24: {
+            if (tag !== 194) {
+              break;
+            }
+
+            message.details = reader.string();
+            continue;
+          }
+          case 25: {
+            if (tag !== 200) {
+              break;
+            }
+
+            message.execution = reader.int32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2505,6 +2692,9 @@ export const RunStep: MessageFns<RunStep> = {
     message.decision = (object.decision !== undefined && object.decision !== null)
       ? StepDecision.fromPartial(object.decision)
       : undefined;
+    message.title = object.title ?? undefined;
+    message.details = object.details ?? undefined;
+    message.execution = object.execution ?? undefined;
     return message;
   },
 };
@@ -3168,7 +3358,7 @@ export const CancelRunResponse: MessageFns<CancelRunResponse> = {
 };
 
 function createBaseSignalRunRequest(): SignalRunRequest {
-  return { runId: "", name: "", payload: "", signalId: "" };
+  return { runId: "", name: "", payload: "", signalId: "", execution: undefined };
 }
 
 export const SignalRunRequest: MessageFns<SignalRunRequest> = {
@@ -3184,6 +3374,9 @@ export const SignalRunRequest: MessageFns<SignalRunRequest> = {
     }
     if (message.signalId !== "") {
       writer.uint32(34).string(message.signalId);
+    }
+    if (message.execution !== undefined) {
+      writer.uint32(40).int32(message.execution);
     }
     return writer;
   },
@@ -3233,6 +3426,14 @@ export const SignalRunRequest: MessageFns<SignalRunRequest> = {
             message.signalId = reader.string();
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.execution = reader.int32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3254,6 +3455,7 @@ export const SignalRunRequest: MessageFns<SignalRunRequest> = {
     message.name = object.name ?? "";
     message.payload = object.payload ?? "";
     message.signalId = object.signalId ?? "";
+    message.execution = object.execution ?? undefined;
     return message;
   },
 };
@@ -3973,6 +4175,1124 @@ export const DeleteWorkflowResponse: MessageFns<DeleteWorkflowResponse> = {
   },
 };
 
+function createBaseListApprovalsRequest(): ListApprovalsRequest {
+  return { limit: undefined, cursor: "" };
+}
+
+export const ListApprovalsRequest: MessageFns<ListApprovalsRequest> = {
+  encode(message: ListApprovalsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.limit !== undefined) {
+      writer.uint32(8).int32(message.limit);
+    }
+    if (message.cursor !== "") {
+      writer.uint32(18).string(message.cursor);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListApprovalsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListApprovalsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.limit = reader.int32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.cursor = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListApprovalsRequest>, I>>(base?: I): ListApprovalsRequest {
+    return ListApprovalsRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListApprovalsRequest>, I>>(object: I): ListApprovalsRequest {
+    const message = createBaseListApprovalsRequest();
+    message.limit = object.limit ?? undefined;
+    message.cursor = object.cursor ?? "";
+    return message;
+  },
+};
+
+function createBaseListApprovalsResponse(): ListApprovalsResponse {
+  return { items: [], count: 0, nextCursor: "" };
+}
+
+export const ListApprovalsResponse: MessageFns<ListApprovalsResponse> = {
+  encode(message: ListApprovalsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.items) {
+      WaitingApproval.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.count !== 0) {
+      writer.uint32(16).int32(message.count);
+    }
+    if (message.nextCursor !== "") {
+      writer.uint32(26).string(message.nextCursor);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListApprovalsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListApprovalsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.items.push(WaitingApproval.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.count = reader.int32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.nextCursor = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListApprovalsResponse>, I>>(base?: I): ListApprovalsResponse {
+    return ListApprovalsResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListApprovalsResponse>, I>>(object: I): ListApprovalsResponse {
+    const message = createBaseListApprovalsResponse();
+    message.items = object.items?.map((e) => WaitingApproval.fromPartial(e)) || [];
+    message.count = object.count ?? 0;
+    message.nextCursor = object.nextCursor ?? "";
+    return message;
+  },
+};
+
+function createBaseWaitingApproval(): WaitingApproval {
+  return {
+    runId: "",
+    step: "",
+    execution: 0,
+    workflow: "",
+    correlationId: undefined,
+    title: undefined,
+    details: undefined,
+    approvers: undefined,
+    mayDecide: false,
+    since: undefined,
+    dueAt: undefined,
+  };
+}
+
+export const WaitingApproval: MessageFns<WaitingApproval> = {
+  encode(message: WaitingApproval, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.runId !== "") {
+      writer.uint32(10).string(message.runId);
+    }
+    if (message.step !== "") {
+      writer.uint32(18).string(message.step);
+    }
+    if (message.execution !== 0) {
+      writer.uint32(24).int32(message.execution);
+    }
+    if (message.workflow !== "") {
+      writer.uint32(34).string(message.workflow);
+    }
+    if (message.correlationId !== undefined) {
+      writer.uint32(42).string(message.correlationId);
+    }
+    if (message.title !== undefined) {
+      writer.uint32(50).string(message.title);
+    }
+    if (message.details !== undefined) {
+      writer.uint32(58).string(message.details);
+    }
+    if (message.approvers !== undefined) {
+      StepApprovers.encode(message.approvers, writer.uint32(66).fork()).join();
+    }
+    if (message.mayDecide !== false) {
+      writer.uint32(72).bool(message.mayDecide);
+    }
+    if (message.since !== undefined) {
+      Timestamp.encode(toTimestamp(message.since), writer.uint32(82).fork()).join();
+    }
+    if (message.dueAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.dueAt), writer.uint32(90).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): WaitingApproval {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseWaitingApproval();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.runId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.step = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.execution = reader.int32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.workflow = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.correlationId = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.title = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.details = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.approvers = StepApprovers.decode(reader, reader.uint32());
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.mayDecide = reader.bool();
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.since = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.dueAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<WaitingApproval>, I>>(base?: I): WaitingApproval {
+    return WaitingApproval.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<WaitingApproval>, I>>(object: I): WaitingApproval {
+    const message = createBaseWaitingApproval();
+    message.runId = object.runId ?? "";
+    message.step = object.step ?? "";
+    message.execution = object.execution ?? 0;
+    message.workflow = object.workflow ?? "";
+    message.correlationId = object.correlationId ?? undefined;
+    message.title = object.title ?? undefined;
+    message.details = object.details ?? undefined;
+    message.approvers = (object.approvers !== undefined && object.approvers !== null)
+      ? StepApprovers.fromPartial(object.approvers)
+      : undefined;
+    message.mayDecide = object.mayDecide ?? false;
+    message.since = object.since ?? undefined;
+    message.dueAt = object.dueAt ?? undefined;
+    return message;
+  },
+};
+
+function createBaseGetRunHistoryRequest(): GetRunHistoryRequest {
+  return { runId: "" };
+}
+
+export const GetRunHistoryRequest: MessageFns<GetRunHistoryRequest> = {
+  encode(message: GetRunHistoryRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.runId !== "") {
+      writer.uint32(10).string(message.runId);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetRunHistoryRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetRunHistoryRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.runId = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<GetRunHistoryRequest>, I>>(base?: I): GetRunHistoryRequest {
+    return GetRunHistoryRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<GetRunHistoryRequest>, I>>(object: I): GetRunHistoryRequest {
+    const message = createBaseGetRunHistoryRequest();
+    message.runId = object.runId ?? "";
+    return message;
+  },
+};
+
+function createBaseRunHistory(): RunHistory {
+  return { items: [], isPartial: false };
+}
+
+export const RunHistory: MessageFns<RunHistory> = {
+  encode(message: RunHistory, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.items) {
+      RunHistoryEntry.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.isPartial !== false) {
+      writer.uint32(16).bool(message.isPartial);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RunHistory {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRunHistory();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.items.push(RunHistoryEntry.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.isPartial = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RunHistory>, I>>(base?: I): RunHistory {
+    return RunHistory.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RunHistory>, I>>(object: I): RunHistory {
+    const message = createBaseRunHistory();
+    message.items = object.items?.map((e) => RunHistoryEntry.fromPartial(e)) || [];
+    message.isPartial = object.isPartial ?? false;
+    return message;
+  },
+};
+
+function createBaseRunHistoryEntry(): RunHistoryEntry {
+  return {
+    at: undefined,
+    kind: "",
+    by: undefined,
+    step: undefined,
+    jobId: undefined,
+    reason: undefined,
+    comment: undefined,
+    title: undefined,
+    details: undefined,
+    isEdited: false,
+    input: undefined,
+  };
+}
+
+export const RunHistoryEntry: MessageFns<RunHistoryEntry> = {
+  encode(message: RunHistoryEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.at !== undefined) {
+      Timestamp.encode(toTimestamp(message.at), writer.uint32(10).fork()).join();
+    }
+    if (message.kind !== "") {
+      writer.uint32(18).string(message.kind);
+    }
+    if (message.by !== undefined) {
+      writer.uint32(26).string(message.by);
+    }
+    if (message.step !== undefined) {
+      writer.uint32(34).string(message.step);
+    }
+    if (message.jobId !== undefined) {
+      writer.uint32(42).string(message.jobId);
+    }
+    if (message.reason !== undefined) {
+      writer.uint32(50).string(message.reason);
+    }
+    if (message.comment !== undefined) {
+      writer.uint32(58).string(message.comment);
+    }
+    if (message.title !== undefined) {
+      writer.uint32(66).string(message.title);
+    }
+    if (message.details !== undefined) {
+      writer.uint32(74).string(message.details);
+    }
+    if (message.isEdited !== false) {
+      writer.uint32(80).bool(message.isEdited);
+    }
+    if (message.input !== undefined) {
+      writer.uint32(90).string(message.input);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RunHistoryEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRunHistoryEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.at = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.kind = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.by = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.step = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.jobId = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.comment = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.title = reader.string();
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.details = reader.string();
+            continue;
+          }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.isEdited = reader.bool();
+            continue;
+          }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.input = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RunHistoryEntry>, I>>(base?: I): RunHistoryEntry {
+    return RunHistoryEntry.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RunHistoryEntry>, I>>(object: I): RunHistoryEntry {
+    const message = createBaseRunHistoryEntry();
+    message.at = object.at ?? undefined;
+    message.kind = object.kind ?? "";
+    message.by = object.by ?? undefined;
+    message.step = object.step ?? undefined;
+    message.jobId = object.jobId ?? undefined;
+    message.reason = object.reason ?? undefined;
+    message.comment = object.comment ?? undefined;
+    message.title = object.title ?? undefined;
+    message.details = object.details ?? undefined;
+    message.isEdited = object.isEdited ?? false;
+    message.input = object.input ?? undefined;
+    return message;
+  },
+};
+
+function createBaseChangeRunsRequest(): ChangeRunsRequest {
+  return { kind: "", filter: undefined, reason: "", isDryRun: false, limit: undefined, cursor: "" };
+}
+
+export const ChangeRunsRequest: MessageFns<ChangeRunsRequest> = {
+  encode(message: ChangeRunsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.kind !== "") {
+      writer.uint32(10).string(message.kind);
+    }
+    if (message.filter !== undefined) {
+      RunFilter.encode(message.filter, writer.uint32(18).fork()).join();
+    }
+    if (message.reason !== "") {
+      writer.uint32(26).string(message.reason);
+    }
+    if (message.isDryRun !== false) {
+      writer.uint32(32).bool(message.isDryRun);
+    }
+    if (message.limit !== undefined) {
+      writer.uint32(40).int32(message.limit);
+    }
+    if (message.cursor !== "") {
+      writer.uint32(50).string(message.cursor);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ChangeRunsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseChangeRunsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.kind = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.filter = RunFilter.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.isDryRun = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.limit = reader.int32();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.cursor = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ChangeRunsRequest>, I>>(base?: I): ChangeRunsRequest {
+    return ChangeRunsRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ChangeRunsRequest>, I>>(object: I): ChangeRunsRequest {
+    const message = createBaseChangeRunsRequest();
+    message.kind = object.kind ?? "";
+    message.filter = (object.filter !== undefined && object.filter !== null)
+      ? RunFilter.fromPartial(object.filter)
+      : undefined;
+    message.reason = object.reason ?? "";
+    message.isDryRun = object.isDryRun ?? false;
+    message.limit = object.limit ?? undefined;
+    message.cursor = object.cursor ?? "";
+    return message;
+  },
+};
+
+function createBaseRunFilter(): RunFilter {
+  return {
+    workflow: "",
+    states: [],
+    correlationId: "",
+    tag: "",
+    parentId: "",
+    runIds: [],
+    errorCode: "",
+    createdAfter: undefined,
+    createdBefore: undefined,
+    finishedAfter: undefined,
+    finishedBefore: undefined,
+  };
+}
+
+export const RunFilter: MessageFns<RunFilter> = {
+  encode(message: RunFilter, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.workflow !== "") {
+      writer.uint32(10).string(message.workflow);
+    }
+    for (const v of message.states) {
+      writer.uint32(18).string(v!);
+    }
+    if (message.correlationId !== "") {
+      writer.uint32(26).string(message.correlationId);
+    }
+    if (message.tag !== "") {
+      writer.uint32(34).string(message.tag);
+    }
+    if (message.parentId !== "") {
+      writer.uint32(42).string(message.parentId);
+    }
+    for (const v of message.runIds) {
+      writer.uint32(50).string(v!);
+    }
+    if (message.errorCode !== "") {
+      writer.uint32(58).string(message.errorCode);
+    }
+    if (message.createdAfter !== undefined) {
+      Timestamp.encode(toTimestamp(message.createdAfter), writer.uint32(66).fork()).join();
+    }
+    if (message.createdBefore !== undefined) {
+      Timestamp.encode(toTimestamp(message.createdBefore), writer.uint32(74).fork()).join();
+    }
+    if (message.finishedAfter !== undefined) {
+      Timestamp.encode(toTimestamp(message.finishedAfter), writer.uint32(82).fork()).join();
+    }
+    if (message.finishedBefore !== undefined) {
+      Timestamp.encode(toTimestamp(message.finishedBefore), writer.uint32(90).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RunFilter {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRunFilter();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.workflow = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.states.push(reader.string());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.correlationId = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.tag = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.parentId = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.runIds.push(reader.string());
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.errorCode = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.createdAfter = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.createdBefore = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.finishedAfter = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.finishedBefore = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RunFilter>, I>>(base?: I): RunFilter {
+    return RunFilter.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RunFilter>, I>>(object: I): RunFilter {
+    const message = createBaseRunFilter();
+    message.workflow = object.workflow ?? "";
+    message.states = object.states?.map((e) => e) || [];
+    message.correlationId = object.correlationId ?? "";
+    message.tag = object.tag ?? "";
+    message.parentId = object.parentId ?? "";
+    message.runIds = object.runIds?.map((e) => e) || [];
+    message.errorCode = object.errorCode ?? "";
+    message.createdAfter = object.createdAfter ?? undefined;
+    message.createdBefore = object.createdBefore ?? undefined;
+    message.finishedAfter = object.finishedAfter ?? undefined;
+    message.finishedBefore = object.finishedBefore ?? undefined;
+    return message;
+  },
+};
+
+function createBaseRunChanges(): RunChanges {
+  return { items: [], matchedCount: undefined, nextCursor: "" };
+}
+
+export const RunChanges: MessageFns<RunChanges> = {
+  encode(message: RunChanges, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.items) {
+      RunChange.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.matchedCount !== undefined) {
+      writer.uint32(16).int32(message.matchedCount);
+    }
+    if (message.nextCursor !== "") {
+      writer.uint32(26).string(message.nextCursor);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RunChanges {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRunChanges();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.items.push(RunChange.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.matchedCount = reader.int32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.nextCursor = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RunChanges>, I>>(base?: I): RunChanges {
+    return RunChanges.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RunChanges>, I>>(object: I): RunChanges {
+    const message = createBaseRunChanges();
+    message.items = object.items?.map((e) => RunChange.fromPartial(e)) || [];
+    message.matchedCount = object.matchedCount ?? undefined;
+    message.nextCursor = object.nextCursor ?? "";
+    return message;
+  },
+};
+
+function createBaseRunChange(): RunChange {
+  return { runId: "", workflow: "", correlationId: undefined, refusal: undefined };
+}
+
+export const RunChange: MessageFns<RunChange> = {
+  encode(message: RunChange, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.runId !== "") {
+      writer.uint32(10).string(message.runId);
+    }
+    if (message.workflow !== "") {
+      writer.uint32(18).string(message.workflow);
+    }
+    if (message.correlationId !== undefined) {
+      writer.uint32(26).string(message.correlationId);
+    }
+    if (message.refusal !== undefined) {
+      writer.uint32(34).string(message.refusal);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RunChange {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRunChange();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.runId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.workflow = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.correlationId = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.refusal = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RunChange>, I>>(base?: I): RunChange {
+    return RunChange.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RunChange>, I>>(object: I): RunChange {
+    const message = createBaseRunChange();
+    message.runId = object.runId ?? "";
+    message.workflow = object.workflow ?? "";
+    message.correlationId = object.correlationId ?? undefined;
+    message.refusal = object.refusal ?? undefined;
+    return message;
+  },
+};
+
 export type WorkflowServiceDefinition = typeof WorkflowServiceDefinition;
 export const WorkflowServiceDefinition = {
   name: "WorkflowService",
@@ -4292,6 +5612,33 @@ export const RunServiceDefinition = {
       responseStream: false,
       options: {},
     },
+    /** The approvals that wait for a decision. */
+    listApprovals: {
+      name: "ListApprovals",
+      requestType: ListApprovalsRequest as typeof ListApprovalsRequest,
+      requestStream: false,
+      responseType: ListApprovalsResponse as typeof ListApprovalsResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Who paused, repaired and approved a run, and which steps failed. */
+    getHistory: {
+      name: "GetHistory",
+      requestType: GetRunHistoryRequest as typeof GetRunHistoryRequest,
+      requestStream: false,
+      responseType: RunHistory as typeof RunHistory,
+      responseStream: false,
+      options: {},
+    },
+    /** Retries, cancels, pauses or resumes up to 100 runs that match a filter, newest first. */
+    changeMany: {
+      name: "ChangeMany",
+      requestType: ChangeRunsRequest as typeof ChangeRunsRequest,
+      requestStream: false,
+      responseType: RunChanges as typeof RunChanges,
+      responseStream: false,
+      options: {},
+    },
   },
 } as const;
 
@@ -4458,6 +5805,37 @@ export const RunServiceService = {
       Buffer.from(GetApprovalLinkResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GetApprovalLinkResponse => GetApprovalLinkResponse.decode(value),
   },
+  /** The approvals that wait for a decision. */
+  listApprovals: {
+    path: "/baton.v1.RunService/ListApprovals" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListApprovalsRequest): Buffer => Buffer.from(ListApprovalsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListApprovalsRequest => ListApprovalsRequest.decode(value),
+    responseSerialize: (value: ListApprovalsResponse): Buffer =>
+      Buffer.from(ListApprovalsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListApprovalsResponse => ListApprovalsResponse.decode(value),
+  },
+  /** Who paused, repaired and approved a run, and which steps failed. */
+  getHistory: {
+    path: "/baton.v1.RunService/GetHistory" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: GetRunHistoryRequest): Buffer => Buffer.from(GetRunHistoryRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): GetRunHistoryRequest => GetRunHistoryRequest.decode(value),
+    responseSerialize: (value: RunHistory): Buffer => Buffer.from(RunHistory.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RunHistory => RunHistory.decode(value),
+  },
+  /** Retries, cancels, pauses or resumes up to 100 runs that match a filter, newest first. */
+  changeMany: {
+    path: "/baton.v1.RunService/ChangeMany" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ChangeRunsRequest): Buffer => Buffer.from(ChangeRunsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ChangeRunsRequest => ChangeRunsRequest.decode(value),
+    responseSerialize: (value: RunChanges): Buffer => Buffer.from(RunChanges.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RunChanges => RunChanges.decode(value),
+  },
 } as const;
 
 export interface RunServiceServer extends UntypedServiceImplementation {
@@ -4492,6 +5870,12 @@ export interface RunServiceServer extends UntypedServiceImplementation {
   skip: handleUnaryCall<SkipStepRequest, SkipStepResponse>;
   /** Anyone with the link can approve or reject the step, once, within 30 days. */
   getApprovalLink: handleUnaryCall<GetApprovalLinkRequest, GetApprovalLinkResponse>;
+  /** The approvals that wait for a decision. */
+  listApprovals: handleUnaryCall<ListApprovalsRequest, ListApprovalsResponse>;
+  /** Who paused, repaired and approved a run, and which steps failed. */
+  getHistory: handleUnaryCall<GetRunHistoryRequest, RunHistory>;
+  /** Retries, cancels, pauses or resumes up to 100 runs that match a filter, newest first. */
+  changeMany: handleUnaryCall<ChangeRunsRequest, RunChanges>;
 }
 
 export interface RunServiceClient extends Client {
@@ -4733,6 +6117,54 @@ export interface RunServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GetApprovalLinkResponse) => void,
+  ): ClientUnaryCall;
+  /** The approvals that wait for a decision. */
+  listApprovals(
+    request: ListApprovalsRequest,
+    callback: (error: ServiceError | null, response: ListApprovalsResponse) => void,
+  ): ClientUnaryCall;
+  listApprovals(
+    request: ListApprovalsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListApprovalsResponse) => void,
+  ): ClientUnaryCall;
+  listApprovals(
+    request: ListApprovalsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListApprovalsResponse) => void,
+  ): ClientUnaryCall;
+  /** Who paused, repaired and approved a run, and which steps failed. */
+  getHistory(
+    request: GetRunHistoryRequest,
+    callback: (error: ServiceError | null, response: RunHistory) => void,
+  ): ClientUnaryCall;
+  getHistory(
+    request: GetRunHistoryRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RunHistory) => void,
+  ): ClientUnaryCall;
+  getHistory(
+    request: GetRunHistoryRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RunHistory) => void,
+  ): ClientUnaryCall;
+  /** Retries, cancels, pauses or resumes up to 100 runs that match a filter, newest first. */
+  changeMany(
+    request: ChangeRunsRequest,
+    callback: (error: ServiceError | null, response: RunChanges) => void,
+  ): ClientUnaryCall;
+  changeMany(
+    request: ChangeRunsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RunChanges) => void,
+  ): ClientUnaryCall;
+  changeMany(
+    request: ChangeRunsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RunChanges) => void,
   ): ClientUnaryCall;
 }
 

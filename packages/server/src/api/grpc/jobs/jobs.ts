@@ -12,8 +12,11 @@ import {
   WatchRequest,
   type WatchResponse,
 } from "@baton/sdk/contract";
+
+import { SEARCH_KINDS } from "../../../app/domain/search-view.ts";
 import type { Operations } from "../../../app/operations.ts";
 import { AppError } from "../../../base/errors.ts";
+import { memberOf } from "../../../base/pages.ts";
 import type { JobSpec as DomainJobSpec, SubmitResult } from "../../../engine/domain/job-spec.ts";
 import type { ReadSpecs } from "../../read-each.ts";
 import { decodeMessage } from "../decode.ts";
@@ -85,6 +88,11 @@ export function jobMethods(context: MethodContext, payloadBytesMax: number): rea
       },
       listErrors: ({ filter, limit }, operations) =>
         operations.errorList(jobFilterFromMessage(filter), limit),
+      search: ({ kind, ...options }, operations) =>
+        operations.search({
+          ...options,
+          kind: kind === "" ? undefined : memberOf(SEARCH_KINDS, kind),
+        }),
       cancel,
       redrive,
       listLogs: async ({ attempt, cursor, ...options }, operations) => {

@@ -1,14 +1,8 @@
-/** Many jobs in few lines: how many are in which state, and what the dead ones died of. */
+/** Many jobs in few lines: how many are in which state, and how that changes over time. */
 import { Type } from "@fastify/type-provider-typebox";
 import { AppError } from "../../../base/errors.ts";
-import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../../base/limits.ts";
-import {
-  ErrorGroupsSchema,
-  JobCountsSchema,
-  JobHistorySchema,
-} from "../../../engine/domain/views/job-statistics.ts";
+import { JobCountsSchema, JobHistorySchema } from "../../../engine/domain/views/job-statistics.ts";
 import type { HttpApp } from "../../http/app.ts";
-import { sharedRead } from "../../http/shared-read.ts";
 import { viewOf } from "../../http/view-json.ts";
 import { parseOptionalInstantOrAge } from "../instant.ts";
 import { refusals } from "../refusals.ts";
@@ -16,13 +10,12 @@ import { routesOf } from "../route.ts";
 import { filterOfQuery, filterQuery } from "./job-filter.ts";
 
 const HISTORY_AGE = "24h";
-const { state: _state, ...filterOfDead } = filterQuery;
 
 export function jobCountRoutes(app: HttpApp): void {
   const route = routesOf(app, "jobs");
   route("GET /jobs/history", {
     operationId: "jobHistory",
-    summary: "Returns a time series of submitted and finished jobs",
+    summary: "Returns a time series of job counts, backlog, wait and duration",
     description: "For charts. Counts are a few seconds behind.",
     query: {
       after: Type.Optional(
@@ -67,32 +60,5 @@ export function jobCountRoutes(app: HttpApp): void {
       request.operations.jobCount(filterOfQuery(request.query), {
         isQuick: request.query.quick ?? false,
       }),
-  });
-
-  route("GET /jobs/errors", {
-    operationId: "listErrors",
-    summary: "Dead jobs by task and error code, the largest group first",
-    query: {
-      ...filterOfDead,
-      limit: Type.Optional(
-        Type.Integer({
-          minimum: 1,
-          maximum: LIST_LIMIT_MAX,
-          description: `Groups to return. Default: ${LIST_LIMIT_DEFAULT}.`,
-        }),
-      ),
-    },
-    response: {
-      200: viewOf(ErrorGroupsSchema),
-      ...refusals(400),
-    },
-    handler: async (request) => {
-      const { groups, isPartial } = await request.operations.errorList(
-        filterOfQuery(request.query),
-        request.query.limit,
-        sharedRead(request),
-      );
-      return { items: groups, isPartial };
-    },
   });
 }

@@ -6,9 +6,10 @@ import { State } from "../../../engine/domain/views/job-view.ts";
 import { withoutNulls } from "../../http/view-json.ts";
 import { parseOptionalInstantOrAge } from "../instant.ts";
 
-const INSTANT = "RFC 3339 with an offset, a date (midnight UTC), or an age such as 15m, 24h or 7d.";
+export const INSTANT =
+  "RFC 3339 with an offset, a date (midnight UTC), or an age such as 15m, 24h or 7d.";
 const FINISHED = `Only finished jobs. ${INSTANT}`;
-const ERROR_CODE = "Code of the latest error.";
+const ERROR_CODE = "Code of the latest error, or the fingerprint of an error group.";
 
 /** Query parameters that filter jobs. All given conditions must hold. */
 export const filterQuery = {

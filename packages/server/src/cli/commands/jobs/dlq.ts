@@ -54,7 +54,7 @@ function errorsCommand(): Command {
     await writeLine(errorGroupsText(groups));
     if (isPartial) note("There are more dead jobs: only the latest 100,000 were counted.");
     if (process.stderr.isTTY) {
-      note(`"${commandName()} dlq redrive --error <code>" requeues them.`);
+      note(`"${commandName()} dlq redrive --error <fingerprint>" requeues one group.`);
     }
   });
 }

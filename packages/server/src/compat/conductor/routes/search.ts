@@ -6,7 +6,7 @@ import type { Operations } from "../../../app/operations.ts";
 import { isUuid } from "../../../base/job-id.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
 import { LIST_LIMIT_MAX } from "../../../base/limits.ts";
-import type { RunFilter } from "../../../workflows/domain/run-request.ts";
+import type { RunFilter } from "../../../workflows/domain/run-filter.ts";
 import type { RunOutcome, RunSummary } from "../../../workflows/domain/run-view.ts";
 import { workflowStatus, type WorkflowStatus } from "../domain/execution.ts";
 import { asObject } from "../domain/system-output.ts";

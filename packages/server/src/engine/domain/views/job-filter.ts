@@ -16,7 +16,11 @@ export const Filter = Type.Object(
       Type.Array(Type.String(), { description: `Any of these, at most ${BULK_JOBS_MAX}.` }),
     ),
     idPrefix: optional(Type.String({ description: "The first characters of the id, at least 8." })),
-    errorCode: optional(Type.String({ description: "Code of the latest error." })),
+    errorCode: optional(
+      Type.String({
+        description: "Code of the latest error, or the fingerprint of an error group.",
+      }),
+    ),
     finishedAfter: optional(instant()),
     finishedBefore: optional(instant()),
   },

@@ -1,7 +1,7 @@
 /** Counts of jobs: by state, by error and over time. */
 import { Type } from "typebox";
 
-import { instant, resource, type View } from "../../../base/schema.ts";
+import { instant, optional, resource, type View } from "../../../base/schema.ts";
 import { JOB_STATES } from "../job.ts";
 
 export const JobCountsSchema = resource(
@@ -18,7 +18,22 @@ export type JobCounts = View<typeof JobCountsSchema>;
 export const ErrorGroup = resource({
   task: Type.String(),
   code: Type.String(),
+  fingerprint: Type.String({
+    description: "As `errorCode` of a filter, it matches exactly this group.",
+  }),
   count: Type.Integer(),
+  stepCount: Type.Integer({
+    description: "Those that are steps of runs. Retry their runs to repeat them.",
+  }),
+  trend: Type.Array(Type.Integer(), { description: "Counts of the last 24 hours, oldest first." }),
+  known: optional(
+    resource({
+      at: instant(),
+      by: Type.String(),
+      note: optional(Type.String()),
+      sinceCount: Type.Integer({ description: "Jobs that have died since it was marked." }),
+    }),
+  ),
   firstAt: instant(),
   lastAt: instant(),
   message: Type.String({ description: "From the most recent job in the group." }),
@@ -36,7 +51,7 @@ export const ErrorGroupsSchema = resource(
       description: "More than 100,000 dead jobs match: only the latest were grouped.",
     }),
   },
-  { $id: "ErrorGroups", description: "Dead jobs by task and error code." },
+  { $id: "ErrorGroups", description: "Dead jobs by task, error code and normalised message." },
 );
 
 export interface ErrorGroups {
@@ -55,6 +70,16 @@ export const JobHistorySchema = resource(
         succeeded: Type.Integer(),
         dead: Type.Integer(),
         cancelled: Type.Integer(),
+        backlog: Type.Integer({
+          description: "The most jobs that waited for a worker or a limit. Sampled.",
+        }),
+        waitMs: Type.Integer({
+          description: "The longest that a job had waited for a worker. Sampled.",
+        }),
+        durationMs: optional(
+          Type.Number({ description: "Mean duration of the attempts that ended." }),
+        ),
+        longestMs: optional(Type.Integer({ description: "Duration of the longest of them." })),
       }),
       { description: "Oldest first. Empty buckets are omitted." },
     ),

@@ -71,9 +71,16 @@ export const Limit = resource(
     ...LimitDefinition.properties,
     rate: optional(resource(Rate.properties)),
     updatedAt: Type.Optional(Type.Unsafe<Date | undefined>(instant())),
-    keys: Type.Array(resource({ key: Type.String(), inUse: Type.Integer() }), {
-      description: "The keys with the most permits in use.",
-    }),
+    keys: Type.Array(
+      resource({
+        key: Type.String(),
+        inUse: Type.Integer(),
+        waitingCount: Type.Integer({ description: "Jobs that wait for it, up to 10,000." }),
+      }),
+      {
+        description: "The keys with the most permits in use.",
+      },
+    ),
   },
   { $id: "Limit", description: "A concurrency limit, rate limit or fair share." },
 );

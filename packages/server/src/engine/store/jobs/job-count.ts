@@ -1,12 +1,11 @@
 /** Statements that count jobs. Each looks at a bounded number of rows. */
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
-import { LIVE_STATES, type JobError, type JobState } from "../../domain/job.ts";
+import { LIVE_STATES, type JobState } from "../../domain/job.ts";
 import type { JobFilter } from "../../domain/views/job-filter.ts";
-import type { ErrorGroups, ErrorGroupView, JobCounts } from "../../domain/views/job-statistics.ts";
+import type { JobCounts } from "../../domain/views/job-statistics.ts";
 import { isIndexedFor } from "../namespace.ts";
 import { filterConditions } from "./job-change.ts";
-import { errorCodeText } from "./job-filter.ts";
 
 const NO_JOBS: Readonly<Record<JobState, number>> = {
   waiting: 0,
@@ -64,62 +63,9 @@ export async function jobCount(
 /** The latest finished jobs of a table, with the columns that filters look at. */
 function latestOf(namespaceId: number, table: Statement, count: number): Statement {
   return sql`
-    (select id, state, lane_id, created_at, finished_at, tags, error
+    (select id, state, lane_id, created_at, finished_at, tags, error, run_id, step
        from ${table} as job
       where ${isIndexedFor(namespaceId)}
       order by id desc
       limit ${count})`;
-}
-
-/** Dead jobs that match a filter, by task and error code. @param most the latest so many are grouped */
-export async function errorGroups(
-  db: Db,
-  namespaceId: number,
-  filter: JobFilter,
-  options: { readonly limit: number; readonly most: number },
-): Promise<ErrorGroups> {
-  const rows = await db.query<{
-    task: string;
-    count: number;
-    first_at: Date;
-    last_at: Date;
-    error: JobError | null;
-    job_id: string;
-    total: number;
-  }>(sql`
-    with latest as (
-      select job.id, job.lane_id, job.finished_at, ${errorCodeText} as code
-        from baton.job_dead as job
-       where ${filterConditions(namespaceId, filter, false)}
-       order by job.finished_at desc
-       limit ${options.most}
-    ),
-    grouped as (
-      select lane.task, latest.code, count(*) as count, min(latest.finished_at) as first_at,
-             max(latest.finished_at) as last_at,
-             (array_agg(latest.id order by latest.finished_at desc))[1] as job_id,
-             sum(count(*)) over () as total
-        from latest
-        join baton.lane on lane.id = latest.lane_id
-       group by lane.task, latest.code
-       order by count desc, last_at desc
-       limit ${options.limit}
-    )
-    select grouped.task, grouped.count, grouped.first_at, grouped.last_at, grouped.job_id,
-           grouped.total::bigint as total, job.error
-      from grouped
-      left join baton.job_dead as job on job.id = grouped.job_id and job.finished_at = grouped.last_at
-     order by grouped.count desc, grouped.last_at desc`);
-  return {
-    groups: rows.map((row): ErrorGroupView => ({
-      task: row.task,
-      code: row.error?.code ?? "",
-      count: row.count,
-      firstAt: row.first_at,
-      lastAt: row.last_at,
-      message: row.error?.message ?? "",
-      jobId: row.job_id,
-    })),
-    isPartial: (rows[0]?.total ?? 0) >= options.most,
-  };
 }

@@ -1,11 +1,13 @@
 /** Conditions of filters on ids, errors and the time of the end, on a row called `job`. */
 import { jobIdsFrom, jobIdTimeMs } from "../../../base/job-id.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
+import { isFingerprint } from "../../domain/error-fingerprint.ts";
 import type { JobFilter } from "../../domain/views/job-filter.ts";
+import { isInErrorGroup } from "./error-fingerprint.ts";
 
 /** @param isLive whether the row is of the table of live jobs */
 export function rarerConditions(filter: JobFilter, isLive: boolean): Statement {
-  return sql`${idCondition(filter, isLive)} ${errorCondition(filter)} ${finishedConditions(filter, isLive)}`;
+  return sql`${idCondition(filter, isLive)} ${errorCondition(filter, isLive)} ${finishedConditions(filter, isLive)}`;
 }
 
 /** Clocks of the servers that make ids may differ from the database's by so much. */
@@ -26,10 +28,12 @@ function idCondition({ jobIds, idPrefix }: JobFilter, isLive: boolean): Statemen
 }
 
 /** The code of a row's error, as JSON text without quotes. `->>` fails for errors that hold a NUL. */
-export const errorCodeText = sql`substring(job.error::text from '^\\{"code"\\s*:\\s*"((?:[^"\\\\]|\\\\.)*)"')`;
+const errorCodeText = sql`substring(job.error::text from '^\\{"code"\\s*:\\s*"((?:[^"\\\\]|\\\\.)*)"')`;
 
-function errorCondition({ errorCode }: JobFilter): Statement {
+function errorCondition({ errorCode }: JobFilter, isLive: boolean): Statement {
   if (errorCode === undefined) return sql``;
+  if (isFingerprint(errorCode))
+    return isLive ? sql`and false` : sql`and ${isInErrorGroup(errorCode)}`;
   return sql`and ${errorCodeText} = ${JSON.stringify(errorCode).slice(1, -1)}`;
 }
 

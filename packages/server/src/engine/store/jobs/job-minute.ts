@@ -4,22 +4,28 @@ import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import type { JobFlow } from "../../domain/views/job-statistics.ts";
 
-/** Jobs of one lane that came and ended since the last time. */
+/** What was counted or sampled of one lane since the last time. Absent: 0. */
 export interface LaneFlow {
   readonly laneId: number;
-  readonly submitted: number;
-  readonly succeeded: number;
-  readonly dead: number;
-  readonly cancelled: number;
+  readonly submitted?: number;
+  readonly succeeded?: number;
+  readonly dead?: number;
+  readonly cancelled?: number;
+  readonly attemptCount?: number;
+  readonly durationMsSum?: number;
+  readonly durationMsMax?: number;
+  readonly backlog?: number;
+  readonly waitMs?: number;
 }
 
-/** Adds to the counts of the current minute, by queue and by task. Those that come when there are too many share a row. */
+/** Adds to the figures of the current minute, by queue and by task. Those that come when there are too many share a row. */
 export async function jobMinuteAdd(db: Db, flows: readonly LaneFlow[]): Promise<void> {
   await db.query(sql`
     with flow as materialized (
-      select lane.namespace_id, lane.queue, lane.task, submitted, succeeded, dead, cancelled
+      select lane.namespace_id, lane.queue, lane.task, flow.*
         from json_to_recordset(${JSON.stringify(flows)}::json)
-             as flow("laneId" integer, submitted bigint, succeeded bigint, dead bigint, cancelled bigint)
+             as flow("laneId" integer, submitted bigint, succeeded bigint, dead bigint, cancelled bigint, "attemptCount" bigint,
+                     "durationMsSum" numeric, "durationMsMax" numeric, backlog bigint, "waitMs" numeric)
         join baton.lane on lane.id = flow."laneId"
     ),
     of_tasks as (${minuteAdd(sql`baton.task_minute`, sql`task`)})
@@ -30,16 +36,14 @@ export async function jobMinuteAdd(db: Db, flows: readonly LaneFlow[]): Promise<
 function minuteAdd(table: Statement, name: Statement): Statement {
   return sql`
     insert into ${table} as known
-           (namespace_id, minute, ${name}, submitted_count, succeeded_count, dead_count, cancelled_count)
+           (namespace_id, minute, ${name}, submitted_count, succeeded_count, dead_count, cancelled_count,
+            attempt_count, duration_ms_sum, duration_ms_max, backlog_max, wait_ms_max)
     select namespace_id, date_trunc('minute', baton.clock()),
            case when place <= ${MINUTE_QUEUES_MAX} then ${name} else '' end,
-           sum(submitted), sum(succeeded), sum(dead), sum(cancelled)
-      from (select namespace_id, ${name},
-                   sum(submitted) as submitted, sum(succeeded) as succeeded,
-                   sum(dead) as dead, sum(cancelled) as cancelled,
-                   row_number() over (partition by namespace_id order by ${name}) as place
-              from flow
-             group by namespace_id, ${name}) as part
+           coalesce(sum(submitted), 0), coalesce(sum(succeeded), 0), coalesce(sum(dead), 0), coalesce(sum(cancelled), 0),
+           coalesce(sum("attemptCount"), 0), coalesce(sum("durationMsSum"), 0), coalesce(max("durationMsMax"), 0),
+           coalesce(sum(backlog), 0), coalesce(max("waitMs"), 0)
+      from (select flow.*, dense_rank() over (partition by namespace_id order by ${name}) as place from flow) as flow
      group by 1, 2, 3
      -- Servers that write at the same time lock the rows in the same order.
      order by 1, 2, 3
@@ -47,7 +51,46 @@ function minuteAdd(table: Statement, name: Statement): Statement {
        set submitted_count = known.submitted_count + excluded.submitted_count,
            succeeded_count = known.succeeded_count + excluded.succeeded_count,
            dead_count      = known.dead_count      + excluded.dead_count,
-           cancelled_count = known.cancelled_count + excluded.cancelled_count`;
+           cancelled_count = known.cancelled_count + excluded.cancelled_count,
+           attempt_count   = known.attempt_count   + excluded.attempt_count,
+           duration_ms_sum = known.duration_ms_sum + excluded.duration_ms_sum,
+           duration_ms_max = greatest(known.duration_ms_max, excluded.duration_ms_max),
+           backlog_max     = greatest(known.backlog_max, excluded.backlog_max),
+           wait_ms_max     = greatest(known.wait_ms_max, excluded.wait_ms_max)`;
+}
+
+export interface LaneBacklog {
+  readonly laneId: number;
+  readonly backlog: number;
+  /** Of the queued jobs that were counted; null without one. */
+  readonly oldestAgeMs: number | null;
+  readonly firstPosition: number | null;
+}
+
+/** The lanes in which jobs wait for a worker or a limit. @param most counted of each kind, the queued ones in each lane */
+export function laneBacklogs(db: Db, most: number): Promise<readonly LaneBacklog[]> {
+  return db.query(sql`
+    select lane.id as "laneId", ready.count + coalesce(waiting.count, 0) as backlog, ready.position as "firstPosition",
+           date_part('epoch', baton.clock() - ready.oldest) * 1000 as "oldestAgeMs"
+      from baton.lane
+     cross join lateral (
+       select count(*) as count, min(created_at) as oldest, min(queue_position) as position
+         from (select job.created_at, job.queue_position from baton.job
+                where job.lane_id = lane.id and job.is_in_line and job.state = 'queued'
+                order by - job.priority, job.queue_position
+                limit ${most}) as job) as ready
+      left join (select lane_id, count(*) as count
+                   from (select lane_id from baton.job where waits_for is not null limit ${most}) as job
+                  group by lane_id) as waiting on waiting.lane_id = lane.id
+     where ready.count > 0 or waiting.count > 0`);
+}
+
+/** The latest place in line that was given out. */
+export async function linePosition(db: Db): Promise<number> {
+  const [row] = await db.query<{ last_value: number }>(
+    sql`select last_value from baton.job_queue_position_seq`,
+  );
+  return row?.last_value ?? 0;
 }
 
 /** Jobs of one queue, or of one task. */
@@ -66,18 +109,26 @@ export async function jobMinuteList(
       : "task" in of
         ? sql`and task = ${of.task}`
         : sql`and queue = ${of.queue}`;
-  return db.query<JobFlow>(sql`
+  const rows = await db.query<JobFlow>(sql`
     select date_bin(${stepMs} * interval '1 ms', minute, timestamptz '1970-01-01Z') as at,
-           sum(submitted_count)::float8 as submitted,
-           sum(succeeded_count)::float8 as succeeded,
-           sum(dead_count)::float8      as dead,
-           sum(cancelled_count)::float8 as cancelled
-      from ${of !== undefined && "task" in of ? sql`baton.task_minute` : sql`baton.job_minute`}
-     where namespace_id = ${namespaceId}
-       and minute >= date_bin(${stepMs} * interval '1 ms', ${after}::timestamptz, timestamptz '1970-01-01Z')
-       ${isOne}
+           sum(submitted)::float8 as submitted, sum(succeeded)::float8 as succeeded,
+           sum(dead)::float8 as dead, sum(cancelled)::float8 as cancelled,
+           max(backlog)::float8 as backlog, max(wait_ms) as "waitMs",
+           (sum(duration_ms) / greatest(sum(attempts), 1))::float8 as "durationMs",
+           case when sum(attempts) > 0 then max(longest_ms) end as "longestMs"
+      from (select minute, sum(submitted_count) as submitted, sum(succeeded_count) as succeeded, sum(dead_count) as dead,
+                   sum(cancelled_count) as cancelled, sum(backlog_max) as backlog, max(wait_ms_max) as wait_ms,
+                   sum(attempt_count) as attempts, sum(duration_ms_sum) as duration_ms, max(duration_ms_max) as longest_ms
+              from ${of !== undefined && "task" in of ? sql`baton.task_minute` : sql`baton.job_minute`}
+             where namespace_id = ${namespaceId}
+               and minute >= date_bin(${stepMs} * interval '1 ms', ${after}::timestamptz, timestamptz '1970-01-01Z')
+               ${isOne}
+             group by minute) as minutes
      group by 1
      order by 1`);
+  return rows.map(({ durationMs, longestMs, ...row }) =>
+    typeof longestMs === "number" ? { ...row, durationMs, longestMs } : row,
+  );
 }
 
 /** @returns how many of at most `limit` of each kind */

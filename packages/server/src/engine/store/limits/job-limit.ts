@@ -1,10 +1,11 @@
 /** Statements about limits of jobs. Those about their permits: permit.ts. */
+import { COUNT_MAX } from "../../../base/limits.ts";
 import { integerArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import type { StoredLimit } from "../../domain/job-limit.ts";
 import { RUNNING_QUOTA } from "../../domain/running-quota.ts";
-import type { JobLimit, JobRate } from "../../domain/views/limit-view.ts";
+import type { JobLimit, JobLimitView, JobRate } from "../../domain/views/limit-view.ts";
 import { noteLimitChange } from "./limit-change.ts";
 
 interface LimitRow {
@@ -160,12 +161,13 @@ const KEYS_SHOWN_MAX = 10;
 export function limitUse(
   db: Db,
   namespaceId: number,
-): Promise<readonly { readonly limitId: number; readonly key: string; readonly inUse: number }[]> {
+): Promise<readonly (JobLimitView["keys"][number] & { readonly limitId: number })[]> {
   return db.query(sql`
-    select job_limit.id as "limitId", used.key, used.in_use as "inUse"
+    select job_limit.id as "limitId", used.key, used.in_use as "inUse",
+           (select count(*) from (select from baton.job where waits_for = used.whole_key limit ${COUNT_MAX}) as job) as "waitingCount"
       from baton.job_limit
      cross join lateral (
-             select substr(limit_key.key, strpos(limit_key.key, ':') + 1) as key, limit_key.in_use
+             select substr(limit_key.key, strpos(limit_key.key, ':') + 1) as key, limit_key.in_use, limit_key.key as whole_key
                from baton.limit_key
               where limit_key.limit_id = job_limit.id and limit_key.in_use > 0
               order by limit_key.in_use desc, limit_key.key

@@ -51,6 +51,7 @@ const OF_EXECUTIONS = [
   "retries",
   "children",
   "entered",
+  "requests",
 ] as const;
 
 export class RunDraft {

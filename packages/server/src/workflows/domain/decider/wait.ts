@@ -1,4 +1,5 @@
 /** Waits for times, signals and approvals. */
+import { storableText } from "../../../base/cut-text.ts";
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
 import { RUN_SIGNALS_CHARACTERS_MAX } from "../../../base/limits.ts";
 import { readInstant } from "../../../base/time/instant.ts";
@@ -6,7 +7,7 @@ import { approvedStep } from "../approval-link.ts";
 import { readDecision, requireApprover } from "../approvers.ts";
 import { RefusedChange, type Happening } from "../decision.ts";
 import { approvalOf, type WaitAction } from "../program.ts";
-import { isLinkVoid, type RunState } from "../run-state.ts";
+import { isLinkVoid, requestOf, type RunState } from "../run-state.ts";
 import { StepProblem } from "../step-problem.ts";
 import { failAttempt } from "./attempts.ts";
 import { succeed } from "./compensate.ts";
@@ -16,6 +17,9 @@ import { asText } from "./run-values.ts";
 /** Signals of one name that wait for a step, and ids of signals that are remembered. */
 const KEPT_SIGNALS_MAX = 100;
 
+/** They stand in the state of the run, which each decision writes. */
+const REQUEST_CHARACTERS_MAX = 16_384;
+
 export function startWait(
   run: RunDraft,
   step: number,
@@ -24,6 +28,7 @@ export function startWait(
 ): void {
   const { signal } = action;
   const dueMs = dueOf(run, action, context);
+  if (action.request !== undefined) keepRequest(run, step, action.request, context);
   const buffered = signal === undefined || action.isApproval ? undefined : handed(run, signal);
   if (buffered !== undefined) return succeed(run, step, JSON.stringify(buffered.payload));
   if (signal !== undefined && run.program.isPart === true)
@@ -31,6 +36,26 @@ export function startWait(
   if (dueMs === undefined) return;
   if (dueMs > run.facts.nowMs) run.timers.push({ step: run.packed(step), what: "wait", dueMs });
   else waitOver(run, step);
+}
+
+/** @throws StepProblem: details are never cut, because approvers would decide without a part of them */
+function keepRequest(
+  run: RunDraft,
+  step: number,
+  request: NonNullable<WaitAction["request"]>,
+  context: ExpressionContext,
+): void {
+  const { values, state } = run;
+  const title = request.title && asText(values.fill(request.title, context));
+  const details =
+    request.details === undefined ? undefined : values.write(values.fill(request.details, context));
+  const characters = (title?.length ?? 0) + (details?.length ?? 0);
+  if (characters > REQUEST_CHARACTERS_MAX) {
+    const message = `The title and details of an approval must have at most ${REQUEST_CHARACTERS_MAX} characters, got ${characters}.`;
+    throw new StepProblem("payload_too_large", message);
+  }
+  const kept = { title: title && storableText(title), details, execution: state.open[step] ?? 0 };
+  state.requests = { ...state.requests, [step]: kept };
 }
 
 function dueOf(
@@ -75,6 +100,7 @@ export function signalled(
     id,
     error,
     by,
+    execution,
     executions = Infinity,
   }: Extract<Happening, { readonly kind: "signalled" }>,
 ): void {
@@ -92,6 +118,10 @@ export function signalled(
     // Kept, it would decide about what the approver has not seen yet: the next iteration, or the step after a retry.
     throw new RefusedChange(`Step ${approved} is not awaiting approval.`);
   }
+  if (execution !== undefined && run.state.open[waiting ?? -1] !== execution)
+    throw new RefusedChange(
+      "The step has made another request since. Reload it before you decide.",
+    );
   remember(run, id);
   if (waiting === undefined) {
     // A step that waits later did not fail by it.
@@ -102,11 +132,13 @@ export function signalled(
   requireApprover(step.name, approval?.approvers, by);
   if (error !== undefined) return failAttempt(run, waiting, error, JSON.stringify(payload));
   const decision = approval && readDecision(payload);
+  const request = requestOf(run.state, waiting);
   if (decision?.isApproved === false) {
     const reason = decision.comment === "" ? "." : `: ${decision.comment}`;
     run.fail(waiting, { code: "rejected", message: `It was rejected${reason}` });
   } else succeed(run, waiting, JSON.stringify(payload));
-  if (decision && by) run.record(waiting, { ...decision, by: by.name });
+  if (decision && by)
+    run.record(waiting, { ...decision, by: by.name, ...(request && { request }) });
 }
 
 /** Records the id of a signal for deduplication. */

@@ -1,0 +1,33 @@
+/** The search over jobs and runs. */
+import { checkOptionNames } from "../base/option-names.ts";
+import { toView, type View } from "../base/view.ts";
+import type * as wire from "../gen/baton/v1/job.ts";
+import type { Calls } from "../transport/services.ts";
+
+export interface SearchOptions {
+  /** @default both */
+  readonly kind?: "job" | "run" | undefined;
+  /** The time budget, at most 3,000. @default 200 once there are hits, otherwise 3,000 */
+  readonly searchMs?: number | undefined;
+  /** 1 to 1,000. @default 50 */
+  readonly limit?: number | undefined;
+  readonly cursor?: string | undefined;
+}
+
+export interface SearchHit extends View<wire.SearchHit> {}
+
+/** It can be short or empty while `nextCursor` is set. */
+export interface SearchPage extends View<wire.SearchResponse, "nextCursor"> {}
+
+export async function search(
+  { services, ask }: Pick<Calls, "services" | "ask">,
+  query: string,
+  options: SearchOptions,
+): Promise<SearchPage> {
+  checkOptionNames(options, ["kind", "searchMs", "limit", "cursor"]);
+  const { kind = "", searchMs, limit, cursor = "" } = options;
+  return toView(
+    await ask(services.jobs.search, { query, kind, searchMs, limit, cursor }),
+    "nextCursor",
+  );
+}

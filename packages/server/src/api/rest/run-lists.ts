@@ -1,0 +1,102 @@
+/** Lists, counts and changes of the runs of a filter. */
+import { Type } from "@fastify/type-provider-typebox";
+
+import { optional } from "../../base/schema.ts";
+import {
+  RUN_CHANGE_KINDS,
+  RunChanges,
+  RunCounts,
+  RunFilterSchema,
+} from "../../workflows/domain/run-filter.ts";
+import { RunPage, RunState } from "../../workflows/domain/run-schemas.ts";
+import type { HttpApp } from "../http/app.ts";
+import { viewOf, withoutNulls } from "../http/view-json.ts";
+import { parseOptionalInstantOrAge } from "./instant.ts";
+import { reason } from "./jobs/job-change.ts";
+import { INSTANT } from "./jobs/job-filter.ts";
+import { refusals } from "./refusals.ts";
+import { closed, paging, routesOf } from "./route.ts";
+
+const time = Type.Optional(Type.String({ description: INSTANT }));
+const times = {
+  createdAfter: time,
+  createdBefore: time,
+  finishedAfter: time,
+  finishedBefore: time,
+};
+
+const filterQuery = {
+  workflow: Type.Optional(Type.String()),
+  state: Type.Optional(
+    Type.Array(RunState, { description: "Any of these; repeat the parameter for several." }),
+  ),
+  correlationId: Type.Optional(Type.String()),
+  tag: Type.Optional(Type.String()),
+  parentId: Type.Optional(Type.String({ format: "uuid" })),
+  errorCode: Type.Optional(
+    Type.String({ description: "Code or fingerprint of an unrepaired dead step." }),
+  ),
+  ...times,
+};
+
+export function runListRoutes(app: HttpApp): void {
+  const route = routesOf(app, "runs");
+  route("GET /runs", {
+    operationId: "listRuns",
+    summary: "Runs, newest first",
+    query: { ...filterQuery, ...paging() },
+    response: { 200: viewOf(RunPage), ...refusals(400) },
+    handler: ({ query: { limit, cursor, state, ...filter }, operations }) =>
+      operations.runList({
+        filter: { ...filter, states: state, ...instantsOf(filter) },
+        limit,
+        cursor,
+      }),
+  });
+
+  route("GET /runs/count", {
+    operationId: "countRuns",
+    summary: "Counts runs by state and workflow",
+    query: filterQuery,
+    response: { 200: viewOf(RunCounts), ...refusals(400) },
+    handler: ({ query: { state, ...filter }, operations }) =>
+      operations.runCount({ ...filter, states: state, ...instantsOf(filter) }),
+  });
+
+  route("POST /runs/changes", {
+    operationId: "changeRuns",
+    summary: "Retries, cancels, pauses or resumes the runs that match a filter",
+    description:
+      "Changes up to 100 runs, newest first; repeat it with nextCursor. A retry applies to failed runs, unless states says cancelled.",
+    calls: ["runChangeMany"],
+    body: closed({
+      kind: Type.Enum(RUN_CHANGE_KINDS, { type: "string" }),
+      filter: closed({ ...RunFilterSchema.properties, ...times }),
+      reason,
+      isDryRun: optional(
+        Type.Boolean({ description: "Lists and counts the runs, and changes nothing." }),
+      ),
+      ...paging(100, 100),
+    }),
+    response: { 200: viewOf(RunChanges), ...refusals(400, 415) },
+    handler: ({ body, operations }) => {
+      const { filter, ...options } = withoutNulls(body);
+      return operations.runChangeMany({ ...options, filter: { ...filter, ...instantsOf(filter) } });
+    },
+  });
+}
+
+type TimeName = keyof typeof times;
+
+/** @throws AppError invalid_argument */
+function instantsOf(
+  given: Partial<Record<TimeName, string | undefined>>,
+): Record<TimeName, Date | undefined> {
+  const of = (name: TimeName): Date | undefined => parseOptionalInstantOrAge(name, given[name]);
+  return {
+    createdAfter: of("createdAfter"),
+    createdBefore: of("createdBefore"),
+    finishedAfter: of("finishedAfter"),
+    finishedBefore: of("finishedBefore"),
+  };
+}

@@ -1,0 +1,228 @@
+/** Statements that scan jobs and runs for search terms. There is no index for them: see docs/adr/0012-search-scans.md. */
+import assert from "node:assert/strict";
+
+import { joined, readableJson, sql, Statement, type Db } from "../../db/sql.ts";
+import type { JobError } from "../../engine/domain/job.ts";
+import { errorMember } from "../../engine/store/jobs/error-fingerprint.ts";
+import { isIndexedFor } from "../../engine/store/namespace.ts";
+import type { SearchTerm } from "../domain/search-query.ts";
+import type { MatchedField, SearchKind } from "../domain/search-view.ts";
+
+/** What a caller may search. */
+export interface SearchScope {
+  readonly namespaceId: number;
+  readonly kinds: readonly SearchKind[];
+  /** Absent: all. */
+  readonly tasks: readonly string[] | undefined;
+  readonly hasPayloads: boolean;
+}
+
+export interface KeyedTerm extends SearchTerm {
+  /** Of the jobs and runs whose idempotency keys match. */
+  readonly keyedIds: readonly string[];
+}
+
+export interface SearchRow {
+  readonly kind: SearchKind;
+  readonly id: string;
+  readonly name: string;
+  readonly state: string;
+  readonly created_at: Date;
+  readonly run_id: string | null;
+  readonly error: JobError | null;
+  /** Null: only the idempotency key matches. */
+  readonly field: MatchedField | null;
+  readonly excerpt: string | null;
+}
+
+/** Ids from `downTo` to `upTo`, below `before`. */
+export interface IdRange {
+  readonly before: string | undefined;
+  readonly downTo?: string | undefined;
+  readonly upTo?: string | undefined;
+}
+
+const EXCERPT_BEFORE = 30;
+const EXCERPT_CHARACTERS = 100;
+
+/** The newest jobs and runs of a range that match all terms. */
+export function searchScan(
+  db: Db,
+  scope: SearchScope,
+  terms: readonly KeyedTerm[],
+  range: IdRange,
+  limit: number,
+): Promise<readonly SearchRow[]> {
+  const parts = sourcesOf(scope).map(({ kind, columns, from, isAllowed }) => {
+    const isMatch = terms.map((term) => sql`(${matches(term, kind, scope)})`);
+    return sql`
+      select item.* from (select ${columns} from ${from} and ${inRange(range)} and ${isAllowed}) as item
+       where ${joined(isMatch, sql` and `)}`;
+  });
+  const [first] = terms;
+  assert(first !== undefined);
+  const places = fieldsOf(first, scope).map(
+    ([field, text, isMatch], rank) =>
+      sql`select ${rank}::integer as rank, ${field}::text as field, ${text} as text where ${isMatch}`,
+  );
+  const inText = first.path === undefined ? first.pattern : first.pattern.slice(1, -1);
+  // Without `offset 0`, PostgreSQL merges all partitions in the order of their ids, which takes longer than the search.
+  return db.query<SearchRow>(sql`
+    select item.kind, item.id, ${NAME} as name, item.state, item.created_at, item.run_id, item.error, place.field,
+           substr(place.text, greatest(1, regexp_instr(place.text, ${inText}) - ${EXCERPT_BEFORE}::integer),
+                  ${EXCERPT_CHARACTERS}::integer) as excerpt
+      from (select * from (${joined(parts, sql` union all `)} offset 0) as item order by id desc limit ${limit}) as item
+      left join lateral (${joined(places, sql` union all `)} order by rank limit 1) as place on true
+     order by item.id desc`);
+}
+
+/** The id below which a range must end, so that it has at most `count` rows of each table. Undefined: no table has more. */
+export async function searchBound(
+  db: Db,
+  scope: SearchScope,
+  before: string | undefined,
+  count: number,
+): Promise<string | undefined> {
+  const parts = sourcesOf(scope).map(
+    ({ from }) =>
+      sql`(select id from ${from} and ${inRange({ before })} order by id desc offset ${count - 1} limit 1)`,
+  );
+  const [row] = await db.query<{ id: string }>(
+    sql`${joined(parts, sql` union all `)} order by id desc limit 1`,
+  );
+  return row?.id;
+}
+
+/** The newest jobs and runs below an id whose idempotency keys match a term. */
+export function searchKeys(
+  db: Db,
+  namespaceId: number,
+  term: SearchTerm,
+  { before, limit }: { readonly before: string | undefined; readonly limit: number },
+): Promise<readonly { readonly id: string; readonly key: string }[]> {
+  return db.query(sql`
+    select id, key
+      from (select job_id as id, regexp_replace(key, '^run ', '') as key
+              from baton.idempotency
+             where namespace_id = ${namespaceId} and ${mayHave(sql`key`, term)}
+            offset 0) as item
+     where key ~ ${term.pattern} and ${inRange({ before })}
+     order by id desc
+     limit ${limit}`);
+}
+
+interface Source {
+  readonly kind: SearchKind;
+  /** The same in all sources. */
+  readonly columns: Statement;
+  /** A table, and the condition that its index serves. */
+  readonly from: Statement;
+  readonly isAllowed: Statement;
+}
+
+function sourcesOf({ namespaceId, kinds, tasks }: SearchScope): readonly Source[] {
+  const ofTasks = tasks === undefined ? sql`` : sql`and lane.task = any(${tasks}::text[])`;
+  const jobs = (table: Statement, result: Statement): Source => ({
+    kind: "job",
+    columns: sql`'job' as kind, id, lane_id, null::text as workflow, state::text, created_at, run_id, tags, unique_key,
+      null::text as limit_key, null::text as correlation_id, case when state <> 'succeeded' then error end as error,
+      case when input_content_type is null then input end as input, ${result} as result`,
+    from: sql`${table} as job where ${isIndexedFor(namespaceId)}`,
+    isAllowed: sql`(lane_id in (select id from baton.lane where namespace_id = ${namespaceId} ${ofTasks})) is true`,
+  });
+  const runs = (table: Statement, state: Statement, end: Statement): Source => ({
+    kind: "run",
+    columns: sql`'run' as kind, id, null::integer as lane_id, workflow, ${state} as state, created_at, parent_id as run_id, tags,
+      null::text as unique_key, limit_key, correlation_id, ${end}`,
+    from: sql`${table} where namespace_id = ${namespaceId}`,
+    isAllowed: sql`true`,
+  });
+  return [
+    jobs(sql`baton.job`, sql`null::text`),
+    jobs(sql`baton.job_finished`, sql`result`),
+    runs(sql`baton.run`, sql`'running'`, sql`null::json as error, input, null::text as result`),
+    runs(sql`baton.run_finished`, sql`outcome::text`, sql`error, input, output as result`),
+  ].filter(({ kind }) => kinds.includes(kind));
+}
+
+function inRange({ before, downTo, upTo }: IdRange): Statement {
+  return sql`${before === undefined ? sql`true` : sql`id < ${before}`}
+    ${downTo === undefined ? sql`` : sql`and id >= ${downTo}`}
+    ${upTo === undefined ? sql`` : sql`and id <= ${upTo}`}`;
+}
+
+const NAME = sql`coalesce(item.workflow, (select task from baton.lane where lane.id = item.lane_id))`;
+
+function matches(term: KeyedTerm, kind: SearchKind, scope: SearchScope): Statement {
+  const conditions = fieldsOf(term, scope).map(([field, , isMatch]) => {
+    if (field !== "name") return isMatch;
+    if (kind === "run") return has(sql`item.workflow`, term);
+    return sql`item.lane_id in (
+      select id from baton.lane where namespace_id = ${scope.namespaceId} and task ~ ${term.pattern})`;
+  });
+  if (term.keyedIds.length > 0) conditions.push(sql`item.id = any(${term.keyedIds}::uuid[])`);
+  return joined(conditions, sql` or `);
+}
+
+/** Where a term is looked for, the most telling field first. */
+type Field = readonly [name: MatchedField, text: Statement, isMatch: Statement];
+
+function fieldsOf(term: SearchTerm, { hasPayloads }: SearchScope): readonly Field[] {
+  const field = (name: MatchedField, text: Statement): Field => [name, text, has(text, term)];
+  if (term.path !== undefined) {
+    const text = term.path.root === "input" ? sql`item.input` : sql`item.result`;
+    return [[term.path.root, text, hasAtPath(text, term, term.path.names)]];
+  }
+  // Not the stack, which has line numbers, and can have a payload.
+  const error = sql`concat(${errorMember(sql`item.error`, "code")}, ': ', ${errorMember(sql`item.error`, "message")})`;
+  const isId = sql`strpos(item.id::text, ${term.text.toLowerCase()}) > 0`;
+  const payloads = [field("input", sql`item.input`), field("result", sql`item.result`)];
+  return [
+    ...(/^[\da-f-]{8,36}$/i.test(term.text) ? [["id", sql`item.id::text`, isId] as const] : []),
+    field("correlationId", sql`item.correlation_id`),
+    field("tags", sql`array_to_string(item.tags, ', ')`),
+    // Stored with its namespace in front.
+    field("uniqueKey", sql`substr(item.unique_key, strpos(item.unique_key, ':') + 1)`),
+    field("limitKey", sql`item.limit_key`),
+    [
+      "error",
+      error,
+      sql`(${isTrue(mayHave(sql`item.error::text`, term))} and ${error} ~ ${term.pattern})`,
+    ],
+    ...(hasPayloads ? payloads : []),
+    field("name", NAME),
+  ];
+}
+
+function has(text: Statement, term: SearchTerm): Statement {
+  return sql`(${isTrue(mayHave(text, term))} and ${text} ~ ${term.pattern})`;
+}
+
+/** Null would not end the evaluation of an `and`. */
+function isTrue(condition: Statement): Statement {
+  return sql`(${condition}) is true`;
+}
+
+function mayHave(text: Statement, { literal }: SearchTerm): Statement {
+  const folded = /[a-z]/.test(literal) ? sql`lower(${text} collate "C")` : text;
+  return sql`strpos(${folded}, ${literal}) > 0`;
+}
+
+/** Whether a value at a path of a JSON text matches. Every item of an array on the way is tried. */
+function hasAtPath(text: Statement, term: SearchTerm, names: readonly string[]): Statement {
+  return sql`case when ${mayHave(text, term)} then exists (
+    with recursive node(value, depth) as (
+      select ${readableJson(text)}, 0
+      union all
+      select child.value, child.depth
+        from node
+       cross join lateral (
+         select node.value #> (${names}::text[])[node.depth + 1:node.depth + 1], node.depth + 1
+          where node.depth < ${names.length}
+         union all
+         select json_array_elements(node.value), node.depth
+          where json_typeof(node.value) = 'array') as child(value, depth)
+       where child.value is not null
+    )
+    select from node where depth = ${names.length} and value #>> '{}' ~ ${term.pattern}) end`;
+}

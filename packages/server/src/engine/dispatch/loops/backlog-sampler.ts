@@ -1,0 +1,26 @@
+/** Samples how many jobs wait and for how long, for charts. The leader does it for all. */
+import type { Db } from "../../../db/sql.ts";
+import { jobMinuteAdd, laneBacklogs, linePosition } from "../../store/jobs/job-minute.ts";
+import { LineClock } from "./line-clock.ts";
+
+/** Of each lane: about 50 ms of PostgreSQL's time. */
+const COUNTED_MAX = 100_000;
+
+export class BacklogSampler {
+  readonly #line = new LineClock();
+
+  async passOnce(db: Db, isLeader: boolean): Promise<void> {
+    if (!isLeader) return;
+    const nowMs = performance.now();
+    this.#line.note(await linePosition(db), nowMs);
+    const lanes = await laneBacklogs(db, COUNTED_MAX);
+    if (lanes.length === 0) return;
+    await jobMinuteAdd(
+      db,
+      lanes.map(({ laneId, backlog, oldestAgeMs, firstPosition }) => {
+        const inLineMs = this.#line.mostAgoMs(firstPosition ?? 0, nowMs);
+        return { laneId, backlog, waitMs: Math.max(0, Math.min(oldestAgeMs ?? 0, inLineMs)) };
+      }),
+    );
+  }
+}

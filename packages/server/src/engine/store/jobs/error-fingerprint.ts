@@ -1,0 +1,43 @@
+/** Expressions that tell which jobs have the same error. Conditions are on a row called `job`. */
+import { STEP_NUMBERS } from "../../../base/limits.ts";
+import { readableJson, sql, Statement } from "../../../db/sql.ts";
+import { FINGERPRINT_PREFIX } from "../../domain/error-fingerprint.ts";
+
+/** The code or the message of an error; empty without one. */
+export function errorMember(error: Statement, name: "code" | "message"): Statement {
+  return sql`coalesce(case when strpos(${error}::text, '\\u') = 0 then ${error} else ${readableJson(error)} end ->> ${name}::text, '')`;
+}
+
+/** As much of a message as its fingerprint depends on. */
+export const errorMessageStart = sql`left(${errorMember(sql`job.error`, "message")}, 1000)`;
+
+/** A word with a digit or an @: numbers, ids, times and addresses. */
+const VARIABLE = "[a-zA-Z_.+-]*[0-9@][a-zA-Z0-9_.@+-]*";
+/** "HTTP 404" and "HTTP 500" are different errors. */
+const STATUS =
+  "(?i)(?:^|(?:http|smtp|status|code|error|responded with|answered)[^a-z0-9]{1,3})([1-5][0-9][0-9])(?![0-9a-z])";
+
+/** The same for errors of one task and code whose messages differ only in their variable words. Marks of known errors depend on it. */
+export function fingerprintOf(task: Statement, code: Statement, message: Statement): Statement {
+  const normalised = sql`left(regexp_replace(${message} collate "C", ${VARIABLE}, '#', 'g'), 300)`;
+  const status = sql`substring(${message} collate "C" from ${STATUS}::text)`;
+  const text = sql`concat_ws(' ', ${task}, ${code}, ${status}, ${normalised})`;
+  // Not md5, which PostgreSQL refuses in FIPS mode.
+  return sql`${FINGERPRINT_PREFIX}::text || left(encode(sha256(convert_to(${text}, 'UTF8')), 'hex'), 16)`;
+}
+
+/** False for a step whose run was told to repeat or skip it after it had died. */
+export const isUnrepaired = sql`(job.run_id is null or not exists (
+  select from baton.run_command as command
+   where command.run_id = job.run_id and command.at >= job.finished_at
+     and (command.kind in ('retried', 'restarted')
+          or command.step = job.step % ${STEP_NUMBERS}::integer
+          or command.kind in ('rerun', 'redriven', 'skipped', 'commanded')
+             and exists (select from baton.run_finished as run where run.id = job.run_id and run.outcome = 'succeeded'))))`;
+
+/** The condition that a job is in the group of this fingerprint. */
+export function isInErrorGroup(fingerprint: string): Statement {
+  const task = sql`(select task from baton.lane where lane.id = job.lane_id)`;
+  const own = fingerprintOf(task, errorMember(sql`job.error`, "code"), errorMessageStart);
+  return sql`case when job.state = 'dead' then ${own} = ${fingerprint} and ${isUnrepaired} end`;
+}

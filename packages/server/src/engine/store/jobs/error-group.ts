@@ -1,0 +1,135 @@
+/** Statements about groups of dead jobs that have the same error. */
+import { sql, type Db } from "../../../db/sql.ts";
+import type { JobError } from "../../domain/job.ts";
+import type { JobFilter } from "../../domain/views/job-filter.ts";
+import type { ErrorGroups, ErrorGroupView } from "../../domain/views/job-statistics.ts";
+import {
+  errorMember,
+  errorMessageStart,
+  fingerprintOf,
+  isUnrepaired,
+} from "./error-fingerprint.ts";
+import { filterConditions } from "./job-change.ts";
+
+/** A group has a count for each of this many hours. */
+const TREND_HOURS = 24;
+/** Of a namespace. The oldest mark makes room. */
+const KNOWN_ERRORS_MAX = 1_000;
+
+/** The unrepaired dead jobs of a filter by their fingerprints, the largest group first. @param most the latest so many are grouped */
+export async function errorGroups(
+  db: Db,
+  namespaceId: number,
+  filter: JobFilter,
+  options: { readonly limit: number; readonly most: number },
+): Promise<ErrorGroups> {
+  const rows = await db.query<GroupRow>(sql`
+    with latest as materialized (
+      select job.id, job.lane_id, job.finished_at, job.run_id,
+             ${errorMember(sql`job.error`, "code")} as code, ${errorMessageStart} as message
+        from baton.job_dead as job
+       where ${filterConditions(namespaceId, filter, false)} and ${isUnrepaired}
+       order by job.finished_at desc
+       limit ${options.most}
+    ),
+    -- Most messages repeat, and a fingerprint costs more than finding that out.
+    printed as materialized (
+      select lane_id, task, code, message, ${fingerprintOf(sql`task`, sql`code`, sql`message`)} as fingerprint
+        from (select distinct lane_id, code, message from latest) as said
+        join baton.lane on lane.id = said.lane_id
+    ),
+    grouped as (
+      select task, fingerprint, count(*) as count, count(run_id) as step_count,
+             min(finished_at) as first_at, max(finished_at) as last_at,
+             (array_agg(id order by finished_at desc))[1] as job_id,
+             array_agg(floor(date_part('epoch', baton.clock() - finished_at) / 3600)::integer)
+               filter (where finished_at > baton.clock() - ${TREND_HOURS}::integer * interval '1 hour') as hours_ago,
+             known.at as known_at, known.by as known_by, known.note as known_note,
+             count(*) filter (where finished_at > known.at) as since_count,
+             sum(count(*)) over ()::bigint as total
+        from latest
+        join printed using (lane_id, code, message)
+        left join (select fingerprint, at, by, note from baton.known_error where namespace_id = ${namespaceId}) as known
+             using (fingerprint)
+       group by task, fingerprint, known.at, known.by, known.note
+       order by count desc, last_at desc
+       limit ${options.limit}
+    )
+    select task, fingerprint, count, step_count, first_at, last_at, job_id, known_at, known_by, known_note, since_count, total,
+           job.error,
+           (select json_object_agg(hour, count)
+              from (select greatest(hour, 0) as hour, count(*) from unnest(hours_ago) as hour group by 1) as hours) as trend
+      from grouped
+      left join baton.job_dead as job on job.id = grouped.job_id and job.finished_at = grouped.last_at
+     order by count desc, last_at desc`);
+  return { groups: rows.map(toGroup), isPartial: (rows[0]?.total ?? 0) >= options.most };
+}
+
+interface GroupRow {
+  readonly task: string;
+  readonly fingerprint: string;
+  readonly count: number;
+  readonly step_count: number;
+  readonly first_at: Date;
+  readonly last_at: Date;
+  readonly job_id: string;
+  readonly error: JobError | null;
+  /** Counts by hours ago. */
+  readonly trend: Readonly<Record<number, number>> | null;
+  readonly known_at: Date | null;
+  readonly known_by: string | null;
+  readonly known_note: string | null;
+  readonly since_count: number;
+  readonly total: number;
+}
+
+function toGroup(row: GroupRow): ErrorGroupView {
+  const { task, fingerprint, count, error, known_at: at } = row;
+  const note = row.known_note ?? undefined;
+  return {
+    ...{ task, fingerprint, count, code: error?.code ?? "", message: error?.message ?? "" },
+    stepCount: row.step_count,
+    firstAt: row.first_at,
+    lastAt: row.last_at,
+    jobId: row.job_id,
+    trend: Array.from(
+      { length: TREND_HOURS },
+      (_, hour) => row.trend?.[TREND_HOURS - 1 - hour] ?? 0,
+    ),
+    known:
+      at === null ? undefined : { at, by: row.known_by ?? "", note, sinceCount: row.since_count },
+  };
+}
+
+/** Marks a group as known from now on. */
+export async function knownErrorPut(
+  db: Db,
+  namespaceId: number,
+  {
+    fingerprint,
+    by,
+    note,
+  }: { readonly fingerprint: string; readonly by: string; readonly note: string | undefined },
+): Promise<void> {
+  await db.query(sql`
+    with full_up as (
+      delete from baton.known_error
+       where namespace_id = ${namespaceId}
+         and fingerprint in (select fingerprint from baton.known_error
+                              where namespace_id = ${namespaceId} and fingerprint <> ${fingerprint}
+                              order by at desc
+                             offset ${KNOWN_ERRORS_MAX - 1})
+    )
+    insert into baton.known_error (namespace_id, fingerprint, by, note)
+    values (${namespaceId}, ${fingerprint}, ${by}, ${note ?? null})
+    on conflict (namespace_id, fingerprint) do update set at = baton.clock(), by = excluded.by, note = excluded.note`);
+}
+
+export async function knownErrorDelete(
+  db: Db,
+  namespaceId: number,
+  fingerprint: string,
+): Promise<void> {
+  await db.query(sql`
+    delete from baton.known_error where namespace_id = ${namespaceId} and fingerprint = ${fingerprint}`);
+}

@@ -1,0 +1,97 @@
+/** Filters of runs, and what is counted and changed by them. */
+import { Type } from "typebox";
+
+import { cutText } from "../../base/cut-text.ts";
+import { isUuid } from "../../base/job-id.ts";
+import type { SpecProblem } from "../../base/names.ts";
+import { instant, optional, resource, type View } from "../../base/schema.ts";
+import { checkFilter } from "../../engine/domain/check-spec.ts";
+import { RunState } from "./run-schemas.ts";
+
+export const RunFilterSchema = Type.Object(
+  {
+    workflow: optional(Type.String()),
+    states: optional(Type.Array(RunState, { description: "Any of these." })),
+    correlationId: optional(Type.String()),
+    tag: optional(Type.String()),
+    parentId: optional(Type.String({ description: "Runs that steps of this run started." })),
+    runIds: optional(Type.Array(Type.String(), { description: "Any of these." })),
+    errorCode: optional(
+      Type.String({
+        description: "Runs with an unrepaired dead step that has this error code or fingerprint.",
+      }),
+    ),
+    createdAfter: optional(instant()),
+    createdBefore: optional(instant()),
+    finishedAfter: optional(instant()),
+    finishedBefore: optional(instant()),
+  },
+  {
+    additionalProperties: false,
+    description: "All given conditions must match. An empty object matches every run.",
+  },
+);
+export type RunFilter = View<typeof RunFilterSchema>;
+
+export function checkRunFilter({
+  parentId,
+  runIds = [],
+  errorCode,
+}: RunFilter): SpecProblem | undefined {
+  const checkId = (field: string, id: string | undefined): SpecProblem | undefined =>
+    id === undefined || isUuid(id)
+      ? undefined
+      : {
+          field,
+          message: `${field} must be the id of a run, a UUID, got ${JSON.stringify(cutText(id, 80))}`,
+        };
+  return (
+    checkId("parentId", parentId) ??
+    runIds.map((id) => checkId("runIds", id)).find((problem) => problem !== undefined) ??
+    checkFilter({ errorCode })
+  );
+}
+
+const counts = resource({
+  running: Type.Integer(),
+  succeeded: Type.Integer(),
+  failed: Type.Integer(),
+  cancelled: Type.Integer(),
+});
+
+export const RunCounts = resource(
+  {
+    counts,
+    workflows: Type.Array(resource({ workflow: Type.String(), counts })),
+    isPartial: Type.Boolean({
+      description: "More runs match: only the newest 100,000 were counted.",
+    }),
+  },
+  { $id: "RunCounts" },
+);
+export type RunCountsView = View<typeof RunCounts>;
+
+export const RUN_CHANGE_KINDS = ["retry", "cancel", "pause", "resume"] as const;
+export type RunChangeKind = (typeof RUN_CHANGE_KINDS)[number];
+
+export const RunChanges = resource(
+  {
+    items: Type.Array(
+      resource({
+        runId: Type.String({ format: "uuid" }),
+        workflow: Type.String(),
+        correlationId: optional(Type.String()),
+        refusal: optional(Type.String({ description: "Why it was not changed." })),
+      }),
+      { description: "The runs of this page, newest first." },
+    ),
+    matchedCount: optional(
+      Type.Integer({ description: "Of a dry run: all that match, up to 100,000." }),
+    ),
+    nextCursor: optional(
+      Type.String({ description: "Repeat the call with it to change the next runs." }),
+    ),
+  },
+  { $id: "RunChanges" },
+);
+export type RunChangesView = View<typeof RunChanges>;

@@ -1,0 +1,170 @@
+/** Operations that list, count and change the runs of a filter. */
+import { reasonOf } from "../../base/error-reason.ts";
+import { AppError } from "../../base/errors.ts";
+import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../base/limits.ts";
+import { IN_NAMESPACE, operation } from "../../base/operation.ts";
+import type { Page } from "../../base/page.ts";
+import {
+  checkLimit,
+  page,
+  positionOf,
+  refuse,
+  withoutInstants,
+  type PageOptions,
+} from "../../base/pages.ts";
+import { read } from "../../db/read.ts";
+import { checkReason } from "../../engine/domain/check-spec.ts";
+import {
+  checkRunFilter,
+  type RunChangeKind,
+  type RunChangesView,
+  type RunCountsView,
+  type RunFilter,
+} from "../domain/run-filter.ts";
+import type { RunOutcome, RunSummary } from "../domain/run-view.ts";
+import { runCount, runList, type RunCountRow } from "../store/run-list.ts";
+import { toSummary } from "../store/run-read.ts";
+import { changeRun } from "../transactions/change-runs.ts";
+import { CHANGES_RUN, type WorkflowContext } from "./context.ts";
+import { apply, RUN_CHANGES } from "./run-changes.ts";
+import { SUMMARY_PAYLOADS } from "./run-reads.ts";
+
+/** Of live runs, and of finished ones: a tenth of a second. */
+const COUNTED_MAX = 100_000;
+/** Runs that one call changes, each in a transaction of its own. */
+const CHANGED_MAX = 100;
+
+export interface RunListOptions extends PageOptions {
+  readonly filter?: RunFilter | undefined;
+  readonly includePayloads?: boolean | undefined;
+}
+
+export interface RunChangeOptions extends PageOptions {
+  readonly kind: RunChangeKind;
+  readonly filter: RunFilter;
+  /** Of a cancel or a pause. */
+  readonly reason?: string | undefined;
+  /** Changes nothing, and counts. */
+  readonly isDryRun?: boolean | undefined;
+}
+
+const READS = { ...IN_NAMESPACE, permission: "runs:read", object: "none" } as const;
+
+export const RUN_LISTS = {
+  /** Newest first. */
+  runList: operation({ ...READS, payloads: { items: SUMMARY_PAYLOADS }, run: listRuns }),
+
+  /** By state, in all and for each workflow. */
+  runCount: operation({ ...READS, payloads: "none", run: countRuns }),
+
+  /** Changes one page of the runs that match, newest first. A run that refuses does not stop the others. */
+  runChangeMany: operation({
+    ...CHANGES_RUN,
+    alsoNeeds: () => ["runs:read"],
+    object: ({ kind, filter, isDryRun }) =>
+      `${kind}${isDryRun === true ? " (dry run)" : ""} ${JSON.stringify(filter)}`,
+    run: async (context: WorkflowContext, options: RunChangeOptions): Promise<RunChangesView> => {
+      const { kind, reason, cursor, limit = CHANGED_MAX, isDryRun = false } = options;
+      checkLimit(limit, CHANGED_MAX);
+      refuse(checkReason(reason));
+      const filter = { ...options.filter, states: statesOf(kind, options.filter) };
+      const { items: runs, nextCursor } = await listRuns(context, { filter, limit, cursor });
+      const items = [];
+      for (const { id: runId, workflow, correlationId } of runs) {
+        const refusal = isDryRun
+          ? undefined
+          : await change(context, runId, kind, reason).then(() => undefined, refusalText);
+        items.push({ runId, workflow, correlationId, refusal });
+      }
+      if (!isDryRun) return { items, nextCursor };
+      const { counts } = await countRuns(context, filter);
+      return {
+        items,
+        nextCursor,
+        matchedCount: Object.values(counts).reduce((sum, count) => sum + count),
+      };
+    },
+  }),
+};
+
+async function listRuns(
+  { reads, namespaceId }: WorkflowContext,
+  options: RunListOptions,
+): Promise<Page<RunSummary>> {
+  const { filter = {}, includePayloads, limit = LIST_LIMIT_DEFAULT, cursor } = options;
+  checkLimit(limit, LIST_LIMIT_MAX);
+  refuse(checkRunFilter(filter));
+  const list = ["runs", withoutInstants(filter)];
+  const wanted = {
+    beforeId: positionOf(list, cursor),
+    limit: limit + 1,
+    hasPayloads: includePayloads,
+  };
+  const rows = await read(reads, () => runList(reads, namespaceId, filter, wanted));
+  return page(list, rows.map(toSummary), limit, ({ id }) => id);
+}
+
+async function countRuns(
+  { reads, namespaceId }: WorkflowContext,
+  filter: RunFilter,
+): Promise<RunCountsView> {
+  refuse(checkRunFilter(filter));
+  const rows = await read(reads, () => runCount(reads, namespaceId, filter, COUNTED_MAX));
+  const counts = sumByState(rows);
+  const groups = [...Map.groupBy(rows, ({ workflow }) => workflow)].slice(0, LIST_LIMIT_MAX);
+  return {
+    counts,
+    workflows: groups.map(([workflow, own]) => ({ workflow, counts: sumByState(own) })),
+    isPartial:
+      Math.max(counts.running, counts.succeeded + counts.failed + counts.cancelled) >= COUNTED_MAX,
+  };
+}
+
+function sumByState(rows: readonly RunCountRow[]): RunCountsView["counts"] {
+  const counts = { running: 0, succeeded: 0, failed: 0, cancelled: 0 };
+  for (const { state, count } of rows) counts[state] += count;
+  return counts;
+}
+
+/** Somebody meant the cancelled runs to stop, so they are retried only on request. @throws AppError invalid_argument */
+function statesOf(kind: RunChangeKind, { states = [] }: RunFilter): readonly RunOutcome[] {
+  const possible: readonly RunOutcome[] = kind === "retry" ? ["failed", "cancelled"] : ["running"];
+  const bad = states.find((state) => !possible.includes(state));
+  refuse(
+    bad && {
+      field: "filter.states",
+      message: `Cannot ${kind} runs in state ${bad}. Possible states: ${possible.join(", ")}.`,
+    },
+  );
+  return states.length > 0 ? states : possible.slice(0, 1);
+}
+
+function change(
+  context: WorkflowContext,
+  runId: string,
+  kind: RunChangeKind,
+  reason: string | undefined,
+): Promise<void> {
+  switch (kind) {
+    case "retry":
+      return RUN_CHANGES.runRetry.run(context, runId);
+    case "pause":
+      return RUN_CHANGES.runPause.run(context, runId, reason);
+    case "resume":
+      return RUN_CHANGES.runResume.run(context, runId);
+    case "cancel":
+      // Never counts as the second cancel, which would stop the compensations: the call can be repeated.
+      return apply(context, runId, changeRun, {
+        kind: "cancelled",
+        reason,
+        by: context.caller.name,
+        isForced: false,
+      });
+  }
+}
+
+/** @throws what is not the fault of one run */
+function refusalText(error: unknown): string {
+  if (error instanceof AppError && error.code === "unavailable") throw error;
+  return reasonOf(error);
+}

@@ -1,0 +1,93 @@
+/** Statements that list and count the runs of a filter. */
+import { readableJson, sql, Statement, type Db } from "../../db/sql.ts";
+import { isUnrepaired } from "../../engine/store/jobs/error-fingerprint.ts";
+import { filterConditions } from "../../engine/store/jobs/job-change.ts";
+import type { RunFilter } from "../domain/run-filter.ts";
+import type { RunOutcome } from "../domain/run-view.ts";
+import { finishedColumns, liveColumns, type RunListRow } from "./run-read.ts";
+
+/** Newest first. */
+export function runList(
+  db: Db,
+  namespaceId: number,
+  filter: RunFilter,
+  page: {
+    readonly beforeId: string | undefined;
+    readonly limit: number;
+    readonly hasPayloads?: boolean | undefined;
+  },
+): Promise<readonly RunListRow[]> {
+  const below = page.beforeId === undefined ? sql`` : sql`and id < ${page.beforeId}`;
+  const payloads = (output: Statement): Statement =>
+    page.hasPayloads === true
+      ? sql`, input, ${output} as output, ${readableJson(sql`state`)} -> 'jobDefaults' as job_defaults`
+      : sql``;
+  const newest = sql`order by id desc limit ${page.limit}`;
+  return db.query<RunListRow>(sql`
+    select * from (
+      (select ${liveColumns} ${payloads(sql`null::text`)}
+         from baton.run where ${liveConditions(namespaceId, filter)} ${below} ${newest})
+      union all
+      (select ${finishedColumns} ${payloads(sql`output`)}
+         from baton.run_finished where ${finishedConditions(namespaceId, filter)} ${below} ${newest})
+    ) as run ${newest}`);
+}
+
+export interface RunCountRow {
+  readonly workflow: string;
+  readonly state: RunOutcome;
+  readonly count: number;
+}
+
+/** By workflow and state. @param most the newest so many live runs are counted, and as many finished ones */
+export function runCount(
+  db: Db,
+  namespaceId: number,
+  filter: RunFilter,
+  most: number,
+): Promise<readonly RunCountRow[]> {
+  const newest = sql`order by id desc limit ${most}`;
+  return db.query(sql`
+    select workflow, state, count(*) as count
+      from ((select workflow, 'running' as state from baton.run where ${liveConditions(namespaceId, filter)} ${newest})
+            union all
+            (select workflow, outcome::text from baton.run_finished where ${finishedConditions(namespaceId, filter)} ${newest})) as run
+     group by workflow, state
+     order by workflow, state`);
+}
+
+function liveConditions(namespaceId: number, filter: RunFilter): Statement {
+  const { states = ["running"], finishedAfter, finishedBefore } = filter;
+  const isWanted = states.includes("running") && (finishedAfter ?? finishedBefore) === undefined;
+  return isWanted ? conditions(namespaceId, filter) : sql`false`;
+}
+
+function finishedConditions(namespaceId: number, filter: RunFilter): Statement {
+  const { states, finishedAfter, finishedBefore } = filter;
+  if (states?.every((state) => state === "running") === true) return sql`false`;
+  return sql`${conditions(namespaceId, filter)}
+    ${given(states, sql`outcome = any(${states}::baton.run_state[])`)}
+    ${given(finishedAfter, sql`finished_at >= ${finishedAfter}`)}
+    ${given(finishedBefore, sql`finished_at < ${finishedBefore}`)}`;
+}
+
+function conditions(namespaceId: number, filter: RunFilter): Statement {
+  const { workflow, correlationId, tag, parentId, runIds, createdAfter, createdBefore, errorCode } =
+    filter;
+  const withError = sql`id in (
+    select job.run_id from baton.job_dead as job
+     where job.run_id is not null and ${filterConditions(namespaceId, { errorCode }, false)} and ${isUnrepaired})`;
+  return sql`namespace_id = ${namespaceId}
+    ${given(workflow, sql`workflow = ${workflow}`)}
+    ${given(correlationId, sql`correlation_id = ${correlationId}`)}
+    ${given(tag, sql`${tag} = any(tags)`)}
+    ${given(parentId, sql`parent_id = ${parentId}`)}
+    ${given(runIds, sql`id = any(${runIds}::uuid[])`)}
+    ${given(createdAfter, sql`created_at >= ${createdAfter}`)}
+    ${given(createdBefore, sql`created_at < ${createdBefore}`)}
+    ${given(errorCode, withError)}`;
+}
+
+function given(value: unknown, condition: Statement): Statement {
+  return value === undefined ? sql`` : sql`and ${condition}`;
+}

@@ -1,0 +1,69 @@
+/** Statements that find the approvals which wait. They read the states of live runs, so no second record can disagree with these. */
+import { STEP_NUMBERS } from "../../base/limits.ts";
+import { integerArray, uuidArray } from "../../db/array-parameter.ts";
+import { readableJson, sql, type Db } from "../../db/sql.ts";
+import type { RunState } from "../domain/run-state.ts";
+
+/** The programs with an approval that live runs have. */
+export async function approvalPrograms(db: Db, namespaceId: number): Promise<readonly number[]> {
+  const rows = await db.query<{ id: number }>(sql`
+    select id
+      from (select distinct program_id as id from baton.run where namespace_id = ${namespaceId} offset 0) as used
+     where (select strpos(program::text, '"isApproval":true') > 0 from baton.program where program.id = used.id)`);
+  return rows.map(({ id }) => id);
+}
+
+export interface ApprovalPlace {
+  readonly id: string;
+  /** The number of the step. */
+  readonly step: number;
+}
+
+/** Where these steps of programs wait, by run and step. */
+export function approvalPlaces(
+  db: Db,
+  namespaceId: number,
+  steps: readonly { readonly programId: number; readonly step: number }[],
+  { after, limit }: { readonly after: ApprovalPlace | undefined; readonly limit: number },
+): Promise<readonly ApprovalPlace[]> {
+  return db.query(sql`
+    select run.id, asking.step
+      from baton.run
+      join unnest(${integerArray(steps.map(({ programId }) => programId))}::integer[],
+                  ${integerArray(steps.map(({ step }) => step))}::integer[]) as asking(program_id, step) using (program_id)
+     where namespace_id = ${namespaceId}
+       and substr(${readableJson(sql`state`)} ->> 'steps', asking.step + 1, 1) = 'r'
+       ${after === undefined ? sql`` : sql`and (run.id, asking.step) > (${after.id}::uuid, ${after.step}::integer)`}
+     order by run.id, asking.step
+     limit ${limit}`);
+}
+
+export interface ApprovalRow extends ApprovalPlace {
+  readonly program_id: number;
+  readonly state: Partial<RunState>;
+  readonly workflow: string;
+  readonly correlation_id: string | null;
+  readonly since: Date;
+  readonly due_at: Date | null;
+}
+
+/** The runs of these places that are still live. Items of `each` have the workflow and the correlation id of their owner. */
+export function approvalRead(
+  db: Db,
+  places: readonly ApprovalPlace[],
+): Promise<readonly ApprovalRow[]> {
+  return db.query(sql`
+    select run.id, place.step, run.program_id, run.state,
+           coalesce(owner.workflow, run.workflow) as workflow, coalesce(owner.correlation_id, run.correlation_id) as correlation_id,
+           coalesce((select coalesce(happened_at, at) from baton.run_step
+                      where run_id = run.id and changes::text like concat('%{"step":', place.step, ',"state":"running"%')
+                      order by revision desc
+                      limit 1), run.created_at) as since,
+           (select max(due_at) from baton.timer
+             where run_id = run.id and what = 'wait' and timer.step % ${STEP_NUMBERS}::integer = place.step) as due_at
+      from unnest(${uuidArray(places.map(({ id }) => id))}::uuid[], ${integerArray(places.map(({ step }) => step))}::integer[])
+           as place(id, step)
+      join baton.run on run.id = place.id
+      left join baton.run as owner on run.workflow = '' and owner.id = (${readableJson(sql`run.state`)} ->> 'ownerId')::uuid
+     order by run.id, place.step`);
+}
