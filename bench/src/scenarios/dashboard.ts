@@ -71,7 +71,7 @@ async function recordList(turn: Turn, browser: Browser, stage: Stage, jobs: numb
   await page.goto(`${stage.site.baton?.origin}/ui/jobs`);
   await page.locator("[data-row]").first().waitFor();
 
-  const count = page.getByText(`${jobs} jobs, no more`);
+  const count = page.getByText(`${jobs} jobs in all`);
   while ((await count.count()) === 0) await page.keyboard.press("End");
   await page.evaluate(`
     window.scrollTo(0, document.body.scrollHeight / 2);

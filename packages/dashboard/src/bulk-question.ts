@@ -1,13 +1,22 @@
 /**
- * The question whether many jobs shall be changed. It is asked above all screens: rows and lists from which it came may be
+ * The question whether many jobs or runs shall be changed. It is asked above all screens: rows and lists from which it came may be
  * gone before all is done.
  */
 import { useSyncExternalStore } from "react";
+
 import type { BulkKind } from "./frozen-filter.ts";
 import type { Job } from "./gen/api.ts";
 import type { JobFilter } from "./job-filter.ts";
+import type { RunFilter } from "./run/run-address.ts";
 
-export interface BulkQuestion {
+export type BulkQuestion = JobsQuestion | RunsQuestion;
+
+export interface RunsQuestion {
+  readonly kind: "retry" | "cancel" | "pause" | "resume";
+  readonly runs: RunFilter;
+}
+
+interface JobsQuestion {
   readonly kind: BulkKind;
   readonly filter: JobFilter;
   /** Only these jobs, which can all be changed so. */

@@ -40,7 +40,8 @@ export function frozenFilter(
   return { [end]: now, ...others, ...Object.fromEntries(times), state: states };
 }
 
-function instantOf(time: string, nowMs: number): string {
+/** An age as an instant. */
+export function instantOf(time: string, nowMs: number): string {
   const [, count, unit = ""] = AGE.exec(time) ?? [];
   if (count === undefined) return time;
   return new Date(nowMs - Number(count) * (UNIT_MS[unit] ?? 0)).toISOString();

@@ -2,9 +2,9 @@
 import type { JobFilter } from "./job-filter.ts";
 
 export interface Meaning {
-  readonly kind: "task" | "queue" | "tag" | "id";
+  readonly kind: "task" | "queue" | "tag" | "id" | "search";
   readonly text: string;
-  /** The jobs that are meant; undefined for the one job with this id. */
+  /** The jobs that are meant; undefined for a search, and for the one job or run with this id. */
   readonly filter: JobFilter | undefined;
 }
 
@@ -30,12 +30,15 @@ export function meaningsOf(
       .filter(({ name }) => name.toLowerCase().includes(text.toLowerCase()))
       .slice(0, NAMES_MAX)
       .map(({ name }): Meaning => ({ kind, text: name, filter: { [kind]: name } }));
+  const tag = { kind: "tag", text, filter: { tag: text } } as const;
+  const search = { kind: "search", text, filter: undefined } as const;
   return [
     ...(ID_START.test(text)
       ? [{ kind: "id", text: `${text}…`, filter: { idPrefix: text } } as const]
       : []),
     ...named("task", tasks),
     ...named("queue", queues),
-    { kind: "tag", text, filter: { tag: text } },
+    // Tags mostly have a colon. Any other text is rather a part of something.
+    ...(text.includes(":") ? [tag, search] : [search, tag]),
   ];
 }

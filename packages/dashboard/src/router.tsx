@@ -9,23 +9,24 @@ import {
 import { auditFilterOf } from "./api/audit.ts";
 import { PAGES } from "./api/client.ts";
 import { filterOf, parseSearch, searchText } from "./job-filter.ts";
-import { runFilterOf, runViewOf } from "./run/run-address.ts";
+import { runFilterOf, runViewOf, textsOf } from "./run/run-address.ts";
 import { JobScreen } from "./screens/jobs/job.tsx";
 import { Jobs } from "./screens/jobs/jobs.tsx";
 import { NotFound } from "./screens/not-found.tsx";
-import { Overview } from "./screens/overview.tsx";
+import { Home } from "./screens/overview.tsx";
 import { Broken, Shell } from "./shell/shell.tsx";
 
-const text = (value: unknown) => (typeof value === "string" && value !== "" ? value : undefined);
+/** Takes these parameters of an address, and no others. */
+const texts =
+  <Name extends string>(...names: readonly Name[]) =>
+  (search: Readonly<Record<string, unknown>>) =>
+    textsOf(search, names);
 
 const root = createRootRoute({
   component: Shell,
   notFoundComponent: NotFound,
   errorComponent: Broken,
-  validateSearch: (search): { namespace?: string } => {
-    const namespace = text(search["namespace"]);
-    return namespace === undefined ? {} : { namespace };
-  },
+  validateSearch: texts("namespace"),
   search: { middlewares: [retainSearchParams<{ namespace?: string }>(["namespace"])] },
 });
 const getParentRoute = () => root;
@@ -36,22 +37,15 @@ const routes = [
   createRoute({
     getParentRoute,
     path: "/",
-    component: Overview,
-    validateSearch: (search): { task?: string } => {
-      const task = text(search["task"]);
-      return task === undefined ? {} : { task };
-    },
+    component: Home,
+    validateSearch: texts("task", "period"),
   }),
   createRoute({ getParentRoute, path: "/jobs", component: Jobs, validateSearch: filterOf }),
   createRoute({
     getParentRoute,
     path: "/jobs/new",
     component: lazy(() => import("./screens/jobs/new-job.tsx"), "NewJobScreen"),
-    validateSearch: (search): { task?: string; from?: string } => {
-      const task = text(search["task"]);
-      const from = text(search["from"]);
-      return { ...(task !== undefined && { task }), ...(from !== undefined && { from }) };
-    },
+    validateSearch: texts("task", "from"),
   }),
   createRoute({ getParentRoute, path: "/jobs/$id", component: JobScreen }),
   createRoute({
@@ -68,11 +62,7 @@ const routes = [
     getParentRoute,
     path: "/compare",
     component: lazy(() => import("./screens/jobs/compare.tsx"), "Compare"),
-    validateSearch: (search): { a?: string; b?: string } => {
-      const a = text(search["a"]);
-      const b = text(search["b"]);
-      return { ...(a !== undefined && { a }), ...(b !== undefined && { b }) };
-    },
+    validateSearch: texts("a", "b"),
   }),
   createRoute({
     getParentRoute,
@@ -83,6 +73,7 @@ const routes = [
     getParentRoute,
     path: "/queues/$name",
     component: lazy(() => import("./screens/queues/queue.tsx"), "QueueScreen"),
+    validateSearch: texts("period"),
   }),
   createRoute({
     getParentRoute,
@@ -109,6 +100,7 @@ const routes = [
     getParentRoute,
     path: "/tasks/$name",
     component: lazy(() => import("./screens/queues/task.tsx"), "TaskScreen"),
+    validateSearch: texts("period"),
   }),
   createRoute({
     getParentRoute,
@@ -131,20 +123,13 @@ const routes = [
     getParentRoute,
     path: "/workflows/$name",
     component: lazy(() => import("./screens/workflows/workflow.tsx"), "WorkflowScreen"),
-    validateSearch: (search): { version?: string } => {
-      const version = text(search["version"]);
-      return version === undefined ? {} : { version };
-    },
+    validateSearch: texts("version"),
   }),
   createRoute({
     getParentRoute,
     path: "/workflows/$name/start",
     component: lazy(() => import("./screens/workflows/start-run.tsx"), "StartRun"),
-    validateSearch: (search): { version?: string; from?: string } => {
-      const version = text(search["version"]);
-      const from = text(search["from"]);
-      return { ...(version !== undefined && { version }), ...(from !== undefined && { from }) };
-    },
+    validateSearch: texts("version", "from"),
   }),
   createRoute({
     getParentRoute,
@@ -155,6 +140,7 @@ const routes = [
     getParentRoute,
     path: "/schedules/new",
     component: lazy(() => import("./screens/schedules/schedule-edit.tsx"), "NewSchedule"),
+    validateSearch: texts("task"),
   }),
   createRoute({
     getParentRoute,
@@ -170,10 +156,7 @@ const routes = [
     getParentRoute,
     path: "/errors",
     component: lazy(() => import("./screens/errors/errors.tsx"), "Errors"),
-    validateSearch: (search): { finishedAfter?: string } => {
-      const finishedAfter = text(search["finishedAfter"]);
-      return finishedAfter === undefined ? {} : { finishedAfter };
-    },
+    validateSearch: texts("finishedAfter", "task"),
   }),
   createRoute({
     getParentRoute,
@@ -184,6 +167,54 @@ const routes = [
     getParentRoute,
     path: "/cluster",
     component: lazy(() => import("./screens/cluster/cluster.tsx"), "Cluster"),
+  }),
+  createRoute({
+    getParentRoute,
+    path: "/search",
+    component: lazy(() => import("./screens/search/search.tsx"), "SearchScreen"),
+    validateSearch: texts("q", "kind"),
+  }),
+  createRoute({
+    getParentRoute,
+    path: "/errors/$fingerprint",
+    component: lazy(() => import("./screens/errors/error.tsx"), "ErrorScreen"),
+    validateSearch: texts("task"),
+  }),
+  createRoute({
+    getParentRoute,
+    path: "/approvals",
+    component: lazy(() => import("./screens/approvals/approvals.tsx"), "Approvals"),
+  }),
+  createRoute({
+    getParentRoute,
+    path: "/workflow-editor",
+    component: lazy(() => import("./screens/workflows/workflow-editor.tsx"), "WorkflowEditor"),
+    validateSearch: texts("name"),
+  }),
+  createRoute({
+    getParentRoute,
+    path: "/calendars",
+    component: lazy(() => import("./screens/schedules/calendars.tsx"), "Calendars"),
+  }),
+  createRoute({
+    getParentRoute,
+    path: "/keys",
+    component: lazy(() => import("./screens/access/keys.tsx"), "Keys"),
+  }),
+  createRoute({
+    getParentRoute,
+    path: "/secrets",
+    component: lazy(() => import("./screens/access/secrets.tsx"), "Secrets"),
+  }),
+  createRoute({
+    getParentRoute,
+    path: "/channels",
+    component: lazy(() => import("./screens/access/channels.tsx"), "ChannelsScreen"),
+  }),
+  createRoute({
+    getParentRoute,
+    path: "/workers/$id",
+    component: lazy(() => import("./screens/cluster/worker.tsx"), "WorkerScreen"),
   }),
 ] as const;
 

@@ -26,9 +26,12 @@ export class Refusal extends Error {
 class Unreachable extends Error {}
 
 /** The address of a route, in the namespace of this document. */
-export function addressOf(path: string): URL {
+export function addressOf(path: string, query: Query = {}): URL {
   const url = new URL(path, API);
   if (NAMESPACE !== undefined) url.searchParams.set("namespace", NAMESPACE);
+  for (const [name, value] of Object.entries(query)) {
+    for (const one of [value ?? []].flat()) url.searchParams.append(name, String(one));
+  }
   return url;
 }
 
@@ -40,6 +43,9 @@ interface CallOptions {
   readonly signal?: AbortSignal;
   /** An answer will do that someone else got a moment ago: the server reads such lists once for all viewers. */
   readonly isShared?: boolean;
+  /** Of a PUT: the ETag of what it replaces; null when it must not replace anything. */
+  readonly replaces?: string | null;
+  readonly onTag?: (tag: string | null) => void;
 }
 
 /** How old a shared answer may be. */
@@ -55,20 +61,20 @@ function hasJustWritten(): boolean {
 export async function call(
   method: "GET" | "POST" | "DELETE" | "PUT",
   path: string,
-  { query = {}, body, signal, isShared = false }: CallOptions = {},
+  { query = {}, body, signal, isShared = false, replaces, onTag }: CallOptions = {},
 ): Promise<string> {
-  const url = addressOf(path);
-  for (const [name, value] of Object.entries(query)) {
-    for (const one of [value ?? []].flat()) url.searchParams.append(name, String(one));
-  }
+  const url = addressOf(path, query);
   // As in the links by which the page of a list has started its first reads.
   url.searchParams.sort();
   const askedAtMs = performance.now();
   const { response, text } = await answerTo(url, {
     method,
-    ...(body !== undefined && { body, headers: { "content-type": "application/json" } }),
-    ...(isShared &&
-      !hasJustWritten() && { headers: { "cache-control": `max-age=${SHARED_MS / 1_000}` } }),
+    ...(body !== undefined && { body }),
+    headers: {
+      ...(body !== undefined && { "content-type": "application/json" }),
+      ...(isShared && !hasJustWritten() && { "cache-control": `max-age=${SHARED_MS / 1_000}` }),
+      ...(replaces === null ? { "if-none-match": "*" } : replaces && { "if-match": replaces }),
+    },
     ...(signal !== undefined && { signal }),
   }).catch((error: unknown) => {
     if (signal?.aborted === true) throw error;
@@ -79,7 +85,13 @@ export async function call(
   if (method !== "GET") wroteAtMs = performance.now();
   heard(response, askedAtMs);
   if (!response.ok) throw refusalOf(response, text);
+  onTag?.(response.headers.get("etag"));
   return text;
+}
+
+/** The ETag of a resource with this `updatedAt` or version; null for a new one. */
+export function tagOf(version: string | number | undefined): string | null {
+  return version === undefined ? null : `"${version}"`;
 }
 
 async function answerTo(url: URL, request: RequestInit) {

@@ -14,9 +14,26 @@ export const identity = queryOptions({
   refetchInterval: ASK_MS,
 });
 
-/** Whether the user lacks a permission; false until the server has said it. @param permission absent: none is needed */
+/** What remains of its permissions for a key that is restricted to tasks. */
+const WITHIN_TASKS = /^(jobs|tasks|payloads):/;
+
+/** Tells whether the user has permissions; true until the server has said otherwise. */
+export function useMay(): (...permissions: readonly Permission[]) => boolean {
+  const data = useIdentity();
+  return (...permissions) =>
+    data === undefined ||
+    permissions.every(
+      (one) => data.permissions.includes(one) && (data.tasks === null || WITHIN_TASKS.test(one)),
+    );
+}
+
+/** @param permission absent: none is needed */
 export function useLacks(permission: Permission | undefined): boolean {
-  // It follows the query of the shell, and asks nothing itself.
-  const { data } = useQuery({ ...identity, enabled: false });
-  return permission !== undefined && data?.permissions.includes(permission) === false;
+  const may = useMay();
+  return permission !== undefined && !may(permission);
+}
+
+/** It follows the query of the shell, and asks nothing itself. */
+export function useIdentity(): Identity | undefined {
+  return useQuery({ ...identity, enabled: false }).data;
 }

@@ -1,7 +1,6 @@
 /** What the screens ask the server, each with its key and how often it is asked again. */
 import { infiniteQueryOptions, queryOptions } from "@tanstack/react-query";
 import type {
-  ErrorGroups,
   Explanation,
   JobBody,
   JobCounts,
@@ -27,7 +26,7 @@ import type {
 import type { JobFilter } from "../job-filter.ts";
 import { refreshMs } from "../live/follow.ts";
 import { costMs, measured, restMs } from "../live/rest.ts";
-import { call, parse } from "./client.ts";
+import { call, parse, tagOf } from "./client.ts";
 import { FIRST_SEARCH_MS } from "./job-list.ts";
 import { rawItems, rawMembers } from "./raw-members.ts";
 
@@ -48,7 +47,7 @@ async function items<Item>(path: string, signal: AbortSignal): Promise<readonly 
   return parse<Items<Item>>(await call("GET", path, { signal })).items;
 }
 
-const list = <Item>(path: string) =>
+export const list = <Item>(path: string) =>
   queryOptions({
     queryKey: [path],
     queryFn: ({ signal }) => items<Item>(path, signal),
@@ -116,12 +115,12 @@ export const jobs = (filter: JobFilter, limit = PAGE_ROWS) =>
   });
 
 /** How many jobs of a filter are in which state. Counting is the most expensive read: it is not done at each change. */
-export const counts = (filter: JobFilter) =>
+export const counts = (filter: JobFilter, isExact: boolean) =>
   queryOptions({
-    queryKey: ["counts", filter],
+    queryKey: ["counts", filter, isExact],
     queryFn: async ({ signal }) =>
       parse<JobCounts>(
-        await call("GET", "jobs/count", { query: { ...filter, quick: "true" }, signal }),
+        await call("GET", "jobs/count", { query: { ...filter, quick: String(!isExact) }, signal }),
       ),
     refetchInterval: COUNT_MS,
     staleTime: COUNT_MS,
@@ -133,26 +132,13 @@ export interface JobsOf {
   readonly task?: string;
 }
 
-/** Jobs that came and ended in the last 24 hours. */
-export const jobHistory = (of: JobsOf) =>
+/** @param after an age */
+export const jobHistory = (of: JobsOf, after: string) =>
   queryOptions({
-    queryKey: ["job history", of],
+    queryKey: ["job history", of, after],
     queryFn: async ({ signal }) =>
-      parse<JobHistory>(await call("GET", "jobs/history", { query: { ...of }, signal })),
+      parse<JobHistory>(await call("GET", "jobs/history", { query: { ...of, after }, signal })),
     refetchInterval: COUNT_MS,
-  });
-
-/** What jobs died of. @param finishedAfter an age or an instant */
-export const errors = (finishedAfter: string) =>
-  queryOptions({
-    queryKey: ["jobs", "errors", finishedAfter],
-    queryFn: ({ queryKey, signal }) =>
-      measured(queryKey, async () =>
-        parse<ErrorGroups>(
-          await call("GET", "jobs/errors", { query: { finishedAfter }, signal, isShared: true }),
-        ),
-      ),
-    refetchInterval: (query) => Math.max(refreshMs(), restMs(query)),
   });
 
 /** What became of the latest ticks of a schedule. */
@@ -216,17 +202,18 @@ export const schedulePlan = (name: string | undefined, rule: string) =>
     staleTime: Infinity,
   });
 
-/** Saves a schedule whose jobs' input goes out as it was typed. */
+/** Saves a schedule whose jobs' input goes out as it was typed. @param updatedAt of the one that it replaces */
 export function putSchedule(
   name: string,
   others: Omit<ScheduleBody, "job">,
   job: ScheduleBody["job"],
   input: string,
+  updatedAt: string | undefined,
 ): Promise<string> {
   const { input: _input, ...target } = job;
   const jobText = `${JSON.stringify(target).slice(0, -1)},"input":${input}}`;
   const body = `${JSON.stringify(others).slice(0, -1)},"job":${jobText}}`;
-  return call("PUT", `schedules/${encodeURIComponent(name)}`, { body });
+  return call("PUT", `schedules/${encodeURIComponent(name)}`, { body, replaces: tagOf(updatedAt) });
 }
 
 /** A job whose payloads are JSON text, exactly as the server has them. */
@@ -352,8 +339,11 @@ export const limits = list<Limit>("limits");
 /** What a limit is made of. */
 export type LimitWish = NonNullable<Task["limits"]>[number];
 
-export const putLimit = ({ name, ...limit }: LimitWish) =>
-  call("PUT", `limits/${encodeURIComponent(name)}`, { body: JSON.stringify(limit) });
+export const putLimit = ({ name, ...limit }: LimitWish, updatedAt: string | undefined) =>
+  call("PUT", `limits/${encodeURIComponent(name)}`, {
+    body: JSON.stringify(limit),
+    replaces: tagOf(updatedAt),
+  });
 export const deleteLimit = (name: string) => call("DELETE", `limits/${encodeURIComponent(name)}`);
 
 /** Why something does not go on, and when it will. */

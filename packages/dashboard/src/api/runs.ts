@@ -1,10 +1,17 @@
 /** What the screens of workflows and runs ask the server, and what they tell it to do. */
 import { infiniteQueryOptions, queryOptions } from "@tanstack/react-query";
-import type { Run, RunEntry, RunPage, WorkflowDetails, WorkflowPage } from "../gen/api.ts";
+import type {
+  Run,
+  RunEntry,
+  RunPage,
+  WorkflowCheck,
+  WorkflowDetails,
+  WorkflowPage,
+} from "../gen/api.ts";
 import { costMs, measured, restMs } from "../live/rest.ts";
 import type { RunFilter } from "../run/run-address.ts";
 import { shownState } from "../run/step-tree.ts";
-import { call, parse } from "./client.ts";
+import { call, parse, tagOf } from "./client.ts";
 import { rawMembers } from "./raw-members.ts";
 
 const PAGE_ROWS = 50;
@@ -146,7 +153,12 @@ export type RunChange =
   | { readonly kind: "restart"; readonly input: string | undefined }
   | { readonly kind: "rerun"; readonly step: string; readonly input: string | undefined }
   | { readonly kind: "skip"; readonly step: string }
-  | { readonly kind: "signal"; readonly name: string; readonly payload: string };
+  | {
+      readonly kind: "signal";
+      readonly name: string;
+      readonly payload: string;
+      readonly execution?: number | null;
+    };
 
 export function changeRun(id: string, change: RunChange): Promise<string> {
   const post = (path: string, body = "{}") =>
@@ -167,10 +179,34 @@ export function changeRun(id: string, change: RunChange): Promise<string> {
     case "skip":
       return post(`steps/${encodeURIComponent(change.step)}/skip`);
     case "signal":
-      return post(`signals/${encodeURIComponent(change.name)}`, `{"payload":${change.payload}}`);
+      return post(
+        `signals/${encodeURIComponent(change.name)}`,
+        `{"payload":${change.payload},"execution":${change.execution ?? null}}`,
+      );
   }
 }
 
-/** Keeps a definition as the next version of a workflow. @param definition JSON text */
-export const putWorkflow = (name: string, definition: string) =>
-  call("PUT", `workflows/${encodeURIComponent(name)}`, { body: definition });
+/** Stores the next version of a workflow. @param definition JSON text @param latest the version that it replaces, if any */
+export const putWorkflow = (name: string, definition: string, latest: number | undefined) =>
+  call("PUT", `workflows/${encodeURIComponent(name)}`, {
+    body: definition,
+    replaces: tagOf(latest),
+  });
+
+/** What is wrong with a text of YAML, and its steps. */
+export const workflowCheck = (text: string) =>
+  queryOptions({
+    queryKey: ["workflow check", text],
+    queryFn: async ({ signal }) =>
+      parse<WorkflowCheck>(
+        await call("POST", "workflow-checks", { body: JSON.stringify({ text }), signal }),
+      ),
+    staleTime: Infinity,
+    gcTime: 0,
+  });
+
+/** Starts a run of a definition that is not stored. Both are JSON text. @returns its id */
+export async function startTestRun(definition: string, input: string): Promise<string> {
+  const body = `{"definition":${definition},"input":${input},"tags":["test"]}`;
+  return parse<{ readonly runId: string }>(await call("POST", "runs", { body })).runId;
+}

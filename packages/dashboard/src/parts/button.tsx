@@ -1,4 +1,4 @@
-import type { ButtonHTMLAttributes } from "react";
+import type { ButtonHTMLAttributes, ReactElement, ReactNode } from "react";
 import { type Permission, useLacks } from "../api/identity.ts";
 import styles from "./button.module.css";
 
@@ -22,4 +22,15 @@ export function Button({ look, needs, className = "", ...attributes }: ButtonPro
       {...(lacks && { disabled: true, title: `You need the permission ${needs}` })}
     />
   );
+}
+
+interface GuardedProps {
+  readonly needs: Permission;
+  /** A link that looks like a button. */
+  readonly children: ReactElement<{ readonly children?: ReactNode }>;
+}
+
+/** Without the permission, a disabled button takes the place of the link. */
+export function Guarded({ needs, children }: GuardedProps) {
+  return useLacks(needs) ? <Button needs={needs}>{children.props.children}</Button> : children;
 }

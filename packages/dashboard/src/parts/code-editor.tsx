@@ -1,6 +1,7 @@
-/** The large part of the editor for JSON; loaded when someone edits. */
+/** The large part of the editor for JSON and YAML; loaded when someone edits. */
 import { defaultKeymap, history, historyKeymap } from "@codemirror/commands";
 import { json } from "@codemirror/lang-json";
+import { yaml } from "@codemirror/lang-yaml";
 import {
   bracketMatching,
   HighlightStyle,
@@ -8,9 +9,9 @@ import {
   syntaxHighlighting,
   syntaxTree,
 } from "@codemirror/language";
-import { type Diagnostic, linter } from "@codemirror/lint";
+import { type Diagnostic, linter, setDiagnostics } from "@codemirror/lint";
 import { EditorState, type Text } from "@codemirror/state";
-import { EditorView, highlightSpecialChars, keymap } from "@codemirror/view";
+import { EditorView, highlightSpecialChars, keymap, lineNumbers } from "@codemirror/view";
 import type { SyntaxNode } from "@lezer/common";
 import { tags } from "@lezer/highlight";
 import { useEffect, useLayoutEffect, useRef, useState } from "react";
@@ -29,6 +30,12 @@ const LOOK = EditorView.theme({
   "&.cm-focused": { outline: "none" },
   ".cm-scroller": { fontFamily: "var(--mono)", lineHeight: "1.6", overflow: "auto" },
   ".cm-content": { padding: "0.75rem 0", caretColor: "var(--ink)" },
+  ".cm-gutters": {
+    border: "0",
+    background: "none",
+    color: "var(--ink-faint)",
+    paddingLeft: "0.5rem",
+  },
   ".cm-line": { padding: "0 1rem" },
   ".cm-matchingBracket": { background: "var(--chosen) !important" },
   ".cm-tooltip": {
@@ -48,10 +55,13 @@ const LOOK = EditorView.theme({
 const COLOURS = HighlightStyle.define([
   { tag: tags.string, color: "var(--green)" },
   { tag: [tags.number, tags.bool, tags.null], color: "var(--blue)" },
+  { tag: tags.comment, color: "var(--ink-faint)" },
+  { tag: tags.definition(tags.propertyName), color: "var(--blue)" },
   { tag: tags.propertyName, color: "var(--ink)" },
 ]);
 
-export function CodeEditor({ label, value, onChange, schema }: JsonEditorProps) {
+export function CodeEditor({ label, value, onChange, schema, yamlFaults }: JsonEditorProps) {
+  const isYaml = yamlFaults !== undefined;
   const [faults, setFaults] = useState<readonly string[]>([]);
   const host = useRef<HTMLDivElement>(null);
   const editor = useRef<EditorView>(undefined);
@@ -71,18 +81,20 @@ export function CodeEditor({ label, value, onChange, schema }: JsonEditorProps) 
         doc: value,
         extensions: [
           history(),
-          json(),
+          isYaml ? [yaml(), lineNumbers()] : json(),
           bracketMatching(),
           // Also those that turn the direction of text.
           highlightSpecialChars(),
           EditorState.readOnly.of(isReadOnly),
           indentUnit.of("  "),
           syntaxHighlighting(COLOURS),
-          linter(({ state }) => {
-            const found = diagnosticsOf(state, schema);
-            setFaults([...new Set(found.map(({ message }) => message))]);
-            return found;
-          }),
+          isYaml
+            ? []
+            : linter(({ state }) => {
+                const found = diagnosticsOf(state, schema);
+                setFaults([...new Set(found.map(({ message }) => message))]);
+                return found;
+              }),
           // Tab moves on to the next field, as everywhere.
           keymap.of([...defaultKeymap, ...historyKeymap]),
           EditorView.domEventHandlers({ beforeinput: typeOver }),
@@ -98,7 +110,20 @@ export function CodeEditor({ label, value, onChange, schema }: JsonEditorProps) 
     editor.current = view;
     return () => view.destroy();
     // A new schema is a new task: the editor starts anew, with the text that there is.
-  }, [label, schema, isReadOnly]);
+  }, [label, schema, isReadOnly, isYaml]);
+  useEffect(() => {
+    const view = editor.current;
+    if (view === undefined || yamlFaults === undefined) return;
+    const { doc } = view.state;
+    const marks = yamlFaults.map(({ line, message }): Diagnostic => {
+      const { from, to } = doc.line(Math.min(doc.lines, Math.max(1, line)));
+      return { from, to, message, severity: "error" };
+    });
+    view.dispatch(setDiagnostics(view.state, marks));
+  }, [yamlFaults]);
+  const shown =
+    yamlFaults?.map(({ line, message }) => (line === 0 ? message : `Line ${line}: ${message}`)) ??
+    faults;
   // Before the next key: a later effect would take back what was typed since.
   useLayoutEffect(() => {
     const view = editor.current;
@@ -109,7 +134,7 @@ export function CodeEditor({ label, value, onChange, schema }: JsonEditorProps) 
     <>
       <div ref={host} />
       <div className={styles.faults} role="status" aria-label="Faults">
-        {faults.slice(0, SHOWN_FAULTS).map((fault) => (
+        {shown.slice(0, SHOWN_FAULTS).map((fault) => (
           <p key={fault}>{fault}</p>
         ))}
       </div>

@@ -18,16 +18,25 @@ interface ComboboxProps {
   readonly isOpen?: boolean;
   /** Found by the shortcut for searching. */
   readonly isSearch?: boolean;
+  readonly onText?: (text: string) => void;
 }
 
 /** A field that offers what its text can mean. Arrows choose, Enter takes, Escape empties. */
-export function Combobox({ label, icon, offersFor, isOpen = false, isSearch }: ComboboxProps) {
+export function Combobox({
+  label,
+  icon,
+  offersFor,
+  isOpen = false,
+  isSearch,
+  onText,
+}: ComboboxProps) {
   const listId = useId();
   const [text, setText] = useState("");
   const [chosen, setChosen] = useState(0);
   const offers = offersFor(text.trim());
   const change = (next: string) => {
     setText(next);
+    onText?.(next.trim());
     setChosen(0);
   };
   const take = (offer: Offer) => {

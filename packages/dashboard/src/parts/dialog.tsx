@@ -5,7 +5,7 @@ import styles from "./dialog.module.css";
 interface DialogProps {
   readonly title: string;
   /** palette: near the top, and without a visible title. */
-  readonly look?: "plain" | "palette";
+  readonly look?: "plain" | "wide" | "palette";
   readonly onClose: () => void;
   readonly children: ReactNode;
 }
@@ -21,7 +21,7 @@ export function Dialog({ title, look = "plain", onClose, children }: DialogProps
   return (
     <dialog
       ref={dialog}
-      className={`${styles.dialog} ${look === "palette" ? styles.palette : ""}`}
+      className={`${styles.dialog} ${look === "plain" ? "" : styles[look]}`}
       aria-label={title}
       onClose={onClose}
       onClick={(event) => event.target === dialog.current && onClose()}
@@ -42,9 +42,11 @@ interface FieldProps {
   readonly label: string;
   readonly value: string;
   readonly onChange: (value: string) => void;
+  readonly type?: "text" | "datetime-local" | "number";
+  readonly isRequired?: boolean;
 }
 
-export function Field({ label, value, onChange }: FieldProps) {
+export function Field({ label, value, onChange, type = "text", isRequired = false }: FieldProps) {
   return (
     <label>
       {label}
@@ -52,6 +54,8 @@ export function Field({ label, value, onChange }: FieldProps) {
         className={styles.input}
         value={value}
         onChange={(event) => onChange(event.target.value)}
+        type={type}
+        required={isRequired}
         maxLength={500}
         autoComplete="off"
       />

@@ -1,6 +1,12 @@
 import { lazy, Suspense } from "react";
 import styles from "./json-editor.module.css";
 
+export interface LineFault {
+  /** From 1; 0 where it has no place. */
+  readonly line: number;
+  readonly message: string;
+}
+
 export interface JsonEditorProps {
   readonly label: string;
   readonly value: string;
@@ -8,6 +14,8 @@ export interface JsonEditorProps {
   readonly onChange?: (value: string) => void;
   /** Faults against it are marked in the text. */
   readonly schema?: unknown;
+  /** The text is YAML, and these are its faults. */
+  readonly yamlFaults?: readonly LineFault[];
 }
 
 const CodeEditor = lazy(async () => ({ default: (await import("./code-editor.tsx")).CodeEditor }));
@@ -15,7 +23,7 @@ const CodeEditor = lazy(async () => ({ default: (await import("./code-editor.tsx
 /** A plain field needs seconds to lay out more. */
 const PLAIN_CHARACTERS_MAX = 20_000;
 
-/** Edits JSON as text. Until the editor is here, a plain field does the same for short texts. */
+/** Edits JSON or YAML as text. Until the editor is here, a plain field does the same for short texts. */
 export function JsonEditor(props: JsonEditorProps) {
   return (
     <div className={styles.editor}>

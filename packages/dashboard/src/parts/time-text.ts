@@ -78,3 +78,27 @@ export function clockText(at: string, zone: Zone): string {
 export function zoneName(zone: Zone): string {
   return formatOf(zone).resolvedOptions().timeZone;
 }
+
+/** "Mon 2026-11-23 02:30:00 GMT+1". @param timeZone one that the browser does not know gives UTC */
+export function zonedText(at: string, timeZone: string): string {
+  const parts = {
+    weekday: "short",
+    year: "numeric",
+    month: "2-digit",
+    day: "2-digit",
+    timeZoneName: "short",
+  } as const;
+  const clock = {
+    hour: "2-digit",
+    minute: "2-digit",
+    second: "2-digit",
+    hourCycle: "h23",
+  } as const;
+  try {
+    return new Date(at)
+      .toLocaleString("en-CA", { ...parts, ...clock, timeZone })
+      .replaceAll(",", "");
+  } catch {
+    return timeZone === "UTC" ? at : zonedText(at, "UTC");
+  }
+}

@@ -7,6 +7,7 @@ import {
   instantText,
   relativeText,
   roughDuration,
+  zonedText,
   zoneName,
 } from "./time-text.ts";
 
@@ -80,4 +81,19 @@ export function Took({ from, to }: { readonly from: string; readonly to: string 
     to === null ? roughDuration(nowMs - Date.parse(from)) : "",
   );
   return <>{to === null ? soFar : durationText(Date.parse(to) - Date.parse(from))}</>;
+}
+
+/** A tick, in the zone of its schedule. */
+export function ZonedTime({
+  at,
+  zone,
+}: {
+  readonly at: string;
+  readonly zone: string | null | undefined;
+}) {
+  return (
+    <time dateTime={at} onPointerEnter={tellExactly}>
+      {zonedText(at, zone ?? "UTC")}
+    </time>
+  );
 }

@@ -2,7 +2,15 @@
 
 export const RUN_STATES = ["running", "succeeded", "failed", "cancelled"] as const;
 
-const FILTER_NAMES = ["state", "workflow", "tag", "correlationId", "parentId"] as const;
+const FILTER_NAMES = [
+  "state",
+  "workflow",
+  "tag",
+  "correlationId",
+  "parentId",
+  "errorCode",
+  "createdAfter",
+] as const;
 
 /** The same names and values as in the REST API. */
 export type RunFilter = { readonly [Name in (typeof FILTER_NAMES)[number]]?: string };
@@ -30,7 +38,7 @@ export function runViewOf(search: Readonly<Record<string, unknown>>): RunView {
   return { ...(view !== undefined && { view }), ...textsOf(search, ["step", "only", "find"]) };
 }
 
-function textsOf<Name extends string>(
+export function textsOf<Name extends string>(
   search: Readonly<Record<string, unknown>>,
   names: readonly Name[],
 ): { readonly [One in Name]?: string } {

@@ -14,7 +14,7 @@ const KINDS: Readonly<Record<string, string>> = {
   approval: "waits for an approval",
   set: "sets variables",
   end: "ends the run",
-  pass: "gives an output",
+  pass: "built-in step",
 };
 
 export function stepWords(step: RunStep): string {
@@ -29,7 +29,7 @@ export function actionWords({ kind, task, branches, iteration, signal }: RunStep
     return task === null ? `${count} runs` : `${count} × ${task}`;
   }
   if (task !== null) return kind === "each" ? `${task} for each item` : task;
-  if (kind === "loop" && iteration !== null) return `loop, iteration ${iteration + 1}`;
+  if (kind === "loop" && iteration !== null) return `loop, iteration ${iteration}`;
   if (kind === "wait" && signal !== null) return `waits for ${signal}`;
   return (Object.hasOwn(KINDS, kind) && KINDS[kind]) || kind;
 }

@@ -1,23 +1,19 @@
 import { useInfiniteQuery, useQuery } from "@tanstack/react-query";
-import { Link, useNavigate, useSearch } from "@tanstack/react-router";
+import { Link, Navigate, useNavigate, useSearch } from "@tanstack/react-router";
 import { CircleCheck, TriangleAlert } from "lucide-react";
 import type { ReactNode } from "react";
+
 import { serverNow } from "../api/client.ts";
-import {
-  errors,
-  explanation,
-  jobs,
-  pauses,
-  queues,
-  schedules,
-  tasks,
-  workers,
-} from "../api/queries.ts";
+import { errors, isOpen } from "../api/errors.ts";
+import { useMay } from "../api/identity.ts";
+import { explanation, jobs, pauses, queues, schedules, tasks, workers } from "../api/queries.ts";
+import { approvals } from "../api/run-triage.ts";
 import type { ErrorGroups, Pause, Queue, Schedule, Worker } from "../gen/api.ts";
 import { visibleText } from "../json/format-json.ts";
 import { COUNT_MAX, countText } from "../parts/count-text.ts";
 import { Unread, Page, Section } from "../parts/page.tsx";
 import { Time } from "../parts/time.tsx";
+import { usePlaces } from "../shell/places.ts";
 import { ErrorTable } from "./errors/error-table.tsx";
 import { FirstJob } from "./jobs/first-job.tsx";
 import { JobFlow } from "./jobs/job-flow.tsx";
@@ -31,28 +27,44 @@ const SHOWN_JOBS = 6;
 const SHOWN_ERRORS = 5;
 const SINCE = "24h";
 
+/** The overview, or else the first place that the user may see. */
+export function Home() {
+  const [first] = usePlaces();
+  return first === undefined || first.to === "/" ? (
+    <Overview />
+  ) : (
+    <Navigate to={first.to} replace />
+  );
+}
+
 /** The first screen: warnings, counts, recent errors and the latest jobs. */
-export function Overview() {
+function Overview() {
+  const may = useMay();
+  const { data: inbox } = useInfiniteQuery({ ...approvals(1), enabled: may("runs:read") });
   const latest = useInfiniteQuery(jobs({}, SHOWN_JOBS));
-  const { data: failed, error: failedError } = useQuery(errors(SINCE));
+  const { data: failed, error: failedError } = useQuery(errors({ finishedAfter: SINCE }));
   const { data: queueList, error: queueError } = useQuery(queues);
   const { data: workerList, error: workerError } = useQuery(workers);
-  const { data: scheduleList = [] } = useQuery(schedules);
-  const { data: pauseList = [] } = useQuery(pauses);
+  const { data: scheduleList = [] } = useQuery({ ...schedules, enabled: may("schedules:read") });
+  const { data: pauseList = [] } = useQuery({ ...pauses, enabled: may("holds:read") });
   const recent = latest.data?.pages[0]?.items;
   if (recent === undefined || failed === undefined || !queueList || !workerList) {
     const error = latest.error ?? failedError ?? queueError ?? workerError;
     return <Unread title="Overview" error={error} />;
   }
-  if (recent.length === 0) {
+  const approvalCount = inbox?.pages[0]?.count ?? 0;
+  const open = failed.items.filter(isOpen);
+  if (recent.length === 0 && approvalCount === 0) {
     return (
       <Page title="Overview">
         <FirstJob />
+        <FirstSteps />
       </Page>
     );
   }
   const concerns = [
-    ...deadConcern(failed),
+    ...deadConcern({ ...failed, items: open }),
+    ...approvalConcern(approvalCount),
     ...workerConcern(workerList),
     ...queueConcerns(queueList),
     ...scheduleConcerns(scheduleList),
@@ -63,16 +75,35 @@ export function Overview() {
       <Concerns concerns={concerns} />
       <Numbers queues={queueList} workers={workerList} />
       <TaskFlow />
-      {failed.items.length > 0 && (
+      {open.length > 0 && (
         <Section title="What failed" beside={<Link to="/errors">All errors</Link>}>
-          <ErrorTable groups={failed.items.slice(0, SHOWN_ERRORS)} since={SINCE} />
+          <ErrorTable groups={open.slice(0, SHOWN_ERRORS)} />
         </Section>
       )}
-      <FailedRuns />
+      {may("runs:read") && <FailedRuns />}
       <Section title="Latest jobs" beside={<Link to="/jobs">All jobs</Link>}>
         <JobTable jobs={recent} />
       </Section>
     </Page>
+  );
+}
+
+const FIRST_STEPS = [
+  ["/tasks", "Run your own code", "A task is a function in your worker."],
+  ["/workflows", "Connect steps", "A workflow is a graph of jobs, waits and approvals."],
+  ["/schedules", "Run it regularly", "A schedule starts jobs and workflows on time."],
+] as const;
+
+function FirstSteps() {
+  return (
+    <ul className={styles.steps}>
+      {FIRST_STEPS.map(([to, title, text]) => (
+        <li key={to}>
+          <Link to={to}>{title}</Link>
+          <p>{text}</p>
+        </li>
+      ))}
+    </ul>
   );
 }
 
@@ -87,7 +118,7 @@ function TaskFlow() {
       aria-label="Task"
       value={task ?? ""}
       onChange={({ target }) =>
-        void navigate({ search: target.value === "" ? {} : { task: target.value }, replace: true })
+        void navigate({ search: (old) => ({ ...old, task: target.value }), replace: true })
       }
     >
       <option value="">All tasks</option>
@@ -133,7 +164,7 @@ function deadConcern({ items, isPartial }: ErrorGroups): readonly Concern[] {
   if (count === 0) return [];
   const text = (
     <>
-      <Link to="/jobs" search={{ state: ["dead"], finishedAfter: SINCE }}>
+      <Link to="/errors">
         {isPartial && "More than "}
         {countText(count)} dead {count === 1 ? "job" : "jobs"}
       </Link>{" "}
@@ -141,6 +172,19 @@ function deadConcern({ items, isPartial }: ErrorGroups): readonly Concern[] {
     </>
   );
   return [{ key: "dead", text }];
+}
+
+function approvalConcern(count: number): readonly Concern[] {
+  if (count === 0) return [];
+  const text = (
+    <>
+      <Link to="/approvals">
+        {countText(count)} {count === 1 ? "approval" : "approvals"}
+      </Link>{" "}
+      {count === 1 ? "waits" : "wait"} for a decision
+    </>
+  );
+  return [{ key: "approvals", text }];
 }
 
 function workerConcern(workerList: readonly Worker[]): readonly Concern[] {

@@ -1,5 +1,7 @@
 import { useQuery } from "@tanstack/react-query";
+
 import { NAMESPACE, PAGES } from "../api/client.ts";
+import { useIdentity, useLacks } from "../api/identity.ts";
 import { namespaces } from "../api/queries.ts";
 import styles from "./shell.module.css";
 
@@ -7,10 +9,12 @@ const DEFAULT = "default";
 
 /** Another namespace is another document: nothing of this one stays. Hidden while there is only one. */
 export function NamespaceChoice() {
-  const { data = [] } = useQuery({ ...namespaces, refetchInterval: false });
+  const enabled = !useLacks("namespaces:read");
+  const { data: all = [] } = useQuery({ ...namespaces, refetchInterval: false, enabled });
+  const known = useIdentity()?.namespaces ?? all.map(({ name }) => name);
   const current = NAMESPACE ?? DEFAULT;
-  if (data.length < 2 && current === DEFAULT) return null;
-  const names = [...new Set([current, ...data.map(({ name }) => name)])].sort();
+  if (known.length < 2 && current === DEFAULT) return null;
+  const names = [...new Set([current, ...known])].sort();
   const choose = (name: string) => {
     const url = new URL(PAGES);
     if (name !== DEFAULT) url.searchParams.set("namespace", name);

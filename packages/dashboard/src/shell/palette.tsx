@@ -1,15 +1,22 @@
 import { useInfiniteQuery, useQuery } from "@tanstack/react-query";
 import { useNavigate } from "@tanstack/react-router";
 import { Search } from "lucide-react";
+import { useState } from "react";
+
+import { useMay, type Permission } from "../api/identity.ts";
 import { queues, schedules, tasks } from "../api/queries.ts";
 import { workflowPages } from "../api/runs.ts";
+import { kindOf, linkOf, useHits } from "../api/search.ts";
 import { meaningsOf } from "../job-meanings.ts";
+import { visibleText } from "../json/format-json.ts";
 import { Combobox, type Offer } from "../parts/combobox.tsx";
 import { Dialog } from "../parts/dialog.tsx";
+import { useRestedText } from "../parts/rested.ts";
 import { cyclePreference } from "../preferences.ts";
-import { PLACES } from "./places.ts";
+import { usePlaces } from "./places.ts";
 
 const FOUND_MAX = 6;
+const SEARCHED_CHARACTERS_MIN = 3;
 
 interface PaletteProps {
   readonly onClose: () => void;
@@ -19,12 +26,21 @@ interface PaletteProps {
 /** Goes to every place, job, task and schedule, and does what has no place, all by typing. */
 export function Palette({ onClose, onShortcuts }: PaletteProps) {
   const navigate = useNavigate();
-  const once = { refetchInterval: false } as const;
-  const { data: knownTasks = [] } = useQuery({ ...tasks, ...once });
-  const { data: knownQueues = [] } = useQuery({ ...queues, ...once });
-  const { data: workflowList } = useInfiniteQuery({ ...workflowPages, ...once });
+  const may = useMay();
+  const once = (permission: Permission) =>
+    ({ refetchInterval: false, enabled: may(permission) }) as const;
+  const { data: knownTasks = [] } = useQuery({ ...tasks, ...once("tasks:read") });
+  const { data: knownQueues = [] } = useQuery({ ...queues, ...once("queues:read") });
+  const { data: workflowList } = useInfiniteQuery({ ...workflowPages, ...once("workflows:read") });
   const knownWorkflows = workflowList?.pages.flatMap(({ items }) => items) ?? [];
-  const { data: knownSchedules = [] } = useQuery({ ...schedules, ...once });
+  const { data: knownSchedules = [] } = useQuery({ ...schedules, ...once("schedules:read") });
+  const places = usePlaces();
+  const [wanted, setWanted] = useState("");
+  const rested = useRestedText(wanted);
+  const { hits } = useHits(
+    { q: rested.length >= SEARCHED_CHARACTERS_MIN && may("jobs:read") ? rested : "" },
+    FOUND_MAX,
+  );
 
   const offer = (kind: string, text: string, take: () => unknown): Offer => ({
     key: `${kind} ${text}`,
@@ -36,7 +52,7 @@ export function Palette({ onClose, onShortcuts }: PaletteProps) {
     },
   });
   const always = [
-    ...PLACES.map(({ to, name }) => offer("go to", name, () => navigate({ to }))),
+    ...places.map(({ to, name }) => offer("go to", name, () => navigate({ to }))),
     offer("do", "New job", () => navigate({ to: "/jobs/new" })),
     offer("do", "Next theme", () => cyclePreference("theme")),
     offer("do", "Other time zone", () => cyclePreference("zone")),
@@ -66,17 +82,28 @@ export function Palette({ onClose, onShortcuts }: PaletteProps) {
         .map(({ name }) =>
           offer("schedule", name, () => navigate({ to: "/schedules/$name", params: { name } })),
         ),
-      ...meaningsOf(typed, knownTasks, knownQueues).map(({ kind, text, filter }) =>
-        filter === undefined
-          ? offer("job", text, () => navigate({ to: "/jobs/$id", params: { id: text } }))
-          : offer("jobs of", `${kind} ${text}`, () => navigate({ to: "/jobs", search: filter })),
-      ),
+      ...meaningsOf(typed, knownTasks, knownQueues).map(({ kind, text, filter }) => {
+        if (kind === "search")
+          return offer("search for", text, () => navigate({ to: "/search", search: { q: text } }));
+        return filter === undefined
+          ? offer("open", text, () => navigate({ to: "/jobs/$id", params: { id: text } }))
+          : offer("jobs of", `${kind} ${text}`, () => navigate({ to: "/jobs", search: filter }));
+      }),
+      ...(typed === rested ? hits.slice(0, FOUND_MAX) : []).map((hit) => ({
+        ...offer(
+          kindOf(hit),
+          visibleText(`${hit.name} · ${hit.state} · ${hit.error ?? hit.excerpt}`),
+          () => navigate(linkOf(hit)),
+        ),
+        key: hit.id,
+      })),
     ];
   };
   return (
     <Dialog title="Go to or do" look="palette" onClose={onClose}>
       <Combobox
-        label="Go to a place, job, task, workflow or schedule"
+        label="Search jobs and runs, or go to a place"
+        onText={setWanted}
         icon={<Search size={18} aria-hidden="true" />}
         offersFor={offersFor}
         isOpen

@@ -1,13 +1,15 @@
 import { Link, Outlet, useNavigate } from "@tanstack/react-router";
 import { Keyboard, Monitor, Moon, Search, Sun } from "lucide-react";
 import { lazy, Suspense, useEffect, useState } from "react";
+
 import { askBulk, useBulkQuestion } from "../bulk-question.ts";
 import { Fault } from "../parts/note.tsx";
 import { cyclePreference, usePreference } from "../preferences.ts";
 import { ConnectionNote } from "./connection-note.tsx";
 import { chooseRow, listenForKeys, moveRow } from "./keys.ts";
+import { Mark } from "./mark.tsx";
 import { NamespaceChoice } from "./namespace-choice.tsx";
-import { Places } from "./place-links.tsx";
+import { Places, PlaceTabs } from "./place-links.tsx";
 import { PLACES } from "./places.ts";
 import { ShortcutSheet } from "./shortcut-sheet.tsx";
 import { SignOut } from "./signed-in.tsx";
@@ -16,6 +18,9 @@ import styles from "./shell.module.css";
 const Palette = lazy(async () => ({ default: (await import("./palette.tsx")).Palette }));
 const BulkDialog = lazy(async () => ({
   default: (await import("../screens/errors/bulk-dialog.tsx")).BulkDialog,
+}));
+const RunsDialog = lazy(async () => ({
+  default: (await import("../screens/workflows/runs-dialog.tsx")).RunsDialog,
 }));
 const FIND_KEY = navigator.userAgent.includes("Mac") ? "⌘K" : "Ctrl K";
 
@@ -61,13 +66,19 @@ export function Shell() {
       </header>
       <main id="main" className={styles.main} tabIndex={-1}>
         <ConnectionNote />
+        <PlaceTabs />
         <Outlet />
       </main>
       <Suspense>
         {isPaletteOpen && (
           <Palette onClose={() => setPaletteOpen(false)} onShortcuts={() => setSheetOpen(true)} />
         )}
-        {bulk !== undefined && <BulkDialog {...bulk} onClose={() => askBulk(undefined)} />}
+        {bulk !== undefined &&
+          ("runs" in bulk ? (
+            <RunsDialog {...bulk} onClose={() => askBulk(undefined)} />
+          ) : (
+            <BulkDialog {...bulk} onClose={() => askBulk(undefined)} />
+          ))}
       </Suspense>
       {isSheetOpen && <ShortcutSheet onClose={() => setSheetOpen(false)} />}
     </div>
@@ -106,15 +117,6 @@ function Choices({ onShortcuts }: { readonly onShortcuts: () => void }) {
         {zone === "utc" ? "UTC" : "Local time"}
       </button>
     </div>
-  );
-}
-
-function Mark() {
-  return (
-    <svg viewBox="0 0 32 32" width="24" height="24" aria-hidden="true">
-      <path d="M8 24 24 8" className={styles.markBody} />
-      <path d="m19 13 5-5" className={styles.markTip} />
-    </svg>
   );
 }
 

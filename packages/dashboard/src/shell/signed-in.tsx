@@ -1,11 +1,13 @@
 /** Who sits here: a form for those whom the server does not know, and a way out for those whom it does. */
 import { queryOptions, useMutation, useQuery } from "@tanstack/react-query";
 import { LogOut } from "lucide-react";
-import { type ReactNode, useState } from "react";
-import { addressOf, call, parse, Refusal } from "../api/client.ts";
+import { useEffect, useState, type ReactNode } from "react";
+
+import { addressOf, call, NAMESPACE, parse, Refusal } from "../api/client.ts";
 import { identity } from "../api/identity.ts";
 import { Button, buttonClass } from "../parts/button.tsx";
 import { Fault } from "../parts/note.tsx";
+import { Mark } from "./mark.tsx";
 import styles from "./signed-in.module.css";
 
 const ways = queryOptions({
@@ -14,9 +16,20 @@ const ways = queryOptions({
     parse<{ hasSingleSignOn: boolean }>(await call("GET", "session/ways", { signal })),
 });
 
-/** Shows the screens, unless the server asks who calls and does not know. */
+/** Shows the screens, in a namespace of the user, unless the server asks who calls and does not know. */
 export function SignedIn({ children }: { readonly children: ReactNode }) {
-  const { error } = useQuery(identity);
+  const { data, error, isFetched } = useQuery(identity);
+  const own =
+    NAMESPACE === undefined && data?.namespaces?.includes("default") === false
+      ? data.namespaces[0]
+      : undefined;
+  useEffect(() => {
+    if (own === undefined) return;
+    const url = new URL(window.location.href);
+    url.searchParams.set("namespace", own);
+    window.location.replace(url);
+  }, [own]);
+  if (!isFetched || own !== undefined) return null;
   return error instanceof Refusal && error.status === 401 ? <SignIn /> : children;
 }
 
@@ -38,7 +51,9 @@ function SignIn() {
           signIn.mutate();
         }}
       >
-        <h1>Sign in to Baton</h1>
+        <h1>
+          <Mark /> Sign in to Baton
+        </h1>
         {data?.hasSingleSignOn === true && (
           <a className={buttonClass("main")} href={addressOf("session/begin").href}>
             Sign in with your organization
@@ -57,6 +72,9 @@ function SignIn() {
         <Button type="submit" look={data?.hasSingleSignOn === true ? "plain" : "main"}>
           Sign in
         </Button>
+        <p>
+          An administrator creates keys under Settings, or with <code>baton keys create</code>.
+        </p>
         {signIn.error !== null && <Fault error={signIn.error} title="You are not signed in" />}
       </form>
     </main>

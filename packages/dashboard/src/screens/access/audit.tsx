@@ -51,8 +51,8 @@ export function Audit() {
               <tr>
                 <th>Time</th>
                 <th>Who</th>
-                <th>Did</th>
-                <th>To</th>
+                <th>Action</th>
+                <th>Object</th>
                 <th>Result</th>
               </tr>
             </thead>
@@ -85,7 +85,7 @@ function AuditRow({ entry, filter }: AuditRowProps) {
   const only = (name: keyof AuditFilter, value: string | null) =>
     value !== null && (
       <Link to="/audit" search={{ ...filter, [name]: value }}>
-        {visibleText(value)}
+        {name === "operation" ? actionText(value) : visibleText(value)}
       </Link>
     );
   return (
@@ -110,4 +110,18 @@ function AuditRow({ entry, filter }: AuditRowProps) {
       </td>
     </tr>
   );
+}
+
+/** Operations are named noun first: `scheduleDelete` is "delete schedule". */
+function actionText(operation: string): string {
+  if (operation === "sessionOpen") return "sign in";
+  const [first = "", second, ...others] = operation
+    .split(/(?=[A-Z])/)
+    .map((word) => word.toLowerCase());
+  const isVerbFirst = second === undefined || second === "many";
+  return (
+    isVerbFirst ? [first, second ?? []] : [second === "put" ? "save" : second, ...others, first]
+  )
+    .flat()
+    .join(" ");
 }

@@ -1,5 +1,7 @@
 import { useQuery } from "@tanstack/react-query";
+import { Link } from "@tanstack/react-router";
 import type { ReactNode } from "react";
+
 import { OFTEN, servers, workers } from "../../api/queries.ts";
 import type { Server, Worker } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
@@ -90,7 +92,9 @@ function Workers({ workers: all }: { readonly workers: readonly Worker[] }) {
           {all.map((worker) => (
             <tr key={worker.id}>
               <td className={table.wide}>
-                <strong>{visibleText(worker.name)}</strong>
+                <Link to="/workers/$id" params={{ id: worker.id }} data-row>
+                  <strong>{visibleText(worker.name)}</strong>
+                </Link>
                 <div className={styles.small}>
                   {worker.host} · process {worker.pid} · {worker.sdk}
                 </div>

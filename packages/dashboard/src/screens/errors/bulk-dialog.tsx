@@ -1,11 +1,13 @@
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { Link, useNavigate } from "@tanstack/react-router";
 import { type SubmitEvent, useState } from "react";
+
 import { beginBulkChange, type DryRun, dryRun, dryRunOf } from "../../api/bulk-change.ts";
 import { Refusal, serverNow } from "../../api/client.ts";
 import { type BulkKind, frozenFilter } from "../../frozen-filter.ts";
 import type { Job } from "../../gen/api.ts";
 import type { JobFilter } from "../../job-filter.ts";
+import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
 import { numberText } from "../../parts/count-text.ts";
 import { Dialog, Field } from "../../parts/dialog.tsx";
@@ -139,7 +141,10 @@ function Question({ kind, data, isSent, onClose, onConfirm }: QuestionProps) {
         {sample.map((job) => (
           <li key={job.id}>
             <StateMark state={job.state} />
-            <span>{job.task}</span>
+            <span className={styles.what}>
+              {job.task}
+              {job.error !== null && `: ${visibleText(job.error.message.slice(0, 200))}`}
+            </span>
             <Time at={job.createdAt} />
           </li>
         ))}

@@ -1,7 +1,8 @@
 import { Link } from "@tanstack/react-router";
 import { RotateCw } from "lucide-react";
+
+import type { ErrorGroup } from "../../api/errors.ts";
 import { askBulk } from "../../bulk-question.ts";
-import type { ErrorGroups } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
 import { countText } from "../../parts/count-text.ts";
@@ -9,22 +10,17 @@ import table from "../../parts/table.module.css";
 import { Time } from "../../parts/time.tsx";
 import styles from "./error-table.module.css";
 
-type ErrorGroup = ErrorGroups["items"][number];
-
 /** The code of errors whose class says nothing: their message does. */
 const UNNAMED = "Error";
 const MESSAGE_CHARACTERS_MAX = 300;
 
-const messageOf = ({ message }: ErrorGroup): string => message.slice(0, MESSAGE_CHARACTERS_MAX);
-
-interface ErrorTableProps {
-  readonly groups: readonly ErrorGroup[];
-  /** As in the address: an age or an instant. */
-  readonly since: string | undefined;
+export function titleOf({ code, message }: ErrorGroup): string {
+  const title = code === UNNAMED ? message.slice(0, MESSAGE_CHARACTERS_MAX) : code;
+  return visibleText(title) || "No message";
 }
 
-/** What jobs died of: a row for each task and error, which leads to its jobs. */
-export function ErrorTable({ groups, since }: ErrorTableProps) {
+/** What jobs died of: a row for each group, which leads to its page. */
+export function ErrorTable({ groups }: { readonly groups: readonly ErrorGroup[] }) {
   return (
     <div className={table.frame}>
       <table className={table.table}>
@@ -32,8 +28,9 @@ export function ErrorTable({ groups, since }: ErrorTableProps) {
           <tr>
             <th>Error</th>
             <th className={styles.task}>Task</th>
+            <th className={styles.last}>24 hours</th>
             <th className={`${styles.count} ${table.number}`}>Jobs</th>
-            <th className={styles.last}>Last</th>
+            <th className={styles.last}>Last, first</th>
             <th className={styles.action}>
               <span className={table.hidden}>Try again</span>
             </th>
@@ -41,36 +38,7 @@ export function ErrorTable({ groups, since }: ErrorTableProps) {
         </thead>
         <tbody>
           {groups.map((group) => (
-            <tr key={`${group.task} ${group.code}`} className={table.row}>
-              <td className={`${table.wide} ${styles.error}`}>
-                <Link
-                  to="/jobs"
-                  search={{
-                    state: ["dead"],
-                    task: group.task,
-                    errorCode: group.code,
-                    ...(since !== undefined && { finishedAfter: since }),
-                  }}
-                  className={table.rowLink}
-                  data-row
-                >
-                  {visibleText(group.code === UNNAMED ? messageOf(group) : group.code)}
-                </Link>
-                {group.code !== UNNAMED && (
-                  <div className={styles.message}>{visibleText(messageOf(group))}</div>
-                )}
-              </td>
-              <td className={table.soft}>{group.task}</td>
-              <td className={table.number} data-label="jobs">
-                {countText(group.count)}
-              </td>
-              <td className={`${table.soft} ${table.noWrap}`}>
-                <Time at={group.lastAt} />
-              </td>
-              <td className={table.number}>
-                <RedriveAll group={group} />
-              </td>
-            </tr>
+            <ErrorRow key={group.fingerprint} group={group} />
           ))}
         </tbody>
       </table>
@@ -78,25 +46,102 @@ export function ErrorTable({ groups, since }: ErrorTableProps) {
   );
 }
 
-/** What the row shows is what is changed: jobs that die meanwhile are left out. */
-function RedriveAll({ group: { task, code, firstAt, lastAt } }: { readonly group: ErrorGroup }) {
-  const filter = {
-    task,
-    errorCode: code,
-    finishedAfter: firstAt,
-    // The end is not included, and instants are cut to milliseconds.
-    finishedBefore: new Date(Date.parse(lastAt) + 1).toISOString(),
-  };
+function ErrorRow({ group }: { readonly group: ErrorGroup }) {
+  const { fingerprint, code, message, known, trend } = group;
+  const most = Math.max(1, ...trend);
   return (
-    <Button
-      needs="jobs:redrive"
-      look="quiet"
-      className={`${table.above} ${styles.button}`}
-      onClick={() => askBulk({ kind: "redrive", filter })}
-      aria-label={`Try again: all ${task} jobs with ${code}`}
-    >
-      <RotateCw size={14} aria-hidden="true" />
-      Try again
-    </Button>
+    <tr className={table.row}>
+      <td className={`${table.wide} ${styles.error}`}>
+        <Link
+          to="/errors/$fingerprint"
+          params={{ fingerprint }}
+          search={{ task: group.task }}
+          className={table.rowLink}
+          data-row
+        >
+          {titleOf(group)}
+        </Link>
+        {code !== UNNAMED && (
+          <div className={styles.message}>
+            {visibleText(message.slice(0, MESSAGE_CHARACTERS_MAX))}
+          </div>
+        )}
+        {known !== null && (
+          <div className={styles.message}>
+            Known{known.note !== null && `: ${visibleText(known.note)}`}
+            {known.sinceCount > 0 && <strong> · {countText(known.sinceCount)} more since</strong>}
+          </div>
+        )}
+      </td>
+      <td className={table.soft}>{group.task}</td>
+      <td>
+        <span
+          className={styles.trend}
+          role="img"
+          aria-label={`At most ${Math.max(...trend)} an hour`}
+        >
+          {trend.map((count, hour) => (
+            <i key={hour} data-empty={count === 0} style={{ height: `${(100 * count) / most}%` }} />
+          ))}
+        </span>
+      </td>
+      <td className={table.number} data-label="jobs">
+        {countText(group.count)}
+      </td>
+      <td className={`${table.soft} ${table.noWrap}`}>
+        <Time at={group.lastAt} />
+        <div className={table.small}>
+          <Time at={group.firstAt} />
+        </div>
+      </td>
+      <td className={table.number}>
+        <RepeatGroup group={group} look="quiet" />
+      </td>
+    </tr>
+  );
+}
+
+interface RepeatGroupProps {
+  readonly group: ErrorGroup;
+  readonly look: "main" | "quiet";
+}
+
+/** Redrives the jobs of a group, and retries the runs of its steps. What dies meanwhile is left out. */
+export function RepeatGroup({ group, look }: RepeatGroupProps) {
+  const { task, fingerprint: errorCode, count, stepCount, firstAt, lastAt } = group;
+  // The end is not included, and instants are cut to milliseconds.
+  const finishedBefore = new Date(Date.parse(lastAt) + 1).toISOString();
+  const className = `${table.above} ${look === "quiet" ? styles.button : ""}`;
+  return (
+    <>
+      {count > stepCount && (
+        <Button
+          needs="jobs:redrive"
+          look={look}
+          className={className}
+          onClick={() =>
+            askBulk({
+              kind: "redrive",
+              filter: { task, errorCode, finishedAfter: firstAt, finishedBefore },
+            })
+          }
+          aria-label={`Try again: all ${task} jobs with ${titleOf(group)}`}
+        >
+          <RotateCw size={14} aria-hidden="true" />
+          Try again
+        </Button>
+      )}
+      {stepCount > 0 && (
+        <Button
+          needs="runs:change"
+          look={look}
+          className={className}
+          onClick={() => askBulk({ kind: "retry", runs: { errorCode } })}
+        >
+          <RotateCw size={14} aria-hidden="true" />
+          Retry runs
+        </Button>
+      )}
+    </>
   );
 }

@@ -1,8 +1,11 @@
 import { useQuery } from "@tanstack/react-query";
 import { useNavigate, useSearch } from "@tanstack/react-router";
-import { errors } from "../../api/queries.ts";
+
+import { errors, isOpen, type ErrorGroup } from "../../api/errors.ts";
+import { useIdentity } from "../../api/identity.ts";
 import { Empty } from "../../parts/note.tsx";
-import { Unread, Page } from "../../parts/page.tsx";
+import { Page, Section, Unread } from "../../parts/page.tsx";
+import { OwnTasks } from "../jobs/own-tasks.tsx";
 import { ErrorTable } from "./error-table.tsx";
 import styles from "../jobs/jobs.module.css";
 
@@ -16,9 +19,11 @@ const AGE_DEFAULT = "24h";
 
 /** What jobs died of lately, the most frequent first. */
 export function Errors() {
-  const { finishedAfter = AGE_DEFAULT } = useSearch({ from: "/errors" });
+  const { finishedAfter = AGE_DEFAULT, task: chosen } = useSearch({ from: "/errors" });
+  const own = useIdentity()?.tasks;
+  const task = chosen ?? own?.[0];
   const navigate = useNavigate();
-  const { data, error } = useQuery(errors(finishedAfter));
+  const { data, error } = useQuery(errors({ finishedAfter, ...(task !== undefined && { task }) }));
   if (data === undefined) {
     return <Unread title="Errors" error={error} />;
   }
@@ -27,20 +32,31 @@ export function Errors() {
     <Page
       title="Errors"
       actions={
-        <select
-          className={styles.select}
-          aria-label="Died in"
-          value={finishedAfter}
-          onChange={(event) =>
-            void navigate({ to: "/errors", search: { finishedAfter: event.target.value } })
-          }
-        >
-          {AGES.map(([value, name]) => (
-            <option key={value} value={value}>
-              In {name}
-            </option>
-          ))}
-        </select>
+        <>
+          <OwnTasks
+            task={task}
+            onChange={(next) =>
+              void navigate({ to: "/errors", search: { finishedAfter, task: next } })
+            }
+          />
+          <select
+            className={styles.select}
+            aria-label="Died in"
+            value={finishedAfter}
+            onChange={(event) =>
+              void navigate({
+                to: "/errors",
+                search: (old) => ({ ...old, finishedAfter: event.target.value }),
+              })
+            }
+          >
+            {AGES.map(([value, name]) => (
+              <option key={value} value={value}>
+                In {name}
+              </option>
+            ))}
+          </select>
+        </>
       }
     >
       {data.items.length === 0 ? (
@@ -48,9 +64,24 @@ export function Errors() {
           <p>Good news. Jobs that failed and were tried again with success do not count.</p>
         </Empty>
       ) : (
-        <ErrorTable groups={data.items} since={finishedAfter} />
+        <Groups groups={data.items} />
       )}
       {data.isPartial && <p>Only the latest 100,000 dead jobs are counted.</p>}
     </Page>
+  );
+}
+
+function Groups({ groups }: { readonly groups: readonly ErrorGroup[] }) {
+  const open = groups.filter(isOpen);
+  const known = groups.filter((group) => !isOpen(group));
+  return (
+    <>
+      {open.length > 0 ? <ErrorTable groups={open} /> : <Empty title="Only known errors" />}
+      {known.length > 0 && (
+        <Section title="Known">
+          <ErrorTable groups={known} />
+        </Section>
+      )}
+    </>
   );
 }

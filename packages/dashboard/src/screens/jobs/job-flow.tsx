@@ -1,16 +1,26 @@
 import { keepPreviousData, useQuery } from "@tanstack/react-query";
-import { Link } from "@tanstack/react-router";
+import { useNavigate, useSearch } from "@tanstack/react-router";
 import type { ReactNode } from "react";
+
 import { serverNow } from "../../api/client.ts";
+import { useLacks } from "../../api/identity.ts";
 import { jobHistory, type JobsOf } from "../../api/queries.ts";
 import type { JobHistory } from "../../gen/api.ts";
+import { BarChart, type Bar } from "../../parts/bar-chart.tsx";
 import { numberText } from "../../parts/count-text.ts";
 import { Section } from "../../parts/page.tsx";
-import { instantText } from "../../parts/time-text.ts";
+import { durationText, instantText } from "../../parts/time-text.ts";
 import { usePreference } from "../../preferences.ts";
+import filters from "./jobs.module.css";
 import styles from "./job-flow.module.css";
 
-const DAY_MS = 24 * 60 * 60_000;
+const HOUR_MS = 3_600_000;
+const DAY = { period: "24h", name: "24 h", title: "Last 24 hours", spanMs: 24 * HOUR_MS };
+const PERIODS = [
+  { period: "1h", name: "1 h", title: "Last hour", spanMs: HOUR_MS },
+  DAY,
+  { period: "7d", name: "7 d", title: "Last 7 days", spanMs: 7 * 24 * HOUR_MS },
+];
 
 interface JobFlowProps {
   readonly of?: JobsOf;
@@ -18,76 +28,133 @@ interface JobFlowProps {
   readonly beside?: ReactNode;
 }
 
-type Step = JobHistory["items"][number];
-
-/** When jobs ended in the last 24 hours, and when some died: each red bar leads to them. */
+/** Finished jobs, backlog, wait and duration over time. Each red bar leads to its dead jobs. */
 export function JobFlow({ of = {}, beside }: JobFlowProps) {
-  const { data } = useQuery({ ...jobHistory(of), placeholderData: keepPreviousData });
-  // A choice of tasks must stay when the chosen one had no jobs.
-  if (data === undefined || (data.items.length === 0 && beside === undefined)) return null;
-  const steps = stepsOf(data);
-  const doneMax = Math.max(1, ...steps.map(doneCount));
-  const deadMax = Math.max(1, ...steps.map(({ dead }) => dead));
-  const sum = (count: (step: Step) => number) =>
-    numberText(steps.reduce((total, step) => total + count(step), 0));
+  const chosen = useSearch({ strict: false }).period;
+  const navigate = useNavigate();
+  const { period, title, spanMs } = PERIODS.find((one) => one.period === chosen) ?? DAY;
+  const enabled = !useLacks("queues:read");
+  const { data } = useQuery({
+    ...jobHistory(of, period),
+    placeholderData: keepPreviousData,
+    enabled,
+  });
+  if (data === undefined) return null;
+  const choices = (
+    <div className={styles.choices}>
+      {beside}
+      {PERIODS.map((one) => (
+        <button
+          key={one.period}
+          type="button"
+          className={filters.chip}
+          aria-pressed={one.period === period}
+          onClick={() =>
+            void navigate({
+              to: ".",
+              search: (old) => ({ ...old, period: one.period }),
+              replace: true,
+              resetScroll: false,
+            })
+          }
+        >
+          {one.name}
+        </button>
+      ))}
+    </div>
+  );
   return (
-    <Section title="Last 24 hours" beside={beside}>
-      <figure className={styles.frame}>
-        <figcaption className={styles.legend}>
-          <span className={styles.doneMark}>{sum(doneCount)} done</span>
-          <span className={styles.deadMark}>{sum(({ dead }) => dead)} dead</span>
-        </figcaption>
-        <div className={styles.chart}>
-          {steps.map((step) => (
-            <Column key={step.at} step={step} stepMs={data.stepMs} of={of}>
-              <span
-                className={styles.done}
-                style={{ height: `${(100 * doneCount(step)) / doneMax}%` }}
-              />
-              <span className={styles.dead} style={{ height: `${(100 * step.dead) / deadMax}%` }} />
-            </Column>
-          ))}
-        </div>
-        <div className={styles.axis} aria-hidden="true">
-          <span>24 h ago</span>
-          <span>now</span>
-        </div>
-      </figure>
+    <Section title={title} beside={choices}>
+      <Charts history={data} spanMs={spanMs} of={of} />
     </Section>
   );
 }
 
-interface ColumnProps {
-  readonly step: Step;
-  readonly stepMs: number;
+type Step = JobHistory["items"][number];
+
+interface ChartsProps {
+  readonly history: JobHistory;
+  readonly spanMs: number;
   readonly of: JobsOf;
-  readonly children: ReactNode;
 }
 
-/** Both bars of a step. With dead jobs it is a link to them. */
-function Column({ step, stepMs, of, children }: ColumnProps) {
+function Charts({ history, spanMs, of }: ChartsProps) {
   const zone = usePreference("zone");
-  const finishedBefore = new Date(Date.parse(step.at) + stepMs).toISOString();
-  const times = [step.at, finishedBefore].map((at) => instantText(at, zone).slice(11, 16));
-  const title = `${times.join(" – ")}: ${numberText(doneCount(step))} done, ${numberText(step.dead)} dead`;
-  if (step.dead === 0) {
-    return (
-      <span className={styles.column} title={title}>
-        {children}
-      </span>
-    );
-  }
-  const search = { state: ["dead"], finishedAfter: step.at, finishedBefore };
+  const steps = stepsOf(history, spanMs);
+  const endOf = ({ at }: Step) => new Date(Date.parse(at) + history.stepMs).toISOString();
+  const timeOf = (at: string) => instantText(at, zone).slice(spanMs > DAY.spanMs ? 5 : 11, 16);
+  const times = [
+    ...[steps[0], steps[Math.floor(steps.length / 2)]].flatMap((step) =>
+      step ? timeOf(step.at) : [],
+    ),
+    "now",
+  ];
+  const bars = (barOf: (step: Step) => Omit<Bar, "key">) =>
+    steps.map((step) => {
+      const bar = barOf(step);
+      return {
+        ...bar,
+        key: step.at,
+        title: `${timeOf(step.at)} – ${timeOf(endOf(step))}: ${bar.title}`,
+      };
+    });
+  const sum = (count: (step: Step) => number) =>
+    numberText(steps.reduce((total, step) => total + count(step), 0));
+  const finished = bars((step) => {
+    const search = { state: ["dead"], finishedAfter: step.at, finishedBefore: endOf(step), ...of };
+    return {
+      values: [doneCount(step) + step.dead, step.dead],
+      title: `${numberText(doneCount(step))} done, ${numberText(step.dead)} died`,
+      link: step.dead === 0 ? undefined : { to: "/jobs", search },
+    };
+  });
+  const durations = bars(({ durationMs, longestMs }) => ({
+    values: [longestMs ?? 0, durationMs ?? 0],
+    title:
+      durationMs === null
+        ? "no attempt"
+        : `mean ${durationText(durationMs)}, longest ${durationText(longestMs ?? 0)}`,
+  }));
   return (
-    <Link
-      to="/jobs"
-      search={{ ...search, ...of }}
-      className={styles.column}
-      title={title}
-      aria-label={title}
-    >
-      {children}
-    </Link>
+    <div className={styles.charts}>
+      <BarChart
+        title={`Finished per ${durationText(history.stepMs)}`}
+        unit="count"
+        times={times}
+        bars={finished}
+        series={[
+          { name: `${sum(doneCount)} done`, look: "plain" },
+          { name: `${sum(({ dead }) => dead)} died`, look: "bad" },
+        ]}
+      />
+      <BarChart
+        title="Backlog"
+        unit="count"
+        times={times}
+        series={[{ name: "most jobs waiting", look: "strong" }]}
+        bars={bars(({ backlog }) => ({ values: [backlog], title: numberText(backlog) }))}
+      />
+      <BarChart
+        title="Wait"
+        unit="duration"
+        times={times}
+        series={[{ name: "longest wait for a worker", look: "strong" }]}
+        bars={bars(({ waitMs }) => ({
+          values: [waitMs],
+          title: waitMs === 0 ? "none" : durationText(waitMs),
+        }))}
+      />
+      <BarChart
+        title="Duration"
+        unit="duration"
+        times={times}
+        bars={durations}
+        series={[
+          { name: "longest", look: "plain" },
+          { name: "mean", look: "strong" },
+        ]}
+      />
+    </div>
   );
 }
 
@@ -95,14 +162,26 @@ function doneCount({ succeeded, cancelled }: Step): number {
   return succeeded + cancelled;
 }
 
+const NOTHING = {
+  submitted: 0,
+  succeeded: 0,
+  dead: 0,
+  cancelled: 0,
+  backlog: 0,
+  waitMs: 0,
+  durationMs: null,
+  longestMs: null,
+};
+/** While another period loads, the short steps of the one before must not become thousands of bars. */
+const STEPS_MAX = 100;
+
 /** All steps up to now, also those in which nothing happened. */
-function stepsOf({ stepMs, items }: JobHistory): readonly Step[] {
+function stepsOf({ stepMs, items }: JobHistory, spanMs: number): readonly Step[] {
   const known = new Map(items.map((item) => [Date.parse(item.at), item]));
   const lastMs = Math.floor(serverNow() / stepMs) * stepMs;
-  const count = Math.ceil(DAY_MS / stepMs);
+  const count = Math.min(STEPS_MAX, Math.ceil(spanMs / stepMs));
   return Array.from({ length: count }, (_, index) => {
     const atMs = lastMs - (count - 1 - index) * stepMs;
-    const nothing = { submitted: 0, succeeded: 0, dead: 0, cancelled: 0 };
-    return known.get(atMs) ?? { at: new Date(atMs).toISOString(), ...nothing };
+    return known.get(atMs) ?? { at: new Date(atMs).toISOString(), ...NOTHING };
   });
 }

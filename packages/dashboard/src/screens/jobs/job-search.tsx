@@ -1,6 +1,8 @@
 import { useQuery } from "@tanstack/react-query";
 import { useNavigate } from "@tanstack/react-router";
 import { Search } from "lucide-react";
+
+import { useMay } from "../../api/identity.ts";
 import { queues, tasks } from "../../api/queries.ts";
 import type { JobFilter } from "../../job-filter.ts";
 import { meaningsOf } from "../../job-meanings.ts";
@@ -9,11 +11,20 @@ import { Combobox } from "../../parts/combobox.tsx";
 /** One field for an id, a task, a queue or a tag: it offers what the text can mean. */
 export function JobSearch({ onFilter }: { readonly onFilter: (part: JobFilter) => void }) {
   const navigate = useNavigate();
-  const { data: knownTasks = [] } = useQuery({ ...tasks, refetchInterval: false });
-  const { data: knownQueues = [] } = useQuery({ ...queues, refetchInterval: false });
+  const may = useMay();
+  const { data: knownTasks = [] } = useQuery({
+    ...tasks,
+    refetchInterval: false,
+    enabled: may("tasks:read"),
+  });
+  const { data: knownQueues = [] } = useQuery({
+    ...queues,
+    refetchInterval: false,
+    enabled: may("queues:read"),
+  });
   return (
     <Combobox
-      label="Search by id, task, queue or tag"
+      label="Search by id, task, queue, tag or any text"
       icon={<Search size={16} aria-hidden="true" />}
       isSearch
       offersFor={(typed) =>
@@ -23,6 +34,7 @@ export function JobSearch({ onFilter }: { readonly onFilter: (part: JobFilter) =
           text,
           take: () => {
             if (filter !== undefined) onFilter(filter);
+            else if (kind === "search") void navigate({ to: "/search", search: { q: text } });
             else void navigate({ to: "/jobs/$id", params: { id: text } });
           },
         }))

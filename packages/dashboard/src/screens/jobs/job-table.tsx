@@ -1,8 +1,10 @@
 import { Link } from "@tanstack/react-router";
 import { memo, type ReactNode, useEffect, useRef, useState } from "react";
+
 import type { Job } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { drawnRows, useRowWindow } from "../../parts/row-window.ts";
+import { ShortId } from "../../parts/short-id.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
 import table from "../../parts/table.module.css";
 import { Time, Took } from "../../parts/time.tsx";
@@ -164,12 +166,23 @@ const JobRow = memo(function JobRow({ job, index, choose, isChosen }: JobRowProp
   );
 });
 
-/** What is worth knowing of a job: why it waits, what went wrong, how often it was tried, its tags. */
+/** What tells a job from others, and then why it waits or what went wrong. */
 function Details({ job }: { readonly job: Job }) {
   const { error, tags } = job;
   const [hold, ...others] = job.holds;
   return (
     <>
+      <ShortId id={job.id} />
+      {job.runId !== null && (
+        <Link to="/runs/$id" params={{ id: job.runId }} className={`${styles.tag} ${table.above}`}>
+          run {job.runId.slice(-8)}
+        </Link>
+      )}
+      {tags.map((tag) => (
+        <Link key={tag} to="/jobs" search={{ tag }} className={`${styles.tag} ${table.above}`}>
+          {visibleText(tag)}
+        </Link>
+      ))}
       {hold !== undefined && (
         <span className={styles.hold} title={job.holds.map(({ message }) => message).join("\n")}>
           <ShortHoldText held={job} hold={hold} />
@@ -183,11 +196,6 @@ function Details({ job }: { readonly job: Job }) {
         </span>
       )}
       {job.attempt > 1 && error === null && <span>attempt {attemptText(job)}</span>}
-      {tags.map((tag) => (
-        <Link key={tag} to="/jobs" search={{ tag }} className={`${styles.tag} ${table.above}`}>
-          {visibleText(tag)}
-        </Link>
-      ))}
     </>
   );
 }

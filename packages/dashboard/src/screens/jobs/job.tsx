@@ -1,15 +1,20 @@
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
-import { Link, useParams } from "@tanstack/react-router";
+import { Link, Navigate, useParams } from "@tanstack/react-router";
 import { Ban, GitCompare, Pencil, RotateCw } from "lucide-react";
 import { useState } from "react";
+
 import { Refusal } from "../../api/client.ts";
+import { useLacks } from "../../api/identity.ts";
 import { forgetLeftLists } from "../../api/job-list.ts";
 import { cancelJob, FINAL_STATES, job as jobQuery, redriveJob } from "../../api/queries.ts";
+import { run as runQuery } from "../../api/runs.ts";
 import type { Job, JobWithAttempts } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
-import { Button, buttonClass } from "../../parts/button.tsx";
+import { Button, buttonClass, Guarded } from "../../parts/button.tsx";
+import { CopyAs } from "../../parts/copy-as.tsx";
 import { Copy } from "../../parts/copy.tsx";
 import { ReasonDialog } from "../../parts/dialog.tsx";
+import { FormDialog } from "../../parts/form-dialog.tsx";
 import { JsonView } from "../../parts/json-view.tsx";
 import { Empty, Fault, Note } from "../../parts/note.tsx";
 import { Unread, Page, Section } from "../../parts/page.tsx";
@@ -20,6 +25,7 @@ import { attemptText } from "./attempt-text.ts";
 import { Attempts } from "./job-attempts.tsx";
 import { JobLife } from "./job-life.tsx";
 import { JobLog } from "./job-log.tsx";
+import { originalOf, RepairNote, useRepair, type Repair } from "./job-repair.tsx";
 import { KeptUntil } from "./kept-until.tsx";
 import styles from "./job.module.css";
 
@@ -27,6 +33,7 @@ import styles from "./job.module.css";
 export function JobScreen() {
   const { id } = useParams({ from: "/jobs/$id" });
   const { data, error } = useQuery(jobQuery(id));
+  const repair = useRepair(data?.job);
   // 400: no job can have such an id.
   const isGone = error instanceof Refusal && [400, 404].includes(error.status);
   if (isGone) return <Gone id={id} />;
@@ -39,19 +46,19 @@ export function JobScreen() {
       title={job.task}
       above={<Link to="/jobs">Jobs</Link>}
       beside={<StateMark state={job.state} />}
-      actions={<Actions job={job} />}
+      actions={<Actions job={job} repair={repair} />}
     >
       <p className={styles.id}>
         <code>{job.id}</code>
         <Copy text={job.id} what="id" />
         {job.runId !== null && <StepLink runId={job.runId} step={job.step} />}
         {job.tags.map((tag) => (
-          <Link key={tag} to="/jobs" search={{ tag }}>
-            {visibleText(tag)}
-          </Link>
+          <TagLink key={tag} tag={tag} />
         ))}
+        <CopyAs path={`jobs/${job.id}`} command={["status", job.id]} />
       </p>
       <Trouble job={job} />
+      <RepairNote job={job} repair={repair} />
       <JobHolds job={job} />
       <JobLife job={job} />
       <Facts job={job} />
@@ -73,6 +80,21 @@ export function JobScreen() {
       {job.attempts.length > 0 && <Attempts jobId={id} attempts={job.attempts} />}
       <JobLog id={id} isOver={FINAL_STATES.includes(job.state)} />
     </Page>
+  );
+}
+
+function TagLink({ tag }: { readonly tag: string }) {
+  const id = originalOf(tag);
+  if (id !== undefined)
+    return (
+      <Link to="/jobs/$id" params={{ id }}>
+        copy of {visibleText(id.slice(-8))}
+      </Link>
+    );
+  return (
+    <Link to="/jobs" search={{ tag }}>
+      {visibleText(tag)}
+    </Link>
   );
 }
 
@@ -107,12 +129,17 @@ function Trouble({ job }: { readonly job: JobWithAttempts }) {
   );
 }
 
-function Actions({ job }: { readonly job: JobWithAttempts }) {
+function Actions({ job, repair }: { readonly job: JobWithAttempts; readonly repair: Repair }) {
+  const [isRepeating, setRepeating] = useState(false);
+  const isCopied = repair.copies.some(({ state }) => state !== "dead" && state !== "cancelled");
+  const runId = job.step === null ? null : job.runId;
   const [isCancelling, setCancelling] = useState(false);
   const client = useQueryClient();
   const onSettled = () => {
     forgetLeftLists(client);
-    return client.invalidateQueries({ queryKey: ["job", job.id] });
+    return Promise.all(
+      [["job", job.id], ["runs"]].map((queryKey) => client.invalidateQueries({ queryKey })),
+    );
   };
   const cancel = useMutation({
     mutationFn: (reason: string | undefined) => cancelJob(job.id, reason),
@@ -123,27 +150,55 @@ function Actions({ job }: { readonly job: JobWithAttempts }) {
   const failure = cancel.error ?? redrive.error;
   return (
     <>
-      {job.state === "dead" && (
+      {job.state === "dead" && repair.command === undefined && (
         <Button
           needs="jobs:redrive"
           aria-keyshortcuts="a"
-          look="main"
-          onClick={() => redrive.mutate()}
+          look={isCopied ? "plain" : "main"}
+          onClick={() => (isCopied ? setRepeating(true) : redrive.mutate())}
           disabled={redrive.isPending}
         >
           <RotateCw size={16} aria-hidden="true" />
           Try again
         </Button>
       )}
-      <Link
-        aria-keyshortcuts="r"
-        to="/jobs/new"
-        search={{ task: job.task, from: job.id }}
-        className={buttonClass()}
-      >
-        <Pencil size={16} aria-hidden="true" />
-        Run a copy
-      </Link>
+      {runId === null ? (
+        <Guarded needs="jobs:submit">
+          <Link
+            aria-keyshortcuts="r"
+            to="/jobs/new"
+            search={{ task: job.task, from: job.id }}
+            className={buttonClass()}
+          >
+            <Pencil size={16} aria-hidden="true" />
+            Run a copy
+          </Link>
+        </Guarded>
+      ) : (
+        <Link
+          aria-keyshortcuts="r"
+          to="/runs/$id"
+          params={{ id: runId }}
+          search={{ step: job.step?.name ?? "" }}
+          className={buttonClass()}
+        >
+          <Pencil size={16} aria-hidden="true" />
+          Repair in its run
+        </Link>
+      )}
+      {isRepeating && (
+        <FormDialog
+          title="Run the original too?"
+          action="Try again"
+          isDanger
+          onClose={() => setRepeating(false)}
+          onSubmit={() => redriveJob(job.id)}
+        >
+          <p>
+            A copy of this job has succeeded or is still to finish. The work would be done twice.
+          </p>
+        </FormDialog>
+      )}
       {job.error !== null && (
         <Link aria-keyshortcuts="d" to="/compare" search={{ a: job.id }} className={buttonClass()}>
           <GitCompare size={16} aria-hidden="true" />
@@ -191,7 +246,14 @@ function Facts({ job }: { readonly job: JobWithAttempts }) {
     ],
     ["Attempt", attemptText(job)],
     ["Priority", job.priority],
-    ["Worker", job.worker],
+    [
+      "Worker",
+      job.worker && (
+        <Link key="w" to="/workers/$id" params={{ id: job.worker }}>
+          {visibleText(job.worker)}
+        </Link>
+      ),
+    ],
     ["Unique key", job.uniqueKey === null ? null : visibleText(job.uniqueKey)],
     ["Time limit", job.attemptTimeoutMs === null ? null : durationText(job.attemptTimeoutMs)],
   ] as const;
@@ -210,7 +272,15 @@ function Facts({ job }: { readonly job: JobWithAttempts }) {
   );
 }
 
+/** The id may be that of a run. */
 function Gone({ id }: { readonly id: string }) {
+  const { data, isLoading } = useQuery({
+    ...runQuery(id),
+    enabled: !useLacks("runs:read"),
+    refetchInterval: false,
+  });
+  if (isLoading) return null;
+  if (data !== undefined) return <Navigate to="/runs/$id" params={{ id }} replace />;
   return (
     <Page title="No such job" above={<Link to="/jobs">Jobs</Link>}>
       <Empty title="There is no job with this id">

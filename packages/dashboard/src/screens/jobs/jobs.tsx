@@ -4,9 +4,11 @@ import {
   type UseInfiniteQueryResult,
   useQuery,
 } from "@tanstack/react-query";
-import { Link, useNavigate, useSearch } from "@tanstack/react-router";
+import { Link, Navigate, useNavigate, useSearch } from "@tanstack/react-router";
 import { ArrowUp, Ban, Plus, RotateCw, X } from "lucide-react";
 import { useCallback, useEffect, useState } from "react";
+
+import { useIdentity } from "../../api/identity.ts";
 import { jobPages, type JobPages, useLiveJobs } from "../../api/job-list.ts";
 import { counts, FINAL_STATES } from "../../api/queries.ts";
 import { askBulk } from "../../bulk-question.ts";
@@ -14,8 +16,9 @@ import { frozenFilter } from "../../frozen-filter.ts";
 import type { JobCounts } from "../../gen/api.ts";
 import { filterOf, type JobFilter, STATES } from "../../job-filter.ts";
 import { visibleText } from "../../json/format-json.ts";
-import { Button, buttonClass } from "../../parts/button.tsx";
-import { COUNT_MAX, countText } from "../../parts/count-text.ts";
+import { Button, buttonClass, Guarded } from "../../parts/button.tsx";
+import { CopyAs } from "../../parts/copy-as.tsx";
+import { COUNT_MAX, numberText } from "../../parts/count-text.ts";
 import { Empty, Fault } from "../../parts/note.tsx";
 import { Page } from "../../parts/page.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
@@ -24,18 +27,13 @@ import { ExactTime } from "../../parts/time.tsx";
 import table from "../../parts/table.module.css";
 import { usePreference } from "../../preferences.ts";
 import { ChosenBar, useChoice } from "../errors/chosen-jobs.tsx";
+import { AgeChoice } from "./age-choice.tsx";
 import { FirstJob } from "./first-job.tsx";
 import { JobSearch } from "./job-search.tsx";
 import { JobTable } from "./job-table.tsx";
 import styles from "./jobs.module.css";
+import { OwnTasks } from "./own-tasks.tsx";
 import { ViewButton, ViewLinks } from "./view-links.tsx";
-
-const AGES = [
-  ["15m", "Last 15 minutes"],
-  ["1h", "Last hour"],
-  ["24h", "Last 24 hours"],
-  ["7d", "Last 7 days"],
-] as const;
 
 /** Rows left below the screen when the next ones are read. */
 const ROWS_AHEAD = 60;
@@ -44,6 +42,9 @@ const ROWS_AHEAD = 60;
 export function Jobs() {
   // Without the namespace, which is in the address too.
   const filter = useSearch({ from: "/jobs", select: filterOf, structuralSharing: true });
+  const [first, second] = useIdentity()?.tasks ?? [];
+  if (first !== undefined && second !== undefined && filter.task === undefined)
+    return <Navigate to="/jobs" search={{ ...filter, task: first }} replace />;
   return (
     <Page
       title="Jobs"
@@ -52,10 +53,12 @@ export function Jobs() {
           <Link to="/bulk" className={buttonClass("quiet")}>
             Bulk changes
           </Link>
-          <Link aria-keyshortcuts="n" to="/jobs/new" className={buttonClass("main")}>
-            <Plus size={16} aria-hidden="true" />
-            New job
-          </Link>
+          <Guarded needs="jobs:submit">
+            <Link aria-keyshortcuts="n" to="/jobs/new" className={buttonClass("main")}>
+              <Plus size={16} aria-hidden="true" />
+              New job
+            </Link>
+          </Guarded>
         </>
       }
     >
@@ -69,32 +72,26 @@ function FilterBar({ filter }: { readonly filter: JobFilter }) {
   const navigate = useNavigate({ from: "/jobs" });
   const change = (part: JobFilter) => void navigate({ search: { ...filter, ...part } });
   const { state: states = [], ...others } = filter;
-  const { data: found } = useQuery({ ...counts(others), placeholderData: keepPreviousData });
+  const [isExact, setExact] = useState(false);
+  const { data: found } = useQuery({
+    ...counts(others, isExact),
+    placeholderData: keepPreviousData,
+  });
   const toggle = (state: string) =>
     change({
       state: states.includes(state) ? states.filter((one) => one !== state) : [...states, state],
     });
-  const { createdAfter = "" } = filter;
-  const isKnownAge = createdAfter === "" || AGES.some(([age]) => age === createdAfter);
   return (
     <div className={styles.filters}>
       <ViewLinks filter={filter} />
       <div className={styles.line}>
         <JobSearch onFilter={change} />
-        <select
-          className={styles.select}
-          aria-label="Created"
-          value={createdAfter}
-          onChange={(event) => change({ createdAfter: event.target.value })}
-        >
-          <option value="">Any time</option>
-          {AGES.map(([age, name]) => (
-            <option key={age} value={age}>
-              {name}
-            </option>
-          ))}
-          {!isKnownAge && <option value={createdAfter}>Since {createdAfter}</option>}
-        </select>
+        <OwnTasks task={filter.task} onChange={(task) => change({ task })} />
+        <AgeChoice
+          label="Created"
+          age={filter.createdAfter}
+          onChange={(createdAfter) => change({ createdAfter })}
+        />
       </div>
       <div className={styles.chips} role="group" aria-label="States">
         {STATES.map((state) => (
@@ -107,17 +104,25 @@ function FilterBar({ filter }: { readonly filter: JobFilter }) {
           >
             <StateMark state={state} />
             {found !== undefined && found.counts[state] > 0 && (
-              <span className={styles.count}>
-                {countText(found.counts[state], isMore(found, state))}
-              </span>
+              <span className={styles.count}>{chipText(found, state, isExact)}</span>
             )}
           </button>
         ))}
+        {found?.isPartial === true && !isExact && (
+          <Button look="quiet" onClick={() => setExact(true)}>
+            Count all
+          </Button>
+        )}
       </div>
       <div className={styles.foot}>
         <Parts filter={filter} />
         <ViewButton filter={filter} />
         {found !== undefined && <BulkButtons filter={filter} found={found} />}
+        <CopyAs
+          path="jobs"
+          query={{ ...filter }}
+          command={filter.idPrefix === undefined ? ["list"] : undefined}
+        />
       </div>
     </div>
   );
@@ -151,10 +156,15 @@ function BulkButtons({ filter, found }: { readonly filter: JobFilter; readonly f
   );
 }
 
-/** Whether there may be more jobs in a state than were counted. Live jobs are counted together. */
-function isMore({ counts: found, isPartial }: JobCounts, state: string): boolean {
-  if (FINAL_STATES.includes(state)) return isPartial;
-  return found.waiting + found.scheduled + found.queued + found.running >= COUNT_MAX;
+/** "at least 200" where counting has stopped. Live jobs are counted together. */
+function chipText(
+  { counts: found, isPartial }: JobCounts,
+  state: (typeof STATES)[number],
+  isExact: boolean,
+): string {
+  const liveCount = found.waiting + found.scheduled + found.queued + found.running;
+  const isMore = isPartial && (isExact || FINAL_STATES.includes(state) || liveCount >= COUNT_MAX);
+  return `${isMore ? "at least " : ""}${numberText(found[state])}`;
 }
 
 const PARTS = [
@@ -268,7 +278,7 @@ function Rows({ filter, pages, query }: RowsProps) {
                 : "Search on"}
           </Button>
         ) : (
-          `${jobs.length} ${jobs.length === 1 ? "job" : "jobs"}, no more`
+          `${jobs.length} ${jobs.length === 1 ? "job" : "jobs"} in all`
         )}
       </div>
     </>
@@ -279,7 +289,7 @@ function Nothing({ filter }: { readonly filter: JobFilter }) {
   if (Object.keys(filter).length === 0) return <FirstJob />;
   return (
     <Empty title="No job matches">
-      <p>Take a part out of the filter, or all of it.</p>
+      <p>Remove a condition of the filter, or all of them.</p>
       <Link to="/jobs" className={buttonClass()}>
         Show all jobs
       </Link>

@@ -1,7 +1,8 @@
 import { useMutation, useQuery } from "@tanstack/react-query";
-import { Link, useNavigate, useSearch } from "@tanstack/react-router";
+import { Link, Navigate, useNavigate, useSearch } from "@tanstack/react-router";
 import { Play } from "lucide-react";
-import { type SubmitEvent, useState } from "react";
+import { lazy, Suspense, useState, type SubmitEvent } from "react";
+
 import {
   job,
   jobSpec,
@@ -19,7 +20,12 @@ import { Empty, Fault, Note } from "../../parts/note.tsx";
 import { Page } from "../../parts/page.tsx";
 import { durationText } from "../../parts/time-text.ts";
 import { SchemaFields } from "../schema-fields.tsx";
+import { copyTags } from "./job-repair.tsx";
 import styles from "./new-job.module.css";
+
+const TextDiff = lazy(async () => ({
+  default: (await import("../../parts/text-diff.tsx")).TextDiff,
+}));
 
 /** Writes a job, from nothing or from an earlier one. */
 export function NewJobScreen() {
@@ -38,6 +44,10 @@ export function NewJobScreen() {
   const isReady =
     known.data !== undefined &&
     (from === undefined || (original.data !== undefined && originalJob.data !== undefined));
+  const { runId = null, step = null } = originalJob.data?.job ?? {};
+  // A copy of a step would do its work, and leave its run failed: the run's retry would then do it again.
+  if (runId !== null && step !== null)
+    return <Navigate to="/runs/$id" params={{ id: runId }} search={{ step: step.name }} replace />;
   return (
     <Page
       title={from === undefined ? "New job" : "Run a copy"}
@@ -62,6 +72,7 @@ export function NewJobScreen() {
           key={from}
           tasks={known.data}
           taskName={task}
+          originalId={from}
           original={original.data}
           isOriginalOver={originalJob.data?.job.finishedAt !== null}
         />
@@ -74,6 +85,7 @@ interface FormProps {
   readonly tasks: readonly ListedTask[];
   readonly taskName: string | undefined;
   readonly original: JobSpec | undefined;
+  readonly originalId: string | undefined;
   /** Until then, only the original can have its unique key. */
   readonly isOriginalOver: boolean;
 }
@@ -130,7 +142,13 @@ function keptText(name: string, value: object | string | number): string {
     .join(", ");
 }
 
-function Form({ tasks: known, taskName, original: earlier, isOriginalOver }: FormProps) {
+function Form({
+  tasks: known,
+  taskName,
+  original: earlier,
+  originalId,
+  isOriginalOver,
+}: FormProps) {
   const hasLostKey = !isOriginalOver && (earlier?.body.uniqueKey ?? null) !== null;
   const original =
     earlier && hasLostKey ? { ...earlier, body: { ...earlier.body, uniqueKey: null } } : earlier;
@@ -151,6 +169,9 @@ function Form({ tasks: known, taskName, original: earlier, isOriginalOver }: For
       submitJob({
         body: {
           ...original?.body,
+          ...(originalId !== undefined && {
+            tags: copyTags(original?.body.tags ?? [], originalId),
+          }),
           task: name,
           queue: queue.trim() || null,
           priority: Number(priority),
@@ -190,6 +211,11 @@ function Form({ tasks: known, taskName, original: earlier, isOriginalOver }: For
             input !== begun &&
             "Changed from the original."}
         </p>
+        {begun !== undefined && input !== begun && (
+          <Suspense>
+            <TextDiff texts={[begun, input]} same="" />
+          </Suspense>
+        )}
         <div className={styles.options}>
           <label>
             Queue

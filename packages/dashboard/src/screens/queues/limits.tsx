@@ -1,10 +1,12 @@
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { Pencil, Plus, Trash2 } from "lucide-react";
 import { type SubmitEvent, useState } from "react";
+
 import { OFTEN, deleteLimit, type LimitWish, limits, putLimit } from "../../api/queries.ts";
 import type { Limit } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
+import { countText } from "../../parts/count-text.ts";
 import { Dialog, Field } from "../../parts/dialog.tsx";
 import { Empty, Fault } from "../../parts/note.tsx";
 import { Page, Unread } from "../../parts/page.tsx";
@@ -29,7 +31,7 @@ const CHOICES = {
 /** How many jobs may run at the same time, and how many do. */
 export function Limits() {
   const { data, error } = useQuery({ ...limits, ...OFTEN });
-  const [edited, setEdited] = useState<LimitWish>();
+  const [edited, setEdited] = useState<Edited>();
   if (data === undefined) return <Unread title="Limits" error={error} />;
   return (
     <Page
@@ -39,7 +41,7 @@ export function Limits() {
           needs="queues:change"
           look="main"
           aria-keyshortcuts="n"
-          onClick={() => setEdited(NEW)}
+          onClick={() => setEdited({ limit: NEW, updatedAt: undefined })}
         >
           <Plus size={16} aria-hidden="true" />
           New limit
@@ -74,18 +76,24 @@ export function Limits() {
           </table>
         </div>
       )}
-      {edited !== undefined && <LimitDialog limit={edited} onClose={() => setEdited(undefined)} />}
+      {edited !== undefined && <LimitDialog {...edited} onClose={() => setEdited(undefined)} />}
     </Page>
   );
 }
 
+interface Edited {
+  readonly limit: LimitWish;
+  /** Absent: it is new. */
+  readonly updatedAt: string | undefined;
+}
+
 interface LimitRowProps {
   readonly limit: Limit;
-  readonly onEdit: (limit: LimitWish) => void;
+  readonly onEdit: (edited: Edited) => void;
 }
 
 function LimitRow({ limit, onEdit }: LimitRowProps) {
-  const { updatedAt: _, keys, ...wish } = limit;
+  const { updatedAt, keys, ...wish } = limit;
   const { name, count, rate, whenFull } = wish;
   const [isDeleting, setDeleting] = useState(false);
   const client = useQueryClient();
@@ -101,12 +109,21 @@ function LimitRow({ limit, onEdit }: LimitRowProps) {
       </td>
       <td data-label="in use">
         {keys.length === 0 && <span className={table.soft}>nothing</span>}
-        {keys.slice(0, SHOWN_KEYS).map(({ key, inUse }) => (
+        {keys.slice(0, SHOWN_KEYS).map(({ key, inUse, waitingCount }) => (
           <div key={key} className={styles.use}>
             {count !== null && (
-              <meter max={count} value={inUse} aria-label={`In use ${visibleText(key)}`} />
+              <meter
+                max={count}
+                optimum={0}
+                high={count - 0.5}
+                value={inUse}
+                aria-label={`In use ${visibleText(key)}`}
+              />
             )}
             <span>{inUse}</span>
+            {waitingCount > 0 && (
+              <span className={styles.full}>{countText(waitingCount)} waiting</span>
+            )}
             {key !== "" && <span className={styles.key}>{visibleText(key)}</span>}
             {key !== "" && (
               <PauseButton kind="key" name={`${name}=${key}`} isPaused={false} look="quiet" />
@@ -128,7 +145,7 @@ function LimitRow({ limit, onEdit }: LimitRowProps) {
         <Button
           needs="queues:change"
           look="quiet"
-          onClick={() => onEdit(wish)}
+          onClick={() => onEdit({ limit: wish, updatedAt: updatedAt ?? undefined })}
           aria-label={`Edit ${visibleText(name)}`}
         >
           <Pencil size={14} aria-hidden="true" />
@@ -170,18 +187,12 @@ function scopeText({ queue = null, task = null, key = null, permits = null }: Li
   return parts.join(", ");
 }
 
-function LimitDialog({
-  limit,
-  onClose,
-}: {
-  readonly limit: LimitWish;
-  readonly onClose: () => void;
-}) {
+function LimitDialog({ limit, updatedAt, onClose }: Edited & { readonly onClose: () => void }) {
   const isNew = limit.name === "";
   const [wish, setWish] = useState(limit);
   const client = useQueryClient();
   const save = useMutation({
-    mutationFn: () => putLimit(wish),
+    mutationFn: () => putLimit(wish, updatedAt),
     onSuccess: () => {
       void client.invalidateQueries();
       onClose();

@@ -96,8 +96,8 @@ function Facts({ queue, why }: FactsProps) {
     ["At a limit", countText(queue.waitingCount)],
     ["Scheduled", countText(queue.scheduledCount)],
     ["Oldest", oldestQueuedAt === null ? null : <Time key="oldest" at={oldestQueuedAt} />],
-    ["Start", rateText(why?.startedPerSecond)],
-    ["Come", rateText(why?.arrivedPerSecond)],
+    ["Starts", rateText(why?.startedPerSecond)],
+    ["Arrivals", rateText(why?.arrivedPerSecond)],
     [
       "Workers",
       <Link key="workers" to="/cluster">

@@ -1,8 +1,10 @@
 import { useInfiniteQuery, useQuery } from "@tanstack/react-query";
 import { Link, useParams } from "@tanstack/react-router";
 import { Play } from "lucide-react";
+
+import { useLacks } from "../../api/identity.ts";
 import { jobs, tasks, workers, type ListedTask } from "../../api/queries.ts";
-import { buttonClass } from "../../parts/button.tsx";
+import { buttonClass, Guarded } from "../../parts/button.tsx";
 import { Empty, Note } from "../../parts/note.tsx";
 import { Unread, Page, Section } from "../../parts/page.tsx";
 import { durationText } from "../../parts/time-text.ts";
@@ -27,10 +29,12 @@ export function TaskScreen() {
       above={<Link to="/tasks">Tasks</Link>}
       actions={
         task !== undefined && (
-          <Link to="/jobs/new" search={{ task: name }} className={buttonClass("main")}>
-            <Play size={16} aria-hidden="true" />
-            Run it
-          </Link>
+          <Guarded needs="jobs:submit">
+            <Link to="/jobs/new" search={{ task: name }} className={buttonClass("main")}>
+              <Play size={16} aria-hidden="true" />
+              Run it
+            </Link>
+          </Guarded>
         )
       }
     >
@@ -46,7 +50,7 @@ export function TaskScreen() {
 }
 
 function Details({ task }: { readonly task: ListedTask }) {
-  const { data: connected } = useQuery(workers);
+  const { data: connected } = useQuery({ ...workers, enabled: !useLacks("workers:read") });
   const recent = useInfiniteQuery(jobs({ task: task.name }, RECENT_JOBS));
   const latest = recent.data?.pages[0]?.items ?? [];
   const isServed = connected?.some(

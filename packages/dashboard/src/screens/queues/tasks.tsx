@@ -1,5 +1,7 @@
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "@tanstack/react-router";
+
+import { useLacks } from "../../api/identity.ts";
 import { tasks, workers } from "../../api/queries.ts";
 import { Empty, Fault } from "../../parts/note.tsx";
 import { Page } from "../../parts/page.tsx";
@@ -8,7 +10,7 @@ import { FirstTask } from "../jobs/first-task.tsx";
 
 export function Tasks() {
   const { data, error } = useQuery(tasks);
-  const { data: connected = [] } = useQuery(workers);
+  const { data: connected = [] } = useQuery({ ...workers, enabled: !useLacks("workers:read") });
   const workerCount = (task: string) =>
     connected.filter(({ state, tasks: run }) => state === "active" && run.includes(task)).length;
   return (
@@ -27,7 +29,7 @@ export function Tasks() {
             <thead>
               <tr>
                 <th>Task</th>
-                <th>Does</th>
+                <th>Description</th>
                 <th className={table.number}>Workers</th>
               </tr>
             </thead>

@@ -3,7 +3,7 @@ import { Ban, Pause, Pencil, Play, RotateCcw, RotateCw } from "lucide-react";
 import { useState } from "react";
 import type { RunDetails } from "../../api/runs.ts";
 import { visibleText } from "../../json/format-json.ts";
-import { Button, buttonClass } from "../../parts/button.tsx";
+import { Button, buttonClass, Guarded } from "../../parts/button.tsx";
 import { ReasonDialog } from "../../parts/dialog.tsx";
 import { Fault } from "../../parts/note.tsx";
 import { useChangeRun } from "../../run/use-change-run.ts";
@@ -51,15 +51,17 @@ export function RunActions({ details: { run, input } }: { readonly details: RunD
         Restart
       </Button>
       {run.workflowVersion !== null && (
-        <Link
-          to="/workflows/$name/start"
-          params={{ name: run.workflow }}
-          search={{ from: run.id }}
-          className={buttonClass()}
-        >
-          <Pencil size={16} aria-hidden="true" />
-          Run a copy
-        </Link>
+        <Guarded needs="runs:start">
+          <Link
+            to="/workflows/$name/start"
+            params={{ name: run.workflow }}
+            search={{ from: run.id }}
+            className={buttonClass()}
+          >
+            <Pencil size={16} aria-hidden="true" />
+            Run a copy
+          </Link>
+        </Guarded>
       )}
       {!isOver && (
         <Button

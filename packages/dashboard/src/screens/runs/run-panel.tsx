@@ -2,6 +2,7 @@ import { useQuery } from "@tanstack/react-query";
 import { Link } from "@tanstack/react-router";
 import { X } from "lucide-react";
 import { type ReactNode, useEffect, useRef } from "react";
+
 import { FINAL_STATES, job as jobQuery } from "../../api/queries.ts";
 import type { RunDetails } from "../../api/runs.ts";
 import type { RunStep } from "../../gen/api.ts";
@@ -19,6 +20,7 @@ import { JobLog } from "../jobs/job-log.tsx";
 import { JobHolds } from "../queues/holds.tsx";
 import { StepActions } from "./step-actions.tsx";
 import styles from "./run-panel.module.css";
+import { StepExecutions } from "./step-executions.tsx";
 
 interface RunPanelProps {
   readonly details: RunDetails;
@@ -108,19 +110,21 @@ function StepDetails({ runId, step, onClose }: StepDetailsProps) {
         )}
       </div>
       {branches !== null && branches.failures.length > 0 && <Failures {...branches} />}
+      <StepExecutions runId={runId} step={step} />
       {jobId !== null && <StepJob id={jobId} />}
     </aside>
   );
 }
 
 function Facts({ step }: { readonly step: RunStep }) {
-  const { startedAt, finishedAt, jobStartedAt, attempt, branches, dueAt, needs } = step;
+  const { startedAt, finishedAt, jobStartedAt, attempt, branches, dueAt, needs, title, decision } =
+    step;
   const queuedMs =
     startedAt === null || jobStartedAt === null
       ? undefined
       : Math.max(0, Date.parse(jobStartedAt) - Date.parse(startedAt));
   const facts: readonly (readonly [string, ReactNode])[] = [
-    ["Does", visibleText(stepWords(step))],
+    ["Action", visibleText(stepWords(step))],
     ["After", needs.length > 0 && visibleText(needs.slice(0, 20).join(", "))],
     ["Started", startedAt !== null && <ClockTime at={startedAt} />],
     [
@@ -133,6 +137,12 @@ function Facts({ step }: { readonly step: RunStep }) {
     ],
     ["Goes on", dueAt !== null && <Time at={dueAt} />],
     ["Attempts", attempt !== null && attempt > 1 && attempt],
+    ["Asked", title !== null && visibleText(title)],
+    [
+      decision?.isApproved === false ? "Rejected by" : "Approved by",
+      decision !== null && visibleText(decision.by),
+    ],
+    ["Comment", decision !== null && decision.comment !== "" && visibleText(decision.comment)],
     ["Branches", branches !== null && <Branches {...branches} />],
   ];
   return (

@@ -2,10 +2,12 @@ import { useQuery } from "@tanstack/react-query";
 import { Link, useNavigate, useParams, useSearch } from "@tanstack/react-router";
 import { ChartGantt, type LucideIcon, Table2, Workflow } from "lucide-react";
 import { lazy, Suspense, useMemo } from "react";
+
 import { Refusal } from "../../api/client.ts";
 import { run as runQuery, type RunDetails } from "../../api/runs.ts";
 import type { Run, RunStep } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
+import { CopyAs } from "../../parts/copy-as.tsx";
 import { Copy } from "../../parts/copy.tsx";
 import { Empty, Note } from "../../parts/note.tsx";
 import { Page, Unread } from "../../parts/page.tsx";
@@ -17,7 +19,8 @@ import { KeptUntil } from "../jobs/kept-until.tsx";
 import { RunHolds } from "../queues/holds.tsx";
 import { nameOf, stateOf } from "../workflows/run-list.tsx";
 import { RunActions } from "./run-actions.tsx";
-import { Decided, Decisions } from "./run-decisions.tsx";
+import { Decisions } from "./run-decisions.tsx";
+import { History } from "./run-history.tsx";
 import { RunPanel } from "./run-panel.tsx";
 import { Timeline } from "./run-timeline.tsx";
 import { StepFilter, useShownSteps } from "./step-filter.tsx";
@@ -45,9 +48,9 @@ export function RunScreen() {
       <Facts run={run} />
       <Trouble run={run} />
       <Decisions run={run} />
-      <Decided run={run} />
       <RunHolds run={run} />
       <Views details={data} />
+      <History run={run} />
     </Page>
   );
 }
@@ -91,6 +94,7 @@ function Facts({ run }: { readonly run: Run }) {
           {visibleText(tag)}
         </Link>
       ))}
+      <CopyAs path={`runs/${run.id}`} command={["runs", "status", run.id]} />
     </p>
   );
 }

@@ -33,6 +33,7 @@ const ZOOM_MIN = 0.4;
 const ZOOM_STEP = 1.25;
 /** A graph that is a little too wide is drawn smaller; one that is much too wide is scrolled. */
 const FIT_MIN = 0.65;
+const PHONE_PIXELS = 480;
 
 interface StepGraphProps extends StepViewProps {
   /** The steps belong to no run: what they do matters, not how they stand. */
@@ -58,7 +59,10 @@ export function StepGraph({ tree, steps, selected, onSelect, isPlan = false }: S
       </Frame>
     );
   }
-  const fit = Math.min(1, Math.max(FIT_MIN, width / (graph.width + 48)));
+  const fit = Math.min(
+    1,
+    Math.max(width < PHONE_PIXELS ? ZOOM_MIN : FIT_MIN, width / (graph.width + 48)),
+  );
   const zoom = chosen ?? fit;
   const change = (factor: number) => setChosen(Math.min(1, Math.max(ZOOM_MIN, zoom * factor)));
   return (

@@ -1,9 +1,11 @@
-import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
-import { Link, useNavigate, useParams } from "@tanstack/react-router";
+import { useInfiniteQuery, useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
+import { Link, useNavigate, useParams, useSearch } from "@tanstack/react-router";
 import { Save } from "lucide-react";
 import { type SubmitEvent, useState } from "react";
+
 import { useLacks } from "../../api/identity.ts";
 import { putSchedule, schedule as scheduleQuery, tasks } from "../../api/queries.ts";
+import { workflowPages } from "../../api/runs.ts";
 import type { Schedule, ScheduleBody } from "../../gen/api.ts";
 import { formatJson } from "../../json/format-json.ts";
 import { jsonFault } from "../../json/json-fault.ts";
@@ -75,13 +77,23 @@ interface FormProps {
   readonly input: string;
 }
 
-function Form({ name, onName, schedule, input: begun }: FormProps) {
+function Form({ name, onName, input: begun, ...props }: FormProps) {
+  // What the edit began with, whatever is read later: saving must notice a newer state.
+  const [schedule] = useState(props.schedule);
+  const wanted = useSearch({ strict: false }).task;
+  const { data: workflows } = useInfiniteQuery({
+    ...workflowPages,
+    refetchInterval: false,
+    enabled: !useLacks("workflows:read"),
+  });
+  const flows =
+    workflows?.pages.flatMap(({ items }) => items.map((one) => `workflow:${one.name}`)) ?? [];
   const navigate = useNavigate();
   const client = useQueryClient();
   const { data: known = [] } = useQuery({ ...tasks, refetchInterval: false });
   const [rule, setRule] = useState<Rule>(schedule?.rule ?? { cron: ["0 9 * * 1-5"] });
   const [policy, setPolicy] = useState(schedule?.policy ?? {});
-  const [task, setTask] = useState(schedule?.job.task ?? "");
+  const [task, setTask] = useState(schedule?.job.task ?? wanted ?? "");
   const [input, setInput] = useState(() => formatJson(begun));
   const chosen = task === "" ? (known[0]?.name ?? "") : task;
   const isInputHidden = useLacks("payloads:read") && schedule !== undefined;
@@ -93,6 +105,7 @@ function Form({ name, onName, schedule, input: begun }: FormProps) {
         { ...(schedule !== undefined && { description: schedule.description }), rule, policy },
         { ...schedule?.job, task: chosen },
         input,
+        schedule?.updatedAt,
       ),
     onSuccess: async () => {
       await client.invalidateQueries();
@@ -151,9 +164,9 @@ function Form({ name, onName, schedule, input: begun }: FormProps) {
           </label>
         </div>
         <label>
-          Task
+          Task or workflow
           <select value={chosen} onChange={(event) => setTask(event.target.value)}>
-            {[...new Set([chosen, ...known.map((one) => one.name)])].map((one) => (
+            {[...new Set([chosen, ...known.map((one) => one.name), ...flows])].map((one) => (
               <option key={one}>{one}</option>
             ))}
           </select>

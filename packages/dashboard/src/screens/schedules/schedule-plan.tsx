@@ -1,12 +1,13 @@
 import { keepPreviousData, useQuery } from "@tanstack/react-query";
-import { useEffect, useState } from "react";
+
+import { parse } from "../../api/client.ts";
 import { schedulePlan } from "../../api/queries.ts";
 import type { PlannedTick, ScheduleBody } from "../../gen/api.ts";
 import { Fault } from "../../parts/note.tsx";
-import { ExactTime } from "../../parts/time.tsx";
+import { useRestedText } from "../../parts/rested.ts";
+import { ExactTime, ZonedTime } from "../../parts/time.tsx";
 import styles from "./schedule-plan.module.css";
 
-const REST_MS = 300;
 const SHOWN_TICKS = 40;
 
 const CHANGES = {
@@ -24,12 +25,7 @@ interface SchedulePlanProps {
 
 /** Which ticks a rule removes, adds and keeps, while it is being written. */
 export function SchedulePlan({ name, rule }: SchedulePlanProps) {
-  const text = JSON.stringify(rule);
-  const [rested, setRested] = useState(text);
-  useEffect(() => {
-    const timer = window.setTimeout(() => setRested(text), REST_MS);
-    return () => window.clearTimeout(timer);
-  }, [text]);
+  const rested = useRestedText(JSON.stringify(rule));
   const { data, error } = useQuery({
     ...schedulePlan(name, rested),
     placeholderData: keepPreviousData,
@@ -63,7 +59,12 @@ export function SchedulePlan({ name, rule }: SchedulePlanProps) {
       {ticks.length === 0 && <p>It never ticks.</p>}
       <ol className={styles.ticks}>
         {ticks.slice(0, SHOWN_TICKS).map(({ change, tick }) => (
-          <TickItem key={tick.dueAt} change={name === undefined ? "kept" : change} tick={tick} />
+          <TickItem
+            key={tick.dueAt}
+            change={name === undefined ? "kept" : change}
+            tick={tick}
+            zone={parse<typeof rule>(rested).timeZone}
+          />
         ))}
       </ol>
       {data.until !== undefined && (
@@ -76,11 +77,17 @@ export function SchedulePlan({ name, rule }: SchedulePlanProps) {
   );
 }
 
-function TickItem({ change, tick }: { readonly change: Change; readonly tick: PlannedTick }) {
+interface TickItemProps {
+  readonly change: Change;
+  readonly tick: PlannedTick;
+  readonly zone: string | null | undefined;
+}
+
+function TickItem({ change, tick, zone }: TickItemProps) {
   return (
     <li className={styles[change]}>
       <span aria-label={CHANGES[change].word}>{CHANGES[change].sign}</span>
-      <ExactTime at={tick.dueAt} />
+      <ZonedTime at={tick.dueAt} zone={zone} />
       {tick.clockChange !== null && (
         <span className={styles.clock}>
           clock change: {tick.clockChange.localTime.slice(11, 16)}{" "}

@@ -1,16 +1,29 @@
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { Link, useNavigate, useParams } from "@tanstack/react-router";
 import { Pencil, Play } from "lucide-react";
-import { nextTicks, runSchedule, schedules, ticks } from "../../api/queries.ts";
+
+import { call } from "../../api/client.ts";
+import {
+  job as jobQuery,
+  nextTicks,
+  runSchedule,
+  schedule as scheduleQuery,
+  schedules,
+  ticks,
+} from "../../api/queries.ts";
+import { run as runQuery } from "../../api/runs.ts";
 import type { Schedule, Tick } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
-import { Button, buttonClass } from "../../parts/button.tsx";
+import { Button, buttonClass, Guarded } from "../../parts/button.tsx";
+import { DeleteButton } from "../../parts/form-dialog.tsx";
+import { JsonView } from "../../parts/json-view.tsx";
 import { Empty, Fault, Note } from "../../parts/note.tsx";
 import { Unread, Page, Section } from "../../parts/page.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
 import table from "../../parts/table.module.css";
-import { ExactTime, Time } from "../../parts/time.tsx";
+import { ExactTime, Time, ZonedTime } from "../../parts/time.tsx";
 import { PauseButton } from "../queues/pause-button.tsx";
+import { Backfill } from "./backfill.tsx";
 import styles from "./schedules.module.css";
 
 /** One schedule: what became of its latest ticks, and when the next ones are. */
@@ -39,15 +52,28 @@ export function ScheduleScreen() {
 function Details({ schedule }: { readonly schedule: Schedule }) {
   const { data: next } = useQuery(nextTicks(schedule.name));
   const { data: past = [] } = useQuery(ticks(schedule.name));
+  const { data: stored } = useQuery({ ...scheduleQuery(schedule.name), staleTime: 0 });
   const { pause } = schedule;
+  const [, workflow] = /^workflow:(.*)$/.exec(schedule.job.task) ?? [];
   return (
     <>
       <p>
         {visibleText(schedule.summary)}, starts{" "}
-        <Link to="/tasks/$name" params={{ name: schedule.job.task }}>
+        <Link
+          to={workflow === undefined ? "/tasks/$name" : "/workflows/$name"}
+          params={{ name: workflow ?? schedule.job.task }}
+        >
           {schedule.job.task}
         </Link>
       </p>
+      {schedule.warnings.map((warning) => (
+        <Note key={warning} look="warning" title={visibleText(warning)} />
+      ))}
+      {stored !== undefined && stored.input !== "null" && (
+        <Section title="Input">
+          <JsonView text={stored.input} what="input" />
+        </Section>
+      )}
       {pause !== null && (
         <Section title="Paused">
           <Note look="warning" title={visibleText(pause.reason ?? "No reason was given")}>
@@ -67,7 +93,7 @@ function Details({ schedule }: { readonly schedule: Schedule }) {
           <ol className={styles.ticks}>
             {next.map(({ dueAt, clockChange }) => (
               <li key={dueAt}>
-                <ExactTime at={dueAt} />
+                <ZonedTime at={dueAt} zone={schedule.rule.timeZone} />
                 {clockChange !== null && <span className={styles.change}> clock change</span>}
               </li>
             ))}
@@ -86,7 +112,11 @@ function Details({ schedule }: { readonly schedule: Schedule }) {
               </thead>
               <tbody>
                 {past.map((tick) => (
-                  <TickRow key={`${tick.nominalAt} ${tick.at}`} tick={tick} />
+                  <TickRow
+                    key={`${tick.nominalAt} ${tick.at}`}
+                    tick={tick}
+                    isRun={workflow !== undefined}
+                  />
                 ))}
               </tbody>
             </table>
@@ -97,7 +127,7 @@ function Details({ schedule }: { readonly schedule: Schedule }) {
   );
 }
 
-function TickRow({ tick }: { readonly tick: Tick }) {
+function TickRow({ tick, isRun }: { readonly tick: Tick; readonly isRun: boolean }) {
   const { jobId, jobState, outcome, reason, count, isCountExact } = tick;
   return (
     <tr className={table.row}>
@@ -105,7 +135,12 @@ function TickRow({ tick }: { readonly tick: Tick }) {
         {jobId === null ? (
           <ExactTime at={tick.nominalAt} />
         ) : (
-          <Link to="/jobs/$id" params={{ id: jobId }} className={table.rowLink} data-row>
+          <Link
+            to={isRun ? "/runs/$id" : "/jobs/$id"}
+            params={{ id: jobId }}
+            className={table.rowLink}
+            data-row
+          >
             <ExactTime at={tick.nominalAt} />
           </Link>
         )}
@@ -114,16 +149,28 @@ function TickRow({ tick }: { readonly tick: Tick }) {
         {jobState === null ? outcome : <StateMark state={jobState} />}
         {count > 1 && ` ${count}${isCountExact ? "" : " or more"} times`}
         {reason !== null && `: ${visibleText(reason)}`}
+        {jobState === "dead" && jobId !== null && <TickError id={jobId} isRun={isRun} />}
       </td>
     </tr>
   );
 }
 
-function Actions({ schedule: { name, pause } }: { readonly schedule: Schedule }) {
+function TickError({ id, isRun }: { readonly id: string; readonly isRun: boolean }) {
+  const ofJob = useQuery({ ...jobQuery(id), enabled: !isRun, refetchInterval: false }).data?.job;
+  const ofRun = useQuery({ ...runQuery(id), enabled: isRun, refetchInterval: false }).data?.run;
+  const error = (ofJob ?? ofRun)?.error;
+  return error && <div className={table.small}>{visibleText(error.message.slice(0, 300))}</div>;
+}
+
+function Actions({ schedule: { name, pause, job } }: { readonly schedule: Schedule }) {
   const navigate = useNavigate();
   const run = useMutation({
     mutationFn: () => runSchedule(name),
-    onSuccess: (id) => navigate({ to: "/jobs/$id", params: { id } }),
+    onSuccess: (id) =>
+      navigate({
+        to: job.task.startsWith("workflow:") ? "/runs/$id" : "/jobs/$id",
+        params: { id },
+      }),
   });
   return (
     <>
@@ -137,16 +184,28 @@ function Actions({ schedule: { name, pause } }: { readonly schedule: Schedule })
         <Play size={16} aria-hidden="true" />
         Run now
       </Button>
-      <Link
-        aria-keyshortcuts="e"
-        to="/schedules/$name/edit"
-        params={{ name }}
-        className={buttonClass()}
-      >
-        <Pencil size={16} aria-hidden="true" />
-        Edit
-      </Link>
+      <Guarded needs="schedules:change">
+        <Link
+          aria-keyshortcuts="e"
+          to="/schedules/$name/edit"
+          params={{ name }}
+          className={buttonClass()}
+        >
+          <Pencil size={16} aria-hidden="true" />
+          Edit
+        </Link>
+      </Guarded>
       <PauseButton kind="schedule" name={name} isPaused={pause !== null} shortcut="p" />
+      <Backfill name={name} />
+      <DeleteButton
+        name={name}
+        needs="schedules:change"
+        consequence="It starts nothing any more. Its unfinished jobs continue."
+        onDelete={async () => {
+          await call("DELETE", `schedules/${encodeURIComponent(name)}`);
+          await navigate({ to: "/schedules" });
+        }}
+      />
       {run.error !== null && <Fault error={run.error} title="That did not work" />}
     </>
   );

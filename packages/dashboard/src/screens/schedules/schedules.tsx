@@ -3,7 +3,7 @@ import { Link } from "@tanstack/react-router";
 import { Plus } from "lucide-react";
 import { OFTEN, schedules } from "../../api/queries.ts";
 import { visibleText } from "../../json/format-json.ts";
-import { buttonClass } from "../../parts/button.tsx";
+import { buttonClass, Guarded } from "../../parts/button.tsx";
 import { Empty } from "../../parts/note.tsx";
 import { Unread, Page } from "../../parts/page.tsx";
 import table from "../../parts/table.module.css";
@@ -21,15 +21,19 @@ export function Schedules() {
     <Page
       title="Schedules"
       actions={
-        <Link aria-keyshortcuts="n" to="/schedules/new" className={buttonClass("main")}>
-          <Plus size={16} aria-hidden="true" />
-          New schedule
-        </Link>
+        <Guarded needs="schedules:change">
+          <Link aria-keyshortcuts="n" to="/schedules/new" className={buttonClass("main")}>
+            <Plus size={16} aria-hidden="true" />
+            New schedule
+          </Link>
+        </Guarded>
       }
     >
       {data.length === 0 ? (
         <Empty title="No schedules yet">
-          <p>A schedule starts a job again and again. This one does so on weekdays at 9:00:</p>
+          <p>
+            A schedule starts a job or a workflow on time. This one does so on weekdays at 9:00:
+          </p>
           <code className={styles.example}>{EXAMPLE}</code>
         </Empty>
       ) : (

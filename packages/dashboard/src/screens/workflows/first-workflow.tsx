@@ -1,11 +1,14 @@
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { useNavigate } from "@tanstack/react-router";
 import { Play } from "lucide-react";
+
 import { tasks } from "../../api/queries.ts";
 import { putWorkflow, startRun } from "../../api/runs.ts";
+import { yamlText } from "../../json/yaml-text.ts";
 import { Button } from "../../parts/button.tsx";
-import { JsonView } from "../../parts/json-view.tsx";
+import { JsonEditor } from "../../parts/json-editor.tsx";
 import { Empty, Fault } from "../../parts/note.tsx";
+import { NO_FAULTS } from "../../parts/yaml-dialog.tsx";
 import styles from "./first-workflow.module.css";
 
 const NAME = "hello";
@@ -24,7 +27,7 @@ export function FirstWorkflow({ title }: { readonly title: string }) {
   const { data: known = [] } = useQuery(tasks);
   const start = useMutation({
     mutationFn: async () => {
-      await putWorkflow(NAME, DEFINITION);
+      await putWorkflow(NAME, DEFINITION, undefined);
       return startRun(NAME, undefined, '{"name":"Ada"}');
     },
     onSuccess: (id) => navigate({ to: "/runs/$id", params: { id } }),
@@ -37,7 +40,7 @@ export function FirstWorkflow({ title }: { readonly title: string }) {
         refers to have ended. Each execution of a workflow is a run.
       </p>
       <div className={styles.definition}>
-        <JsonView text={DEFINITION} what="definition" />
+        <JsonEditor label="Definition" value={yamlText(DEFINITION)} yamlFaults={NO_FAULTS} />
       </div>
       {canEcho ? (
         <Button

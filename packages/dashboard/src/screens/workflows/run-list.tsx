@@ -1,6 +1,8 @@
 import { Link } from "@tanstack/react-router";
+
 import type { RunEntry } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
+import { ShortId } from "../../parts/short-id.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
 import table from "../../parts/table.module.css";
 import { Time, Took } from "../../parts/time.tsx";
@@ -74,6 +76,13 @@ function Details({ run }: { readonly run: RunEntry }) {
   const { error, pause, tags } = run;
   return (
     <>
+      <ShortId id={run.id} />
+      {run.correlationId !== null && <strong>{visibleText(run.correlationId)}</strong>}
+      {tags.map((tag) => (
+        <Link key={tag} to="/runs" search={{ tag }} className={`${styles.tag} ${table.above}`}>
+          {visibleText(tag)}
+        </Link>
+      ))}
       {error !== null && (
         <span title={visibleText(error.message)}>
           {visibleText(error.message.slice(0, MESSAGE_CHARACTERS_MAX))}
@@ -85,11 +94,6 @@ function Details({ run }: { readonly run: RunEntry }) {
         </span>
       )}
       {run.isWaiting && <span>for another run of {visibleText(run.limitKey ?? "its key")}</span>}
-      {tags.map((tag) => (
-        <Link key={tag} to="/runs" search={{ tag }} className={`${styles.tag} ${table.above}`}>
-          {visibleText(tag)}
-        </Link>
-      ))}
     </>
   );
 }

@@ -1,14 +1,22 @@
-import { keepPreviousData, useInfiniteQuery } from "@tanstack/react-query";
+import { keepPreviousData, useInfiniteQuery, useQuery } from "@tanstack/react-query";
 import { Link, useNavigate, useSearch } from "@tanstack/react-router";
 import { X } from "lucide-react";
+
+import { runCounts } from "../../api/run-triage.ts";
 import { runPages } from "../../api/runs.ts";
+import { askBulk } from "../../bulk-question.ts";
+import type { RunCounts } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
-import { Button, buttonClass } from "../../parts/button.tsx";
+import { Button, buttonClass, Guarded } from "../../parts/button.tsx";
+import { CopyAs } from "../../parts/copy-as.tsx";
+import { numberText } from "../../parts/count-text.ts";
 import { Empty, Fault } from "../../parts/note.tsx";
 import { Page } from "../../parts/page.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
 import table from "../../parts/table.module.css";
 import { RUN_STATES, type RunFilter, runFilterOf } from "../../run/run-address.ts";
+import { AgeChoice } from "../jobs/age-choice.tsx";
+import { SearchField } from "../search/search-field.tsx";
 import { FirstWorkflow } from "./first-workflow.tsx";
 import { RunList } from "./run-list.tsx";
 import styles from "../jobs/jobs.module.css";
@@ -21,9 +29,11 @@ export function Runs() {
     <Page
       title="Runs"
       actions={
-        <Link to="/workflows" className={buttonClass()}>
-          Start a workflow
-        </Link>
+        <Guarded needs="runs:start">
+          <Link to="/workflows" className={buttonClass()}>
+            Start a workflow
+          </Link>
+        </Guarded>
       }
     >
       <FilterBar filter={filter} />
@@ -33,10 +43,10 @@ export function Runs() {
 }
 
 const PARTS = [
-  ["workflow", "workflow"],
   ["tag", "tag"],
   ["correlationId", "correlation"],
   ["parentId", "started by"],
+  ["errorCode", "error"],
 ] as const;
 
 function FilterBar({ filter }: { readonly filter: RunFilter }) {
@@ -46,8 +56,34 @@ function FilterBar({ filter }: { readonly filter: RunFilter }) {
     return others;
   };
   const change = (next: RunFilter) => void navigate({ search: next });
+  const { data: found } = useQuery({
+    ...runCounts(without("state")),
+    placeholderData: keepPreviousData,
+  });
+  const names = new Set([
+    filter.workflow ?? "",
+    ...(found?.workflows.map(({ workflow }) => workflow) ?? []),
+  ]);
+  const { createdAfter, errorCode, parentId } = filter;
   return (
     <div className={styles.filters}>
+      <div className={styles.line}>
+        <SearchField kind="run" />
+        <select
+          className={styles.select}
+          aria-label="Workflow"
+          value={filter.workflow ?? ""}
+          onChange={(event) => change({ ...filter, workflow: event.target.value })}
+        >
+          <option value="">All workflows</option>
+          {[...names].map((name) => name !== "" && <option key={name}>{name}</option>)}
+        </select>
+        <AgeChoice
+          label="Started"
+          age={createdAfter}
+          onChange={(age) => change({ ...filter, createdAfter: age })}
+        />
+      </div>
       <div className={styles.chips} role="group" aria-label="States">
         {RUN_STATES.map((state) => (
           <button
@@ -58,6 +94,9 @@ function FilterBar({ filter }: { readonly filter: RunFilter }) {
             onClick={() => change(filter.state === state ? without("state") : { ...filter, state })}
           >
             <StateMark state={state} />
+            {found !== undefined && found.counts[state] > 0 && (
+              <span className={styles.count}>{numberText(found.counts[state])}</span>
+            )}
           </button>
         ))}
         {PARTS.map(([name, words]) => {
@@ -77,7 +116,50 @@ function FilterBar({ filter }: { readonly filter: RunFilter }) {
           );
         })}
       </div>
+      <div className={styles.foot}>
+        {found?.isPartial === true && (
+          <span className={styles.count}>Counts are of the newest 100,000 runs.</span>
+        )}
+        {found !== undefined && <BulkButtons filter={filter} counts={found.counts} />}
+        <CopyAs
+          path="runs"
+          query={filter}
+          command={
+            (createdAfter ?? errorCode ?? parentId) === undefined ? ["runs", "list"] : undefined
+          }
+        />
+      </div>
     </div>
+  );
+}
+
+const CHANGES = [
+  ["retry", "failed", "Retry all failed ones"],
+  ["pause", "running", "Pause all"],
+  ["resume", "running", "Resume all"],
+  ["cancel", "running", "Cancel all running ones"],
+] as const;
+
+/** Changes all runs of a filter: offered once there is a filter, and runs that can be changed so. */
+function BulkButtons({
+  filter,
+  counts,
+}: {
+  readonly filter: RunFilter;
+  readonly counts: RunCounts["counts"];
+}) {
+  if (Object.keys(filter).length === 0) return null;
+  return CHANGES.filter(([, state]) => counts[state] > 0 && state === (filter.state ?? state)).map(
+    ([kind, state, words]) => (
+      <Button
+        key={kind}
+        needs="runs:change"
+        look="quiet"
+        onClick={() => askBulk({ kind, runs: { ...filter, state } })}
+      >
+        {words}
+      </Button>
+    ),
   );
 }
 
@@ -99,7 +181,7 @@ function List({ filter }: { readonly filter: RunFilter }) {
             Show more
           </Button>
         ) : (
-          `${runs.length} ${runs.length === 1 ? "run" : "runs"}, no more`
+          `${runs.length} ${runs.length === 1 ? "run" : "runs"} in all`
         )}
       </div>
     </>
@@ -110,7 +192,7 @@ function Nothing({ filter }: { readonly filter: RunFilter }) {
   if (Object.keys(filter).length === 0) return <FirstWorkflow title="No runs yet" />;
   return (
     <Empty title="No run matches">
-      <p>Take a part out of the filter, or all of it.</p>
+      <p>Remove a condition of the filter, or all of them.</p>
       <Link to="/runs" className={buttonClass()}>
         Show all runs
       </Link>

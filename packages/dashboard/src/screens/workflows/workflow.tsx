@@ -1,19 +1,22 @@
 import { useInfiniteQuery, useQuery } from "@tanstack/react-query";
 import { Link, useNavigate, useParams, useSearch } from "@tanstack/react-router";
-import { Play } from "lucide-react";
+import { CalendarClock, Pencil, Play } from "lucide-react";
 import { lazy, Suspense, useMemo, useState } from "react";
-import { Refusal } from "../../api/client.ts";
+
+import { call, Refusal } from "../../api/client.ts";
 import { runPages, workflow as workflowQuery } from "../../api/runs.ts";
 import type { WorkflowDetails } from "../../gen/api.ts";
-import { formatJson, visibleText } from "../../json/format-json.ts";
-import { Button, buttonClass } from "../../parts/button.tsx";
-import { JsonView } from "../../parts/json-view.tsx";
+import { visibleText } from "../../json/format-json.ts";
+import { yamlText } from "../../json/yaml-text.ts";
+import { Button, buttonClass, Guarded } from "../../parts/button.tsx";
+import { DeleteButton } from "../../parts/form-dialog.tsx";
+import { JsonEditor } from "../../parts/json-editor.tsx";
 import { Empty } from "../../parts/note.tsx";
 import { Page, Section, Unread } from "../../parts/page.tsx";
 import { ExactTime } from "../../parts/time.tsx";
+import { NO_FAULTS } from "../../parts/yaml-dialog.tsx";
 import { descriptionOf } from "../../run/definition.ts";
-import { stepTree } from "../../run/step-tree.ts";
-import { StepGraph } from "../runs/step-graph.tsx";
+import { Graph } from "./plain-graph.tsx";
 import { RunGrid } from "./run-grid.tsx";
 import { RunList } from "./run-list.tsx";
 import styles from "./workflow.module.css";
@@ -32,6 +35,7 @@ const GRID_STEPS_MAX = 60;
 export function WorkflowScreen() {
   const { name } = useParams({ from: "/workflows/$name" });
   const { version } = useSearch({ from: "/workflows/$name" });
+  const navigate = useNavigate();
   const latest = useQuery(workflowQuery(name));
   const chosen = useQuery({
     ...workflowQuery(name, Number(version)),
@@ -54,19 +58,50 @@ export function WorkflowScreen() {
       above={<Link to="/workflows">Workflows</Link>}
       beside={<Versions workflow={workflow} latest={latestVersion} />}
       actions={
-        <Link
-          to="/workflows/$name/start"
-          params={{ name }}
-          search={version === undefined ? {} : { version }}
-          className={buttonClass("main")}
-        >
-          <Play size={16} aria-hidden="true" />
-          Start a run
-        </Link>
+        <>
+          <Guarded needs="workflows:change">
+            <Link to="/workflow-editor" search={{ name }} className={buttonClass()}>
+              <Pencil size={16} aria-hidden="true" />
+              Edit
+            </Link>
+          </Guarded>
+          <Guarded needs="schedules:change">
+            <Link
+              to="/schedules/new"
+              search={{ task: `workflow:${name}` }}
+              className={buttonClass()}
+            >
+              <CalendarClock size={16} aria-hidden="true" />
+              Schedule
+            </Link>
+          </Guarded>
+          <DeleteButton
+            name={`version ${workflow.version}`}
+            needs="workflows:change"
+            consequence="Its active runs continue. Other versions stay."
+            onDelete={async () => {
+              await call("DELETE", `workflows/${encodeURIComponent(name)}`, {
+                query: { version: workflow.version },
+              });
+              await navigate({ to: "/workflows" });
+            }}
+          />
+          <Guarded needs="runs:start">
+            <Link
+              to="/workflows/$name/start"
+              params={{ name }}
+              search={version === undefined ? {} : { version }}
+              className={buttonClass("main")}
+            >
+              <Play size={16} aria-hidden="true" />
+              Start a run
+            </Link>
+          </Guarded>
+        </>
       }
     >
       <p className={styles.description}>{visibleText(descriptionOf(workflow.definition))}</p>
-      <Graph workflow={workflow} />
+      <Graph steps={workflow.steps} isPlan />
       <LatestRuns workflow={workflow} />
       <Definition workflow={workflow} text={definition} />
     </Page>
@@ -102,20 +137,6 @@ function Versions({
   );
 }
 
-function Graph({ workflow: { steps } }: { readonly workflow: WorkflowDetails }) {
-  const tree = useMemo(() => stepTree(steps), [steps]);
-  const [selected, setSelected] = useState<string>();
-  return (
-    <StepGraph
-      tree={tree}
-      steps={steps}
-      selected={selected}
-      onSelect={({ name }) => setSelected(name === selected ? undefined : name)}
-      isPlan
-    />
-  );
-}
-
 function LatestRuns({ workflow: { name, steps } }: { readonly workflow: WorkflowDetails }) {
   const { data } = useInfiniteQuery(runPages({ workflow: name }, LATEST_RUNS));
   const runs = data?.pages[0]?.items ?? [];
@@ -142,6 +163,7 @@ function Definition({
   readonly workflow: WorkflowDetails;
   readonly text: string;
 }) {
+  const yaml = useMemo(() => yamlText(text), [text]);
   const [isCompared, setCompared] = useState(false);
   const before = useQuery({ ...workflowQuery(name, version - 1), enabled: isCompared }).data;
   return (
@@ -161,12 +183,12 @@ function Definition({
       {isCompared && before !== undefined ? (
         <Suspense>
           <TextDiff
-            texts={[formatJson(before.definition), formatJson(text)]}
+            texts={[yamlText(before.definition), yaml]}
             same="Both versions are the same."
           />
         </Suspense>
       ) : (
-        <JsonView text={text} what="definition" />
+        <JsonEditor label="Definition" value={yaml} yamlFaults={NO_FAULTS} />
       )}
     </Section>
   );

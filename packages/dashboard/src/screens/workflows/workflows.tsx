@@ -1,22 +1,45 @@
-import { useInfiniteQuery } from "@tanstack/react-query";
+import { useInfiniteQuery, useQuery } from "@tanstack/react-query";
 import { Link } from "@tanstack/react-router";
+import { Plus } from "lucide-react";
+
+import { useLacks } from "../../api/identity.ts";
+import { runCounts } from "../../api/run-triage.ts";
 import { workflowPages } from "../../api/runs.ts";
+import type { RunCounts } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
-import { Button } from "../../parts/button.tsx";
+import { Button, buttonClass, Guarded } from "../../parts/button.tsx";
+import { numberText } from "../../parts/count-text.ts";
 import { Page, Unread } from "../../parts/page.tsx";
+import { StateMark } from "../../parts/state-mark.tsx";
 import table from "../../parts/table.module.css";
 import { Time } from "../../parts/time.tsx";
 import { descriptionOf } from "../../run/definition.ts";
+import { RUN_STATES } from "../../run/run-address.ts";
 import { FirstWorkflow } from "./first-workflow.tsx";
+import styles from "./workflow.module.css";
 
 /** All workflows by name, each with its latest version. */
 export function Workflows() {
   const { data, error, hasNextPage, fetchNextPage, isFetchingNextPage } =
     useInfiniteQuery(workflowPages);
+  const { data: recent } = useQuery({
+    ...runCounts({ createdAfter: "24h" }),
+    enabled: !useLacks("runs:read"),
+  });
   if (data === undefined) return <Unread title="Workflows" error={error} />;
   const workflows = data.pages.flatMap(({ items }) => items);
   return (
-    <Page title="Workflows">
+    <Page
+      title="Workflows"
+      actions={
+        <Guarded needs="workflows:change">
+          <Link aria-keyshortcuts="n" to="/workflow-editor" className={buttonClass("main")}>
+            <Plus size={16} aria-hidden="true" />
+            New workflow
+          </Link>
+        </Guarded>
+      }
+    >
       {workflows.length === 0 ? (
         <FirstWorkflow title="No workflows yet" />
       ) : (
@@ -25,6 +48,7 @@ export function Workflows() {
             <thead>
               <tr>
                 <th>Workflow</th>
+                <th>Runs of the last 24 hours</th>
                 <th>Version</th>
                 <th>Changed</th>
               </tr>
@@ -42,6 +66,11 @@ export function Workflows() {
                       {visibleText(name)}
                     </Link>
                     <div className={table.soft}>{visibleText(descriptionOf(definition))}</div>
+                  </td>
+                  <td>
+                    <Health
+                      counts={recent?.workflows.find(({ workflow }) => workflow === name)?.counts}
+                    />
                   </td>
                   <td className={table.soft} data-label="version">
                     {version}
@@ -63,5 +92,18 @@ export function Workflows() {
         </div>
       )}
     </Page>
+  );
+}
+
+function Health({ counts }: { readonly counts: RunCounts["counts"] | undefined }) {
+  if (counts === undefined) return <span className={table.soft}>none</span>;
+  return (
+    <span className={styles.health}>
+      {RUN_STATES.filter((state) => counts[state] > 0).map((state) => (
+        <span key={state}>
+          <StateMark state={state} /> {numberText(counts[state])}
+        </span>
+      ))}
+    </span>
   );
 }

@@ -1,0 +1,40 @@
+/** Groups of dead jobs that have the same error. */
+import { queryOptions } from "@tanstack/react-query";
+
+import type { ErrorGroups } from "../gen/api.ts";
+import type { JobFilter } from "../job-filter.ts";
+import { refreshMs } from "../live/follow.ts";
+import { measured, restMs } from "../live/rest.ts";
+import { call, parse } from "./client.ts";
+
+export type ErrorGroup = ErrorGroups["items"][number];
+
+const GROUPS_MAX = 200;
+
+export const errors = (filter: JobFilter) =>
+  queryOptions({
+    queryKey: ["jobs", "errors", filter],
+    queryFn: ({ queryKey, signal }) =>
+      measured(queryKey, async () =>
+        parse<ErrorGroups>(
+          await call("GET", "jobs/errors", {
+            query: { ...filter, limit: GROUPS_MAX },
+            signal,
+            isShared: true,
+          }),
+        ),
+      ),
+    refetchInterval: (query) => Math.max(refreshMs(), restMs(query)),
+  });
+
+/** Not marked as known, or back since. */
+export function isOpen({ known }: ErrorGroup): boolean {
+  return known === null || known.sinceCount > 0;
+}
+
+const knownPath = (fingerprint: string) => `jobs/errors/${encodeURIComponent(fingerprint)}/known`;
+
+export const markKnown = (fingerprint: string, note: string | undefined) =>
+  call("PUT", knownPath(fingerprint), { body: JSON.stringify({ note }) });
+
+export const unmarkKnown = (fingerprint: string) => call("DELETE", knownPath(fingerprint));

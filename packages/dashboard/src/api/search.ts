@@ -1,0 +1,52 @@
+/** The search over jobs and runs. */
+import { useInfiniteQuery } from "@tanstack/react-query";
+import { useEffect } from "react";
+
+import type { SearchPage } from "../gen/api.ts";
+import { call, parse } from "./client.ts";
+
+export type Hit = SearchPage["items"][number];
+
+export interface SearchAddress {
+  readonly q?: string;
+  readonly kind?: string;
+}
+
+/** Of one request, so that hits and progress show while the search goes on. */
+const PAGE_MS = 300;
+/** Requests after which the user decides whether to go on. */
+const UNASKED_PAGES = 30;
+
+/** Searches until there are `enough` hits, or for some seconds. */
+export function useHits({ q = "", kind }: SearchAddress, enough: number) {
+  const query = useInfiniteQuery({
+    queryKey: ["search", q, kind],
+    queryFn: async ({ pageParam: cursor, signal }) =>
+      parse<SearchPage>(
+        await call("GET", "search", { query: { q, kind, cursor, searchMs: PAGE_MS }, signal }),
+      ),
+    initialPageParam: undefined as string | undefined,
+    getNextPageParam: ({ nextCursor }) => nextCursor ?? undefined,
+    enabled: q !== "",
+    // Reading all pages again would repeat the whole search.
+    staleTime: Infinity,
+    gcTime: 0,
+  });
+  const { data, hasNextPage, isFetching, fetchNextPage, error } = query;
+  const pages = data?.pages ?? [];
+  const hits = pages.flatMap(({ items }) => items);
+  const goesOn =
+    hasNextPage && error === null && hits.length < enough && pages.length % UNASKED_PAGES !== 0;
+  useEffect(() => {
+    if (goesOn && !isFetching) void fetchNextPage();
+  }, [goesOn, isFetching, fetchNextPage, pages.length]);
+  return { query, hits, last: pages.at(-1), isSearching: goesOn || isFetching };
+}
+
+export function kindOf({ kind, runId }: Hit): string {
+  return kind === "job" && runId !== null ? "step" : kind;
+}
+
+export function linkOf({ kind, id }: Hit) {
+  return { to: kind === "run" ? "/runs/$id" : "/jobs/$id", params: { id } } as const;
+}

@@ -1,0 +1,28 @@
+/** What a screen shows, as commands for a shell. */
+import type { Query } from "./api/client.ts";
+
+/** Users' text stays text: no shell expands anything in single quotes. */
+function quoted(word: string): string {
+  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
+}
+
+export function curlText(url: URL, needsKey: boolean): string {
+  return `curl ${needsKey ? '-H "authorization: Bearer $BATON_API_KEY" ' : ""}${quoted(url.href)}`;
+}
+
+/** @param filter as in the REST API, whose names the flags have */
+export function cliText(
+  words: readonly string[],
+  filter: Query,
+  operands: readonly string[] = [],
+): string {
+  const flags = Object.entries(filter).flatMap(([name, value]) => {
+    const flag =
+      name === "errorCode"
+        ? "error"
+        : name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
+    return value === undefined ? [] : `--${flag}=${[value].flat().join(",")}`;
+  });
+  const end = operands.some((one) => one.startsWith("-")) ? ["--"] : [];
+  return ["baton", ...words, ...flags, ...end, ...operands].map(quoted).join(" ");
+}

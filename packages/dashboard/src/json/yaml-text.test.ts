@@ -1,0 +1,41 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import fc from "fast-check";
+
+import { readYaml, yamlText } from "./yaml-text.ts";
+
+describe("a definition as YAML", () => {
+  it("reads back as it was", () => {
+    const odd = fc.constantFrom(
+      "no",
+      "null",
+      "01234",
+      "1e3",
+      "a: b",
+      "a #b",
+      "${x}",
+      "a ",
+      "",
+      "<<",
+      "x\ny",
+      "_",
+      "a\tb",
+      "a\u2028b",
+    );
+    const text = fc.oneof(odd, fc.string({ unit: "grapheme" }), fc.string());
+    fc.assert(
+      fc.property(fc.dictionary(text, fc.oneof(text, fc.jsonValue({ maxDepth: 2 }))), (value) => {
+        const json = JSON.stringify(value);
+
+        assert.equal(JSON.stringify(readYaml(yamlText(json))), json);
+      }),
+    );
+  });
+
+  it("keeps all digits, and has quotes only where they matter", () => {
+    assert.equal(
+      yamlText('{"a":{"id":12345678901234567891,"b":["x",1.10,"1"]}}'),
+      'a:\n  id: 12345678901234567891\n  b:\n    - x\n    - 1.10\n    - "1"\n',
+    );
+  });
+});

@@ -1,0 +1,137 @@
+import { useInfiniteQuery, useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
+import { Pencil } from "lucide-react";
+
+import { call, parse } from "../../api/client.ts";
+import { putTagged, readTagged } from "../../api/definitions.ts";
+import { pagesOf } from "../../api/run-triage.ts";
+import type { Channels, Delivery } from "../../gen/api.ts";
+import { visibleText } from "../../json/format-json.ts";
+import { Button } from "../../parts/button.tsx";
+import { ListTable, ShowMore } from "../../parts/list-table.tsx";
+import { Empty, Fault } from "../../parts/note.tsx";
+import { Page, Section, Unread } from "../../parts/page.tsx";
+import { StateIcon } from "../../parts/state-mark.tsx";
+import table from "../../parts/table.module.css";
+import { Time } from "../../parts/time.tsx";
+import { YamlDialog } from "../../parts/yaml-dialog.tsx";
+
+const EXAMPLE = JSON.stringify({
+  channels: [{ name: "ops", kind: "slack", url: "https://hooks.slack.com/services/…" }],
+  rules: [{ name: "failures", events: ["job_dead", "run_failed"], channels: ["ops"] }],
+});
+
+/** Where notifications go, which events cause them, and what became of them. */
+export function ChannelsScreen() {
+  const { data, error } = useQuery({
+    queryKey: ["channels"],
+    queryFn: async ({ signal }) => parse<Channels>(await call("GET", "channels", { signal })),
+  });
+  const client = useQueryClient();
+  const open = useMutation({ mutationFn: () => readTagged("channels") });
+  const test = useMutation({
+    mutationFn: (name: string) => call("POST", `channels/${encodeURIComponent(name)}/test`),
+    onSettled: () => client.invalidateQueries({ queryKey: ["deliveries"] }),
+  });
+  if (data === undefined) return <Unread title="Channels" error={error} />;
+  const failure = open.error ?? test.error;
+  const edited = open.data;
+  return (
+    <Page
+      title="Channels"
+      actions={
+        <Button needs="channels:change" look="main" onClick={() => open.mutate()}>
+          <Pencil size={16} aria-hidden="true" />
+          Edit channels and rules
+        </Button>
+      }
+    >
+      {failure !== null && <Fault error={failure} title="That did not work" />}
+      {data.channels.length === 0 ? (
+        <Empty title="No channels yet">
+          <p>
+            A channel sends dead jobs and failed runs to a chat, a mailbox, a phone or a webhook.
+          </p>
+        </Empty>
+      ) : (
+        <ListTable
+          rows={data.channels}
+          keyOf={({ name = "" }) => name}
+          columns={{
+            Channel: ({ name }) => <strong>{name}</strong>,
+            Kind: ({ kind }) => kind,
+            Rules: ({ name = "" }) =>
+              rulesText(data.rules.filter(({ channels }) => channels?.includes(name))),
+          }}
+          actions={({ name = "" }) => (
+            <Button
+              needs="channels:change"
+              look="quiet"
+              aria-label={`Send a test to ${name}`}
+              disabled={test.isPending}
+              onClick={() => test.mutate(name)}
+            >
+              Send a test
+            </Button>
+          )}
+        />
+      )}
+      <Deliveries />
+      {edited !== undefined && (
+        <YamlDialog
+          title="Channels and rules"
+          json={parse<Channels>(edited.json).channels.length === 0 ? EXAMPLE : edited.json}
+          help="What you remove is deleted. Passwords and chat URLs are not shown, and stay as they are unless you give new ones."
+          onSave={(value) => putTagged("channels", value, edited.tag)}
+          onClose={open.reset}
+        />
+      )}
+    </Page>
+  );
+}
+
+function rulesText(rules: Channels["rules"]): string {
+  return (
+    rules
+      .map(({ name, events = [] }) => `${name} (${events.join(", ").replaceAll("_", " ")})`)
+      .join("; ") || "no rule"
+  );
+}
+
+const OUTCOMES = { delivered: "succeeded", retry: "scheduled", failed: "failed" } as const;
+
+function Deliveries() {
+  const query = useInfiniteQuery(
+    pagesOf<{ readonly items: readonly Delivery[]; readonly nextCursor: string | null }>(
+      "deliveries",
+      "deliveries",
+      {},
+    ),
+  );
+  const deliveries = query.data?.pages.flatMap(({ items }) => items) ?? [];
+  if (deliveries.length === 0) return null;
+  return (
+    <Section title="Deliveries">
+      <ListTable
+        rows={deliveries}
+        keyOf={({ at }, index) => `${at} ${index}`}
+        columns={{
+          Message: ({ title, error }) => (
+            <>
+              {visibleText(title)}
+              {error !== null && <div className={table.small}>{visibleText(error)}</div>}
+            </>
+          ),
+          Channel: ({ channel, recipient }) =>
+            visibleText([channel, recipient].filter(Boolean).join(", ")),
+          Outcome: ({ outcome, attempt }) => (
+            <span className={table.noWrap}>
+              <StateIcon state={OUTCOMES[outcome]} /> {outcome}, attempt {attempt}
+            </span>
+          ),
+          Time: ({ at }) => <Time at={at} />,
+        }}
+      />
+      <ShowMore query={query} />
+    </Section>
+  );
+}

@@ -1,0 +1,130 @@
+import { useQuery } from "@tanstack/react-query";
+import { Pencil, Plus } from "lucide-react";
+import { useState } from "react";
+
+import { call, parse, tagOf } from "../../api/client.ts";
+import { putTagged } from "../../api/definitions.ts";
+import { list } from "../../api/queries.ts";
+import type { Secret } from "../../gen/api.ts";
+import { visibleText } from "../../json/format-json.ts";
+import { Button } from "../../parts/button.tsx";
+import { Field } from "../../parts/dialog.tsx";
+import { DeleteButton, FormDialog, namesIn } from "../../parts/form-dialog.tsx";
+import { ListTable } from "../../parts/list-table.tsx";
+import { Empty, Note } from "../../parts/note.tsx";
+import { Page, Unread } from "../../parts/page.tsx";
+import { Time } from "../../parts/time.tsx";
+import dialog from "../../parts/dialog.module.css";
+
+const pathOf = (name: string) => `secrets/${encodeURIComponent(name)}`;
+
+/** Secrets by name. Their values go in, and never come out. */
+export function Secrets() {
+  const { data, error } = useQuery(list<Secret>("secrets"));
+  const [edited, setEdited] = useState<Secret | "new">();
+  const [warning, setWarning] = useState<string>();
+  if (data === undefined) return <Unread title="Secrets" error={error} />;
+  return (
+    <Page
+      title="Secrets"
+      actions={
+        <Button needs="secrets:change" look="main" onClick={() => setEdited("new")}>
+          <Plus size={16} aria-hidden="true" />
+          New secret
+        </Button>
+      }
+    >
+      {warning !== undefined && <Note look="warning" title={warning} />}
+      {data.length === 0 ? (
+        <Empty title="No secrets yet">
+          <p>
+            A job whose input has <code>{"${secret.name}"}</code> gets the value when it starts.
+          </p>
+        </Empty>
+      ) : (
+        <ListTable
+          rows={data}
+          keyOf={({ name }) => name}
+          columns={{
+            Secret: ({ name }) => <strong>{name}</strong>,
+            Tasks: ({ tasks }) => tasks.join(", ") || "all tasks",
+            Changed: ({ updatedAt, updatedBy }) => (
+              <>
+                <Time at={updatedAt} /> by {visibleText(updatedBy)}
+              </>
+            ),
+          }}
+          actions={(secret) => (
+            <>
+              <Button
+                needs="secrets:change"
+                look="quiet"
+                aria-label={`Replace ${secret.name}`}
+                onClick={() => setEdited(secret)}
+              >
+                <Pencil size={14} aria-hidden="true" />
+                Replace
+              </Button>
+              <DeleteButton
+                name={secret.name}
+                needs="secrets:change"
+                consequence="Jobs that name it will fail."
+                onDelete={() => call("DELETE", pathOf(secret.name))}
+              />
+            </>
+          )}
+        />
+      )}
+      {edited !== undefined && (
+        <SecretDialog
+          secret={edited === "new" ? undefined : edited}
+          onWarning={setWarning}
+          onClose={() => setEdited(undefined)}
+        />
+      )}
+    </Page>
+  );
+}
+
+interface SecretDialogProps {
+  readonly secret: Secret | undefined;
+  readonly onWarning: (warning: string | undefined) => void;
+  readonly onClose: () => void;
+}
+
+function SecretDialog({ secret, onWarning, onClose }: SecretDialogProps) {
+  const [name, setName] = useState(secret?.name ?? "");
+  const [value, setValue] = useState("");
+  const [tasks, setTasks] = useState(secret?.tasks.join(", ") ?? "");
+  const save = async () => {
+    const text = await putTagged(
+      pathOf(name.trim()),
+      { value, tasks: namesIn(tasks) },
+      tagOf(secret?.updatedAt),
+    );
+    onWarning(parse<Secret>(text).warning);
+  };
+  return (
+    <FormDialog
+      title={secret === undefined ? "New secret" : `Replace ${name}`}
+      action="Save"
+      onSubmit={save}
+      onClose={onClose}
+    >
+      {secret === undefined && <Field label="Name" isRequired value={name} onChange={setName} />}
+      {/* Not a password field, which would drop the line breaks of a private key. */}
+      <label>
+        Value
+        <textarea
+          className={dialog.input}
+          required
+          autoComplete="off"
+          spellCheck={false}
+          value={value}
+          onChange={(event) => setValue(event.target.value)}
+        />
+      </label>
+      <Field label="Only these tasks (optional)" value={tasks} onChange={setTasks} />
+    </FormDialog>
+  );
+}

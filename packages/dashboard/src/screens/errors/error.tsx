@@ -1,0 +1,154 @@
+import { useInfiniteQuery, useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
+import { Link, useParams, useSearch } from "@tanstack/react-router";
+import { useState } from "react";
+
+import { errors, isOpen, markKnown, unmarkKnown, type ErrorGroup } from "../../api/errors.ts";
+import { jobs } from "../../api/queries.ts";
+import { visibleText } from "../../json/format-json.ts";
+import { BarChart } from "../../parts/bar-chart.tsx";
+import { Button } from "../../parts/button.tsx";
+import { numberText } from "../../parts/count-text.ts";
+import { Field } from "../../parts/dialog.tsx";
+import { FormDialog } from "../../parts/form-dialog.tsx";
+import { Empty, Fault, Note } from "../../parts/note.tsx";
+import { Page, Section, Unread } from "../../parts/page.tsx";
+import { ExactTime, Time } from "../../parts/time.tsx";
+import { JobTable } from "../jobs/job-table.tsx";
+import { RepeatGroup } from "./error-table.tsx";
+import facts from "../jobs/job.module.css";
+
+const SHOWN_JOBS = 20;
+
+/** One group of errors: since when, how often, and its jobs. */
+export function ErrorScreen() {
+  const { fingerprint: errorCode } = useParams({ from: "/errors/$fingerprint" });
+  const { task } = useSearch({ from: "/errors/$fingerprint" });
+  const filter = { errorCode, ...(task !== undefined && { task }) };
+  const { data, error } = useQuery(errors(filter));
+  const latest =
+    useInfiniteQuery(jobs({ ...filter, state: ["dead"] }, SHOWN_JOBS)).data?.pages[0]?.items ?? [];
+  if (data === undefined) return <Unread title="Error" error={error} />;
+  const above = <Link to="/errors">Errors</Link>;
+  const [group] = data.items;
+  if (group === undefined) {
+    return (
+      <Page title="Error" above={above}>
+        <Empty title="No dead job has this error">
+          <p>Its jobs were repaired, or their retention is over.</p>
+        </Empty>
+      </Page>
+    );
+  }
+  const { known, trend } = group;
+  const bars = trend.map((count, hour) => ({
+    key: `${hour}`,
+    values: [count],
+    title: `${trend.length - hour} h ago: ${count}`,
+  }));
+  return (
+    <Page
+      title={`Error of ${group.task}`}
+      above={above}
+      actions={
+        <>
+          <RepeatGroup group={group} look="main" />
+          <Known group={group} />
+        </>
+      }
+    >
+      <Note look={isOpen(group) ? "bad" : "plain"} title={visibleText(group.code) || "No code"}>
+        <p className={facts.message}>{visibleText(group.message)}</p>
+      </Note>
+      <dl className={facts.facts}>
+        <div>
+          <dt>Dead jobs</dt>
+          <dd>{numberText(group.count)}</dd>
+        </div>
+        <div>
+          <dt>First seen</dt>
+          <dd>
+            <ExactTime at={group.firstAt} />
+          </dd>
+        </div>
+        <div>
+          <dt>Last seen</dt>
+          <dd>
+            <ExactTime at={group.lastAt} />
+          </dd>
+        </div>
+        <div>
+          <dt>Fingerprint</dt>
+          <dd>
+            <code>{group.fingerprint}</code>
+          </dd>
+        </div>
+        {known !== null && (
+          <div>
+            <dt>
+              Marked as known by {visibleText(known.by)} <Time at={known.at} />
+            </dt>
+            <dd>
+              {known.note !== null && `${visibleText(known.note)} · `}
+              {numberText(known.sinceCount)} more since
+            </dd>
+          </div>
+        )}
+      </dl>
+      <Section title="Last 24 hours">
+        <BarChart
+          title="Jobs per hour"
+          unit="count"
+          bars={bars}
+          series={[{ name: "dead", look: "bad" }]}
+          times={["24 h ago", "12 h ago", "now"]}
+        />
+      </Section>
+      <Section
+        title="Latest jobs"
+        beside={
+          <Link to="/jobs" search={{ ...filter, state: ["dead"] }}>
+            All jobs
+          </Link>
+        }
+      >
+        <JobTable jobs={latest} />
+      </Section>
+    </Page>
+  );
+}
+
+function Known({ group }: { readonly group: ErrorGroup }) {
+  const [isAsking, setAsking] = useState(false);
+  const [note, setNote] = useState(group.known?.note ?? "");
+  const client = useQueryClient();
+  const unmark = useMutation({
+    mutationFn: () => unmarkKnown(group.fingerprint),
+    onSettled: () => client.invalidateQueries(),
+  });
+  return (
+    <>
+      {isOpen(group) && (
+        <Button needs="jobs:change" onClick={() => setAsking(true)}>
+          Mark as known
+        </Button>
+      )}
+      {group.known !== null && (
+        <Button needs="jobs:change" onClick={() => unmark.mutate()}>
+          Remove the mark
+        </Button>
+      )}
+      {unmark.error !== null && <Fault error={unmark.error} title="That did not work" />}
+      {isAsking && (
+        <FormDialog
+          title="Mark this error as known?"
+          action="Mark it"
+          onClose={() => setAsking(false)}
+          onSubmit={() => markKnown(group.fingerprint, note.trim() || undefined)}
+        >
+          <p>It leaves the overview until another job dies of it. Its jobs stay dead.</p>
+          <Field label="Note (optional)" value={note} onChange={setNote} />
+        </FormDialog>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,83 @@
+/** What has become of a dead job: a repair of its run, or copies. */
+import { useInfiniteQuery, useQuery } from "@tanstack/react-query";
+import { Link } from "@tanstack/react-router";
+
+import { useLacks } from "../../api/identity.ts";
+import { jobs } from "../../api/queries.ts";
+import { runHistory } from "../../api/run-triage.ts";
+import type { Job, RunHistory } from "../../gen/api.ts";
+import { visibleText } from "../../json/format-json.ts";
+import { Note } from "../../parts/note.tsx";
+import { Section } from "../../parts/page.tsx";
+import { Time } from "../../parts/time.tsx";
+import { JobTable } from "./job-table.tsx";
+
+const COPY_OF = "copy-of:";
+const TAGS_MAX = 16;
+const COPIES_SHOWN = 5;
+
+/** The tags of a copy, of which one names its original, if there is room for it. */
+export function copyTags(tags: readonly string[], originalId: string): readonly string[] {
+  const own = tags.filter((tag) => !tag.startsWith(COPY_OF));
+  return own.length < TAGS_MAX ? [...own, COPY_OF + originalId] : own;
+}
+
+export function originalOf(tag: string): string | undefined {
+  return tag.startsWith(COPY_OF) ? tag.slice(COPY_OF.length) : undefined;
+}
+
+export interface Repair {
+  /** The command that has repeated or skipped this step since. */
+  readonly command: RunHistory["items"][number] | undefined;
+  readonly copies: readonly Job[];
+}
+
+export function useRepair(job: Job | undefined): Repair {
+  const isDead = job?.state === "dead";
+  const mayReadRuns = !useLacks("runs:read");
+  const { data: history } = useQuery({
+    ...runHistory(job?.runId ?? ""),
+    enabled: isDead && job.runId !== null && mayReadRuns,
+  });
+  const { data: copies } = useInfiniteQuery({
+    ...jobs({ tag: COPY_OF + (job?.id ?? ""), task: job?.task ?? "" }, COPIES_SHOWN),
+    enabled: job !== undefined && job.finishedAt !== null && job.runId === null,
+  });
+  const command = history?.items.find(
+    ({ at, kind, step }) =>
+      at >= (job?.finishedAt ?? "") &&
+      (kind === "retried" ||
+        kind === "restarted" ||
+        (["rerun", "redriven", "skipped"].includes(kind) && step === job?.step?.name)),
+  );
+  return { command: isDead ? command : undefined, copies: copies?.pages[0]?.items ?? [] };
+}
+
+export function RepairNote({
+  job,
+  repair: { command, copies },
+}: {
+  readonly job: Job;
+  readonly repair: Repair;
+}) {
+  if (command !== undefined && job.runId !== null) {
+    return (
+      <Note look="plain" title={`Repaired by ${visibleText(command.by ?? "its parent run")}`}>
+        <p>
+          <Link to="/runs/$id" params={{ id: job.runId }}>
+            Its run
+          </Link>{" "}
+          has {command.kind === "skipped" ? "skipped" : "repeated"} this step{" "}
+          <Time at={command.at} />.
+        </p>
+      </Note>
+    );
+  }
+  return (
+    copies.length > 0 && (
+      <Section title="Copies">
+        <JobTable jobs={copies} />
+      </Section>
+    )
+  );
+}

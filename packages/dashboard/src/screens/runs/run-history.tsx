@@ -1,0 +1,87 @@
+import { useQuery } from "@tanstack/react-query";
+import { Link } from "@tanstack/react-router";
+import { useEffect } from "react";
+
+import { runHistory } from "../../api/run-triage.ts";
+import type { Run, RunHistory } from "../../gen/api.ts";
+import { visibleText } from "../../json/format-json.ts";
+import { ListTable } from "../../parts/list-table.tsx";
+import { Section } from "../../parts/page.tsx";
+import table from "../../parts/table.module.css";
+import { ExactTime } from "../../parts/time.tsx";
+import { RequestDetails } from "../approvals/request.tsx";
+
+type Entry = RunHistory["items"][number];
+
+const WORDS: Readonly<Record<Entry["kind"], string>> = {
+  paused: "Paused",
+  resumed: "Resumed",
+  cancelled: "Cancelled",
+  retried: "Retried",
+  restarted: "Restarted",
+  rerun: "Run again from",
+  redriven: "Tried again",
+  skipped: "Skipped",
+  commanded: "Changed through Conductor's API",
+  approved: "Approved",
+  rejected: "Rejected",
+  failed: "Failed",
+};
+
+/** "Run again from pay, with another input". A newer server may know more kinds. */
+export function entryText({ kind, step, isEdited }: Entry): string {
+  return visibleText(
+    `${WORDS[kind] ?? kind}${step === null ? "" : ` ${step}`}${isEdited ? ", with another input" : ""}`,
+  );
+}
+
+export function authorOf({ kind, by }: Entry): string {
+  return visibleText(by ?? (kind === "failed" ? "" : "its parent run"));
+}
+
+/** Who paused, repaired and approved a run, and what had failed. Nothing when none of that has happened. */
+export function History({ run }: { readonly run: Run }) {
+  const { data, refetch } = useQuery(runHistory(run.id));
+  useEffect(() => void refetch(), [run.state, refetch]);
+  if (data === undefined || data.items.length === 0) return null;
+  return (
+    <Section
+      title="History"
+      beside={data.isPartial && <span>the latest {data.items.length} entries</span>}
+    >
+      <ListTable
+        rows={data.items}
+        keyOf={({ at }, index) => `${at} ${index}`}
+        columns={{
+          What: (entry) => <What entry={entry} />,
+          By: authorOf,
+          Time: ({ at }) => <ExactTime at={at} />,
+        }}
+      />
+    </Section>
+  );
+}
+
+function What({ entry }: { readonly entry: Entry }) {
+  const { jobId, title, reason, comment, details, input } = entry;
+  const words = [title, reason, comment].filter((text) => text !== null).join(" · ");
+  const more = input ?? details;
+  return (
+    <>
+      {jobId === null ? (
+        <strong>{entryText(entry)}</strong>
+      ) : (
+        <Link to="/jobs/$id" params={{ id: jobId }}>
+          {entryText(entry)}
+        </Link>
+      )}
+      {words !== "" && <div className={table.soft}>{visibleText(words)}</div>}
+      {more !== null && (
+        <details className={table.soft}>
+          <summary>{input === null ? "Details" : "Input"}</summary>
+          <RequestDetails text={more} />
+        </details>
+      )}
+    </>
+  );
+}

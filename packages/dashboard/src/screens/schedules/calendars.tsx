@@ -1,0 +1,96 @@
+import { useMutation, useQuery } from "@tanstack/react-query";
+import { Pencil, Plus } from "lucide-react";
+import { useState } from "react";
+
+import { call } from "../../api/client.ts";
+import { putTagged, readTagged, type Tagged } from "../../api/definitions.ts";
+import { list } from "../../api/queries.ts";
+import type { Calendar } from "../../gen/api.ts";
+import { Button } from "../../parts/button.tsx";
+import { DeleteButton } from "../../parts/form-dialog.tsx";
+import { ListTable } from "../../parts/list-table.tsx";
+import { Empty, Fault } from "../../parts/note.tsx";
+import { Page, Unread } from "../../parts/page.tsx";
+import { YamlDialog } from "../../parts/yaml-dialog.tsx";
+
+const NEW: Tagged = {
+  json: '{"name":"holidays","dates":["2027-04-02"],"yearlyDates":["12-25"]}',
+  tag: null,
+};
+const SHOWN_VALUES = 8;
+
+const pathOf = (name: string) => `calendars/${encodeURIComponent(name)}`;
+
+/** Days and hours that schedules skip or keep. */
+export function Calendars() {
+  const { data, error } = useQuery(list<Calendar>("calendars"));
+  const [edited, setEdited] = useState<Tagged & { readonly name?: string }>();
+  const open = useMutation({
+    mutationFn: async (name: string) => setEdited({ name, ...(await readTagged(pathOf(name))) }),
+  });
+  if (data === undefined) return <Unread title="Calendars" error={error} />;
+  const save = ({ name, ...calendar }: { readonly name?: unknown }) => {
+    if (typeof name !== "string" || name === "") throw new Error("name is required");
+    return putTagged(pathOf(name), calendar, name === edited?.name ? edited.tag : null);
+  };
+  return (
+    <Page
+      title="Calendars"
+      actions={
+        <Button needs="schedules:change" look="main" onClick={() => setEdited(NEW)}>
+          <Plus size={16} aria-hidden="true" />
+          New calendar
+        </Button>
+      }
+    >
+      {open.error !== null && <Fault error={open.error} title="The calendar could not be read" />}
+      {data.length === 0 ? (
+        <Empty title="No calendars yet">
+          <p>A calendar names days and hours that schedules skip or keep, such as holidays.</p>
+        </Empty>
+      ) : (
+        <ListTable
+          rows={data}
+          keyOf={({ name }) => name}
+          columns={{ Calendar: ({ name }) => <strong>{name}</strong>, "Days and hours": summaryOf }}
+          actions={({ name }) => (
+            <>
+              <Button
+                needs="schedules:change"
+                look="quiet"
+                aria-label={`Edit ${name}`}
+                onClick={() => open.mutate(name)}
+              >
+                <Pencil size={14} aria-hidden="true" />
+                Edit
+              </Button>
+              <DeleteButton
+                name={name}
+                needs="schedules:change"
+                consequence="This is refused while a schedule uses it."
+                onDelete={() => call("DELETE", pathOf(name))}
+              />
+            </>
+          )}
+        />
+      )}
+      {edited !== undefined && (
+        <YamlDialog
+          title={edited.name === undefined ? "New calendar" : `Edit ${edited.name}`}
+          json={edited.json}
+          onSave={save}
+          onClose={() => setEdited(undefined)}
+          help="It can have dates, yearlyDates, weekdays and hours. Its schedules follow at once."
+        />
+      )}
+    </Page>
+  );
+}
+
+function summaryOf({ dates, yearlyDates, weekdays, hours }: Calendar): string {
+  const all = [dates, yearlyDates, weekdays, hours?.map((hour) => `${hour}:00`)].flatMap(
+    (values) => values ?? [],
+  );
+  const more = all.length > SHOWN_VALUES ? ` and ${all.length - SHOWN_VALUES} more` : "";
+  return all.slice(0, SHOWN_VALUES).join(", ") + more;
+}

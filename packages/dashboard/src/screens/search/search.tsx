@@ -1,0 +1,136 @@
+import { Link, useSearch } from "@tanstack/react-router";
+import type { ReactNode } from "react";
+
+import { useMay } from "../../api/identity.ts";
+import { kindOf, linkOf, useHits, type Hit, type SearchAddress } from "../../api/search.ts";
+import { visibleText } from "../../json/format-json.ts";
+import { Button } from "../../parts/button.tsx";
+import { CopyAs } from "../../parts/copy-as.tsx";
+import { ListTable } from "../../parts/list-table.tsx";
+import { Empty, Fault } from "../../parts/note.tsx";
+import { Page } from "../../parts/page.tsx";
+import { ShortId } from "../../parts/short-id.tsx";
+import { StateMark } from "../../parts/state-mark.tsx";
+import table from "../../parts/table.module.css";
+import { ExactTime, Time } from "../../parts/time.tsx";
+import { nameOf } from "../workflows/run-list.tsx";
+import { SearchField } from "./search-field.tsx";
+import filters from "../jobs/jobs.module.css";
+import styles from "./search.module.css";
+
+const ENOUGH_HITS = 20;
+const KINDS = [
+  [undefined, "Jobs and runs"],
+  ["job", "Jobs"],
+  ["run", "Runs"],
+] as const;
+
+/** The jobs and runs that match a text, newest first. */
+export function SearchScreen() {
+  const { q = "", kind } = useSearch({ from: "/search" });
+  const address = { q, ...(kind && { kind }) };
+  const mayReadRuns = useMay()("runs:read");
+  return (
+    <Page title="Search">
+      <div className={filters.filters}>
+        <SearchField key={q} {...address} />
+        <div className={filters.foot}>
+          <nav className={filters.chips} aria-label="Kinds">
+            {mayReadRuns &&
+              KINDS.map(([one, words]) => (
+                <Link
+                  key={words}
+                  to="/search"
+                  search={{ q, ...(one && { kind: one }) }}
+                  activeOptions={{ exact: true }}
+                  className={filters.chip}
+                >
+                  {words}
+                </Link>
+              ))}
+          </nav>
+          {q !== "" && (
+            <CopyAs
+              path="search"
+              query={address}
+              command={["search"]}
+              flags={{ kind }}
+              operands={[q]}
+            />
+          )}
+        </div>
+      </div>
+      {q === "" ? (
+        <Empty title="What are you looking for?">
+          <Syntax />
+        </Empty>
+      ) : (
+        <Hits {...address} />
+      )}
+    </Page>
+  );
+}
+
+function Hits(address: SearchAddress) {
+  const { query, hits, last, isSearching } = useHits(address, ENOUGH_HITS);
+  const backTo = last?.searchedBackTo ?? null;
+  return (
+    <>
+      {hits.length > 0 && <ListTable rows={hits} keyOf={({ id }) => id} columns={COLUMNS} />}
+      {query.error !== null && <Fault error={query.error} title="The search failed" />}
+      {hits.length === 0 && last !== undefined && backTo === null && (
+        <Empty title="Nothing matches">
+          <Syntax />
+        </Empty>
+      )}
+      <div className={table.more} role="status">
+        {backTo !== null && (
+          <span>
+            Searched back to <ExactTime at={backTo} />
+          </span>
+        )}
+        {isSearching && "Searching …"}
+        {!isSearching && backTo !== null && (
+          <Button onClick={() => void query.fetchNextPage()}>Search on</Button>
+        )}
+        {last !== undefined && backTo === null && "Searched all that is kept."}
+        {last?.arePayloadsSearched === false &&
+          " Inputs and results need the permission payloads:read."}
+      </div>
+    </>
+  );
+}
+
+const COLUMNS: Readonly<Record<string, (hit: Hit) => ReactNode>> = {
+  "Job or run": (hit) => (
+    <>
+      <Link {...linkOf(hit)} className={table.rowLink} data-row>
+        {nameOf({ workflow: hit.name })}
+      </Link>
+      <div className={`${table.small} ${table.noWrap}`}>
+        {kindOf(hit)} <ShortId id={hit.id} />
+      </div>
+    </>
+  ),
+  State: ({ state }) => <StateMark state={state} />,
+  Match: ({ field, excerpt, error }) => (
+    <>
+      <div className={table.small}>
+        {field}: <code>{visibleText(excerpt)}</code>
+      </div>
+      {error !== null && field !== "error" && (
+        <div className={styles.error}>{visibleText(error)}</div>
+      )}
+    </>
+  ),
+  Created: ({ createdAt }) => <Time at={createdAt} />,
+};
+
+function Syntax() {
+  return (
+    <p>
+      All words must match, in ids, names, tags, keys, errors, inputs or results. Numbers match
+      whole: <code>471*</code> finds 4711. <code>input.orderId=4711</code> looks at one field.
+    </p>
+  );
+}

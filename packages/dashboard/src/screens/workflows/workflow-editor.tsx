@@ -1,0 +1,170 @@
+import { keepPreviousData, useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
+import { Link, useBlocker, useNavigate, useSearch } from "@tanstack/react-router";
+import { Play } from "lucide-react";
+import { useState } from "react";
+
+import { parse } from "../../api/client.ts";
+import {
+  putWorkflow,
+  run as runQuery,
+  startTestRun,
+  workflow as workflowQuery,
+  workflowCheck,
+} from "../../api/runs.ts";
+import type { WorkflowDetails } from "../../gen/api.ts";
+import { visibleText } from "../../json/format-json.ts";
+import { jsonFault } from "../../json/json-fault.ts";
+import { yamlText } from "../../json/yaml-text.ts";
+import { Button } from "../../parts/button.tsx";
+import { JsonEditor } from "../../parts/json-editor.tsx";
+import { JsonView } from "../../parts/json-view.tsx";
+import { Fault, Note } from "../../parts/note.tsx";
+import { Page, Unread } from "../../parts/page.tsx";
+import { useRestedText } from "../../parts/rested.ts";
+import { StateMark } from "../../parts/state-mark.tsx";
+import table from "../../parts/table.module.css";
+import { NO_FAULTS } from "../../parts/yaml-dialog.tsx";
+import { Graph } from "./plain-graph.tsx";
+import form from "../jobs/new-job.module.css";
+import styles from "./workflow.module.css";
+
+const EXAMPLE = `name: greet
+steps:
+  hello:
+    task: echo
+    input: { hello: "\${input.name}" }
+  thank:
+    task: echo
+    input: { thanks: "\${hello.output.hello}" }
+`;
+
+/** Writes a workflow as YAML, beside its graph. */
+export function WorkflowEditor() {
+  const { name } = useSearch({ from: "/workflow-editor" });
+  const { data, error, isFetchedAfterMount } = useQuery({
+    ...workflowQuery(name ?? ""),
+    enabled: name !== undefined,
+    refetchInterval: false,
+  });
+  if (name === undefined) {
+    return (
+      <Page title="New workflow" above={<Link to="/workflows">Workflows</Link>}>
+        <Form begun={EXAMPLE} stored={undefined} />
+      </Page>
+    );
+  }
+  if (data === undefined || !isFetchedAfterMount) return <Unread title={name} error={error} />;
+  return (
+    <Page
+      title={`Edit ${visibleText(name)}`}
+      above={
+        <Link to="/workflows/$name" params={{ name }}>
+          Back to the workflow
+        </Link>
+      }
+    >
+      <Form key={name} begun={yamlText(data.definition)} stored={data.workflow} />
+    </Page>
+  );
+}
+
+interface FormProps {
+  readonly begun: string;
+  readonly stored: WorkflowDetails | undefined;
+}
+
+function Form(props: FormProps) {
+  // What the edit began with, whatever is read later: saving must notice a newer version.
+  const [{ begun, stored }] = useState(props);
+  const [text, setText] = useState(begun);
+  const rested = useRestedText(text);
+  const check = useQuery({ ...workflowCheck(rested), placeholderData: keepPreviousData });
+  const { problems = NO_FAULTS, warnings = [], steps = [] } = check.data ?? {};
+  const isChecked = rested === text && !check.isPlaceholderData;
+  const definition = (isChecked ? check.data?.definition : undefined) ?? undefined;
+  // The graph stays while a text is half typed.
+  const [plan, setPlan] = useState(steps);
+  if (steps.length > 0 && steps !== plan) setPlan(steps);
+  const [input, setInput] = useState('{ "name": "Ada" }');
+  const navigate = useNavigate();
+  const client = useQueryClient();
+  const test = useMutation({ mutationFn: (json: string) => startTestRun(json, input) });
+  const save = useMutation({
+    mutationFn: async (json: string) => {
+      const { name } = parse<{ readonly name: string }>(json);
+      await putWorkflow(name, json, name === stored?.name ? stored.version : undefined);
+      await client.invalidateQueries({ queryKey: ["workflow", name] });
+      await navigate({ to: "/workflows/$name", params: { name }, ignoreBlocker: true });
+    },
+  });
+  useBlocker({
+    disabled: text === begun,
+    shouldBlockFn: () => !window.confirm("Leave without saving?"),
+  });
+  const error = check.error ?? save.error ?? test.error;
+  return (
+    <div className={styles.editor}>
+      <div className={form.main}>
+        <JsonEditor label="Definition" value={text} onChange={setText} yamlFaults={problems} />
+        {warnings.map(({ line, message }) => (
+          <Note key={`${line} ${message}`} look="warning" title={`Line ${line}: ${message}`} />
+        ))}
+        {error !== null && <Fault error={error} title="That did not work" />}
+        <div>
+          <Button
+            needs="workflows:change"
+            look="main"
+            disabled={definition === undefined || save.isPending}
+            onClick={() => save.mutate(definition ?? "")}
+          >
+            {stored === undefined ? "Save" : `Save as version ${stored.version + 1}`}
+          </Button>
+        </div>
+      </div>
+      <div className={form.main}>
+        {plan.length > 0 && <Graph steps={plan} isPlan />}
+        <div className={form.field}>
+          Input of a test run
+          <JsonEditor label="Input" value={input} onChange={setInput} />
+        </div>
+        <p className={table.small}>
+          A test run does not save the workflow, but its steps run on your workers, with all their
+          effects.
+        </p>
+        <div>
+          <Button
+            needs="runs:start"
+            disabled={definition === undefined || test.isPending || jsonFault(input) !== undefined}
+            onClick={() => test.mutate(definition ?? "")}
+          >
+            <Play size={16} aria-hidden="true" />
+            Test run
+          </Button>
+        </div>
+        {test.data !== undefined && <TestRun id={test.data} />}
+      </div>
+    </div>
+  );
+}
+
+function TestRun({ id }: { readonly id: string }) {
+  const { data } = useQuery(runQuery(id));
+  if (data === undefined) return null;
+  const { run, output } = data;
+  return (
+    <section className={form.main} aria-label="Test run">
+      <p>
+        <StateMark state={run.state} />{" "}
+        <Link to="/runs/$id" params={{ id }} target="_blank">
+          Open the run
+        </Link>
+      </p>
+      {run.error !== null && <Note look="bad" title={visibleText(run.error.message)} />}
+      {run.state === "succeeded" ? (
+        <JsonView text={output} what="output" />
+      ) : (
+        <Graph steps={run.steps} isPlan={false} />
+      )}
+    </section>
+  );
+}
