@@ -515,6 +515,11 @@ create table baton.job_minute (
   succeeded_count bigint not null,
   dead_count bigint not null,
   cancelled_count bigint not null,
+  backlog_max bigint default 0 not null,
+  wait_ms_max bigint default 0 not null,
+  attempt_count bigint default 0 not null,
+  duration_ms_sum bigint default 0 not null,
+  duration_ms_max bigint default 0 not null,
   constraint job_minute_pkey PRIMARY KEY (namespace_id, minute, queue)
 ) with (fillfactor=70);
 CREATE INDEX job_minute_age ON baton.job_minute USING btree (minute);
@@ -531,6 +536,15 @@ create table baton.kafka_topic (
   name text not null,
   first_id text not null,
   constraint kafka_topic_pkey PRIMARY KEY (name)
+);
+
+create table baton.known_error (
+  namespace_id integer not null,
+  fingerprint text not null,
+  at timestamp with time zone default baton.clock() not null,
+  by text not null,
+  note text,
+  constraint known_error_pkey PRIMARY KEY (namespace_id, fingerprint)
 );
 
 create table baton.lane (
@@ -818,6 +832,18 @@ CREATE INDEX run_paused ON baton.run USING btree (namespace_id) WHERE (paused_at
 alter table baton.run alter column state set statistics 0;
 alter table baton.run alter column input set statistics 0;
 
+create table baton.run_command (
+  run_id uuid not null,
+  number bigint generated always as identity not null,
+  at timestamp with time zone default baton.clock() not null,
+  kind text not null,
+  by text,
+  step integer,
+  reason text,
+  input text,
+  constraint run_command_pkey PRIMARY KEY (run_id, number)
+);
+
 create table baton.run_entry (
   run_id uuid not null,
   number integer not null,
@@ -945,6 +971,25 @@ create table baton.schedule_past_rule (
   constraint schedule_past_rule_pkey PRIMARY KEY (schedule_id, until)
 );
 
+create table baton.search_cursor (
+  is_only boolean default true not null,
+  sequence bigint not null,
+  constraint search_cursor_pkey PRIMARY KEY (is_only),
+  constraint search_cursor_is_only_check CHECK (is_only)
+);
+
+create table baton.search_segment (
+  kind text not null,
+  low uuid not null,
+  high uuid not null,
+  horizon bigint not null,
+  built_at timestamp with time zone default baton.clock() not null,
+  filter bytea not null,
+  constraint search_segment_pkey PRIMARY KEY (kind, low)
+);
+alter table baton.search_segment alter column filter set storage external;
+alter table baton.search_segment alter column filter set statistics 0;
+
 create table baton.secret (
   namespace_id integer not null,
   name text not null,
@@ -1025,6 +1070,11 @@ create table baton.task_minute (
   succeeded_count bigint not null,
   dead_count bigint not null,
   cancelled_count bigint not null,
+  backlog_max bigint default 0 not null,
+  wait_ms_max bigint default 0 not null,
+  attempt_count bigint default 0 not null,
+  duration_ms_sum bigint default 0 not null,
+  duration_ms_max bigint default 0 not null,
   constraint task_minute_pkey PRIMARY KEY (namespace_id, minute, task)
 ) with (fillfactor=70);
 CREATE INDEX task_minute_age ON baton.task_minute USING btree (minute);
@@ -1187,6 +1237,7 @@ alter table baton.channel add constraint channel_namespace_id_fkey FOREIGN KEY (
 alter table baton.credential add constraint credential_opened_by_fkey FOREIGN KEY (opened_by) REFERENCES baton.credential(id) ON DELETE CASCADE;
 alter table baton.door_record add constraint door_record_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.job_limit add constraint job_limit_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
+alter table baton.known_error add constraint known_error_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.lane add constraint lane_namespace_id_queue_fkey FOREIGN KEY (namespace_id, queue) REFERENCES baton.queue(namespace_id, name);
 alter table baton.limit_change add constraint limit_change_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.limit_key add constraint limit_key_limit_id_fkey FOREIGN KEY (limit_id) REFERENCES baton.job_limit(id) ON DELETE CASCADE;

@@ -3,12 +3,14 @@ import type { Engine } from "../engine/module.ts";
 import { every, provide, type Module } from "../engine/server-module.ts";
 import type { Schedules } from "../schedules/module.ts";
 import type { Workflows } from "../workflows/module.ts";
+import { INDEX_INTERVAL_MS, SearchIndexer } from "./dispatch/search-indexer.ts";
 import { EXPLANATIONS } from "./operations/explanations.ts";
 import { HOLDS } from "./operations/holds.ts";
 import { KEY_ROTATION } from "./operations/key-rotation.ts";
 import { PULL_QUEUE_OPERATIONS, returnPulledOnce } from "./operations/pull-queue.ts";
 import { RECORDS } from "./operations/records.ts";
 import { SEARCH } from "./operations/search.ts";
+import { searchSegmentPrune } from "./store/search-index.ts";
 
 export const APP_OPERATIONS = {
   ...EXPLANATIONS,
@@ -22,6 +24,8 @@ export const APP_OPERATIONS = {
 const RETURN_PULLED_MS = 1_000;
 
 export function appModule(engine: Engine, workflows: Workflows, schedules: Schedules): Module {
+  const { reads, lease, stopping } = engine.core;
+  const indexer = new SearchIndexer(reads);
   return {
     operations: provide(APP_OPERATIONS, {
       ...engine.parts,
@@ -32,6 +36,13 @@ export function appModule(engine: Engine, workflows: Workflows, schedules: Sched
       return_pulled_jobs: every(RETURN_PULLED_MS, () =>
         returnPulledOnce(engine.parts, engine.dispatch.workers),
       ),
+      index_search: every(
+        INDEX_INTERVAL_MS,
+        async () => lease.isLeader && indexer.passOnce(stopping.signal),
+      ),
     },
+    prune: (db, { finishedDays }) => ({
+      search_segment: () => searchSegmentPrune(db, finishedDays),
+    }),
   };
 }

@@ -159,6 +159,19 @@ describe("search", () => {
     );
   });
 
+  it("finds a number behind an escape, and an error by its code and message", async () => {
+    const { submit, found } = await aNamespace("escapes");
+    const worker = await aPlayedWorker(engine, { namespace: "escapes", tasks: [{ name: "pay" }] });
+    const ids = await submit({ task: "pay", maxAttempts: 1, input: escapedJson("№4711") });
+    const error = { code: "Declined", message: "No funds" };
+    await worker.connection.outcomes([
+      { ...refOf(await worker.job()), kind: "failed", error, durationMs: 1 },
+    ]);
+
+    assert.deepEqual(await found("4711"), ids);
+    assert.deepEqual(await found('"declined: no funds"'), ids);
+  });
+
   it("tells a caller nothing about what it may not read", async () => {
     const { operations, submit } = await aNamespace("rights");
     await operations.taskPut({ name: "other" });

@@ -10,6 +10,8 @@ export interface SearchTerm {
   readonly pattern: string;
   /** A part in lower case that every matching text has. Looking for it is much cheaper than the pattern. */
   readonly literal: string;
+  /** It can be the beginning or the end of an id. */
+  readonly isIdPart: boolean;
   readonly path?: { readonly root: "input" | "result"; readonly names: readonly string[] };
 }
 
@@ -36,12 +38,13 @@ function readTerm(given: string): SearchTerm {
   if (root !== undefined) {
     const names = path.split(/[.[\]]/).filter((name) => name !== "");
     const place = { root: root === "input" ? "input" : "result", names } as const;
-    return { text, literal, pattern: `^${body}$`, path: place };
+    return { text, literal, isIdPart: false, pattern: `^${body}$`, path: place };
   }
   // Order 4711 must not drown among orders 14711 and 47110.
-  const before = /^\d/.test(text) ? "(?:^|[^0-9])" : "";
+  const before = /^\d/.test(text) ? "(?:^|[^0-9]|\\\\u[0-9a-fA-F]{4})" : "";
   const after = /\d$/.test(text) ? "(?:[^0-9]|$)" : "";
-  return { text, literal, pattern: `${before}${body}${after}` };
+  const isIdPart = /^[\da-f]{8}[\da-f-]{0,28}$|^[\da-f-]{1,27}[\da-f]{8}$/i.test(text);
+  return { text, literal, isIdPart, pattern: `${before}${body}${after}` };
 }
 
 /** Spells out both letter cases, because PostgreSQL's own folding depends on the locale of the database. */
@@ -70,7 +73,7 @@ function escaped(text: string): string {
 function literalOf(text: string): string {
   const longest = (part: RegExp): string =>
     (text.match(part) ?? []).toSorted((a, b) => b.length - a.length)[0] ?? "";
-  return longest(/\d{4,}/g) || longest(/[\w .:-]+/g).toLowerCase();
+  return longest(/\d{4,}/g) || longest(/[\w.-]+/g).toLowerCase();
 }
 
 function badQuery(rule: string): AppError {

@@ -1,12 +1,13 @@
-/** Statements that scan jobs and runs for search terms. There is no index for them: see docs/adr/0012-search-scans.md. */
+/** Statements that scan jobs and runs for search terms. */
 import assert from "node:assert/strict";
 
-import { joined, readableJson, sql, Statement, type Db } from "../../db/sql.ts";
+import { joined, readableJson, sql, type Statement, type Db } from "../../db/sql.ts";
 import type { JobError } from "../../engine/domain/job.ts";
-import { errorMember } from "../../engine/store/jobs/error-fingerprint.ts";
+import { errorText } from "../../engine/store/jobs/error-fingerprint.ts";
 import { isIndexedFor } from "../../engine/store/namespace.ts";
 import type { SearchTerm } from "../domain/search-query.ts";
 import type { MatchedField, SearchKind } from "../domain/search-view.ts";
+import { HIGHEST_ID, LOWEST_ID, type Span } from "./search-index.ts";
 
 /** What a caller may search. */
 export interface SearchScope {
@@ -35,11 +36,12 @@ export interface SearchRow {
   readonly excerpt: string | null;
 }
 
-/** Ids from `downTo` to `upTo`, below `before`. */
+/** Ids from `downTo` to below `before`. */
 export interface IdRange {
   readonly before: string | undefined;
   readonly downTo?: string | undefined;
-  readonly upTo?: string | undefined;
+  /** Finished jobs and runs are read only in these, which are ordered newest first. Absent: everywhere. */
+  readonly spans?: readonly Span[] | undefined;
 }
 
 const EXCERPT_BEFORE = 30;
@@ -53,11 +55,16 @@ export function searchScan(
   range: IdRange,
   limit: number,
 ): Promise<readonly SearchRow[]> {
-  const parts = sourcesOf(scope).map(({ kind, columns, from, isAllowed }) => {
+  const parts = sourcesOf(scope).map((source) => {
+    const { kind, columns, from, isAllowed } = source;
     const isMatch = terms.map((term) => sql`(${matches(term, kind, scope)})`);
-    return sql`
-      select item.* from (select ${columns} from ${from} and ${inRange(range)} and ${isAllowed}) as item
-       where ${joined(isMatch, sql` and `)}`;
+    return eachSpan(
+      source,
+      range,
+      sql`
+      select item.* from (select ${columns} from ${from} and ${IN_SPAN} and ${isAllowed}) as item
+       where ${joined(isMatch, sql` and `)}`,
+    );
   });
   const [first] = terms;
   assert(first !== undefined);
@@ -76,17 +83,22 @@ export function searchScan(
      order by item.id desc`);
 }
 
+/** Makes all statements of a transaction see one snapshot. It must be the first. */
+export async function searchSnapshot(tx: Db): Promise<void> {
+  await tx.query(sql`set transaction isolation level repeatable read, read only`);
+}
+
 /** The id below which a range must end, so that it has at most `count` rows of each table. Undefined: no table has more. */
 export async function searchBound(
   db: Db,
   scope: SearchScope,
-  before: string | undefined,
+  range: IdRange,
   count: number,
 ): Promise<string | undefined> {
-  const parts = sourcesOf(scope).map(
-    ({ from }) =>
-      sql`(select id from ${from} and ${inRange({ before })} order by id desc offset ${count - 1} limit 1)`,
-  );
+  const parts = sourcesOf(scope).map((source) => {
+    const ids = sql`select id from ${source.from} and ${IN_SPAN} order by id desc limit ${count}`;
+    return sql`(${eachSpan(source, range, ids)} offset ${count - 1} limit 1)`;
+  });
   const [row] = await db.query<{ id: string }>(
     sql`${joined(parts, sql` union all `)} order by id desc limit 1`,
   );
@@ -106,7 +118,7 @@ export function searchKeys(
               from baton.idempotency
              where namespace_id = ${namespaceId} and ${mayHave(sql`key`, term)}
             offset 0) as item
-     where key ~ ${term.pattern} and ${inRange({ before })}
+     where key ~ ${term.pattern} and id < ${before ?? HIGHEST_ID}
      order by id desc
      limit ${limit}`);
 }
@@ -118,6 +130,7 @@ interface Source {
   /** A table, and the condition that its index serves. */
   readonly from: Statement;
   readonly isAllowed: Statement;
+  readonly isFinished?: boolean;
 }
 
 function sourcesOf({ namespaceId, kinds, tasks }: SearchScope): readonly Source[] {
@@ -139,16 +152,28 @@ function sourcesOf({ namespaceId, kinds, tasks }: SearchScope): readonly Source[
   });
   return [
     jobs(sql`baton.job`, sql`null::text`),
-    jobs(sql`baton.job_finished`, sql`result`),
+    { ...jobs(sql`baton.job_finished`, sql`result`), isFinished: true },
     runs(sql`baton.run`, sql`'running'`, sql`null::json as error, input, null::text as result`),
-    runs(sql`baton.run_finished`, sql`outcome::text`, sql`error, input, output as result`),
+    {
+      ...runs(sql`baton.run_finished`, sql`outcome::text`, sql`error, input, output as result`),
+      isFinished: true,
+    },
   ].filter(({ kind }) => kinds.includes(kind));
 }
 
-function inRange({ before, downTo, upTo }: IdRange): Statement {
-  return sql`${before === undefined ? sql`true` : sql`id < ${before}`}
-    ${downTo === undefined ? sql`` : sql`and id >= ${downTo}`}
-    ${upTo === undefined ? sql`` : sql`and id <= ${upTo}`}`;
+const IN_SPAN = sql`id >= span.low and id < span.high`;
+
+/** Runs a query with {@link IN_SPAN} for each part of a range in which a source can have matches, newest first. */
+function eachSpan({ kind, isFinished }: Source, range: IdRange, query: Statement): Statement {
+  const { before = HIGHEST_ID, downTo = LOWEST_ID } = range;
+  const all = (isFinished ? range.spans : undefined) ?? [{ kind, low: downTo, high: before }];
+  const spans = all.filter((one) => one.kind === kind && one.low < before && one.high > downTo);
+  const lows = spans.map(({ low }) => (low > downTo ? low : downTo));
+  const highs = spans.map(({ high }) => (high < before ? high : before));
+  // `offset 0` keeps PostgreSQL from joining the spans with a scan of the whole table.
+  return sql`
+    select part.* from unnest(${lows}::uuid[], ${highs}::uuid[]) as span(low, high)
+     cross join lateral (select * from (${query}) as part offset 0) as part`;
 }
 
 const NAME = sql`coalesce(item.workflow, (select task from baton.lane where lane.id = item.lane_id))`;
@@ -173,12 +198,12 @@ function fieldsOf(term: SearchTerm, { hasPayloads }: SearchScope): readonly Fiel
     const text = term.path.root === "input" ? sql`item.input` : sql`item.result`;
     return [[term.path.root, text, hasAtPath(text, term, term.path.names)]];
   }
-  // Not the stack, which has line numbers, and can have a payload.
-  const error = sql`concat(${errorMember(sql`item.error`, "code")}, ': ', ${errorMember(sql`item.error`, "message")})`;
-  const isId = sql`strpos(item.id::text, ${term.text.toLowerCase()}) > 0`;
+  const error = errorText(sql`item.error`);
+  const part = term.text.toLowerCase();
+  const isId = sql`(item.id::text like ${`${part}%`} or item.id::text like ${`%${part}`})`;
   const payloads = [field("input", sql`item.input`), field("result", sql`item.result`)];
   return [
-    ...(/^[\da-f-]{8,36}$/i.test(term.text) ? [["id", sql`item.id::text`, isId] as const] : []),
+    ...(term.isIdPart ? [["id", sql`item.id::text`, isId] as const] : []),
     field("correlationId", sql`item.correlation_id`),
     field("tags", sql`array_to_string(item.tags, ', ')`),
     // Stored with its namespace in front.

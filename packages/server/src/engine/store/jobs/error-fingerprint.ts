@@ -1,11 +1,16 @@
 /** Expressions that tell which jobs have the same error. Conditions are on a row called `job`. */
 import { STEP_NUMBERS } from "../../../base/limits.ts";
-import { readableJson, sql, Statement } from "../../../db/sql.ts";
+import { readableJson, sql, type Statement } from "../../../db/sql.ts";
 import { FINGERPRINT_PREFIX } from "../../domain/error-fingerprint.ts";
 
 /** The code or the message of an error; empty without one. */
 export function errorMember(error: Statement, name: "code" | "message"): Statement {
   return sql`coalesce(case when strpos(${error}::text, '\\u') = 0 then ${error} else ${readableJson(error)} end ->> ${name}::text, '')`;
+}
+
+/** Code and message, as searches see them. Not the stack, which has line numbers, and can have a payload. */
+export function errorText(error: Statement): Statement {
+  return sql`concat(${errorMember(error, "code")}, ': ', ${errorMember(error, "message")})`;
 }
 
 /** As much of a message as its fingerprint depends on. */

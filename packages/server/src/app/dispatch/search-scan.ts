@@ -1,0 +1,102 @@
+/** One search's way back through jobs and runs. */
+import { cutText } from "../../base/cut-text.ts";
+import { jobIdsFrom } from "../../base/job-id.ts";
+import type { Db } from "../../db/db.ts";
+import type { Found, Stretch } from "../../engine/dispatch/search-jobs.ts";
+import { probesOf } from "../domain/search-filter.ts";
+import type { SearchTerm } from "../domain/search-query.ts";
+import type { SearchHitView } from "../domain/search-view.ts";
+import { searchSpans, type Span } from "../store/search-index.ts";
+import {
+  searchBound,
+  searchKeys,
+  searchScan,
+  type KeyedTerm,
+  type SearchScope,
+} from "../store/search.ts";
+
+/** Idempotency keys of one term that are read at once. */
+const KEYS_MAX = 10_000;
+const ERROR_CHARACTERS_MAX = 200;
+
+export class SearchScan {
+  readonly #tx: Db;
+  readonly #scope: SearchScope;
+  readonly #terms: readonly [SearchTerm, ...SearchTerm[]];
+  /** Of each term, by the ids of their jobs and runs. */
+  #keys: readonly ReadonlyMap<string, string>[] = [];
+  /** Below this id, `#keys` and `#spans` are incomplete. */
+  #keysDownTo: string | undefined;
+  #spans: readonly Span[] | undefined;
+
+  /** @param tx with one snapshot: otherwise a job could move from the live table into a span that is skipped */
+  constructor(tx: Db, scope: SearchScope, terms: readonly [SearchTerm, ...SearchTerm[]]) {
+    this.#tx = tx;
+    this.#scope = scope;
+    this.#terms = terms;
+  }
+
+  /** Finds an id, or its beginning, by the primary keys. @returns undefined when the query is something else */
+  async lookUpId(
+    before: string | undefined,
+    limit: number,
+  ): Promise<Found<SearchHitView> | undefined> {
+    const [{ text, isIdPart }, ...others] = this.#terms;
+    const [downTo, highest] = jobIdsFrom(text) ?? [];
+    // Digits alone are more likely an order number.
+    if (highest === undefined || /^\d+$/.test(text) || !isIdPart || others.length > 0)
+      return undefined;
+    const end = before !== undefined && before <= highest ? before : successorOf(highest);
+    const items = await this.find({ downTo, before: end }, limit);
+    return items.length === 0 ? undefined : { items, stoppedAt: undefined };
+  }
+
+  async idBelow(before: string | undefined, count: number): Promise<string | undefined> {
+    if (this.#spans === undefined || before === (this.#keysDownTo ?? "")) await this.#plan(before);
+    const bound = await searchBound(this.#tx, this.#scope, { before, spans: this.#spans }, count);
+    return highestOf([bound, this.#keysDownTo]);
+  }
+
+  async find(stretch: Stretch, limit: number): Promise<readonly SearchHitView[]> {
+    const range = { ...stretch, spans: this.#spans };
+    const rows = await searchScan(this.#tx, this.#scope, this.#keyedTerms(), range, limit);
+    return rows.map(({ kind, id, name, state, error, ...row }) => ({
+      ...{ kind, id, name, state, createdAt: row.created_at, runId: row.run_id ?? undefined },
+      error: error === null ? undefined : cutText(error.message, ERROR_CHARACTERS_MAX),
+      field: row.field ?? "idempotencyKey",
+      excerpt: row.excerpt ?? this.#keys[0]?.get(id) ?? "",
+    }));
+  }
+
+  async #plan(before: string | undefined): Promise<void> {
+    const page = { before, limit: KEYS_MAX };
+    const found = await Promise.all(
+      this.#terms.map(async (term) =>
+        term.path === undefined ? searchKeys(this.#tx, this.#scope.namespaceId, term, page) : [],
+      ),
+    );
+    this.#keys = found.map((rows) => new Map(rows.map(({ id, key }) => [id, key])));
+    this.#keysDownTo = highestOf(found.map((rows) => rows[KEYS_MAX - 1]?.id));
+    const terms = this.#keyedTerms().map((term) => ({ ...term, probes: probesOf(term) }));
+    this.#spans = await searchSpans(this.#tx, terms);
+  }
+
+  #keyedTerms(): readonly KeyedTerm[] {
+    return this.#terms.map((term, index) => ({
+      ...term,
+      keyedIds: [...(this.#keys[index]?.keys() ?? [])],
+    }));
+  }
+}
+
+function successorOf(id: string): string {
+  const digits = (BigInt(`0x${id.replaceAll("-", "")}`) + 1n).toString(16).padStart(32, "0");
+  return digits.length > 32 ? id : digits.replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
+}
+
+function highestOf(ids: readonly (string | undefined)[]): string | undefined {
+  return ids
+    .filter((id) => id !== undefined)
+    .toSorted()
+    .at(-1);
+}
