@@ -19,6 +19,7 @@ import { PAYLOAD } from "./payload.ts";
 import { PROFILE } from "./profile.ts";
 import { RETRY_STORM } from "./retry-storm.ts";
 import { SCHEDULES_SCENARIO } from "./schedules.ts";
+import { SEARCH } from "./search.ts";
 import { SINGLE_SUBMIT } from "./single-submit.ts";
 import { SIZING } from "./sizing.ts";
 import { START } from "./start.ts";
@@ -53,6 +54,7 @@ export const SCENARIOS: readonly Scenario[] = [
   WORKFLOW_SCALING,
   WORKFLOW_BOUNDS,
   DASHBOARD,
+  SEARCH,
   HISTORY,
   OPEN_TRANSACTION,
   MEMORY_OF_SERVER,
