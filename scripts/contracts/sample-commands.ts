@@ -110,6 +110,7 @@ runs pause $REFUND --reason test
 runs list
 runs resume $REFUND
 runs signal $REFUND other 1
+runs count
 runs approvals
 runs change pause --workflow refund
 runs approval-link $REFUND first

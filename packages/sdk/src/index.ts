@@ -181,7 +181,6 @@ export type {
 export { RunFailedError } from "./workflows/workflows.ts";
 export type {
   ApprovalDecision,
-  RunFilter,
   RunHandle,
   Runs,
   RunSignal,
@@ -228,8 +227,9 @@ export type { Plugin, PluginContext, PluginOptions } from "./plugins/plugin.ts";
 export type { SearchHit, SearchOptions, SearchPage } from "./jobs/search.ts";
 export type {
   RunChange,
-  RunChangeFilter,
+  RunCounts,
   RunHistory,
   RunTriage,
   WaitingApproval,
 } from "./workflows/run-triage.ts";
+export type { RunFilter } from "./workflows/run-filter.ts";

@@ -2,38 +2,29 @@
 import { checkOptionNames } from "../base/option-names.ts";
 import { toView, type View } from "../base/view.ts";
 import type * as wire from "../gen/baton/v1/workflow.ts";
-import { refuseEmpty, toWireFilter } from "../jobs/filter.ts";
+import { refuseEmpty } from "../jobs/filter.ts";
 import type { Calls } from "../transport/services.ts";
-import type { RunState } from "./workflow-views.ts";
+import { toWireRunFilter, type RunFilter } from "./run-filter.ts";
 
 export interface WaitingApproval extends View<wire.WaitingApproval> {}
 export interface RunHistory extends View<wire.RunHistory> {}
 export interface RunChange extends View<wire.RunChange> {}
-
-/** All given conditions must match. An empty filter matches every run. */
-export interface RunChangeFilter {
-  readonly workflow?: string | undefined;
-  /** @default failed for a retry, otherwise running */
-  readonly states?: readonly RunState[] | undefined;
-  readonly correlationId?: string | undefined;
-  readonly tag?: string | undefined;
-  /** Runs with an unrepaired dead step that has this error code or fingerprint. */
-  readonly errorCode?: string | undefined;
-  readonly createdAfter?: Date | string | undefined;
-  readonly createdBefore?: Date | string | undefined;
-  readonly finishedAfter?: Date | string | undefined;
-  readonly finishedBefore?: Date | string | undefined;
-}
+export interface RunCounts extends View<wire.RunCounts> {}
 
 export interface RunTriage {
+  /** How many runs match, by state and workflow. */
+  count(filter?: RunFilter): Promise<RunCounts>;
   /** The approvals that wait for a decision, those of the oldest runs first. */
   approvals(): AsyncIterable<WaitingApproval>;
   /** Who paused, repaired and approved a run, and which steps failed. @throws BatonError run_not_found */
   history(id: string): Promise<RunHistory>;
-  /** Changes all runs that match, newest first. A run that refuses has a `refusal`, and does not stop the others. */
+  /**
+   * Changes all runs that match, newest first. A run that refuses has a `refusal`, and does not stop the others.
+   * Without `states`, a retry applies to failed runs.
+   */
   changeMany(
     kind: "retry" | "cancel" | "pause" | "resume",
-    filter: RunChangeFilter,
+    filter: RunFilter,
     options?: { readonly reason?: string | undefined; readonly isDryRun?: boolean | undefined },
   ): Promise<readonly RunChange[]>;
 }
@@ -44,6 +35,7 @@ export function makeRunTriage({
   once,
 }: Pick<Calls, "services" | "ask" | "once">): RunTriage {
   return {
+    count: async (filter = {}) => toView(await ask(runs.count, { filter: strictFilter(filter) })),
     approvals: async function* () {
       let cursor = "";
       do {
@@ -56,7 +48,7 @@ export function makeRunTriage({
     changeMany: async (kind, given, options = {}) => {
       checkOptionNames(options, ["reason", "isDryRun"]);
       const { reason = "", isDryRun = false } = options;
-      const request = { kind, filter: toWireRunFilter(given), reason, isDryRun, limit: undefined };
+      const request = { kind, filter: strictFilter(given), reason, isDryRun, limit: undefined };
       const changes: RunChange[] = [];
       let cursor = "";
       do {
@@ -70,27 +62,12 @@ export function makeRunTriage({
 }
 
 /** Refuses misspelt and empty conditions, as filters of jobs do: they would match more runs than were meant. */
-function toWireRunFilter(filter: RunChangeFilter): wire.RunFilter {
-  const { workflow, states = [], correlationId, ...shared } = filter;
-  checkOptionNames(shared, [
-    "tag",
-    "errorCode",
-    "createdAfter",
-    "createdBefore",
-    "finishedAfter",
-    "finishedBefore",
-  ]);
+function strictFilter(filter: RunFilter): wire.RunFilter {
+  const message = toWireRunFilter(filter);
+  checkOptionNames(
+    filter,
+    Object.keys(message).filter((name) => name !== "runIds"),
+  );
   refuseEmpty(filter);
-  const { tag, errorCode, createdAfter, createdBefore, finishedAfter, finishedBefore } =
-    toWireFilter(shared);
-  return {
-    ...{
-      workflow: workflow ?? "",
-      states: [...states],
-      correlationId: correlationId ?? "",
-      parentId: "",
-      runIds: [],
-    },
-    ...{ tag, errorCode, createdAfter, createdBefore, finishedAfter, finishedBefore },
-  };
+  return message;
 }

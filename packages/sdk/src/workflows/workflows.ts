@@ -22,12 +22,13 @@ import { readOptions } from "../time/time-options.ts";
 import { checkInt32, checkMessage } from "../transport/check-message.ts";
 import type { Calls } from "../transport/services.ts";
 import type { CallLimits } from "../transport/unary.ts";
+import { toWireRunFilter, type RunFilter } from "./run-filter.ts";
 import { makeRunTriage, type RunTriage } from "./run-triage.ts";
 import { extrasOf, isWorkflow, type Workflow } from "./workflow-builder.ts";
 import type { WorkflowDefinition } from "./workflow-definition.ts";
 import { validatedInput } from "./workflow-input.ts";
 import { toRun, toRunLogLine, toRunSummary, toWorkflowView } from "./workflow-message.ts";
-import type { Run, RunLogLine, RunState, RunSummary, WorkflowView } from "./workflow-views.ts";
+import type { Run, RunLogLine, RunSummary, WorkflowView } from "./workflow-views.ts";
 
 export interface Workflows {
   /**
@@ -68,15 +69,6 @@ export interface StartRunOptions extends Durations<"delay"> {
   readonly delayMs?: number | undefined;
   /** When the first steps and the timeout start. */
   readonly runAt?: Date | string | undefined;
-}
-
-export interface RunFilter {
-  readonly workflow?: string | undefined;
-  readonly states?: readonly RunState[] | undefined;
-  readonly correlationId?: string | undefined;
-  readonly tag?: string | undefined;
-  /** Runs that steps of this run started. */
-  readonly parentId?: string | undefined;
 }
 
 export type WaitOptions = ResultOptions;
@@ -409,17 +401,8 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
       const text = input === undefined ? "" : jsonText("input", input);
       await once(runs.restart, { runId, input: text });
     },
-    list: async function* (
-      { workflow, states = [], correlationId, tag, parentId } = {},
-      { limit = Number.POSITIVE_INFINITY } = {},
-    ) {
-      const filter = {
-        workflow: workflow ?? "",
-        states: [...states],
-        correlationId: correlationId ?? "",
-        tag: tag ?? "",
-        parentId: parentId ?? "",
-      };
+    list: async function* (given = {}, { limit = Number.POSITIVE_INFINITY } = {}) {
+      const filter = toWireRunFilter(given);
       let cursor = "";
       let left = limit;
       do {

@@ -38,7 +38,7 @@ describe("a conditional PUT", () => {
       const race = async (values: number[], headers: object) =>
         (await Promise.all(values.map((value) => put(value, headers))))
           .map((status) => (status < 300 ? "ok" : status))
-          .toSorted();
+          .toSorted((a, b) => String(a).localeCompare(String(b)));
       const tag = async () => {
         const { headers } = await app.inject(url);
         return (

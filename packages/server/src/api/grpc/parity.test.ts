@@ -35,7 +35,7 @@ import { Worker } from "../../engine/domain/views/worker-view.ts";
 import { DESCRIPTORS } from "../../gen/descriptors.ts";
 import { ScheduleStatus, TickEntry } from "../../schedules/domain/schedule-view.ts";
 import { WaitingApproval } from "../../workflows/domain/approval-view.ts";
-import { RunChanges, RunFilterSchema } from "../../workflows/domain/run-filter.ts";
+import { RunChanges, RunCounts, RunFilterSchema } from "../../workflows/domain/run-filter.ts";
 import { RunHistory } from "../../workflows/domain/run-history.ts";
 import { Run, Workflow } from "../../workflows/domain/run-schemas.ts";
 import { Delivery } from "../rest/channels.ts";
@@ -63,6 +63,7 @@ const SCHEMAS_BY_MESSAGE: Readonly<Record<string, object>> = {
   Role,
   Run,
   RunChanges,
+  RunCounts,
   RunFilter: RunFilterSchema,
   RunHistory,
   SearchResponse: SearchPage,
@@ -116,7 +117,6 @@ const ONLY_REST: Exceptions = {
     "workflowCheck",
     "errorMark",
     "errorUnmark",
-    "runCount",
     "stepExecutionList",
   ],
   "the dashboard's charts, live counts and copy of a job": [

@@ -17,7 +17,6 @@ import { memberOf } from "../../base/pages.ts";
 import { WHEN_FULL } from "../../engine/domain/when-full.ts";
 import { RUN_CHANGE_KINDS, RunFilterSchema } from "../../workflows/domain/run-filter.ts";
 import type { RunRequest } from "../../workflows/domain/run-request.ts";
-import { RUN_STATES } from "../../workflows/domain/run-schemas.ts";
 import { readEach } from "../read-each.ts";
 import { runTargetOf } from "../run-target.ts";
 import { decodeMessage } from "./decode.ts";
@@ -69,20 +68,10 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
         runs: await operations.runStartRecover(requestId),
       }),
       get: async ({ runId }, operations) => runMessage(await operations.runGet(runId)),
-      list: async (
-        { workflow, states, correlationId, tag, parentId, limit, cursor },
-        operations,
-      ) => {
-        const filter = {
-          workflow: presentText(workflow),
-          states:
-            states.length === 0
-              ? undefined
-              : states.map((state) => memberOf(RUN_STATES, state, "states")),
-          correlationId: presentText(correlationId),
-          tag: presentText(tag),
-          parentId: presentText(parentId),
-        };
+      count: ({ filter = {} }, operations) =>
+        operations.runCount(fromMessage(RunFilterSchema, filter, "filter.")),
+      list: async ({ limit, cursor, ...conditions }, operations) => {
+        const filter = fromMessage(RunFilterSchema, conditions);
         const { items, nextCursor } = await operations.runList({ filter, limit, cursor });
         return { runs: items.map(runEntryMessage), nextCursor };
       },

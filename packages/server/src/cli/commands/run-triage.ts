@@ -1,10 +1,11 @@
-/** The commands of `baton runs` for approvals, histories, and changes of many runs. */
-import type { RunChange, RunChangeFilter, RunHistory, WaitingApproval } from "@baton/sdk";
+/** The commands of `baton runs` for approvals, histories, counts, and changes of many runs. */
+import type { RunChange, RunCounts, RunHistory, WaitingApproval } from "@baton/sdk";
 import { Argument, Command } from "commander";
 
+import { RUN_STATES } from "../../workflows/domain/run-schemas.ts";
 import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
 import { CliError } from "../failure.ts";
-import { parseChoices, parseInstantOrAge } from "../input/option-values.ts";
+import { runFilterOf, withRunFilter, type RunFilterFlags } from "../input/run-filter-options.ts";
 import { countText } from "../output/count-text.ts";
 import { note, writeLine, writeView } from "../output/output.ts";
 import { tableText, type Column } from "../output/table.ts";
@@ -26,6 +27,7 @@ export function approvalsCommand(): Command {
 const APPROVAL_COLUMNS: readonly Column<WaitingApproval>[] = [
   { head: "RUN", cell: ({ runId }) => runId },
   { head: "STEP", cell: ({ step }) => step },
+  { head: "EXECUTION", cell: ({ execution }) => String(execution) },
   { head: "SINCE", cell: ({ since }) => (since ? agoText(since) : "") },
   { head: "TITLE", cell: ({ title, workflow }) => title ?? workflow },
   { head: "DETAILS", cell: ({ details }) => details ?? "", isElastic: true },
@@ -56,70 +58,49 @@ const HISTORY_COLUMNS: readonly Column<RunHistory["items"][number]>[] = [
   },
 ];
 
+export function countCommand(): Command {
+  const command = new Command("count").description("Counts runs by workflow and state.");
+  return withClientOptions(withRunFilter(command)).action(
+    async (flags: ClientFlags & RunFilterFlags) => {
+      const counted = await useClient(flags, (client) => client.runs.count(runFilterOf(flags)));
+      if (flags.json) return writeView(counted);
+      if (counted.workflows.length === 0) return note("No run matches.");
+      await writeLine(tableText(COUNT_COLUMNS, counted.workflows));
+      if (counted.isPartial) note("More runs match: only the newest were counted.");
+    },
+  );
+}
+
+type WorkflowCounts = RunCounts["workflows"][number];
+
+const COUNT_COLUMNS: readonly Column<WorkflowCounts>[] = [
+  { head: "WORKFLOW", cell: ({ workflow }) => workflow },
+  ...RUN_STATES.map((state) => ({
+    head: state.toUpperCase(),
+    cell: ({ counts }: WorkflowCounts) => String(counts?.[state] ?? 0),
+  })),
+];
+
 const KINDS = ["retry", "cancel", "pause", "resume"] as const;
 
-interface ChangeFlags extends ClientFlags, Omit<RunChangeFilter, "states" | "errorCode"> {
-  readonly state?: RunChangeFilter["states"];
-  readonly error?: string;
+interface ChangeFlags extends ClientFlags, RunFilterFlags {
   readonly reason?: string;
   readonly yes?: true;
 }
 
 export function changeCommand(): Command {
-  const command = new Command("change")
+  const command = withRunFilter(new Command("change"))
     .description(
       "Retries, cancels, pauses or resumes all runs that match. Without --yes it is a dry run.",
     )
     .addArgument(new Argument("<kind>", "what to do").choices(KINDS))
-    .option("--workflow <name>", "only runs of this workflow")
-    .option(
-      "--state <states>",
-      "for a retry: failed (default), cancelled, or both",
-      parseChoices(["failed", "cancelled"]),
-    )
-    .option("--correlation-id <id>", "only runs with this correlation id")
-    .option("--tag <tag>", "only runs with this tag")
-    .option("--error <code>", "only runs with a dead step that has this error code or fingerprint")
-    .option(
-      "--created-after <time>",
-      "only runs started after this time, or within this age",
-      parseInstantOrAge,
-    )
-    .option("--created-before <time>", "only runs started before this time", parseInstantOrAge)
-    .option(
-      "--finished-after <time>",
-      "only runs that ended after this time, or within this age",
-      parseInstantOrAge,
-    )
-    .option("--finished-before <time>", "only runs that ended before this time", parseInstantOrAge)
     .option("--reason <text>", "shown with the runs that are cancelled or paused")
     .option("--yes", "change them");
   return withClientOptions(command).action(
     async (kind: (typeof KINDS)[number], flags: ChangeFlags) => {
-      const {
-        workflow,
-        correlationId,
-        tag,
-        createdAfter,
-        createdBefore,
-        finishedAfter,
-        finishedBefore,
-      } = flags;
-      const filter = {
-        ...{
-          workflow,
-          correlationId,
-          tag,
-          createdAfter,
-          createdBefore,
-          finishedAfter,
-          finishedBefore,
-        },
-        ...{ states: flags.state, errorCode: flags.error },
-      };
       const isDryRun = flags.yes !== true;
       const items = await useClient(flags, (client) =>
-        client.runs.changeMany(kind, filter, { reason: flags.reason, isDryRun }),
+        client.runs.changeMany(kind, runFilterOf(flags), { reason: flags.reason, isDryRun }),
       );
       const refusedCount = items.filter(({ refusal }) => refusal !== undefined).length;
       if (flags.json) await writeView({ items, isDryRun });

@@ -1,4 +1,4 @@
-import type { Client, Run, RunState, WorkflowDefinition } from "@baton/sdk";
+import type { Client, Run, WorkflowDefinition } from "@baton/sdk";
 import { RunFailedError } from "@baton/sdk";
 import { Command, Option } from "commander";
 
@@ -6,19 +6,19 @@ import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
 import { CliError } from "../failure.ts";
 import { onlyApproval } from "../find-approval.ts";
 import { readText, STDIN } from "../input/input.ts";
-import { parseChoices, parseDuration, parseInstant, parseInteger } from "../input/option-values.ts";
+import { parseDuration, parseInstant, parseInteger } from "../input/option-values.ts";
+import { runFilterOf, withRunFilter, type RunFilterFlags } from "../input/run-filter-options.ts";
 import { parseJsonText } from "../output/json-text.ts";
 import { note, writeJson, writeLine, writeViewLine } from "../output/output.ts";
 import { runLogLineText, runsText, runText } from "../output/run-text.ts";
 import { commandName, printable } from "../output/terminal.ts";
 import { watchRun } from "../output/watch-run.ts";
-import { approvalsCommand, changeCommand, historyCommand } from "./run-triage.ts";
+import { approvalsCommand, changeCommand, countCommand, historyCommand } from "./run-triage.ts";
 
 const LIST_MAX = 10_000;
 const SHOWN_DEFAULT = 20;
 const LIMIT_COUNT_MAX = 10_000;
 const VERSION_MAX = 2 ** 31 - 1;
-const RUN_STATES: readonly RunState[] = ["running", "succeeded", "failed", "cancelled"];
 
 /** `baton runs` */
 export function createCommand(): Command {
@@ -29,6 +29,7 @@ export function createCommand(): Command {
     .addCommand(statusCommand())
     .addCommand(watchCommand())
     .addCommand(logsCommand())
+    .addCommand(countCommand())
     .addCommand(historyCommand())
     .addCommand(
       withReason(
@@ -65,32 +66,21 @@ export function createCommand(): Command {
 const WHEN_FULL = ["wait", "refuse", "drop", "replace"] as const;
 type WhenFull = (typeof WHEN_FULL)[number];
 
-interface ListFlags extends ClientFlags {
-  readonly workflow?: string;
-  readonly state?: readonly RunState[];
-  readonly correlationId?: string;
-  readonly tag?: string;
+interface ListFlags extends ClientFlags, RunFilterFlags {
   readonly limit: number;
 }
 
 function listCommand(): Command {
   return withClientOptions(
-    new Command("list")
-      .description("Lists runs, newest first.")
-      .option("--workflow <name>", "only runs of this workflow")
-      .option(
-        "--state <states>",
-        `only runs in one of these states, separated by commas: ${RUN_STATES.join(", ")}`,
-        parseChoices(RUN_STATES),
-      )
-      .option("--correlation-id <id>", "only runs with this correlation id")
-      .option("--tag <tag>", "only runs with this tag")
-      .option("--limit <n>", "maximum number to show", parseInteger(1, LIST_MAX), SHOWN_DEFAULT),
+    withRunFilter(new Command("list").description("Lists runs, newest first.")).option(
+      "--limit <n>",
+      "maximum number to show",
+      parseInteger(1, LIST_MAX),
+      SHOWN_DEFAULT,
+    ),
   ).action(async (flags: ListFlags) => {
-    const { workflow, state: states, correlationId, tag, limit } = flags;
-    const filter = { workflow, states, correlationId, tag };
     const items = await useClient(flags, (client) =>
-      Array.fromAsync(client.runs.list(filter, { limit })),
+      Array.fromAsync(client.runs.list(runFilterOf(flags), { limit: flags.limit })),
     );
     if (flags.json) return writeJson({ items });
     if (items.length === 0) return note("No runs. Start one: baton runs start WORKFLOW");
@@ -275,6 +265,7 @@ function signalCommand(): Command {
 interface ApproveFlags extends ClientFlags {
   readonly reject?: true;
   readonly comment?: string;
+  readonly execution?: number;
 }
 
 function approveCommand(): Command {
@@ -285,11 +276,20 @@ function approveCommand(): Command {
     )
     .option("--reject", "reject it: the step fails")
     .option("--comment <text>", "kept in the output of the step")
+    .option(
+      "--execution <n>",
+      "as `runs approvals` shows it; refused if the step has made another request since",
+      parseInteger(0, 2 ** 31 - 1),
+    )
     .action(async (run: string, step: string | undefined, flags: ApproveFlags) => {
       const isApproved = flags.reject !== true;
       await useClient(flags, async (client) => {
         const name = step ?? (await onlyApproval(client, run));
-        await client.runs.approve(run, name, { isApproved, comment: flags.comment });
+        await client.runs.approve(run, name, {
+          isApproved,
+          comment: flags.comment,
+          execution: flags.execution,
+        });
         if (flags.json) return writeJson({ runId: run, step: name, isApproved });
         await writeLine(`Step ${printable(name)} is ${isApproved ? "approved" : "rejected"}.`);
       });

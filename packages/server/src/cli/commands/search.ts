@@ -35,7 +35,9 @@ export function createCommand(): Command {
     .option("--search-ms <duration>", "maximum time to search (default: 10s)", parseDuration)
     .option("--cursor <cursor>", "continue an earlier search");
   return withClientOptions(command).action(async (terms: readonly string[], flags: SearchFlags) => {
-    const page = await useClient(flags, (client) => searchOn(client, terms.join(" "), flags));
+    const page = await useClient(flags, (client) =>
+      searchOn(client, terms.map(quoted).join(" "), flags),
+    );
     if (flags.json) return writeView(page);
     if (page.items.length > 0) await writeLine(tableText(COLUMNS, page.items));
     else note(`Nothing found. Numbers match whole: 471* finds 4711.`);
@@ -46,6 +48,11 @@ export function createCommand(): Command {
         `Searched back to ${page.searchedBackTo.toISOString()}. To go on, add --cursor ${page.nextCursor}`,
       );
   });
+}
+
+/** The shell has removed the quotes of `input.name="a b"`. */
+function quoted(term: string): string {
+  return term.replace(/^((?:input|result|output)[^\s="]*=)([^"=]*\s[^"=]*)$/, '$1"$2"');
 }
 
 /** Joins pages until there are enough hits, or the time is over. */

@@ -1,7 +1,7 @@
 /** Statements about the commands that runs were given. */
 import { uuidArray } from "../../db/array-parameter.ts";
 import { sql, type Db } from "../../db/sql.ts";
-import { RUN_COMMAND_KINDS } from "../domain/run-history.ts";
+import type { RUN_COMMAND_KINDS } from "../domain/run-history.ts";
 
 export type RunCommandKind = (typeof RUN_COMMAND_KINDS)[number];
 

@@ -1,7 +1,7 @@
 /** Statements about what has happened to the steps of a run. */
 import { STEP_NUMBERS } from "../../base/limits.ts";
 import { integerArray } from "../../db/array-parameter.ts";
-import { sql, Statement, type Db } from "../../db/sql.ts";
+import { sql, type Statement, type Db } from "../../db/sql.ts";
 import { errorMember } from "../../engine/store/jobs/error-fingerprint.ts";
 import type { StepChange } from "../domain/decision.ts";
 

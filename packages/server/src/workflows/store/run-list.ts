@@ -1,5 +1,5 @@
 /** Statements that list and count the runs of a filter. */
-import { readableJson, sql, Statement, type Db } from "../../db/sql.ts";
+import { readableJson, sql, type Statement, type Db } from "../../db/sql.ts";
 import { isUnrepaired } from "../../engine/store/jobs/error-fingerprint.ts";
 import { filterConditions } from "../../engine/store/jobs/job-change.ts";
 import type { RunFilter } from "../domain/run-filter.ts";

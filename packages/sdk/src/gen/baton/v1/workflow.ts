@@ -151,6 +151,12 @@ export interface ListRunsRequest {
   parentId: string;
   limit?: number | undefined;
   cursor: string;
+  /** These are as in RunFilter. */
+  errorCode: string;
+  createdAfter: Date | undefined;
+  createdBefore: Date | undefined;
+  finishedAfter: Date | undefined;
+  finishedBefore: Date | undefined;
 }
 
 export interface ListRunsResponse {
@@ -510,6 +516,29 @@ export interface RunFilter {
   createdBefore: Date | undefined;
   finishedAfter: Date | undefined;
   finishedBefore: Date | undefined;
+}
+
+export interface CountRunsRequest {
+  filter: RunFilter | undefined;
+}
+
+export interface RunCounts {
+  counts: RunStateCounts | undefined;
+  workflows: WorkflowCounts[];
+  /** More runs match: only the newest 100,000 were counted. */
+  isPartial: boolean;
+}
+
+export interface WorkflowCounts {
+  workflow: string;
+  counts: RunStateCounts | undefined;
+}
+
+export interface RunStateCounts {
+  running: number;
+  succeeded: number;
+  failed: number;
+  cancelled: number;
 }
 
 export interface RunChanges {
@@ -1755,7 +1784,20 @@ export const RunLogLine: MessageFns<RunLogLine> = {
 };
 
 function createBaseListRunsRequest(): ListRunsRequest {
-  return { workflow: "", states: [], correlationId: "", tag: "", parentId: "", limit: undefined, cursor: "" };
+  return {
+    workflow: "",
+    states: [],
+    correlationId: "",
+    tag: "",
+    parentId: "",
+    limit: undefined,
+    cursor: "",
+    errorCode: "",
+    createdAfter: undefined,
+    createdBefore: undefined,
+    finishedAfter: undefined,
+    finishedBefore: undefined,
+  };
 }
 
 export const ListRunsRequest: MessageFns<ListRunsRequest> = {
@@ -1780,6 +1822,21 @@ export const ListRunsRequest: MessageFns<ListRunsRequest> = {
     }
     if (message.cursor !== "") {
       writer.uint32(58).string(message.cursor);
+    }
+    if (message.errorCode !== "") {
+      writer.uint32(66).string(message.errorCode);
+    }
+    if (message.createdAfter !== undefined) {
+      Timestamp.encode(toTimestamp(message.createdAfter), writer.uint32(74).fork()).join();
+    }
+    if (message.createdBefore !== undefined) {
+      Timestamp.encode(toTimestamp(message.createdBefore), writer.uint32(82).fork()).join();
+    }
+    if (message.finishedAfter !== undefined) {
+      Timestamp.encode(toTimestamp(message.finishedAfter), writer.uint32(90).fork()).join();
+    }
+    if (message.finishedBefore !== undefined) {
+      Timestamp.encode(toTimestamp(message.finishedBefore), writer.uint32(98).fork()).join();
     }
     return writer;
   },
@@ -1853,6 +1910,46 @@ export const ListRunsRequest: MessageFns<ListRunsRequest> = {
             message.cursor = reader.string();
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.errorCode = reader.string();
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.createdAfter = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.createdBefore = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.finishedAfter = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.finishedBefore = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1877,6 +1974,11 @@ export const ListRunsRequest: MessageFns<ListRunsRequest> = {
     message.parentId = object.parentId ?? "";
     message.limit = object.limit ?? undefined;
     message.cursor = object.cursor ?? "";
+    message.errorCode = object.errorCode ?? "";
+    message.createdAfter = object.createdAfter ?? undefined;
+    message.createdBefore = object.createdBefore ?? undefined;
+    message.finishedAfter = object.finishedAfter ?? undefined;
+    message.finishedBefore = object.finishedBefore ?? undefined;
     return message;
   },
 };
@@ -5123,6 +5225,304 @@ export const RunFilter: MessageFns<RunFilter> = {
   },
 };
 
+function createBaseCountRunsRequest(): CountRunsRequest {
+  return { filter: undefined };
+}
+
+export const CountRunsRequest: MessageFns<CountRunsRequest> = {
+  encode(message: CountRunsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.filter !== undefined) {
+      RunFilter.encode(message.filter, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CountRunsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCountRunsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.filter = RunFilter.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<CountRunsRequest>, I>>(base?: I): CountRunsRequest {
+    return CountRunsRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<CountRunsRequest>, I>>(object: I): CountRunsRequest {
+    const message = createBaseCountRunsRequest();
+    message.filter = (object.filter !== undefined && object.filter !== null)
+      ? RunFilter.fromPartial(object.filter)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseRunCounts(): RunCounts {
+  return { counts: undefined, workflows: [], isPartial: false };
+}
+
+export const RunCounts: MessageFns<RunCounts> = {
+  encode(message: RunCounts, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.counts !== undefined) {
+      RunStateCounts.encode(message.counts, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.workflows) {
+      WorkflowCounts.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message.isPartial !== false) {
+      writer.uint32(24).bool(message.isPartial);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RunCounts {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRunCounts();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.counts = RunStateCounts.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.workflows.push(WorkflowCounts.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.isPartial = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RunCounts>, I>>(base?: I): RunCounts {
+    return RunCounts.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RunCounts>, I>>(object: I): RunCounts {
+    const message = createBaseRunCounts();
+    message.counts = (object.counts !== undefined && object.counts !== null)
+      ? RunStateCounts.fromPartial(object.counts)
+      : undefined;
+    message.workflows = object.workflows?.map((e) => WorkflowCounts.fromPartial(e)) || [];
+    message.isPartial = object.isPartial ?? false;
+    return message;
+  },
+};
+
+function createBaseWorkflowCounts(): WorkflowCounts {
+  return { workflow: "", counts: undefined };
+}
+
+export const WorkflowCounts: MessageFns<WorkflowCounts> = {
+  encode(message: WorkflowCounts, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.workflow !== "") {
+      writer.uint32(10).string(message.workflow);
+    }
+    if (message.counts !== undefined) {
+      RunStateCounts.encode(message.counts, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): WorkflowCounts {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseWorkflowCounts();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.workflow = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.counts = RunStateCounts.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<WorkflowCounts>, I>>(base?: I): WorkflowCounts {
+    return WorkflowCounts.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<WorkflowCounts>, I>>(object: I): WorkflowCounts {
+    const message = createBaseWorkflowCounts();
+    message.workflow = object.workflow ?? "";
+    message.counts = (object.counts !== undefined && object.counts !== null)
+      ? RunStateCounts.fromPartial(object.counts)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseRunStateCounts(): RunStateCounts {
+  return { running: 0, succeeded: 0, failed: 0, cancelled: 0 };
+}
+
+export const RunStateCounts: MessageFns<RunStateCounts> = {
+  encode(message: RunStateCounts, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.running !== 0) {
+      writer.uint32(8).int32(message.running);
+    }
+    if (message.succeeded !== 0) {
+      writer.uint32(16).int32(message.succeeded);
+    }
+    if (message.failed !== 0) {
+      writer.uint32(24).int32(message.failed);
+    }
+    if (message.cancelled !== 0) {
+      writer.uint32(32).int32(message.cancelled);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RunStateCounts {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRunStateCounts();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.running = reader.int32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.succeeded = reader.int32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.failed = reader.int32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.cancelled = reader.int32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RunStateCounts>, I>>(base?: I): RunStateCounts {
+    return RunStateCounts.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RunStateCounts>, I>>(object: I): RunStateCounts {
+    const message = createBaseRunStateCounts();
+    message.running = object.running ?? 0;
+    message.succeeded = object.succeeded ?? 0;
+    message.failed = object.failed ?? 0;
+    message.cancelled = object.cancelled ?? 0;
+    return message;
+  },
+};
+
 function createBaseRunChanges(): RunChanges {
   return { items: [], matchedCount: undefined, nextCursor: "" };
 }
@@ -5612,6 +6012,15 @@ export const RunServiceDefinition = {
       responseStream: false,
       options: {},
     },
+    /** How many runs match a filter, by state and workflow. */
+    count: {
+      name: "Count",
+      requestType: CountRunsRequest as typeof CountRunsRequest,
+      requestStream: false,
+      responseType: RunCounts as typeof RunCounts,
+      responseStream: false,
+      options: {},
+    },
     /** The approvals that wait for a decision. */
     listApprovals: {
       name: "ListApprovals",
@@ -5805,6 +6214,16 @@ export const RunServiceService = {
       Buffer.from(GetApprovalLinkResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GetApprovalLinkResponse => GetApprovalLinkResponse.decode(value),
   },
+  /** How many runs match a filter, by state and workflow. */
+  count: {
+    path: "/baton.v1.RunService/Count" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: CountRunsRequest): Buffer => Buffer.from(CountRunsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): CountRunsRequest => CountRunsRequest.decode(value),
+    responseSerialize: (value: RunCounts): Buffer => Buffer.from(RunCounts.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RunCounts => RunCounts.decode(value),
+  },
   /** The approvals that wait for a decision. */
   listApprovals: {
     path: "/baton.v1.RunService/ListApprovals" as const,
@@ -5870,6 +6289,8 @@ export interface RunServiceServer extends UntypedServiceImplementation {
   skip: handleUnaryCall<SkipStepRequest, SkipStepResponse>;
   /** Anyone with the link can approve or reject the step, once, within 30 days. */
   getApprovalLink: handleUnaryCall<GetApprovalLinkRequest, GetApprovalLinkResponse>;
+  /** How many runs match a filter, by state and workflow. */
+  count: handleUnaryCall<CountRunsRequest, RunCounts>;
   /** The approvals that wait for a decision. */
   listApprovals: handleUnaryCall<ListApprovalsRequest, ListApprovalsResponse>;
   /** Who paused, repaired and approved a run, and which steps failed. */
@@ -6117,6 +6538,22 @@ export interface RunServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GetApprovalLinkResponse) => void,
+  ): ClientUnaryCall;
+  /** How many runs match a filter, by state and workflow. */
+  count(
+    request: CountRunsRequest,
+    callback: (error: ServiceError | null, response: RunCounts) => void,
+  ): ClientUnaryCall;
+  count(
+    request: CountRunsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RunCounts) => void,
+  ): ClientUnaryCall;
+  count(
+    request: CountRunsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RunCounts) => void,
   ): ClientUnaryCall;
   /** The approvals that wait for a decision. */
   listApprovals(

@@ -1,0 +1,45 @@
+/** Filters of runs. */
+import type * as wire from "../gen/baton/v1/workflow.ts";
+import { toWireFilter } from "../jobs/filter.ts";
+import type { RunState } from "./workflow-views.ts";
+
+/** All given conditions must match. An empty filter matches every run. */
+export interface RunFilter {
+  readonly workflow?: string | undefined;
+  readonly states?: readonly RunState[] | undefined;
+  readonly correlationId?: string | undefined;
+  readonly tag?: string | undefined;
+  /** Runs that steps of this run started. */
+  readonly parentId?: string | undefined;
+  /** Runs with an unrepaired dead step that has this error code or fingerprint. */
+  readonly errorCode?: string | undefined;
+  readonly createdAfter?: Date | string | undefined;
+  readonly createdBefore?: Date | string | undefined;
+  readonly finishedAfter?: Date | string | undefined;
+  readonly finishedBefore?: Date | string | undefined;
+}
+
+export function toWireRunFilter(filter: RunFilter): wire.RunFilter {
+  const { workflow, states = [], correlationId, tag, parentId } = filter;
+  const { errorCode, createdAfter, createdBefore, finishedAfter, finishedBefore } = filter;
+  const shared = toWireFilter({
+    errorCode,
+    createdAfter,
+    createdBefore,
+    finishedAfter,
+    finishedBefore,
+  });
+  return {
+    workflow: workflow ?? "",
+    states: [...states],
+    correlationId: correlationId ?? "",
+    tag: tag ?? "",
+    parentId: parentId ?? "",
+    runIds: [],
+    errorCode: shared.errorCode,
+    createdAfter: shared.createdAfter,
+    createdBefore: shared.createdBefore,
+    finishedAfter: shared.finishedAfter,
+    finishedBefore: shared.finishedBefore,
+  };
+}

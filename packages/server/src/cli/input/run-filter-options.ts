@@ -1,0 +1,45 @@
+/** The options that select runs. */
+import type { RunFilter } from "@baton/sdk";
+import type { Command } from "commander";
+
+import { RUN_STATES } from "../../workflows/domain/run-schemas.ts";
+import { parseChoices, parseInstantOrAge } from "./option-values.ts";
+
+export interface RunFilterFlags extends Omit<RunFilter, "states" | "errorCode"> {
+  readonly state?: RunFilter["states"];
+  readonly error?: string;
+}
+
+export function withRunFilter(command: Command): Command {
+  return command
+    .option("--workflow <name>", "only runs of this workflow")
+    .option(
+      "--state <states>",
+      `only runs in one of these states, separated by commas: ${RUN_STATES.join(", ")}`,
+      parseChoices(RUN_STATES),
+    )
+    .option("--correlation-id <id>", "only runs with this correlation id")
+    .option("--tag <tag>", "only runs with this tag")
+    .option("--error <code>", "only runs with a dead step that has this error code or fingerprint")
+    .option(
+      "--created-after <time>",
+      "only runs started after this time, or within this age",
+      parseInstantOrAge,
+    )
+    .option("--created-before <time>", "only runs started before this time", parseInstantOrAge)
+    .option(
+      "--finished-after <time>",
+      "only runs that ended after this time, or within this age",
+      parseInstantOrAge,
+    )
+    .option("--finished-before <time>", "only runs that ended before this time", parseInstantOrAge);
+}
+
+export function runFilterOf(flags: RunFilterFlags): RunFilter {
+  const { workflow, state: states, correlationId, tag, error: errorCode } = flags;
+  const { createdAfter, createdBefore, finishedAfter, finishedBefore } = flags;
+  return {
+    ...{ workflow, states, correlationId, tag, errorCode },
+    ...{ createdAfter, createdBefore, finishedAfter, finishedBefore },
+  };
+}
