@@ -19,8 +19,8 @@ describe("jobs of many kinds", () => {
     operations = await engine.entrance.enterAs(LOCAL_ADMINISTRATOR);
     const worker = await aPlayedWorker(engine, { tasks: [{ name: "mail" }, { name: "resize" }] });
     const errors = [
-      ["mail", "SmtpError", "no connection"],
-      ["mail", "SmtpError", "no \u0000 connection"],
+      ["mail", "SmtpError", "no \u0000 connection 1"],
+      ["mail", "SmtpError", "no \u0000 connection 2"],
       ["mail", 'odd "code"', "odd"],
       ["resize", "SmtpError", "what?"],
     ] as const;
@@ -69,7 +69,7 @@ describe("jobs of many kinds", () => {
     assert.deepEqual(
       groups.map(({ task, code, count, message, jobId }) => [task, code, count, message, jobId]),
       [
-        ["mail", "SmtpError", 2, "no \u0000 connection", deadIds[1]],
+        ["mail", "SmtpError", 2, "no \u0000 connection 2", deadIds[1]],
         ["resize", "SmtpError", 1, "what?", deadIds[3]],
         ["mail", 'odd "code"', 1, "odd", deadIds[2]],
       ],

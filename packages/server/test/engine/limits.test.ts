@@ -76,8 +76,8 @@ describe("a limit of jobs", () => {
       "{}",
     ]);
     assert.deepEqual((await operations.limitList())[0]?.keys, [
-      { key: "a", inUse: 1 },
-      { key: "b", inUse: 1 },
+      { key: "a", inUse: 1, waitingCount: 1 },
+      { key: "b", inUse: 1, waitingCount: 0 },
     ]);
   });
 

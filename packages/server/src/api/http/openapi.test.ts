@@ -77,6 +77,8 @@ const EXPLANATION = {
   arrivedPerSecond: 0,
 } as const;
 
+const NO_RUNS = { running: 0, succeeded: 0, failed: 0, cancelled: 0 };
+
 function fullOperations(): Operations {
   const job = aJob({
     state: "succeeded",
@@ -257,6 +259,37 @@ function fullOperations(): Operations {
     workflowGet: async () => aWorkflowDetails(),
     runList: async () => ({ items: [aRunView()] }),
     runGet: async () => aRunView(),
+    runCount: async () => ({
+      counts: NO_RUNS,
+      workflows: [{ workflow: "w", counts: NO_RUNS }],
+      isPartial: false,
+    }),
+    runHistoryGet: async () => ({
+      items: [{ at: AT, kind: "retried", isEdited: false }],
+      isPartial: false,
+    }),
+    stepExecutionList: async () => ({ items: [{ state: "running", startedAt: AT }] }),
+    approvalList: async () => ({
+      items: [
+        { runId: JOB_ID, step: "a", execution: 1, workflow: "w", mayDecide: true, since: AT },
+      ],
+      count: 1,
+    }),
+    calendarGet: async () => ({ name: "c", dates: [], yearlyDates: [], weekdays: [], hours: [9] }),
+    search: async () => ({
+      items: [
+        {
+          kind: "job",
+          id: JOB_ID,
+          name: "t",
+          state: "dead",
+          createdAt: AT,
+          field: "input",
+          excerpt: "1",
+        },
+      ],
+      arePayloadsSearched: true,
+    }),
     limitList: async () => [
       { name: "l", count: 1, updatedAt: AT, keys: [{ key: "k", inUse: 1, waitingCount: 0 }] },
     ],
@@ -460,7 +493,7 @@ describe("the OpenAPI document", () => {
     assert.ok(withQuery.length >= 11);
 
     for (const [path] of withQuery) {
-      const response = await app.inject(`${path}?zzz=1`);
+      const response = await app.inject(`${path}?zzz=1${path.endsWith("/search") ? "&q=1" : ""}`);
 
       assert.match(
         problemLine(response),
@@ -483,7 +516,7 @@ describe("the answers of routes that look at something", () => {
       const schema = get?.responses["200"]?.content?.["application/json"]?.schema;
       if (schema === undefined) continue;
       const url = path.replace("{id}", JOB_ID).replace("{name}", "t");
-      const response = await app.inject(url);
+      const response = await app.inject(url.replace(/search$/, "search?q=1"));
       const resolved: object = JSON.parse(JSON.stringify(schema).replaceAll('"#/', '"openapi#/'));
       const check = ajv.compile(resolved);
 

@@ -138,7 +138,7 @@ describe("Conductor's workers behind a load balancer", () => {
 
       const limit = (await one.operations.limitList()).find((own) => own.task === name);
       assert.equal((await one.operations.runGet(id)).state, "succeeded");
-      assert.deepEqual(limit?.keys, [{ key: "", inUse: 1 }]);
+      assert.deepEqual(limit?.keys, [{ key: "", inUse: 1, waitingCount: 0 }]);
     });
   }
 
