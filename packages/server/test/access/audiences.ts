@@ -84,6 +84,12 @@ export const AUDIENCES: Readonly<Record<MarkerName, Audience>> = {
   runVariable: OF_RUN,
   signalPayload: OF_RUN,
   approvalComment: OF_RUN,
+  // "Everyone who has its link, `runs:change` or `payloads:read` can read them."
+  approvalRequest: stored(
+    either(OF_RUN.maySee, ofAllTasks(has("runs:change")), (_, call) =>
+      call.through.endsWith("/approvals/{token}"),
+    ),
+  ),
   // A tick makes it the input of a job of `t`.
   scheduleInput: INPUT,
   workflowScheduleInput: OF_SCHEDULED_RUN,

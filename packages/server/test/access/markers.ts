@@ -19,6 +19,7 @@ export const MARKER_NAMES = [
   "runVariable",
   "signalPayload",
   "approvalComment",
+  "approvalRequest",
   "scheduleInput",
   "workflowScheduleInput",
   "conductorScheduleInput",

@@ -151,10 +151,15 @@ export async function aRun(
     paused: { workflow: "w" },
     failed: { definition: { name: "failing", steps: { end } } },
     approving: {
-      definition: { name: "approving", steps: { approve: { approval: { title: SECRET } } } },
+      definition: {
+        name: "approving",
+        steps: { approve: { approval: { title: "${input}", details: "${input}" } } },
+      },
     },
   };
-  const input = JSON.stringify(marked("runInput"));
+  const input = JSON.stringify(
+    which === "approving" ? marker("approvalRequest") : marked("runInput"),
+  );
   const { runId } = await operations.runStart({ ...targets[which], input, correlationId: SECRET });
   if (which === "paused") await operations.runPause(runId, SECRET);
   return runId;

@@ -177,7 +177,7 @@ export const JOB_CASES = {
   },
   search: {
     shows: [
-      rest("GET /api/v1/search", { query: "?q=nobody" }),
+      rest("GET /api/v1/search", { query: "?q=nobody&limit=1000" }),
       rpc(JobServiceService.search, () => ({ query: "nobody", kind: "", cursor: "" })),
     ],
   },

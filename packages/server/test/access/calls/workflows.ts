@@ -84,7 +84,12 @@ export const WORKFLOW_CASES = {
       rpc(RunServiceService.list, () => ListRunsRequest.fromPartial({})),
     ],
   },
-  runCount: { shows: [{ ...rest("GET /api/v1/runs/count"), sign: () => "approving" }] },
+  runCount: {
+    shows: [
+      rest("GET /api/v1/runs/count"),
+      rpc(RunServiceService.count, () => ({ filter: undefined })),
+    ].map((call) => ({ ...call, sign: () => "approving" })),
+  },
   runChangeMany: {
     changes: [
       rest("POST /api/v1/runs/changes", { body: { kind: "cancel", filter: { workflow: "w" } } }),
@@ -103,8 +108,8 @@ export const WORKFLOW_CASES = {
     shows: [
       {
         ...rest("GET /api/v1/runs/{id}/steps/{step}/executions", {
-          ...inRun("waiting"),
-          step: "wait",
+          ...inRun("approving"),
+          step: "approve",
         }),
         sign: () => "running",
       },
