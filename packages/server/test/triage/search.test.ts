@@ -142,6 +142,21 @@ describe("search", () => {
       assert.deepEqual(await found(query), [], query);
   });
 
+  it("compares numbers at a path by value, and lets * cross quotes in a value", async () => {
+    const { submit, found } = await aNamespace("values");
+    const [decimal, , quoted] = await submit(
+      { input: '{"p":19.90,"n":1000.0}' },
+      { input: '{"p":"19.900","n":100}' },
+      { input: JSON.stringify({ q: 'say "hi" now', r: "later" }) },
+    );
+
+    for (const query of ["input.p=19.9", "input.n=1000", "input.n=1000.00"])
+      assert.deepEqual(await found(query), [decimal], query);
+    for (const query of ["say*now", "input.q=say*"])
+      assert.deepEqual(await found(query), [quoted], query);
+    assert.deepEqual(await found("say*later"), []);
+  });
+
   it("continues where its time ran out, and misses nothing", async () => {
     const { operations, submit } = await aNamespace("long");
     const jobs = Array.from({ length: 5_000 }, (_, index) => ({
@@ -200,7 +215,19 @@ describe("search", () => {
     assert.deepEqual(await allOf(engine.operations, "4711"), []);
   });
 
-  for (const query of ["", " ", "*", '""', "input.a=", "a\0", "x".repeat(501), "a ".repeat(9)]) {
+  for (const query of [
+    "",
+    " ",
+    "*",
+    '""',
+    "input.a=",
+    "input.a!=5",
+    "input.a>5",
+    "input.a==5",
+    "a\0",
+    "x".repeat(501),
+    "a ".repeat(9),
+  ]) {
     it(`refuses ${JSON.stringify(query.slice(0, 20))}`, async () => {
       await assert.rejects(engine.operations.search({ query }), {
         code: "invalid_argument",

@@ -4,7 +4,15 @@ import { AppError } from "../../base/errors.ts";
 const QUERY_CHARACTERS_MAX = 500;
 const TERMS_MAX = 8;
 
+export interface SearchPath {
+  readonly root: "input" | "result";
+  readonly names: readonly string[];
+  /** Matches the JSON numbers that equal the value, with any trailing zeros. */
+  readonly numberPattern: string | undefined;
+}
+
 export interface SearchTerm {
+  /** Of a number at a path, only its whole part. */
   readonly text: string;
   /** Finds it in a text, however JSON has escaped it. With a `path`, it matches a whole value. */
   readonly pattern: string;
@@ -12,7 +20,7 @@ export interface SearchTerm {
   readonly literal: string;
   /** It can be the beginning or the end of an id. */
   readonly isIdPart: boolean;
-  readonly path?: { readonly root: "input" | "result"; readonly names: readonly string[] };
+  readonly path?: SearchPath;
 }
 
 /** The terms of a query, all of which must match. @throws AppError invalid_argument */
@@ -33,13 +41,12 @@ function readTerm(given: string): SearchTerm {
     /^(input|result|output)((?:[.[][^=]*)?)=(.*)$/s.exec(given) ?? [];
   const text = value.replace(/^"([^"]*)"$/, "$1");
   if (/^[\s*]*$/.test(text)) throw badQuery(`have a word or a number in ${JSON.stringify(given)}`);
-  const body = Array.from(text.replaceAll(/\*+/g, "*"), characterPattern).join("");
+  if (/^(?:input|result|output)[.[][^=]*(?:[<>]|[!=]=)/.test(given))
+    throw badQuery(`compare with a single "=", got ${JSON.stringify(given)}`);
+  if (root !== undefined) return pathTerm(root === "input" ? "input" : "result", path, text);
+  // An unescaped quote ends the value.
+  const body = textPattern(text, '(?:[^"]|\\\\")*');
   const literal = literalOf(text);
-  if (root !== undefined) {
-    const names = path.split(/[.[\]]/).filter((name) => name !== "");
-    const place = { root: root === "input" ? "input" : "result", names } as const;
-    return { text, literal, isIdPart: false, pattern: `^${body}$`, path: place };
-  }
   // Order 4711 must not drown among orders 14711 and 47110.
   const before = /^\d/.test(text) ? "(?:^|[^0-9]|\\\\u[0-9a-fA-F]{4})" : "";
   const after = /\d$/.test(text) ? "(?:[^0-9]|$)" : "";
@@ -47,9 +54,28 @@ function readTerm(given: string): SearchTerm {
   return { text, literal, isIdPart, pattern: `${before}${body}${after}` };
 }
 
+function pathTerm(root: SearchPath["root"], path: string, value: string): SearchTerm {
+  const names = path.split(/[.[\]]/).filter((name) => name !== "");
+  const [, whole, fraction = ""] = /^(-?\d+)(?:\.(\d*?)0*)?$/.exec(value) ?? [];
+  const numberPattern = whole && `^${whole}${fraction === "" ? "(?:\\.0+)?" : `\\.${fraction}0*`}$`;
+  const text = whole ?? value;
+  const pattern = `^${textPattern(value, ".*")}$`;
+  return {
+    text,
+    pattern,
+    literal: literalOf(text),
+    isIdPart: false,
+    path: { root, names, numberPattern },
+  };
+}
+
+function textPattern(text: string, wildcard: string): string {
+  const characters = Array.from(text.replaceAll(/\*+/g, "*"));
+  return characters.map((one) => (one === "*" ? wildcard : characterPattern(one))).join("");
+}
+
 /** Spells out both letter cases, because PostgreSQL's own folding depends on the locale of the database. */
 function characterPattern(character: string): string {
-  if (character === "*") return '[^"]*';
   const cases = [character, character.toLowerCase(), character.toUpperCase()];
   if (/[a-z\d]/i.test(character)) return `[${[...new Set(cases)].join("")}]`;
   const forms = cases.flatMap((one) => [

@@ -5,7 +5,7 @@ import { joined, readableJson, sql, type Statement, type Db } from "../../db/sql
 import type { JobError } from "../../engine/domain/job.ts";
 import { errorText } from "../../engine/store/jobs/error-fingerprint.ts";
 import { isIndexedFor } from "../../engine/store/namespace.ts";
-import type { SearchTerm } from "../domain/search-query.ts";
+import type { SearchPath, SearchTerm } from "../domain/search-query.ts";
 import type { MatchedField, SearchKind } from "../domain/search-view.ts";
 import { HIGHEST_ID, LOWEST_ID, type Span } from "./search-index.ts";
 
@@ -72,7 +72,10 @@ export function searchScan(
     ([field, text, isMatch], rank) =>
       sql`select ${rank}::integer as rank, ${field}::text as field, ${text} as text where ${isMatch}`,
   );
-  const inText = first.path === undefined ? first.pattern : first.pattern.slice(1, -1);
+  const inText =
+    first.path === undefined
+      ? first.pattern
+      : (first.path.numberPattern ?? first.pattern).slice(1, -1);
   // Without `offset 0`, PostgreSQL merges all partitions in the order of their ids, which takes longer than the search.
   return db.query<SearchRow>(sql`
     select item.kind, item.id, ${NAME} as name, item.state, item.created_at, item.run_id, item.error, place.field,
@@ -196,7 +199,7 @@ function fieldsOf(term: SearchTerm, { hasPayloads }: SearchScope): readonly Fiel
   const field = (name: MatchedField, text: Statement): Field => [name, text, has(text, term)];
   if (term.path !== undefined) {
     const text = term.path.root === "input" ? sql`item.input` : sql`item.result`;
-    return [[term.path.root, text, hasAtPath(text, term, term.path.names)]];
+    return [[term.path.root, text, hasAtPath(text, term, term.path)]];
   }
   const error = errorText(sql`item.error`);
   const part = term.text.toLowerCase();
@@ -234,7 +237,11 @@ function mayHave(text: Statement, { literal }: SearchTerm): Statement {
 }
 
 /** Whether a value at a path of a JSON text matches. Every item of an array on the way is tried. */
-function hasAtPath(text: Statement, term: SearchTerm, names: readonly string[]): Statement {
+function hasAtPath(
+  text: Statement,
+  term: SearchTerm,
+  { names, numberPattern }: SearchPath,
+): Statement {
   return sql`case when ${mayHave(text, term)} then exists (
     with recursive node(value, depth) as (
       select ${readableJson(text)}, 0
@@ -249,5 +256,7 @@ function hasAtPath(text: Statement, term: SearchTerm, names: readonly string[]):
           where json_typeof(node.value) = 'array') as child(value, depth)
        where child.value is not null
     )
-    select from node where depth = ${names.length} and value #>> '{}' ~ ${term.pattern}) end`;
+    select from node
+     where depth = ${names.length}
+       and value #>> '{}' ~ case json_typeof(value) when 'number' then ${numberPattern ?? term.pattern}::text else ${term.pattern} end) end`;
 }
