@@ -822,8 +822,8 @@ export type RunHistory = {
   /** Oldest first. */
   readonly items: readonly ({
     readonly at: string;
-    /** commanded: a change through Conductor's API. failed: a step failed. */
-    readonly kind: "paused" | "resumed" | "cancelled" | "retried" | "restarted" | "rerun" | "redriven" | "skipped" | "commanded" | "approved" | "rejected" | "failed";
+    /** commanded: a change through Conductor's API. superseded: a run above it has repeated or skipped its work. failed: a step failed. */
+    readonly kind: "paused" | "resumed" | "cancelled" | "retried" | "restarted" | "rerun" | "redriven" | "skipped" | "commanded" | "superseded" | "approved" | "rejected" | "failed";
     /** null: a failure, or a command of its parent run. */
     readonly by: string | null;
     readonly step: string | null;

@@ -158,6 +158,61 @@ describe("a repaired run", () => {
   });
 });
 
+describe("a dead step in a run below another", () => {
+  const nestings = { item: { each: [1], steps: { pay: PAY } }, child: { workflow: "kid" } };
+  async function aFailedTree(t: TestContext, nested: object) {
+    const bench = await aBench(t);
+    const { operations, start, end } = bench;
+    await operations.workflowPut({ name: "kid", steps: { all: nestings.item } });
+    const id = await start({ first: { pass: 1 }, x: { needs: "first", ...nested } });
+    const reaches = (state: string) =>
+      until(async () => (await operations.runGet(id)).state === state);
+    await end("No such card");
+    await reaches("failed");
+    return { ...bench, id, reaches };
+  }
+
+  for (const [name, nested] of Object.entries(nestings)) {
+    it(`is retried in bulk through its root (${name})`, async (t) => {
+      const { operations, end, id, reaches, groups } = await aFailedTree(t, nested);
+
+      const { items } = await operations.runChangeMany({
+        kind: "retry",
+        filter: { errorCode: "Error" },
+      });
+      await end();
+
+      assert.deepEqual(
+        items.map(({ runId }) => runId),
+        [id],
+      );
+      await reaches("succeeded");
+      assert.deepEqual(await groups(), []);
+    });
+
+    for (const repair of ["restart", "rerun", "rerun before", "skip"]) {
+      it(`is neither an error nor retried in bulk after a ${repair} (${name})`, async (t) => {
+        const { operations, end, id, reaches, groups } = await aFailedTree(t, nested);
+
+        if (repair === "restart") await operations.runRestart(id, undefined);
+        else if (repair === "skip") await operations.runSkip(id, "x");
+        else await operations.runRerun(id, repair === "rerun" ? "x" : "first", undefined);
+        if (repair !== "skip") await end();
+        await reaches("succeeded");
+
+        assert.deepEqual(await groups(), []);
+        for (const filter of [{}, { workflow: "kid" }, { parentId: id }]) {
+          const { items } = await operations.runChangeMany({ kind: "retry", filter });
+          assert.deepEqual(
+            items.filter(({ refusal }) => refusal === undefined),
+            [],
+          );
+        }
+      });
+    }
+  }
+});
+
 describe("runs in bulk", () => {
   it("are retried by their error, after a dry run that changes nothing", async (t) => {
     const { operations, end, start, groups } = await aBench(t);

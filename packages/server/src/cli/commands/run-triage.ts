@@ -74,7 +74,7 @@ export function countCommand(): Command {
 type WorkflowCounts = RunCounts["workflows"][number];
 
 const COUNT_COLUMNS: readonly Column<WorkflowCounts>[] = [
-  { head: "WORKFLOW", cell: ({ workflow }) => workflow },
+  { head: "WORKFLOW", cell: ({ workflow }) => workflow || "(items of each)" },
   ...RUN_STATES.map((state) => ({
     head: state.toUpperCase(),
     cell: ({ counts }: WorkflowCounts) => String(counts?.[state] ?? 0),

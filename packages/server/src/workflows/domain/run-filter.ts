@@ -18,7 +18,8 @@ export const RunFilterSchema = Type.Object(
     runIds: optional(Type.Array(Type.String(), { description: "Any of these." })),
     errorCode: optional(
       Type.String({
-        description: "Runs with an unrepaired dead step that has this error code or fingerprint.",
+        description:
+          "Runs with an unrepaired dead step that has this error code or fingerprint, and the runs above them.",
       }),
     ),
     createdAfter: optional(instant()),
@@ -32,6 +33,11 @@ export const RunFilterSchema = Type.Object(
   },
 );
 export type RunFilter = View<typeof RunFilterSchema>;
+
+export interface RunSelection extends RunFilter {
+  /** Only runs that are no step of another. */
+  readonly isRoot?: boolean;
+}
 
 export function checkRunFilter({
   parentId,

@@ -16,13 +16,15 @@ export const RUN_COMMAND_KINDS = [
   "redriven",
   "skipped",
   "commanded",
+  "superseded",
 ] as const;
 
 export const RunHistoryEntry = resource({
   at: instant(),
   kind: Type.Enum([...RUN_COMMAND_KINDS, "approved", "rejected", "failed"], {
     type: "string",
-    description: "commanded: a change through Conductor's API. failed: a step failed.",
+    description:
+      "commanded: a change through Conductor's API. superseded: a run above it has repeated or skipped its work. failed: a step failed.",
   }),
   by: optional(Type.String({ description: "null: a failure, or a command of its parent run." })),
   step: optional(Type.String()),

@@ -20,6 +20,7 @@ import {
   type RunChangesView,
   type RunCountsView,
   type RunFilter,
+  type RunSelection,
 } from "../domain/run-filter.ts";
 import type { RunOutcome, RunSummary } from "../domain/run-view.ts";
 import { runCount, runList, type RunCountRow } from "../store/run-list.ts";
@@ -67,13 +68,17 @@ export const RUN_LISTS = {
       const { kind, reason, cursor, limit = CHANGED_MAX, isDryRun = false } = options;
       checkLimit(limit, CHANGED_MAX);
       refuse(checkReason(reason));
-      const filter = { ...options.filter, states: statesOf(kind, options.filter) };
+      const filter = selectionOf(kind, options.filter);
       const { items: runs, nextCursor } = await listRuns(context, { filter, limit, cursor });
       const items = [];
-      for (const { id: runId, workflow, correlationId } of runs) {
-        const refusal = isDryRun
-          ? undefined
-          : await change(context, runId, kind, reason).then(() => undefined, refusalText);
+      for (const { id: runId, workflow, correlationId, parentId } of runs) {
+        // Alone, it could repeat work that its parent has done in another way since, and the parent would stay failed.
+        let refusal =
+          kind === "retry" && parentId !== undefined
+            ? `It is a step of run ${parentId}. Retry that run.`
+            : undefined;
+        if (refusal === undefined && !isDryRun)
+          refusal = await change(context, runId, kind, reason).then(() => undefined, refusalText);
         items.push({ runId, workflow, correlationId, refusal });
       }
       if (!isDryRun) return { items, nextCursor };
@@ -124,6 +129,18 @@ function sumByState(rows: readonly RunCountRow[]): RunCountsView["counts"] {
   const counts = { running: 0, succeeded: 0, failed: 0, cancelled: 0 };
   for (const { state, count } of rows) counts[state] += count;
   return counts;
+}
+
+/** A change of a root reaches the runs below it, so these match only when the filter names them. @throws AppError invalid_argument */
+function selectionOf(kind: RunChangeKind, filter: RunFilter): RunSelection {
+  const [field] = Object.entries(filter).find(([, value]) => value === "") ?? [];
+  refuse(
+    field === undefined
+      ? undefined
+      : { field: `filter.${field}`, message: `filter.${field} must not be empty` },
+  );
+  const isRoot = (filter.workflow ?? filter.parentId ?? filter.runIds) === undefined;
+  return { ...filter, isRoot, states: statesOf(kind, filter) };
 }
 
 /** Somebody meant the cancelled runs to stop, so they are retried only on request. @throws AppError invalid_argument */

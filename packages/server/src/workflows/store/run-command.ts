@@ -1,7 +1,9 @@
 /** Statements about the commands that runs were given. */
-import { uuidArray } from "../../db/array-parameter.ts";
+import { STEP_NUMBERS } from "../../base/limits.ts";
+import { integerArray, uuidArray } from "../../db/array-parameter.ts";
 import { sql, type Db } from "../../db/sql.ts";
 import type { RUN_COMMAND_KINDS } from "../domain/run-history.ts";
+import { ALL_RUNS } from "./run-tree.ts";
 
 export type RunCommandKind = (typeof RUN_COMMAND_KINDS)[number];
 
@@ -28,6 +30,23 @@ export async function runCommandInsert(
     insert into baton.run_command (run_id, kind, by, step, reason, input)
     select run_id, ${kind}, ${by ?? null}, ${step ?? null}, ${reason ?? null}, ${kept ?? null}
       from unnest(${uuidArray(runIds)}::uuid[]) as run_id`);
+}
+
+/** Marks the runs below these steps of a run that have dead jobs. @param steps their numbers; absent: all */
+export async function runCommandSupersede(
+  tx: Db,
+  runId: string,
+  steps?: readonly number[],
+): Promise<void> {
+  await tx.query(sql`
+    with recursive below as (
+      select id from ${ALL_RUNS} as run
+       where parent_id = ${runId} ${steps === undefined ? sql`` : sql`and parent_step % ${STEP_NUMBERS}::integer = any(${integerArray(steps)}::integer[])`}
+      union all
+      select child.id from below cross join lateral (select id from ${ALL_RUNS} as run where parent_id = below.id offset 0) as child
+    )
+    insert into baton.run_command (run_id, kind)
+    select id, 'superseded' from below where exists (select from baton.job_dead where run_id = below.id offset 0)`);
 }
 
 export interface RunCommandRow {

@@ -2,15 +2,16 @@
 import { readableJson, sql, type Statement, type Db } from "../../db/sql.ts";
 import { isUnrepaired } from "../../engine/store/jobs/error-fingerprint.ts";
 import { filterConditions } from "../../engine/store/jobs/job-change.ts";
-import type { RunFilter } from "../domain/run-filter.ts";
+import type { RunSelection } from "../domain/run-filter.ts";
 import type { RunOutcome } from "../domain/run-view.ts";
 import { finishedColumns, liveColumns, type RunListRow } from "./run-read.ts";
+import { ALL_RUNS } from "./run-tree.ts";
 
 /** Newest first. */
 export function runList(
   db: Db,
   namespaceId: number,
-  filter: RunFilter,
+  filter: RunSelection,
   page: {
     readonly beforeId: string | undefined;
     readonly limit: number;
@@ -43,7 +44,7 @@ export interface RunCountRow {
 export function runCount(
   db: Db,
   namespaceId: number,
-  filter: RunFilter,
+  filter: RunSelection,
   most: number,
 ): Promise<readonly RunCountRow[]> {
   const newest = sql`order by id desc limit ${most}`;
@@ -56,13 +57,13 @@ export function runCount(
      order by workflow, state`);
 }
 
-function liveConditions(namespaceId: number, filter: RunFilter): Statement {
+function liveConditions(namespaceId: number, filter: RunSelection): Statement {
   const { states = ["running"], finishedAfter, finishedBefore } = filter;
   const isWanted = states.includes("running") && (finishedAfter ?? finishedBefore) === undefined;
   return isWanted ? conditions(namespaceId, filter) : sql`false`;
 }
 
-function finishedConditions(namespaceId: number, filter: RunFilter): Statement {
+function finishedConditions(namespaceId: number, filter: RunSelection): Statement {
   const { states, finishedAfter, finishedBefore } = filter;
   if (states?.every((state) => state === "running") === true) return sql`false`;
   return sql`${conditions(namespaceId, filter)}
@@ -71,12 +72,17 @@ function finishedConditions(namespaceId: number, filter: RunFilter): Statement {
     ${given(finishedBefore, sql`finished_at < ${finishedBefore}`)}`;
 }
 
-function conditions(namespaceId: number, filter: RunFilter): Statement {
+function conditions(namespaceId: number, filter: RunSelection): Statement {
   const { workflow, correlationId, tag, parentId, runIds, createdAfter, createdBefore, errorCode } =
     filter;
   const withError = sql`id in (
-    select job.run_id from baton.job_dead as job
-     where job.run_id is not null and ${filterConditions(namespaceId, { errorCode }, false)} and ${isUnrepaired})`;
+    with recursive failing as (
+      select job.run_id as id from baton.job_dead as job
+       where job.run_id is not null and ${filterConditions(namespaceId, { errorCode }, false)} and ${isUnrepaired}
+      union
+      select run.parent_id from failing join ${ALL_RUNS} as run using (id) where run.parent_id is not null
+    )
+    select id from failing)`;
   return sql`namespace_id = ${namespaceId}
     ${given(workflow, sql`workflow = ${workflow}`)}
     ${given(correlationId, sql`correlation_id = ${correlationId}`)}
@@ -85,7 +91,8 @@ function conditions(namespaceId: number, filter: RunFilter): Statement {
     ${given(runIds, sql`id = any(${runIds}::uuid[])`)}
     ${given(createdAfter, sql`created_at >= ${createdAfter}`)}
     ${given(createdBefore, sql`created_at < ${createdBefore}`)}
-    ${given(errorCode, withError)}`;
+    ${given(errorCode, withError)}
+    ${filter.isRoot === true ? sql`and parent_id is null` : sql``}`;
 }
 
 function given(value: unknown, condition: Statement): Statement {

@@ -6,6 +6,10 @@ import type { Db } from "../../db/db.ts";
 import { sql, type Statement } from "../../db/sql.ts";
 import { isRunPaused } from "./run.ts";
 
+/** The places of live and finished runs in their trees. */
+export const ALL_RUNS = sql`(
+  select id, parent_id, parent_step from baton.run union all select id, parent_id, parent_step from baton.run_finished)`;
+
 export interface AncestorRow {
   readonly id: string;
   readonly program_id: number;

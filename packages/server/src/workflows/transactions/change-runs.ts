@@ -1,6 +1,6 @@
 /** What people do to runs. */
 import { stepOf } from "../domain/decider/refusals.ts";
-import { runCommandInsert, type NewRunCommand } from "../store/run-command.ts";
+import { runCommandInsert, runCommandSupersede, type NewRunCommand } from "../store/run-command.ts";
 import { runFull } from "../store/run-read.ts";
 import { AppError } from "../../base/errors.ts";
 import type { Database, Db } from "../../db/db.ts";
@@ -22,7 +22,13 @@ import {
 } from "../domain/decision.ts";
 import type { Program } from "../domain/program.ts";
 import { limitOfRun } from "../domain/run-limit.ts";
-import { hasStarted, initialState, writeState, type Repair } from "../domain/run-state.ts";
+import {
+  StepStates,
+  hasStarted,
+  initialState,
+  writeState,
+  type Repair,
+} from "../domain/run-state.ts";
 import { runDescendantsForget, runsEndedWith } from "../store/run-tree.ts";
 import * as store from "../store/run.ts";
 import { timerDeleteTimeouts } from "../store/timer.ts";
@@ -147,9 +153,22 @@ async function repairIn(
     if (wasOver) await requireOwnRoom(tx, parts, row);
     if (repair.kind === "rerun" || repair.kind === "skipped") await requireChildrenUndone(tx, row);
   }
+  const failedSteps = failedStepsOf(row.state, program);
   await runCommandInsert(tx, [runId], commandOf(repair, by));
   const effects = await advanceRuns(tx, parts, [row], () => [repair]);
+  if (repair.kind === "rerun" || repair.kind === "skipped") {
+    const still = failedStepsOf((await runFull(tx, namespaceId, runId))?.state ?? {}, program);
+    await runCommandSupersede(tx, runId, [repair.step, ...failedSteps.difference(still)]);
+  }
   return mergeEffects([effects, await reopenParent(tx, parts, row, by)]);
+}
+
+function failedStepsOf(
+  { steps = "" }: { readonly steps?: string },
+  program: Program,
+): ReadonlySet<number> {
+  const states = new StepStates(steps);
+  return new Set(program.steps.keys().filter((step) => states.get(step) === "failed"));
 }
 
 function commandOf(repair: Repair | Command, by: Decider | undefined): NewRunCommand {
@@ -287,6 +306,7 @@ export function restartRun(
     if (input instanceof AppError) throw input;
     await store.runRestart(tx, runId, { input, correlationId });
     await runCommandInsert(tx, [runId], { kind: "restarted", by: by?.name, input });
+    await runCommandSupersede(tx, runId);
     await runDescendantsForget(tx, runId);
     if (latest !== undefined) {
       // Executions go on counting: what is left of the old program belongs to none of these.

@@ -458,7 +458,7 @@ export interface RunHistoryEntry {
     | undefined;
   /**
    * paused, resumed, cancelled, retried, restarted, rerun, redriven, skipped, commanded (through Conductor's API), approved,
-   * rejected, failed (a step).
+   * rejected, failed (a step), superseded (a run above it has repeated or skipped its work).
    */
   kind: string;
   /** Absent: a failure, or a command of its parent run. */

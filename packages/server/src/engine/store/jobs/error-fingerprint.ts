@@ -35,7 +35,7 @@ export function fingerprintOf(task: Statement, code: Statement, message: Stateme
 export const isUnrepaired = sql`(job.run_id is null or not exists (
   select from baton.run_command as command
    where command.run_id = job.run_id and command.at >= job.finished_at
-     and (command.kind in ('retried', 'restarted')
+     and (command.kind in ('retried', 'restarted', 'superseded')
           or command.step = job.step % ${STEP_NUMBERS}::integer
           or command.kind in ('rerun', 'redriven', 'skipped', 'commanded')
              and exists (select from baton.run_finished as run where run.id = job.run_id and run.outcome = 'succeeded'))))`;
