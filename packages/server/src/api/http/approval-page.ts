@@ -90,9 +90,9 @@ function problemPage({ code, message }: AppError): string {
 
 const STYLE =
   "html{color-scheme:light dark}body{font:16px/1.5 system-ui;max-width:30rem;margin:8vh auto;padding:0 1rem}" +
-  "label,textarea{display:block;width:100%;box-sizing:border-box;margin-bottom:1rem}textarea{min-height:5rem}" +
-  "button{font:inherit;padding:.5rem 1.25rem;border:0;border-radius:.5rem;background:#1a7f37;color:#fff}" +
-  ".reject{background:#b42318}h1,dl,.value{overflow-wrap:anywhere}.value{white-space:pre-wrap}" +
+  "label,textarea{display:block;width:100%;box-sizing:border-box;margin-bottom:1rem}textarea{min-height:5rem;font:inherit}" +
+  "button{font:inherit;padding:.75rem 1.5rem;border:0;border-radius:.5rem;background:#1a7f37;color:#fff}" +
+  ".reject{background:#b42318;margin-left:1rem}h1{font-size:1.5rem;line-height:1.25}h1,dl,.value{overflow-wrap:anywhere}.value{white-space:pre-wrap}" +
   "dl{display:grid;grid-template-columns:fit-content(40%) 1fr;gap:.25rem 1rem}dt{opacity:.75}dd{margin:0}";
 
 function pageOf(title: string, content: string): string {
