@@ -1,5 +1,6 @@
 import { type ReactNode, useEffect } from "react";
-import { Fault } from "./note.tsx";
+import { Refusal } from "../api/client.ts";
+import { Empty, Fault } from "./note.tsx";
 import styles from "./page.module.css";
 
 interface PageProps {
@@ -41,6 +42,15 @@ interface UnreadProps {
 
 /** A page of which nothing was read yet. */
 export function Unread({ title, error }: UnreadProps) {
+  if (error instanceof Refusal && error.code === "namespace_not_found") {
+    return (
+      <Page title={title}>
+        <Empty title="This namespace is not in use yet">
+          <p>It is created when a worker connects to it, or a task or workflow is defined in it.</p>
+        </Empty>
+      </Page>
+    );
+  }
   return (
     <Page title={title}>
       {error === null ? (

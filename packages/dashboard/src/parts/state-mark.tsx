@@ -40,6 +40,8 @@ const LOOKS: Readonly<Record<string, Look>> = {
   skipped: { icon: CircleSlash, colour: styles.grey },
   blocked: { icon: CircleMinus, colour: styles.grey },
   done: { icon: CircleCheck, colour: styles.green },
+  delivered: { icon: CircleCheck, colour: styles.green },
+  retry: { icon: CircleAlert, colour: styles.amber },
   stopped: { icon: CircleSlash, colour: styles.grey },
   paused: { icon: CirclePause, colour: styles.amber },
 };

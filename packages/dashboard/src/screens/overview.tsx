@@ -274,8 +274,9 @@ function Numbers({
       ? countText(COUNT_MAX)
       : countText(counts.reduce((one, other) => one + other, 0));
   };
+  // Conductor's workers poll, and do not tell how many jobs they can run.
   const slots = workerList
-    .filter(({ state }) => state === "active")
+    .filter(({ state, sdk }) => state === "active" && sdk !== "conductor")
     .reduce((total, worker) => total + worker.slots, 0);
   const isLimited = all.some(({ waitingCount }) => waitingCount > 0);
   const isQueued = all.some(({ queuedCount }) => queuedCount > 0);
@@ -288,7 +289,7 @@ function Numbers({
       <div>
         <dt>Running</dt>
         <dd>{sum(({ runningCount }) => runningCount)}</dd>
-        <dd className={styles.beside}>of {slots} slots</dd>
+        {slots > 0 && <dd className={styles.beside}>of {slots} slots</dd>}
       </div>
       <div>
         <dt>Queued</dt>

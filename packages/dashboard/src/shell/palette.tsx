@@ -13,6 +13,7 @@ import { Combobox, type Offer } from "../parts/combobox.tsx";
 import { Dialog } from "../parts/dialog.tsx";
 import { useRestedText } from "../parts/rested.ts";
 import { cyclePreference } from "../preferences.ts";
+import { failureText } from "../run/failure-text.ts";
 import { usePlaces } from "./places.ts";
 
 const FOUND_MAX = 6;
@@ -92,7 +93,7 @@ export function Palette({ onClose, onShortcuts }: PaletteProps) {
       ...(typed === rested ? hits.slice(0, FOUND_MAX) : []).map((hit) => ({
         ...offer(
           kindOf(hit),
-          visibleText(`${hit.name} · ${hit.state} · ${hit.error ?? hit.excerpt}`),
+          `${visibleText(hit.name)} · ${hit.state} · ${failureText(hit.error ?? hit.excerpt)}`,
           () => navigate(linkOf(hit)),
         ),
         key: hit.id,

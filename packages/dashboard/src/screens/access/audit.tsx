@@ -112,9 +112,25 @@ function AuditRow({ entry, filter }: AuditRowProps) {
   );
 }
 
+/** Those that do not read well when their words are swapped. */
+const ACTIONS = new Map([
+  ["sessionOpen", "sign in"],
+  ["sessionEnd", "sign out"],
+  ["holdSet", "pause"],
+  ["holdLift", "resume"],
+  ["bulkCancel", "cancel many jobs"],
+  ["bulkRedrive", "redrive many jobs"],
+  ["runApprovalLink", "get approval link"],
+  ["runChangeMany", "change many runs"],
+  ["runStartMany", "start many runs"],
+  ["runRerun", "rerun step"],
+  ["runSkip", "skip step"],
+]);
+
 /** Operations are named noun first: `scheduleDelete` is "delete schedule". */
 function actionText(operation: string): string {
-  if (operation === "sessionOpen") return "sign in";
+  const words = ACTIONS.get(operation);
+  if (words !== undefined) return words;
   const [first = "", second, ...others] = operation
     .split(/(?=[A-Z])/)
     .map((word) => word.toLowerCase());

@@ -10,7 +10,7 @@ import { Button } from "../../parts/button.tsx";
 import { ListTable, ShowMore } from "../../parts/list-table.tsx";
 import { Empty, Fault } from "../../parts/note.tsx";
 import { Page, Section, Unread } from "../../parts/page.tsx";
-import { StateIcon } from "../../parts/state-mark.tsx";
+import { StateMark } from "../../parts/state-mark.tsx";
 import table from "../../parts/table.module.css";
 import { Time } from "../../parts/time.tsx";
 import { YamlDialog } from "../../parts/yaml-dialog.tsx";
@@ -97,8 +97,6 @@ function rulesText(rules: Channels["rules"]): string {
   );
 }
 
-const OUTCOMES = { delivered: "succeeded", retry: "scheduled", failed: "failed" } as const;
-
 function Deliveries() {
   const query = useInfiniteQuery(
     pagesOf<{ readonly items: readonly Delivery[]; readonly nextCursor: string | null }>(
@@ -123,11 +121,8 @@ function Deliveries() {
           ),
           Channel: ({ channel, recipient }) =>
             visibleText([channel, recipient].filter(Boolean).join(", ")),
-          Outcome: ({ outcome, attempt }) => (
-            <span className={table.noWrap}>
-              <StateIcon state={OUTCOMES[outcome]} /> {outcome}, attempt {attempt}
-            </span>
-          ),
+          Outcome: ({ outcome }) => <StateMark state={outcome} />,
+          Attempt: ({ attempt }) => `attempt ${attempt}`,
           Time: ({ at }) => <Time at={at} />,
         }}
       />

@@ -9,7 +9,7 @@ import type { Key, Role } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
 import { Copy } from "../../parts/copy.tsx";
-import { Dialog, Field } from "../../parts/dialog.tsx";
+import { Choices, Dialog, Field } from "../../parts/dialog.tsx";
 import { DeleteButton, FormDialog, namesIn } from "../../parts/form-dialog.tsx";
 import { ListTable } from "../../parts/list-table.tsx";
 import { Empty } from "../../parts/note.tsx";
@@ -93,12 +93,19 @@ const COLUMNS: Readonly<Record<string, (key: Key) => ReactNode>> = {
     ]
       .filter(Boolean)
       .join(" "),
-  "Last used": ({ lastUsedAt }) => (lastUsedAt === null ? "never used" : <Time at={lastUsedAt} />),
+  "Last used": ({ lastUsedAt }) =>
+    lastUsedAt === null ? (
+      "never used"
+    ) : (
+      <>
+        used <Time at={lastUsedAt} />
+      </>
+    ),
   Ends: ({ revokedAt, expiresAt }) =>
     revokedAt === null ? (
       expiresAt && (
         <>
-          expiry <Time at={expiresAt} />
+          expires <Time at={expiresAt} />
         </>
       )
     ) : (
@@ -136,21 +143,12 @@ function NewKey({
   return (
     <FormDialog title="New key" action="Create" onSubmit={create} onClose={onClose}>
       <Field label="Person or service" isRequired value={name} onChange={setName} />
-      <fieldset className={dialog.choices}>
-        <legend>Roles</legend>
-        {known.map(({ name: role, description }) => (
-          <label key={role} title={description ?? undefined}>
-            <input
-              type="checkbox"
-              checked={roles.includes(role)}
-              onChange={({ target }) =>
-                setRoles(target.checked ? [...roles, role] : roles.filter((one) => one !== role))
-              }
-            />{" "}
-            {role}
-          </label>
-        ))}
-      </fieldset>
+      <Choices
+        label="Roles"
+        names={known.map((role) => role.name)}
+        chosen={roles}
+        onChange={setRoles}
+      />
       <Field label="Only these namespaces (optional)" value={namespaces} onChange={setNamespaces} />
       <Field label="Only these tasks (optional)" value={tasks} onChange={setTasks} />
       <Field

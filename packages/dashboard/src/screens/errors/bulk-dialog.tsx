@@ -141,11 +141,11 @@ function Question({ kind, data, isSent, onClose, onConfirm }: QuestionProps) {
         {sample.map((job) => (
           <li key={job.id}>
             <StateMark state={job.state} />
-            <span className={styles.what}>
-              {job.task}
-              {job.error !== null && `: ${visibleText(job.error.message.slice(0, 200))}`}
-            </span>
+            <span className={styles.what}>{job.task}</span>
             <Time at={job.createdAt} />
+            {job.error !== null && (
+              <span className={styles.message}>{visibleText(job.error.message.slice(0, 200))}</span>
+            )}
           </li>
         ))}
         {count > sample.length && (

@@ -14,7 +14,7 @@ import styles from "./error-table.module.css";
 const UNNAMED = "Error";
 const MESSAGE_CHARACTERS_MAX = 300;
 
-export function titleOf({ code, message }: ErrorGroup): string {
+function titleOf({ code, message }: ErrorGroup): string {
   const title = code === UNNAMED ? message.slice(0, MESSAGE_CHARACTERS_MAX) : code;
   return visibleText(title) || "No message";
 }
@@ -30,7 +30,7 @@ export function ErrorTable({ groups }: { readonly groups: readonly ErrorGroup[] 
             <th className={styles.task}>Task</th>
             <th className={styles.last}>24 hours</th>
             <th className={`${styles.count} ${table.number}`}>Jobs</th>
-            <th className={styles.last}>Last, first</th>
+            <th className={styles.last}>Last seen</th>
             <th className={styles.action}>
               <span className={table.hidden}>Try again</span>
             </th>
@@ -91,7 +91,7 @@ function ErrorRow({ group }: { readonly group: ErrorGroup }) {
       <td className={`${table.soft} ${table.noWrap}`}>
         <Time at={group.lastAt} />
         <div className={table.small}>
-          <Time at={group.firstAt} />
+          first <Time at={group.firstAt} />
         </div>
       </td>
       <td className={table.number}>

@@ -5,6 +5,7 @@ import type { ReactNode } from "react";
 import { job as jobQuery, type JobDetails, lastSuccess, log } from "../../api/queries.ts";
 import type { Attempt } from "../../gen/api.ts";
 import { formatJson, visibleText } from "../../json/format-json.ts";
+import { colouredParts } from "../../log-colours.ts";
 import { buttonClass } from "../../parts/button.tsx";
 import { Empty, Fault } from "../../parts/note.tsx";
 import { Page, Section } from "../../parts/page.tsx";
@@ -171,7 +172,14 @@ function Logs({ sides }: { readonly sides: Pair<Side> }) {
   const second = useQuery(log(other?.id ?? "", true, other?.attempt)).data;
   if (first === undefined || second === undefined) return null;
   const text = ({ lines }: typeof first) =>
-    lines.map((line) => `${line.level} ${line.message} ${line.fieldsText ?? ""}`.trim()).join("\n");
+    lines
+      .map(({ level, message, fieldsText = "" }) => {
+        const plain = colouredParts(message)
+          .map((part) => part.text)
+          .join("");
+        return `${level} ${plain} ${fieldsText}`.trim();
+      })
+      .join("\n");
   return (
     <Section title="Log">
       <TextDiff texts={[text(first), text(second)]} same="Both logged the same." />

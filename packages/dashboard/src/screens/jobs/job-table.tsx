@@ -191,7 +191,7 @@ function Details({ job }: { readonly job: Job }) {
       )}
       {error !== null && hold === undefined && (
         <span title={visibleText(error.message)}>
-          <strong>{visibleText(error.code)}</strong>{" "}
+          {error.code !== "Error" && <strong>{visibleText(error.code)} </strong>}
           {visibleText(error.message.slice(0, MESSAGE_CHARACTERS_MAX))}
         </span>
       )}

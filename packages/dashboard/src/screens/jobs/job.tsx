@@ -1,6 +1,6 @@
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { Link, Navigate, useParams } from "@tanstack/react-router";
-import { Ban, GitCompare, Pencil, RotateCw } from "lucide-react";
+import { Ban, GitCompare, Pencil, RotateCw, Route } from "lucide-react";
 import { useState } from "react";
 
 import { Refusal } from "../../api/client.ts";
@@ -182,8 +182,10 @@ function Actions({ job, repair }: { readonly job: JobWithAttempts; readonly repa
           search={{ step: job.step?.name ?? "" }}
           className={buttonClass()}
         >
-          <Pencil size={16} aria-hidden="true" />
-          Repair in its run
+          <Route size={16} aria-hidden="true" />
+          {job.state === "dead" && repair.command === undefined
+            ? "Repair in its run"
+            : "Open its run"}
         </Link>
       )}
       {isRepeating && (

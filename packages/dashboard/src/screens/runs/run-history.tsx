@@ -19,23 +19,23 @@ const WORDS: Readonly<Record<Entry["kind"], string>> = {
   cancelled: "Cancelled",
   retried: "Retried",
   restarted: "Restarted",
-  rerun: "Run again from",
-  redriven: "Tried again",
+  rerun: "Ran again from",
+  redriven: "Redrove",
   skipped: "Skipped",
   commanded: "Changed through Conductor's API",
   approved: "Approved",
   rejected: "Rejected",
-  failed: "Failed",
+  failed: "Failure of",
 };
 
-/** "Run again from pay, with another input". A newer server may know more kinds. */
-export function entryText({ kind, step, isEdited }: Entry): string {
+/** "Ran again from step pay, with another input". A newer server may know more kinds. */
+function entryText({ kind, step, isEdited }: Entry): string {
   return visibleText(
-    `${WORDS[kind] ?? kind}${step === null ? "" : ` ${step}`}${isEdited ? ", with another input" : ""}`,
+    `${WORDS[kind] ?? kind}${step === null ? "" : ` step ${step}`}${isEdited ? ", with another input" : ""}`,
   );
 }
 
-export function authorOf({ kind, by }: Entry): string {
+function authorOf({ kind, by }: Entry): string {
   return visibleText(by ?? (kind === "failed" ? "" : "its parent run"));
 }
 

@@ -177,7 +177,7 @@ function Branches({ count, started, running, failed }: NonNullable<RunStep["bran
 function Failures({ failed, failures }: NonNullable<RunStep["branches"]>) {
   return (
     <Part title={failed > failures.length ? `The first ${failures.length} that failed` : "Failed"}>
-      <ul className={styles.failures}>
+      <ul className={styles.failures} aria-label="Failed">
         {failures.map(({ branch, jobId, childId }) => (
           <li key={branch}>
             {jobId !== null && (

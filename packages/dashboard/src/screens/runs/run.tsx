@@ -13,6 +13,7 @@ import { Empty, Note } from "../../parts/note.tsx";
 import { Page, Unread } from "../../parts/page.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
 import { ExactTime, Time, Took } from "../../parts/time.tsx";
+import { failureText } from "../../run/failure-text.ts";
 import { RUN_VIEWS, type RunView } from "../../run/run-address.ts";
 import { stepTree } from "../../run/step-tree.ts";
 import { KeptUntil } from "../jobs/kept-until.tsx";
@@ -125,7 +126,7 @@ function Trouble({ run }: { readonly run: Run }) {
   if (error === null) return null;
   const failed = steps.find(({ state, kind }) => state === "failed" && kind !== "group");
   return (
-    <Note look={run.state === "failed" ? "bad" : "plain"} title={visibleText(error.message)}>
+    <Note look={run.state === "failed" ? "bad" : "plain"} title={failureText(error.message)}>
       {failed !== undefined && (
         <p>
           <Link to="/runs/$id" params={{ id: run.id }} search={{ step: failed.name }}>

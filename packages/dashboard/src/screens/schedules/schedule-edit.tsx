@@ -4,12 +4,13 @@ import { Save } from "lucide-react";
 import { type SubmitEvent, useState } from "react";
 
 import { useLacks } from "../../api/identity.ts";
-import { putSchedule, schedule as scheduleQuery, tasks } from "../../api/queries.ts";
+import { list, putSchedule, schedule as scheduleQuery, tasks } from "../../api/queries.ts";
 import { workflowPages } from "../../api/runs.ts";
-import type { Schedule, ScheduleBody } from "../../gen/api.ts";
+import type { Calendar, Schedule, ScheduleBody } from "../../gen/api.ts";
 import { formatJson } from "../../json/format-json.ts";
 import { jsonFault } from "../../json/json-fault.ts";
 import { Button } from "../../parts/button.tsx";
+import { Choices } from "../../parts/dialog.tsx";
 import { JsonEditor } from "../../parts/json-editor.tsx";
 import { Fault, Note } from "../../parts/note.tsx";
 import { Unread, Page } from "../../parts/page.tsx";
@@ -131,6 +132,7 @@ function Form({ name, onName, input: begun, ...props }: FormProps) {
           </label>
         )}
         <RuleFields rule={rule} onChange={setRule} />
+        <SkippedCalendars rule={rule} onChange={setRule} />
         <div className={styles.options}>
           <label>
             When the job before still runs
@@ -213,6 +215,19 @@ function isKey<Words extends object>(words: Words, text: PropertyKey): text is k
 interface RuleFieldsProps {
   readonly rule: Rule;
   readonly onChange: (rule: Rule) => void;
+}
+
+function SkippedCalendars({ rule, onChange }: RuleFieldsProps) {
+  const { data: calendars = [] } = useQuery(list<Calendar>("calendars"));
+  if (calendars.length === 0) return null;
+  return (
+    <Choices
+      label="Skip the days of these calendars"
+      names={calendars.map(({ name }) => name)}
+      chosen={rule.calendars?.leaveOut ?? []}
+      onChange={(leaveOut) => onChange({ ...rule, calendars: { ...rule.calendars, leaveOut } })}
+    />
+  );
 }
 
 /** The parts of a rule that most people change. What else a rule says, stays. */

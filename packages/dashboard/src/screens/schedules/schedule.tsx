@@ -22,6 +22,7 @@ import { Unread, Page, Section } from "../../parts/page.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
 import table from "../../parts/table.module.css";
 import { ExactTime, Time, ZonedTime } from "../../parts/time.tsx";
+import { failureText } from "../../run/failure-text.ts";
 import { PauseButton } from "../queues/pause-button.tsx";
 import { Backfill } from "./backfill.tsx";
 import styles from "./schedules.module.css";
@@ -159,7 +160,7 @@ function TickError({ id, isRun }: { readonly id: string; readonly isRun: boolean
   const ofJob = useQuery({ ...jobQuery(id), enabled: !isRun, refetchInterval: false }).data?.job;
   const ofRun = useQuery({ ...runQuery(id), enabled: isRun, refetchInterval: false }).data?.run;
   const error = (ofJob ?? ofRun)?.error;
-  return error && <div className={table.small}>{visibleText(error.message.slice(0, 300))}</div>;
+  return error && <div className={table.small}>{failureText(error.message).slice(0, 300)}</div>;
 }
 
 function Actions({ schedule: { name, pause, job } }: { readonly schedule: Schedule }) {

@@ -13,6 +13,7 @@ import { ShortId } from "../../parts/short-id.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
 import table from "../../parts/table.module.css";
 import { ExactTime, Time } from "../../parts/time.tsx";
+import { failureText } from "../../run/failure-text.ts";
 import { nameOf } from "../workflows/run-list.tsx";
 import { SearchField } from "./search-field.tsx";
 import filters from "../jobs/jobs.module.css";
@@ -104,7 +105,7 @@ function Hits(address: SearchAddress) {
 const COLUMNS: Readonly<Record<string, (hit: Hit) => ReactNode>> = {
   "Job or run": (hit) => (
     <>
-      <Link {...linkOf(hit)} className={table.rowLink} data-row>
+      <Link {...linkOf(hit)} className={`${table.rowLink} ${table.noWrap}`} data-row>
         {nameOf({ workflow: hit.name })}
       </Link>
       <div className={`${table.small} ${table.noWrap}`}>
@@ -119,7 +120,7 @@ const COLUMNS: Readonly<Record<string, (hit: Hit) => ReactNode>> = {
         {field}: <code>{visibleText(excerpt)}</code>
       </div>
       {error !== null && field !== "error" && (
-        <div className={styles.error}>{visibleText(error)}</div>
+        <div className={styles.error}>{failureText(error)}</div>
       )}
     </>
   ),

@@ -6,6 +6,7 @@ import { ShortId } from "../../parts/short-id.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
 import table from "../../parts/table.module.css";
 import { Time, Took } from "../../parts/time.tsx";
+import { failureText } from "../../run/failure-text.ts";
 import styles from "./run-list.module.css";
 
 const MESSAGE_CHARACTERS_MAX = 300;
@@ -84,8 +85,8 @@ function Details({ run }: { readonly run: RunEntry }) {
         </Link>
       ))}
       {error !== null && (
-        <span title={visibleText(error.message)}>
-          {visibleText(error.message.slice(0, MESSAGE_CHARACTERS_MAX))}
+        <span title={failureText(error.message)}>
+          {failureText(error.message).slice(0, MESSAGE_CHARACTERS_MAX)}
         </span>
       )}
       {pause !== null && (

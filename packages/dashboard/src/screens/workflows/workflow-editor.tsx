@@ -85,7 +85,7 @@ function Form(props: FormProps) {
   // The graph stays while a text is half typed.
   const [plan, setPlan] = useState(steps);
   if (steps.length > 0 && steps !== plan) setPlan(steps);
-  const [input, setInput] = useState('{ "name": "Ada" }');
+  const [input, setInput] = useState(stored === undefined ? '{ "name": "Ada" }' : "{}");
   const navigate = useNavigate();
   const client = useQueryClient();
   const test = useMutation({ mutationFn: (json: string) => startTestRun(json, input) });
