@@ -117,7 +117,7 @@ describe("runs in the dashboard", { skip: whyNoBrowser() }, () => {
     await page.getByRole("complementary", { name: "Step greet" }).waitFor();
   });
 
-  it("approves a step with a reason that later steps read", async (test) => {
+  it("approves a step with a comment that later steps read", async (test) => {
     const id = await start({
       approve: { approval: {} },
       tell: { task: "echo", input: "${approve.output}" },
@@ -125,7 +125,7 @@ describe("runs in the dashboard", { skip: whyNoBrowser() }, () => {
     const page = await visit(test, `/ui/runs/${id}`);
 
     await page.getByRole("button", { name: "Approve", exact: true }).click();
-    await page.getByLabel("Reason").fill("Checked with Ada");
+    await page.getByLabel("Comment").fill("Checked with Ada");
     await page.getByRole("dialog").getByRole("button", { name: "Approve" }).click();
 
     await heading(page, "order", "succeeded");
@@ -179,7 +179,7 @@ describe("runs in the dashboard", { skip: whyNoBrowser() }, () => {
     await page.getByRole("button", { name: "Pause" }).click();
     await page.getByLabel("Reason").fill("Stocktaking");
     await page.keyboard.press("Enter");
-    await page.getByText("Stocktaking").waitFor();
+    await page.getByRole("cell", { name: "Paused Stocktaking" }).waitFor();
     await page.getByRole("button", { name: "Send the signal" }).click();
     await page.getByRole("dialog").getByRole("button", { name: "Send" }).click();
     await page.getByRole("complementary").getByText("succeeded").waitFor();
@@ -201,7 +201,7 @@ describe("runs in the dashboard", { skip: whyNoBrowser() }, () => {
     const page = await visit(test, "/ui/workflows");
     await page.getByRole("link", { name: "travel" }).click();
     await page.getByRole("button", { name: "Compare with version 1" }).click();
-    await page.getByText('−       "input": "train"').waitFor();
+    await page.getByText("− input: train").waitFor();
 
     await page.getByRole("link", { name: "Start a run" }).click();
     await page.getByRole("status", { name: "Faults" }).waitFor({ state: "attached" });
@@ -266,7 +266,9 @@ describe("runs in the dashboard", { skip: whyNoBrowser() }, () => {
 
     await page.getByText("2,000 × charge · 1 failed").waitFor();
     await page.getByText("1,999 succeeded, 1 failed").waitFor();
-    await page.getByRole("link", { name: "branch 8" }).click();
+    const branch = { name: "branch 8", exact: true };
+    await page.getByRole("list", { name: "Executions" }).getByRole("link", branch).waitFor();
+    await page.getByRole("list", { name: "Failed" }).getByRole("link", branch).click();
 
     await page.getByText("Card declined").first().waitFor();
   });
@@ -298,23 +300,28 @@ describe("runs in the dashboard", { skip: whyNoBrowser() }, () => {
       await put("shown", { steps: { a: { task: "echo" }, b: { task: "charge", needs: "a" } } });
       await runOnce("shown", "a");
       await runOnce("shown", "b");
+      const approval = { title: "Refund 25 euros", details: { order: 4711 } };
       const id = await start({
         a: { task: "echo" },
         choose: {
           switch: "x",
           needs: "a",
-          cases: { x: { ask: { approval: {} } }, default: { other: { task: "echo" } } },
+          cases: { x: { ask: { approval } }, default: { other: { task: "echo" } } },
         },
       });
       // Each with a text that is there once everything is.
       const screens = {
         "/ui/": "Failed runs",
-        "/ui/runs": "no more",
+        "/ui/runs": "in all",
         "/ui/runs?workflow=none": "No run matches",
         "/ui/runs/gone": "There is no run with this id",
         [`/ui/runs/${id}`]: "Longest path",
         [`/ui/runs/${id}?view=graph&step=ask`]: "default",
         [`/ui/runs/${id}?view=table&step=a`]: "Open the job",
+        "/ui/approvals": "Refund 25 euros",
+        "/ui/search?q=declined": "Card declined",
+        "/ui/workflow-editor": "thank",
+        "/ui/workflow-editor?name=shown": "Save as version",
         "/ui/workflows": "shown",
         "/ui/workflows/shown": "Definition",
         "/ui/workflows/shown/start": "version 1",

@@ -80,6 +80,10 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
     await untilEnded(id);
   };
 
+  const itemsOf = async <Item>(path: string): Promise<readonly Item[]> => {
+    const response = await fetch(`${baton.url}/api/v1/${path}`);
+    return ((await response.json()) as { readonly items: readonly Item[] }).items;
+  };
   const aSchedule = (name: string): Promise<Response> =>
     fetch(`${baton.url}/api/v1/schedules/${name}`, {
       method: "PUT",
@@ -105,7 +109,9 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
     const page = await visit(test, "/ui/");
 
     await page.getByRole("link", { name: /dead job/ }).click();
-    await page.getByRole("link", { name: "mail" }).first().click();
+    await page.getByRole("heading", { name: "Errors" }).waitFor();
+    await page.getByRole("link", { name: "No such mailbox: ada.example.com" }).click();
+    await page.getByRole("link", { name: "mail", exact: true }).click();
     await page.getByText("No such mailbox: ada.example.com").first().waitFor();
     await page.getByRole("link", { name: "Run a copy" }).click();
     await page.getByRole("status", { name: "Faults" }).waitFor({ state: "attached" });
@@ -139,7 +145,7 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
     await page.waitForURL(/state=succeeded/);
     await page.reload();
 
-    await page.getByText("1 job, no more").waitFor();
+    await page.getByText("1 job in all").waitFor();
     await page.goBack();
     await page.waitForURL((url) => !url.search.includes("state"));
   });
@@ -191,7 +197,7 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
       (await fetch(`${baton.url}/api/v1/jobs/${one}/spec`)).json(),
     );
     const [original, copied] = await Promise.all(specs);
-    assert.deepEqual(copied, original);
+    assert.deepEqual(copied, { ...(original as object), tags: ["copied", `copy-of:${id}`] });
   });
 
   it("runs a copy of an unfinished job beside it, without its unique key", async (test) => {
@@ -292,7 +298,7 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
     const id = await submit('{"task":"mail","input":{"to":"nobody"}}');
     const page = await visit(test, "/ui/errors");
 
-    await page.getByRole("button", { name: /Try again: all mail jobs/ }).click();
+    await page.getByRole("button", { name: /Try again: all mail jobs with .*nobody/ }).click();
     await page.getByText(/This will redrive \d+ job/).waitFor();
     await page.getByRole("dialog").getByRole("button", { name: "Try again" }).click();
     await page.getByRole("heading", { name: "Try jobs again" }).waitFor();
@@ -444,6 +450,7 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
     await page.getByLabel("How long").selectOption("for an hour");
     await page.getByRole("dialog").getByRole("button", { name: "Pause" }).click();
     await page.getByText(/is paused by .* \(No paper\)\. It ends in \d+ min/).waitFor();
+    await page.getByRole("main").getByRole("link", { name: "Queues" }).click();
     await page.getByRole("link", { name: "Paused", exact: true }).click();
     const row = page.getByRole("row", { name: /^queue letters/ });
     await row.getByRole("button", { name: "Resume" }).click();
@@ -616,9 +623,9 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
     await page.getByRole("heading", { name: "Queues" }).waitFor();
 
     await page.keyboard.press("Control+k");
-    await page.getByRole("combobox", { name: /Go to/ }).fill(id.slice(0, 30));
+    await page.getByRole("combobox", { name: /go to a place/ }).fill(id.slice(0, 30));
     await page.keyboard.press("Enter");
-    await page.getByText("1 job, no more").waitFor();
+    await page.getByText("1 job in all").waitFor();
     await page.keyboard.press("j");
     await page.keyboard.press("Enter");
 
@@ -636,7 +643,7 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
     const table = page.getByRole("table");
     await page.getByRole("link", { name: "echo" }).first().waitFor();
 
-    while ((await page.getByText("2000 jobs, no more").count()) === 0) {
+    while ((await page.getByText("2000 jobs in all").count()) === 0) {
       await page.keyboard.press("End");
     }
 
@@ -687,7 +694,7 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
     await submit('{"task":"echo","tags":["tabs"]}');
 
     for (const page of others) {
-      assert.equal(await page.getByText(", no more").innerText(), "1 job, no more");
+      assert.equal(await page.getByText(/ in all$/).innerText(), "1 job in all");
     }
     await first.getByRole("button", { name: "Show 1 new" }).click();
     await first.getByRole("link", { name: "tabs" }).waitFor();
@@ -696,7 +703,7 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
   it("adds a new job once, also when asked again before the list is drawn", async (test) => {
     await submit('{"task":"echo","tags":["twice"]}');
     const page = await visit(test, "/ui/jobs?tag=twice");
-    await page.getByText("1 job, no more").waitFor();
+    await page.getByText("1 job in all").waitFor();
     await submit('{"task":"echo","tags":["twice"]}');
 
     await page.getByRole("button", { name: "Show 1 new" }).evaluate((button: { click(): void }) => {
@@ -704,7 +711,7 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
       button.click();
     });
 
-    assert.equal(await page.getByText("jobs, no more").innerText(), "2 jobs, no more");
+    assert.equal(await page.getByText("jobs in all").innerText(), "2 jobs in all");
   });
 
   it("hears of changes by a stream, without asking", async (test) => {
@@ -747,6 +754,8 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
       await submit('{"task":"mail","input":{"to":"ada@example.com"}}');
       const id = await submit('{"task":"mail","input":{"to":"nobody"}}');
       await aSchedule("morning");
+      const [error] = await itemsOf<{ fingerprint: string }>("jobs/errors?task=mail");
+      const [worker] = await itemsOf<{ id: string }>("workers");
       // Each with a text that is there once everything is.
       const screens = {
         "/ui/": "Latest jobs",
@@ -771,6 +780,13 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
         "/ui/tasks": "Returns its input.",
         "/ui/tasks/mail": "Latest jobs",
         "/ui/cluster": "Servers",
+        [`/ui/workers/${worker?.id}`]: "Slots",
+        [`/ui/errors/${error?.fingerprint}`]: "Took",
+        "/ui/search": "What are you looking for?",
+        "/ui/calendars": "No calendars yet",
+        "/ui/keys": "No API keys yet",
+        "/ui/secrets": "No secrets yet",
+        "/ui/channels": "No channels yet",
       };
       const tolerated = /status of 400/;
       const viewport = { width, height: 900 };
@@ -791,7 +807,7 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
 
   it("takes one of several servers out for maintenance, and back", async (test) => {
     const path = `${baton.url}/api/v1/servers`;
-    const { items } = (await (await fetch(path)).json()) as { readonly items: readonly object[] };
+    const items = await itemsOf<object>("servers");
     const second = { ...items[0], id: "2", name: "server-2", term: null, isDraining: false };
     const page = await visit(test, "/ui/");
     await page.route(path, (route) => route.fulfill({ json: { items: [...items, second] } }));
@@ -810,18 +826,22 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
     await row.getByText("alive").waitFor();
   });
 
-  it(`loads at most ${SCRIPT_BYTES_MAX / 1_000} kB of scripts for a first screen`, async (test) => {
-    const page = await visit(test, "/ui/jobs");
-    await page.getByRole("heading", { name: "Jobs" }).waitFor();
+  for (const path of ["/ui/", "/ui/jobs"]) {
+    it(`loads at most ${SCRIPT_BYTES_MAX / 1_000} kB of scripts for ${path}`, async (test) => {
+      await submit('{"task":"echo"}');
+      const page = await visit(test, path);
+      await page.getByRole("link", { name: "echo" }).first().waitFor();
 
-    const bytes = await page.evaluate<number>(
-      `performance.getEntriesByType("resource")
+      const bytes = await page.evaluate<number>(
+        `performance.getEntriesByType("resource")
         .filter(({ name }) => name.endsWith(".js"))
         .reduce((sum, { encodedBodySize }) => sum + encodedBodySize, 0)`,
-    );
+      );
 
-    assert(bytes > 10_000 && bytes <= SCRIPT_BYTES_MAX, `${bytes} bytes`);
-  });
+      test.diagnostic(`${bytes} bytes`);
+      assert(bytes > 10_000 && bytes <= SCRIPT_BYTES_MAX, `${bytes} bytes`);
+    });
+  }
 });
 
 interface Proxy {

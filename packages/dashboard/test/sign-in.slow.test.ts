@@ -50,6 +50,7 @@ describe("signing in", { skip: whyNoBrowser() }, () => {
     assert.deepEqual((await new AxeBuilder({ page }).analyze()).violations, []);
     await signIn(key);
     await page.getByTitle("Sign out ada (viewer)").waitFor();
+    await page.getByRole("link", { name: "Queues", exact: true }).click();
     await page.getByRole("link", { name: "Paused", exact: true }).click();
     // A viewer sees what others may do, and why not they.
     const pause = page.getByRole("button", { name: "Pause everything", disabled: true });
