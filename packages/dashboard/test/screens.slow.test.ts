@@ -119,6 +119,10 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
     await page.getByRole("button", { name: "Run" }).click();
 
     await page.getByText('"sent": true').waitFor();
+    await page.getByRole("link", { name: /^copy of/ }).click();
+    await page.getByRole("row", { name: /succeeded mail/ }).waitFor();
+    await page.getByRole("button", { name: "Try again" }).click();
+    await page.getByText("The work would be done twice.").waitFor();
   });
 
   it("shows on the next screen what failed before the screen was opened", async (test) => {
@@ -788,7 +792,7 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
         "/ui/secrets": "No secrets yet",
         "/ui/channels": "No channels yet",
       };
-      const tolerated = /status of 400/;
+      const tolerated = /status of 400|status of 404.*runs\/gone$/;
       const viewport = { width, height: 900 };
       const options = { colorScheme, viewport, tolerated };
       const page = await aVisit(test, chromium, `${baton.url}/ui/`, options);
@@ -827,17 +831,23 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
   });
 
   for (const path of ["/ui/", "/ui/jobs"]) {
-    it(`loads at most ${SCRIPT_BYTES_MAX / 1_000} kB of scripts for ${path}`, async (test) => {
+    it(`loads at most ${SCRIPT_BYTES_MAX / 1_000} kB of gzipped scripts for ${path}`, async (test) => {
       await submit('{"task":"echo"}');
       const page = await visit(test, path);
       await page.getByRole("link", { name: "echo" }).first().waitFor();
 
-      const bytes = await page.evaluate<number>(
-        `performance.getEntriesByType("resource")
-        .filter(({ name }) => name.endsWith(".js"))
-        .reduce((sum, { encodedBodySize }) => sum + encodedBodySize, 0)`,
+      const loaded = await page.evaluate<readonly string[]>(
+        `performance.getEntriesByType("resource").map(({ name }) => name)`,
       );
 
+      // Browsers accept Brotli, which is smaller, only from HTTPS and from their own machine.
+      const headers = { "accept-encoding": "gzip" };
+      const scripts = loaded.filter((url) => url.endsWith(".js"));
+      const answers = await Promise.all(scripts.map((url) => fetch(url, { headers })));
+      const bytes = answers.reduce(
+        (sum, one) => sum + Number(one.headers.get("content-length")),
+        0,
+      );
       test.diagnostic(`${bytes} bytes`);
       assert(bytes > 10_000 && bytes <= SCRIPT_BYTES_MAX, `${bytes} bytes`);
     });
