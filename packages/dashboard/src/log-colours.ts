@@ -1,7 +1,6 @@
 /** The colours of a terminal in log lines. */
 
 const COLOURS = [undefined, "red", "green", "amber", "blue", "violet", "blue", undefined] as const;
-// oxlint-disable-next-line no-control-regex -- the escape character starts each sequence
 const STYLE = /\u001b\[([\d;]*)m/;
 
 export interface Coloured {

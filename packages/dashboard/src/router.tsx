@@ -19,7 +19,7 @@ import { Broken, Shell } from "./shell/shell.tsx";
 /** Takes these parameters of an address, and no others. */
 const texts =
   <Name extends string>(...names: readonly Name[]) =>
-  (search: Readonly<Record<string, unknown>>) =>
+  (search: Readonly<Record<string, unknown>>): { readonly [One in Name]?: string } =>
     textsOf(search, names);
 
 const root = createRootRoute({

@@ -333,6 +333,20 @@ describe("managing in the dashboard", { skip: whyNoBrowser() }, () => {
     assert.deepEqual(await states(), ["cancelled", "cancelled", "running"]);
   });
 
+  it("goes on with a run when its dead step is tried again", async (test) => {
+    const steps = { pay: { task: "flaky", input: "Busy" }, ship: { task: "echo", needs: "pay" } };
+    const { id } = await site.client.runs.start({ definition: { name: "pay", steps } }, null);
+    await site.client.runs.wait(id);
+    const page = await site.visit(test, `runs/${id}?step=pay`);
+
+    await page.getByRole("link", { name: "Open the job" }).click();
+    await click(page, "Try again");
+    await page.getByRole("link", { name: "Open its run" }).click();
+
+    await untilRow(page, /Redrove step pay ada/);
+    assert.equal((await site.client.runs.wait(id)).state, "succeeded");
+  });
+
   it("retries the runs whose step died of one error", async (test) => {
     const start = async (input: string) => {
       const definition = { name: "pay", steps: { pay: { task: "flaky", input } } };

@@ -212,6 +212,21 @@ describe("runs in the dashboard", { skip: whyNoBrowser() }, () => {
     await page.getByRole("region", { name: "output" }).getByText("Lisbon").waitFor();
   });
 
+  it("shows a Conductor workflow as it was written, and offers no edit of its outline", async (test) => {
+    const tasks = [{ name: "echo", taskReferenceName: "first", type: "SIMPLE" }];
+    await fetch(`${baton.url}/api/metadata/workflow`, {
+      method: "POST",
+      headers: { "content-type": "application/json" },
+      body: JSON.stringify({ name: "legacy", version: 1, tasks }),
+    });
+
+    const page = await visit(test, "/ui/workflows/legacy");
+
+    await page.getByText("taskReferenceName: first").waitFor();
+    assert.equal(await page.getByText("needs a newer server").count(), 0);
+    assert.equal(await page.getByRole("link", { name: "Edit" }).count(), 0);
+  });
+
   it("shows how each step went in the latest runs", async (test) => {
     await put("shop", {
       steps: { pay: { task: "charge", input: "${input}" }, ship: { task: "echo", needs: "pay" } },

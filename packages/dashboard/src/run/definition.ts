@@ -13,3 +13,8 @@ export function descriptionOf(definition: unknown): string {
 export function inputSchemaOf(definition: unknown): unknown {
   return memberOf(definition, "inputSchema");
 }
+
+/** Its steps are then only an outline: what runs is its `origin`. */
+export function isOfConductor(definition: unknown): boolean {
+  return memberOf(definition, "dialect") === "conductor";
+}

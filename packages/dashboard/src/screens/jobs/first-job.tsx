@@ -1,15 +1,17 @@
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { useNavigate } from "@tanstack/react-router";
 import { Play } from "lucide-react";
+import { NAMESPACE } from "../../api/client.ts";
 import { submitJob, tasks } from "../../api/queries.ts";
+import { cliText } from "../../command-text.ts";
 import { Button } from "../../parts/button.tsx";
 import { Copy } from "../../parts/copy.tsx";
 import { Empty, Fault } from "../../parts/note.tsx";
 import styles from "./first-job.module.css";
 
 const INPUT = '{"hello":"world"}';
-const SUBMIT = `baton submit echo '${INPUT}'`;
-const WORK = "baton worker";
+const SUBMIT = cliText(["submit"], { namespace: NAMESPACE }, ["echo", INPUT]);
+const WORK = cliText(["worker"], { namespace: NAMESPACE });
 
 /** Where there has never been a job: what one is, and a button that makes it. */
 export function FirstJob() {

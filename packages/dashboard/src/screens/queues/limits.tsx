@@ -120,11 +120,14 @@ function LimitRow({ limit, onEdit }: LimitRowProps) {
                 aria-label={`In use ${visibleText(key)}`}
               />
             )}
-            <span>{inUse}</span>
+            {key !== "" && <span className={styles.key}>{visibleText(key)}:</span>}
+            <span>
+              {inUse}
+              {waitingCount > 0 && ","}
+            </span>
             {waitingCount > 0 && (
               <span className={styles.full}>{countText(waitingCount)} waiting</span>
             )}
-            {key !== "" && <span className={styles.key}>{visibleText(key)}</span>}
             {key !== "" && (
               <PauseButton kind="key" name={`${name}=${key}`} isPaused={false} look="quiet" />
             )}

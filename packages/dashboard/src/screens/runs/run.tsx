@@ -51,7 +51,6 @@ export function RunScreen() {
       <Decisions run={run} />
       <RunHolds run={run} />
       <Views details={data} />
-      <History run={run} />
     </Page>
   );
 }
@@ -200,6 +199,7 @@ function Views({ details }: { readonly details: RunDetails }) {
           change(others);
         }}
       />
+      <History run={run} />
     </div>
   );
 }

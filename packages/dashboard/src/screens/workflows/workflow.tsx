@@ -3,7 +3,8 @@ import { Link, useNavigate, useParams, useSearch } from "@tanstack/react-router"
 import { CalendarClock, Pencil, Play } from "lucide-react";
 import { lazy, Suspense, useMemo, useState } from "react";
 
-import { call, Refusal } from "../../api/client.ts";
+import { call, parse, Refusal } from "../../api/client.ts";
+import { rawMembers } from "../../api/raw-members.ts";
 import { runPages, workflow as workflowQuery } from "../../api/runs.ts";
 import type { WorkflowDetails } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
@@ -15,7 +16,7 @@ import { Empty } from "../../parts/note.tsx";
 import { Page, Section, Unread } from "../../parts/page.tsx";
 import { ExactTime } from "../../parts/time.tsx";
 import { NO_FAULTS } from "../../parts/yaml-dialog.tsx";
-import { descriptionOf } from "../../run/definition.ts";
+import { descriptionOf, isOfConductor } from "../../run/definition.ts";
 import { Graph } from "./plain-graph.tsx";
 import { RunGrid } from "./run-grid.tsx";
 import { RunList } from "./run-list.tsx";
@@ -59,12 +60,14 @@ export function WorkflowScreen() {
       beside={<Versions workflow={workflow} latest={latestVersion} />}
       actions={
         <>
-          <Guarded needs="workflows:change">
-            <Link to="/workflow-editor" search={{ name }} className={buttonClass()}>
-              <Pencil size={16} aria-hidden="true" />
-              Edit
-            </Link>
-          </Guarded>
+          {!isOfConductor(workflow.definition) && (
+            <Guarded needs="workflows:change">
+              <Link to="/workflow-editor" search={{ name }} className={buttonClass()}>
+                <Pencil size={16} aria-hidden="true" />
+                Edit
+              </Link>
+            </Guarded>
+          )}
           <Guarded needs="schedules:change">
             <Link
               to="/schedules/new"
@@ -156,19 +159,27 @@ function LatestRuns({ workflow: { name, steps } }: { readonly workflow: Workflow
   );
 }
 
+/** YAML of what its author has sent. @param text JSON text */
+function asWritten(text: string): string {
+  const origin = isOfConductor(parse(text)) ? rawMembers(text).get("origin") : undefined;
+  return yamlText(origin ?? text);
+}
+
 function Definition({
-  workflow: { name, version, createdAt },
+  workflow: { name, version, createdAt, definition },
   text,
 }: {
   readonly workflow: WorkflowDetails;
   readonly text: string;
 }) {
-  const yaml = useMemo(() => yamlText(text), [text]);
+  const yaml = useMemo(() => asWritten(text), [text]);
   const [isCompared, setCompared] = useState(false);
   const before = useQuery({ ...workflowQuery(name, version - 1), enabled: isCompared }).data;
   return (
     <Section
-      title="Definition"
+      title={
+        isOfConductor(definition) ? "Definition, managed through Conductor's API" : "Definition"
+      }
       beside={
         <span className={styles.version}>
           since <ExactTime at={createdAt} />
@@ -183,7 +194,7 @@ function Definition({
       {isCompared && before !== undefined ? (
         <Suspense>
           <TextDiff
-            texts={[yamlText(before.definition), yaml]}
+            texts={[asWritten(before.definition), yaml]}
             same="Both versions are the same."
           />
         </Suspense>
