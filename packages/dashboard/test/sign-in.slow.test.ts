@@ -64,6 +64,19 @@ describe("signing in", { skip: whyNoBrowser() }, () => {
     assert.equal((await fetch(`${origin}/api/v1/jobs`, { headers })).status, 401);
   });
 
+  it("keeps what was typed when it asks again who is signed in", async (t) => {
+    const page = await aVisit(t, browser, `${origin}/ui/`, { tolerated: /401/ });
+    await page.clock.install();
+    await page.reload();
+    await page.getByLabel("API key").fill("half a key");
+
+    const asked = page.waitForResponse(/whoami/);
+    await page.clock.fastForward("02:00");
+    await asked;
+
+    assert.equal(await page.getByLabel("API key").inputValue(), "half a key");
+  });
+
   it("tells a user without payloads:read that the input of a schedule is hidden", async (t) => {
     const saved = await fetch(`${origin}/api/v1/schedules/nightly`, {
       method: "PUT",

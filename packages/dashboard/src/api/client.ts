@@ -22,6 +22,11 @@ export class Refusal extends Error {
   }
 }
 
+/** Nothing has the id that was asked for. 400: nothing can have it. */
+export function isGone(error: Error | null): boolean {
+  return error instanceof Refusal && [400, 404].includes(error.status);
+}
+
 /** No answer: the server is stopped, or the way to it is broken. */
 class Unreachable extends Error {}
 

@@ -26,7 +26,7 @@ import type {
 import type { JobFilter } from "../job-filter.ts";
 import { refreshMs } from "../live/follow.ts";
 import { costMs, measured, restMs } from "../live/rest.ts";
-import { call, parse, tagOf } from "./client.ts";
+import { call, isGone, parse, tagOf } from "./client.ts";
 import { FIRST_SEARCH_MS } from "./job-list.ts";
 import { rawItems, rawMembers } from "./raw-members.ts";
 
@@ -239,8 +239,8 @@ export const job = (id: string) =>
         progress: raw.get("progress"),
       };
     },
-    refetchInterval: ({ state }) =>
-      state.data !== undefined && FINAL_STATES.includes(state.data.job.state) ? OVER_MS : WATCH_MS,
+    refetchInterval: ({ state: { data, error } }) =>
+      !isGone(error) && (FINAL_STATES.includes(data?.job.state ?? "") ? OVER_MS : WATCH_MS),
   });
 
 export interface LogEntry extends LogLine {

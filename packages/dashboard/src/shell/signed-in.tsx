@@ -18,7 +18,11 @@ const ways = queryOptions({
 
 /** Shows the screens, in a namespace of the user, unless the server asks who calls and does not know. */
 export function SignedIn({ children }: { readonly children: ReactNode }) {
-  const { data, error, isFetched } = useQuery(identity);
+  const { data, error, isFetched, isPending } = useQuery(identity);
+  // A query forgets its error while it asks again. The form must stay, with what was typed.
+  const [isUnknown, setUnknown] = useState(false);
+  const isRefused = error instanceof Refusal && error.status === 401;
+  if (!isPending && isRefused !== isUnknown) setUnknown(isRefused);
   const own =
     NAMESPACE === undefined && data?.namespaces?.includes("default") === false
       ? data.namespaces[0]
@@ -30,7 +34,7 @@ export function SignedIn({ children }: { readonly children: ReactNode }) {
     window.location.replace(url);
   }, [own]);
   if (!isFetched || own !== undefined) return null;
-  return error instanceof Refusal && error.status === 401 ? <SignIn /> : children;
+  return isUnknown ? <SignIn /> : children;
 }
 
 function SignIn() {

@@ -3,7 +3,7 @@ import { Link, Navigate, useParams } from "@tanstack/react-router";
 import { Ban, GitCompare, Pencil, RotateCw, Route } from "lucide-react";
 import { useState } from "react";
 
-import { Refusal } from "../../api/client.ts";
+import { isGone } from "../../api/client.ts";
 import { useLacks } from "../../api/identity.ts";
 import { forgetLeftLists } from "../../api/job-list.ts";
 import { cancelJob, FINAL_STATES, job as jobQuery, redriveJob } from "../../api/queries.ts";
@@ -34,9 +34,7 @@ export function JobScreen() {
   const { id } = useParams({ from: "/jobs/$id" });
   const { data, error } = useQuery(jobQuery(id));
   const repair = useRepair(data?.job);
-  // 400: no job can have such an id.
-  const isGone = error instanceof Refusal && [400, 404].includes(error.status);
-  if (isGone) return <Gone id={id} />;
+  if (isGone(error)) return <Gone id={id} />;
   if (data === undefined) {
     return <Unread title="Job" error={error} />;
   }

@@ -3,7 +3,7 @@ import { Link, useNavigate, useParams, useSearch } from "@tanstack/react-router"
 import { ChartGantt, type LucideIcon, Table2, Workflow } from "lucide-react";
 import { lazy, Suspense, useMemo } from "react";
 
-import { Refusal } from "../../api/client.ts";
+import { isGone } from "../../api/client.ts";
 import { run as runQuery, type RunDetails } from "../../api/runs.ts";
 import type { Run, RunStep } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
@@ -35,8 +35,7 @@ const StepGraph = lazy(async () => ({ default: (await import("./step-graph.tsx")
 export function RunScreen() {
   const { id } = useParams({ from: "/runs/$id" });
   const { data, error } = useQuery(runQuery(id));
-  const isGone = error instanceof Refusal && [400, 404].includes(error.status);
-  if (isGone) return <Gone id={id} />;
+  if (isGone(error)) return <Gone id={id} />;
   if (data === undefined) return <Unread title="Run" error={error} />;
   const { run } = data;
   return (
