@@ -22,12 +22,15 @@ const PRELOADS = {
 const YEARLY = { rule: { cron: ["0 3 1 1 *"] }, job: { task: "echo" } };
 
 const echo = task({ name: "echo", run: (input) => input });
-/** Fails with its input as the message, in the first attempt. */
+const seen = new Set<unknown>();
+/** Fails once for each input, which is its message. */
 const flaky = task({
   name: "flaky",
   maxAttempts: 1,
-  run: (input, ctx) => {
-    if (ctx.job.attempt === 1) throw new Error(String(input));
+  run: (input) => {
+    if (seen.has(input)) return;
+    seen.add(input);
+    throw new Error(String(input));
   },
 });
 
@@ -362,12 +365,10 @@ describe("managing in the dashboard", { skip: whyNoBrowser() }, () => {
     await confirm(page, "Retry them");
 
     await page.getByText("1 changed, 0 refused.").waitFor();
-    const histories = ids.map((id) =>
-      site.api<{ items: { kind: string }[] }>("GET", `runs/${id}/history`),
+    const runs = await Promise.all(ids.map((id) => site.client.runs.wait(id)));
+    assert.deepEqual(
+      runs.map(({ state }) => state),
+      ["succeeded", "failed"],
     );
-    const areRetried = (await Promise.all(histories)).map(({ items }) =>
-      items.some(({ kind }) => kind === "retried"),
-    );
-    assert.deepEqual(areRetried, [true, false]);
   });
 });

@@ -138,7 +138,7 @@ function Charts({ history, spanMs, of }: ChartsProps) {
         title="Wait"
         unit="duration"
         times={times}
-        series={[{ name: "longest wait for a worker", look: "strong" }]}
+        series={[{ name: "longest wait in a queue", look: "strong" }]}
         bars={bars(({ waitMs }) => ({
           values: [waitMs],
           title: waitMs === 0 ? "none" : durationText(waitMs),
