@@ -9,12 +9,12 @@ describe("meaningsOf", () => {
   const id = "01a283d1-0b64-7000-9483-38e3f96f6138";
   const cases = [
     ["", []],
-    ["MAIL", ["task", "queue", "tag"]],
-    ["customer:42", ["tag"]],
+    ["MAIL", ["task", "queue", "search", "tag"]],
+    ["customer:42", ["tag", "search"]],
     [id, ["id"]],
-    [id.slice(0, 8), ["id", "tag"]],
-    [id.slice(0, 15), ["id", "tag"]],
-    ["01a283d", ["tag"]],
+    [id.slice(0, 8), ["id", "search", "tag"]],
+    [id.slice(0, 15), ["id", "search", "tag"]],
+    ["01a283d", ["search", "tag"]],
   ] as const;
   for (const [text, expected] of cases) {
     it(`offers ${expected.join(", ") || "nothing"} for ${JSON.stringify(text)}`, () => {
