@@ -41,7 +41,7 @@ export function buildFilter(text: string, ids: string): Buffer {
   eachToken(text, add);
   // An escape can end in digits, which are no part of the number behind it.
   if (text.includes("\\u")) eachToken(text.replaceAll(/\\u[\da-f]{4}/gi, " "), add);
-  for (const id of ids.split(" ")) idTokens(id).forEach(add);
+  for (const id of ids.split(" ")) for (const part of idTokens(id)) part.forEach(add);
   let size = BYTES_MAX;
   while (size > 1 && size / 2 >= count * BYTES_PER_TOKEN) {
     size /= 2;
@@ -62,7 +62,7 @@ export function probesOf({ text, isIdPart }: SearchTerm): readonly (readonly Pro
   // From the end, where references differ most.
   const stride = Math.ceil(grams.length / GRAMS_MAX);
   const spread = grams.toReversed().filter((_, index) => index % stride === 0);
-  const ofId = isIdPart ? idTokens(text.toLowerCase()).map((hash) => [hash]) : [];
+  const ofId = isIdPart ? idTokens(text) : [];
   return [[...numbers, ...spread], ...ofId].map((all) =>
     all.map((hash) => ({ place: placeOf(hash), mask: maskOf(hash) })),
   );
@@ -85,9 +85,12 @@ function eachToken(text: string, use: (hash: number, isNumber: boolean) => void)
   }
 }
 
-function idTokens(id: string): readonly number[] {
+/** Of its beginning, and of its end. An order number of eight digits could be either, so each has several tokens too. */
+function idTokens(id: string): readonly (readonly number[])[] {
   const parts = [id.slice(0, ID_PART_CHARACTERS), id.slice(-ID_PART_CHARACTERS)];
-  return parts.map((part) => mix(Number.parseInt(part, 16) | 0));
+  return parts.map((part) =>
+    [1, 2, 3].map((seed) => mix(mix(Number.parseInt(part, 16) | 0) - seed)),
+  );
 }
 
 /** The finalizer of MurmurHash3. */
