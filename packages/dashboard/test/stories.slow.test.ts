@@ -93,6 +93,25 @@ describe("stories", { skip: whyNoBrowser() }, () => {
     assert.equal(await page.getByRole("button", { name: "Try again" }).count(), 0);
   });
 
+  it("leads from the dead step of a child workflow to the repair of its parent", async (test) => {
+    const steps = { sub: { workflow: "order", input: "${input}" } };
+    await site.api("PUT", "workflows/outer", { steps });
+    const id = await start("outer", { orderId: 3001, fault: "The account is frozen" });
+    await site.client.runs.wait(id);
+    const [job] = (await site.client.search("3001 frozen", { kind: "job" })).items;
+    const page = await site.visit(test, `jobs/${job?.id}`);
+
+    await page.getByText("The parent run has failed").waitFor();
+    await page.getByRole("link", { name: "the parent run" }).click();
+    await page.waitForURL(`${site.origin}/ui/runs/${id}`);
+    await site.client.runs.restart(id, { orderId: 3001 });
+    await site.client.runs.wait(id);
+    await page.goto(`${site.origin}/ui/jobs/${job?.id}`);
+
+    await page.getByText("A repair here may do it twice.").waitFor();
+    assert.equal(await page.getByRole("button", { name: "Try again" }).count(), 0);
+  });
+
   it("leads from an order number to the cause", async (test) => {
     // The number is in the input alone.
     const ids = [

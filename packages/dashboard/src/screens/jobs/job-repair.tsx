@@ -46,8 +46,7 @@ export function useRepair(job: Job | undefined): Repair {
   const command = history?.items.find(
     ({ at, kind, step }) =>
       at >= (job?.finishedAt ?? "") &&
-      (kind === "retried" ||
-        kind === "restarted" ||
+      (["retried", "restarted", "superseded"].includes(kind) ||
         (["rerun", "redriven", "skipped"].includes(kind) && step === job?.step?.name)),
   );
   return { command: isDead ? command : undefined, copies: copies?.pages[0]?.items ?? [] };
@@ -60,6 +59,7 @@ export function RepairNote({
   readonly job: Job;
   readonly repair: Repair;
 }) {
+  if (command?.kind === "superseded") return null;
   if (command !== undefined && job.runId !== null) {
     return (
       <Note look="plain" title={`Repaired by ${visibleText(command.by ?? "its parent run")}`}>

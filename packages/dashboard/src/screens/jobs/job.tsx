@@ -25,6 +25,7 @@ import { attemptText } from "./attempt-text.ts";
 import { Attempts } from "./job-attempts.tsx";
 import { JobLife } from "./job-life.tsx";
 import { JobLog } from "./job-log.tsx";
+import { ParentNote } from "../runs/parent-note.tsx";
 import { originalOf, RepairNote, useRepair, type Repair } from "./job-repair.tsx";
 import { KeptUntil } from "./kept-until.tsx";
 import styles from "./job.module.css";
@@ -57,6 +58,7 @@ export function JobScreen() {
       </p>
       <Trouble job={job} />
       <RepairNote job={job} repair={repair} />
+      {job.state === "dead" && job.runId !== null && <ParentNote runId={job.runId} />}
       <JobHolds job={job} />
       <JobLife job={job} />
       <Facts job={job} />

@@ -23,6 +23,7 @@ const WORDS: Readonly<Record<Entry["kind"], string>> = {
   redriven: "Redrove",
   skipped: "Skipped",
   commanded: "Changed through Conductor's API",
+  superseded: "Superseded",
   approved: "Approved",
   rejected: "Rejected",
   failed: "Failure of",

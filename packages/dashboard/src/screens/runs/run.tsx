@@ -19,6 +19,7 @@ import { stepTree } from "../../run/step-tree.ts";
 import { KeptUntil } from "../jobs/kept-until.tsx";
 import { RunHolds } from "../queues/holds.tsx";
 import { nameOf, stateOf } from "../workflows/run-list.tsx";
+import { ParentNote } from "./parent-note.tsx";
 import { RunActions } from "./run-actions.tsx";
 import { Decisions } from "./run-decisions.tsx";
 import { History } from "./run-history.tsx";
@@ -47,6 +48,7 @@ export function RunScreen() {
     >
       <Facts run={run} />
       <Trouble run={run} />
+      {run.parentId !== null && <ParentNote runId={run.id} />}
       <Decisions run={run} />
       <RunHolds run={run} />
       <Views details={data} />

@@ -128,6 +128,7 @@ function Question({ kind, preview: { items, matchedCount }, onClose, onConfirm }
         {items.map((run) => (
           <li key={run.runId}>
             <ShortId id={run.runId} /> {nameOf(run)} {visibleText(run.correlationId ?? "")}
+            {run.refusal !== null && ` · refuses: ${visibleText(run.refusal)}`}
           </li>
         ))}
         {count > items.length && <li>and {numberText(count - items.length)} more</li>}

@@ -24,6 +24,7 @@ import { useRestedText } from "../../parts/rested.ts";
 import { StateMark } from "../../parts/state-mark.tsx";
 import table from "../../parts/table.module.css";
 import { NO_FAULTS } from "../../parts/yaml-dialog.tsx";
+import { isOfConductor } from "../../run/definition.ts";
 import { Graph } from "./plain-graph.tsx";
 import form from "../jobs/new-job.module.css";
 import styles from "./workflow.module.css";
@@ -63,7 +64,11 @@ export function WorkflowEditor() {
         </Link>
       }
     >
-      <Form key={name} begun={yamlText(data.definition)} stored={data.workflow} />
+      {isOfConductor(data.workflow.definition) ? (
+        <Note look="plain" title="This workflow is managed through Conductor's API" />
+      ) : (
+        <Form key={name} begun={yamlText(data.definition)} stored={data.workflow} />
+      )}
     </Page>
   );
 }
