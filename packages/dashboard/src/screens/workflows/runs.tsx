@@ -64,7 +64,7 @@ function FilterBar({ filter }: { readonly filter: RunFilter }) {
     filter.workflow ?? "",
     ...(found?.workflows.map(({ workflow }) => workflow) ?? []),
   ]);
-  const { createdAfter, errorCode, parentId } = filter;
+  const { createdAfter, parentId } = filter;
   return (
     <div className={styles.filters}>
       <div className={styles.line}>
@@ -124,9 +124,7 @@ function FilterBar({ filter }: { readonly filter: RunFilter }) {
         <CopyAs
           path="runs"
           query={filter}
-          command={
-            (createdAfter ?? errorCode ?? parentId) === undefined ? ["runs", "list"] : undefined
-          }
+          command={parentId === undefined ? ["runs", "list"] : undefined}
         />
       </div>
     </div>
