@@ -51,7 +51,9 @@ export async function aDatabase(
   {
     partitions = "few",
     ...options
-  }: Pick<DatabaseOptions, "planning"> & { readonly partitions?: Partitions } = {},
+  }: Pick<DatabaseOptions, "planning" | "statementMsMax"> & {
+    readonly partitions?: Partitions;
+  } = {},
 ): Promise<Database> {
   const server = await testServer();
   const { connection, drop } = await cloneOf(server, await sharedTemplate(server, partitions));

@@ -5,9 +5,14 @@ import { isStatementTimeout } from "./errors.ts";
 import { withRetry } from "./retry.ts";
 
 /** Runs a caller's query on the pool whose statements have a time limit. @throws AppError query_timed_out, unavailable */
-export async function read<Result>(reads: Database, query: () => Promise<Result>): Promise<Result> {
+export function read<Result>(reads: Database, query: () => Promise<Result>): Promise<Result> {
+  return inTime(withRetry(reads, query));
+}
+
+/** @throws AppError query_timed_out in place of PostgreSQL's error */
+export async function inTime<Result>(query: Promise<Result>): Promise<Result> {
   try {
-    return await withRetry(reads, query);
+    return await query;
   } catch (error) {
     if (!isStatementTimeout(error)) throw error;
     throw new AppError(

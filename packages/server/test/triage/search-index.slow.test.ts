@@ -38,6 +38,33 @@ async function anIndexedEngine(t: TestContext) {
   return { db, operations, worker, index, found, start, succeed, isSkipped };
 }
 
+describe("a search that meets huge payloads", () => {
+  it("answers with the hits that it has, and a cursor", async (t) => {
+    const cleanup = testCleanup(t);
+    const db = await aDatabase(cleanup, { planning: "fresh", statementMsMax: 3_000 });
+    const { operations } = await anEngine(db, cleanup);
+    await operations.taskPut({ name: "mail" });
+    const submit = (count: number, input: string) =>
+      operations.submit(Array.from({ length: count }, () => ({ task: "mail", input })));
+    await submit(1_500, "0");
+    // Compressed once: they take little room, and minutes to read.
+    await db.query(sql`create table huge as select repeat('x', 10000000) as input`);
+    for (let step = 0; step < 15; step += 1)
+      await db.query(sql`
+        update baton.job set input = (select input from huge) where id in (select id from baton.job where octet_length(input) = 1 limit 100)`);
+    await submit(300, "0");
+    const [hit] = await submit(1, '"needle"');
+
+    const page = await operations.search({ query: "needle", searchMs: 3_000 });
+
+    assert.deepEqual(
+      page.items.map(({ id }) => id),
+      [hit?.jobId],
+    );
+    assert.notEqual(page.nextCursor, undefined);
+  });
+});
+
 describe("the search index", () => {
   it("changes no answer, in whatever order jobs and runs end, are repaired and indexed", async (t) => {
     const { operations, worker, index, found, start, succeed } = await anIndexedEngine(t);

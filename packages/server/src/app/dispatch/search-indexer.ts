@@ -12,7 +12,7 @@ const QUIET_MS_MAX = 10_000;
 const QUIET = { ends: 1_000, deleted: 5, utilization: 0.1 };
 const EVENTS_MAX = 2_000;
 
-/** A search reads a segment in a few milliseconds, and building it blocks the event loop no longer. */
+/** A search reads a segment in a few milliseconds, and hashing its text blocks the event loop about as long. */
 const SEGMENT = { rows: 1_000, bytes: 1_000_000 };
 
 export class SearchIndexer {

@@ -1,7 +1,8 @@
 /** One search's way back through jobs and runs. */
 import { cutText } from "../../base/cut-text.ts";
 import { jobIdsFrom } from "../../base/job-id.ts";
-import type { Db } from "../../db/db.ts";
+import { inTime } from "../../db/read.ts";
+import type { Transaction } from "../../db/transaction.ts";
 import type { Found, Stretch } from "../../engine/dispatch/search-jobs.ts";
 import { probesOf } from "../domain/search-filter.ts";
 import type { SearchTerm } from "../domain/search-query.ts";
@@ -20,7 +21,7 @@ const KEYS_MAX = 10_000;
 const ERROR_CHARACTERS_MAX = 200;
 
 export class SearchScan {
-  readonly #tx: Db;
+  readonly #tx: Transaction;
   readonly #scope: SearchScope;
   readonly #terms: readonly [SearchTerm, ...SearchTerm[]];
   /** Of each term, by the ids of their jobs and runs. */
@@ -30,7 +31,7 @@ export class SearchScan {
   #spans: readonly Span[] | undefined;
 
   /** @param tx with one snapshot: otherwise a job could move from the live table into a span that is skipped */
-  constructor(tx: Db, scope: SearchScope, terms: readonly [SearchTerm, ...SearchTerm[]]) {
+  constructor(tx: Transaction, scope: SearchScope, terms: readonly [SearchTerm, ...SearchTerm[]]) {
     this.#tx = tx;
     this.#scope = scope;
     this.#terms = terms;
@@ -59,7 +60,10 @@ export class SearchScan {
 
   async find(stretch: Stretch, limit: number): Promise<readonly SearchHitView[]> {
     const range = { ...stretch, spans: this.#spans };
-    const rows = await searchScan(this.#tx, this.#scope, this.#keyedTerms(), range, limit);
+    // After a timeout the transaction must still commit, for the hits of earlier stretches.
+    const rows = await inTime(
+      this.#tx.savepoint((tx) => searchScan(tx, this.#scope, this.#keyedTerms(), range, limit)),
+    );
     return rows.map(({ kind, id, name, state, error, ...row }) => ({
       ...{ kind, id, name, state, createdAt: row.created_at, runId: row.run_id ?? undefined },
       error: error === null ? undefined : cutText(error.message, ERROR_CHARACTERS_MAX),

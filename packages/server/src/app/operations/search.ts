@@ -6,8 +6,8 @@ import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX, SEARCH_MS_MAX } from "../../base/li
 import { operation } from "../../base/operation.ts";
 import { checkCount, checkLimit, positionOf, type PageOptions } from "../../base/pages.ts";
 import { isPermitted, type Permission, type Scope } from "../../base/scope.ts";
-import type { Db } from "../../db/db.ts";
 import { read } from "../../db/read.ts";
+import type { Transaction } from "../../db/transaction.ts";
 import { searchJobs, type Found } from "../../engine/dispatch/search-jobs.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
 import { SearchScan } from "../dispatch/search-scan.ts";
@@ -22,6 +22,8 @@ import { searchSnapshot, type SearchScope } from "../store/search.ts";
 
 /** One statement should take about this long: planning it takes 30 ms, and a search can stop only between two. */
 const STRETCH_MS = 300;
+/** Of the first stretch, which must end in time even if all its payloads have the largest size. */
+const FIRST_COUNT = 250;
 /** With hits and without a budget of its caller, a search answers after this time. */
 const FOUND_MS = 200;
 
@@ -50,13 +52,14 @@ export const SEARCH = {
       const scope = scopeOf(context, kind, terms);
       const list = ["search", query, kind];
       const before = positionOf(list, options.cursor);
-      const find = async (tx: Db): Promise<Found<SearchHitView>> => {
+      const find = async (tx: Transaction): Promise<Found<SearchHitView>> => {
         await searchSnapshot(tx);
         const scan = new SearchScan(tx, scope, terms);
         return (
           (await scan.lookUpId(before, limit + 1)) ??
           searchJobs({
             ...{ limit: limit + 1, before, createdAfter: undefined, searchMs },
+            firstCount: FIRST_COUNT,
             foundMs: searchMs ?? FOUND_MS,
             stretchMs: Math.min(STRETCH_MS, searchMs ?? STRETCH_MS),
             find: (stretch, most) => scan.find(stretch, most),

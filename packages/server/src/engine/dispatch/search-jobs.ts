@@ -32,6 +32,8 @@ export interface Search<Item> {
   readonly searchMs?: number | undefined;
   /** The same once it has found anything. @default searchMs */
   readonly foundMs?: number | undefined;
+  /** Jobs of the first stretch. @default SEARCH_JOBS_FIRST */
+  readonly firstCount?: number | undefined;
   /** Stretches grow only as far as they then take about this long. @default any time */
   readonly stretchMs?: number | undefined;
   /** Monotonic milliseconds; injected so that tests are exact. */
@@ -56,7 +58,7 @@ export async function searchJobs<Item>(search: Search<Item>): Promise<Found<Item
   let tookMs = 0;
   const items: Item[] = [];
   let { before } = search;
-  let count = SEARCH_JOBS_FIRST;
+  let count = search.firstCount ?? SEARCH_JOBS_FIRST;
   for (;;) {
     try {
       const downTo = await idBelow(before, count);
