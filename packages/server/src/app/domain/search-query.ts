@@ -103,5 +103,5 @@ function literalOf(text: string): string {
 }
 
 function badQuery(rule: string): AppError {
-  return new AppError("invalid_argument", `q must ${rule}.`, { field: "q" });
+  return new AppError("invalid_argument", `The query (q) must ${rule}.`, { field: "q" });
 }
