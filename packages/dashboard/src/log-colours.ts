@@ -32,3 +32,9 @@ export function colouredParts(line: string): readonly Coloured[] {
   }
   return parts;
 }
+
+export function withoutColours(line: string): string {
+  return colouredParts(line)
+    .map(({ text }) => text)
+    .join("");
+}

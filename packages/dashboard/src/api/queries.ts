@@ -27,6 +27,7 @@ import type { JobFilter } from "../job-filter.ts";
 import { refreshMs } from "../live/follow.ts";
 import { costMs, measured, restMs } from "../live/rest.ts";
 import { call, isGone, parse, tagOf } from "./client.ts";
+import { putTagged } from "./definitions.ts";
 import { FIRST_SEARCH_MS } from "./job-list.ts";
 import { rawItems, rawMembers } from "./raw-members.ts";
 
@@ -340,10 +341,7 @@ export const limits = list<Limit>("limits");
 export type LimitWish = NonNullable<Task["limits"]>[number];
 
 export const putLimit = ({ name, ...limit }: LimitWish, updatedAt: string | undefined) =>
-  call("PUT", `limits/${encodeURIComponent(name)}`, {
-    body: JSON.stringify(limit),
-    replaces: tagOf(updatedAt),
-  });
+  putTagged(`limits/${encodeURIComponent(name)}`, limit, tagOf(updatedAt));
 export const deleteLimit = (name: string) => call("DELETE", `limits/${encodeURIComponent(name)}`);
 
 /** Why something does not go on, and when it will. */

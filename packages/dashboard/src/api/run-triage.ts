@@ -1,5 +1,5 @@
 /** Counts, histories and approvals of runs, and changes of many. */
-import { infiniteQueryOptions, queryOptions } from "@tanstack/react-query";
+import { queryOptions } from "@tanstack/react-query";
 
 import type { RunsQuestion } from "../bulk-question.ts";
 import type {
@@ -9,12 +9,11 @@ import type {
   RunHistory,
   StepExecutionPage,
 } from "../gen/api.ts";
-import { measured, restMs } from "../live/rest.ts";
 import type { RunFilter } from "../run/run-address.ts";
-import { call, parse, type Query } from "./client.ts";
+import { call, parse } from "./client.ts";
+import { pagesOf, SLOW_POLL_MS } from "./pages.ts";
 
 const COUNT_MS = 15_000;
-const WATCH_MS = 5_000;
 
 export const runCounts = (filter: RunFilter) =>
   queryOptions({
@@ -29,34 +28,18 @@ export const runHistory = (id: string) =>
     queryKey: ["runs", "history", id],
     queryFn: async ({ signal }) =>
       parse<RunHistory>(await call("GET", `runs/${encodeURIComponent(id)}/history`, { signal })),
-    refetchInterval: WATCH_MS,
+    refetchInterval: SLOW_POLL_MS,
   });
 
-/** A list with pages. A user who reads far down in it is not disturbed. */
-export const pagesOf = <Page extends { readonly nextCursor: string | null }>(
-  key: string,
-  path: string,
-  query: Query,
-) =>
-  infiniteQueryOptions({
-    queryKey: [key, path, query],
-    queryFn: ({ queryKey, pageParam: cursor, signal }) =>
-      measured(queryKey, async () =>
-        parse<Page>(await call("GET", path, { query: { ...query, cursor }, signal })),
-      ),
-    initialPageParam: undefined as string | undefined,
-    getNextPageParam: ({ nextCursor }) => nextCursor ?? undefined,
-    refetchInterval: (read) =>
-      (read.state.data?.pages.length ?? 1) === 1 && Math.max(WATCH_MS, restMs(read)),
-  });
-
-export const approvals = (limit: number) => pagesOf<ApprovalList>("runs", "approvals", { limit });
+export const approvals = (limit: number) =>
+  pagesOf<ApprovalList>(["runs", "approvals", limit], "approvals", { limit }, SLOW_POLL_MS);
 
 export const executions = (id: string, step: string) =>
   pagesOf<StepExecutionPage>(
-    "runs",
+    ["runs", "executions", id, step],
     `runs/${encodeURIComponent(id)}/steps/${encodeURIComponent(step)}/executions`,
     {},
+    SLOW_POLL_MS,
   );
 
 export interface RunsChange {

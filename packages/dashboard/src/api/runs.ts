@@ -1,5 +1,5 @@
 /** What the screens of workflows and runs ask the server, and what they tell it to do. */
-import { infiniteQueryOptions, queryOptions } from "@tanstack/react-query";
+import { queryOptions } from "@tanstack/react-query";
 import type {
   Run,
   RunEntry,
@@ -12,6 +12,7 @@ import { costMs, measured, restMs } from "../live/rest.ts";
 import type { RunFilter } from "../run/run-address.ts";
 import { shownState } from "../run/step-tree.ts";
 import { call, parse, tagOf } from "./client.ts";
+import { pagesOf } from "./pages.ts";
 import { rawMembers } from "./raw-members.ts";
 
 const PAGE_ROWS = 50;
@@ -21,18 +22,7 @@ const OVER_MS = 20_000;
 
 /** Runs of a filter, newest first, page by page. */
 export const runPages = (filter: RunFilter, limit = PAGE_ROWS) =>
-  infiniteQueryOptions({
-    queryKey: ["runs", filter, limit],
-    queryFn: ({ queryKey, pageParam: cursor, signal }) =>
-      measured(queryKey, async () => {
-        const query = { ...filter, limit, cursor };
-        return parse<RunPage>(await call("GET", "runs", { query, signal }));
-      }),
-    initialPageParam: undefined as string | undefined,
-    getNextPageParam: (page) => page.nextCursor ?? undefined,
-    // A user who reads far down in a long list is not disturbed.
-    refetchInterval: (query) => (query.state.data?.pages.length ?? 1) === 1 && restMs(query),
-  });
+  pagesOf<RunPage>(["runs", filter, limit], "runs", { ...filter, limit });
 
 /** A run whose payloads are JSON text, exactly as the server has them. */
 export interface RunDetails {
@@ -109,16 +99,8 @@ export const stepStates = ({ id, state, finishedAt }: RunEntry) =>
   });
 
 /** The latest version of each workflow, by name, page by page. */
-export const workflowPages = infiniteQueryOptions({
-  queryKey: ["workflows"],
-  queryFn: ({ queryKey, pageParam: cursor, signal }) =>
-    measured(queryKey, async () => {
-      const query = { limit: PAGE_ROWS, cursor };
-      return parse<WorkflowPage>(await call("GET", "workflows", { query, signal }));
-    }),
-  initialPageParam: undefined as string | undefined,
-  getNextPageParam: (page) => page.nextCursor ?? undefined,
-  refetchInterval: (query) => (query.state.data?.pages.length ?? 1) === 1 && restMs(query),
+export const workflowPages = pagesOf<WorkflowPage>(["workflows"], "workflows", {
+  limit: PAGE_ROWS,
 });
 
 /** A workflow, and its definition as it was sent, as JSON text. @param version absent: the latest */

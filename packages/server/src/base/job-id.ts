@@ -70,12 +70,13 @@ export function isUuid(text: string): boolean {
 }
 
 const PREFIX = /^[0-9a-f]{8}[0-9a-f-]{0,28}$/i;
-const LOWEST_ID = "00000000-0000-0000-0000-000000000000";
+export const LOWEST_ID = "00000000-0000-0000-0000-000000000000";
+export const HIGHEST_ID = "ffffffff-ffff-ffff-ffff-ffffffffffff";
 
 /** The lowest and the highest id that begin with a text; undefined when no id does, or with less than 8 characters. */
 export function jobIdsFrom(prefix: string): readonly [lowest: string, highest: string] | undefined {
   const lowest = prefix.toLowerCase() + LOWEST_ID.slice(prefix.length);
-  const highest = prefix.toLowerCase() + LOWEST_ID.replaceAll("0", "f").slice(prefix.length);
+  const highest = prefix.toLowerCase() + HIGHEST_ID.slice(prefix.length);
   return PREFIX.test(prefix) && isUuid(lowest) ? [lowest, highest] : undefined;
 }
 

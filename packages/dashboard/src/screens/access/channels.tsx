@@ -3,7 +3,7 @@ import { Pencil } from "lucide-react";
 
 import { call, parse } from "../../api/client.ts";
 import { putTagged, readTagged } from "../../api/definitions.ts";
-import { pagesOf } from "../../api/run-triage.ts";
+import { pagesOf, SLOW_POLL_MS } from "../../api/pages.ts";
 import type { Channels, Delivery } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
@@ -100,9 +100,10 @@ function rulesText(rules: Channels["rules"]): string {
 function Deliveries() {
   const query = useInfiniteQuery(
     pagesOf<{ readonly items: readonly Delivery[]; readonly nextCursor: string | null }>(
-      "deliveries",
+      ["deliveries"],
       "deliveries",
       {},
+      SLOW_POLL_MS,
     ),
   );
   const deliveries = query.data?.pages.flatMap(({ items }) => items) ?? [];

@@ -5,7 +5,7 @@ import type { ReactNode } from "react";
 import { job as jobQuery, type JobDetails, lastSuccess, log } from "../../api/queries.ts";
 import type { Attempt } from "../../gen/api.ts";
 import { formatJson, visibleText } from "../../json/format-json.ts";
-import { colouredParts } from "../../log-colours.ts";
+import { withoutColours } from "../../log-colours.ts";
 import { buttonClass } from "../../parts/button.tsx";
 import { Empty, Fault } from "../../parts/note.tsx";
 import { Page, Section } from "../../parts/page.tsx";
@@ -173,12 +173,9 @@ function Logs({ sides }: { readonly sides: Pair<Side> }) {
   if (first === undefined || second === undefined) return null;
   const text = ({ lines }: typeof first) =>
     lines
-      .map(({ level, message, fieldsText = "" }) => {
-        const plain = colouredParts(message)
-          .map((part) => part.text)
-          .join("");
-        return `${level} ${plain} ${fieldsText}`.trim();
-      })
+      .map(({ level, message, fieldsText = "" }) =>
+        `${level} ${withoutColours(message)} ${fieldsText}`.trim(),
+      )
       .join("\n");
   return (
     <Section title="Log">

@@ -3,7 +3,7 @@ import { useState } from "react";
 
 import { log, type LogEntry } from "../../api/queries.ts";
 import { visibleText } from "../../json/format-json.ts";
-import { colouredParts } from "../../log-colours.ts";
+import { colouredParts, withoutColours } from "../../log-colours.ts";
 import { Button } from "../../parts/button.tsx";
 import { Fault } from "../../parts/note.tsx";
 import { Section } from "../../parts/page.tsx";
@@ -86,9 +86,7 @@ export function JobLog({ id, isOver }: { readonly id: string; readonly isOver: b
 }
 
 function plainText({ message, fieldsText = "" }: LogEntry): string {
-  return `${colouredParts(message)
-    .map(({ text }) => text)
-    .join("")} ${fieldsText}`.toLowerCase();
+  return `${withoutColours(message)} ${fieldsText}`.toLowerCase();
 }
 
 function Line({ line, number }: { readonly line: LogEntry; readonly number: number }) {

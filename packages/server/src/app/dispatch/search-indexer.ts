@@ -1,4 +1,5 @@
 /** Builds the segments of the search index in the background, within a small share of the time. The leader does it for all. */
+import { HIGHEST_ID, LOWEST_ID } from "../../base/job-id.ts";
 import type { Database, Db } from "../../db/db.ts";
 import { buildFilter, FULL_FILTER } from "../domain/search-filter.ts";
 import * as store from "../store/search-index.ts";
@@ -72,7 +73,7 @@ export class SearchIndexer {
 
   /** @returns undefined when the newest or the oldest gap has too little for a segment */
   async #buildFirst(tx: Db, gap: store.Span): Promise<store.Segment | undefined> {
-    const isNewest = gap.high === store.HIGHEST_ID;
+    const isNewest = gap.high === HIGHEST_ID;
     const { rows, bytes } = this.#size;
     // A segment that is built again with a few more rows must not split off a tiny one.
     const items = await store.searchSpanSizes(tx, gap, isNewest ? rows + 1 : 2 * rows);
@@ -80,7 +81,7 @@ export class SearchIndexer {
     const next =
       items.find((item, index) => (sum += item.bytes) > bytes && index > 0) ??
       (isNewest || items.length === 2 * rows ? items[rows] : undefined);
-    const low = gap.low === store.LOWEST_ID ? items[0]?.id : gap.low;
+    const low = gap.low === LOWEST_ID ? items[0]?.id : gap.low;
     if (low === undefined || (next === undefined && isNewest)) return undefined;
     const span = { kind: gap.kind, low, high: next?.id ?? gap.high };
     if ((items[0]?.bytes ?? 0) > bytes)

@@ -1,4 +1,5 @@
 /** Statements about the segments that let a search skip finished jobs and runs: see docs/adr/0012-search-skips-segments.md. */
+import { HIGHEST_ID, LOWEST_ID } from "../../base/job-id.ts";
 import { joined, sql, type Db, type Statement } from "../../db/sql.ts";
 import { errorText } from "../../engine/store/jobs/error-fingerprint.ts";
 import type { Probe } from "../domain/search-filter.ts";
@@ -15,9 +16,6 @@ export interface Segment extends Span {
   readonly horizon: number;
   readonly filter: Buffer;
 }
-
-export const LOWEST_ID = "00000000-0000-0000-0000-000000000000";
-export const HIGHEST_ID = "ffffffff-ffff-ffff-ffff-ffffffffffff";
 
 const CURSOR = sql`(select sequence from baton.search_cursor)`;
 const HAS_LOST_EVENTS = sql`${CURSOR} < (select sequence from baton.event_floor)`;

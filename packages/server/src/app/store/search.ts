@@ -1,13 +1,14 @@
 /** Statements that scan jobs and runs for search terms. */
 import assert from "node:assert/strict";
 
+import { HIGHEST_ID, LOWEST_ID } from "../../base/job-id.ts";
 import { joined, readableJson, sql, type Statement, type Db } from "../../db/sql.ts";
 import type { JobError } from "../../engine/domain/job.ts";
 import { errorText } from "../../engine/store/jobs/error-fingerprint.ts";
 import { isIndexedFor } from "../../engine/store/namespace.ts";
 import type { SearchPath, SearchTerm } from "../domain/search-query.ts";
 import type { MatchedField, SearchKind } from "../domain/search-view.ts";
-import { HIGHEST_ID, LOWEST_ID, type Span } from "./search-index.ts";
+import type { Span } from "./search-index.ts";
 
 /** What a caller may search. */
 export interface SearchScope {

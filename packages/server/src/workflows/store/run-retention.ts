@@ -1,4 +1,5 @@
 /** Keeps what unfinished runs still need from partitions that are about to be dropped. */
+import { LOWEST_ID } from "../../base/job-id.ts";
 import type { Db } from "../../db/db.ts";
 import { sql, type Statement } from "../../db/sql.ts";
 
@@ -41,7 +42,7 @@ export async function runHistoryRenew(
   const [last] = await db.query<{ id: string }>(sql`
     with old as (
       select id from baton.run
-       where id > ${afterId ?? "00000000-0000-0000-0000-000000000000"}::uuid and created_at < ${expiry}
+       where id > ${afterId ?? LOWEST_ID}::uuid and created_at < ${expiry}
        order by id
        limit ${limit}
     ), moved as (
