@@ -21,7 +21,7 @@ const ROOT = join(import.meta.dirname, "../../..");
 
 export type Site = Awaited<ReturnType<typeof aSite>>;
 
-/** Whoever is not named is the administrator `ada`. */
+/** The default caller is the administrator `ada`. */
 export async function aSite(cleanup: ReturnType<typeof suiteCleanup>, tasks: readonly Task[]) {
   await ensureDashboard(ROOT, process.execPath);
   let apiKey = randomBytes(32).toString("hex");

@@ -45,7 +45,7 @@ const untilAlert = (page: Page, text: string): Promise<void> =>
 
 async function define(page: Page, yaml: string): Promise<void> {
   const editor = page.getByRole("textbox", { name: "Definition" });
-  // A plain field stands in until the editor is loaded.
+  // A textarea is the fallback until the editor has loaded.
   await typeOver(editor.and(page.locator("[contenteditable]")), yaml);
 }
 

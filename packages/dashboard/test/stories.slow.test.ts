@@ -133,7 +133,7 @@ describe("stories", { skip: whyNoBrowser() }, () => {
     await page.getByText("Step pay failed: The bank is closed").waitFor();
     await find();
     await page.keyboard.press("Enter");
-    await page.getByText("Searched all that is kept.").waitFor();
+    await page.getByText("Search complete.").waitFor();
     const names = await page.getByRole("table").getByRole("link").allInnerTexts();
     assert.deepEqual(names, ["pay", "reserve", "order"]);
     await page.getByRole("link", { name: "pay", exact: true }).click();

@@ -1,4 +1,4 @@
--- Commands that people gave to runs. Rows are deleted after their runs.
+-- The commands in the history of runs. Rows are deleted after their runs.
 create table baton.run_command (
   run_id uuid        not null,
   number bigint      generated always as identity,
@@ -14,7 +14,7 @@ create table baton.run_command (
   primary key (run_id, number)
 );
 
--- Groups of errors that somebody has marked as known.
+-- Error groups that are marked as known.
 create table baton.known_error (
   namespace_id integer     not null references baton.namespace (id),
   fingerprint  text        not null,

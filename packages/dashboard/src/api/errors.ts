@@ -27,7 +27,7 @@ export const errors = (filter: JobFilter) =>
     refetchInterval: (query) => Math.max(refreshMs(), restMs(query)),
   });
 
-/** Not marked as known, or back since. */
+/** Not marked as known, or it has recurred since. */
 export function isOpen({ known }: ErrorGroup): boolean {
   return known === null || known.sinceCount > 0;
 }

@@ -33,7 +33,7 @@ export function useLacks(permission: Permission | undefined): boolean {
   return permission !== undefined && !may(permission);
 }
 
-/** It follows the query of the shell, and asks nothing itself. */
+/** Reads the shell's cached query, without a request of its own. */
 export function useIdentity(): Identity | undefined {
   return useQuery({ ...identity, enabled: false }).data;
 }

@@ -1,9 +1,9 @@
 import { visibleText } from "../json/format-json.ts";
 
-/** The sentence of Conductor, which its clients expect letter by letter. */
+/** Conductor's message, which the API keeps verbatim for its clients. */
 const CONDUCTOR = /^Task \S+ failed with status: (\w+) and reason: '(.*)'$/s;
 
-/** Why a run has failed, for people. */
+/** A run's error message, with Conductor's wording shortened. */
 export function failureText(message: string): string {
   const [, status, reason] = CONDUCTOR.exec(message) ?? [];
   if (status === undefined) return visibleText(message);

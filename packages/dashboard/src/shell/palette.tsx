@@ -11,7 +11,7 @@ import { meaningsOf } from "../job-meanings.ts";
 import { visibleText } from "../json/format-json.ts";
 import { Combobox, type Offer } from "../parts/combobox.tsx";
 import { Dialog } from "../parts/dialog.tsx";
-import { useRestedText } from "../parts/rested.ts";
+import { useDebouncedText } from "../parts/debounced.ts";
 import { cyclePreference } from "../preferences.ts";
 import { failureText } from "../run/failure-text.ts";
 import { usePlaces } from "./places.ts";
@@ -37,9 +37,9 @@ export function Palette({ onClose, onShortcuts }: PaletteProps) {
   const { data: knownSchedules = [] } = useQuery({ ...schedules, ...once("schedules:read") });
   const places = usePlaces();
   const [wanted, setWanted] = useState("");
-  const rested = useRestedText(wanted);
+  const debounced = useDebouncedText(wanted);
   const { hits } = useHits(
-    { q: rested.length >= SEARCHED_CHARACTERS_MIN && may("jobs:read") ? rested : "" },
+    { q: debounced.length >= SEARCHED_CHARACTERS_MIN && may("jobs:read") ? debounced : "" },
     FOUND_MAX,
   );
 
@@ -90,7 +90,7 @@ export function Palette({ onClose, onShortcuts }: PaletteProps) {
           ? offer("open", text, () => navigate({ to: "/jobs/$id", params: { id: text } }))
           : offer("jobs of", `${kind} ${text}`, () => navigate({ to: "/jobs", search: filter }));
       }),
-      ...(typed === rested ? hits.slice(0, FOUND_MAX) : []).map((hit) => ({
+      ...(typed === debounced ? hits.slice(0, FOUND_MAX) : []).map((hit) => ({
         ...offer(
           kindOf(hit),
           `${visibleText(hit.name)} · ${hit.state} · ${failureText(hit.error ?? hit.excerpt)}`,

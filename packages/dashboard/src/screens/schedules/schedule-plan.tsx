@@ -4,7 +4,7 @@ import { parse } from "../../api/client.ts";
 import { schedulePlan } from "../../api/queries.ts";
 import type { PlannedTick, ScheduleBody } from "../../gen/api.ts";
 import { Fault } from "../../parts/note.tsx";
-import { useRestedText } from "../../parts/rested.ts";
+import { useDebouncedText } from "../../parts/debounced.ts";
 import { ExactTime, ZonedTime } from "../../parts/time.tsx";
 import styles from "./schedule-plan.module.css";
 
@@ -25,9 +25,9 @@ interface SchedulePlanProps {
 
 /** Which ticks a rule removes, adds and keeps, while it is being written. */
 export function SchedulePlan({ name, rule }: SchedulePlanProps) {
-  const rested = useRestedText(JSON.stringify(rule));
+  const debounced = useDebouncedText(JSON.stringify(rule));
   const { data, error } = useQuery({
-    ...schedulePlan(name, rested),
+    ...schedulePlan(name, debounced),
     placeholderData: keepPreviousData,
   });
   if (error !== null) {
@@ -63,7 +63,7 @@ export function SchedulePlan({ name, rule }: SchedulePlanProps) {
             key={tick.dueAt}
             change={name === undefined ? "kept" : change}
             tick={tick}
-            zone={parse<typeof rule>(rested).timeZone}
+            zone={parse<typeof rule>(debounced).timeZone}
           />
         ))}
       </ol>

@@ -94,7 +94,7 @@ function Hits(address: SearchAddress) {
         {!isSearching && backTo !== null && (
           <Button onClick={() => void query.fetchNextPage()}>Search on</Button>
         )}
-        {last !== undefined && backTo === null && "Searched all that is kept."}
+        {last !== undefined && backTo === null && "Search complete."}
         {last?.arePayloadsSearched === false &&
           " Inputs and results need the permission payloads:read."}
       </div>

@@ -23,13 +23,13 @@ const SAMPLE_RUNS = 4;
 const REFUSALS_SHOWN = 20;
 
 const WORDS = {
-  retry: ["Retry", "Their failed steps run again, and then the steps behind these."],
+  retry: ["Retry", "Their failed steps run again, and then their downstream steps."],
   cancel: [
     "Cancel",
     "Their running steps are cancelled. Compensations and finally steps still run.",
   ],
   pause: ["Pause", "Running steps continue. No other step starts."],
-  resume: ["Resume", "Those that are paused go on."],
+  resume: ["Resume", "Paused runs continue."],
 } as const;
 
 /** The filter of the API, without the runs that come, or fail again, after now. */

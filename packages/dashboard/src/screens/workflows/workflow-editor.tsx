@@ -20,7 +20,7 @@ import { JsonEditor } from "../../parts/json-editor.tsx";
 import { JsonView } from "../../parts/json-view.tsx";
 import { Fault, Note } from "../../parts/note.tsx";
 import { Page, Unread } from "../../parts/page.tsx";
-import { useRestedText } from "../../parts/rested.ts";
+import { useDebouncedText } from "../../parts/debounced.ts";
 import { StateMark } from "../../parts/state-mark.tsx";
 import table from "../../parts/table.module.css";
 import { NO_FAULTS } from "../../parts/yaml-dialog.tsx";
@@ -82,10 +82,10 @@ function Form(props: FormProps) {
   // What the edit began with, whatever is read later: saving must notice a newer version.
   const [{ begun, stored }] = useState(props);
   const [text, setText] = useState(begun);
-  const rested = useRestedText(text);
-  const check = useQuery({ ...workflowCheck(rested), placeholderData: keepPreviousData });
+  const debounced = useDebouncedText(text);
+  const check = useQuery({ ...workflowCheck(debounced), placeholderData: keepPreviousData });
   const { problems = NO_FAULTS, warnings = [], steps = [] } = check.data ?? {};
-  const isChecked = rested === text && !check.isPlaceholderData;
+  const isChecked = debounced === text && !check.isPlaceholderData;
   const definition = (isChecked ? check.data?.definition : undefined) ?? undefined;
   // The graph stays while a text is half typed.
   const [plan, setPlan] = useState(steps);

@@ -63,7 +63,7 @@ export class SearchIndexer {
       const segment = await this.#buildFirst(tx, gap);
       if (segment === undefined) continue;
       built.push(segment);
-      // In turns, so that neither jobs nor runs starve.
+      // Round-robin, so that neither jobs nor runs starve.
       if (segment.high !== gap.high) gaps.push({ ...gap, low: segment.high });
       if (performance.now() >= untilMs) break;
     }

@@ -1,4 +1,4 @@
-/** One search's way back through jobs and runs. */
+/** The scan of one search, newest first. */
 import { cutText } from "../../base/cut-text.ts";
 import { jobIdsFrom } from "../../base/job-id.ts";
 import { inTime } from "../../db/read.ts";

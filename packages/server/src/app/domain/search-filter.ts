@@ -21,7 +21,7 @@ const BYTES_MAX = 2 ** 17;
 const BYTES_PER_TOKEN = 1.25;
 /** A number is often all that a query has, so it counts as several tokens. */
 const TOKENS_PER_NUMBER = 2;
-/** Of a term, so many are probed. Each probe of 1 M jobs takes about 10 ms. */
+/** Limits of the probes for one term: each can cost a read in every segment. */
 const NUMBERS_MAX = 2;
 const GRAMS_MAX = 6;
 /** Ids are found by this many of their first or last characters, or more. */

@@ -47,7 +47,7 @@ function readTerm(given: string): SearchTerm {
   // An unescaped quote ends the value.
   const body = textPattern(text, '(?:[^"]|\\\\")*');
   const literal = literalOf(text);
-  // Order 4711 must not drown among orders 14711 and 47110.
+  // Numbers match whole: 4711 matches neither 14711 nor 47110.
   const before = /^\d/.test(text) ? "(?:^|[^0-9]|\\\\u[0-9a-fA-F]{4})" : "";
   const after = /\d$/.test(text) ? "(?:[^0-9]|$)" : "";
   const isIdPart = /^[\da-f]{8}[\da-f-]{0,28}$|^[\da-f-]{1,27}[\da-f]{8}$/i.test(text);

@@ -24,7 +24,7 @@ const HAS_LOST_EVENTS = sql`${CURSOR} < (select sequence from baton.event_floor)
 const IS_CURRENT = sql`not ${HAS_LOST_EVENTS} and coalesce(
   (select at from baton.event where sequence > ${CURSOR} order by sequence limit 1) > baton.clock() - interval '1 minute', true)`;
 
-/** Makes servers take turns. Unlike a row lock, it takes no transaction id, which would hold back events. */
+/** Serializes the indexers of all servers. Unlike a row lock, it takes no transaction id, which would hold back events. */
 export async function searchIndexLock(tx: Db): Promise<void> {
   await tx.query(sql`select pg_advisory_xact_lock(hashtext('baton.search_index'))`);
 }

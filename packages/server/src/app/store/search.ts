@@ -193,7 +193,7 @@ function matches(term: KeyedTerm, kind: SearchKind, scope: SearchScope): Stateme
   return joined(conditions, sql` or `);
 }
 
-/** Where a term is looked for, the most telling field first. */
+/** A searched field. A hit names the first one that matches. */
 type Field = readonly [name: MatchedField, text: Statement, isMatch: Statement];
 
 function fieldsOf(term: SearchTerm, { hasPayloads }: SearchScope): readonly Field[] {
@@ -227,7 +227,7 @@ function has(text: Statement, term: SearchTerm): Statement {
   return sql`(${isTrue(mayHave(text, term))} and ${text} ~ ${term.pattern})`;
 }
 
-/** Null would not end the evaluation of an `and`. */
+/** Null would not short-circuit an `and`. */
 function isTrue(condition: Statement): Statement {
   return sql`(${condition}) is true`;
 }

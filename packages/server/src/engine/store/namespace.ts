@@ -41,7 +41,7 @@ export async function namespaceLock(tx: Db, namespaceId: number): Promise<void> 
   await tx.query(sql`select from baton.namespace where id = ${namespaceId} for no key update`);
 }
 
-/** Makes transactions take turns that write one named resource, whether it exists or not. */
+/** Serializes the transactions that write one named resource, whether it exists or not. */
 export async function resourceLock(
   tx: Db,
   namespaceId: number,

@@ -143,7 +143,7 @@ function selectionOf(kind: RunChangeKind, filter: RunFilter): RunSelection {
   return { ...filter, isRoot, states: statesOf(kind, filter) };
 }
 
-/** Somebody meant the cancelled runs to stop, so they are retried only on request. @throws AppError invalid_argument */
+/** Cancelled runs were stopped on purpose, so a retry includes them only on request. @throws AppError invalid_argument */
 function statesOf(kind: RunChangeKind, { states = [] }: RunFilter): readonly RunOutcome[] {
   const possible: readonly RunOutcome[] = kind === "retry" ? ["failed", "cancelled"] : ["running"];
   const bad = states.find((state) => !possible.includes(state));

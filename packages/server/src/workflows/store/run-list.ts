@@ -40,7 +40,7 @@ export interface RunCountRow {
   readonly count: number;
 }
 
-/** By workflow and state. @param most the newest so many live runs are counted, and as many finished ones */
+/** By workflow and state. @param most the maximum number to count of live runs, and of finished ones, the newest first */
 export function runCount(
   db: Db,
   namespaceId: number,

@@ -16,7 +16,7 @@ const TREND_HOURS = 24;
 /** Of a namespace. The oldest mark makes room. */
 const KNOWN_ERRORS_MAX = 1_000;
 
-/** The unrepaired dead jobs of a filter by their fingerprints, the largest group first. @param most the latest so many are grouped */
+/** The unrepaired dead jobs of a filter by their fingerprints, the largest group first. @param most the maximum number of jobs to group, the latest first */
 export async function errorGroups(
   db: Db,
   namespaceId: number,

@@ -17,7 +17,7 @@ import { asText } from "./run-values.ts";
 /** Signals of one name that wait for a step, and ids of signals that are remembered. */
 const KEPT_SIGNALS_MAX = 100;
 
-/** They stand in the state of the run, which each decision writes. */
+/** Title and details are stored in the run's state, which each decision writes. */
 const REQUEST_CHARACTERS_MAX = 16_384;
 
 export function startWait(

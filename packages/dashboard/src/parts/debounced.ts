@@ -1,0 +1,14 @@
+import { useEffect, useState } from "react";
+
+/** A pause in typing. */
+const DEBOUNCE_MS = 250;
+
+/** A text once it has stayed the same for a moment. */
+export function useDebouncedText(text: string): string {
+  const [debounced, setDebounced] = useState(text);
+  useEffect(() => {
+    const timer = window.setTimeout(() => setDebounced(text), DEBOUNCE_MS);
+    return () => window.clearTimeout(timer);
+  }, [text]);
+  return debounced;
+}
