@@ -31,6 +31,7 @@ const CALLS: Record<string, (client: Client, mark: string) => Promise<Handles>> 
   "a run that ends at once": (c, mark) => c.runs.start("ends", mark),
   "a run with a limit": (c, mark) =>
     c.runs.start("waits", mark, { limit: { key: mark, count: 1 } }),
+  "a run with a key": (c, mark) => c.runs.start("waits", mark, { idempotencyKey: mark }),
   "a bulk of runs": (c, mark) => c.runs.startMany("waits", [mark, mark, mark]),
 };
 

@@ -1,6 +1,7 @@
 /** Starts runs in batches: those that come while a transaction is under way start with the next one. */
 import { isolateCalls } from "../../db/isolate.ts";
-import { Batcher } from "../../base/batcher.ts";
+import { Batcher, type BatcherOptions } from "../../base/batcher.ts";
+import { AppError } from "../../base/errors.ts";
 import {
   BATCH_BYTES_MAX,
   INTAKE_PENDING_BYTES_MAX,
@@ -8,13 +9,15 @@ import {
   RUN_BATCH_MAX,
 } from "../../base/limits.ts";
 import type { Database } from "../../db/db.ts";
-import { requireReplicated } from "../../db/replication.ts";
 import { withRetry } from "../../db/retry.ts";
-import { receiptInsert } from "../../engine/store/jobs/receipt.ts";
 import type { Effects } from "../../engine/transactions/effects.ts";
-import { runsPresent } from "../store/run.ts";
-import { startRuns } from "../transactions/advance-runs.ts";
-import type { RunParts, RunStart } from "../transactions/run-parts.ts";
+import type { StartedRun } from "../domain/run-view.ts";
+import type { RunParts } from "../transactions/run-parts.ts";
+import {
+  startSingleRuns,
+  type KeyedRun,
+  type SingleStart,
+} from "../transactions/start-keyed-runs.ts";
 
 export interface RunStartsOptions {
   readonly db: Database;
@@ -23,21 +26,21 @@ export interface RunStartsOptions {
   readonly onError: (error: unknown) => void;
 }
 
-interface StartCall {
-  readonly start: RunStart;
-  readonly requestId: string | undefined;
-  readonly resolve: () => void;
+interface StartCall extends SingleStart {
+  readonly resolve: (started: StartedRun) => void;
   readonly reject: (error: unknown) => void;
 }
 
 export class RunStarts {
   readonly #options: RunStartsOptions;
-  readonly #batcher: Batcher<StartCall>;
+  readonly #plain: Batcher<StartCall>;
+  /** Apart, because an idempotency key can wait for another transaction. */
+  readonly #keyed: Batcher<StartCall>;
   #bulk: Promise<unknown> = Promise.resolve();
 
   constructor(options: RunStartsOptions) {
     this.#options = options;
-    this.#batcher = new Batcher({
+    const batches: BatcherOptions<StartCall> = {
       write: (calls) => this.#write(calls),
       writesMax: 2,
       batchRowsMax: RUN_BATCH_MAX,
@@ -46,13 +49,21 @@ export class RunStarts {
       pendingBytesMax: INTAKE_PENDING_BYTES_MAX,
       what: "runs",
       onError: options.onError,
-    });
+    };
+    this.#plain = new Batcher(batches);
+    this.#keyed = new Batcher(batches);
   }
 
-  /** Resolves when the run is durable. @throws AppError resource_exhausted, unavailable */
-  add(start: RunStart, requestId?: string): Promise<void> {
+  /**
+   * Resolves when the run is durable.
+   *
+   * @param run for which `isBatchable` holds
+   * @throws AppError idempotency_conflict, resource_exhausted, unavailable
+   */
+  add({ start, keys }: KeyedRun, requestId: string | undefined): Promise<StartedRun> {
+    const batcher = keys.idempotency === undefined ? this.#plain : this.#keyed;
     return new Promise((resolve, reject) => {
-      this.#batcher.add({ start, requestId, resolve, reject }, 1, start.input.length);
+      batcher.add({ start, keys, requestId, resolve, reject }, 1, start.input.length);
     });
   }
 
@@ -64,40 +75,25 @@ export class RunStarts {
   }
 
   /** Waits until everything accepted is written. */
-  idle(): Promise<void> {
-    return this.#batcher.idle();
+  async idle(): Promise<void> {
+    await Promise.all([this.#plain.idle(), this.#keyed.idle()]);
   }
 
-  #write(calls: readonly StartCall[]): Promise<void> {
-    return isolateCalls(calls, (some) => this.#start(some));
-  }
-
-  /** @returns what answers the calls */
-  async #start(calls: readonly StartCall[]): Promise<() => void> {
-    const starts = calls.map(({ start }) => start);
-    const receipts = calls.flatMap(({ start, requestId }) =>
-      requestId === undefined
-        ? []
-        : [{ namespaceId: start.namespaceId, requestId, items: [start] }],
-    );
+  #write(batch: readonly StartCall[]): Promise<void> {
     const { db, runs, announce } = this.#options;
-    const effects = await withRetry(db, (isRepeat) =>
-      db.transaction(async (tx) => {
-        await receiptInsert(tx, receipts, isRepeat);
-        // An earlier try may have been committed though its answer was lost.
-        const ids = starts.map(({ id }) => id);
-        const present = isRepeat ? await runsPresent(tx, ids) : new Set<string>();
-        if (present.size > 0) await requireReplicated(tx);
-        return startRuns(
-          tx,
-          runs,
-          starts.filter(({ id }) => !present.has(id)),
-        );
-      }),
-    );
-    return () => {
-      announce(effects);
-      for (const { resolve } of calls) resolve();
-    };
+    // Also for the halves of a batch that fails after a try whose answer was lost.
+    let wasRepeated = false;
+    return isolateCalls(batch, async (calls) => {
+      const { answers, effects } = await withRetry(db, (isRepeat) =>
+        startSingleRuns(db, runs, calls, (wasRepeated ||= isRepeat)),
+      );
+      return () => {
+        announce(effects);
+        answers.forEach((answer, index) => {
+          if (answer instanceof AppError) calls[index]?.reject(answer);
+          else calls[index]?.resolve(answer);
+        });
+      };
+    });
   }
 }

@@ -26,7 +26,12 @@ import type { RunRequest } from "../domain/run-request.ts";
 import type { StartedRun } from "../domain/run-view.ts";
 import { keepNewProgram } from "../transactions/keep-program.ts";
 import type { RunStart } from "../transactions/run-parts.ts";
-import { isLimitedBulk, startKeyedRuns, type KeyedRun } from "../transactions/start-keyed-runs.ts";
+import {
+  isBatchable,
+  isLimitedBulk,
+  startKeyedRuns,
+  type KeyedRun,
+} from "../transactions/start-keyed-runs.ts";
 import type { WorkflowContext } from "./context.ts";
 
 type RunProgram = Pick<RunStart, "programId" | "workflow" | "workflowVersion">;
@@ -236,11 +241,7 @@ async function startRun(
   } = await prepareRuns(context, [{ spec: request, index: 0 }]);
   if (run === undefined)
     throw problems[0]?.error ?? new Error("a run was neither prepared nor refused");
-  const { start, keys } = run;
-  if (keys.idempotency === undefined && start.limit === undefined) {
-    await context.runStarts.add(start, requestId);
-    return { runId: start.id, isDuplicate: false };
-  }
+  if (isBatchable(run)) return context.runStarts.add(run, requestId);
   const [started] = await startKeyed(context, [run], requestId);
   if (started === undefined) throw new Error("a start answered nothing for one run");
   return started;

@@ -1,4 +1,6 @@
 /** Starts runs that have keys: one that makes a repeated call safe, and one that limits how many run at the same time. */
+import assert from "node:assert/strict";
+
 import { AppError } from "../../base/errors.ts";
 import type { Database } from "../../db/db.ts";
 import { requireReplicated } from "../../db/replication.ts";
@@ -9,9 +11,10 @@ import {
   idempotencyHeld,
   idempotencyRelease,
   isHeldFor,
+  type HeldKey,
   type IdempotencyClaim,
 } from "../../engine/store/jobs/job-enqueue.ts";
-import { receiptInsert } from "../../engine/store/jobs/receipt.ts";
+import { receiptInsert, type ReceiptItem } from "../../engine/store/jobs/receipt.ts";
 import type { Effects } from "../../engine/transactions/effects.ts";
 import type { StartedRun } from "../domain/run-view.ts";
 import { runOutcome, runsPresent } from "../store/run.ts";
@@ -39,6 +42,16 @@ export function isLimitedBulk(runs: readonly KeyedRun[]): boolean {
   return new Set(runs.flatMap(({ start }) => start.limit?.key ?? [])).size > 1;
 }
 
+/** A run that a call starts alone. */
+export interface SingleStart extends KeyedRun {
+  readonly requestId: string | undefined;
+}
+
+/** Whether a run can share a transaction with those of other calls: its keys need no decision about other runs' states. */
+export function isBatchable({ start, keys }: KeyedRun): boolean {
+  return start.limit === undefined && keys.idempotency?.isFreedAtEnd !== true;
+}
+
 /**
  * Starts all of these runs, or none.
  *
@@ -54,73 +67,124 @@ export function startKeyedRuns(
   { isRepeat, requestId }: { readonly isRepeat: boolean; readonly requestId: string | undefined },
 ): Promise<{ readonly started: readonly StartedRun[]; readonly effects: Effects }> {
   return database.transaction(async (tx) => {
-    const holders = await holdersOf(tx, runs);
-    const ids = runs.map(({ start }) => start.id);
-    // An earlier try may have been committed though its answer was lost.
-    const present = isRepeat ? await runsPresent(tx, ids) : new Set<string>();
-    if (present.size > 0) await requireReplicated(tx);
-    const fresh = runs.filter(({ start }) => !holders.has(start.id) && !present.has(start.id));
-    const effects = await startLimitedRuns(
-      tx,
-      parts,
-      fresh.map(({ start, keys }) => ({ start, whenFull: keys.whenFull })),
-    );
-    const started = runs.map(({ start: { id } }) => {
-      const holderId = holders.get(id);
-      return { runId: holderId ?? id, isDuplicate: holderId !== undefined };
+    const started = (await claimKeys(tx, runs)).map((answer) => {
+      if (answer instanceof AppError) throw answer;
+      return answer;
     });
+    const effects = await startNew(tx, parts, runs, started, isRepeat);
     const namespaceId = runs[0]?.start.namespaceId;
-    if (requestId !== undefined && namespaceId !== undefined) {
-      const items = started.map(({ runId, isDuplicate }) => ({ id: runId, isDuplicate }));
-      await receiptInsert(tx, [{ namespaceId, requestId, items }], isRepeat);
-    }
+    if (requestId !== undefined && namespaceId !== undefined)
+      await receiptInsert(tx, [{ namespaceId, requestId, items: started.map(itemOf) }], isRepeat);
     return { started, effects };
   });
 }
 
-/** The runs that have the idempotency keys already, by the ids of those that want them. */
-async function holdersOf(
+/**
+ * Starts the runs of several calls in one transaction. Of those with the same idempotency key, the first one claims it.
+ *
+ * @param runs for which {@link isBatchable} holds
+ * @param isRepeat whether any of them was tried before
+ * @returns the answer to each call, in order; an `idempotency_conflict` refuses only its own call
+ */
+export function startSingleRuns(
+  database: Database,
+  parts: RunParts,
+  runs: readonly SingleStart[],
+  isRepeat: boolean,
+): Promise<{ readonly answers: readonly StartAnswer[]; readonly effects: Effects }> {
+  return database.transaction(async (tx) => {
+    const answers = await claimKeys(tx, runs);
+    const receipts = runs.flatMap(({ start: { namespaceId }, requestId }, index) => {
+      const answer = answers[index];
+      return requestId === undefined || answer === undefined || answer instanceof AppError
+        ? []
+        : [{ namespaceId, requestId, items: [itemOf(answer)] }];
+    });
+    const [, effects] = await Promise.all([
+      receiptInsert(tx, receipts, isRepeat),
+      startNew(tx, parts, runs, answers, isRepeat),
+    ]);
+    return { answers, effects };
+  });
+}
+
+type StartAnswer = StartedRun | AppError;
+
+function itemOf({ runId, isDuplicate }: StartedRun): ReceiptItem {
+  return { id: runId, isDuplicate };
+}
+
+/** Starts the runs that are neither duplicates nor refused. @param answers in the order of `runs` */
+async function startNew(
+  tx: Transaction,
+  parts: RunParts,
+  runs: readonly KeyedRun[],
+  answers: readonly StartAnswer[],
+  isRepeat: boolean,
+): Promise<Effects> {
+  const ids = runs.map(({ start }) => start.id);
+  // An earlier try may have been committed though its answer was lost.
+  const present = isRepeat ? await runsPresent(tx, ids) : new Set<string>();
+  if (present.size > 0) await requireReplicated(tx);
+  const fresh = runs.filter(({ start }, index) => {
+    const answer = answers[index];
+    return !(answer instanceof AppError) && answer?.runId === start.id && !present.has(start.id);
+  });
+  return startLimitedRuns(
+    tx,
+    parts,
+    fresh.map(({ start, keys }) => ({ start, whenFull: keys.whenFull })),
+  );
+}
+
+/**
+ * Claims and locks idempotency keys, in the order of namespace and key, so that two transactions never wait for each other.
+ *
+ * @returns for each run its own id, the run that has its key, or the conflict with that run
+ */
+async function claimKeys(
   tx: Transaction,
   runs: readonly KeyedRun[],
-): Promise<ReadonlyMap<string, string>> {
-  const claims = runs
-    .flatMap(({ start, keys: { idempotency } }) =>
-      // Jobs have keys of their own.
-      idempotency === undefined
-        ? []
-        : [
-            {
-              ...idempotency,
-              jobId: start.id,
-              key: `run ${idempotency.key}`,
-              given: idempotency.key,
-            },
-          ],
-    )
-    .sort((a, b) => (a.key < b.key ? -1 : 1));
-  const [first] = claims;
-  const namespaceId = runs[0]?.start.namespaceId;
-  if (first === undefined || namespaceId === undefined) return new Map();
-  await idempotencyClaim(tx, namespaceId, claims, first.keepMs);
-  const keys = claims.map(({ key }) => key);
-  const held = new Map(
-    (await idempotencyHeld(tx, namespaceId, keys)).map((holder) => [holder.key, holder]),
-  );
-  const holders = new Map<string, string>();
-  for (const claim of claims) {
-    const { key, given, jobId, isFreedAtEnd } = claim;
-    const holder = held.get(key);
-    if (holder === undefined || holder.job_id === jobId) continue;
-    // The conflicting insert has locked the key's row, which serializes concurrent callers.
-    if (isFreedAtEnd && (await runOutcome(tx, namespaceId, holder.job_id)) !== "running") {
-      await idempotencyRelease(tx, namespaceId, [{ key, jobId: holder.job_id }]);
-      await idempotencyClaim(tx, namespaceId, [claim], first.keepMs);
-      continue;
+): Promise<readonly StartAnswer[]> {
+  const claims = runs.flatMap(({ start: { id, namespaceId }, keys: { idempotency } }) => {
+    if (idempotency === undefined) return [];
+    // Jobs have keys of their own.
+    const key = `run ${idempotency.key}`;
+    return [{ ...idempotency, namespaceId, jobId: id, key, given: idempotency.key }];
+  });
+  const byNamespace = Map.groupBy(claims, ({ namespaceId }) => namespaceId);
+  const taken = new Map<string, StartAnswer>();
+  for (const [namespaceId, own] of [...byNamespace].sort(([a], [b]) => a - b)) {
+    const holders = await holdersOf(tx, namespaceId, own);
+    for (const claim of own) {
+      const { key, given, jobId, isFreedAtEnd, keepMs } = claim;
+      const holder = holders.get(key);
+      assert(holder !== undefined, "the row of a key is locked since its claim");
+      if (holder.job_id === jobId) continue;
+      if (isFreedAtEnd && (await runOutcome(tx, namespaceId, holder.job_id)) !== "running") {
+        await idempotencyRelease(tx, namespaceId, [{ key, jobId: holder.job_id }]);
+        await idempotencyClaim(tx, namespaceId, [claim], keepMs);
+        continue;
+      }
+      const duplicate = { runId: holder.job_id, isDuplicate: true };
+      taken.set(jobId, isHeldFor(holder, claim) ? duplicate : conflictOf(given, holder.job_id));
     }
-    if (!isHeldFor(holder, claim)) throw conflictOf(given, holder.job_id);
-    holders.set(jobId, holder.job_id);
   }
-  return holders;
+  return runs.map(({ start: { id } }) => taken.get(id) ?? { runId: id, isDuplicate: false });
+}
+
+/** Who has each key after its first claim. A claim that loses locks the key's row too, which serializes concurrent callers. */
+async function holdersOf(
+  tx: Transaction,
+  namespaceId: number,
+  claims: readonly (IdempotencyClaim & { readonly keepMs: number })[],
+): Promise<ReadonlyMap<string, HeldKey>> {
+  const firsts = [...new Map(claims.toReversed().map((claim) => [claim.key, claim])).values()];
+  firsts.sort((a, b) => (a.key < b.key ? -1 : 1));
+  const won = await idempotencyClaim(tx, namespaceId, firsts, firsts[0]?.keepMs ?? 0);
+  const keys = firsts.map(({ key }) => key);
+  const held = won.length === keys.length ? won : await idempotencyHeld(tx, namespaceId, keys);
+  return new Map(held.map((holder) => [holder.key, holder]));
 }
 
 function conflictOf(key: string, runId: string): AppError {

@@ -1,0 +1,226 @@
+/** Starts of single runs share transactions. Each caller gets the answer that a transaction of its own could have given. */
+import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
+import { before, describe, it } from "node:test";
+
+import fc from "fast-check";
+
+import type { Operations } from "../../src/app/operations.ts";
+import { AppError } from "../../src/base/errors.ts";
+import { LOCAL_ADMINISTRATOR } from "../../src/base/scope.ts";
+import type { Database } from "../../src/db/db.ts";
+import { asConnectionError, isConflictError } from "../../src/db/errors.ts";
+import { sql } from "../../src/db/sql.ts";
+import {
+  startSingleRuns,
+  type SingleStart,
+} from "../../src/workflows/transactions/start-keyed-runs.ts";
+import { anEngine } from "../an-engine.ts";
+import { aroundQueries } from "../around-queries.ts";
+import { aDatabase } from "../database.ts";
+import { SEED } from "../seed.ts";
+import { suiteCleanup } from "../suite.ts";
+import { until } from "../until.ts";
+import { NO_PARTS } from "./no-parts.ts";
+
+const NAMESPACES = ["default", "other"];
+/** The database refuses runs with this input. */
+const BAD = '"bad"';
+/** A run that has ended is no longer in the table whose primary key would refuse it a second time. */
+const WORKFLOWS = { waits: { wait: { forMs: 3_600_000 } }, ends: { pass: 1 } };
+
+const CALL = fc.record({
+  server: fc.nat(1),
+  namespace: fc.nat(1),
+  key: fc.constantFrom("a", "b", "c", "d", undefined),
+  input: fc.constantFrom("1", "1", "1", "2", BAD),
+  way: fc.constantFrom("single", "single", "single", "limited", "bulk"),
+  hasRequestId: fc.boolean(),
+});
+
+describe("concurrent starts of runs", () => {
+  const cleanup = suiteCleanup();
+  let database: Database;
+  /** By server and namespace. */
+  const entrances: Operations[][] = [];
+  /** What happens to the next transactions that start runs or claim keys. */
+  let faults: ("lose_commit" | "lose_answer" | "none")[] = [];
+  let lostCount = 0;
+  let deadlockCount = 0;
+
+  const faulty: Database["transaction"] = async (work) => {
+    let fault: (typeof faults)[number] | undefined;
+    const lose = (what: typeof fault): void => {
+      if (fault !== what) return;
+      lostCount += 1;
+      throw asConnectionError(new Error("lost"));
+    };
+    const result = await database
+      .transaction(async (tx) => {
+        const done = await work(
+          aroundQueries(tx, (on) => (statement, name) => {
+            if (/insert into baton\.(run|idempotency)\s/.test(statement.compile().text))
+              fault ??= faults.shift();
+            return on.query(statement, name);
+          }),
+        );
+        lose("lose_commit");
+        return done;
+      })
+      .catch((error: unknown) => {
+        if (isConflictError(error)) deadlockCount += 1;
+        throw error;
+      });
+    lose("lose_answer");
+    return result;
+  };
+  const on = (server: number, namespace = 0): Operations =>
+    entrances[server]?.[namespace] ?? assert.fail();
+  const stored = (mark: string) =>
+    database.query<{ id: string; input: string; transaction: string }>(sql`
+      select id, input, xmin::text as transaction from baton.run where correlation_id = ${mark}
+      union all
+      select id, input, xmin::text from baton.run_finished where correlation_id = ${mark}`);
+  const request = (mark: string, key: string | undefined, input = "1") => ({
+    workflow: "waits",
+    input,
+    correlationId: mark,
+    idempotencyKey: key && `${mark} ${key}`,
+  });
+
+  before(async () => {
+    database = await aDatabase(cleanup);
+    await database.query(sql`alter table baton.run add constraint no_bad check (input <> '"bad"')`);
+    for (const name of ["one", "two"]) {
+      const engine = await anEngine({ ...database, transaction: faulty }, cleanup, { name });
+      const own: Operations[] = [];
+      for (const namespace of NAMESPACES) {
+        const operations = await engine.entrance.enterAs(LOCAL_ADMINISTRATOR, namespace);
+        for (const [workflow, only] of Object.entries(WORKFLOWS))
+          await operations.workflowPut({ name: workflow, steps: { only } });
+        own.push(operations);
+      }
+      entrances.push(own);
+    }
+  });
+
+  it("share a transaction, also with repeated and conflicting keys", async () => {
+    const mark = randomUUID();
+    await on(0).runStart(request("warm", undefined));
+    const requests = Array.from({ length: 60 }, (_, n) =>
+      request(mark, `key ${n % 20}`, n < 40 ? "1" : "2"),
+    );
+
+    const answers = await Promise.allSettled(requests.map((one) => on(0).runStart(one)));
+
+    assert.deepEqual(
+      answers.map((one) => (one.status === "fulfilled" ? one.value.isDuplicate : one.reason.code)),
+      [false, true, "idempotency_conflict"].flatMap((answer) => Array(20).fill(answer)),
+    );
+    assert.equal(new Set((await stored(mark)).map(({ transaction }) => transaction)).size, 1);
+  });
+
+  it("start one run for each key, and tell each caller the truth", async () => {
+    const plans = fc.record({
+      calls: fc.array(CALL, { minLength: 2, maxLength: 30, size: "max" }),
+      workflow: fc.constantFrom(...Object.keys(WORKFLOWS)),
+      planned: fc.array(fc.constantFrom("lose_commit", "lose_answer", "none"), { maxLength: 3 }),
+    });
+    await fc.assert(
+      fc.asyncProperty(plans, async ({ calls, workflow, planned }) => {
+        const mark = randomUUID();
+        faults = [...planned];
+
+        const told = await Promise.all(
+          calls.map(async (call) => {
+            const operations = on(call.server, call.namespace);
+            const limit = call.way === "limited" ? { key: mark, count: 100 } : undefined;
+            const one = { ...request(mark, call.key, call.input), workflow, limit };
+            const requestId = call.hasRequestId ? randomUUID() : undefined;
+            const answer = await (
+              call.way === "bulk"
+                ? operations.runStartMany([one], [], requestId).then(([first]) => first)
+                : operations.runStart(one, requestId)
+            ).catch((error: Error) => error);
+            const started = answer instanceof Error ? undefined : answer;
+            const receipt = requestId && (await operations.runStartRecover(requestId));
+            assert.deepEqual(receipt, requestId && (started ? [started] : []));
+            return { ...call, answer, started, content: `${call.input} ${limit?.key}` };
+          }),
+        );
+
+        const winners = told.filter(({ started }) => started?.isDuplicate === false);
+        assert.deepEqual(
+          (await stored(mark)).map(({ id, input }) => `${id} ${input}`).sort(),
+          winners.map(({ started, input }) => `${started?.runId} ${input}`).sort(),
+        );
+        for (const call of told) {
+          const { answer, namespace, key, input, content } = call;
+          const rivals = winners.filter((one) =>
+            key === undefined ? one === call : one.namespace === namespace && one.key === key,
+          );
+          const [winner] = rivals;
+          assert.ok(rivals.length <= 1);
+          if (answer instanceof AppError && answer.code === "idempotency_conflict") {
+            assert.equal(answer.details["runId"], winner?.started?.runId);
+            assert.notEqual(content, winner?.content);
+          } else if (answer instanceof Error) {
+            assert.equal(input, BAD, answer);
+          } else {
+            assert.deepEqual([answer?.runId, content], [winner?.started?.runId, winner?.content]);
+          }
+        }
+        assert.equal(deadlockCount, 0);
+      }),
+      { seed: SEED, numRuns: 20, endOnFailure: true },
+    );
+    faults = [];
+    assert.ok(lostCount > 0);
+  });
+
+  it("lock keys in one order, and do not hold up starts without keys", async () => {
+    const mark = randomUUID();
+    for (const namespace of [0, 1])
+      for (const key of ["a", "b", "c"]) await on(0, namespace).runStart(request(mark, key));
+    const held = await database.query<{
+      namespace_id: number;
+      key: string;
+      fingerprint: string;
+    }>(sql`
+      select namespace_id, substr(key, 5) as key, fingerprint from baton.idempotency
+       where starts_with(key, ${`run ${mark}`}) order by namespace_id, key`);
+    const repeats = held.map(({ namespace_id: namespaceId, key, fingerprint }): SingleStart => {
+      const program = { programId: 0, workflow: "waits", workflowVersion: 1 };
+      const given = { input: "1", correlationId: mark, tags: undefined };
+      const idempotency = { key, fingerprint, unordered: "", keepMs: 1, isFreedAtEnd: false };
+      return {
+        start: { id: randomUUID(), namespaceId, ...program, ...given },
+        keys: { idempotency, whenFull: "wait" },
+        requestId: undefined,
+      };
+    });
+    const waiters = sql`
+      select from pg_stat_activity where datname = current_database() and wait_event_type = 'Lock'`;
+
+    const starting = await database.transaction(async (tx) => {
+      await tx.query(sql`
+        select from baton.idempotency
+         where namespace_id = ${held[0]?.namespace_id} and key = ${`run ${mark} b`} for update`);
+      const calls: Promise<unknown>[] = [];
+      for (const start of [
+        () => startSingleRuns(database, NO_PARTS, repeats, false),
+        () => startSingleRuns(database, NO_PARTS, repeats.toReversed(), false),
+        () => on(0).runStart(request(mark, "b")),
+        () => on(0).runStart(request(mark, "b")),
+      ]) {
+        calls.push(start());
+        await until(async () => (await database.query(waiters)).length === calls.length);
+      }
+      await on(0).runStart(request(mark, undefined));
+      return calls;
+    });
+
+    await assert.doesNotReject(Promise.all(starting));
+    assert.equal(deadlockCount, 0);
+  });
+});
