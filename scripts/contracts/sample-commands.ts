@@ -93,6 +93,13 @@ channels apply channels.json
 channels list
 channels test ops
 channels deliveries
+secrets set signing-key < a-signing-key
+webhooks put push --scheme github --secrets signing-key --task copy --filter body.ok --input 1
+webhooks put paid --scheme stripe --secrets signing-key --workflow order --signal paid --correlation-id \${body.id}
+webhooks list
+webhooks get push
+webhooks deliveries push
+webhooks delete push
 
 workflows validate order.json
 workflows validate invalid.json

@@ -35,8 +35,13 @@ export const IMPORT_RULES: readonly ImportRule[] = [
     only: [...CORE, "notifications", "schedules/domain"],
     why: `${MEET}; quiet hours are schedule rules`,
   },
+  {
+    files: ["webhooks"],
+    only: [...CORE, "webhooks", "workflows/{domain,store}"],
+    why: "it finds runs, and changes them through the pipeline",
+  },
   { files: ["config"], only: [...MODULES, "config"], why: "it only reads settings" },
-  { files: ["app"], only: [...MODULES, "config", "app"], why: "it knows no API" },
+  { files: ["app"], only: [...MODULES, "webhooks", "config", "app"], why: "it knows no API" },
   {
     files: ["api", "plugins", "kafka", "telemetry"],
     never: ["compat", "gen/*/*.ts", "main.ts", "cli"],

@@ -35,6 +35,7 @@ import type {
 } from "./jobs/views.ts";
 import type { Middleware } from "./middleware/middleware.ts";
 import type { Channels } from "./notifications/channels.ts";
+import type { Webhooks } from "./webhooks/webhooks.ts";
 import type { Calendars, Schedules } from "./schedules/schedules.ts";
 import type { Durations } from "./time/duration.ts";
 import type { ConnectionOptions } from "./transport/connection.ts";
@@ -153,6 +154,8 @@ export interface Client {
   readonly calendars: Calendars;
   /** Notifications: where they go, and which events cause them. */
   readonly channels: Channels;
+  /** Incoming webhooks. */
+  readonly webhooks: Webhooks;
   /** Why a job, run or queue is blocked, how to unblock it, and its estimated start. @param name of a job or a run its id */
   explain(kind: ExplainedKind, name: string): Promise<Explanation>;
   readonly holds: Holds;

@@ -79,6 +79,7 @@ import type {
 import { watchEvents, watchJob, type WatchTarget } from "./jobs/watch.ts";
 import { clientMiddleware } from "./middleware/client-middleware.ts";
 import { makeChannels } from "./notifications/channels.ts";
+import { makeWebhooks } from "./webhooks/webhooks.ts";
 import { makeCalendars, makeSchedules } from "./schedules/schedules.ts";
 import { readOptions } from "./time/time-options.ts";
 import { checkMessage } from "./transport/check-message.ts";
@@ -155,6 +156,7 @@ export class BatonClient implements Client {
   readonly schedules: Client["schedules"];
   readonly calendars: Client["calendars"];
   readonly channels: Client["channels"];
+  readonly webhooks: Client["webhooks"];
   readonly holds: Client["holds"];
   readonly secrets: Client["secrets"];
   readonly limits: Client["limits"];
@@ -218,6 +220,7 @@ export class BatonClient implements Client {
     this.schedules = makeSchedules(calls);
     this.calendars = makeCalendars(calls);
     this.channels = makeChannels(calls);
+    this.webhooks = makeWebhooks(calls);
     this.holds = makeHolds(calls);
     this.secrets = makeSecrets(calls);
     this.limits = makeJobLimits(calls);

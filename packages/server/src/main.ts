@@ -66,6 +66,7 @@ import { DatabaseMeasure } from "./telemetry/database-measure.ts";
 import { startMetrics } from "./telemetry/start-metrics.ts";
 import { startTracing } from "./telemetry/tracing.ts";
 import { watchCalls } from "./telemetry/watch-calls.ts";
+import { webhookModule } from "./webhooks/module.ts";
 import { workflowModule, type WorkflowOptions } from "./workflows/module.ts";
 
 /** What is under way when a stop begins may take so long. */
@@ -136,10 +137,15 @@ export async function startModules(options: ModuleOptions): Promise<App> {
     translations: conductorTranslations(options.config, process.env),
     readEnvironment: (db, namespaceId) => doorRecordList(db, namespaceId, "environment"),
   });
+  const webhooks = await webhookModule(engine, {
+    ...options,
+    enterAs: (caller, namespace) => app.entrance.enterAs(caller, namespace),
+  });
   const schedules = scheduleModule(engine, workflows.work, options);
   const notifications = notificationModule(engine, options);
   const others = [workflows, schedules, notifications, appModule(engine, workflows, schedules)];
-  return startApp(engine, access, others, options.retention);
+  const app: App = startApp(engine, access, [...others, webhooks], options.retention);
+  return app;
 }
 
 /** Starts PostgreSQL if it is the embedded one, then the modules, then the APIs. @throws AppError */

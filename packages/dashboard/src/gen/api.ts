@@ -327,7 +327,7 @@ export type Identity = {
   readonly roles: readonly (string)[];
   readonly namespaces: readonly (string)[] | null;
   readonly tasks: readonly (string)[] | null;
-  readonly permissions: readonly ("jobs:read" | "jobs:submit" | "jobs:change" | "jobs:redrive" | "payloads:read" | "queues:read" | "queues:change" | "holds:read" | "holds:change" | "tasks:read" | "tasks:change" | "workers:read" | "workers:connect" | "schedules:read" | "schedules:change" | "channels:read" | "channels:change" | "secrets:read" | "secrets:change" | "workflows:read" | "workflows:change" | "runs:read" | "runs:start" | "runs:change" | "servers:read" | "servers:change" | "namespaces:read" | "namespaces:change" | "access:read" | "access:change" | "audit:read")[];
+  readonly permissions: readonly ("jobs:read" | "jobs:submit" | "jobs:change" | "jobs:redrive" | "payloads:read" | "queues:read" | "queues:change" | "holds:read" | "holds:change" | "tasks:read" | "tasks:change" | "workers:read" | "workers:connect" | "schedules:read" | "schedules:change" | "channels:read" | "channels:change" | "webhooks:read" | "webhooks:change" | "secrets:read" | "secrets:change" | "workflows:read" | "workflows:change" | "runs:read" | "runs:start" | "runs:change" | "servers:read" | "servers:change" | "namespaces:read" | "namespaces:change" | "access:read" | "access:change" | "audit:read")[];
 };
 
 export type Job = {
@@ -708,7 +708,7 @@ export type Refusal = {
 
 export type Role = {
   readonly name: string;
-  readonly permissions: readonly ("jobs:read" | "jobs:submit" | "jobs:change" | "jobs:redrive" | "payloads:read" | "queues:read" | "queues:change" | "holds:read" | "holds:change" | "tasks:read" | "tasks:change" | "workers:read" | "workers:connect" | "schedules:read" | "schedules:change" | "channels:read" | "channels:change" | "secrets:read" | "secrets:change" | "workflows:read" | "workflows:change" | "runs:read" | "runs:start" | "runs:change" | "servers:read" | "servers:change" | "namespaces:read" | "namespaces:change" | "access:read" | "access:change" | "audit:read")[];
+  readonly permissions: readonly ("jobs:read" | "jobs:submit" | "jobs:change" | "jobs:redrive" | "payloads:read" | "queues:read" | "queues:change" | "holds:read" | "holds:change" | "tasks:read" | "tasks:change" | "workers:read" | "workers:connect" | "schedules:read" | "schedules:change" | "channels:read" | "channels:change" | "webhooks:read" | "webhooks:change" | "secrets:read" | "secrets:change" | "workflows:read" | "workflows:change" | "runs:read" | "runs:start" | "runs:change" | "servers:read" | "servers:change" | "namespaces:read" | "namespaces:change" | "access:read" | "access:change" | "audit:read")[];
   readonly description: string | null;
   readonly isBuiltIn: boolean;
 };
@@ -1387,6 +1387,53 @@ export type Tick = {
   readonly jobState: "waiting" | "scheduled" | "queued" | "running" | "succeeded" | "dead" | "cancelled" | null;
   /** Why it was skipped. */
   readonly reason: string | null;
+};
+
+/** Turns signed HTTP requests into jobs, runs or signals. */
+export type Webhook = {
+  readonly name: string;
+  /** How the sender signs. */
+  readonly scheme: "standard" | "github" | "stripe";
+  /** Names of the secrets that hold signing keys. A signature by any of them counts. */
+  readonly secrets: readonly (string)[];
+  /** A condition on body and headers. Other deliveries are ignored. */
+  readonly filter: string | null;
+  /** Submits a job of this task. */
+  readonly task: string | null;
+  /** Starts a run of this workflow. With signal: only its runs get the signal. */
+  readonly workflow: string | null;
+  /** Sends this signal to the run that runId, correlationId or idempotencyKey finds. */
+  readonly signal: string | null;
+  /** Template of the input, or of the signal's payload. Default: the body. */
+  readonly input?: unknown;
+  /** Template of the id of the run that gets the signal. */
+  readonly runId: string | null;
+  /** Template of the correlation id of the run to start or to signal. */
+  readonly correlationId: string | null;
+  /** Template of the idempotency key of the run to start or to signal. */
+  readonly idempotencyKey: string | null;
+  /** For github: deduplicates by the unsigned X-GitHub-Delivery, not by the body. */
+  readonly trustsDeliveryHeader: boolean | null;
+  /** Where the sender posts its deliveries. */
+  readonly url: string;
+  readonly updatedAt: string;
+  readonly updatedBy: string;
+};
+
+/** What became of a delivery to a webhook. */
+export type WebhookDelivery = {
+  /** Of the latest attempt. */
+  readonly at: string;
+  /** The sender's id. */
+  readonly deliveryId: string | null;
+  readonly outcome: "accepted" | "ignored" | "discarded" | "failed" | "rejected";
+  /** Rejected requests are only sampled. */
+  readonly attemptCount: number;
+  readonly jobId: string | null;
+  readonly runId: string | null;
+  readonly errorCode: string | null;
+  /** Why it was not accepted. */
+  readonly error: string | null;
 };
 
 export type Worker = {

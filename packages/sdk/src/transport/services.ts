@@ -25,6 +25,7 @@ const SERVICES = {
   secrets: wire.SecretServiceService,
   servers: wire.ServerServiceService,
   tasks: wire.TaskServiceService,
+  webhooks: wire.WebhookServiceService,
   workers: wire.WorkerServiceService,
   workflows: wire.WorkflowServiceService,
 };

@@ -8,11 +8,11 @@ import type { ServerTls } from "./server-tls.ts";
 export function certifiedEntrance(entrance: Entrance, tls: ServerTls): Entrance {
   return {
     ...entrance,
-    enter: ({ namespace, from = {} }) => {
+    enter: ({ from = {}, ...request }) => {
       const shown = tls.certificateOf(from.peer ?? "");
-      if (shown === undefined) return entrance.enter({ namespace, from });
+      if (shown === undefined) return entrance.enter({ ...request, from });
       const certificate = { name: shown.name, roles: shown.organizations };
-      return entrance.enter({ namespace, from: { ...from, certificate } });
+      return entrance.enter({ ...request, from: { ...from, certificate } });
     },
   };
 }

@@ -36,9 +36,9 @@ export class TrustedProxies {
 export function proxiedEntrance(entrance: Entrance, proxies: TrustedProxies): Entrance {
   return {
     ...entrance,
-    enter: ({ namespace, from = {} }) => {
+    enter: ({ from = {}, ...request }) => {
       const address = from.address && proxies.clientOf(from.address, from.forwardedFor);
-      return entrance.enter({ namespace, from: { ...from, address } });
+      return entrance.enter({ ...request, from: { ...from, address } });
     },
   };
 }

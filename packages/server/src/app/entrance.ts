@@ -18,6 +18,8 @@ export interface EntranceRequest {
   readonly namespace: string | undefined;
   /** What the connection tells of its caller. */
   readonly from?: ConnectionFacts | undefined;
+  /** For a route without credentials: who calls. Unlike with `enterAs`, rate limits apply. */
+  readonly as?: Caller | undefined;
 }
 
 export interface Entrance {
@@ -84,8 +86,8 @@ export function createEntrance({ db, provided, identify, audit }: EntranceParts)
   };
   return {
     enterAs,
-    enter: ({ namespace, from = {} }) => {
-      const caller = identify(from);
+    enter: ({ namespace, from = {}, as }) => {
+      const caller = as === undefined ? identify(from) : { ...as, address: from.address };
       return caller instanceof Promise
         ? caller.then((found) => enterAs(found, namespace))
         : enterAs(caller, namespace);

@@ -381,6 +381,8 @@ assert(BULK_JOBS_MAX <= INTAKE_PENDING_MAX);
 
 /** How long a lost answer can be recovered: three times as long as the SDK trusts an empty receipt. */
 export const RECEIPT_KEPT_MS = 15 * 60_000;
+/** The same for request ids that are derived from a name (UUID version 8), as those of webhooks are: Stripe can resend an event for 30 days. */
+export const NAMED_RECEIPT_KEPT_MS = 31 * 24 * 3_600_000;
 /** How long a call that its client gave up is kept from committing, as after a server was frozen. */
 export const TOMBSTONE_KEPT_MS = 7 * 24 * 3_600_000;
 

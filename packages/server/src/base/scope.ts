@@ -19,6 +19,8 @@ export const PERMISSIONS = [
   "schedules:change",
   "channels:read",
   "channels:change",
+  "webhooks:read",
+  "webhooks:change",
   "secrets:read",
   "secrets:change",
   "workflows:read",

@@ -38,6 +38,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<CommandModule>>> = {
   calendars: () => import("./commands/calendars.ts"),
   workflows: () => import("./commands/workflows.ts"),
   runs: () => import("./commands/runs.ts"),
+  webhooks: () => import("./commands/webhooks.ts"),
   explain: () => import("./commands/jobs/explain.ts"),
   pause: () => import("./commands/jobs/pause.ts"),
   resume: () => import("./commands/jobs/resume.ts"),

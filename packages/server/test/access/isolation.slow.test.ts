@@ -169,13 +169,14 @@ describe("a server that asks who calls", () => {
     });
   }
 
-  it("refuses callers without a key, except to ask for its health and to approve by a link", async () => {
+  it("refuses callers without a key, except to ask for its health, to approve by a link and to deliver to a webhook", async () => {
     const answers = await answersTo(undefined);
 
     const open = answers.filter(([, answer]) => answer !== "unauthenticated");
     assert.deepEqual(
       open.map(([way]) => way),
       [
+        "webhookReceive through POST /webhooks/{namespace}/{name}",
         "approvalGet through GET /approvals/{token}",
         "approvalDecide through POST /approvals/{token}",
         "isReady through GET /ready",

@@ -1,4 +1,5 @@
 /** Two namespaces on one server that use the same names. */
+import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 
 import type { Operations } from "../../src/app/operations.ts";
@@ -100,6 +101,7 @@ async function aBusyTenant(engine: App, namespace: string, hookUrl: string): Pro
   await haveChannels(operations, hookUrl);
   await operations.limitPut({ name: "their-limit", task: "other", count: 1, key: SECRET });
   await operations.secretPut({ name: "their-secret", value: marked("secretValue") });
+  await haveWebhook(operations);
   const { id: bulkChangeId } = await operations.bulkCancel({ queue: "none" }, SECRET);
   const refusal = { name: "their-refused-worker", code: "worker_id_in_use", message: SECRET };
   await operations.workerRefuse(refusal);
@@ -198,6 +200,23 @@ export async function haveChannels(operations: Operations, url: string): Promise
   await operations.channelTest("hook");
 }
 
+export const WEBHOOK = {
+  name: "their-webhook",
+  scheme: "github" as const,
+  secrets: ["their-signing-key"],
+  filter: `body != "${SECRET}"`,
+  task: "t",
+  trustsDeliveryHeader: true,
+};
+
+/** A webhook, its secret, and a request that it has rejected. */
+export async function haveWebhook(operations: Operations): Promise<void> {
+  await operations.secretPut({ name: "their-signing-key", value: marked("signingSecret") });
+  await operations.webhookPut(WEBHOOK);
+  const request = { name: WEBHOOK.name, headers: {}, body: Buffer.alloc(0) };
+  await assert.rejects(operations.webhookReceive(request), { code: "signature_invalid" });
+}
+
 /** Submits a job of the task `t`. @returns its id */
 export async function aJob({ operations }: Tenant, queue: string): Promise<string> {
   const job = { task: "t", queue, input: markerJson("jobInput"), maxAttempts: 1 };
@@ -231,6 +250,7 @@ export async function contentsOf({ operations }: Tenant): Promise<string> {
     operations.calendarList(),
     operations.channelList(),
     operations.secretList(),
+    operations.webhookList(),
     operations.errorList({}).then(({ groups }) => groups.map(({ known }) => known)),
     operations.refusalList(),
     operations.limitList(),

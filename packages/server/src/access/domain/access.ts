@@ -84,7 +84,7 @@ const BUILT_IN: readonly Omit<RoleView, "isBuiltIn">[] = [
   {
     name: "operator",
     permissions: PERMISSIONS.filter((permission) => !ADMINISTRATIVE.has(permission)),
-    description: "Manages jobs, queues, schedules, workflows and notifications.",
+    description: "Manages jobs, queues, schedules, workflows, webhooks and notifications.",
   },
   {
     name: "viewer",

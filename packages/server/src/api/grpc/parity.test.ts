@@ -34,6 +34,7 @@ import { Task } from "../../engine/domain/views/task-view.ts";
 import { Worker } from "../../engine/domain/views/worker-view.ts";
 import { DESCRIPTORS } from "../../gen/descriptors.ts";
 import { ScheduleStatus, TickEntry } from "../../schedules/domain/schedule-view.ts";
+import { Webhook, WebhookDelivery } from "../../webhooks/domain/webhook.ts";
 import { WaitingApproval } from "../../workflows/domain/approval-view.ts";
 import { RunChanges, RunCounts, RunFilterSchema } from "../../workflows/domain/run-filter.ts";
 import { RunHistory } from "../../workflows/domain/run-history.ts";
@@ -73,6 +74,8 @@ const SCHEMAS_BY_MESSAGE: Readonly<Record<string, object>> = {
   Server,
   TaskDefinition: Task,
   Tick: TickEntry,
+  Webhook,
+  WebhookDelivery,
   Worker,
   Workflow,
 };

@@ -18,6 +18,7 @@ import type { CompatibilityApis, CompatibilitySettings } from "../compatibility.
 import type { ServerTls } from "../server-tls.ts";
 import { accessMethods } from "./access.ts";
 import { channelMethods } from "./channels.ts";
+import { webhookMethods } from "./webhooks.ts";
 import type { Logger } from "./error-status.ts";
 import { addHealth } from "./health.ts";
 import { holdMethods } from "./holds.ts";
@@ -181,6 +182,7 @@ function allMethods(options: GrpcServerOptions, context: MethodContext): readonl
     namespaceMethods(context),
     accessMethods(context),
     channelMethods(context),
+    webhookMethods(context),
     limitMethods(context),
     holdMethods(context),
     secretMethods(context),

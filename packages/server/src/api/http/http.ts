@@ -42,6 +42,7 @@ import { settingsRoutes, type SettingsOptions } from "../rest/settings.ts";
 import { SHARED_SCHEMAS } from "../rest/shared-schemas.ts";
 import { summaryRoutes } from "../rest/summary.ts";
 import { taskRoutes } from "../rest/tasks.ts";
+import { webhookRoutes } from "../rest/webhooks.ts";
 import { workerRoutes } from "../rest/workers.ts";
 import { workflowRoutes } from "../rest/workflows.ts";
 import type { ServerTls } from "../server-tls.ts";
@@ -64,6 +65,7 @@ import { refuseFirst } from "./refuse-first.ts";
 import type { RouteOptions } from "./routes.ts";
 import { validatorCompiler } from "./shape.ts";
 import { serializerCompiler } from "./view-json.ts";
+import { webhookReceiver } from "./webhook-receiver.ts";
 
 export interface HttpAppOptions extends SessionOptions, SettingsOptions {
   readonly entrance: Entrance;
@@ -180,6 +182,7 @@ export function createHttpApp(options: HttpAppOptions): FastifyInstance {
   addPart(app, (scope) => healthDoor(scope, options.entrance));
   addPart(app, dashboard);
   addPart(app, (scope) => approvalPage(scope, options.entrance));
+  addPart(app, (scope) => webhookReceiver(scope, options.entrance));
   addPart(app, (scope) => compat?.ownRoutes(scope, { ...options, longRequests }), "/api");
   addPart(app, (scope) => sessionRoutes(scope, options.entrance, options), "/api/v1");
   addPart(app, (scope) => {
@@ -230,6 +233,7 @@ function nativeApi(app: HttpApp, options: RouteOptions): void {
   runRoutes(app, options);
   calendarRoutes(app);
   channelRoutes(app);
+  webhookRoutes(app);
   workerRoutes(app);
   namespaceRoutes(app);
   accessRoutes(app);

@@ -79,6 +79,11 @@ const EXPLANATION = {
 
 const NO_RUNS = { running: 0, succeeded: 0, failed: 0, cancelled: 0 };
 
+const WEBHOOK = {
+  ...{ name: "w", secrets: ["s"], task: "t", url: "u", updatedAt: AT, updatedBy: "a" },
+  scheme: "github",
+} as const;
+
 function fullOperations(): Operations {
   const job = aJob({
     state: "succeeded",
@@ -211,6 +216,11 @@ function fullOperations(): Operations {
           durationMs: 1,
         },
       ],
+    }),
+    webhookList: async () => [WEBHOOK],
+    webhookGet: async () => ({ ...WEBHOOK, input: '{"a":"${body}"}' }),
+    webhookDeliveryList: async () => ({
+      items: [{ at: AT, outcome: "rejected", attemptCount: 1 }],
     }),
     runApprovalLink: async () => ({ url: "https://baton.example" }),
     workerList: async () => [

@@ -46,6 +46,7 @@ import {
   WorkflowWithSteps,
 } from "../../workflows/domain/run-schemas.ts";
 import { Problem } from "../http/problem.ts";
+import { Webhook, WebhookDelivery } from "../../webhooks/domain/webhook.ts";
 import { Channels, Delivery } from "./channels.ts";
 import { JobBody } from "./jobs/job-body.ts";
 import { Submitted } from "./jobs/job-submit.ts";
@@ -68,6 +69,8 @@ import { TaskList } from "./tasks.ts";
 export const SHARED_SCHEMAS: readonly TSchema[] = [
   Attempt,
   Channels,
+  Webhook,
+  WebhookDelivery,
   Delivery,
   Diagnosis,
   AuditEntry,

@@ -9,6 +9,7 @@ import { withConflictRetry, withRetry } from "../../db/retry.ts";
 import { checkReason } from "../../engine/domain/check-spec.ts";
 import type { JobError } from "../../engine/domain/job.ts";
 import type { Effects } from "../../engine/transactions/effects.ts";
+import { withRequestId } from "../../engine/transactions/request-ids.ts";
 import { approvedStep } from "../domain/approval-link.ts";
 import { decisionText } from "../domain/approvers.ts";
 import { stepNumber } from "../domain/view-steps.ts";
@@ -73,24 +74,22 @@ export const RUN_CHANGES = {
       });
     },
   }),
-  /** Tells a run something that a step waits for, now or later. @throws AppError run_finished */
+  /** Tells a run something that a step waits for, now or later. @param requestId a UUID that only one call can use @throws AppError run_finished, request_id_used */
   runSignal: operation({
     ...CHANGES_RUN,
-    object: signalObject,
+    object: (runId, signal) => signalObject(runId, signal),
     run: (
       context: WorkflowContext,
       runId: string,
       { name, payload, id, error, execution }: Signal,
-    ) =>
-      apply(context, runId, changeRun, {
-        kind: "signalled",
-        signal: name,
-        payload: readJson(payload),
-        id,
-        error,
-        execution,
-        by: context.caller,
-      }),
+      requestId?: string,
+    ) => {
+      const { db, namespaceId, caller: by } = context;
+      const signal = { signal: name, payload: readJson(payload), id, error, execution, by };
+      return withRequestId(db, { namespaceId, requestId }, () =>
+        apply(context, runId, changeRun, { kind: "signalled", ...signal }, requestId),
+      );
+    },
   }),
   /** Begins the run anew, whatever its state is. @param input JSON text; absent: its own */
   runRestart: operation({

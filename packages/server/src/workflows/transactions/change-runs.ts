@@ -5,6 +5,7 @@ import { runFull } from "../store/run-read.ts";
 import { AppError } from "../../base/errors.ts";
 import type { Database, Db } from "../../db/db.ts";
 import type { Transaction } from "../../db/transaction.ts";
+import { receiptInsert } from "../../engine/store/jobs/receipt.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
 import { approvedStep } from "../domain/approval-link.ts";
 import type { Decider } from "../domain/approvers.ts";
@@ -41,17 +42,20 @@ import { programOf } from "./programs.ts";
 import { lockForEnds, requireRoom, wakeWaiting } from "./run-limits.ts";
 import type { RunParts } from "./run-parts.ts";
 
-/** Tells a live run of something. @throws AppError run_not_found, run_finished, change_refused */
+/** Tells a live run of something. @param requestId of a receipt to commit with it @throws AppError run_not_found, run_finished, change_refused */
 export function changeRun(
   database: Database,
   parts: RunParts,
   namespaceId: number,
   runId: string,
   happening: Happening,
+  requestId?: string,
 ): Promise<Effects> {
   return database
     .transaction(async (tx) => {
       const row = await lockLive(tx, namespaceId, runId);
+      if (requestId !== undefined)
+        await receiptInsert(tx, [{ namespaceId, requestId, items: [row] }], false);
       if (happening.kind === "cancelled")
         await runCommandInsert(tx, [runId], {
           kind: "cancelled",

@@ -246,7 +246,7 @@ export function metadataOf({ namespace, authorization }: Tenant): Metadata {
   return metadata;
 }
 
-function httpAnswer(status: number, text: string, headers: object): Answer {
+export function httpAnswer(status: number, text: string, headers: object): Answer {
   const outcome = status >= 400 || FAILURE.test(text) ? "refused" : "ok";
   return { outcome: status >= 500 ? "broken" : outcome, text, metadata: textOf(headers) };
 }

@@ -5,7 +5,7 @@
  * same primary key. Exactly one of the two inserts succeeds: either the client gets the receipt, or the call can never
  * commit, however late it arrives, and is safe to send again under a new id.
  */
-import { RECEIPT_KEPT_MS, TOMBSTONE_KEPT_MS } from "../../../base/limits.ts";
+import { NAMED_RECEIPT_KEPT_MS, RECEIPT_KEPT_MS, TOMBSTONE_KEPT_MS } from "../../../base/limits.ts";
 import { integerArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { isDuplicateError } from "../../../db/errors.ts";
@@ -31,7 +31,9 @@ export function insertReceipts(receipts: readonly Receipt[]): Statement {
   const lasts = receipts.map((receipt) => (count += receipt.items.length));
   return sql`
     insert into baton.receipt (namespace_id, request_id, ids, is_duplicates, expires_at)
-    select namespace_id, request_id, ids, is_duplicates, baton.clock() + ${RECEIPT_KEPT_MS}::integer * interval '1 ms'
+    select namespace_id, request_id, ids, is_duplicates,
+           baton.clock() + interval '1 ms' * case when substr(request_id::text, 15, 1) = '8' then ${NAMED_RECEIPT_KEPT_MS}::bigint
+                                                  else ${RECEIPT_KEPT_MS}::bigint end
       from (select namespace_id, request_id,
                    (${uuidArray(items.map(({ id }) => id))}::uuid[])[last - count + 1:last] as ids,
                    (${isDuplicates.includes(true) ? isDuplicates : null}::boolean[])[last - count + 1:last] as is_duplicates

@@ -1,0 +1,165 @@
+import type { Webhook, WebhookDelivery, WebhookView } from "@baton/sdk";
+import { Command, Option } from "commander";
+
+import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
+import { parseInteger, parseList } from "../input/option-values.ts";
+import { parseJsonText } from "../output/json-text.ts";
+import { note, writeJson, writeLine, writeView } from "../output/output.ts";
+import { tableText, type Column } from "../output/table.ts";
+import { printable } from "../output/terminal.ts";
+import { agoText } from "../output/time-text.ts";
+
+const LIST_MAX = 10_000;
+const SHOWN_DEFAULT = 50;
+
+/** `baton webhooks` */
+export function createCommand(): Command {
+  return new Command("webhooks")
+    .description("Manages incoming webhooks, which submit jobs, start runs or send signals.")
+    .addCommand(listCommand(), { isDefault: true })
+    .addCommand(getCommand())
+    .addCommand(putCommand())
+    .addCommand(deleteCommand())
+    .addCommand(deliveriesCommand());
+}
+
+function namedCommand(name: string, description: string): Command {
+  return new Command(name).description(description).argument("<name>", "name of the webhook");
+}
+
+function listCommand(): Command {
+  return withClientOptions(new Command("list").description("Lists webhooks.")).action(
+    async (flags: ClientFlags) => {
+      const items = await useClient(flags, (client) => client.webhooks.list());
+      if (flags.json) return writeView({ items });
+      if (items.length === 0) return note("No webhooks. See: baton webhooks put --help");
+      await writeLine(tableText(COLUMNS, items));
+    },
+  );
+}
+
+function getCommand(): Command {
+  return withClientOptions(namedCommand("get", "Shows a webhook.")).action(
+    async (name: string, flags: ClientFlags) => {
+      const webhook = await useClient(flags, (client) => client.webhooks.get(name));
+      if (flags.json) return writeView(webhook);
+      const { secrets, input, updatedAt } = webhook;
+      const fields = Object.entries({
+        ...webhook,
+        secrets: secrets.join(", "),
+        input: JSON.stringify(input),
+        updatedAt: updatedAt && agoText(updatedAt),
+      }).filter(([, value]) => value);
+      const lines = fields.map(([field, value]) => `${field}: ${printable(String(value))}`);
+      await writeLine(lines.join("\n"));
+    },
+  );
+}
+
+interface PutFlags extends ClientFlags, Omit<Webhook, "name" | "input" | "trustsDeliveryHeader"> {
+  readonly input?: string;
+  readonly trustDeliveryHeader?: boolean;
+}
+
+function putCommand(): Command {
+  return withClientOptions(
+    namedCommand("put", "Creates or replaces a webhook, and prints its URL.")
+      .addOption(
+        new Option("--scheme <scheme>", "how the sender signs")
+          .choices(["standard", "github", "stripe"])
+          .makeOptionMandatory(),
+      )
+      .requiredOption("--secrets <names>", "the secrets that hold its signing keys", parseList)
+      .option("--filter <condition>", "ignore deliveries for which this is false")
+      .option("--task <task>", "submit a job of this task")
+      .option(
+        "--workflow <workflow>",
+        "start a run of this workflow; with --signal, only its runs get it",
+      )
+      .option("--signal <name>", "send this signal to a run")
+      .option("--input <json>", "template of the input or payload (default: the body)")
+      .option("--run-id <template>", "id of the run to signal")
+      .option("--correlation-id <template>", "of the run to start or to signal")
+      .option("--idempotency-key <template>", "of the run to start or to signal")
+      .option(
+        "--trust-delivery-header",
+        "for github: deduplicate by X-GitHub-Delivery, not by the body",
+      ),
+  ).action(async (name: string, flags: PutFlags) => {
+    const { scheme, secrets, filter, task, workflow, signal } = flags;
+    const { runId, correlationId, idempotencyKey, trustDeliveryHeader } = flags;
+    const input = flags.input === undefined ? undefined : parseJsonText(flags.input, "--input");
+    const webhook = await useClient(flags, (client) =>
+      client.webhooks.put({
+        ...{ name, scheme, secrets, filter, task, workflow, signal, input },
+        ...{ runId, correlationId, idempotencyKey, trustsDeliveryHeader: trustDeliveryHeader },
+      }),
+    );
+    if (flags.json) return writeView(webhook);
+    note(`Webhook ${printable(name)} is saved. Give this URL to its sender:`);
+    await writeLine(printable(webhook.url));
+  });
+}
+
+function deleteCommand(): Command {
+  return withClientOptions(namedCommand("delete", "Deletes a webhook.")).action(
+    async (name: string, flags: ClientFlags) => {
+      await useClient(flags, (client) => client.webhooks.delete(name));
+      if (flags.json) return writeJson({ name });
+      note(`Webhook ${printable(name)} is deleted.`);
+    },
+  );
+}
+
+interface DeliveriesFlags extends ClientFlags {
+  readonly outcome?: string;
+  readonly limit: number;
+}
+
+function deliveriesCommand(): Command {
+  return withClientOptions(
+    namedCommand("deliveries", "Lists what became of deliveries, newest first.")
+      .option("--outcome <outcome>", "only accepted, ignored, discarded, failed or rejected ones")
+      .option("--limit <n>", "maximum number to show", parseInteger(1, LIST_MAX), SHOWN_DEFAULT),
+  ).action(async (name: string, flags: DeliveriesFlags) => {
+    const items = await useClient(flags, async (client) => {
+      const taken: WebhookDelivery[] = [];
+      for await (const delivery of client.webhooks.deliveries(name, { outcome: flags.outcome })) {
+        if (taken.push(delivery) === flags.limit) break;
+      }
+      return taken;
+    });
+    if (flags.json) return writeView({ items });
+    if (items.length === 0) return note("No deliveries.");
+    await writeLine(tableText(DELIVERY_COLUMNS, items));
+  });
+}
+
+const COLUMNS: readonly Column<WebhookView>[] = [
+  { head: "WEBHOOK", cell: ({ name }) => name },
+  { head: "SCHEME", cell: ({ scheme }) => scheme },
+  {
+    head: "TARGET",
+    cell: ({ task, workflow, signal }) => {
+      if (task !== undefined) return `task ${task}`;
+      return signal === undefined ? `workflow ${workflow}` : `signal ${signal}`;
+    },
+  },
+  { head: "URL", cell: ({ url }) => url },
+];
+
+const DELIVERY_COLUMNS: readonly Column<WebhookDelivery>[] = [
+  { head: "AT", cell: ({ at }) => (at === undefined ? "" : agoText(at)) },
+  { head: "DELIVERY", cell: ({ deliveryId }) => deliveryId ?? "" },
+  { head: "ATTEMPTS", cell: ({ attemptCount }) => String(attemptCount) },
+  {
+    head: "OUTCOME",
+    cell: ({ outcome }) => outcome,
+    style: ({ outcome }) => (outcome === "accepted" || outcome === "ignored" ? "green" : "red"),
+  },
+  {
+    head: "RESULT",
+    cell: ({ error, jobId, runId }) =>
+      error ?? (jobId === undefined ? `run ${runId}` : `job ${jobId}`),
+  },
+];

@@ -1,0 +1,123 @@
+/** Submits the job, starts the run or sends the signal of a delivery: through the pipeline, as a caller that may do only that. */
+import assert from "node:assert/strict";
+
+import { AppError } from "../../base/errors.ts";
+import { isUuid } from "../../base/job-id.ts";
+import { show } from "../../base/names.ts";
+import type { Caller, Permission, Scope } from "../../base/scope.ts";
+import type { Database } from "../../db/db.ts";
+import { withRetry } from "../../db/retry.ts";
+import type { JobSpec, SubmitResult } from "../../engine/domain/job-spec.ts";
+import { idempotencyHeld } from "../../engine/store/jobs/job-enqueue.ts";
+import type { RunRequest } from "../../workflows/domain/run-request.ts";
+import type { StartedRun } from "../../workflows/domain/run-view.ts";
+import { runFull } from "../../workflows/store/run-read.ts";
+import { inputOf, runKeysOf, type Delivery, type RunKeys } from "../domain/delivery.ts";
+import { callerNameOf, type WebhookDefinition } from "../domain/webhook.ts";
+import { runsCorrelated } from "../store/webhook.ts";
+
+/** The operations that webhooks call. */
+interface Targets {
+  submit(
+    specs: readonly JobSpec[],
+    unread: [],
+    requestId: string,
+  ): Promise<readonly SubmitResult[]>;
+  runStart(request: RunRequest, requestId: string): Promise<StartedRun>;
+  runSignal(
+    runId: string,
+    signal: { name: string; payload: string },
+    requestId: string,
+  ): Promise<void>;
+}
+
+export interface TargetParts {
+  readonly db: Database;
+  readonly payloadBytesMax: number;
+  readonly enterAs: (caller: Caller, namespace: string) => Targets | Promise<Targets>;
+}
+
+interface TargetCall {
+  readonly webhook: WebhookDefinition;
+  readonly delivery: Delivery;
+  readonly requestId: string;
+}
+
+interface TargetAnswer {
+  readonly outcome: "accepted" | "discarded";
+  readonly jobId?: string;
+  readonly runId?: string;
+  readonly reason?: string;
+}
+
+/** The one permission that a webhook has, and that saving it needs. */
+export function permissionOf({ task, signal }: WebhookDefinition): Permission {
+  if (task !== undefined) return "jobs:submit";
+  return signal === undefined ? "runs:start" : "runs:change";
+}
+
+/** @throws AppError of the operation; run_not_found, change_refused */
+export async function callTarget(
+  { db, payloadBytesMax, enterAs }: TargetParts,
+  { namespace, namespaceId, caller: { address } }: Scope,
+  { webhook, delivery, requestId }: TargetCall,
+): Promise<TargetAnswer> {
+  const { name, task, workflow, signal } = webhook;
+  const input = inputOf(webhook, delivery, payloadBytesMax);
+  const permissions = new Set([permissionOf(webhook)]);
+  const operations = await enterAs({ name: callerNameOf(name), permissions, address }, namespace);
+  if (task !== undefined) {
+    const [job] = await operations.submit([{ task, input }], [], requestId);
+    assert(job !== undefined, "a submit answers for each job");
+    return { outcome: "accepted", jobId: job.jobId };
+  }
+  const keys = runKeysOf(webhook, delivery);
+  if (signal === undefined) {
+    assert(workflow !== undefined, "a webhook has a target");
+    const { correlationId, idempotencyKey } = keys;
+    const request = { workflow, input, correlationId, idempotencyKey };
+    return { outcome: "accepted", runId: (await operations.runStart(request, requestId)).runId };
+  }
+  const runId = await withRetry(db, () => findRun(db, namespaceId, keys, workflow));
+  try {
+    await operations.runSignal(runId, { name: signal, payload: input }, requestId);
+    return { outcome: "accepted", runId };
+  } catch (error) {
+    // A failed run can be retried, and then needs the signal.
+    const isOver =
+      error instanceof AppError &&
+      error.code === "run_finished" &&
+      error.details["state"] !== "failed";
+    if (!isOver) throw error;
+    return { outcome: "discarded", runId, reason: error.message };
+  }
+}
+
+async function findRun(
+  db: Database,
+  namespaceId: number,
+  { runId, correlationId, idempotencyKey }: RunKeys,
+  workflow: string | undefined,
+): Promise<string> {
+  const run = workflow === undefined ? "run" : `run of ${show(workflow)}`;
+  if (correlationId !== undefined) {
+    const [id, other] = await runsCorrelated(db, namespaceId, correlationId, workflow);
+    const key = `the correlation id ${show(correlationId)}`;
+    if (id === undefined) throw new AppError("run_not_found", `No unfinished ${run} has ${key}.`);
+    if (other === undefined) return id;
+    throw new AppError("change_refused", `Both run ${id} and run ${other} have ${key}.`);
+  }
+  const [holder] =
+    idempotencyKey === undefined
+      ? []
+      : await idempotencyHeld(db, namespaceId, [`run ${idempotencyKey}`]);
+  const id = holder?.job_id ?? runId ?? "";
+  const found = isUuid(id) ? await runFull(db, namespaceId, id) : undefined;
+  if (found !== undefined && found.workflow === (workflow ?? found.workflow)) return found.id;
+  throw new AppError(
+    "run_not_found",
+    idempotencyKey === undefined
+      ? `No ${run} has the id ${show(id)}.`
+      : `No ${run} has the idempotency key ${show(idempotencyKey)}. Keys expire after BATON_IDEMPOTENCY_MS.`,
+  );
+}

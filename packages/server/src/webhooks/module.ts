@@ -1,0 +1,30 @@
+/** Incoming webhooks: signed requests that submit jobs, start runs or send signals. */
+import { atStart } from "../engine/core.ts";
+import { untilDone } from "../engine/dispatch/loops/pruner.ts";
+import type { Engine } from "../engine/module.ts";
+import { provide, type Module } from "../engine/server-module.ts";
+import { linkKey } from "../workflows/store/link-key.ts";
+import { Receiver, type ReceiverParts } from "./dispatch/receiver.ts";
+import { WEBHOOKS } from "./operations/webhooks.ts";
+import { deliveryPrune } from "./store/delivery.ts";
+
+export interface WebhookOptions extends Pick<ReceiverParts, "enterAs"> {
+  /** Address at which senders reach this server, ending with a slash. @default that of its HTTP port */
+  readonly publicUrl?: string | undefined;
+}
+
+export async function webhookModule(
+  { core, parts }: Engine,
+  { enterAs, publicUrl }: WebhookOptions,
+): Promise<Module> {
+  const { db, secretKeys, payloadBytesMax, lease } = core;
+  const idKey = await atStart(core, () => linkKey(db));
+  return {
+    operations: provide(WEBHOOKS, {
+      ...parts,
+      receiver: new Receiver({ db, secretKeys, payloadBytesMax, enterAs, idKey }),
+      baseUrl: () => publicUrl ?? `${lease.httpAddress ?? ""}/`,
+    }),
+    prune: () => ({ webhook_delivery: () => untilDone((limit) => deliveryPrune(db, limit)) }),
+  };
+}
