@@ -1413,7 +1413,7 @@ export type Webhook = {
   /** Template of the idempotency key of the run to start or to signal. */
   readonly idempotencyKey: string | null;
   /** For github: deduplicates by the unsigned X-GitHub-Delivery, not by the body. */
-  readonly trustsDeliveryHeader: boolean | null;
+  readonly trustsDeliveryHeader: boolean;
   /** Where the sender posts its deliveries. */
   readonly url: string;
   readonly updatedAt: string;
