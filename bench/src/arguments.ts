@@ -1,3 +1,5 @@
+import { resolve } from "node:path";
+
 import { Command, InvalidArgumentError } from "commander";
 
 import type { Scenario } from "./scenario.ts";
@@ -5,6 +7,7 @@ import { SCENARIOS } from "./scenarios/all.ts";
 import { SYSTEMS, systemOf } from "./systems/all.ts";
 import { BATON_SYSTEM } from "./systems/baton.ts";
 import type { System } from "./systems/system.ts";
+import { CONTENDERS } from "./workflows/contenders.ts";
 
 export interface Settings {
   readonly scenarios: readonly Scenario[];
@@ -18,11 +21,16 @@ export interface Settings {
   readonly minutes?: number;
   /** Revision of Baton to measure too. */
   readonly baseline?: string;
+  /** Names of workflow engines. */
+  readonly engines: readonly string[];
+  /** Where npm has installed Restate. */
+  readonly restateDirectory?: string;
   readonly jsonFile?: string;
 }
 
 const JOBS_DEFAULT = 100_000;
 const JOBS_QUICK = 4_000;
+const ENGINES = CONTENDERS.map(({ name }) => name);
 
 interface Flags {
   readonly list?: boolean;
@@ -33,6 +41,8 @@ interface Flags {
   readonly json?: string;
   readonly baseline?: string;
   readonly systems?: readonly System[];
+  readonly engines?: readonly string[];
+  readonly restate?: string;
 }
 
 /** What was asked for. Ends the process with 1 and a message when it makes no sense. */
@@ -50,6 +60,8 @@ export function parseArguments(args: readonly string[]): Settings {
       `only these, separated by commas: ${SYSTEMS.map((system) => system.name).join(", ")}`,
       systemsOf,
     )
+    .option("--engines <names>", `only these workflow engines: ${ENGINES.join(", ")}`, enginesOf)
+    .option("--restate <directory>", "where npm has installed Restate's server, SDK and clients")
     .option(
       "--baseline <revision>",
       "measure this git revision of Baton in turn with the working tree; peers only with --systems",
@@ -68,12 +80,17 @@ export function parseArguments(args: readonly string[]): Settings {
     flags.baseline === undefined
       ? flags.systems
       : [...new Set([BATON_SYSTEM, ...(flags.systems ?? [])])];
+  const engines = CONTENDERS.filter(({ isBaton }) => isBaton || flags.baseline === undefined);
   const chosen = SCENARIOS.filter(({ name }) => names.length === 0 || names.includes(name));
   return {
     scenarios: isQuick ? chosen.filter((scenario) => scenario.quickSystems !== undefined) : chosen,
     isQuick,
     isList: flags.list === true,
     jobs: flags.jobs ?? (isQuick ? JOBS_QUICK : JOBS_DEFAULT),
+    engines: flags.engines ?? engines.map(({ name }) => name),
+    ...(flags.restate !== undefined && {
+      restateDirectory: resolve(process.env["INIT_CWD"] ?? ".", flags.restate),
+    }),
     ...(systems !== undefined && { systems }),
     ...(flags.baseline !== undefined && { baseline: flags.baseline }),
     ...(flags.rounds !== undefined && { rounds: flags.rounds }),
@@ -94,6 +111,12 @@ function systemsOf(text: string): readonly System[] {
   } catch (error) {
     throw new InvalidArgumentError(error instanceof Error ? error.message : String(error));
   }
+}
+
+function enginesOf(text: string): readonly string[] {
+  const names = text.split(",");
+  if (names.every((name) => ENGINES.includes(name))) return names;
+  throw new InvalidArgumentError(`Expected some of ${ENGINES.join(", ")}.`);
 }
 
 /** What was asked for, for a file of figures. */

@@ -12,10 +12,12 @@ import { openHouse } from "./house.ts";
 import { ratioLines } from "./ratios.ts";
 import { runScenarios } from "./run-scenarios.ts";
 import { SCENARIOS } from "./scenarios/all.ts";
+import { WORKFLOW_SHAPES, WORKFLOWS } from "./scenarios/workflows.ts";
 import { SYSTEMS } from "./systems/all.ts";
 import { redisVersion } from "./systems/redis.ts";
 import type { System } from "./systems/system.ts";
 import { surroundings, surroundingsText } from "./versions.ts";
+import { restateVersions } from "./workflows/restate-server.ts";
 
 const EXIT_INTERRUPTED = 130;
 
@@ -54,20 +56,38 @@ async function bench(): Promise<void> {
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, interrupt);
   onParentExit(interrupt);
   const withBaseline = await addBaseline(settings, house, say);
-  const wanted = withBaseline.systems ?? SYSTEMS;
+  const wanted = (withBaseline.systems ?? SYSTEMS).filter((system) =>
+    withBaseline.scenarios.some((scenario) => scenario.systems.includes(system)),
+  );
   const needsRedis = (system: System): boolean => system.name.startsWith("bullmq-redis");
   const redis = wanted.some(needsRedis) ? await redisVersion(say) : undefined;
   const systems = wanted.filter((system) => redis !== undefined || !needsRedis(system));
   if (systems.length < wanted.length)
     say("SKIPPED: BullMQ on Redis, because there is no redis-server.");
-  const about = await surroundings(house, systems, redis);
+  const { restateDirectory } = settings;
+  const restate =
+    restateDirectory === undefined ? undefined : await restateVersions(restateDirectory);
+  const engines = settings.engines.filter((name) => name !== "restate" || restate !== undefined);
+  const hasEngines = settings.scenarios.some((one) => one === WORKFLOWS || one === WORKFLOW_SHAPES);
+  const skipped =
+    hasEngines && engines.length < settings.engines.length
+      ? "SKIPPED: Restate, because --restate names no directory where it is installed. See bench/README.md."
+      : undefined;
+  if (skipped !== undefined) say(skipped);
+  const about = await surroundings(house, systems, { Redis: redis ?? "none", ...restate });
   say(surroundingsText(about));
 
   const before = await machineTime();
-  const samples = await runScenarios({ house, systems, settings: withBaseline, say });
+  const samples = await runScenarios({
+    house,
+    systems,
+    settings: { ...withBaseline, engines },
+    say,
+  });
   const stolenShare = await stolenSince(before);
 
   console.log(`\n${figureTables(samples)}\n`);
+  if (skipped !== undefined) console.log(skipped);
   if (settings.isQuick)
     console.log("A quick run is a smoke test; its figures are not measurements.");
   for (const line of ratioLines(samples)) console.log(line);

@@ -1,7 +1,8 @@
 /** CPU time and memory of processes, from Linux's /proc. Elsewhere everything is 0. */
 import { readdir, readFile } from "node:fs/promises";
 
-import type { Stage } from "./parties.ts";
+import type { Program } from "./program.ts";
+import type { Site } from "./systems/system.ts";
 
 /** Clock ticks a second of Linux on all common machines. */
 const TICKS_PER_SECOND = 100;
@@ -10,7 +11,11 @@ const PAGE_BYTES = 4_096;
 /** CPU seconds by what used them. A system without a server of its own has no `server`. */
 export type CpuSeconds = Readonly<Record<string, number>>;
 
-type Watched = Pick<Stage, "site"> & Partial<Pick<Stage, "load" | "crew">>;
+interface Watched {
+  readonly site: Pick<Site, "pids">;
+  readonly load?: Program;
+  readonly crew?: { readonly program: Program };
+}
 
 /** CPU time that the processes of a stage have used so far. */
 export async function cpuUsed({ site, load, crew }: Watched): Promise<CpuSeconds> {

@@ -1,4 +1,4 @@
-/** Ratios between two configurations of Baton. The tables already have the ratios to the row "Baton". */
+/** Ratios between two configurations of Baton, and between workflow engines. The tables already have the ratios to the row "Baton". */
 import { medianOf, shown, type Sample } from "./figures.ts";
 
 /** Figures and rows are named as the scenarios record them. */
@@ -13,6 +13,15 @@ const COMPARISONS: readonly Comparison[] = [
   ["three-servers", "throughput", "three servers", "one server"],
   ["access", "throughput", "TLS, tokens, roles, audit", "all off"],
   ["access", "CPU time", "metrics", "all off"],
+  ...["Baton, graphs"].flatMap((row) =>
+    [
+      "one step",
+      "one step, idempotency keys",
+      "five steps",
+      "five steps, default worker",
+      "gap between steps, p50",
+    ].map((figure): Comparison => ["workflows", figure, row, "Restate"]),
+  ),
 ];
 
 /** Returns a line with the ratio of medians for each comparison that was measured. */

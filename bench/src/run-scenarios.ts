@@ -75,8 +75,7 @@ function turnOf({
     system,
     house: run.house,
     options: run.settings,
-    record: (figure, value, row = system.title) => {
-      const { durability } = system;
+    record: (figure, value, row = system.title, durability = system.durability) => {
       samples.push({ scenario: scenario.name, figure, row, durability, round, value });
     },
     say: (text) => run.say(`${place}: ${text}`),

@@ -12,6 +12,10 @@ export interface Options {
   readonly isQuick: boolean;
   /** A revision of Baton is measured too: figures then tell the CPU time of each process. */
   readonly baseline?: string;
+  /** Names of the workflow engines that were asked for and can run on this machine. */
+  readonly engines?: readonly string[];
+  /** Where npm has installed Restate. */
+  readonly restateDirectory?: string;
 }
 
 /** One system's turn in one round of a scenario. */
@@ -23,8 +27,9 @@ export interface Turn {
    * Keeps a number.
    *
    * @param row what was measured, where that is not simply the system
+   * @param durability where it is not the system's
    */
-  record(figure: Figure, value: number, row?: string): void;
+  record(figure: Figure, value: number, row?: string, durability?: string): void;
   /** A line for who waits. */
   say(text: string): void;
 }

@@ -15,11 +15,11 @@ export interface Surroundings {
   readonly durability: string;
 }
 
-/** @param redis version, if there is one */
+/** @param servers versions of what is installed outside the repository */
 export async function surroundings(
   house: OwnedHouse,
   systems: readonly System[],
-  redis: string | undefined,
+  servers: Surroundings["versions"],
 ): Promise<Surroundings> {
   const names = [...new Set(systems.map((system) => system.packageName))];
   const versions = await Promise.all(
@@ -39,7 +39,7 @@ export async function surroundings(
       ...Object.fromEntries(versions),
       Node: process.versions.node,
       PostgreSQL: house.postgresVersion,
-      Redis: redis ?? "none",
+      ...servers,
     },
     durability: values.join(", "),
   };

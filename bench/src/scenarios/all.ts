@@ -26,7 +26,7 @@ import { START } from "./start.ts";
 import { THREE_SERVERS } from "./three-servers.ts";
 import { WORKFLOW_BOUNDS } from "./workflow-bounds.ts";
 import { WORKFLOW_SCALING } from "./workflow-scaling.ts";
-import { WORKFLOWS } from "./workflows.ts";
+import { WORKFLOW_SHAPES, WORKFLOWS } from "./workflows.ts";
 
 /** In the order in which they run: short ones first. */
 export const SCENARIOS: readonly Scenario[] = [
@@ -50,6 +50,7 @@ export const SCENARIOS: readonly Scenario[] = [
   IDLE_WORKERS,
   SCHEDULES_SCENARIO,
   WORKFLOWS,
+  WORKFLOW_SHAPES,
   LARGE_WORKFLOWS,
   WORKFLOW_SCALING,
   WORKFLOW_BOUNDS,

@@ -10,7 +10,7 @@ import { percentile } from "../statistics.ts";
 import { BATON_SYSTEM } from "../systems/baton.ts";
 import type { Site } from "../systems/system.ts";
 import { untilRunsEnded } from "../workflows/baton-workflows.ts";
-import { WORKFLOW_PROCESS } from "./workflows.ts";
+import { WORKFLOW_PROCESS } from "../workflows/contenders.ts";
 
 const RUNS_PER_CALL = 1_000;
 /** Time to start all runs before their waits end. */
@@ -29,7 +29,7 @@ export const LARGE_WORKFLOWS: Scenario = {
       turn.say(`${name}: ${value.toFixed(2)} ${unit}`);
     };
     await using site = await turn.system.start(turn.house);
-    await using program = new Program(WORKFLOW_PROCESS, ["baton", site.target], () => undefined);
+    await using program = new Program(WORKFLOW_PROCESS, ["graphs", site.target], () => undefined);
     await program.ready;
     using stack = new DisposableStack();
     const client = stack.adopt(createClient({ address: site.target }), (own) => own.close());

@@ -8,7 +8,7 @@ import { Program } from "../program.ts";
 import type { Scenario, Turn } from "../scenario.ts";
 import { BATON_SYSTEM } from "../systems/baton.ts";
 import { startServer } from "../systems/baton-server.ts";
-import { WORKFLOW_PROCESS } from "./workflows.ts";
+import { WORKFLOW_PROCESS } from "../workflows/contenders.ts";
 
 const DATABASE = "bench_bounds";
 const HEAP_MIB = 512;
@@ -66,7 +66,7 @@ async function measure(
   const { address, pid } = stack.use(
     await startServer({ DATABASE_URL: url, NODE_OPTIONS: `--max-old-space-size=${HEAP_MIB}` }),
   );
-  await stack.use(new Program(WORKFLOW_PROCESS, ["baton", address], () => undefined)).ready;
+  await stack.use(new Program(WORKFLOW_PROCESS, ["graphs", address], () => undefined)).ready;
   const open = (namespace: string): Client =>
     stack.adopt(createClient({ address, namespace, timeoutMs: END_MS_MAX }), (own) => own.close());
   const other = open("other");

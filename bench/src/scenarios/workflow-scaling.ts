@@ -9,7 +9,7 @@ import { Program } from "../program.ts";
 import type { Scenario } from "../scenario.ts";
 import { BATON_SYSTEM } from "../systems/baton.ts";
 import type { Site } from "../systems/system.ts";
-import { WORKFLOW_PROCESS } from "./workflows.ts";
+import { WORKFLOW_PROCESS } from "../workflows/contenders.ts";
 
 interface Shape {
   readonly name: string;
@@ -83,7 +83,7 @@ export const WORKFLOW_SCALING: Scenario = {
   async run(turn) {
     await using stack = new AsyncDisposableStack();
     const site = stack.use(await turn.system.start(turn.house));
-    await stack.use(new Program(WORKFLOW_PROCESS, ["baton", site.target], () => undefined)).ready;
+    await stack.use(new Program(WORKFLOW_PROCESS, ["graphs", site.target], () => undefined)).ready;
     const client = stack.adopt(createClient({ address: site.target }), (own) => own.close());
     const database = stack.adopt(new pg.Client(site.baton?.databaseUrl), (own) => own.end());
     await database.connect();

@@ -6,34 +6,43 @@ import {
   task,
   type Client,
   type StepDefinition,
+  type WorkerOptions,
   type WorkflowDefinition,
 } from "@baton/sdk";
 
 import type { Mark, Shape, WorkflowEngine } from "./workflow-engine.ts";
 
 const POLL_MS = 5;
+/** docs/sdk.md: for jobs of a few milliseconds. */
+const TUNED = { slots: 200, prefetch: 4_000 };
 
-interface StepInput {
-  readonly run: number;
-  readonly step: number;
+/** Baton's graphs, with the worker in this process. */
+export async function openGraphs(address: string, mark: Mark): Promise<WorkflowEngine> {
+  const client = createClient({ address });
+  const noop = task({ name: "noop", run: ({ run }: { readonly run: number }) => mark(run) });
+  return {
+    ...(await withWorker(client, { address, tasks: [noop] })),
+    prepare: async (shape) => void (await client.workflows.put(definitionOf(shape))),
+    start: async (shape, run, idempotencyKey) => {
+      const items = shape.kind === "join" ? Array.from({ length: shape.branches }, () => 0) : [];
+      await client.runs.start(nameOf(shape), { run, items }, { idempotencyKey });
+    },
+  };
 }
 
-/** Baton, with its worker in this process. */
-export async function openBaton(address: string, mark: Mark): Promise<WorkflowEngine> {
-  const client = createClient({ address });
-  const noop = task({ name: "noop", run: ({ run, step }: StepInput) => mark(run, step) });
-  const worker = createWorker({ address, tasks: [noop], slots: 200, prefetch: 4_000 });
+async function withWorker(
+  client: Client,
+  options: WorkerOptions,
+): Promise<Omit<WorkflowEngine, "start">> {
+  let worker = createWorker({ ...options, ...TUNED });
   await worker.start();
   return {
-    prepare: async (shape) => void (await client.workflows.put(definitionOf(shape))),
-    start: async (shape, runs) => {
-      const items = shape.kind === "join" ? Array.from({ length: shape.branches }, () => 0) : [];
-      await client.runs.startMany(
-        nameOf(shape),
-        runs.map((run) => ({ run, items })),
-      );
-    },
     idle: () => untilRunsEnded(client),
+    untune: async () => {
+      await worker.stop();
+      worker = createWorker(options);
+      await worker.start();
+    },
     close: async () => {
       await worker.stop();
       client.close();

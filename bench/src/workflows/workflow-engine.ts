@@ -10,14 +10,64 @@ export type Shape =
   | { readonly kind: "wait"; readonly waitMs: number };
 
 /** Called by each step when it starts. @param run the number that its run was given */
-export type Mark = (run: number, step: number) => void;
+export type Mark = (run: number) => void;
 
 export interface WorkflowEngine {
   /** Makes workflows of this shape known. Called once for each, before it runs. */
-  prepare(shape: Shape): Promise<void>;
-  /** Starts runs in whatever way is fastest, and resolves when that is durable. */
-  start(shape: Shape, runs: readonly number[]): Promise<void>;
-  /** Resolves when all runs that were started have durably ended. */
+  prepare?(shape: Shape): Promise<void>;
+  /** Starts one run with one call of the engine's client, and resolves when that is durable. */
+  start(shape: Shape, run: number, idempotencyKey: string | undefined): Promise<void>;
+  /** Resolves when all runs that were started have durably ended. Called after their last steps have started. */
   idle(): Promise<void>;
+  /** Replaces a tuned worker by one with default settings. Absent: nothing is tuned. */
+  untune?(): Promise<void>;
   close(): Promise<void>;
+}
+
+/** What an engine gives to a workflow that is a function. */
+export interface Durable {
+  /** Runs a step and records its result. */
+  readonly step: (name: string, work: () => Promise<void>) => PromiseLike<unknown>;
+  readonly all: (steps: readonly PromiseLike<unknown>[]) => PromiseLike<unknown>;
+  readonly sleep: (durationMs: number) => PromiseLike<unknown>;
+}
+
+/** The input of a workflow that is a function. */
+export interface ShapedRun {
+  readonly shape: Shape;
+  readonly run: number;
+}
+
+/** The one workflow function of all engines that run functions. */
+export async function runShape(
+  { shape, run }: ShapedRun,
+  durable: Durable,
+  mark: Mark,
+): Promise<void> {
+  const step = (name: string) => durable.step(name, () => Promise.resolve(mark(run)));
+  switch (shape.kind) {
+    case "chain":
+      for (let number = 0; number < shape.steps; number += 1) await step(`step${number}`);
+      return;
+    case "join":
+      await durable.all(Array.from({ length: shape.branches }, (_, n) => step(`branch${n}`)));
+      await step("after");
+      return;
+    case "wait":
+      await step("before");
+      await durable.sleep(shape.waitMs);
+      await step("after");
+  }
+}
+
+/** How many steps one run has. */
+export function stepCountOf(shape: Shape): number {
+  switch (shape.kind) {
+    case "chain":
+      return shape.steps;
+    case "join":
+      return shape.branches + 1;
+    case "wait":
+      return 2;
+  }
 }
