@@ -351,6 +351,17 @@ create table baton.event_reader (
   constraint event_reader_pkey PRIMARY KEY (name)
 );
 
+create table baton.function_record (
+  run_id uuid not null,
+  total_bytes bigint not null,
+  at timestamp with time zone default baton.clock() not null,
+  revision integer not null,
+  number integer not null,
+  head text not null,
+  output text,
+  constraint function_record_pkey PRIMARY KEY (run_id, revision, number)
+);
+
 create table baton.idempotency (
   namespace_id integer not null,
   key text not null,

@@ -104,6 +104,7 @@ webhooks delete push
 workflows validate order.json
 workflows validate invalid.json
 workflows apply order.json refund.json
+workflows check function.mjs
 workflows list
 workflows show order
 workflows graph order
@@ -184,6 +185,8 @@ export function sampleFiles(webhookUrl: string): Readonly<Record<string, string 
       ],
       rules: [{ name: "lost", events: ["worker_lost"], channels: ["ops"] }],
     },
+    "function.mjs": `import { workflow } from "${import.meta.resolve("@baton/sdk")}";
+      export default workflow({ name: "code", run: async () => 1 });`,
     "order.json": {
       name: "order",
       steps: {

@@ -125,6 +125,9 @@ const WORKFLOW: Readonly<Record<(typeof WORKFLOW_FIELDS)[number], z.ZodType>> = 
   inputSchema: template("JSON Schema of the input."),
   variables: object("Their values at the start."),
   steps: Steps,
+  function: object(
+    "Of a durable function, in place of steps: the task whose jobs run it. The SDK writes it.",
+  ),
   finally: Steps,
   output: template("Default: the output of the last step."),
   timeoutMs: count("Time limit of a run."),

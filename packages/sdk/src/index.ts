@@ -191,7 +191,7 @@ export type {
 } from "./workflows/workflows.ts";
 export { createWorker } from "./worker/create-worker.ts";
 export type { WorkerLogger } from "./base/logger.ts";
-export type { WorkerOptions } from "./worker/options.ts";
+export type { FunctionWorkerOptions, WorkerOptions } from "./worker/options.ts";
 export type { Worker, WorkerState } from "./worker/worker.ts";
 export type {
   AcceptedJob,
@@ -234,3 +234,18 @@ export type {
   WaitingApproval,
 } from "./workflows/run-triage.ts";
 export type { RunFilter } from "./workflows/run-filter.ts";
+export type { FunctionCheck } from "./workflows/workflow-views.ts";
+export type {
+  FunctionSettings,
+  PlainFunctionOptions,
+  SchemaFunctionOptions,
+} from "./functions/define-function.ts";
+export { StepFailed } from "./functions/step-failed.ts";
+export type {
+  FunctionApprovalOptions,
+  FunctionCallOptions,
+  FunctionStepOptions,
+  RaceResult,
+  StepContext,
+  WorkflowContext,
+} from "./functions/workflow-context.ts";

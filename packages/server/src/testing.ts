@@ -6,6 +6,7 @@
 import { fork, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import path from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 
 import {
   createClient,
@@ -26,7 +27,7 @@ export interface StartBatonOptions extends Omit<
   WorkerOptions,
   "tasks" | "address" | "apiKey" | "token" | "credentials"
 > {
-  /** Absent: no worker is started. */
+  /** Without tasks and durable functions, no worker is started. */
   readonly tasks?: readonly Task[] | undefined;
 }
 
@@ -39,7 +40,8 @@ export interface TestBaton extends AsyncDisposable {
   /** Of HTTP, for example `http://127.0.0.1:41234`. */
   readonly url: string;
   /**
-   * Moves time forward for everything that waits: steps of workflows, delayed jobs, schedules. Call it while no job runs.
+   * Moves time forward for everything that waits: steps of workflows, delayed jobs, schedules. It first lets the durable functions
+   * of `workflows` run until they wait. Call it while no other job runs.
    *
    * @param ms at least 0
    */
@@ -78,7 +80,10 @@ export async function startBaton(options: StartBatonOptions = {}): Promise<TestB
       await worker.start();
     }
     const url = `http://127.0.0.1:${httpPort}`;
-    const skipTime = (ms: number): Promise<void> => skip(server, ms);
+    const skipTime = async (ms: number): Promise<void> => {
+      if (hasFunctions(options)) await suspended(client);
+      await skip(server, ms);
+    };
     return { client, address, url, skipTime, stop, [Symbol.asyncDispose]: stop };
   } catch (error) {
     await stop();
@@ -100,8 +105,30 @@ export function standIns(
   );
 }
 
-function workerOf({ tasks, ...options }: StartBatonOptions, address: string): Worker | undefined {
-  return tasks === undefined ? undefined : createWorker({ ...options, tasks, address });
+function workerOf(options: StartBatonOptions, address: string): Worker | undefined {
+  const isNeeded = options.tasks !== undefined || hasFunctions(options);
+  return isNeeded ? createWorker({ ...options, tasks: options.tasks ?? [], address }) : undefined;
+}
+
+function hasFunctions({ workflows = [] }: StartBatonOptions): boolean {
+  return workflows.some((one) => one.function !== undefined);
+}
+
+/** A function that runs longer is taken to wait for the test. */
+const SUSPEND_MS_MAX = 5_000;
+
+/** A sleep counts from when its function reaches it, which may be after some calls. */
+async function suspended(client: Client): Promise<void> {
+  const untilMs = performance.now() + SUSPEND_MS_MAX;
+  const hasLiveJob = async (): Promise<boolean> => {
+    const jobs = client.jobs({ states: ["queued", "running"] });
+    return (await jobs[Symbol.asyncIterator]().next()).done !== true;
+  };
+  // Twice in a row: a parent and its child wake each other through timers, with no job in between.
+  for (let quietCount = 0; quietCount < 2 && performance.now() < untilMs;) {
+    await sleep(20);
+    quietCount = (await hasLiveJob()) ? 0 : quietCount + 1;
+  }
 }
 
 /** In a session of its own, so that neither Ctrl-C nor the end of a process group keeps it from cleaning up. */

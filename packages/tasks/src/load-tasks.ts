@@ -53,7 +53,9 @@ export async function loadTasks(
     path,
     await importModule(path, file).finally(() => clearTimeout(timer)),
   );
-  if (tasks.length === 0 && !mayBeEmpty) {
+  const isEmpty =
+    tasks.length === 0 && (await loadWorkflows(path)).every((one) => one.function === undefined);
+  if (isEmpty && !mayBeEmpty) {
     throw new TasksNotLoaded(
       path,
       "it exports no task. Export what task({ name, run }) of @baton/sdk returns, by name, as default, or in an array.",

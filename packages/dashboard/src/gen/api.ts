@@ -870,7 +870,7 @@ export type RunPage = {
 
 export type RunStep = {
   readonly name: string;
-  readonly kind: "job" | "run" | "each" | "group" | "switch" | "loop" | "wait" | "approval" | "set" | "end" | "pass";
+  readonly kind: "job" | "run" | "each" | "group" | "switch" | "loop" | "wait" | "approval" | "set" | "end" | "pass" | "step";
   readonly needs: readonly (string)[];
   /** The enclosing step. */
   readonly block: string | null;
@@ -900,7 +900,7 @@ export type RunStep = {
     readonly message: string;
     readonly stack: string | null;
   } | null;
-  /** The payload of the signal that it waited for. */
+  /** The payload of the signal that it waited for. In a function, any output of at most 2 KiB. */
   readonly output?: unknown;
   readonly iteration: number | null;
   /** Of an approval that names who may decide. */

@@ -15,6 +15,7 @@ const KINDS: Readonly<Record<string, string>> = {
   set: "sets variables",
   end: "ends the run",
   pass: "built-in step",
+  step: "code in the worker",
 };
 
 export function stepWords(step: RunStep): string {

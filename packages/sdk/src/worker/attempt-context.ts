@@ -15,6 +15,7 @@ import { isJson } from "../jobs/from-wire.ts";
 import type { JobHandle } from "../jobs/job-handle.ts";
 import type { LogLevel } from "../jobs/views.ts";
 import type { Attempt } from "./attempt.ts";
+import { ACTIVATION, type Activation } from "./checkpoints.ts";
 
 /** Where a handler's reports and submissions go. */
 export interface ReportSink {
@@ -24,6 +25,8 @@ export interface ReportSink {
     input: unknown,
     options: EnqueueOptions,
   ) => Promise<JobHandle<never>>;
+  /** For the job of a durable function. Absent: there is no stream. */
+  readonly activation?: (attempt: Attempt) => Activation | undefined;
   /** @param value JSON, or undefined for a heartbeat */
   readonly progress: (attempt: Attempt, value: Buffer | undefined) => void;
   readonly log: (
@@ -64,6 +67,10 @@ export class AttemptContext implements HandlerContext {
 
   get fence(): { readonly jobId: string; readonly attempt: number } {
     return { jobId: this.#attempt.job.jobId, attempt: this.#attempt.job.attempt };
+  }
+
+  get [ACTIVATION](): Activation | undefined {
+    return this.#sink.activation?.(this.#attempt);
   }
 
   get signal(): AbortSignal {

@@ -1,5 +1,5 @@
 import { systemClock } from "./clock.ts";
-import type { WorkerOptions } from "./options.ts";
+import type { FunctionWorkerOptions, WorkerOptions } from "./options.ts";
 import { makeWorker } from "./stream-worker.ts";
 import type { Worker } from "./worker.ts";
 
@@ -8,6 +8,6 @@ import type { Worker } from "./worker.ts";
  *
  * @throws BatonError invalid_argument that names the option
  */
-export function createWorker(options: WorkerOptions): Worker {
+export function createWorker(options: WorkerOptions | FunctionWorkerOptions): Worker {
   return makeWorker(options, { clock: systemClock, random: Math.random });
 }

@@ -24,15 +24,15 @@ import {
   type Connection,
   type ConnectionOptions,
 } from "../transport/connection.ts";
-import { isWorkflow, type Workflow } from "../workflows/workflow-builder.ts";
+import { extrasOf, isWorkflow, type Workflow } from "../workflows/workflow-builder.ts";
 import { isolatedFile } from "./isolate/run-isolated.ts";
 
 export interface WorkerOptions extends ConnectionOptions, Durations<"lease"> {
-  /** 1 to 500, with different names. */
+  /** Up to 500 with different names, including one for each durable function. A worker needs at least one. */
   readonly tasks: readonly Task[];
   /**
    * Made by `workflow()`. The server is told of them when the worker connects: a definition that it never had becomes the
-   * latest version.
+   * latest version. The worker runs those that are durable functions.
    */
   readonly workflows?: readonly Workflow[] | undefined;
   /** 1 to 100 queues to take jobs from. @default "default" and those of the tasks */
@@ -85,6 +85,12 @@ export interface WorkerOptions extends ConnectionOptions, Durations<"lease"> {
   readonly logger?: WorkerLogger | undefined;
 }
 
+/** A worker that only runs durable functions needs no tasks. */
+export interface FunctionWorkerOptions extends Omit<WorkerOptions, "tasks"> {
+  readonly tasks?: readonly Task[] | undefined;
+  readonly workflows: readonly Workflow[];
+}
+
 /** Options checked and with their defaults. */
 export interface WorkerSettings {
   readonly connection: Connection;
@@ -134,7 +140,7 @@ const OPTION_NAMES = optionNames<WorkerOptions>({
 });
 
 /** @throws BatonError invalid_argument that names the option and what it was */
-export function resolveWorkerOptions(given: WorkerOptions): WorkerSettings {
+export function resolveWorkerOptions(given: WorkerOptions | FunctionWorkerOptions): WorkerSettings {
   const options = readOptions(given, OPTION_NAMES);
   if (isCollectingTasks()) {
     const message = "the module of an isolated task must not make a worker; move the task out";
@@ -146,7 +152,7 @@ export function resolveWorkerOptions(given: WorkerOptions): WorkerSettings {
   checkSlots(slots);
   checkInteger("prefetch", prefetch, 0, WORKER_PREFETCH_MAX);
   checkInteger("leaseMs", leaseMs, WORKER_LEASE_MS_MIN, WORKER_LEASE_MS_MAX);
-  const tasks = tasksByName(options.tasks);
+  const tasks = tasksByName(withFunctions(options));
   const {
     tasks: _tasks,
     workflows = [],
@@ -201,6 +207,17 @@ export function resolveWorkerOptions(given: WorkerOptions): WorkerSettings {
   };
 }
 
+function withFunctions({
+  tasks,
+  workflows = [],
+}: WorkerOptions | FunctionWorkerOptions): readonly Task[] | undefined {
+  const functions = [...new Set(workflows)].flatMap(
+    (one) => (isWorkflow(one) && extrasOf(one).function?.task) || [],
+  );
+  if (functions.length === 0) return tasks;
+  return [tasks ?? [], functions].flat();
+}
+
 /** A task's jobs find its workers, wherever they go. */
 function queuesOf(tasks: ReadonlyMap<string, Task>): readonly string[] {
   return [...new Set(["default", ...[...tasks.values()].map(({ queue }) => queue ?? "default")])];
@@ -231,7 +248,7 @@ function checkLabels(labels: Readonly<Record<string, string>>): void {
   }
 }
 
-function tasksByName(tasks: readonly Task[]): ReadonlyMap<string, Task> {
+function tasksByName(tasks: readonly Task[] | undefined): ReadonlyMap<string, Task> {
   if (!Array.isArray(tasks) || tasks.length === 0) {
     throw new BatonError(
       "invalid_argument",

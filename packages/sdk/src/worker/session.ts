@@ -11,6 +11,7 @@ import {
   WELCOME_TIMEOUT_MS,
 } from "../base/limits.ts";
 import { TextReader } from "../base/text-reader.ts";
+import type { CheckpointAck } from "../gen/baton/v1/function.ts";
 import {
   ServerMessage,
   WorkerServiceClient,
@@ -34,6 +35,7 @@ export interface SessionEvents {
   /** @param leaseMsMin with less lease left, they must wait for the answer to the heartbeat that is sent next */
   readonly onJobs: (jobs: readonly LeasedJob[], leaseMsMin: number) => void;
   readonly onAck: (ack: OutcomesAck) => void;
+  readonly onCheckpointAcks: (acks: readonly CheckpointAck[]) => void;
   readonly onStop: (attempts: readonly StopAttempt[]) => void;
   /** Whether the worker holds nothing: no attempt, and no outcome without its acknowledgement. */
   readonly isIdle: () => boolean;
@@ -181,6 +183,8 @@ export class Session {
         return this.#stopResting();
       case "outcomesAck":
         return this.#events.onAck(message.value);
+      case "checkpointAcks":
+        return this.#events.onCheckpointAcks(message.value.acks);
       case "stop":
         return this.#events.onStop(message.value.attempts);
       case "heartbeatAck":

@@ -28,7 +28,9 @@ import type {
 } from "../gen/baton/v1/worker.ts";
 import { toWireTaskDefinition } from "../jobs/job-spec.ts";
 import { isServiceError, toBatonError } from "../transport/rpc-error.ts";
+import type { Attempt } from "./attempt.ts";
 import { Attempts } from "./attempts.ts";
+import { CheckpointOutbox, type Activation } from "./checkpoints.ts";
 import type { Clock } from "./clock.ts";
 import { enqueueNext } from "./enqueue-next.ts";
 import { FailureLog } from "./failure-log.ts";
@@ -37,6 +39,7 @@ import { LogBuffer } from "./log-buffer.ts";
 import {
   checkSlots,
   resolveWorkerOptions,
+  type FunctionWorkerOptions,
   type WorkerOptions,
   type WorkerSettings,
 } from "./options.ts";
@@ -58,7 +61,10 @@ export interface WorkerEnvironment {
 }
 
 /** {@link createWorker} with time and chance as parameters. @internal */
-export function makeWorker(options: WorkerOptions, environment: WorkerEnvironment): Worker {
+export function makeWorker(
+  options: WorkerOptions | FunctionWorkerOptions,
+  environment: WorkerEnvironment,
+): Worker {
   return new StreamWorker(resolveWorkerOptions(options), environment);
 }
 
@@ -69,6 +75,7 @@ class StreamWorker implements Worker {
   readonly #environment: WorkerEnvironment;
   readonly #id = randomUUID();
   readonly #outbox = new Outbox();
+  readonly #checkpoints = new CheckpointOutbox();
   readonly #logs = new LogBuffer();
   readonly #progress = new ProgressBuffer();
   readonly #lease = new Lease();
@@ -84,6 +91,7 @@ class StreamWorker implements Worker {
   #client: BatonClient | undefined;
   #isWelcomed = false;
   #wasEverWelcomed = false;
+  #resultBytesMax = RESULT_BYTES_MAX_DEFAULT;
   #failures = 0;
   #connectionCount = 0;
   #contactAt = 0;
@@ -116,6 +124,7 @@ class StreamWorker implements Worker {
           this.#planFlush();
         },
         enqueue: enqueueNext(() => this.#ownClient()),
+        activation: (attempt) => this.#activation(attempt),
       },
       hasLease: () => !this.#lease.isOver(environment.clock.now()),
       onChange: () => this.#planFlush(),
@@ -195,6 +204,19 @@ class StreamWorker implements Worker {
     return runUntilSignal(this);
   }
 
+  #activation(attempt: Attempt): Activation | undefined {
+    const { runId } = attempt.job;
+    if (runId === undefined) return undefined;
+    return {
+      ...{ runId, worker: this, resultBytesMax: this.#resultBytesMax },
+      isDraining: () => this.#phase !== "running",
+      checkpoint: (revision, records) => {
+        this.#planFlush();
+        return this.#checkpoints.add(attempt, revision, records);
+      },
+    };
+  }
+
   #wantNoMore(): void {
     this.#attempts.giveBack();
     if (this.#isWelcomed) this.#session?.drain();
@@ -204,6 +226,7 @@ class StreamWorker implements Worker {
   #connect(): void {
     this.#cancelReconnect = undefined;
     this.#outbox.restart();
+    this.#checkpoints.restart();
     this.#connectionCount += 1;
     const { connection } = this.#settings;
     const events: SessionEvents = {
@@ -212,6 +235,7 @@ class StreamWorker implements Worker {
       onJobs: (jobs, leaseMsMin) => this.#onJobs(jobs, leaseMsMin),
       isIdle: () => this.#attempts.isIdle,
       onAck: (ack) => this.#onAck(ack),
+      onCheckpointAcks: (acks) => this.#checkpoints.acknowledge(acks),
       onStop: (stops) => this.#attempts.stop(stops),
       onWritable: () => this.#planFlush(),
       onDrainWanted: () => {
@@ -247,7 +271,8 @@ class StreamWorker implements Worker {
   #onWelcome(welcome: Welcome): void {
     this.#isWelcomed = true;
     this.#wasEverWelcomed = true;
-    this.#attempts.setResultBytesMax(welcome.payloadBytesMax || RESULT_BYTES_MAX_DEFAULT);
+    this.#resultBytesMax = welcome.payloadBytesMax || RESULT_BYTES_MAX_DEFAULT;
+    this.#attempts.setResultBytesMax(this.#resultBytesMax);
     this.#outbox.discard(welcome.stale);
     this.#attempts.abandon(welcome.stale);
     // Only now it is known that no server has stored it.
@@ -383,6 +408,8 @@ class StreamWorker implements Worker {
     if (first !== undefined) return { $case: "outcomes", value: first };
     const logs = this.#logs.take();
     if (logs !== undefined) return { $case: "logs", value: logs };
+    const checkpoints = this.#checkpoints.take();
+    if (checkpoints !== undefined) return { $case: "checkpoints", value: checkpoints };
     if (this.#outbox.hasWaiting || this.#progress.dueAt <= now) {
       const progress = this.#progress.take(now);
       if (progress !== undefined) return { $case: "progress", value: progress };
@@ -416,6 +443,7 @@ class StreamWorker implements Worker {
   #finish(): void {
     if (this.#phase === "stopped") return;
     this.#phase = "stopped";
+    this.#checkpoints.restart(true);
     this.#failureLog.flush();
     if (this.#outbox.count > 0) {
       const message = "stopped with outcomes that no server has acknowledged";

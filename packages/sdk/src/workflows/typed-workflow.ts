@@ -1,8 +1,11 @@
 /** What `workflow()` returns. */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
+import type { StepRecord } from "../gen/baton/v1/function.ts";
+import type { Task } from "../jobs/task.ts";
 import type { WorkflowSchedule } from "../schedules/schedule-options.ts";
 import type { WorkflowDefinition } from "./workflow-definition.ts";
+import type { FunctionCheck, Run } from "./workflow-views.ts";
 
 /** Marks workflows, so that they are known even across two copies of this package. */
 export const WORKFLOW: unique symbol = Symbol.for("@baton/sdk workflow");
@@ -25,6 +28,13 @@ export interface Workflow<in Input = never, out Output = unknown> extends Workfl
     readonly schema: StandardSchemaV1 | undefined;
     /** Absent in a workflow that an older copy of this package made. */
     readonly schedules?: readonly WorkflowSchedule[];
+    /** Of a durable function: the task that runs it, and a replay that runs no step. */
+    readonly function?:
+      | {
+          readonly task: Task;
+          readonly check: (run: Run, records: readonly StepRecord[]) => Promise<FunctionCheck>;
+        }
+      | undefined;
     /** For the compiler only. */
     readonly takes?: (input: Input) => void;
     readonly gives?: Output;

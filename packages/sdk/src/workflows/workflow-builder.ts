@@ -4,6 +4,12 @@ import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { BatonError } from "../base/errors.ts";
 import { jsonText } from "../base/json-text.ts";
 import type { JsonOf } from "../base/json-type.ts";
+import {
+  defineFunction,
+  type LooseFunctionOptions,
+  type PlainFunctionOptions,
+  type SchemaFunctionOptions,
+} from "../functions/define-function.ts";
 import { parseTrusted } from "../jobs/from-wire.ts";
 import {
   addSchedule,
@@ -41,7 +47,7 @@ type RunInput<Schema extends StandardSchemaV1> = JsonOf<
 
 interface WorkflowSettings<Input> extends Omit<
   WorkflowDefinition,
-  "steps" | "finally" | "output" | "inputSchema"
+  "steps" | "function" | "finally" | "output" | "inputSchema"
 > {
   /** Steps that run at the end, whatever happened. */
   readonly finally?: ((flow: Flow, context: FinallyContext<Input>) => void) | undefined;
@@ -64,7 +70,7 @@ export interface PlainWorkflowOptions<Input, Output> extends WorkflowSettings<In
 }
 
 /**
- * Defines a workflow. `steps` runs once, now, with references in place of values: JavaScript's `if`, `?:`, `??`, `!` and `===`
+ * Defines a workflow as a graph. `steps` runs once, now, with references in place of values: JavaScript's `if`, `?:`, `??`, `!` and `===`
  * do not see the values of a run. See docs/workflow-builder.md.
  *
  * @example
@@ -83,7 +89,35 @@ export function workflow<Schema extends StandardSchemaV1, Output = unknown>(
 export function workflow<Input = unknown, Output = unknown>(
   options: PlainWorkflowOptions<Input, Output>,
 ): Workflow<Input, Output>;
-export function workflow(options: LooseOptions): Workflow {
+/**
+ * Defines a workflow as a durable function: ordinary code that survives crashes, because the results of its steps are recorded. See
+ * docs/functions.md.
+ *
+ * @example
+ * export const order = workflow({
+ *   name: "order",
+ *   input: z.object({ id: z.string(), express: z.boolean() }),
+ *   async run({ id, express }, ctx) {
+ *     await ctx.step("charge", ({ idempotencyKey }) => charge(id, idempotencyKey));
+ *     if (!express) await ctx.sleep("hold", "3d");
+ *     return ctx.call("ship", ship, { id });
+ *   },
+ * });
+ * @throws BatonError invalid_argument: an unknown option, or a bad name
+ */
+export function workflow<Schema extends StandardSchemaV1, Output>(
+  options: SchemaFunctionOptions<Schema, Output>,
+): Workflow<StandardSchemaV1.InferInput<Schema>, JsonOf<Output>>;
+export function workflow<Input = unknown, Output = unknown>(
+  options: PlainFunctionOptions<Input, Output>,
+): Workflow<Input, JsonOf<Output>>;
+export function workflow(options: LooseOptions | LooseFunctionOptions): Workflow {
+  if ("steps" in options) return graphOf(options);
+  const { definition, extras } = defineFunction(options);
+  return workflowOf(jsonText("workflow", definition), extras);
+}
+
+function graphOf(options: LooseOptions): Workflow {
   const { steps: addSteps, finally: addLast, input: schema, ...settings } = options;
   const inputSchema = schema === undefined ? undefined : inputSchemaOf(settings.name, schema);
   const draft = new Draft(settings.name);
@@ -117,10 +151,12 @@ export function workflow(options: LooseOptions): Workflow {
     output,
   };
   // References become texts.
-  const plain = parseTrusted<WorkflowDefinition>(
-    withoutMarks(jsonText("workflow", definition)),
-    "workflow",
-  );
+  return workflowOf(withoutMarks(jsonText("workflow", definition)), { schema });
+}
+
+/** @param definition JSON text */
+function workflowOf(definition: string, extras: Workflow[typeof WORKFLOW]): Workflow {
+  const plain = parseTrusted<WorkflowDefinition>(definition, "workflow");
   const schedules: WorkflowSchedule[] = [];
   const made: Workflow<unknown> = {
     ...plain,
@@ -129,7 +165,7 @@ export function workflow(options: LooseOptions): Workflow {
       addSchedule(schedules, schedule, { kind: "workflow", name: plain.name });
       return made;
     },
-    [WORKFLOW]: { schema, schedules },
+    [WORKFLOW]: { schema: extras.schema, function: extras.function, schedules },
   };
   // Its enumerable fields are a definition.
   return Object.freeze(Object.defineProperty(made, "schedule", { enumerable: false }));

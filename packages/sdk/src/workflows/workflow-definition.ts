@@ -14,6 +14,8 @@ export interface WorkflowDefinition extends Durations<"timeout"> {
   readonly variables?: Readonly<Record<string, unknown>> | undefined;
   /** By name. A step starts when the steps that it needs or refers to have ended. */
   readonly steps: StepDefinitions;
+  /** Of a durable function, which has no steps: the task whose jobs run it. */
+  readonly function?: (StepJobOptions & { readonly task?: string | undefined }) | undefined;
   /** Steps that run at the end, whatever happened. */
   readonly finally?: StepDefinitions | undefined;
   /** A template. @default the output of the last step; of several, an object of them by name */

@@ -22,20 +22,27 @@ export function inputSchemaOf(workflow: string, validator: StandardSchemaV1): un
   return commonPart(first, second);
 }
 
+/** The JSON Schema of a validator, without computed defaults. */
+export function stableSchemaOf(validator: StandardSchemaV1): unknown {
+  return commonPart(jsonSchemaOf(validator), jsonSchemaOf(validator));
+}
+
 /**
  * The input of a run as JSON text, normalised by the validator, as by `trim()`. Steps may pass it to tasks with the same validator,
  * so a transform is applied only when a second application changes nothing.
  *
+ * @param isFunction its worker runs the validator itself, so the input stays as it is
  * @throws BatonError invalid_input
  */
 export async function validatedInput(
   workflow: string,
   validator: StandardSchemaV1,
   input: string,
+  isFunction = false,
 ): Promise<string> {
   const first = await validate(validator, JSON.parse(input));
   if (first.kind === "invalid") throw invalidInput(workflow, first);
-  const normalised = withChanges(input, first.value);
+  const normalised = isFunction ? input : withChanges(input, first.value);
   if (normalised === input) return input;
   const second = await validate(validator, JSON.parse(normalised));
   if (second.kind === "valid" && withChanges(normalised, second.value) === normalised) {

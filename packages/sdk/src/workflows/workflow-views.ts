@@ -80,3 +80,14 @@ export interface RunStep extends Omit<
   readonly state: StepState;
   readonly error: JobError | undefined;
 }
+
+/** How the code of a durable function fits a run that has not ended. */
+export interface FunctionCheck {
+  readonly runId: string;
+  /** Why a worker with this code would pause the run. Absent: it would go on. */
+  readonly mismatch: string | undefined;
+  /** Steps without a record that it would start next. */
+  readonly newSteps: readonly string[];
+  /** Recorded steps that the code has not reached by then. Beside a new step, one of them may have been renamed, and would run again. */
+  readonly unusedSteps: readonly string[];
+}

@@ -28,9 +28,16 @@ import { extrasOf, isWorkflow, type Workflow } from "./workflow-builder.ts";
 import type { WorkflowDefinition } from "./workflow-definition.ts";
 import { validatedInput } from "./workflow-input.ts";
 import { toRun, toRunLogLine, toRunSummary, toWorkflowView } from "./workflow-message.ts";
-import type { Run, RunLogLine, RunSummary, WorkflowView } from "./workflow-views.ts";
+import type { FunctionCheck, Run, RunLogLine, RunSummary, WorkflowView } from "./workflow-views.ts";
+import { checkRuns } from "./check-runs.ts";
 
 export interface Workflows {
+  /**
+   * Replays a durable function's code over each of its unfinished runs. No step runs, and nothing changes.
+   *
+   * @throws BatonError invalid_argument: the workflow is no function
+   */
+  check(workflow: Workflow): AsyncIterable<FunctionCheck>;
   /**
    * Keeps a definition as the next version of its workflow; one that did not change keeps its version. Runs that run keep
    * theirs.
@@ -258,13 +265,22 @@ async function startRequest(
     runAt,
     traceParent: activeTraceParent() ?? "",
   };
-  const schema = isWorkflow(workflow) ? extrasOf(workflow).schema : undefined;
+  const { schema, function: code } = isWorkflow(workflow) ? extrasOf(workflow) : {};
   if (schema === undefined) return request;
-  return { ...request, input: await validatedInput(request.workflow, schema, request.input) };
+  return {
+    ...request,
+    input: await validatedInput(request.workflow, schema, request.input, code !== undefined),
+  };
 }
 
-export function makeWorkflows({ services: { workflows, parseJson }, ask, once }: Calls): Workflows {
+export function makeWorkflows(calls: Calls): Workflows {
+  const {
+    services: { workflows, parseJson },
+    ask,
+    once,
+  } = calls;
   return {
+    check: (workflow) => checkRuns(calls, workflow),
     put: async (definition, { isNewOnly = false } = {}) => {
       const request = { definition: jsonText("definition", definition), isNewOnly };
       const { workflow, isNew } = await ask(workflows.put, request);

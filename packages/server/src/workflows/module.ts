@@ -35,6 +35,10 @@ import { ValueCache } from "./transactions/read-values.ts";
 import { runOwner } from "./transactions/run-owner.ts";
 import type { ReadEnvironment, RunParts } from "./transactions/run-parts.ts";
 import { withScheduledRuns } from "./transactions/start-scheduled-runs.ts";
+import { clockMs } from "../db/clock.ts";
+import { Checkpoints } from "./dispatch/checkpoints.ts";
+import { FUNCTIONS } from "./operations/functions.ts";
+import { recordPrune } from "./store/function-record.ts";
 
 export const WORKFLOW_OPERATIONS = {
   ...WORKFLOWS,
@@ -45,6 +49,7 @@ export const WORKFLOW_OPERATIONS = {
   ...RUN_CHANGES,
   ...RUN_JOURNALS,
   ...APPROVALS,
+  ...FUNCTIONS,
 };
 
 export interface WorkflowOptions {
@@ -82,6 +87,7 @@ export async function workflowModule(
   const parts: WorkflowParts = {
     ...{ runs, runInputs, idempotencyMs },
     runStarts: new RunStarts({ ...core, runs, announce }),
+    checkpoints: new Checkpoints({ ...core, runs, announce }),
     workflowLookup: new WorkflowLookup(db, runs.programs),
     stepPlaces: new Map(),
   };
@@ -103,9 +109,14 @@ export async function workflowModule(
     due: { timers: timers.passOnce },
     owners: { run: runOwner(runs) },
     prune: pruneRuns,
-    stop: () => parts.runStarts.idle(),
+    stop: async () => {
+      await parts.runStarts.idle();
+      await parts.checkpoints.idle();
+    },
   };
 }
+
+const DAY_MS = 86_400_000;
 
 /** In one statement; each can have thousands of changes. */
 const RENEWED_RUNS_MAX = 100;
@@ -127,6 +138,10 @@ export const pruneRuns: Prune = (db, retention) => {
     run_value: () => untilDone((limit) => runValuePrune(db, limit)),
     run_command: () => untilDone((limit) => runCommandPrune(db, limit)),
     run_entry: () => untilDone((limit) => entryPrune(db, limit)),
+    function_record: async () => {
+      const beforeMs = (await clockMs(db)) - days * DAY_MS;
+      await untilDone((limit) => recordPrune(db, beforeMs, limit));
+    },
     run_tree: () => untilDone((limit) => runTreePrune(db, limit)),
   };
 };

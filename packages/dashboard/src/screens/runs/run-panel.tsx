@@ -112,6 +112,11 @@ function StepDetails({ runId, step, onClose }: StepDetailsProps) {
       {branches !== null && branches.failures.length > 0 && <Failures {...branches} />}
       <StepExecutions runId={runId} step={step} />
       {jobId !== null && <StepJob id={jobId} />}
+      {jobId === null && step.output !== undefined && (
+        <Part title="Output">
+          <JsonView text={JSON.stringify(step.output)} what="output" />
+        </Part>
+      )}
     </aside>
   );
 }

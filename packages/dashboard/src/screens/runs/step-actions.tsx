@@ -24,6 +24,8 @@ export function StepActions({ runId, step }: { readonly runId: string; readonly 
     ? state === "failed" || state === "cancelled"
     : state !== "succeeded" && state !== "skipped";
   const close = () => setAsked(undefined);
+  // It stands for the code of a durable function, which the actions of its run steer.
+  if (step.name === "(function)") return null;
   return (
     <>
       {step.kind === "wait" && isRunning && signal !== null && (

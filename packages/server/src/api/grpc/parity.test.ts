@@ -131,6 +131,10 @@ const ONLY_REST: Exceptions = {
 
 const ONLY_GRPC: Exceptions = {
   "workers, which also apply the schedules of their program": ["workerConnect", "scheduleApply"],
+  "the histories of durable functions, which only an SDK can replay": [
+    "checkpointWrite",
+    "stepRecordList",
+  ],
   "the SDK's recovery of lost answers; REST has idempotency keys": [
     "submitRecover",
     "runStartRecover",

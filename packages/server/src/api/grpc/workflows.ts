@@ -30,6 +30,7 @@ import {
   runMessage,
   workflowMessage,
 } from "./workflow-message.ts";
+import { recordMessage } from "./workers/checkpoint-message.ts";
 
 export function workflowMethods(context: MethodContext): readonly Method[] {
   return serve(context, WorkflowServiceDefinition, {
@@ -97,6 +98,10 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
         operations.runRerun(runId, step, newInput(input)),
       skip: ({ runId, step }, operations) => operations.runSkip(runId, step),
       listApprovals: (request, operations) => operations.approvalList(request),
+      listRecords: async ({ runId, revision }, operations) => {
+        const page = await operations.stepRecordList(runId, revision);
+        return { ...page, records: page.records.map(recordMessage) };
+      },
       getHistory: ({ runId }, operations) => operations.runHistoryGet(runId),
       changeMany: ({ kind, filter, reason, ...options }, operations) => {
         if (filter === undefined) {

@@ -309,6 +309,16 @@ function stepHolds(
         ...hold,
         message: `${step} waits. ${hold.message}`,
       }));
+    case "step":
+      if (dueAt === undefined) return [];
+      return [
+        {
+          kind: "time_awaited",
+          message: `${step} has failed, and is retried at ${dueAt.toISOString()}.`,
+          since,
+          until: dueAt,
+        },
+      ];
     case "each":
     case "group":
     case "switch":

@@ -17,10 +17,11 @@ const VERSION_MAX = 2 ** 31 - 1;
 /** `baton workflows` */
 export function createCommand(): Command {
   return new Command("workflows")
-    .description("Manages workflows: graphs of steps that run as jobs.")
+    .description("Manages workflows: durable functions and graphs.")
     .addCommand(listCommand(), { isDefault: true })
     .addCommand(applyCommand())
     .addCommand(validateCommand())
+    .addCommand(checkCommand())
     .addCommand(showCommand())
     .addCommand(graphCommand())
     .addCommand(deleteCommand());
@@ -45,7 +46,8 @@ const WORKFLOW_COLUMNS: readonly Column<WorkflowView>[] = [
   { head: "CHANGED", cell: ({ createdAt }) => agoText(createdAt) },
   {
     head: "STEPS",
-    cell: ({ definition }) => Object.keys(definition.steps).join(", "),
+    cell: ({ definition }) =>
+      definition.function ? "(function)" : Object.keys(definition.steps).join(", "),
     isElastic: true,
   },
 ];
@@ -136,6 +138,19 @@ async function tellMissing(
   }
 }
 
+function checkCommand(): Command {
+  return withClientOptions(
+    new Command("check")
+      .description(
+        "Replays durable functions over their unfinished runs, and fails if the code does not fit one. No step runs.",
+      )
+      .argument("<files...>", "modules that export the functions"),
+  ).action(async (files: readonly string[], flags: ClientFlags) => {
+    const { checkFunctions } = await import("./check-functions.ts");
+    await checkFunctions(files, flags);
+  });
+}
+
 interface VersionFlags extends ClientFlags {
   readonly workflowVersion?: number;
 }
@@ -164,7 +179,11 @@ function graphCommand(): Command {
       const { workflowGraphText } = await import("../output/workflow-graph.ts");
       for (const definition of definitions) {
         if (definitions.length > 1) await writeLine(`${paint("bold", definition.name)}\n`);
-        await writeLine(workflowGraphText(definition));
+        await writeLine(
+          definition.function
+            ? "A durable function has no graph. Its runs show their steps."
+            : workflowGraphText(definition),
+        );
         if (definitions.length > 1) await writeLine("");
       }
     });

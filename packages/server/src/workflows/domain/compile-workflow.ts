@@ -29,6 +29,7 @@ import {
 } from "./program.ts";
 import { jobOf } from "./step-job.ts";
 import { dependenciesOf, isInside, type Dependencies } from "./step-order.ts";
+import { OUTLINE_CONDITION } from "./interpreter.ts";
 
 const ITERATIONS_MAX_DEFAULT = 1_000;
 /** Names that templates can use in every step. */
@@ -88,6 +89,14 @@ class Compiler {
   }
 
   compile(definition: WorkflowDefinition, isInSaga = false): Program {
+    if (definition.function !== undefined) {
+      // The steps of a function have their own time limits.
+      const run = { ...definition.function, attemptTimeoutMs: 0, if: OUTLINE_CONDITION };
+      return {
+        ...this.compile({ ...definition, function: undefined, steps: { function: run } }),
+        isFunction: true,
+      };
+    }
     this.#isSaga = isInSaga || hasCompensation(definition.steps);
     this.#place(definition.steps, "steps", undefined, undefined);
     const finallyFrom = this.#placed.length;

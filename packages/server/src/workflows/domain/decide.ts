@@ -102,6 +102,7 @@ function take(run: RunDraft, happening: Happening): void {
     case "rerun":
     case "skipped":
       return repair(run, happening);
+    case "checkpointed":
     case "commanded":
       throw new RefusedChange("The run has no interpreter.");
   }

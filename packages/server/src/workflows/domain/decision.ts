@@ -4,6 +4,7 @@ import type { JobTarget } from "../../engine/domain/job-target.ts";
 import type { FinalState, JobError } from "../../engine/domain/job.ts";
 import type { TranslatedLater } from "./program.ts";
 import type { ApprovalRequest, Repair, RunState, StepState } from "./run-state.ts";
+import type { CheckedRecord } from "./functions/checked-record.ts";
 
 /** Something that happened to a run. What belongs to an earlier execution of a step changes nothing. */
 export type Happening =
@@ -19,6 +20,8 @@ export type Happening =
       readonly branch?: number | undefined;
       readonly state: FinalState;
       readonly jobId?: string | undefined;
+      /** Of the job; 0: it never started. */
+      readonly attempt?: number | undefined;
       /** Absent: it was a job. */
       readonly childId?: string | undefined;
       /** JSON text. */
@@ -44,6 +47,8 @@ export type Happening =
   /** An item of `each` has taken the first buffered signal of this name. */
   | { readonly kind: "handed"; readonly signal: string }
   | { readonly kind: "resumed" }
+  /** The worker of a durable function has sent records. */
+  | { readonly kind: "checkpointed"; readonly records: readonly CheckedRecord[] }
   | {
       readonly kind: "cancelled";
       readonly reason: string | undefined;
@@ -149,6 +154,8 @@ export interface SavedValue extends ValueRef {
 }
 
 export interface StartedJob {
+  /** @default a new one */
+  readonly id?: string | undefined;
   readonly step: number;
   readonly branch: number | undefined;
   readonly job: JobTarget;

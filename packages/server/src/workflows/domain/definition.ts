@@ -17,6 +17,8 @@ export interface WorkflowDefinition {
   readonly variables?: Readonly<Record<string, unknown>> | undefined;
   /** By name. A step starts when the steps that it needs or refers to have ended. */
   readonly steps: StepDefinitions;
+  /** In place of steps: a worker runs the workflow as a durable function, in jobs of this task. */
+  readonly function?: StepDefinition | undefined;
   /** Steps that run at the end, whatever happened. */
   readonly finally?: StepDefinitions | undefined;
   /** A template. Default: the output of the last step; of several, an object of them by name. */

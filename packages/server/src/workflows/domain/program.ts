@@ -47,6 +47,8 @@ export interface Program {
   readonly origin?: unknown;
   /** It runs for each item of another program's list: templates refer to the members of its input by their names. */
   readonly isPart?: boolean | undefined;
+  /** It is a durable function, and its only step describes the job that runs it. */
+  readonly isFunction?: boolean | undefined;
   /** It is a part of a workflow that has compensations anywhere. */
   readonly isInSaga?: boolean | undefined;
 }

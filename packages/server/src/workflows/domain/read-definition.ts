@@ -57,6 +57,7 @@ export const WORKFLOW_FIELDS = [
   "inputSchema",
   "variables",
   "steps",
+  "function",
   "finally",
   "output",
   "timeoutMs",
@@ -175,6 +176,7 @@ export function readDefinition(value: unknown): ReadDefinition {
     inputSchema: reader.field("inputSchema", readObject),
     variables: reader.field("variables", readObject),
     steps: reader.field("steps", readSteps(0)) ?? {},
+    function: reader.field("function", readFunction),
     finally: reader.field("finally", readSteps(0)),
     output: reader.field("output", readAny),
     timeoutMs: reader.field("timeoutMs", readInteger(1, TIMEOUT_MS_MAX)),
@@ -189,7 +191,11 @@ export function readDefinition(value: unknown): ReadDefinition {
   };
   if (isObject(value)) {
     if (!reader.has("name")) reader.note("workflow.name", "is missing");
-    if (!reader.has("steps") && !reader.meant.has("steps")) {
+    if (reader.has("function")) {
+      const others = GRAPH_FIELDS.filter((name) => reader.has(name));
+      for (const name of Object.keys(definition.steps).length > 0 ? ["steps", ...others] : others)
+        reader.note(`workflow.${name}`, "is not for a workflow with function");
+    } else if (!reader.has("steps") && !reader.meant.has("steps")) {
       reader.note("workflow.steps", "is missing");
     }
   }
@@ -201,6 +207,31 @@ export function readDefinition(value: unknown): ReadDefinition {
       message: message.replace(/^workflow\./, ""),
     })),
   };
+}
+
+const GRAPH_FIELDS = ["finally", "output", "variables", "failFast", "dialect"] as const;
+
+function readFunction(outer: FieldReader, value: unknown, field: string): StepDefinition {
+  const { length } = outer.problems;
+  const reader = new FieldReader(
+    value,
+    field,
+    ["task", "queue", "priority", "requires", "prefers", "slots", "cancelGraceMs"],
+    outer.problems,
+  );
+  if (isObject(value) && !reader.has("task")) reader.note(`${field}.task`, "is missing");
+  if (isObject(value))
+    reader.field("task", (inner, name, at) => readName(inner, name, at, checkWorkName));
+  return outer.problems.length > length ? {} : readStep(outer, value, field, 0);
+}
+
+/** A step that a durable function asks for. */
+export function readLoneStep(value: unknown): {
+  readonly step: StepDefinition;
+  readonly problems: readonly SpecProblem[];
+} {
+  const reader = new FieldReader({}, "request", []);
+  return { step: readStep(reader, value, "request", 0), problems: reader.problems };
 }
 
 function readLimit({ problems }: FieldReader, value: unknown, field: string): WorkflowLimit {

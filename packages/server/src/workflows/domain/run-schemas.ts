@@ -20,6 +20,7 @@ export const STEP_KINDS = [
   "set",
   "end",
   "pass",
+  "step",
 ] as const;
 
 export const Workflow = resource(
@@ -99,7 +100,10 @@ export const RunStep = resource(
     childId: optional(Type.String({ description: "Its latest child run." })),
     error: optional(JobError),
     output: Type.Optional(
-      Type.Unknown({ description: "The payload of the signal that it waited for." }),
+      Type.Unknown({
+        description:
+          "The payload of the signal that it waited for. In a function, any output of at most 2 KiB.",
+      }),
     ),
     iteration: optional(Type.Integer()),
     approvers: optional(StepApprovers),

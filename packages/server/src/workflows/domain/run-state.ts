@@ -2,6 +2,7 @@
 import { readJson } from "../../base/json/exact-json.ts";
 import type { JobError } from "../../engine/domain/job.ts";
 import { unpackStep, type Program } from "./program.ts";
+import type { FunctionState } from "./functions/function-state.ts";
 
 export const STEP_STATES = [
   "pending",
@@ -132,8 +133,14 @@ export type Repair =
       /** Set if the child failed within its recovery. Only interpreted parents receive it. */
       readonly failure?: ChildEnd;
     }
-  | { readonly kind: "rerun"; readonly step: number; readonly input?: unknown }
-  | { readonly kind: "skipped"; readonly step: number };
+  /** @param name of the step of a function, whose program has only one */
+  | {
+      readonly kind: "rerun";
+      readonly step: number;
+      readonly name?: string;
+      readonly input?: unknown;
+    }
+  | { readonly kind: "skipped"; readonly step: number; readonly name?: string };
 
 /** A stack of what must be undone if the run fails. Its entries are numbered rows. */
 export interface UndoLog {
@@ -198,6 +205,8 @@ export interface RunState extends Inherited {
     /** Overrides `RunState.isStarted`, which a live interpreted run stores as false for old servers. */
     readonly isStarted?: boolean | undefined;
   };
+  /** Of a durable function. */
+  function?: FunctionState;
   delay?: RunDelay;
   /** When `timeoutMs` is over. Earlier timers are void. */
   timeoutAtMs?: number;

@@ -7,13 +7,14 @@ import { read } from "../../db/read.ts";
 import { withConflictRetry, withRetry } from "../../db/retry.ts";
 import type { ApprovalListView } from "../domain/approval-view.ts";
 import { decisionText, isApprover } from "../domain/approvers.ts";
-import { approvalOf } from "../domain/program.ts";
+import { approvalOf, unpackStep, type Program } from "../domain/program.ts";
 import { requestOf, StepStates } from "../domain/run-state.ts";
 import {
   approvalPlaces,
   approvalPrograms,
   approvalRead,
   type ApprovalPlace,
+  type ApprovalRow,
 } from "../store/waiting-approval.ts";
 import { approvalLink, decideApproval, findApproval } from "../transactions/decide-approval.ts";
 import { CHANGES_RUN, REQUEST_PAYLOADS, type WorkflowContext } from "./context.ts";
@@ -93,7 +94,6 @@ async function waitingApprovals(
   const steps = [...programs].flatMap(([programId, program]) =>
     program.steps.flatMap((one, step) => (approvalOf(one) ? { programId, step } : [])),
   );
-  if (steps.length === 0) return { items: [], count: 0 };
   const all = await approvalPlaces(reads, namespaceId, steps, {
     after: undefined,
     limit: COUNT_MAX,
@@ -102,26 +102,48 @@ async function waitingApprovals(
     ? await approvalPlaces(reads, namespaceId, steps, { after, limit: limit + 1 })
     : all;
   const { items, nextCursor } = page("approvals", places, limit, ({ id, step }) => `${id} ${step}`);
-  const waiting = (await approvalRead(reads, items)).flatMap(({ state, ...row }) => {
-    const step = programs.get(row.program_id)?.steps[row.step];
-    const execution = state.open?.[row.step];
-    const isWaiting = new StepStates(state.steps ?? "").get(row.step) === "running";
-    if (step === undefined || execution === undefined || !isWaiting) return [];
-    const approvers = approvalOf(step)?.approvers;
+  const waiting = (await approvalRead(reads, items)).flatMap((row) => {
+    const asked = askedAt(row, programs.get(row.program_id));
+    if (asked === undefined) return [];
     return {
-      ...{
-        runId: row.id,
-        step: step.name,
-        execution,
-        workflow: row.workflow,
-        approvers,
-        since: row.since,
-      },
-      ...requestOf(state, row.step),
+      ...{ runId: row.id, workflow: row.workflow, ...asked },
       correlationId: row.correlation_id ?? undefined,
-      dueAt: row.due_at ?? undefined,
-      mayDecide: isPermitted(caller, "runs:change") && isApprover(approvers, caller),
+      mayDecide: isPermitted(caller, "runs:change") && isApprover(asked.approvers, caller),
     };
   });
   return { items: waiting, count: all.length, nextCursor };
+}
+
+type Asked = Omit<ApprovalListView["items"][number], "runId" | "workflow" | "mayDecide">;
+
+/** Undefined: it has been decided meanwhile. */
+function askedAt({ state, ...row }: ApprovalRow, program: Program | undefined): Asked | undefined {
+  const wait = state.function?.waits[row.step];
+  if (wait !== undefined) {
+    const { name, approvers, title, details, sinceMs, dueMs } = wait;
+    const times = {
+      since: new Date(sinceMs),
+      dueAt: dueMs === undefined ? undefined : new Date(dueMs),
+    };
+    return {
+      step: name,
+      execution: unpackStep(row.step).execution,
+      approvers,
+      title,
+      details,
+      ...times,
+    };
+  }
+  const step = program?.steps[row.step];
+  const execution = state.open?.[row.step];
+  const isWaiting = new StepStates(state.steps ?? "").get(row.step) === "running";
+  if (step === undefined || execution === undefined || !isWaiting) return undefined;
+  const times = { since: row.since, dueAt: row.due_at ?? undefined };
+  return {
+    step: step.name,
+    execution,
+    approvers: approvalOf(step)?.approvers,
+    ...requestOf(state, row.step),
+    ...times,
+  };
 }

@@ -6,11 +6,13 @@ import type { RunStarts } from "../dispatch/run-starts.ts";
 import type { StepPlaces } from "../dispatch/step-places.ts";
 import type { WorkflowLookup } from "../dispatch/workflow-lookup.ts";
 import type { RunParts } from "../transactions/run-parts.ts";
+import type { Checkpoints } from "../dispatch/checkpoints.ts";
 
 export interface WorkflowParts {
   readonly runs: RunParts;
   readonly runInputs: InputCheck;
   readonly runStarts: RunStarts;
+  readonly checkpoints: Checkpoints;
   readonly workflowLookup: WorkflowLookup;
   /** By the id of a namespace. */
   readonly stepPlaces: Map<number, StepPlaces>;

@@ -28,6 +28,8 @@ import {
 import type { RunParts } from "../transactions/run-parts.ts";
 import { CHANGES_RUN, type WorkflowContext } from "./context.ts";
 import { runGet } from "./run-reads.ts";
+import { FUNCTION_STEP } from "../domain/functions/function-state.ts";
+import type { Program } from "../domain/program.ts";
 
 export interface Signal {
   readonly name: string;
@@ -117,7 +119,7 @@ export const RUN_CHANGES = {
         repairRun,
         (program) => ({
           kind: "rerun",
-          step: requireStep(stepNumber(program, step), step),
+          ...placeOf(program, step),
           input: input === undefined ? undefined : readJson(input),
         }),
         context.caller,
@@ -133,7 +135,7 @@ export const RUN_CHANGES = {
         repairRun,
         (program) => ({
           kind: "skipped",
-          step: requireStep(stepNumber(program, step), step),
+          ...placeOf(program, step),
         }),
         context.caller,
       ),
@@ -168,6 +170,15 @@ export const RUN_CHANGES = {
     },
   }),
 };
+
+/** @throws AppError step_not_found; the steps of a function are looked up in its history later */
+function placeOf(
+  program: Program,
+  name: string,
+): { readonly step: number; readonly name?: string } {
+  if (program.isFunction === true) return { step: FUNCTION_STEP, name };
+  return { step: requireStep(stepNumber(program, name), name) };
+}
 
 /** The audit object of a signal: its run, and what it decides about an approval. */
 function signalObject(runId: string, signal: Signal): string {

@@ -21,6 +21,9 @@ import { runIncidents, stepFailures, stepWorkList } from "../store/run-history.t
 import { runFull, runHistory } from "../store/run-read.ts";
 import { requireStep, runNotFound } from "../transactions/change-runs.ts";
 import { REQUEST_PAYLOADS, type WorkflowContext } from "./context.ts";
+import { incidentsIn } from "../domain/functions/view-function.ts";
+import { recordList } from "../store/function-record.ts";
+import { runGet } from "./run-reads.ts";
 
 const ENTRIES_MAX = 200;
 
@@ -41,8 +44,10 @@ export const RUN_HISTORIES = {
         ]),
       );
       const commanded = commands.toReversed().map(({ at, kind, by, step, reason, input }) => ({
-        ...{ at, kind, by: by ?? undefined, reason: reason ?? undefined },
-        step: program.steps[step ?? -1]?.name,
+        ...{ at, kind, by: by ?? undefined },
+        ...(program.isFunction === true && step !== null
+          ? { step: reason ?? undefined }
+          : { step: program.steps[step ?? -1]?.name, reason: reason ?? undefined }),
         isEdited: input !== null,
         input: input || undefined,
       }));
@@ -64,6 +69,25 @@ export const RUN_HISTORIES = {
       const { reads } = context;
       checkLimit(limit, LIST_LIMIT_MAX);
       const program = await programOfRun(context, runId);
+      if (program.isFunction === true) {
+        const { steps } = await runGet(context, runId);
+        const shown =
+          steps[
+            requireStep(
+              steps.findIndex((one) => one.name === name),
+              name,
+            )
+          ];
+        const {
+          state = "",
+          jobId,
+          childId,
+          startedAt = new Date(0),
+          finishedAt,
+          error,
+        } = shown ?? {};
+        return { items: [{ state, jobId, childId, startedAt, finishedAt, error: error?.message }] };
+      }
       const step = requireStep(stepNumber(program, name), name);
       const list = ["executions", runId, name];
       const position = positionOf(list, cursor);
@@ -110,6 +134,7 @@ async function incidentsOf(
   runId: string,
   program: Program,
 ): Promise<readonly RunHistoryEntryView[]> {
+  if (program.isFunction === true) return incidentsIn(await recordList(db, runId));
   const changes = (await runIncidents(db, runId, ENTRIES_MAX + 1))
     .toReversed()
     .flatMap(({ at, changes: own }) => own.map((change) => ({ at, ...change })))

@@ -5,20 +5,31 @@ import { IN_NAMESPACE, itself, operation, stream } from "../../base/operation.ts
 import type { Page } from "../../base/page.ts";
 import { checkLimit, page, positionOf, type PageOptions } from "../../base/pages.ts";
 import { nullText, omitted, type Payloads } from "../../base/payloads.ts";
+import type { Db } from "../../db/db.ts";
 import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
 import { withoutOutput } from "../../engine/operations/job-policy.ts";
 import { StepPlaces, type PlacedRun } from "../dispatch/step-places.ts";
-import { unpackStep } from "../domain/program.ts";
-import { readState, startsAtMs } from "../domain/run-state.ts";
-import type { RunLogLine, RunSummary, RunView, StepWorkView } from "../domain/run-view.ts";
-import { viewSteps, type StepBranches } from "../domain/view-steps.ts";
+import { FUNCTION_NAME, viewFunction } from "../domain/functions/view-function.ts";
+import { unpackStep, type Program } from "../domain/program.ts";
+import { readState, startsAtMs, type RunState } from "../domain/run-state.ts";
+import type {
+  RunLogLine,
+  RunSummary,
+  RunView,
+  StepView,
+  StepWorkView,
+} from "../domain/run-view.ts";
+import { NO_HISTORY, viewSteps, type StepBranches } from "../domain/view-steps.ts";
+import { recordList } from "../store/function-record.ts";
 import * as runs from "../store/run-read.ts";
 import { runNotFound } from "../transactions/change-runs.ts";
 import { REQUEST_PAYLOADS, type WorkflowContext } from "./context.ts";
 
 /** Failed branches that a step names. */
 const FAILURES_MAX = 20;
+/** Of a step of a function. */
+const SHOWN_OUTPUT_BYTES_MAX = 2_048;
 
 export const SUMMARY_PAYLOADS = {
   input: omitted,
@@ -69,11 +80,11 @@ export const RUN_READS = {
     payloads: "none",
     run: async (context: WorkflowContext, runId: string): Promise<readonly StepWorkView[]> => {
       const { reads } = context;
-      const { steps } = await runGet(context, runId);
+      const nameOf = stepNames((await runGet(context, runId)).steps);
       const rows = await read(reads, () => runs.runStepWork(reads, runId, RUN_HISTORY_MAX));
       return rows.map(({ id, step, branch }) => ({
         id,
-        step: steps[unpackStep(step).step]?.name ?? "",
+        step: nameOf(id, step),
         branch: branch ?? undefined,
       }));
     },
@@ -91,7 +102,7 @@ export const RUN_READS = {
       const { reads } = context;
       const { runId, limit = LOG_LIST_LIMIT_DEFAULT, cursor } = options;
       checkLimit(limit, LOG_LIST_LIMIT_MAX);
-      const { steps } = await runGet(context, runId);
+      const nameOf = stepNames((await runGet(context, runId)).steps);
       const list = ["run logs", runId];
       const afterNumber = Number(positionOf(list, cursor) ?? 0);
       const rows = await read(reads, () =>
@@ -99,7 +110,7 @@ export const RUN_READS = {
       );
       const found = page(list, rows, limit, (row) => String(row.number));
       const items = found.items.map((row) => ({
-        step: steps[unpackStep(row.step).step]?.name ?? "",
+        step: nameOf(row.job_id, row.step),
         branch: row.branch ?? undefined,
         jobId: row.job_id,
         attempt: row.attempt,
@@ -140,16 +151,7 @@ export async function runGet(context: WorkflowContext, runId: string): Promise<R
     ? await withRetry(db, () => runs.runFull(db, namespaceId, runId))
     : undefined;
   if (row === undefined) throw runNotFound(runId);
-  const [program, entries, jobs, children, waits, branches] = await withRetry(db, () =>
-    Promise.all([
-      context.runs.programs.get(db, row.program_id),
-      runs.runHistory(db, runId, RUN_HISTORY_MAX),
-      runs.runStepJobs(db, runId, RUN_HISTORY_MAX),
-      runs.runStepChildren(db, runId, RUN_HISTORY_MAX),
-      runs.runWaits(db, runId, RUN_HISTORY_MAX),
-      runs.runBranches(db, runId, FAILURES_MAX),
-    ]),
-  );
+  const program = await withRetry(db, () => context.runs.programs.get(db, row.program_id));
   const state = readState(row.state, program);
   const startMs = startsAtMs(state, row.created_at.getTime());
   const summary = runs.toSummary(row);
@@ -163,14 +165,47 @@ export async function runGet(context: WorkflowContext, runId: string): Promise<R
     origin: program.origin,
     outline: isGiven ? context.runs.outlineOf(program.origin) : undefined,
     jobDefaults: state.jobDefaults ?? {},
-    steps: viewSteps(program, state, {
-      entries,
-      jobs: jobs.map((job) => ({ ...job, startedAt: job.started_at ?? undefined })),
-      children,
-      branches: branches.map(branchesOf),
-      timers: waits.map(({ step, due_at: dueAt }) => ({ step, dueAt })),
-    }),
+    steps: await withRetry(db, () => stepsOfRun(db, summary, program, state)),
   };
+}
+
+async function stepsOfRun(
+  db: Db,
+  run: RunSummary,
+  program: Program,
+  state: RunState,
+): Promise<readonly StepView[]> {
+  if (program.isFunction === true) {
+    const [whole] = viewSteps(program, state, NO_HISTORY);
+    return viewFunction(
+      run,
+      whole?.task,
+      state.function,
+      await recordList(db, run.id, 0, SHOWN_OUTPUT_BYTES_MAX),
+    );
+  }
+  const [entries, jobs, children, waits, branches] = await Promise.all([
+    runs.runHistory(db, run.id, RUN_HISTORY_MAX),
+    runs.runStepJobs(db, run.id, RUN_HISTORY_MAX),
+    runs.runStepChildren(db, run.id, RUN_HISTORY_MAX),
+    runs.runWaits(db, run.id, RUN_HISTORY_MAX),
+    runs.runBranches(db, run.id, FAILURES_MAX),
+  ]);
+  return viewSteps(program, state, {
+    entries,
+    jobs: jobs.map((job) => ({ ...job, startedAt: job.started_at ?? undefined })),
+    children,
+    branches: branches.map(branchesOf),
+    timers: waits.map(({ step, due_at: dueAt }) => ({ step, dueAt })),
+  });
+}
+
+/** Names the step of a job or a child run. Those of a function are not numbered. */
+function stepNames(steps: readonly StepView[]): (id: string, packed: number) => string {
+  if (steps[0]?.name !== FUNCTION_NAME)
+    return (_id, packed) => steps[unpackStep(packed).step]?.name ?? "";
+  const names = new Map(steps.map(({ name, jobId, childId }) => [jobId ?? childId, name]));
+  return (id) => names.get(id) ?? FUNCTION_NAME;
 }
 
 async function placedRuns(

@@ -17,6 +17,8 @@ export async function runRemove(db: Db, namespaceId: number, id: string): Promis
       delete from baton.run_step where run_id in (select id from removed)
     ), entries as (
       delete from baton.run_entry where run_id in (select id from removed)
+    ), records as (
+      delete from baton.function_record where run_id in (select id from removed)
     ), commands as (
       delete from baton.run_command where run_id in (select id from removed)
     ), values_left as (

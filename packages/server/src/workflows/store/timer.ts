@@ -170,3 +170,15 @@ export async function timerDeleteOrphans(tx: Db, runIds: readonly string[]): Pro
               order by id
                 for update skip locked))`);
 }
+
+/** Deletes the timers of waits that have ended early. */
+export async function timerDeleteWaits(
+  tx: Db,
+  runId: string,
+  steps: readonly number[],
+): Promise<void> {
+  await tx.query(
+    sql`delete from baton.timer where run_id = ${runId} and what = 'wait' and step = any(${integerArray(steps)}::integer[])`,
+    "timer_delete_waits",
+  );
+}

@@ -15,11 +15,11 @@ export async function approvalPrograms(db: Db, namespaceId: number): Promise<rea
 
 export interface ApprovalPlace {
   readonly id: string;
-  /** The number of the step. */
+  /** The number of the step; in a function, its place. */
   readonly step: number;
 }
 
-/** Where these steps of programs wait, by run and step. */
+/** Where these steps of programs wait, and the approvals of functions, by run and step. */
 export function approvalPlaces(
   db: Db,
   namespaceId: number,
@@ -27,14 +27,21 @@ export function approvalPlaces(
   { after, limit }: { readonly after: ApprovalPlace | undefined; readonly limit: number },
 ): Promise<readonly ApprovalPlace[]> {
   return db.query(sql`
+    select id, step from (
     select run.id, asking.step
       from baton.run
       join unnest(${integerArray(steps.map(({ programId }) => programId))}::integer[],
                   ${integerArray(steps.map(({ step }) => step))}::integer[]) as asking(program_id, step) using (program_id)
      where namespace_id = ${namespaceId}
        and substr(${readableJson(sql`state`)} ->> 'steps', asking.step + 1, 1) = 'r'
-       ${after === undefined ? sql`` : sql`and (run.id, asking.step) > (${after.id}::uuid, ${after.step}::integer)`}
-     order by run.id, asking.step
+    union all
+    select run.id, wait.key::integer
+      from (select id, state from baton.run
+             where namespace_id = ${namespaceId} and strpos(state::text, '"kind":"approval"') > 0 offset 0) as run
+     cross join json_each(${readableJson(sql`state`)} #> '{function,waits}') as wait
+     where wait.value ->> 'kind' = 'approval') as place
+     ${after === undefined ? sql`` : sql`where (id, step) > (${after.id}::uuid, ${after.step}::integer)`}
+     order by id, step
      limit ${limit}`);
 }
 

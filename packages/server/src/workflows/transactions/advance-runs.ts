@@ -185,8 +185,12 @@ export async function breakRuns(
   for (const row of rows) {
     const program = programOf(programs, row.program_id);
     const state = { ...breakOff(readState(row.state, program), error), hasTimers: true };
+    if (program.isFunction === true) {
+      state.isClosed = true;
+      state.function &&= { ...state.function, job: undefined, waits: {} };
+    }
     const stopped =
-      state.journal === undefined
+      state.journal === undefined && state.function === undefined
         ? Object.entries(state.open).map(([step, execution]) =>
             packStep({ step: Number(step), execution }),
           )

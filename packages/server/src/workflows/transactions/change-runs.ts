@@ -182,6 +182,8 @@ function commandOf(repair: Repair | Command, by: Decider | undefined): NewRunCom
   return {
     ...command,
     step: stepOf(repair),
+    // The step of a function has no number.
+    reason: "name" in repair ? repair.name : undefined,
     input: input === undefined ? undefined : JSON.stringify(input),
   };
 }
@@ -315,7 +317,8 @@ export function restartRun(
     if (latest !== undefined) {
       // Executions go on counting: what is left of the old program belongs to none of these.
       const { executions = 0, hasRows = false, journal } = row.state;
-      const kept = { executions, hasRows, ...(journal && { journal }), isStarted: true };
+      const own = row.state.function && { function: row.state.function };
+      const kept = { executions, hasRows, ...(journal && { journal }), ...own, isStarted: true };
       const state = { ...initialState(program, row.state), ...kept };
       const { version } = latest;
       await store.runProgramSet(tx, runId, { programId, version, state: writeState(state) });

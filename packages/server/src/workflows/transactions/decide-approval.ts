@@ -11,7 +11,8 @@ import { APPROVAL_LINK_MS, approvalSignal, type Approval } from "../domain/appro
 import { readDecision } from "../domain/approvers.ts";
 import type { Decision } from "../domain/decision.ts";
 import { graphOf } from "../domain/program-graph.ts";
-import { approvalOf, type Program } from "../domain/program.ts";
+import { waitingApproval } from "../domain/functions/function-state.ts";
+import { approvalOf, unpackStep, type Program } from "../domain/program.ts";
 import { isLinkVoid, requestOf, StepStates } from "../domain/run-state.ts";
 import type { ApprovalView } from "../domain/run-view.ts";
 import { stepNumber } from "../domain/view-steps.ts";
@@ -36,12 +37,15 @@ export async function approvalLink(
   const row =
     (await db.transaction((tx) => lockWaitingItem(tx, runId, approvalSignal(step)))) ?? own;
   const { steps } = await programs.get(db, row.program_id);
+  const { id, generation, state } = row;
+  // The link of a function is for one request, which must have been made.
+  const [asked] = waitingApproval(state.function, step) ?? [];
   requireStep(
-    steps.findIndex((one) => one.name === step && approvalOf(one) !== undefined),
+    asked ?? steps.findIndex((one) => one.name === step && approvalOf(one) !== undefined),
     step,
   );
-  const { id, generation, state } = row;
-  return links.url({ runId: id, step, generation, executions: state.executions ?? 0 }, Date.now());
+  const executions = asked === undefined ? (state.executions ?? 0) : unpackStep(asked).execution;
+  return links.url({ runId: id, step, generation, executions }, Date.now());
 }
 
 /** @throws AppError approval_link_invalid */
@@ -57,22 +61,49 @@ export async function findApproval(
   }
   if (row.state.signalIds?.includes(hashText(token))) throw invalidLink("has already been used");
   const program = await programs.get(db, row.program_id);
-  const number = stepNumber(program, link.step) ?? -1;
-  const step = program.steps[number];
-  if (step === undefined || (await isStale(db, link, row, { program, number }))) {
-    throw invalidLink("is for an earlier request");
-  }
+  const asked =
+    program.isFunction === true
+      ? askedByFunction(link, row)
+      : await askedByGraph(db, link, row, program);
+  if (asked === undefined) throw invalidLink("is for an earlier request");
   const names = await namespaceNames(db, [row.namespace_id]);
   const view = {
     namespace: names.get(row.namespace_id) ?? "",
     runId: row.id,
     workflow: row.workflow,
-    step: step.name,
+    step: link.step,
+    ...asked,
+  };
+  return { view, link, row };
+}
+
+type Asked = Pick<ApprovalView, "approvers" | "title" | "details" | "isWaiting">;
+
+function askedByFunction(link: Approval, { state, generation }: RunRow): Asked | undefined {
+  const [step = 0, wait] = waitingApproval(state.function, link.step) ?? [];
+  if (
+    wait === undefined ||
+    link.generation !== generation ||
+    link.executions !== unpackStep(step).execution
+  )
+    return undefined;
+  return { approvers: wait.approvers, title: wait.title, details: wait.details, isWaiting: true };
+}
+
+async function askedByGraph(
+  db: Db,
+  link: Approval,
+  row: RunRow,
+  program: Program,
+): Promise<Asked | undefined> {
+  const number = stepNumber(program, link.step) ?? -1;
+  const step = program.steps[number];
+  if (step === undefined || (await isStale(db, link, row, { program, number }))) return undefined;
+  return {
     approvers: approvalOf(step)?.approvers,
     ...requestOf(row.state, number),
     isWaiting: new StepStates(row.state.steps ?? "").get(number) === "running",
   };
-  return { view, link, row };
 }
 
 /**

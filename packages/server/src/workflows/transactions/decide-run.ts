@@ -12,6 +12,7 @@ import { startChildren, startFollower } from "./child-runs.ts";
 import { interpreterOf, interpretRun } from "./interpret-run.ts";
 import { ValueReader } from "./read-values.ts";
 import type { BatchBudget, Children, DecidedRun, RunParts, Writes } from "./run-parts.ts";
+import { decideFunctionRun } from "./decide-function-run.ts";
 
 /** What the runs of one transaction share. */
 export function batchBudget(): BatchBudget {
@@ -36,8 +37,9 @@ export async function decideRun(
   };
   const given = { ...budget };
   const interpreter = await interpreterOf(tx, parts, run.row, run.program);
+  const decideOwn = run.program.isFunction === true ? decideFunctionRun : decideSteps;
   const decided = await (interpreter === undefined
-    ? decideSteps(tx, parts, run, happenings, budget)
+    ? decideOwn(tx, parts, run, happenings, budget)
     : interpretRun(tx, { ...parts, interpreter }, run, happenings, budget));
   batch.characters -= given.characters - budget.characters;
   batch.changes -= given.changes - budget.changes;

@@ -9,6 +9,8 @@ import { runProgramsBelow } from "../store/run-tree.ts";
 import type { RunRow } from "../store/run.ts";
 import { programFind, workflowProgram } from "../store/workflow.ts";
 import type { Programs } from "./programs.ts";
+import { CLEAN_UP_STEP, FUNCTION_STEP } from "../domain/functions/function-state.ts";
+import { recordedApprovals } from "../store/function-record.ts";
 
 interface Guard {
   readonly tx: Db;
@@ -23,6 +25,9 @@ interface Guard {
 
 /** Refuses a repair unless its caller may decide all approvals that it affects. */
 export async function guardRepair(guard: Guard, program: Program, repair: Repair): Promise<void> {
+  // What follows a step of a function is not known in advance.
+  if (program.isFunction === true && (repair.kind === "skipped" || repair.kind === "rerun"))
+    return guardRestart(guard, true);
   if (repair.kind === "skipped") {
     const end = graphOf(program).end[repair.step] ?? 0;
     const mayBeLeftOut = leftOutAfter(program, repair.step);
@@ -75,11 +80,14 @@ async function guardParents(
 
 /** Includes the approvals of their items and child workflows: those that have started, and those that would. */
 async function guardSteps({ tx, programs, row, by }: Guard, isAffected: IsAffected): Promise<void> {
-  const own = (await programs.get(tx, row.program_id)).steps;
+  const { steps: own, isFunction } = await programs.get(tx, row.program_id);
   const steps = own.filter((_, number) => isAffected(number));
-  const parents = own.flatMap((step, number) =>
-    isAffected(number) && childOf(step) ? number : [],
-  );
+  const parents =
+    isFunction === true
+      ? [FUNCTION_STEP, CLEAN_UP_STEP]
+      : own.flatMap((step, number) => (isAffected(number) && childOf(step) ? number : []));
+  for (const { name, approvers } of parents.length === 0 ? [] : await recordedApprovals(tx, row.id))
+    requireApprover(name, approvers, by);
   for (const id of parents.length === 0 ? [] : await runProgramsBelow(tx, row.id, parents)) {
     steps.push(...(await programs.get(tx, id)).steps);
   }

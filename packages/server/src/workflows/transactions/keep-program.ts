@@ -11,16 +11,22 @@ import { programInsert } from "../store/workflow.ts";
 /** The same for a caller, who can wait for the end of a rolling upgrade. @throws AppError invalid_workflow, unavailable */
 export async function keepNewProgram(db: Db, definition: WorkflowDefinition): Promise<number> {
   if (await mustWait(db, definition)) {
-    const message =
-      "Conductor's definitions cannot change until the last server of 0.1.0 has stopped.";
+    const what =
+      definition.function === undefined
+        ? "Conductor's definitions cannot change"
+        : "Functions cannot be defined";
+    const message = `${what} until the last server of 0.1.0 has stopped.`;
     throw new AppError("unavailable", message);
   }
   return keepProgram(db, definition);
 }
 
 /** Whether the definition needs an interpreter while a server without one is still running. */
-export async function mustWait(db: Db, { dialect, steps }: WorkflowDefinition): Promise<boolean> {
-  return isOutline({ dialect, steps: Object.values(steps) }) && (await hasServerOf010(db));
+export async function mustWait(db: Db, definition: WorkflowDefinition): Promise<boolean> {
+  const isNew =
+    definition.function !== undefined ||
+    isOutline({ ...definition, steps: Object.values(definition.steps) });
+  return isNew && (await hasServerOf010(db));
 }
 
 /** The id of a definition's program. @throws AppError invalid_workflow */

@@ -42,6 +42,7 @@ export function putWorkflow(
       latest?.version.toString(),
     );
     const isSameOrigin =
+      definition.function === undefined &&
       JSON.stringify(latest?.definition.origin) === JSON.stringify(definition.origin);
     // Clients register their definitions whenever they start.
     if (latest !== undefined && isSameOrigin && (await mustWait(tx, definition))) {

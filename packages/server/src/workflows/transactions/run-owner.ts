@@ -45,8 +45,8 @@ export function runOwner(parts: RunParts): JobOwner {
   };
 }
 
-function toHappening({ owner, jobId, state, result, error }: EndedJob) {
+function toHappening({ owner, jobId, attempt, state, result, error }: EndedJob) {
   if (owner.kind !== "run") return [];
   const { step, branch } = owner;
-  return [{ kind: "ended", step, branch, jobId, state, result, error } as const];
+  return [{ kind: "ended", step, branch, jobId, attempt, state, result, error } as const];
 }

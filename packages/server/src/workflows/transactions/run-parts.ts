@@ -17,6 +17,7 @@ import type { ApprovalLinks } from "./approval-links.ts";
 import type { Journals } from "./journals.ts";
 import type { Programs } from "./programs.ts";
 import type { ValueCache } from "./read-values.ts";
+import type { NewRecord } from "../domain/functions/history.ts";
 
 /** The variables that clients of a compatibility API have stored. */
 export type ReadEnvironment = (
@@ -104,6 +105,8 @@ export interface DecidedRun {
     readonly jobs: readonly OwnedJob[];
     readonly cancelledJobIds: readonly string[];
   };
+  /** Of a durable function: what is appended to its history. */
+  readonly records?: readonly NewRecord[];
   readonly state: RunState;
   /** The same as text. */
   readonly stateText: string;

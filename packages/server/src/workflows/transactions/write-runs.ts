@@ -6,6 +6,7 @@ import { cancelJobsIn } from "../../engine/transactions/change-jobs.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
 import { reactToEnds, type EndedJob, type OwnedJob } from "../../engine/transactions/job-owner.ts";
 import type { JobDefaults } from "../domain/run-state.ts";
+import { recordInsert } from "../store/function-record.ts";
 import { entryWrite } from "../store/run-entry.ts";
 import {
   runChildren,
@@ -47,6 +48,9 @@ export async function writeRuns(
     .map(({ row }) => row.id);
   const jobs = runs.flatMap((run) => run.interpreted?.jobs ?? jobsOf(parts, run));
   const journals = runs.flatMap(({ interpreted }) => interpreted?.journal ?? []);
+  const histories = runs.flatMap(({ row, records = [] }) =>
+    records.length === 0 ? [] : [{ runId: row.id, revision: row.revision + 1, records }],
+  );
   const children = runs.flatMap((run) => run.children.started);
   const waits = runs.flatMap(waitsOf);
   const timers = [
@@ -75,6 +79,7 @@ export async function writeRuns(
     ended.length === 0 ? undefined : store.runFinish(tx, ended),
     values.length === 0 ? undefined : runValueSave(tx, values),
     journals.length === 0 ? undefined : entryWrite(tx, journals),
+    histories.length === 0 ? undefined : recordInsert(tx, histories),
     children.length === 0 ? undefined : store.runInsert(tx, children),
     timedIds.length === 0 ? undefined : timerDelete(tx, timedIds),
     timers.length === 0 ? undefined : timerInsert(tx, timers),
@@ -184,8 +189,8 @@ function jobsOf(
   const dialect = dialectOf(program);
   const { jobDefaults, traceParent } = row.state;
   const jobs: OwnedJob[] = decided.flatMap((one) =>
-    one.jobs.map(({ step, branch, job, delayMs }) => ({
-      id: newJobId(row.now_ms),
+    one.jobs.map(({ id = newJobId(row.now_ms), step, branch, job, delayMs }) => ({
+      id,
       namespaceId: row.namespace_id,
       owner: { kind: "run", id: row.id, step, branch },
       taskDefaults: dialect.taskDefaults(branch !== undefined),

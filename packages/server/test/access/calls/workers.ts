@@ -67,6 +67,39 @@ const workerConnect: Call = {
   },
 };
 
+/** A worker that sends a checkpoint for their running job. Only the acknowledgement is its answer. */
+const checkpoint: Call = {
+  through: WorkerServiceService.connect.path,
+  ask: async (as, theirs, { client }) => {
+    const { path, requestSerialize, responseDeserialize } = WorkerServiceService.connect;
+    const call = client.makeBidiStreamRequest(
+      path,
+      requestSerialize,
+      responseDeserialize,
+      metadataOf(as),
+    );
+    const tasks = [TaskDefinition.fromPartial({ name: "function:f" })];
+    const hello = {
+      workerId: randomUUID(),
+      name: "f",
+      tasks,
+      slots: 1,
+      host: "localhost",
+      sdk: "test/0",
+    };
+    const checkpoints = [{ jobId: theirs.runningId, attempt: 1 }];
+    call.write(WorkerMessage.fromPartial({ message: { $case: "hello", value: hello } }));
+    call.write(
+      WorkerMessage.fromPartial({ message: { $case: "checkpoints", value: { checkpoints } } }),
+    );
+    const answer = await readUntil(call, '"$case":"checkpointAcks"');
+    return {
+      ...answer,
+      text: answer.text.slice(Math.max(0, answer.text.indexOf('"checkpointAcks"'))),
+    };
+  },
+};
+
 /** No job is submitted for it, so any address of the test will do. */
 const registerWorker: Call = {
   through: MasterServiceService.registerWorker.path,
@@ -150,6 +183,7 @@ export const WORKER_CASES = {
     ],
     renew: aJobToTake,
   },
+  checkpointWrite: { same: [checkpoint] },
   workerConnect: {
     shows: [{ ...workerConnect, sign: queuedId }],
     changes: [

@@ -98,6 +98,15 @@ export const WORKFLOW_CASES = {
       ),
     ],
   },
+  stepRecordList: {
+    shows: [
+      {
+        ...rpc(RunServiceService.listRecords, ofRun("paused", { revision: 0 })),
+        alsoNeeds: ["runs:read"],
+        sign: () => "hasMore",
+      },
+    ],
+  },
   runHistoryGet: {
     shows: [
       rest("GET /api/v1/runs/{id}/history", inRun("paused")),

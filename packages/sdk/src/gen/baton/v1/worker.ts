@@ -21,6 +21,7 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { Timestamp } from "../../google/protobuf/timestamp.ts";
+import { CheckpointAcks, Checkpoints } from "./function.ts";
 import { JobError, RetryPolicy, Wants } from "./job.ts";
 import { JobLimit } from "./limit.ts";
 
@@ -32,6 +33,7 @@ export interface WorkerMessage {
     | { $case: "logs"; value: LogBatch }
     | { $case: "heartbeat"; value: Heartbeat }
     | { $case: "drain"; value: Drain }
+    | { $case: "checkpoints"; value: Checkpoints }
     | undefined;
 }
 
@@ -46,6 +48,7 @@ export interface ServerMessage {
     | //
     /** Somebody wants the worker to end: it does what it does when it wants to itself. */
     { $case: "drain"; value: Drain }
+    | { $case: "checkpointAcks"; value: CheckpointAcks }
     | undefined;
 }
 
@@ -164,7 +167,11 @@ export interface LeasedJob {
   /** Slots that it takes while it runs. 0 means 1. Jobs start in the order in which they come, as far as their slots are free. */
   slots: number;
   /** Largest result of this job. Absent: payload_bytes_max of the welcome. */
-  resultBytesMax?: number | undefined;
+  resultBytesMax?:
+    | number
+    | undefined;
+  /** The run that owns the job. Absent: none. */
+  runId?: string | undefined;
 }
 
 export interface JobSecrets {
@@ -335,6 +342,9 @@ export const WorkerMessage: MessageFns<WorkerMessage> = {
       case "drain":
         Drain.encode(message.message.value, writer.uint32(50).fork()).join();
         break;
+      case "checkpoints":
+        Checkpoints.encode(message.message.value, writer.uint32(58).fork()).join();
+        break;
     }
     return writer;
   },
@@ -400,6 +410,14 @@ export const WorkerMessage: MessageFns<WorkerMessage> = {
             message.message = { $case: "drain", value: Drain.decode(reader, reader.uint32()) };
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.message = { $case: "checkpoints", value: Checkpoints.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -454,6 +472,12 @@ export const WorkerMessage: MessageFns<WorkerMessage> = {
         }
         break;
       }
+      case "checkpoints": {
+        if (object.message?.value !== undefined && object.message?.value !== null) {
+          message.message = { $case: "checkpoints", value: Checkpoints.fromPartial(object.message.value) };
+        }
+        break;
+      }
     }
     return message;
   },
@@ -486,6 +510,9 @@ export const ServerMessage: MessageFns<ServerMessage> = {
         break;
       case "drain":
         Drain.encode(message.message.value, writer.uint32(58).fork()).join();
+        break;
+      case "checkpointAcks":
+        CheckpointAcks.encode(message.message.value, writer.uint32(66).fork()).join();
         break;
     }
     return writer;
@@ -560,6 +587,14 @@ export const ServerMessage: MessageFns<ServerMessage> = {
             message.message = { $case: "drain", value: Drain.decode(reader, reader.uint32()) };
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.message = { $case: "checkpointAcks", value: CheckpointAcks.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -617,6 +652,12 @@ export const ServerMessage: MessageFns<ServerMessage> = {
       case "drain": {
         if (object.message?.value !== undefined && object.message?.value !== null) {
           message.message = { $case: "drain", value: Drain.fromPartial(object.message.value) };
+        }
+        break;
+      }
+      case "checkpointAcks": {
+        if (object.message?.value !== undefined && object.message?.value !== null) {
+          message.message = { $case: "checkpointAcks", value: CheckpointAcks.fromPartial(object.message.value) };
         }
         break;
       }
@@ -1510,6 +1551,7 @@ function createBaseLeasedJob(): LeasedJob {
     secrets: undefined,
     slots: 0,
     resultBytesMax: undefined,
+    runId: undefined,
   };
 }
 
@@ -1559,6 +1601,9 @@ export const LeasedJob: MessageFns<LeasedJob> = {
     }
     if (message.resultBytesMax !== undefined) {
       writer.uint32(120).int32(message.resultBytesMax);
+    }
+    if (message.runId !== undefined) {
+      writer.uint32(130).string(message.runId);
     }
     return writer;
   },
@@ -1696,6 +1741,14 @@ export const LeasedJob: MessageFns<LeasedJob> = {
             message.resultBytesMax = reader.int32();
             continue;
           }
+          case 16: {
+            if (tag !== 130) {
+              break;
+            }
+
+            message.runId = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1730,6 +1783,7 @@ export const LeasedJob: MessageFns<LeasedJob> = {
       : undefined;
     message.slots = object.slots ?? 0;
     message.resultBytesMax = object.resultBytesMax ?? undefined;
+    message.runId = object.runId ?? undefined;
     return message;
   },
 };

@@ -21,6 +21,7 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { Timestamp } from "../../google/protobuf/timestamp.ts";
+import { StepRecord } from "./function.ts";
 import { JobError, LogLine, RecoverRequest } from "./job.ts";
 
 export interface Workflow {
@@ -213,7 +214,7 @@ export interface RunPause {
 
 export interface RunStep {
   name: string;
-  /** job, run, each, group, switch, loop, wait, approval, set, end, pass. */
+  /** job, run, each, group, switch, loop, wait, approval, set, end, pass, step (code of a durable function). */
   kind: string;
   /** Steps that it needs, by name. */
   needs: string[];
@@ -439,6 +440,18 @@ export interface WaitingApproval {
     | undefined;
   /** When it times out. */
   dueAt: Date | undefined;
+}
+
+export interface ListStepRecordsRequest {
+  runId: string;
+  /** From the previous page; 0 for the first. */
+  revision: number;
+}
+
+export interface ListStepRecordsResponse {
+  records: StepRecord[];
+  revision: number;
+  hasMore: boolean;
 }
 
 export interface GetRunHistoryRequest {
@@ -4612,6 +4625,152 @@ export const WaitingApproval: MessageFns<WaitingApproval> = {
   },
 };
 
+function createBaseListStepRecordsRequest(): ListStepRecordsRequest {
+  return { runId: "", revision: 0 };
+}
+
+export const ListStepRecordsRequest: MessageFns<ListStepRecordsRequest> = {
+  encode(message: ListStepRecordsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.runId !== "") {
+      writer.uint32(10).string(message.runId);
+    }
+    if (message.revision !== 0) {
+      writer.uint32(16).int32(message.revision);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListStepRecordsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListStepRecordsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.runId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.revision = reader.int32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListStepRecordsRequest>, I>>(base?: I): ListStepRecordsRequest {
+    return ListStepRecordsRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListStepRecordsRequest>, I>>(object: I): ListStepRecordsRequest {
+    const message = createBaseListStepRecordsRequest();
+    message.runId = object.runId ?? "";
+    message.revision = object.revision ?? 0;
+    return message;
+  },
+};
+
+function createBaseListStepRecordsResponse(): ListStepRecordsResponse {
+  return { records: [], revision: 0, hasMore: false };
+}
+
+export const ListStepRecordsResponse: MessageFns<ListStepRecordsResponse> = {
+  encode(message: ListStepRecordsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.records) {
+      StepRecord.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.revision !== 0) {
+      writer.uint32(16).int32(message.revision);
+    }
+    if (message.hasMore !== false) {
+      writer.uint32(24).bool(message.hasMore);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListStepRecordsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListStepRecordsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.records.push(StepRecord.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.revision = reader.int32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.hasMore = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListStepRecordsResponse>, I>>(base?: I): ListStepRecordsResponse {
+    return ListStepRecordsResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListStepRecordsResponse>, I>>(object: I): ListStepRecordsResponse {
+    const message = createBaseListStepRecordsResponse();
+    message.records = object.records?.map((e) => StepRecord.fromPartial(e)) || [];
+    message.revision = object.revision ?? 0;
+    message.hasMore = object.hasMore ?? false;
+    return message;
+  },
+};
+
 function createBaseGetRunHistoryRequest(): GetRunHistoryRequest {
   return { runId: "" };
 }
@@ -6039,6 +6198,15 @@ export const RunServiceDefinition = {
       responseStream: false,
       options: {},
     },
+    /** The history of a durable function, as its worker reads it. */
+    listRecords: {
+      name: "ListRecords",
+      requestType: ListStepRecordsRequest as typeof ListStepRecordsRequest,
+      requestStream: false,
+      responseType: ListStepRecordsResponse as typeof ListStepRecordsResponse,
+      responseStream: false,
+      options: {},
+    },
     /** Retries, cancels, pauses or resumes up to 100 runs that match a filter, newest first. */
     changeMany: {
       name: "ChangeMany",
@@ -6245,6 +6413,18 @@ export const RunServiceService = {
     responseSerialize: (value: RunHistory): Buffer => Buffer.from(RunHistory.encode(value).finish()),
     responseDeserialize: (value: Buffer): RunHistory => RunHistory.decode(value),
   },
+  /** The history of a durable function, as its worker reads it. */
+  listRecords: {
+    path: "/baton.v1.RunService/ListRecords" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListStepRecordsRequest): Buffer =>
+      Buffer.from(ListStepRecordsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListStepRecordsRequest => ListStepRecordsRequest.decode(value),
+    responseSerialize: (value: ListStepRecordsResponse): Buffer =>
+      Buffer.from(ListStepRecordsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListStepRecordsResponse => ListStepRecordsResponse.decode(value),
+  },
   /** Retries, cancels, pauses or resumes up to 100 runs that match a filter, newest first. */
   changeMany: {
     path: "/baton.v1.RunService/ChangeMany" as const,
@@ -6295,6 +6475,8 @@ export interface RunServiceServer extends UntypedServiceImplementation {
   listApprovals: handleUnaryCall<ListApprovalsRequest, ListApprovalsResponse>;
   /** Who paused, repaired and approved a run, and which steps failed. */
   getHistory: handleUnaryCall<GetRunHistoryRequest, RunHistory>;
+  /** The history of a durable function, as its worker reads it. */
+  listRecords: handleUnaryCall<ListStepRecordsRequest, ListStepRecordsResponse>;
   /** Retries, cancels, pauses or resumes up to 100 runs that match a filter, newest first. */
   changeMany: handleUnaryCall<ChangeRunsRequest, RunChanges>;
 }
@@ -6586,6 +6768,22 @@ export interface RunServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: RunHistory) => void,
+  ): ClientUnaryCall;
+  /** The history of a durable function, as its worker reads it. */
+  listRecords(
+    request: ListStepRecordsRequest,
+    callback: (error: ServiceError | null, response: ListStepRecordsResponse) => void,
+  ): ClientUnaryCall;
+  listRecords(
+    request: ListStepRecordsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListStepRecordsResponse) => void,
+  ): ClientUnaryCall;
+  listRecords(
+    request: ListStepRecordsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListStepRecordsResponse) => void,
   ): ClientUnaryCall;
   /** Retries, cancels, pauses or resumes up to 100 runs that match a filter, newest first. */
   changeMany(

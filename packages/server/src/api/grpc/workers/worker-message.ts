@@ -151,7 +151,7 @@ function refOf(message: AttemptRef): AttemptRef {
   );
 }
 
-function errorOf(error: {
+export function errorOf(error: {
   readonly code: string;
   readonly message: string;
   readonly stack: string;

@@ -118,5 +118,6 @@ function leasedJobMessage(job: JobDelivery): LeasedJobMessage {
     traceParent: job.options?.traceParent ?? "",
     slots: job.lane.slots,
     resultBytesMax: job.options?.resultBytesMax,
+    runId: job.owner?.kind === "run" ? job.owner.id : undefined,
   };
 }

@@ -14,6 +14,7 @@ import type { Decoded } from "../decode.ts";
 import { requestOf } from "../entrance-request.ts";
 import { errorStatus, type Logger } from "../error-status.ts";
 import { messageOf } from "../methods.ts";
+import { CheckpointStream, type CheckpointStreamParts } from "./checkpoint-stream.ts";
 import {
   helloFromMessage,
   logLineFromMessage,
@@ -87,7 +88,8 @@ async function serve(
   );
   let inOrder = false;
   try {
-    await follow({ messages, connection, sink, fail, payloadBytesMax: options.payloadBytesMax });
+    const { payloadBytesMax } = options;
+    await follow({ messages, operations, connection, sink, fail, payloadBytesMax });
     inOrder = !call.cancelled;
   } finally {
     await connection.closed(inOrder);
@@ -116,17 +118,14 @@ async function firstMessage(
   return message.value;
 }
 
-interface Following {
+interface Following extends CheckpointStreamParts {
   readonly messages: Messages;
-  readonly connection: WorkerConnection;
-  readonly sink: WorkerStreamSink;
-  readonly fail: (error: unknown) => void;
-  readonly payloadBytesMax: number;
 }
 
 async function follow(following: Following): Promise<void> {
   const { messages, connection, sink, fail, payloadBytesMax } = following;
   const waiting = new Set<Promise<void>>();
+  const checkpoints = new CheckpointStream(following);
   const bytesMaxOf = (ref: AttemptRef): number => connection.resultBytesMax(ref) ?? payloadBytesMax;
   for (;;) {
     // What a worker says makes something to write, here or down to it: it is not read while either is full.
@@ -152,6 +151,9 @@ async function follow(following: Following): Promise<void> {
         if (waiting.size >= OUTCOME_MESSAGES_MAX) await Promise.race(waiting);
         break;
       }
+      case "checkpoints":
+        await checkpoints.take(bounded("checkpoints", message.value.checkpoints));
+        break;
       case "progress":
         connection.progress(bounded("reports", message.value.reports).map(progressFromMessage));
         break;

@@ -42,6 +42,13 @@ export class WorkerConnection {
     return this.#parts.session.find(jobId, attempt)?.options?.resultBytesMax;
   }
 
+  /** The run that owns an attempt which this worker holds. */
+  runOf({ jobId, attempt }: AttemptRef): string | undefined {
+    this.#heard();
+    const owner = this.#parts.session.find(jobId, attempt)?.owner;
+    return owner?.kind === "run" ? owner.id : undefined;
+  }
+
   /**
    * Books outcomes; resolves when they are durable or refused, with the refused ones. Log lines that came before are
    * written first: a client that sees a job's end sees all it said.

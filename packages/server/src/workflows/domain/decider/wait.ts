@@ -18,7 +18,7 @@ import { asText } from "./run-values.ts";
 const KEPT_SIGNALS_MAX = 100;
 
 /** Title and details are stored in the run's state, which each decision writes. */
-const REQUEST_CHARACTERS_MAX = 16_384;
+export const REQUEST_CHARACTERS_MAX = 16_384;
 
 export function startWait(
   run: RunDraft,

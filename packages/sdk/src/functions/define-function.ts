@@ -1,0 +1,116 @@
+/** `workflow({ run })`: the options of a durable function, and its definition. */
+import type { StandardSchemaV1 } from "@standard-schema/spec";
+
+import { BatonError } from "../base/errors.ts";
+import { optionNames } from "../base/option-names.ts";
+import { isStandardSchema } from "../base/schema.ts";
+import { shown } from "../base/shown.ts";
+import type { TaskSettings } from "../jobs/task.ts";
+import { readOptions } from "../time/time-options.ts";
+import type { WORKFLOW, Workflow } from "../workflows/typed-workflow.ts";
+import type { WorkflowDefinition } from "../workflows/workflow-definition.ts";
+import { stableSchemaOf } from "../workflows/workflow-input.ts";
+import { checkFunction } from "./check-function.ts";
+import { functionTask, type DurableFunction } from "./function-task.ts";
+import type { WorkflowContext } from "./workflow-context.ts";
+
+/** Those of `TaskSettings` apply to the jobs that run the function. */
+export interface FunctionSettings
+  extends
+    Pick<
+      WorkflowDefinition,
+      "name" | "description" | "timeout" | "timeoutMs" | "limit" | "notify" | "onFailure"
+    >,
+    Pick<
+      TaskSettings,
+      "queue" | "requires" | "prefers" | "slots" | "cancelGrace" | "cancelGraceMs"
+    > {}
+
+export interface SchemaFunctionOptions<
+  Schema extends StandardSchemaV1,
+  Output,
+> extends FunctionSettings {
+  /** Any Standard Schema v1 validator. It runs before each replay, so it must always give the same value. */
+  readonly input: Schema;
+  readonly run: (
+    input: StandardSchemaV1.InferOutput<Schema>,
+    ctx: WorkflowContext<StandardSchemaV1.InferInput<Schema>>,
+  ) => Promise<Output>;
+}
+
+export interface PlainFunctionOptions<Input, Output> extends FunctionSettings {
+  readonly input?: undefined;
+  readonly run: (input: Input, ctx: WorkflowContext<NoInfer<Input>>) => Promise<Output>;
+}
+
+export interface LooseFunctionOptions extends FunctionSettings {
+  readonly input?: StandardSchemaV1 | undefined;
+  run(this: void, input: unknown, ctx: WorkflowContext<unknown>): unknown;
+}
+
+const OPTION_NAMES = optionNames<LooseFunctionOptions>({
+  ...{
+    name: true,
+    input: true,
+    run: true,
+    description: true,
+    timeoutMs: true,
+    limit: true,
+    notify: true,
+    onFailure: true,
+  },
+  ...{ queue: true, requires: true, prefers: true, slots: true, cancelGraceMs: true },
+});
+
+/** With `function:` before it, it is the name of a task. */
+const NAME_CHARACTERS_MAX = 119;
+
+/** @throws BatonError invalid_argument */
+export function defineFunction(given: LooseFunctionOptions): {
+  readonly definition: WorkflowDefinition;
+  readonly extras: Workflow[typeof WORKFLOW];
+} {
+  const {
+    input: schema,
+    run,
+    queue,
+    requires,
+    prefers,
+    slots,
+    cancelGraceMs,
+    ...settings
+  } = readOptions(given, OPTION_NAMES);
+  const { name } = settings;
+  if (typeof name !== "string" || name === "" || name.length > NAME_CHARACTERS_MAX)
+    refuse(
+      `the name of a function must be 1 to ${NAME_CHARACTERS_MAX} characters, got ${shown(name)}`,
+    );
+  if (typeof run !== "function")
+    refuse(`workflow "${name}" needs a function run(input, ctx), got ${shown(run)}`);
+  if (schema !== undefined && !isStandardSchema(schema))
+    refuse(
+      `input of workflow "${name}" must be a Standard Schema (zod 4, valibot, arktype …), got ${shown(schema)}`,
+    );
+  const code: DurableFunction = { name, schema, run };
+  const ofJobs = { queue, requires, prefers, slots, cancelGraceMs };
+  const task = functionTask(code, ofJobs);
+  // Runs can start before a worker has defined the task.
+  const job = { task: task.name, ...ofJobs };
+  const definition = {
+    ...settings,
+    inputSchema: schema && stableSchemaOf(schema),
+    steps: {},
+    function: job,
+  };
+  return {
+    definition,
+    extras: {
+      schema,
+      function: { task, check: (...replayed) => checkFunction(code, ...replayed) },
+    },
+  };
+}
+
+function refuse(message: string): never {
+  throw new BatonError("invalid_argument", message);
+}

@@ -1,0 +1,128 @@
+/** One attempt of a step whose code runs in the worker. */
+import { AsyncLocalStorage } from "node:async_hooks";
+
+import type { NewStepRecord } from "../gen/baton/v1/function.ts";
+import type { TaskLog } from "../jobs/context.ts";
+import { TimedOut } from "../jobs/control-errors.ts";
+import type { RetryPolicy } from "../jobs/retry-policy.ts";
+import type { Ending } from "../worker/attempt.ts";
+import { classifyOutcome } from "../worker/classify-outcome.ts";
+import { returned, threw, type Settlement } from "../worker/execute.ts";
+import { wireError } from "../worker/job-error.ts";
+import type { Step, StepCode } from "./step.ts";
+import type { StepContext } from "./workflow-context.ts";
+
+/** The step whose code is running, also after its awaits. */
+export const currentStep = new AsyncLocalStorage<Step>();
+
+/** Longer delays overflow Node's timers. */
+const TIMER_MS_MAX = 2 ** 31 - 1;
+
+export interface AttemptFacts extends Pick<StepContext, "attempt" | "idempotencyKey"> {
+  /** Before this attempt. */
+  readonly failures: number;
+  readonly log: TaskLog;
+  readonly resultBytesMax: number;
+  /** Called once. @param record absent: the attempt was aborted, and counts for nothing */
+  readonly onEnd: (record: NewStepRecord | undefined) => void;
+}
+
+export class StepAttempt {
+  readonly startedAt = performance.now();
+  /** The history shows that it runs. */
+  isNoted = false;
+  readonly #step: Step;
+  readonly #code: StepCode;
+  readonly #facts: AttemptFacts;
+  #controller: AbortController | undefined;
+  #timer: NodeJS.Timeout | undefined;
+  #isOver = false;
+
+  constructor(step: Step, code: StepCode, facts: AttemptFacts) {
+    this.#step = step;
+    this.#code = code;
+    this.#facts = facts;
+  }
+
+  start(): void {
+    const { run, timeoutMs } = this.#code;
+    const { attempt, idempotencyKey, log } = this.#facts;
+    if (timeoutMs > 0 && timeoutMs <= TIMER_MS_MAX)
+      this.#timer = setTimeout(() => this.#timeOut(), timeoutMs).unref();
+    const controller = (): AbortController => (this.#controller ??= new AbortController());
+    const context: StepContext = {
+      ...{ attempt, idempotencyKey, log },
+      get signal() {
+        return controller().signal;
+      },
+    };
+    void currentStep
+      .run(this.#step, async () => run(context))
+      .then(returned, threw)
+      .then((settlement) => this.#settle(settlement));
+  }
+
+  /** Asks the code to stop. If it succeeds all the same, its result counts. */
+  abort(reason: unknown): void {
+    (this.#controller ??= new AbortController()).abort(reason);
+  }
+
+  record(fields: Parameters<Step["record"]>[0], request?: Buffer): NewStepRecord {
+    const durationMs = Math.round(performance.now() - this.startedAt);
+    return this.#step.record({ attempts: this.#facts.attempt, durationMs, ...fields }, { request });
+  }
+
+  #settle(settlement: Settlement): void {
+    if (settlement.kind === "threw" && this.#controller?.signal.aborted === true)
+      return this.#end(undefined);
+    const { resultBytesMax } = this.#facts;
+    this.#end(
+      classifyOutcome(settlement, {
+        task: "",
+        knownTasks: [],
+        stopReason: undefined,
+        resultBytesMax,
+      }),
+    );
+  }
+
+  /** The code may go on, but nothing waits for it. */
+  #timeOut(): void {
+    const message = `the attempt took longer than ${this.#code.timeoutMs} ms`;
+    this.#end({ kind: "retry", error: wireError("timed_out", message) });
+    this.abort(new TimedOut("timed_out", message));
+  }
+
+  #end(ending: Ending | undefined): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    clearTimeout(this.#timer);
+    this.#facts.onEnd(ending && this.#recordOf(ending));
+  }
+
+  #recordOf(ending: Ending): NewStepRecord {
+    if (ending.kind === "succeeded")
+      return this.record({ state: "succeeded", output: ending.result });
+    const wait = (forMs: number): Buffer => Buffer.from(JSON.stringify({ wait: { forMs } }));
+    if (ending.kind === "snoozed") return this.record({ state: "waiting" }, wait(ending.delayMs));
+    const { error } = ending;
+    const failures = this.#facts.failures + 1;
+    if (ending.kind !== "retry" || failures >= this.#code.maxAttempts)
+      return this.record({ state: "failed", error });
+    return this.record(
+      { state: "waiting", error },
+      wait(ending.delayMs ?? backoffMs(this.#code.retry ?? {}, failures)),
+    );
+  }
+}
+
+/** By the rules of jobs, see {@link RetryPolicy}. */
+function backoffMs(
+  { strategy, baseMs = 1_000, maxMs = 3_600_000, jitter }: RetryPolicy,
+  failures: number,
+): number {
+  const growth = strategy === "fixed" ? 1 : strategy === "linear" ? failures : 2 ** (failures - 1);
+  return Math.round(
+    Math.min(Math.max(baseMs, maxMs), baseMs * growth) * (jitter === "none" ? 1 : Math.random()),
+  );
+}

@@ -1,0 +1,143 @@
+/** What a durable function gets as `ctx`. See docs/functions.md. */
+import type { JsonOf } from "../base/json-type.ts";
+import type { TaskLog } from "../jobs/context.ts";
+import type { RetryPolicy } from "../jobs/retry-policy.ts";
+import type { Task } from "../jobs/task.ts";
+import type { Duration, Durations } from "../time/duration.ts";
+import type { Workflow } from "../workflows/typed-workflow.ts";
+import type { Approvers, StepJobOptions } from "../workflows/workflow-definition.ts";
+
+/**
+ * Each method but `log` is a step: its result is recorded under its name, and the function gets that result whenever it is replayed.
+ * A name that is used again is numbered: `charge`, `charge~2`. Steps that run at the same time need different names.
+ *
+ * A step rejects with `StepFailed`, or with `Cancelled` if it had not ended when the run was cancelled or timed out.
+ */
+export interface WorkflowContext<Input = never> {
+  /** `generation` counts from 1, and grows with `continueAsNew` and restarts. */
+  readonly run: { readonly id: string; readonly generation: number };
+  /** Writes to the run's log, except during replay. */
+  readonly log: TaskLog;
+
+  /** Runs code in this worker, at least once, and records its result as JSON. The code cannot use `ctx`. */
+  readonly step: <Result, UndoInput = unknown>(
+    name: string,
+    run: (step: StepContext) => Result | Promise<Result>,
+    options?: FunctionStepOptions<JsonOf<NoInfer<Result>>, UndoInput>,
+  ) => Promise<JsonOf<Result>>;
+
+  /** Runs a task as a job, or a workflow as a child run. A string is the name of a task. */
+  readonly call: CallStep;
+
+  /** Waits without a worker. @param until a duration, milliseconds, or an instant */
+  readonly sleep: (name: string, until: Duration | number | Date) => Promise<void>;
+
+  /** The payload of the next signal of this name, also of one that was sent earlier. A timeout fails the step with `signal_timed_out`. */
+  readonly waitFor: <Payload = unknown>(signal: string, options?: StepTimeout) => Promise<Payload>;
+
+  /** Waits for a person's decision. A rejection fails the step with `rejected`, and a timeout with `signal_timed_out`. */
+  readonly approval: (
+    name: string,
+    options?: FunctionApprovalOptions,
+  ) => Promise<{ readonly by: string; readonly comment: string }>;
+
+  /**
+   * Records which branch settles first, and cancels the other branches that are steps. It rejects if the winner does.
+   *
+   * @example const { winner } = await ctx.race("reply", { paid: ctx.waitFor("paid"), late: ctx.sleep("deadline", "3d") });
+   */
+  readonly race: <Branches extends Readonly<Record<string, Promise<unknown>>>>(
+    name: string,
+    branches: Branches,
+  ) => Promise<RaceResult<Branches>>;
+
+  /** The time by the database's clock. */
+  readonly now: () => Promise<Date>;
+  /** Uniform in [0, 1). */
+  readonly random: () => Promise<number>;
+  readonly uuid: () => Promise<string>;
+
+  /**
+   * Starts the function again with this input and an empty history, in the same run. Buffered signals stay. It never resolves, so
+   * `finally` blocks do not run.
+   */
+  readonly continueAsNew: (input: Input) => Promise<never>;
+}
+
+export type RaceResult<Branches> = {
+  [Key in keyof Branches]: { readonly winner: Key; readonly value: Awaited<Branches[Key]> };
+}[keyof Branches];
+
+/** What the code of a step gets. */
+export interface StepContext {
+  /** From 1. An attempt that was lost with its worker is repeated with the same number. */
+  readonly attempt: number;
+  /** For the systems that the step calls. It is the same for all attempts, and changes only when a rerun or a compensation makes the step repeat its effect. */
+  readonly idempotencyKey: string;
+  /** Aborted when the attempt times out, loses a race, or its run or worker is stopped. */
+  readonly signal: AbortSignal;
+  readonly log: TaskLog;
+}
+
+export interface StepTimeout extends Durations<"timeout"> {
+  readonly timeoutMs?: number | undefined;
+}
+
+export interface FunctionStepOptions<Result, UndoInput = unknown>
+  extends Undoable<Result, UndoInput>, Durations<"timeout"> {
+  /** Failed attempts until the step fails, 1 to 1,000. A `Fatal` error fails it at once. @default 3 */
+  readonly maxAttempts?: number | undefined;
+  /** @default exponential from 1 s to 1 h with full jitter */
+  readonly retry?: RetryPolicy | undefined;
+  /** Of one attempt; 0 means no limit. @default 1 hour */
+  readonly timeoutMs?: number | undefined;
+}
+
+export interface Undoable<Result, UndoInput> {
+  /**
+   * Undoes the step if it has succeeded and the run then fails, is cancelled or times out. Code runs as a step, with the step's retry
+   * options.
+   */
+  readonly compensate?:
+    | ((result: Result, step: StepContext) => unknown)
+    | {
+        readonly call: Task<UndoInput> | Workflow<UndoInput> | NamedWork;
+        readonly input: (result: Result) => NoInfer<UndoInput>;
+      }
+    | undefined;
+}
+
+/** A task or a workflow by its name. */
+export type NamedWork =
+  | string
+  | { readonly workflow: string; readonly version?: number | undefined };
+
+/** The options of jobs apply only to tasks. */
+export interface FunctionCallOptions<Result, UndoInput = unknown>
+  extends StepJobOptions, Undoable<Result, UndoInput> {
+  /** Fills in `${secret.name}` in the input of a task. Leave it off for input that contains your users' text. @default false */
+  readonly fillSecrets?: boolean | undefined;
+}
+
+export interface CallStep {
+  <Input, Output, UndoInput = unknown>(
+    name: string,
+    target: Task<Input, Output> | Workflow<Input, Output>,
+    input: NoInfer<Input>,
+    options?: FunctionCallOptions<JsonOf<NoInfer<Output>>, UndoInput>,
+  ): Promise<JsonOf<Output>>;
+  <Output = unknown>(
+    name: string,
+    target: NamedWork,
+    input?: unknown,
+    options?: FunctionCallOptions<NoInfer<Output>>,
+  ): Promise<Output>;
+}
+
+export interface FunctionApprovalOptions extends StepTimeout {
+  readonly title?: string | undefined;
+  /** Any JSON. */
+  readonly details?: unknown;
+  /** @default all callers that may change the run */
+  readonly approvers?: Approvers | undefined;
+}

@@ -1,0 +1,101 @@
+/** The checkpoints of durable functions on their way: kept until they are acknowledged, and sent again on the next stream. */
+import { deferred, type Deferred } from "../base/deferred.ts";
+import { OUTCOME_BATCH_BYTES_MAX, OUTCOME_BATCH_MAX } from "../base/limits.ts";
+import type {
+  Checkpoint,
+  CheckpointAck,
+  Checkpoints,
+  NewStepRecord,
+} from "../gen/baton/v1/function.ts";
+import { LeaseLost } from "../jobs/control-errors.ts";
+import type { Attempt } from "./attempt.ts";
+
+/** What the job of a function needs from its worker. */
+export interface Activation {
+  readonly runId: string;
+  /** The same for all jobs of one worker. */
+  readonly worker: object;
+  readonly resultBytesMax: number;
+  /** One at a time. @throws LeaseLost */
+  readonly checkpoint: (revision: number, records: NewStepRecord[]) => Promise<CheckpointAck>;
+  readonly isDraining: () => boolean;
+}
+
+/** The member of a handler's context. It is found even across two copies of this package. */
+export const ACTIVATION: unique symbol = Symbol.for("@baton/sdk activation");
+
+export function activationOf(
+  context: object & { readonly [ACTIVATION]?: Activation | undefined },
+): Activation | undefined {
+  return context[ACTIVATION];
+}
+
+interface Pending extends Deferred<CheckpointAck> {
+  readonly attempt: Attempt;
+  readonly checkpoint: Checkpoint;
+}
+
+export class CheckpointOutbox {
+  /** By job. */
+  readonly #pending = new Map<string, Pending>();
+  /** Not yet sent on this stream. */
+  readonly #waiting = new Set<Pending>();
+
+  add(attempt: Attempt, revision: number, records: NewStepRecord[]): Promise<CheckpointAck> {
+    if (attempt.phase !== "running") return Promise.reject(STALE);
+    const { jobId, attempt: number } = attempt.job;
+    this.#drop(this.#pending.get(jobId));
+    const pending = {
+      ...deferred<CheckpointAck>(),
+      attempt,
+      checkpoint: { jobId, attempt: number, revision, records },
+    };
+    this.#pending.set(jobId, pending);
+    this.#waiting.add(pending);
+    return pending.promise;
+  }
+
+  /** The next message; undefined when all are sent. */
+  take(): Checkpoints | undefined {
+    const checkpoints: Checkpoint[] = [];
+    let bytes = 0;
+    for (const pending of this.#waiting) {
+      for (const { record, request } of pending.checkpoint.records)
+        bytes += (request ?? record?.output)?.length ?? 0;
+      if (
+        checkpoints.length === OUTCOME_BATCH_MAX ||
+        (checkpoints.length > 0 && bytes > OUTCOME_BATCH_BYTES_MAX)
+      )
+        break;
+      this.#waiting.delete(pending);
+      checkpoints.push(pending.checkpoint);
+    }
+    return checkpoints.length === 0 ? undefined : { checkpoints };
+  }
+
+  acknowledge(acks: readonly CheckpointAck[]): void {
+    for (const ack of acks) {
+      const pending = this.#pending.get(ack.jobId);
+      if (pending?.checkpoint.attempt !== ack.attempt) continue;
+      if (!ack.isStale) pending.resolve(ack);
+      this.#drop(pending);
+    }
+  }
+
+  /** A new stream, or none any more. Checkpoints of attempts that are over are given up. */
+  restart(isOver = false): void {
+    for (const pending of this.#pending.values()) {
+      if (isOver || pending.attempt.phase !== "running") this.#drop(pending);
+      else this.#waiting.add(pending);
+    }
+  }
+
+  #drop(pending: Pending | undefined): void {
+    if (pending === undefined) return;
+    this.#pending.delete(pending.checkpoint.jobId);
+    this.#waiting.delete(pending);
+    pending.reject(STALE);
+  }
+}
+
+const STALE = new LeaseLost("this worker no longer runs the function");

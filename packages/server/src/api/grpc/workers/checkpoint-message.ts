@@ -1,0 +1,123 @@
+/** The checkpoints and histories of durable functions as messages. */
+import type * as wire from "@baton/sdk/contract";
+
+import { AppError } from "../../../base/errors.ts";
+import { exactJson } from "../../../base/json/exact-json.ts";
+import { parseJsonText } from "../../../base/json/json-text.ts";
+import { checkText, show } from "../../../base/names.ts";
+import type { SentRecord } from "../../../workflows/domain/functions/checkpoint.ts";
+import {
+  WORKER_KINDS,
+  WORKER_STATES,
+  type NewRecord,
+  type StepRecord,
+} from "../../../workflows/domain/functions/history.ts";
+import { errorOf } from "./worker-message.ts";
+
+const NAME_CHARACTERS_MAX = 200;
+/** Of the options around the input in a request. */
+const REQUEST_BYTES_MAX = 64 * 1024;
+
+/** A payload that cannot be stored fails its step. @throws AppError invalid_argument */
+export function recordFromMessage(
+  message: wire.NewStepRecord,
+  payloadBytesMax: number,
+): SentRecord {
+  const head = headOf(message.record);
+  const isRequest = head.state === "waiting";
+  const bytes = isRequest ? message.request : message.record?.output;
+  const limits = isRequest
+    ? { bytesMax: payloadBytesMax + REQUEST_BYTES_MAX, depthAround: 1 }
+    : { bytesMax: payloadBytesMax };
+  const json = bytes === undefined || bytes.length === 0 ? undefined : parseJsonText(bytes, limits);
+  if (json?.kind === "invalid") {
+    const otherCode = isRequest ? "invalid_input" : "invalid_result";
+    const code = json.code === "payload_too_large" ? json.code : otherCode;
+    return {
+      record: {
+        ...head,
+        state: "failed",
+        error: { code, message: `${isRequest ? "input" : "result"}: ${json.message}` },
+      },
+    };
+  }
+  if (isRequest)
+    return {
+      record: head,
+      request: json && exactJson(json.value, json.text),
+      fillsSecrets: message.fillsSecrets,
+    };
+  const returned = message.returned.map(({ name, payload }) => {
+    const read = parseJsonText(payload, { bytesMax: payloadBytesMax });
+    if (read.kind === "invalid")
+      throw new AppError("invalid_argument", `returned.payload: ${read.message}`);
+    return { name, payload: exactJson(read.value, read.text) };
+  });
+  return { record: { ...head, output: json?.text }, returned };
+}
+
+function headOf(record: wire.StepRecord | undefined): NewRecord {
+  if (record === undefined || record.name === "")
+    throw new AppError("invalid_argument", "record.name is required");
+  const { name, target, compensates, error } = record;
+  for (const [field, text] of Object.entries({ name, target, compensates })) {
+    const problem = checkText(`record.${field}`, text, NAME_CHARACTERS_MAX);
+    if (problem !== undefined) throw new AppError("invalid_argument", problem.message);
+  }
+  return {
+    name,
+    kind: oneOf("kind", WORKER_KINDS, record.kind),
+    state: oneOf("state", WORKER_STATES, record.state),
+    after: record.after || undefined,
+    target: target || undefined,
+    attempts: record.attempts || undefined,
+    durationMs: Math.min(Math.max(0, record.durationMs), 2 ** 31) || undefined,
+    error: error && errorOf(error),
+    isUndoable: record.isUndoable || undefined,
+    compensates: compensates || undefined,
+  };
+}
+
+function oneOf<Member extends string>(
+  field: string,
+  members: readonly Member[],
+  text: string,
+): Member {
+  const member = members.find((one) => one === text);
+  if (member !== undefined) return member;
+  throw new AppError(
+    "invalid_argument",
+    `record.${field} must be one of ${members.join(", ")}, got ${show(text)}`,
+  );
+}
+
+export function recordMessage(record: StepRecord): wire.StepRecord {
+  const { number, atMs, name, kind, state, output, error } = record;
+  const {
+    after = 0,
+    target = "",
+    attempts = 0,
+    durationMs = 0,
+    isUndoable = false,
+    compensates = "",
+    round = 0,
+  } = record;
+  return {
+    ...{
+      number,
+      atMs,
+      name,
+      kind,
+      state,
+      after,
+      target,
+      attempts,
+      durationMs,
+      isUndoable,
+      compensates,
+      round,
+    },
+    output: output === undefined ? undefined : Buffer.from(output),
+    error: error && { code: error.code, message: error.message, stack: error.stack ?? "" },
+  };
+}

@@ -1,0 +1,107 @@
+/** The checkpoints of one worker's stream, and their acknowledgements. */
+import type * as wire from "@baton/sdk/contract";
+
+import type { Operations } from "../../../app/operations.ts";
+import { AppError } from "../../../base/errors.ts";
+import { ENTRIES_PER_MESSAGE_MAX, OUTCOME_PENDING_BYTES_MAX } from "../../../base/limits.ts";
+import { partsOf } from "../../../base/parts.ts";
+import type { WorkerConnection } from "../../../engine/dispatch/workers/worker-connection.ts";
+import type {
+  Checkpoint,
+  CheckpointAck,
+  SentRecord,
+} from "../../../workflows/domain/functions/checkpoint.ts";
+import { recordFromMessage, recordMessage } from "./checkpoint-message.ts";
+import type { WorkerStreamSink } from "./worker-sink.ts";
+
+const RECORDS_PER_CHECKPOINT_MAX = 1_000;
+/** About what a record weighs beside its payload and its error. */
+const RECORD_BYTES = 256;
+
+export interface CheckpointStreamParts {
+  readonly operations: Pick<Operations, "checkpointWrite">;
+  readonly connection: WorkerConnection;
+  readonly sink: WorkerStreamSink;
+  readonly fail: (error: unknown) => void;
+  readonly payloadBytesMax: number;
+}
+
+export class CheckpointStream {
+  readonly #parts: CheckpointStreamParts;
+  readonly #waiting = new Set<Promise<void>>();
+  #waitingBytes = 0;
+  #acks: wire.CheckpointAck[] = [];
+
+  constructor(parts: CheckpointStreamParts) {
+    this.#parts = parts;
+  }
+
+  /** Resolves when there is room for the next message. @throws AppError invalid_argument */
+  async take(messages: readonly wire.Checkpoint[]): Promise<void> {
+    const { operations, connection, fail, payloadBytesMax } = this.#parts;
+    const own: Checkpoint<SentRecord>[] = [];
+    let bytes = 0;
+    for (const { jobId, attempt, revision, records } of messages) {
+      if (records.length > RECORDS_PER_CHECKPOINT_MAX)
+        throw new AppError(
+          "invalid_argument",
+          `A checkpoint has at most ${RECORDS_PER_CHECKPOINT_MAX} records, got ${records.length}.`,
+        );
+      const runId = connection.runOf({ jobId, attempt });
+      if (runId === undefined) {
+        this.#answer({
+          jobId,
+          attempt,
+          isStale: true,
+          isHeld: false,
+          revision: 0,
+          records: [],
+          hasMore: false,
+        });
+        continue;
+      }
+      own.push({
+        runId,
+        jobId,
+        attempt,
+        revision,
+        records: records.map((one) => recordFromMessage(one, payloadBytesMax)),
+      });
+      bytes += records.reduce(
+        (sum, { record, request }) => sum + bytesOf(record) + (request?.length ?? 0),
+        RECORD_BYTES,
+      );
+    }
+    const answers = (await operations.checkpointWrite(own)).map((written) =>
+      written.then((ack) => this.#answer(ack), fail),
+    );
+    const answered: Promise<void> = Promise.all(answers).then(() => {
+      this.#waiting.delete(answered);
+      this.#waitingBytes -= bytes;
+    });
+    this.#waiting.add(answered);
+    this.#waitingBytes += bytes;
+    while (this.#waitingBytes > OUTCOME_PENDING_BYTES_MAX) await Promise.race(this.#waiting);
+  }
+
+  /** Those of one batch share a message. */
+  #answer(ack: CheckpointAck): void {
+    if (this.#acks.push({ ...ack, records: ack.records.map(recordMessage) }) > 1) return;
+    queueMicrotask(() => {
+      const ackBytes = ({ records }: wire.CheckpointAck): number =>
+        records.reduce((sum, one) => sum + bytesOf(one), 0);
+      for (const acks of partsOf(this.#acks, ENTRIES_PER_MESSAGE_MAX, ackBytes)) {
+        const bytes = acks.reduce((sum, one) => sum + ackBytes(one), 0);
+        this.#parts.sink.send({ $case: "checkpointAcks", value: { acks } }, acks.length, bytes);
+      }
+      this.#acks = [];
+    });
+  }
+}
+
+function bytesOf(record: wire.StepRecord | undefined): number {
+  const { output, error } = record ?? {};
+  return (
+    RECORD_BYTES + (output?.length ?? 0) + (error?.message.length ?? 0) + (error?.stack.length ?? 0)
+  );
+}

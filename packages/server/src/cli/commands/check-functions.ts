@@ -1,0 +1,58 @@
+/** `baton workflows check` */
+import type { FunctionCheck } from "@baton/sdk";
+import { loadWorkflows } from "@baton/tasks";
+
+import { useClient, type ClientFlags } from "../client.ts";
+import { CliError, usageError } from "../failure.ts";
+import { countText } from "../output/count-text.ts";
+import { writeJson, writeLine } from "../output/output.ts";
+import { paint, printable } from "../output/terminal.ts";
+
+interface Finding extends FunctionCheck {
+  readonly workflow: string;
+}
+
+const NAMES_SHOWN_MAX = 5;
+
+/** @throws CliError invalid_file if the code does not fit a run */
+export async function checkFunctions(files: readonly string[], flags: ClientFlags): Promise<void> {
+  const functions = (await Promise.all(files.map(loadWorkflows)))
+    .flat()
+    .filter((one) => one.function !== undefined);
+  if (functions.length === 0)
+    throw usageError(
+      "The files export no durable function: export what workflow({ name, run }) returns.",
+    );
+  const findings: Finding[] = [];
+  let runCount = 0;
+  await useClient(flags, async (client) => {
+    for (const workflow of functions) {
+      for await (const check of client.workflows.check(workflow)) {
+        runCount += 1;
+        const mayRepeat = check.newSteps.length > 0 && check.unusedSteps.length > 0;
+        if (check.mismatch !== undefined || mayRepeat)
+          findings.push({ workflow: workflow.name, ...check });
+      }
+    }
+  });
+  if (flags.json) await writeJson({ runCount, items: findings });
+  else for (const finding of findings) await writeLine(findingText(finding));
+  const { length } = findings.filter(({ mismatch }) => mismatch !== undefined);
+  if (length > 0)
+    throw new CliError(
+      "invalid_file",
+      `The code does not fit ${length} of ${countText(runCount, "unfinished run")}.`,
+    );
+  if (!flags.json) await writeLine(`The code fits ${countText(runCount, "unfinished run")}.`);
+}
+
+function findingText({ workflow, runId, mismatch, newSteps, unusedSteps }: Finding): string {
+  const run = `${printable(workflow)} ${runId}`;
+  if (mismatch !== undefined) return `${paint("red", "mismatch:")} ${run}: ${printable(mismatch)}`;
+  const text = `it starts ${namesText(newSteps)} before it reaches the recorded ${namesText(unusedSteps)}. A renamed step runs again.`;
+  return `${paint("yellow", "warning:")} ${run}: ${printable(text)}`;
+}
+
+function namesText(names: readonly string[]): string {
+  return `${names.slice(0, NAMES_SHOWN_MAX).join(", ")}${names.length > NAMES_SHOWN_MAX ? ", …" : ""}`;
+}

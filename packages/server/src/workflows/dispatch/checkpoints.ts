@@ -1,0 +1,185 @@
+/**
+ * Commits the checkpoints of durable functions in batches, across runs and workers.
+ *
+ * Most hold only results of steps, and their run has not changed: one statement appends them. The others, and what that statement
+ * leaves out, take a transaction and then read what their worker does not know yet.
+ */
+import { Batcher } from "../../base/batcher.ts";
+import { BATCH_BYTES_MAX, OUTCOME_BATCH_MAX } from "../../base/limits.ts";
+import type { Database } from "../../db/db.ts";
+import { isDatabaseTrouble } from "../../db/errors.ts";
+import { isolate } from "../../db/isolate.ts";
+import { withEndlessRetry } from "../../db/retry.ts";
+import type { Effects } from "../../engine/transactions/effects.ts";
+import { isPlain, type CheckpointAck } from "../domain/functions/checkpoint.ts";
+import {
+  checkpointAppend,
+  checkpointFences,
+  recordPages,
+  type HeldCheckpoint,
+} from "../store/function-record.ts";
+import { failWaking } from "../transactions/fire-timers.ts";
+import type { RunParts } from "../transactions/run-parts.ts";
+import { writeCheckpoints } from "../transactions/write-checkpoints.ts";
+
+export interface CheckpointsOptions {
+  readonly db: Database;
+  readonly runs: RunParts;
+  readonly announce: (effects: Effects) => void;
+  readonly onError: (error: unknown) => void;
+}
+
+interface Call {
+  readonly checkpoint: HeldCheckpoint;
+  readonly resolve: (ack: CheckpointAck) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** Each can read a page of its history. */
+const DECIDED_BATCH_MAX = 100;
+
+export class Checkpoints {
+  readonly #options: CheckpointsOptions;
+  readonly #plain: Batcher<Call>;
+  readonly #others: Batcher<Call>;
+
+  constructor(options: CheckpointsOptions) {
+    this.#options = options;
+    const batcher = (
+      batchRowsMax: number,
+      write: (calls: readonly Call[]) => Promise<void>,
+    ): Batcher<Call> =>
+      new Batcher({
+        write: (calls) =>
+          write(calls).catch((error: unknown) => calls.forEach(({ reject }) => reject(error))),
+        ...{
+          writesMax: 2,
+          batchRowsMax,
+          batchBytesMax: BATCH_BYTES_MAX,
+          what: "checkpoints",
+          onError: options.onError,
+        },
+        // A worker has at most one for each attempt, and its stream is not read while too many bytes wait.
+        ...{ pendingRowsMax: Number.POSITIVE_INFINITY, pendingBytesMax: Number.POSITIVE_INFINITY },
+      });
+    this.#plain = batcher(OUTCOME_BATCH_MAX, (calls) => this.#append(calls));
+    this.#others = batcher(DECIDED_BATCH_MAX, (calls) => this.#decide(calls));
+  }
+
+  /** Resolves when the checkpoint is durable or refused. */
+  write(checkpoint: HeldCheckpoint): Promise<CheckpointAck> {
+    const { records } = checkpoint;
+    const batcher = records.length > 0 && records.every(isPlain) ? this.#plain : this.#others;
+    return new Promise((resolve, reject) => add(batcher, { checkpoint, resolve, reject }));
+  }
+
+  /** Waits until everything accepted is written. */
+  async idle(): Promise<void> {
+    await this.#plain.idle();
+    await this.#others.idle();
+  }
+
+  async #append(calls: readonly Call[]): Promise<void> {
+    const { db, onError } = this.#options;
+    const first = firstOfEachRun(calls, this.#others);
+    // After any failure the transaction finds out what was committed, and which checkpoint is bad.
+    const rows = await checkpointAppend(
+      db,
+      first.map(({ checkpoint }) => checkpoint),
+    ).catch((error: unknown) => {
+      if (!isDatabaseTrouble(error)) onError(error);
+      return [];
+    });
+    const appended = new Map(rows.map((row) => [row.id, row]));
+    for (const call of first) {
+      const { runId, jobId, attempt, revision, records } = call.checkpoint;
+      const row = appended.get(runId);
+      if (row === undefined) add(this.#others, call);
+      else {
+        const stored = records.map(({ record }, index) => ({
+          ...record,
+          number: row.count + index + 1,
+          atMs: row.at_ms,
+        }));
+        call.resolve({
+          jobId,
+          attempt,
+          revision: revision + 1,
+          records: stored,
+          hasMore: false,
+          isHeld: false,
+          isStale: false,
+        });
+      }
+    }
+  }
+
+  async #decide(all: readonly Call[]): Promise<void> {
+    const { db, onError } = this.#options;
+    const calls = firstOfEachRun(all, this.#others);
+    const checkpoints = calls.map(({ checkpoint }) => checkpoint);
+    const held = await this.#commit(checkpoints.filter(({ records }) => records.length > 0));
+    const fences = await withEndlessRetry(db, () => checkpointFences(db, checkpoints), onError);
+    const ranges = fences.map(({ index, revision: to }) => {
+      const { runId = "", revision: from = 0 } = checkpoints[index] ?? {};
+      return { runId, from, to };
+    });
+    const isCurrent = ranges.every(({ from, to }) => from === to);
+    const pages = isCurrent
+      ? []
+      : await withEndlessRetry(db, () => recordPages(db, ranges), onError);
+    const found = new Map(
+      fences.map((fence, place) => [fence.index, { fence, page: pages[place] }]),
+    );
+    for (const [index, { checkpoint, resolve }] of calls.entries()) {
+      const { fence, page } = found.get(index) ?? {};
+      const { revision = fence?.revision ?? 0, records = [] } = page ?? {};
+      resolve({
+        ...{ jobId: checkpoint.jobId, attempt: checkpoint.attempt, revision, records },
+        isStale: fence === undefined || fence.revision < checkpoint.revision,
+        hasMore: revision < (fence?.revision ?? 0),
+        isHeld: held.has(checkpoint) || fence?.is_held === true,
+      });
+    }
+  }
+
+  /** A checkpoint that fails alone fails its run. @returns those whose requests may have been left out */
+  async #commit(checkpoints: readonly HeldCheckpoint[]): Promise<ReadonlySet<HeldCheckpoint>> {
+    const { db, runs, announce, onError } = this.#options;
+    const held = await isolate(
+      checkpoints,
+      async (some) => {
+        const write = () => db.transaction((tx) => writeCheckpoints(tx, runs, some));
+        const written = await withEndlessRetry(db, write, onError);
+        announce(written.effects);
+        return [...written.held];
+      },
+      async (checkpoint, error) => {
+        announce(
+          await withEndlessRetry(db, () => failWaking(db, runs, checkpoint.runId, error), onError),
+        );
+        return [checkpoint];
+      },
+    );
+    return new Set(held.flat());
+  }
+}
+
+function add(batcher: Batcher<Call>, call: Call): void {
+  const bytes = call.checkpoint.records.reduce(
+    (sum, { record, request }) =>
+      sum + (record.output ?? (request?.job ?? request?.run)?.input ?? "").length,
+    0,
+  );
+  batcher.add(call, 1, bytes);
+}
+
+/** A worker that reconnects repeats its checkpoint, and a lost attempt may still send one. Those wait for a later batch. */
+function firstOfEachRun(calls: readonly Call[], later: Batcher<Call>): readonly Call[] {
+  const first = new Map<string, Call>();
+  for (const call of calls) {
+    if (first.has(call.checkpoint.runId)) add(later, call);
+    else first.set(call.checkpoint.runId, call);
+  }
+  return [...first.values()];
+}

@@ -1,0 +1,25 @@
+/** A record from a worker, as the decider gets it. */
+import type { JobTarget } from "../../../engine/domain/job-target.ts";
+import type { NewRecord, RecordHead } from "./history.ts";
+
+export interface CheckedRecord {
+  readonly record: NewRecord;
+  readonly request?: Request | undefined;
+  /** Signals that the losers of a race have received. */
+  readonly returned?: readonly { readonly name: string; readonly payload: unknown }[] | undefined;
+}
+
+/** What the server does for a step that waits. */
+export interface Request extends Pick<RecordHead, "target" | "approvers" | "title" | "details"> {
+  readonly job?: JobTarget | undefined;
+  readonly delayMs?: number | undefined;
+  readonly run?:
+    | {
+        readonly workflow: { readonly name: string; readonly version: number | undefined };
+        /** JSON text. */
+        readonly input: string;
+      }
+    | undefined;
+  readonly forMs?: number | undefined;
+  readonly untilMs?: number | undefined;
+}

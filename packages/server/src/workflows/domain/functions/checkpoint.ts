@@ -1,0 +1,131 @@
+/** What workers send about a durable function, and how it is checked. */
+import { storableText } from "../../../base/cut-text.ts";
+import { checkWorkName } from "../../../base/names.ts";
+import { isPermitted, type Caller } from "../../../base/scope.ts";
+import { withoutReferences } from "../../../base/secret-text.ts";
+import { readInstant } from "../../../base/time/instant.ts";
+import { checkTags } from "../../../engine/domain/check-spec.ts";
+import type { AttemptRef } from "../../../engine/domain/job.ts";
+import { REQUEST_CHARACTERS_MAX } from "../decider/wait.ts";
+import type { StepDefinition } from "../definition.ts";
+import { readLoneStep } from "../read-definition.ts";
+import { jobOf } from "../step-job.ts";
+import { StepProblem } from "../step-problem.ts";
+import type { CheckedRecord, Request } from "./checked-record.ts";
+import type { StepRecord } from "./history.ts";
+
+export interface SentRecord extends Omit<CheckedRecord, "request"> {
+  /** Of a record that waits: a step of a definition. */
+  readonly request?: unknown;
+  readonly fillsSecrets?: boolean | undefined;
+}
+
+export interface Checkpoint<Sent = CheckedRecord> extends AttemptRef {
+  readonly runId: string;
+  /** The worker knows the history up to this one. */
+  readonly revision: number;
+  readonly records: readonly Sent[];
+}
+
+export interface HistoryPage {
+  readonly revision: number;
+  readonly records: readonly StepRecord[];
+  readonly hasMore: boolean;
+}
+
+export interface CheckpointAck extends AttemptRef, HistoryPage {
+  readonly isStale: boolean;
+  readonly isHeld: boolean;
+}
+
+/** Whether a record only has to be appended: it needs no decision. */
+export function isPlain({ record: { state }, returned = [] }: CheckedRecord): boolean {
+  return state !== "waiting" && state !== "cancelled" && returned.length === 0;
+}
+
+/** A request that is invalid, or that the worker has no right to, fails its step. */
+export function checkRecord(
+  sent: SentRecord,
+  caller: Caller,
+  payloadBytesMax: number,
+): CheckedRecord {
+  const { record, returned } = sent;
+  if (record.state !== "waiting") return { record, returned };
+  try {
+    return { record, request: requestOf(sent, caller, payloadBytesMax) };
+  } catch (error) {
+    if (!(error instanceof StepProblem)) throw error;
+    return {
+      record: { ...record, state: "failed", error: { code: error.code, message: error.message } },
+    };
+  }
+}
+
+function requestOf(sent: SentRecord, caller: Caller, payloadBytesMax: number): Request {
+  const { kind } = sent.record;
+  const { step, problems } = readLoneStep(sent.request);
+  refuse(problems[0]);
+  const { task, workflow, wait, approval } = step;
+  if (kind === "task" && task !== undefined) {
+    refuse(checkWorkName("task", task) ?? checkTags(step.tags));
+    if (!isPermitted(caller, "jobs:submit") || caller.tasks?.has(task) === false)
+      throw denied(caller, `jobs:submit for the task ${JSON.stringify(task)}`);
+    const text = inputOf(step, payloadBytesMax);
+    const input = sent.fillsSecrets === true ? step.input : withoutReferences(step.input, text);
+    return { target: task, job: jobOf({ ...step, input }), delayMs: step.delayMs };
+  }
+  if (kind === "workflow" && workflow !== undefined) {
+    refuse(checkWorkName("workflow", workflow));
+    if (!isPermitted(caller, "runs:start") || caller.tasks !== undefined)
+      throw denied(caller, "runs:start without a restriction to tasks");
+    const called = { name: workflow, version: step.workflowVersion };
+    return { target: workflow, run: { workflow: called, input: inputOf(step, payloadBytesMax) } };
+  }
+  if (kind === "approval" && approval !== undefined) return approvalOf(approval);
+  const isWait =
+    kind === "signal" ? wait?.signal !== undefined : kind === "sleep" || kind === "step";
+  if (wait === undefined || !isWait || (kind !== "signal" && wait.signal !== undefined))
+    throw new StepProblem(
+      "invalid_argument",
+      `The request does not fit a step of the kind ${kind}.`,
+    );
+  const until = wait.until === undefined ? undefined : readInstant(wait.until);
+  if (until !== undefined && until.kind !== "instant" && until.kind !== "date")
+    throw new StepProblem("invalid_argument", "until must be an instant");
+  return { target: wait.signal, forMs: wait.forMs, untilMs: until?.ms };
+}
+
+function approvalOf({
+  timeoutMs,
+  approvers,
+  ...given
+}: NonNullable<StepDefinition["approval"]>): Request {
+  const details = given.details === undefined ? undefined : JSON.stringify(given.details);
+  const characters = (given.title?.length ?? 0) + (details?.length ?? 0);
+  if (characters > REQUEST_CHARACTERS_MAX) {
+    const message = `The title and details of an approval must have at most ${REQUEST_CHARACTERS_MAX} characters, got ${characters}.`;
+    throw new StepProblem("payload_too_large", message);
+  }
+  return { forMs: timeoutMs, approvers, title: given.title && storableText(given.title), details };
+}
+
+function inputOf({ input = null }: StepDefinition, bytesMax: number): string {
+  const text = JSON.stringify(input);
+  const bytes = Buffer.byteLength(text);
+  if (bytes <= bytesMax) return text;
+  throw new StepProblem(
+    "payload_too_large",
+    `input must be at most ${bytesMax} bytes, got ${bytes}`,
+  );
+}
+
+function denied({ name }: Caller, needed: string): StepProblem {
+  return new StepProblem(
+    "permission_denied",
+    `The worker's identity ${JSON.stringify(name)} needs ${needed}.`,
+  );
+}
+
+function refuse(problem: { readonly message: string } | undefined): void {
+  if (problem !== undefined) throw new StepProblem("invalid_argument", problem.message);
+}

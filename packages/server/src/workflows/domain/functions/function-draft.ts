@@ -1,0 +1,81 @@
+/** The run of a durable function during one decision: its state, and what must be written. */
+import type { JobError } from "../../../engine/domain/job.ts";
+import type { RunEnd, RunFacts, StartedJob, StartedRun, StartedTimer } from "../decision.ts";
+import { EXECUTIONS_MAX, packStep, type Program } from "../program.ts";
+import type { RunState } from "../run-state.ts";
+import type { FunctionState } from "./function-state.ts";
+import type { NewRecord, RecordedStep } from "./history.ts";
+
+export interface FunctionFacts extends Pick<
+  RunFacts,
+  "startedMs" | "nowMs" | "isPaused" | "isWaiting" | "payloadBytesMax"
+> {
+  /** The one that this decision writes. */
+  readonly revision: number;
+  readonly newId: () => string;
+  /** Read only for repairs. */
+  readonly steps: ReadonlyMap<string, RecordedStep>;
+}
+
+export class FunctionDraft {
+  readonly program: Program;
+  readonly facts: FunctionFacts;
+  readonly state: RunState;
+  readonly own: FunctionState;
+
+  readonly records: NewRecord[] = [];
+  readonly jobs: StartedJob[] = [];
+  readonly runs: StartedRun[] = [];
+  readonly timers: StartedTimer[] = [];
+  /** Places whose jobs and child runs must stop. */
+  readonly stopped: number[] = [];
+  /** Places whose timers are of no use any more. */
+  readonly expired: number[] = [];
+  end: RunEnd | undefined;
+  /** The reason for which the run pauses itself. */
+  pause: string | undefined;
+  /** The history is discarded. With `input`, JSON text, the next generation begins; a restart has begun it already. */
+  anew: { readonly input: string | undefined } | undefined;
+
+  /** @param state is changed */
+  constructor(program: Program, facts: FunctionFacts, state: RunState) {
+    this.program = program;
+    this.facts = facts;
+    this.state = state;
+    this.own = state.function ??= { epoch: 0, newsRevision: 1, seenRevision: 0, waits: {} };
+  }
+
+  /** A new place for a job, a timer or a child run. An endless function reuses numbers, so events are also checked by id or time. */
+  nextPlace(step: number): number {
+    this.state.executions = (this.state.executions % EXECUTIONS_MAX) + 1;
+    return packStep({ step, execution: this.state.executions });
+  }
+
+  append(record: NewRecord): void {
+    const isAborted = record.state === "cancelled" && this.state.ending !== undefined;
+    this.records.push(isAborted ? { ...record, isAborted } : record);
+  }
+
+  /** Appends a record to which the function must react. */
+  tell(record: NewRecord): void {
+    this.append(record);
+    this.own.newsRevision = this.facts.revision;
+  }
+
+  /** Ends a wait. */
+  settle(step: number, how: Omit<NewRecord, "name" | "kind">): void {
+    const wait = this.own.waits[step];
+    if (wait === undefined) return;
+    const { name, kind, attempts, dueMs = 0 } = wait;
+    delete this.own.waits[step];
+    if (dueMs > this.facts.nowMs) this.expired.push(step);
+    this.tell({ name, kind, attempts, ...how });
+  }
+
+  /** A call goes on until its job or child run has ended: it may still succeed, and then its result counts. */
+  cancelWait(step: number, error?: JobError): void {
+    const { kind } = this.own.waits[step] ?? {};
+    if (kind === "task" || kind === "workflow") this.stopped.push(step);
+    else this.settle(step, { state: "cancelled", error });
+  }
+}

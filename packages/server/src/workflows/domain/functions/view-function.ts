@@ -1,0 +1,118 @@
+/** The steps of a durable function as callers see them. */
+import { readJson } from "../../../base/json/exact-json.ts";
+import { unpackStep } from "../program.ts";
+import type { RunHistoryEntryView } from "../run-history.ts";
+import type { StepState } from "../run-state.ts";
+import type { RunSummary, StepKind, StepView } from "../run-view.ts";
+import { waitsOf, type FunctionState } from "./function-state.ts";
+import {
+  isFinal,
+  stepsOf,
+  type RecordedStep,
+  type RecordKind,
+  type StepRecord,
+} from "./history.ts";
+
+/** The step that shows the job of the function itself. No step of a function can have this name. */
+export const FUNCTION_NAME = "(function)";
+
+const KINDS: Readonly<Record<RecordKind, StepKind | undefined>> = {
+  step: "step",
+  task: "job",
+  workflow: "run",
+  sleep: "wait",
+  signal: "wait",
+  approval: "approval",
+  race: "pass",
+  now: "pass",
+  random: "pass",
+  uuid: "pass",
+  stop: undefined,
+  failure: undefined,
+};
+
+/** @param task of the function */
+export function viewFunction(
+  run: Pick<RunSummary, "state" | "startedAt" | "finishedAt" | "error">,
+  task: string | undefined,
+  own: FunctionState | undefined,
+  records: readonly StepRecord[],
+): readonly StepView[] {
+  const steps = [...stepsOf(records).values()].filter(({ kind }) => KINDS[kind] !== undefined);
+  const names = new Map(steps.map(({ number, name }) => [number, name]));
+  const waits = new Map(waitsOf(own).map(([step, wait]) => [wait.name, { step, ...wait }]));
+  const whole: StepView = {
+    ...{ name: FUNCTION_NAME, kind: "job", needs: [], isFinally: false, task, jobId: own?.jobId },
+    state: run.state === "running" && own?.job === undefined ? "pending" : run.state,
+    ...{ startedAt: run.startedAt, finishedAt: run.finishedAt, error: run.error },
+  };
+  const views = steps.map((step): StepView => {
+    const { name, kind, target, atMs, decision, dueMs } = step;
+    const wait = waits.get(name);
+    const workId = step.workId ?? wait?.workId;
+    const before = names.get(step.after ?? 0);
+    return {
+      name,
+      kind: KINDS[kind] ?? "pass",
+      needs: before === undefined ? [] : [before],
+      isFinally: step.compensates !== undefined,
+      compensates: step.compensates,
+      state: stateOf(step, run.state === "running"),
+      startedAt: new Date(step.startedMs),
+      finishedAt: isFinal(step) ? new Date(atMs) : undefined,
+      task: kind === "task" ? target : undefined,
+      jobId: kind === "task" ? workId : undefined,
+      childId: kind === "workflow" ? workId : undefined,
+      attempt: step.attempts,
+      signal: kind === "signal" ? target : undefined,
+      dueAt: wait !== undefined && dueMs !== undefined ? new Date(dueMs) : undefined,
+      error: step.error,
+      output: step.output === undefined ? undefined : readJson(step.output),
+      approvers: step.approvers,
+      title: step.title,
+      details: step.details,
+      execution:
+        kind === "approval" && wait !== undefined ? unpackStep(wait.step).execution : undefined,
+      decision: decision && { ...decision, at: new Date(atMs) },
+    };
+  });
+  return [whole, ...views];
+}
+
+function stateOf({ state }: RecordedStep, isLive: boolean): StepState {
+  if (state === "succeeded" || state === "failed" || state === "skipped") return state;
+  return state === "cancelled" || !isLive ? "cancelled" : "running";
+}
+
+/** The failures and decisions in a history, also those that a repair has discarded. */
+export function incidentsIn(records: readonly StepRecord[]): readonly RunHistoryEntryView[] {
+  const asked = new Map<string, StepRecord>();
+  return records.flatMap((record): RunHistoryEntryView[] => {
+    const { name, kind, state, decision, error, workId } = record;
+    const entry = { at: new Date(record.atMs), step: name, isEdited: false };
+    if (state === "waiting") asked.set(name, record);
+    if (decision !== undefined) {
+      const { title, details } = asked.get(name) ?? {};
+      const { isApproved, by, comment } = decision;
+      return [
+        {
+          ...entry,
+          title,
+          details,
+          kind: isApproved ? "approved" : "rejected",
+          by,
+          comment: comment || undefined,
+        },
+      ];
+    }
+    if (state !== "failed") return [];
+    return [
+      {
+        ...entry,
+        kind: "failed",
+        jobId: kind === "task" ? workId : undefined,
+        reason: error?.message,
+      },
+    ];
+  });
+}

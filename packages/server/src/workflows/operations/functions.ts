@@ -1,0 +1,62 @@
+/** Operations on the histories of durable functions. */
+import { isUuid } from "../../base/job-id.ts";
+import { IN_NAMESPACE, itself, operation } from "../../base/operation.ts";
+import { withRetry } from "../../db/retry.ts";
+import {
+  checkRecord,
+  type Checkpoint,
+  type CheckpointAck,
+  type HistoryPage,
+  type SentRecord,
+} from "../domain/functions/checkpoint.ts";
+import { recordPages } from "../store/function-record.ts";
+import { runFull } from "../store/run-read.ts";
+import { runNotFound } from "../transactions/change-runs.ts";
+import type { WorkflowContext } from "./context.ts";
+
+export const FUNCTIONS = {
+  /** @returns for each checkpoint a promise that resolves when it is durable or refused */
+  checkpointWrite: operation({
+    permission: "workers:connect",
+    isChange: false,
+    namespace: "existing",
+    // Asked only for attempts that the caller's worker holds. Calls of tasks and workflows are checked one by one.
+    tasks: "unrestricted",
+    object: "none",
+    payloads: "none",
+    run: async (
+      { checkpoints, caller, namespaceId, runs }: WorkflowContext,
+      sent: readonly Checkpoint<SentRecord>[],
+    ): Promise<readonly Promise<CheckpointAck>[]> =>
+      sent.map((checkpoint) => {
+        const records = checkpoint.records.map((one) =>
+          checkRecord(one, caller, runs.payloadBytesMax),
+        );
+        return checkpoints.write({ ...checkpoint, namespaceId, records });
+      }),
+  }),
+
+  /** A page of a function's history; empty for other runs. @param from the revision of the previous page @throws AppError run_not_found */
+  stepRecordList: operation({
+    ...IN_NAMESPACE,
+    permission: "payloads:read",
+    alsoNeeds: () => ["runs:read"],
+    object: itself,
+    payloads: "none",
+    run: async (
+      { db, namespaceId }: WorkflowContext,
+      runId: string,
+      from: number,
+    ): Promise<HistoryPage> => {
+      const row = isUuid(runId)
+        ? await withRetry(db, () => runFull(db, namespaceId, runId))
+        : undefined;
+      if (row === undefined) throw runNotFound(runId);
+      const [page] = await withRetry(db, () =>
+        recordPages(db, [{ runId, from, to: row.revision }]),
+      );
+      const { records = [], revision = row.revision } = page ?? {};
+      return { records, revision, hasMore: revision < row.revision };
+    },
+  }),
+};

@@ -1,0 +1,268 @@
+/** Statements about the histories of durable functions. Only a transaction that holds the run's lock appends to one. */
+import { jobIdBefore } from "../../base/job-id.ts";
+import { integerArray, textArray, uuidArray } from "../../db/array-parameter.ts";
+import { ms } from "../../db/clock.ts";
+import type { Db } from "../../db/db.ts";
+import { readableJson, sql, type Statement } from "../../db/sql.ts";
+import type { Checkpoint } from "../domain/functions/checkpoint.ts";
+import {
+  HISTORY_BYTES_MAX,
+  RECORDS_MAX,
+  type NewRecord,
+  type RecordHead,
+  type StepRecord,
+} from "../domain/functions/history.ts";
+import { ALL_RUNS } from "./run-tree.ts";
+import { isRunPaused } from "./run.ts";
+
+export interface NewRecords {
+  readonly runId: string;
+  /** The one that adds them. */
+  readonly revision: number;
+  readonly records: readonly NewRecord[];
+}
+
+export interface HeldCheckpoint extends Checkpoint {
+  readonly namespaceId: number;
+}
+
+interface RecordRow {
+  readonly run_id: string;
+  readonly revision: number;
+  readonly number: number;
+  readonly at_ms: number;
+  readonly head: RecordHead;
+  readonly output: string | null;
+}
+
+const columns = sql`run_id, revision, number, ${ms(sql`at`)} as at_ms, head::json as head`;
+
+function toRecord({ number, at_ms: atMs, head, output }: RecordRow): StepRecord {
+  return output === null ? { ...head, number, atMs } : { ...head, number, atMs, output };
+}
+
+/** The size of the history of the run with this id, as a lateral subquery with one row. */
+function sizeOf(runId: Statement): Statement {
+  return sql`lateral (
+             select coalesce(max(number), 0) as count, coalesce(max(total_bytes), 0) as bytes
+               from (select number, total_bytes from baton.function_record
+                      where run_id = ${runId} order by revision desc, number desc limit 1) as last)`;
+}
+
+const isFull = sql`(size.count >= ${RECORDS_MAX}::integer or size.bytes >= ${HISTORY_BYTES_MAX}::bigint)`;
+
+/** @param sizes a relation with the `id`, `count` and `bytes` of the histories that are appended to */
+function insertRecords(histories: readonly NewRecords[], sizes: Statement): Statement {
+  const rows = histories.flatMap(({ runId, revision, records }) => {
+    let bytes = 0;
+    return records.map(({ output, ...rest }, index) => {
+      const head = JSON.stringify(rest);
+      bytes += Buffer.byteLength(head) + Buffer.byteLength(output ?? "");
+      return { runId, revision, ordinal: index + 1, bytes, head, output };
+    });
+  });
+  return sql`
+    insert into baton.function_record (run_id, revision, number, total_bytes, head, output)
+    select run_id, revision, size.count + ordinal, size.bytes + new.bytes, head, output
+      from unnest(
+             ${uuidArray(rows.map((row) => row.runId))}::uuid[],
+             ${integerArray(rows.map((row) => row.revision))}::integer[],
+             ${integerArray(rows.map((row) => row.ordinal))}::integer[],
+             ${integerArray(rows.map((row) => row.bytes))}::integer[],
+             ${textArray(rows.map((row) => row.head))}::text[],
+             ${textArray(rows.map((row) => row.output))}::text[]
+           ) as new(run_id, revision, ordinal, bytes, head, output)
+      join ${sizes} as size on size.id = new.run_id`;
+}
+
+/** Appends to the histories of different locked runs. */
+export async function recordInsert(tx: Db, histories: readonly NewRecords[]): Promise<void> {
+  const ids = uuidArray(histories.map(({ runId }) => runId));
+  const sizes = sql`(select id, count, bytes from unnest(${ids}::uuid[]) as run(id) cross join ${sizeOf(sql`run.id`)} as size)`;
+  await tx.query(insertRecords(histories, sizes), "function_record_insert");
+}
+
+/** Joins checkpoints, `told`, with their `run`, its `size`, and its `job` if that still runs the function under their fence. */
+function fenced(checkpoints: readonly HeldCheckpoint[]): Statement {
+  const runIds = uuidArray(checkpoints.map(({ runId }) => runId));
+  const jobIds = uuidArray(checkpoints.map(({ jobId }) => jobId));
+  return sql`unnest(${runIds}::uuid[], ${jobIds}::uuid[],
+                  ${integerArray(checkpoints.map(({ attempt }) => attempt))}::integer[],
+                  ${integerArray(checkpoints.map(({ namespaceId }) => namespaceId))}::integer[],
+                  ${integerArray(checkpoints.map(({ revision }) => revision))}::integer[]
+           ) with ordinality as told(run_id, job_id, attempt, namespace_id, revision, place)
+      join baton.run on run.id = told.run_id and run.id = any(${runIds}::uuid[]) and run.namespace_id = told.namespace_id
+       and ${readableJson(sql`run.state`)} #>> '{function,job,id}' = told.job_id::text
+      join baton.job on job.id = told.job_id and job.id = any(${jobIds}::uuid[])
+       and job.attempt = told.attempt and job.worker_id is not null
+     cross join ${sizeOf(sql`run.id`)} as size`;
+}
+
+const isHeld = sql`(job.cancel_requested_at is not null or not run.is_ending and ${isRunPaused})`;
+
+/**
+ * Commits plain checkpoints of different runs by one statement. It leaves out a run that has changed since the checkpoint's
+ * revision, is held, or is locked: so it never waits, and a repeat after a lost answer appends nothing. The lock of the job keeps it
+ * from passing to another worker before the commit.
+ *
+ * @returns by run, the size of its history before, and the time of the new records
+ */
+export function checkpointAppend(
+  db: Db,
+  checkpoints: readonly HeldCheckpoint[],
+): Promise<readonly { readonly id: string; readonly count: number; readonly at_ms: number }[]> {
+  const histories = checkpoints.map(({ runId, revision, records }) => ({
+    ...{ runId, revision: revision + 1 },
+    records: records.map(({ record }) => record),
+  }));
+  return db.query(
+    sql`
+    with free as materialized (
+      select run.id, size.count, size.bytes
+        from ${fenced(checkpoints)}
+       where run.revision = told.revision and not ${isHeld} and not ${isFull}
+         for no key update of run skip locked
+         for share of job skip locked
+    ), advanced as (
+      update baton.run set revision = revision + 1 where id = any(array(select id from free))
+    ), appended as (
+      ${insertRecords(histories, sql`free`)}
+      returning run_id, number, at
+    )
+    select run_id as id, min(number) - 1 as count, ${ms(sql`min(at)`)} as at_ms from appended group by run_id`,
+    "checkpoint_append",
+  );
+}
+
+export interface FenceRow {
+  /** Of the checkpoint in the list, from 0. */
+  readonly index: number;
+  readonly revision: number;
+  readonly is_held: boolean;
+  readonly is_full: boolean;
+}
+
+function fenceFacts(checkpoints: readonly HeldCheckpoint[]): Statement {
+  return sql`
+    select told.place::integer - 1 as index, run.revision, ${isHeld} as is_held, ${isFull} as is_full
+      from ${fenced(checkpoints)}`;
+}
+
+/** Those checkpoints whose fences hold. */
+export function checkpointFences(
+  db: Db,
+  checkpoints: readonly HeldCheckpoint[],
+): Promise<readonly FenceRow[]> {
+  return db.query(fenceFacts(checkpoints), "checkpoint_fences");
+}
+
+/** The same, and locks their jobs. Their runs are locked. */
+export function checkpointLock(
+  tx: Db,
+  checkpoints: readonly HeldCheckpoint[],
+): Promise<readonly FenceRow[]> {
+  return tx.query(
+    sql`${fenceFacts(checkpoints)} order by job.id for no key update of job`,
+    "checkpoint_lock",
+  );
+}
+
+/** A page ends with the revision that passes this size. */
+const PAGE_BYTES = 512 * 1024;
+
+export interface RecordRange {
+  readonly runId: string;
+  /** Exclusive. */
+  readonly from: number;
+  readonly to: number;
+}
+
+/** For each range its first page, and the revision with which that ends. */
+export async function recordPages(
+  db: Db,
+  ranges: readonly RecordRange[],
+): Promise<readonly { readonly records: readonly StepRecord[]; readonly revision: number }[]> {
+  const inRange = sql`run_id = told.id and revision > told.first and revision <= told.last`;
+  const rows = await db.query<RecordRow & { readonly index: number; readonly cut: number }>(
+    sql`
+    select told.place::integer - 1 as index, page.cut, record.*
+      from unnest(${uuidArray(ranges.map(({ runId }) => runId))}::uuid[],
+                  ${integerArray(ranges.map(({ from }) => from))}::integer[],
+                  ${integerArray(ranges.map(({ to }) => to))}::integer[]) with ordinality as told(id, first, last, place)
+     cross join lateral (
+             select coalesce((select revision from baton.function_record
+                               where ${inRange}
+                                 and total_bytes > (select total_bytes + ${PAGE_BYTES}::integer from baton.function_record
+                                                     where ${inRange} order by revision, number limit 1)
+                               order by revision, number limit 1), told.last) as cut offset 0) as page
+     cross join lateral (
+             select ${columns}, output from baton.function_record
+              where ${inRange} and revision <= page.cut offset 0) as record
+     order by told.place, record.number`,
+    "function_record_pages",
+  );
+  const pages = Map.groupBy(rows, ({ index }) => index);
+  return ranges.map(({ to }, index) => {
+    const page = pages.get(index) ?? [];
+    return { records: page.map(toRecord), revision: page[0]?.cut ?? to };
+  });
+}
+
+/** The records after a revision, with the outputs of at most `outputBytesMax`. */
+export async function recordList(
+  db: Db,
+  runId: string,
+  revision = 0,
+  outputBytesMax = 0,
+): Promise<readonly StepRecord[]> {
+  const rows = await db.query<RecordRow>(
+    sql`
+    select ${columns}, case when octet_length(output) <= ${outputBytesMax}::integer then output end as output
+      from baton.function_record
+     where run_id = ${runId} and revision > ${revision}
+     order by revision, number`,
+    "function_record_list",
+  );
+  return rows.map(toRecord);
+}
+
+/** The approvals with approvers that a run and the runs below it have asked for. */
+export async function recordedApprovals(db: Db, runId: string): Promise<readonly RecordHead[]> {
+  const rows = await db.query<Pick<RecordRow, "head">>(sql`
+    with recursive below as (
+      select ${runId}::uuid as id
+      union all
+      select child.id from below cross join lateral (select id from ${ALL_RUNS} as run where parent_id = below.id offset 0) as child
+    )
+    select head::json as head
+      from below
+     cross join lateral (select head from baton.function_record where run_id = below.id offset 0) as record
+     where strpos(head, '"approvers":') > 0`);
+  return rows.map(({ head }) => head);
+}
+
+export async function recordDelete(tx: Db, runId: string): Promise<void> {
+  await tx.query(
+    sql`delete from baton.function_record where run_id = ${runId}`,
+    "function_record_delete",
+  );
+}
+
+/**
+ * Deletes the histories of runs that are gone. Ids begin with the time, so only the runs from before `beforeMs` are read.
+ *
+ * @returns how many records, of at most `limit`
+ */
+export async function recordPrune(db: Db, beforeMs: number, limit: number): Promise<number> {
+  const rows = await db.query(sql`
+    delete from baton.function_record
+     where ctid = any(array(
+             select record.ctid
+               from baton.function_record as record
+              where run_id < ${jobIdBefore(beforeMs)}::uuid
+                and not exists (select from baton.run where run.id = record.run_id)
+                and not exists (select from baton.run_finished where run_finished.id = record.run_id)
+              limit ${limit}))
+    returning run_id`);
+  return rows.length;
+}

@@ -1,0 +1,103 @@
+/** Decides about the locked run of a durable function. */
+import { cutText, storableText } from "../../base/cut-text.ts";
+import { newJobId } from "../../base/job-id.ts";
+import { REASON_CHARACTERS_MAX } from "../../base/limits.ts";
+import type { Transaction } from "../../db/transaction.ts";
+import type { Happening } from "../domain/decision.ts";
+import { activate, isDue, takeHappening } from "../domain/functions/decide-function.ts";
+import { FunctionDraft } from "../domain/functions/function-draft.ts";
+import { stepsOf } from "../domain/functions/history.ts";
+import { copyState, readState } from "../domain/run-state.ts";
+import { recordDelete, recordList } from "../store/function-record.ts";
+import { runCommandInsert } from "../store/run-command.ts";
+import { runDescendantsForget } from "../store/run-tree.ts";
+import { runInput, runPause, runRestart, type RunRow } from "../store/run.ts";
+import { timerDeleteTimeouts, timerDeleteWaits } from "../store/timer.ts";
+import { startChildren, startFollower } from "./child-runs.ts";
+import type { Children, DecidedRun, RunParts } from "./run-parts.ts";
+
+const REPAIRS: ReadonlySet<Happening["kind"]> = new Set([
+  "retried",
+  "continued",
+  "redriven",
+  "rerun",
+  "skipped",
+]);
+
+/** @throws RefusedChange, UnchangedRun */
+export async function decideFunctionRun(
+  tx: Transaction,
+  parts: RunParts,
+  { row, program }: Pick<DecidedRun, "row" | "program">,
+  happenings: readonly Happening[],
+): Promise<Omit<DecidedRun, "stateText">> {
+  const isRepair = happenings.some(({ kind }) => REPAIRS.has(kind));
+  const facts = {
+    ...{ startedMs: row.started_ms, nowMs: row.now_ms, revision: row.revision + 1 },
+    ...{
+      isPaused: row.is_paused,
+      isWaiting: row.is_waiting,
+      payloadBytesMax: parts.payloadBytesMax,
+    },
+    newId: () => newJobId(row.now_ms),
+    steps: stepsOf(isRepair ? await recordList(tx, row.id) : []),
+  };
+  // A transaction that is rolled back to a savepoint decides about the same row again.
+  const run = new FunctionDraft(program, facts, copyState(readState(row.state, program)));
+  const children: Children = { started: [], adopted: [], timers: [] };
+  for (const happening of happenings) takeHappening(run, happening);
+  if (run.runs.length > 0) await callWorkflows(tx, parts, row, run, children);
+  if (isDue(run)) {
+    const input = run.anew?.input;
+    activate(
+      run,
+      input ?? (await runInput(tx, row)),
+      row.generation + (input === undefined ? 0 : 1),
+    );
+  }
+  await writeAtOnce(tx, row, run);
+  const { state, end, jobs, timers, stopped, records } = run;
+  if (timers.length > 0) state.hasTimers = true;
+  if (end !== undefined) await startFollower(tx, parts, row, program, end, children);
+  const decided = [{ jobs, timers, stopped, values: [], changes: [], awaited: [] }];
+  return { row, program, decided, children, records, state, end };
+}
+
+async function callWorkflows(
+  tx: Transaction,
+  parts: RunParts,
+  row: RunRow,
+  run: FunctionDraft,
+  children: Children,
+): Promise<void> {
+  const ends = await startChildren(tx, parts, row, run.runs, children);
+  const started = children.started.map(({ id, parent }) => ({ id, step: parent?.step ?? 0 }));
+  for (const { id, step } of [...started, ...children.adopted]) {
+    const wait = run.own.waits[step];
+    if (wait !== undefined) wait.workId = id;
+  }
+  for (const end of ends) takeHappening(run, end);
+}
+
+/** What precedes the writes that all runs share. */
+async function writeAtOnce(
+  tx: Transaction,
+  { id }: RunRow,
+  { expired, pause, anew, end }: FunctionDraft,
+): Promise<void> {
+  if (expired.length > 0 && end === undefined) await timerDeleteWaits(tx, id, expired);
+  if (pause !== undefined) {
+    const paused = { by: "baton", reason: storableText(cutText(pause, REASON_CHARACTERS_MAX)) };
+    await Promise.all([
+      runPause(tx, id, paused),
+      runCommandInsert(tx, [id], { kind: "paused", ...paused }),
+    ]);
+  }
+  if (anew === undefined) return;
+  await Promise.all([
+    recordDelete(tx, id),
+    timerDeleteTimeouts(tx, id),
+    anew.input !== undefined && runRestart(tx, id, anew),
+    anew.input !== undefined && runDescendantsForget(tx, id),
+  ]);
+}

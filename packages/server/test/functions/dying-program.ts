@@ -1,0 +1,29 @@
+/** The module of a worker whose runs hang at their `point`, where the test kills it. Each event is a line in the file `EVENTS`. */
+import { appendFileSync } from "node:fs";
+
+import { workflow } from "@baton/sdk";
+
+import { interpret, stepOfKey, type Statement } from "./generated-functions.ts";
+
+export { child, mixer } from "./generated-functions.ts";
+
+const { EVENTS = "", HANGS } = process.env;
+
+export const generated = workflow({
+  name: "generated",
+  run({ program, point }: { program: Statement[]; point: number }, ctx) {
+    const note = (event: string) => appendFileSync(EVENTS, `${ctx.run.id} ${event}\n`);
+    let count = 0;
+    const pass = () => {
+      count += 1;
+      if (HANGS === undefined || count < point) return undefined;
+      note("hangs");
+      return new Promise<never>(() => undefined);
+    };
+    const effect = (key: string) => {
+      note(`effect ${stepOfKey(key)}`);
+      return pass();
+    };
+    return interpret(ctx, { effect, resumed: pass }, program);
+  },
+});

@@ -1,0 +1,114 @@
+/** Generated functions whose worker dies at every await give what plain JavaScript gives. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+
+import { Snooze, task, workflow, type HandlerContext } from "@baton/sdk";
+import fc from "fast-check";
+
+import { ACTIVATION, activationOf, type Activation } from "../../../sdk/src/worker/checkpoints.ts";
+import { extrasOf } from "../../../sdk/src/workflows/workflow-builder.ts";
+import { present } from "../engine/a-job.ts";
+import { SEED } from "../seed.ts";
+import { TestedBaton } from "./a-baton.ts";
+import {
+  child,
+  expected,
+  interpret,
+  mixer,
+  programs,
+  stepOfKey,
+  type Statement,
+} from "./generated-functions.ts";
+
+const FAULTS = ["none", "killed", "repeated"] as const;
+
+describe("generated functions", () => {
+  const baton = new TestedBaton();
+  /** By run. */
+  const effects = new Map<string, Set<string>>();
+  /** `run name` of the steps whose results are committed. */
+  const recorded = new Set<string>();
+  const ranAgain: string[] = [];
+  const seen = new Set<string>();
+  let killCount = 0;
+
+  const generated = workflow({
+    name: "generated",
+    run: ({ program }: { program: Statement[]; fault: string }, ctx) => {
+      const effect = (key: string): void => {
+        if (recorded.has(`${ctx.run.id} ${stepOfKey(key)}`)) ranAgain.push(key);
+        effects.set(ctx.run.id, (effects.get(ctx.run.id) ?? new Set<string>()).add(stepOfKey(key)));
+      };
+      return interpret(ctx, { effect }, program);
+    },
+  });
+
+  /** Runs the function's job with another connection. A kill abandons the function's memory, as the end of its process would. */
+  const unreliable = task({
+    name: "function:generated",
+    run(told: { input: { fault: (typeof FAULTS)[number] } }, context: HandlerContext) {
+      const real = present(activationOf(context));
+      const { fault } = told.input;
+      const killed = Promise.withResolvers<never>();
+      const kill = () => {
+        killCount += 1;
+        killed.reject(new Snooze(0));
+        return new Promise<never>(() => undefined);
+      };
+      const checkpoint: Activation["checkpoint"] = async (revision, records) => {
+        const keys = records.map(
+          ({ record }) => `${real.runId} ${record?.name} ${record?.state} ${record?.attempts}`,
+        );
+        const isNew = keys.some((key) => !seen.has(key));
+        for (const key of keys) seen.add(key);
+        if (fault === "killed" && isNew) return kill();
+        if (fault === "repeated") await real.checkpoint(revision, records);
+        const ack = await real.checkpoint(revision, records);
+        for (const { name, state } of ack.records)
+          if (["succeeded", "failed"].includes(state)) recorded.add(`${real.runId} ${name}`);
+        return fault === "killed" && records.length > 0 ? kill() : ack;
+      };
+      const { job, signal, log } = context;
+      const activation = { ...real, checkpoint, ...(fault === "killed" && { worker: {} }) };
+      const own = { job, signal, log, [ACTIVATION]: activation } as unknown as HandlerContext;
+      return Promise.race([
+        killed.promise,
+        present(extrasOf(generated).function).task.run(told as never, own),
+      ]);
+    },
+  });
+
+  it("end as plain JavaScript does, and run no recorded step again", async () => {
+    await baton.client.workflows.put(generated);
+    await baton.worker({ tasks: [mixer, unreliable], workflows: [child], slots: 200 });
+    const cases = fc
+      .sample(programs, { seed: SEED, numRuns: 40 })
+      .flatMap((program) => FAULTS.map((fault) => ({ program, fault })));
+
+    const results = await Promise.all(
+      cases.map(async (input) => {
+        const wanted = await expected(input.program);
+        const { id } = await baton.client.runs.start(generated, input);
+        for (const signal of wanted.signals) await baton.client.runs.signal(id, signal);
+        return { id, input, wanted, run: await baton.client.runs.wait(id) };
+      }),
+    );
+
+    for (const { id, input, wanted, run } of results) {
+      const end =
+        run.state === "succeeded" ? { output: run.output } : { error: run.error?.message };
+      const got = { end, effects: [...(effects.get(id) ?? [])].toSorted() };
+      assert.deepEqual(
+        got,
+        { end: wanted.end, effects: wanted.effects },
+        `seed ${SEED}: ${JSON.stringify(input)}`,
+      );
+    }
+    assert.deepEqual(ranAgain, []);
+    assert.deepEqual(await baton.doubledSteps(results.map(({ id }) => id)), []);
+    assert.ok(killCount > 200, `only ${killCount} kills`);
+    assert.ok(
+      results.some(({ wanted }) => wanted.effects.some((name) => name.endsWith(".compensate"))),
+    );
+  });
+});
