@@ -107,6 +107,15 @@ describe("a client and a worker", () => {
     );
   });
 
+  it("keep the stack traces of their own errors and of the application's", async () => {
+    await assert.rejects(client.runs.start("missing", 1), {
+      code: "workflow_not_found",
+      stack: /\n +at /,
+    });
+
+    assert.match(new Error("later").stack ?? "", /client\.test\.ts/);
+  });
+
   it("take empty batches", async () => {
     const batch = await client.enqueueMany(double, []);
 

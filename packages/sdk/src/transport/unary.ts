@@ -110,14 +110,31 @@ function callOnce<Request, Response>(
     const deadline = Date.now() + Math.min(Math.max(1, Math.ceil(timeoutMs)), TIMER_MS_MAX);
     const metadata = target.connection.metadata();
     if (requestId !== undefined) metadata.set("baton-request-id", requestId);
-    const call = method(request, metadata, { deadline }, (error, response) => {
-      untrack();
-      if (isServerUnavailable(error)) target.serverSwitch.leave(call.getPeer());
-      if (error === null) resolve(response);
-      else reject(error);
-    });
+    const call = withoutStackTraces(() =>
+      method(request, metadata, { deadline }, (error, response) => {
+        untrack();
+        if (isServerUnavailable(error)) target.serverSwitch.leave(call.getPeer());
+        if (error === null) resolve(response);
+        else reject(error);
+      }),
+    );
     const untrack = target.calls.track(call, signal);
   });
+}
+
+/**
+ * grpc-js captures a stack trace for every call in case it fails, which is a tenth of a client's CPU time for small calls.
+ * Callers get a BatonError, which has its own.
+ */
+function withoutStackTraces<Result>(work: () => Result): Result {
+  const { stackTraceLimit } = Error;
+  // An assignment would throw under `--frozen-intrinsics`.
+  Reflect.set(Error, "stackTraceLimit", 0);
+  try {
+    return work();
+  } finally {
+    Reflect.set(Error, "stackTraceLimit", stackTraceLimit);
+  }
 }
 
 /** Full jitter between 0 and 100 ms, doubling to 1 s. */
