@@ -13,7 +13,7 @@ const COMPARISONS: readonly Comparison[] = [
   ["three-servers", "throughput", "three servers", "one server"],
   ["access", "throughput", "TLS, tokens, roles, audit", "all off"],
   ["access", "CPU time", "metrics", "all off"],
-  ...["Baton, graphs"].flatMap((row) =>
+  ...["Baton, graphs", "Baton, functions"].flatMap((row) =>
     [
       "one step",
       "one step, idempotency keys",

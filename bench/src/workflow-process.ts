@@ -12,7 +12,7 @@ import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 
 import { endWithParent, serve, type Lists, type Numbers } from "./messages.ts";
-import { openGraphs } from "./workflows/baton-workflows.ts";
+import { openFunctions, openGraphs } from "./workflows/baton-workflows.ts";
 import { openRestate } from "./workflows/restate-workflows.ts";
 import { stepCountOf, type Shape, type WorkflowEngine } from "./workflows/workflow-engine.ts";
 
@@ -77,6 +77,8 @@ async function openEngine(): Promise<WorkflowEngine> {
   switch (name) {
     case "graphs":
       return openGraphs(target, mark);
+    case "functions":
+      return openFunctions(target, mark);
     case "restate":
       return openRestate([target, moreTargets[0] ?? "", moreTargets[1] ?? ""], mark);
     case "dbos":

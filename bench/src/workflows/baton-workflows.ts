@@ -4,13 +4,21 @@ import {
   createClient,
   createWorker,
   task,
+  workflow,
   type Client,
   type StepDefinition,
   type WorkerOptions,
   type WorkflowDefinition,
 } from "@baton/sdk";
 
-import type { Mark, Shape, WorkflowEngine } from "./workflow-engine.ts";
+import {
+  runShape,
+  type Durable,
+  type Mark,
+  type Shape,
+  type ShapedRun,
+  type WorkflowEngine,
+} from "./workflow-engine.ts";
 
 const POLL_MS = 5;
 /** docs/sdk.md: for jobs of a few milliseconds. */
@@ -26,6 +34,28 @@ export async function openGraphs(address: string, mark: Mark): Promise<WorkflowE
     start: async (shape, run, idempotencyKey) => {
       const items = shape.kind === "join" ? Array.from({ length: shape.branches }, () => 0) : [];
       await client.runs.start(nameOf(shape), { run, items }, { idempotencyKey });
+    },
+  };
+}
+
+/** Baton's durable functions, with the worker in this process. */
+export async function openFunctions(address: string, mark: Mark): Promise<WorkflowEngine> {
+  const client = createClient({ address });
+  const shaped = workflow({
+    name: "shaped",
+    run: (input: ShapedRun, ctx) => {
+      const durable: Durable = {
+        step: (name, work) => ctx.step(name, work),
+        all: (steps) => Promise.all(steps),
+        sleep: (durationMs) => ctx.sleep("pause", durationMs),
+      };
+      return runShape(input, durable, mark);
+    },
+  });
+  return {
+    ...(await withWorker(client, { address, tasks: [], workflows: [shaped] })),
+    start: async (shape, run, idempotencyKey) => {
+      await client.runs.start(shaped, { shape, run }, { idempotencyKey });
     },
   };
 }

@@ -40,6 +40,7 @@ const BATON = {
 
 export const CONTENDERS: readonly Contender[] = [
   { ...BATON, name: "graphs", row: "Baton, graphs" },
+  { ...BATON, name: "functions", row: "Baton, functions" },
   {
     name: "restate",
     row: "Restate",
