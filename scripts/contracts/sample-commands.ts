@@ -23,6 +23,10 @@ secrets set password < hidden
 secrets list
 secrets rotate-key
 secrets delete password
+outbox install
+outbox list
+outbox retry --all
+outbox discard --all
 
 DONE=id submit copy 1 --tags a --unique-key a --wait
 DEAD=id submit fail 1 --wait

@@ -27,8 +27,9 @@ export async function startSampleSite(root: string): Promise<SampleSite> {
   const postgres = started.adopt(await startTestPostgres(), (one) => one.stop());
   const { user, password, host, port, database } = postgres.connection;
   const key = "0123456789abcdef".repeat(4);
+  const url = `postgres://${user}:${String(password)}@localhost/${database}?host=${host}&port=${port}`;
   Object.assign(process.env, {
-    DATABASE_URL: `postgres://${user}:${String(password)}@localhost/${database}?host=${host}&port=${port}`,
+    DATABASE_URL: url,
     BATON_SECRETS_KEY: key,
     BATON_ACCESS: "on",
     BATON_ADMIN_KEY: key,
@@ -43,6 +44,7 @@ export async function startSampleSite(root: string): Promise<SampleSite> {
   const { httpPort, grpcPort } = await start("server", "--server-name=first");
   await start("server", "--server-name=second");
   process.env["BATON_ADDRESS"] = `127.0.0.1:${grpcPort}`;
+  process.env["BATON_OUTBOX_DATABASE_URL"] = url;
   const tasks = join(import.meta.dirname, "sample-tasks.ts");
   await start(
     "worker",

@@ -61,7 +61,7 @@ export const IMPORT_RULES: readonly ImportRule[] = [
       ...["cli", "main.ts", "base", "config", "telemetry/tracing.ts", "api/ports.ts"],
       "plugins/start-plugins.ts",
       ...[
-        "db/{check-database,db,errors,migrate}.ts",
+        "db/{check-database,db,errors,migrate,plain-pool}.ts",
         "db/embedded",
         "{schedules,workflows}/domain",
       ],

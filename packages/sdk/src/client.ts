@@ -36,6 +36,7 @@ import type {
 import type { Middleware } from "./middleware/middleware.ts";
 import type { Channels } from "./notifications/channels.ts";
 import type { Webhooks } from "./webhooks/webhooks.ts";
+import type { InTransaction, OutboxHandle } from "./outbox/transaction.ts";
 import type { Calendars, Schedules } from "./schedules/schedules.ts";
 import type { Durations } from "./time/duration.ts";
 import type { ConnectionOptions } from "./transport/connection.ts";
@@ -83,6 +84,22 @@ export interface Client {
     input: NoInfer<Input>,
     options?: EnqueueOptions,
   ): Promise<JobHandle<JsonOf<Output>>>;
+  enqueue<Output = unknown>(
+    task: string,
+    input?: unknown,
+    options?: EnqueueOptions,
+  ): Promise<JobHandle<Output>>;
+  /**
+   * Writes a job to the outbox in your transaction, without calling the server. A relay submits it after the commit.
+   *
+   * @throws BatonError invalid_input, invalid_argument, payload_too_large; the errors of your driver
+   */
+  enqueue<Input, Output>(
+    task: Task<Input, Output> | string,
+    input: NoInfer<Input>,
+    options: Omit<EnqueueOptions, "tx"> & InTransaction,
+  ): Promise<OutboxHandle>;
+  /** Repeated, because `ReturnType` and `Parameters` see only the last overload. */
   enqueue<Output = unknown>(
     task: string,
     input?: unknown,

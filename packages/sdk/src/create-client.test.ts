@@ -204,6 +204,7 @@ describe("client.enqueue", () => {
       onConflict: "reject",
       traceParent: "",
       wants: undefined,
+      waitedMs: undefined,
     });
   });
 

@@ -80,6 +80,14 @@ import { watchEvents, watchJob, type WatchTarget } from "./jobs/watch.ts";
 import { clientMiddleware } from "./middleware/client-middleware.ts";
 import { makeChannels } from "./notifications/channels.ts";
 import { makeWebhooks } from "./webhooks/webhooks.ts";
+import { entryOfJob } from "./outbox/new-entry.ts";
+import {
+  hasTransaction,
+  refuseTransaction,
+  writeEntry,
+  type InTransaction,
+  type OutboxHandle,
+} from "./outbox/transaction.ts";
 import { makeCalendars, makeSchedules } from "./schedules/schedules.ts";
 import { readOptions } from "./time/time-options.ts";
 import { checkMessage } from "./transport/check-message.ts";
@@ -235,12 +243,35 @@ export class BatonClient implements Client {
     return toExplanation(await this.#ask(this.#services.holds.explain, { kind, name }));
   }
 
+  enqueue(task: Task | string, input: unknown, options: InTransaction): Promise<OutboxHandle>;
   enqueue<Output>(
     task: Task | string,
     input?: unknown,
     options?: EnqueueOptions,
-  ): Promise<JobHandle<Output>> {
-    return this.enqueueChild({ task, input, options });
+  ): Promise<JobHandle<Output>>;
+  enqueue(
+    task: Task | string,
+    input?: unknown,
+    options?: EnqueueOptions | InTransaction,
+  ): Promise<JobHandle | OutboxHandle> {
+    return hasTransaction(options)
+      ? this.#enqueueIn(task, input, options)
+      : this.enqueueChild({ task, input, options });
+  }
+
+  async #enqueueIn(
+    task: Task | string,
+    input: unknown,
+    { tx, ...options }: InTransaction,
+  ): Promise<OutboxHandle> {
+    const spec = await toJobSpec({ task, input, options });
+    let written: OutboxHandle | undefined;
+    await this.#throughMiddleware([spec], async ([job = spec]) => {
+      written = await writeEntry(tx, entryOfJob(job, this.#services.connection.namespace));
+      return [{ jobId: "", isDuplicate: false, state: "" }];
+    });
+    assert(written !== undefined);
+    return written;
   }
 
   /** Submits a job whose input gets references in place of these values, after its schema has checked it. */
@@ -266,6 +297,7 @@ export class BatonClient implements Client {
     inputs: readonly unknown[] = [],
     options?: BulkOptions<unknown>,
   ): Promise<JobBatch<Output>> {
+    for (const given of [inputs, options]) refuseTransaction("enqueueMany", given);
     const requests =
       typeof first === "string" || isTask(first) ? requestsOf(first, inputs, options) : first;
     if (requests.length === 0) return new SubmittedBatch(this.#batchCalls, []);
@@ -286,10 +318,11 @@ export class BatonClient implements Client {
     return new SubmittedBatch(this.#batchCalls, handles);
   }
 
-  submitStream(
+  async submitStream(
     requests: AsyncIterable<JobRequest> | Iterable<JobRequest>,
     options: SubmitStreamOptions = {},
   ): Promise<SubmitStreamResult> {
+    refuseTransaction("submitStream", options);
     const limits = { ...this.#once, signal: options.signal, waitsForRateLimit: true };
     const submit = (jobs: JobSpec[]) => submitJobs(this.#services, jobs, limits);
     return submitStream((jobs) => this.#throughMiddleware(jobs, submit), requests, options);

@@ -39,6 +39,7 @@ export async function aLossyProxy(cleanup: { after(work: () => unknown): void },
     if (fault === "close_session") return stream.session?.destroy(new Error("closed"));
     if (fault !== "none" && fault !== "double") return stream.destroy(new Error("lost"));
     const { head, body, trailers } = await forward();
+    if (stream.destroyed) return undefined;
     if (trailers === undefined) return stream.respond(head, { endStream: true });
     stream.respond(head, { waitForTrailers: true });
     return stream.on("wantTrailers", () => stream.sendTrailers(trailers)).end(body);

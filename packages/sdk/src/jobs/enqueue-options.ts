@@ -2,6 +2,7 @@
 import { BatonError } from "../base/errors.ts";
 import { shown } from "../base/shown.ts";
 import type { RetryPolicy as WireRetryPolicy } from "../gen/baton/v1/job.ts";
+import { refuseTransaction } from "../outbox/transaction.ts";
 import type { Durations } from "../time/duration.ts";
 import { readOptions, toDate } from "../time/time-options.ts";
 import type { RetryPolicy } from "./retry-policy.ts";
@@ -48,6 +49,8 @@ export interface EnqueueOptions extends WorkerWants, JobDurations, Durations<"de
   readonly onConflict?: "return_existing" | "reject" | undefined;
   /** Of an input that is a Uint8Array or a string and shall be sent as it is; the handler gets a Buffer. */
   readonly inputContentType?: string | undefined;
+  /** Only `client.enqueue` takes a transaction, and then returns no handle of a job. */
+  readonly tx?: never;
 }
 
 /** With durations as milliseconds. */
@@ -59,6 +62,7 @@ export type ReadEnqueueOptions = EnqueueOptions & { readonly runAt?: Date | unde
  * @throws BatonError invalid_argument: an unknown option or a value of the wrong kind
  */
 export function readEnqueueOptions(given: EnqueueOptions): ReadEnqueueOptions {
+  refuseTransaction("this call", given);
   const read = readOptions(given, NAMES);
   const retry = readRetryPolicy(read.retry);
   const options =
@@ -112,7 +116,9 @@ export function toWireRetryPolicy(retry: RetryPolicy | undefined): WireRetryPoli
 
 type Kind = "text" | "integer" | "instant" | "texts" | "labels" | "object";
 
-const KINDS: Readonly<Record<Exclude<keyof EnqueueOptions, keyof JobDurations | "delay">, Kind>> = {
+const KINDS: Readonly<
+  Record<Exclude<keyof EnqueueOptions, keyof JobDurations | "delay" | "tx">, Kind>
+> = {
   queue: "text",
   priority: "integer",
   delayMs: "integer",

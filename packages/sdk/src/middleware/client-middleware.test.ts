@@ -9,7 +9,7 @@ import { clientMiddleware } from "./client-middleware.ts";
 /** A new option that is missing here does not compile. */
 const EVERY_OPTION: {
   readonly [
-    Name in Exclude<keyof EnqueueOptions, keyof JobDurations | "delay">
+    Name in Exclude<keyof EnqueueOptions, keyof JobDurations | "delay" | "tx">
   ]-?: EnqueueOptions[Name];
 } = {
   ...{ queue: "q", priority: 0, delayMs: 0, runAt: new Date(5), maxAttempts: 7, tags: ["a"] },

@@ -35,12 +35,17 @@ export function clientMiddleware(
 }
 
 function toPendingJob(spec: JobSpec): PendingJob {
-  const { task, input, retry, wants, tags, traceParent: _trace, ...plain } = spec;
-  const options = {
+  const input = toInput(spec.input, spec.inputContentType || undefined);
+  return { task: spec.task, input, options: optionsOfSpec(spec) };
+}
+
+/** The options that give this message. */
+export function optionsOfSpec(spec: JobSpec): PendingJob["options"] {
+  const { task: _task, input: _input, retry, wants, tags, traceParent: _trace, ...plain } = spec;
+  return {
     ...Object.fromEntries(Object.entries(plain).filter(([, value]) => (value ?? "") !== "")),
     ...toWants(wants),
     ...(retry && { retry: toRetryPolicy(retry) }),
     tags: [...tags],
   };
-  return { task, input: toInput(input, spec.inputContentType || undefined), options };
 }

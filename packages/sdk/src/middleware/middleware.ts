@@ -41,6 +41,7 @@ export interface PendingJob {
 }
 
 export interface AcceptedJob {
+  /** Empty for a call with `tx`: the job does not exist yet. */
   readonly jobId: string;
   /** An idempotency key or a unique key led to an earlier job. */
   readonly isDuplicate: boolean;

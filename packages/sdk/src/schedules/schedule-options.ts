@@ -67,7 +67,14 @@ export interface SchedulePolicy extends Durations<"catchUpWindow"> {
 /** Options of the job of each tick. */
 export type ScheduledJobOptions = Omit<
   EnqueueOptions,
-  "delay" | "delayMs" | "runAt" | "idempotencyKey" | "uniqueKey" | "onConflict" | "inputContentType"
+  | "delay"
+  | "delayMs"
+  | "runAt"
+  | "idempotencyKey"
+  | "uniqueKey"
+  | "onConflict"
+  | "inputContentType"
+  | "tx"
 >;
 
 /** A schedule of a task: rule, policy and job options side by side. */

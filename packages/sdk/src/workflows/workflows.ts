@@ -17,6 +17,14 @@ import { readWaitOptions, type ResultOptions } from "../jobs/job-handle.ts";
 import { submitOnce } from "../jobs/submit-once.ts";
 import type { WhenFull } from "../jobs/task-limit.ts";
 import { resumed } from "../jobs/watch.ts";
+import {
+  hasTransaction,
+  refuseTransaction,
+  writeEntry,
+  type InTransaction,
+  type OutboxHandle,
+} from "../outbox/transaction.ts";
+import { entryOfRun } from "../outbox/new-entry.ts";
 import type { Durations } from "../time/duration.ts";
 import { readOptions } from "../time/time-options.ts";
 import { checkInt32, checkMessage } from "../transport/check-message.ts";
@@ -76,6 +84,8 @@ export interface StartRunOptions extends Durations<"delay"> {
   readonly delayMs?: number | undefined;
   /** When the first steps and the timeout start. */
   readonly runAt?: Date | string | undefined;
+  /** Only `start` takes a transaction, and then returns no handle of a run. */
+  readonly tx?: never;
 }
 
 export type WaitOptions = ResultOptions;
@@ -131,6 +141,22 @@ export interface Runs extends RunTriage {
     input: NoInfer<Input>,
     options?: StartRunOptions,
   ): Promise<RunHandle<Output>>;
+  start<Output = unknown>(
+    workflow: string | { readonly definition: WorkflowDefinition },
+    input?: unknown,
+    options?: StartRunOptions,
+  ): Promise<RunHandle<Output>>;
+  /**
+   * Writes the start of a run to the outbox in your transaction, without calling the server. A relay starts it after the commit.
+   *
+   * @throws BatonError invalid_input, invalid_argument; the errors of your driver
+   */
+  start<Input, Output>(
+    workflow: Workflow<Input, Output> | string,
+    input: NoInfer<Input>,
+    options: Omit<StartRunOptions, "tx"> & InTransaction,
+  ): Promise<OutboxHandle>;
+  /** Repeated, because `ReturnType` and `Parameters` see only the last overload. */
   start<Output = unknown>(
     workflow: string | { readonly definition: WorkflowDefinition },
     input?: unknown,
@@ -228,7 +254,7 @@ export class RunFailedError extends BatonError {
   }
 }
 
-const START_OPTION_NAMES = optionNames<StartRunOptions>({
+const START_OPTION_NAMES = optionNames<Omit<StartRunOptions, "tx">>({
   version: true,
   correlationId: true,
   tags: true,
@@ -242,11 +268,12 @@ const START_OPTION_NAMES = optionNames<StartRunOptions>({
 type StartedWorkflow = string | Workflow | { readonly definition: WorkflowDefinition };
 
 /** @throws BatonError invalid_argument, invalid_input */
-async function startRequest(
+export async function startRequest(
   workflow: StartedWorkflow,
   input: unknown,
   given: StartRunOptions,
 ): Promise<StartRunRequest> {
+  refuseTransaction("startMany", given);
   const options = readOptions(given, START_OPTION_NAMES);
   const { version, correlationId = "", tags = [], idempotencyKey = "" } = options;
   const { delayMs, runAt } = readEnqueueOptions({ delayMs: options.delayMs, runAt: options.runAt });
@@ -350,36 +377,52 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
   /** Gives the server the workflow when it does not know it yet. */
   const withWorkflow = async <Answer>(
     workflow: StartedWorkflow,
-    start: () => Promise<Answer>,
+    send: () => Promise<Answer>,
   ): Promise<Answer> => {
     try {
-      return await start();
+      return await send();
     } catch (error) {
       if (!isWorkflow(workflow) || !isUnknown(error)) throw error;
       const definition = jsonText("definition", workflow);
       await ask(workflows.put, { definition, isNewOnly: true });
-      return start();
+      return send();
     }
   };
+  function start(
+    workflow: StartedWorkflow,
+    input: unknown,
+    options: InTransaction,
+  ): Promise<OutboxHandle>;
+  function start<Output>(
+    workflow: StartedWorkflow,
+    input?: unknown,
+    options?: StartRunOptions,
+  ): Promise<RunHandle<Output>>;
+  async function start(
+    workflow: StartedWorkflow,
+    input?: unknown,
+    options: StartRunOptions | InTransaction = {},
+  ): Promise<RunHandle | OutboxHandle> {
+    if (hasTransaction(options)) {
+      const { tx, ...others } = options;
+      const request = await startRequest(workflow, input, others);
+      checkMessage(request);
+      return writeEntry(tx, entryOfRun(request, services.connection.namespace));
+    }
+    const request = await startRequest(workflow, input, options);
+    checkMessage(request);
+    const submission = {
+      method: runs.start,
+      request,
+      items: [request],
+      recover: runs.recover,
+      responseOf: (receipt: StartRunsResponse) => receipt.runs[0],
+    };
+    return handle(await withWorkflow(workflow, () => submitOnce(services, submission, limits)));
+  }
   return {
     ...makeRunTriage({ services, ask, once }),
-    start: async <Output>(
-      workflow: StartedWorkflow,
-      input: unknown,
-      options: StartRunOptions = {},
-    ) => {
-      const request = await startRequest(workflow, input, options);
-      checkMessage(request);
-      const submission = {
-        method: runs.start,
-        request,
-        items: [request],
-        recover: runs.recover,
-        responseOf: (receipt: StartRunsResponse) => receipt.runs[0],
-      };
-      const start = () => submitOnce(services, submission, limits);
-      return handle<Output>(await withWorkflow(workflow, start));
-    },
+    start,
     startMany: async <Output>(
       workflow: StartedWorkflow,
       inputs: readonly unknown[],
@@ -399,8 +442,7 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
         responseOf: (receipt: StartRunsResponse) => (receipt.runs.length > 0 ? receipt : undefined),
       };
       checkMessage(submission.request);
-      const start = () => submitOnce(services, submission, limits);
-      const started = await withWorkflow(workflow, start);
+      const started = await withWorkflow(workflow, () => submitOnce(services, submission, limits));
       return started.runs.map((run) => handle<Output>(run));
     },
     get: async <Output>(runId: string) => toRun<Output>(await ask(runs.get, { runId }), parseJson),

@@ -33,6 +33,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<CommandModule>>> = {
   cancel: () => import("./commands/jobs/cancel.ts"),
   dlq: () => import("./commands/jobs/dlq.ts"),
   "bulk-changes": () => import("./commands/jobs/bulk-changes.ts"),
+  outbox: () => import("./commands/jobs/outbox.ts"),
   schedules: () => import("./commands/schedules.ts"),
   channels: () => import("./commands/channels.ts"),
   calendars: () => import("./commands/calendars.ts"),

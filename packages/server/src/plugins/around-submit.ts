@@ -25,8 +25,8 @@ export function aroundSubmit(plugins: readonly RunningPlugin[]): AroundSubmit | 
         changed.map((job, index) => {
           const [spec, text] = [specs[index], textOf(job)];
           if (spec !== undefined && text === before[index]) return spec;
-          const { traceParent, fallback } = spec ?? {};
-          return { ...jobOfBody(Buffer.from(text)), traceParent, fallback };
+          const { traceParent, fallback, waitedMs } = spec ?? {};
+          return { ...jobOfBody(Buffer.from(text)), traceParent, fallback, waitedMs };
         }),
       ),
     );
@@ -55,7 +55,7 @@ function isMalformed({ input, inputContentType }: JobSpec): boolean {
 }
 
 function toPendingJob({ task, input, ...others }: JobSpec): PendingJob {
-  const { traceParent: _trace, fallback: _fallback, ...options } = others;
+  const { traceParent: _trace, fallback: _fallback, waitedMs: _waited, ...options } = others;
   const isJson = options.inputContentType === undefined;
   return {
     task,

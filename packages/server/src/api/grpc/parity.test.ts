@@ -137,6 +137,7 @@ const ONLY_GRPC: Exceptions = {
   ],
   "the SDK's recovery of lost answers; REST has idempotency keys": [
     "submitRecover",
+    "receiptRelease",
     "runStartRecover",
   ],
   "the health service; HTTP has /ready": ["isReady"],

@@ -69,6 +69,7 @@ export function checkSpec(spec: JobSpec): SpecProblem | undefined {
     (spec.task === STATUS_TASK ? RESERVED_TASK : undefined) ??
     checkInteger("priority", spec.priority, PRIORITY_MIN, PRIORITY_MAX) ??
     checkInteger("delayMs", spec.delayMs, 0, DELAY_MS_MAX) ??
+    checkInteger("waitedMs", spec.waitedMs, 0, Number.MAX_SAFE_INTEGER) ??
     checkRunAt(spec) ??
     checkDefinition(spec) ??
     checkTags(spec.tags) ??
@@ -81,12 +82,13 @@ export function checkSpec(spec: JobSpec): SpecProblem | undefined {
 
 /** The first problem of the options that runs share with jobs. */
 export function checkRunOptions(
-  run: Pick<JobSpec, "tags" | "delayMs" | "runAt"> & {
+  run: Pick<JobSpec, "tags" | "delayMs" | "waitedMs" | "runAt"> & {
     readonly correlationId?: string | undefined;
   },
 ): SpecProblem | undefined {
   return (
     checkInteger("delayMs", run.delayMs, 0, DELAY_MS_MAX) ??
+    checkInteger("waitedMs", run.waitedMs, 0, Number.MAX_SAFE_INTEGER) ??
     checkRunAt(run) ??
     checkTags(run.tags) ??
     // Conductor's clients send an empty one for none.

@@ -14,6 +14,8 @@ export interface JobSpec {
   readonly queue?: string | undefined;
   readonly priority?: number | undefined;
   readonly delayMs?: number | undefined;
+  /** Time spent in an outbox, which is taken off the delay. */
+  readonly waitedMs?: number | undefined;
   readonly runAt?: Date | undefined;
   readonly maxAttempts?: number | undefined;
   readonly retry?: RetryPolicy | undefined;

@@ -86,6 +86,14 @@ export function repeatedKey(
   return twin;
 }
 
+/** The part of a delay that has not passed in an outbox. */
+export function delayLeftMs({
+  delayMs = 0,
+  waitedMs = 0,
+}: Pick<JobSpec, "delayMs" | "waitedMs">): number {
+  return Math.max(0, delayMs - waitedMs);
+}
+
 /** What a job has beyond the plain, with its task's definition filled in; undefined when it has nothing. */
 export function newJobExtra(
   spec: JobSpec,
@@ -94,7 +102,7 @@ export function newJobExtra(
   { permits, share, caps }: Pick<NewJobExtra, "permits" | "share" | "caps"> = {},
 ): NewJobExtra | undefined {
   const { runAt, inputContentType, uniqueKey } = spec;
-  const delayMs = spec.delayMs || undefined;
+  const delayMs = delayLeftMs(spec) || undefined;
   const queueTimeoutMs = (spec.queueTimeoutMs ?? task.queueTimeoutMs) || undefined;
   const deadlineMs = (spec.deadlineMs ?? task.deadlineMs) || undefined;
   const tags = spec.tags?.length ? spec.tags : undefined;
@@ -124,7 +132,7 @@ export function newJobExtra(
 
 /** Tells whether two jobs with one idempotency key ask for the same. */
 export function fingerprintOf(spec: JobSpec): Fingerprints {
-  const { idempotencyKey: _key, traceParent: _trace, retry, ...rest } = spec;
+  const { idempotencyKey: _key, traceParent: _trace, waitedMs: _waited, retry, ...rest } = spec;
   const around = (input = spec.input): unknown => {
     // What is left away means the same as its default.
     const filled = {

@@ -11,7 +11,7 @@ import { jobOwner } from "../store/jobs/job-change.ts";
 import { jobPresent } from "../store/jobs/job-enqueue.ts";
 import { ownerOf } from "../store/jobs/owner.ts";
 import { cancelJob, cancelJobs, redriveJob, redriveJobs } from "../transactions/change-jobs.ts";
-import { settleRequest, withRequestId } from "../transactions/request-ids.ts";
+import { releaseRequests, settleRequest, withRequestId } from "../transactions/request-ids.ts";
 import type { EngineContext } from "./context.ts";
 import { checkJobId, OF_FILTER, OF_JOB, requireJob, systemJobNeeds } from "./job-policy.ts";
 
@@ -70,6 +70,18 @@ export const JOB_CHANGES = {
         state: states.get(id) ?? "queued",
       }));
     },
+  }),
+  /** See {@link releaseRequests}. */
+  receiptRelease: operation({
+    permission: "jobs:submit",
+    isChange: false,
+    namespace: "existing",
+    // Only the caller that made a request knows its id.
+    tasks: "unrestricted",
+    object: (requestIds) => requestIds[0],
+    payloads: "none",
+    run: ({ db, namespaceId }: EngineContext, requestIds: readonly string[]) =>
+      releaseRequests(db, namespaceId, requestIds),
   }),
   /** Ends a job (`cancelled`), or tells its worker to stop it (`running`). @throws AppError job_not_found, job_finished */
   cancel: operation({

@@ -1,11 +1,13 @@
 /** Recovers the lost answer of a call that had a request id. The protocol is in receipt.ts. */
 import { AppError } from "../../base/errors.ts";
 import { isUuid } from "../../base/job-id.ts";
+import { BULK_JOBS_MAX } from "../../base/limits.ts";
 import type { Database } from "../../db/db.ts";
 import { withRetry } from "../../db/retry.ts";
 import {
   isReceiptConflict,
   receiptExists,
+  receiptRelease,
   receiptSettle,
   type ReceiptItem,
 } from "../store/jobs/receipt.ts";
@@ -27,6 +29,23 @@ export async function settleRequest(
     "outcome_unknown",
     `Cannot tell whether request ${requestId} was committed: a server of an older release may have received it.`,
     { requestId },
+  );
+}
+
+/** Lets held receipts expire. @throws AppError invalid_argument, outcome_unknown, unavailable */
+export async function releaseRequests(
+  db: Database,
+  namespaceId: number,
+  requestIds: readonly string[],
+): Promise<void> {
+  if (requestIds.length > BULK_JOBS_MAX || !requestIds.every(isUuid)) {
+    const message = `requestIds must be at most ${BULK_JOBS_MAX} UUIDs`;
+    throw new AppError("invalid_argument", message, { field: "requestIds" });
+  }
+  if (await withRetry(db, () => receiptRelease(db, namespaceId, requestIds))) return;
+  throw new AppError(
+    "outcome_unknown",
+    "Cannot hold receipts while a server of an older release is running. Finish the upgrade.",
   );
 }
 

@@ -22,6 +22,8 @@ export type RunRequest = RunTarget & {
   readonly whenFull?: WhenFull | undefined;
   /** Time until the first steps and the timeout start. Not together with `runAt`. */
   readonly delayMs?: number | undefined;
+  /** Time spent in an outbox, which is taken off the delay. */
+  readonly waitedMs?: number | undefined;
   readonly runAt?: Date | undefined;
   /** The caller's span, as the header `traceparent` names it. */
   readonly traceParent?: string | undefined;

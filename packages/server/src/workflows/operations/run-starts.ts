@@ -16,7 +16,7 @@ import { refuse } from "../../base/pages.ts";
 import { validTraceParent } from "../../base/trace-parent.ts";
 import { withRetry } from "../../db/retry.ts";
 import { checkRunOptions } from "../../engine/domain/check-spec.ts";
-import { numberedSpecs, repeatedKey } from "../../engine/domain/new-job.ts";
+import { delayLeftMs, numberedSpecs, repeatedKey } from "../../engine/domain/new-job.ts";
 import { settleRequest, withRequestId } from "../../engine/transactions/request-ids.ts";
 import { checkWorkflow } from "../domain/check-workflow.ts";
 import type { WorkflowDefinition } from "../domain/definition.ts";
@@ -192,7 +192,13 @@ function keyedRun(
   const inherited = { traceParent, jobDefaults, depth, given: request.given };
   const id = newJobId(Date.now());
   const delay = delayOf(request);
-  const given = { input, correlationId, tags, limit, ...(delay && { delay }) };
+  const given = {
+    input,
+    correlationId,
+    tags,
+    limit,
+    ...(delay && { delay: delayLeft(delay, request) }),
+  };
   const start = { id, namespaceId, ...program, ...given, ...inherited };
   const idempotency =
     idempotencyKey === undefined
@@ -265,6 +271,10 @@ async function startRuns(
   const start = (): Promise<readonly StartedRun[]> =>
     withRequestId(db, { namespaceId, requestId }, () => startKeyed(context, runs, requestId));
   return isLimitedBulk(runs) ? context.runStarts.afterOthers(start) : start();
+}
+
+function delayLeft(delay: NonNullable<RunStart["delay"]>, request: RunRequest): typeof delay {
+  return "forMs" in delay ? { forMs: delayLeftMs(request) } : delay;
 }
 
 function delayOf({ delayMs, runAt }: RunRequest): RunStart["delay"] {

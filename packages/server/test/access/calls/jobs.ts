@@ -134,6 +134,9 @@ export const JOB_CASES = {
   submitRecover: {
     same: [rpc(JobServiceService.recover, () => ({ requestId: UNKNOWN_REQUEST_ID }))],
   },
+  receiptRelease: {
+    same: [rpc(JobServiceService.releaseReceipts, () => ({ requestIds: [UNKNOWN_REQUEST_ID] }))],
+  },
   jobGet: {
     shows: [
       rest("GET /api/v1/jobs/{id}", { param: deadId }),

@@ -82,7 +82,11 @@ export interface JobSpec {
   /** W3C Trace Context: the span that the job belongs to. Anything else is ignored. */
   traceParent: string;
   /** Absent: what the task's definition says. */
-  wants: Wants | undefined;
+  wants:
+    | Wants
+    | undefined;
+  /** Milliseconds that the request has waited in an outbox. They are taken off the delay, and idempotency keys ignore them. */
+  waitedMs?: number | undefined;
 }
 
 /**
@@ -152,6 +156,14 @@ export interface SubmitManyResponse {
 export interface RecoverRequest {
   /** The UUID that the call had in its header `baton-request-id`. */
   requestId: string;
+}
+
+export interface ReleaseReceiptsRequest {
+  /** At most 10,000. Unknown ids are ignored. */
+  requestIds: string[];
+}
+
+export interface ReleaseReceiptsResponse {
 }
 
 /** What the error bulk_rejected says, whole. */
@@ -554,6 +566,7 @@ function createBaseJobSpec(): JobSpec {
     onConflict: "",
     traceParent: "",
     wants: undefined,
+    waitedMs: undefined,
   };
 }
 
@@ -618,6 +631,9 @@ export const JobSpec: MessageFns<JobSpec> = {
     }
     if (message.wants !== undefined) {
       Wants.encode(message.wants, writer.uint32(162).fork()).join();
+    }
+    if (message.waitedMs !== undefined) {
+      writer.uint32(168).int64(message.waitedMs);
     }
     return writer;
   },
@@ -795,6 +811,14 @@ export const JobSpec: MessageFns<JobSpec> = {
             message.wants = Wants.decode(reader, reader.uint32());
             continue;
           }
+          case 21: {
+            if (tag !== 168) {
+              break;
+            }
+
+            message.waitedMs = longToNumber(reader.int64());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -834,6 +858,7 @@ export const JobSpec: MessageFns<JobSpec> = {
     message.onConflict = object.onConflict ?? "";
     message.traceParent = object.traceParent ?? "";
     message.wants = (object.wants !== undefined && object.wants !== null) ? Wants.fromPartial(object.wants) : undefined;
+    message.waitedMs = object.waitedMs ?? undefined;
     return message;
   },
 };
@@ -1442,6 +1467,104 @@ export const RecoverRequest: MessageFns<RecoverRequest> = {
   fromPartial<I extends Exact<DeepPartial<RecoverRequest>, I>>(object: I): RecoverRequest {
     const message = createBaseRecoverRequest();
     message.requestId = object.requestId ?? "";
+    return message;
+  },
+};
+
+function createBaseReleaseReceiptsRequest(): ReleaseReceiptsRequest {
+  return { requestIds: [] };
+}
+
+export const ReleaseReceiptsRequest: MessageFns<ReleaseReceiptsRequest> = {
+  encode(message: ReleaseReceiptsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.requestIds) {
+      writer.uint32(10).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReleaseReceiptsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReleaseReceiptsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.requestIds.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ReleaseReceiptsRequest>, I>>(base?: I): ReleaseReceiptsRequest {
+    return ReleaseReceiptsRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ReleaseReceiptsRequest>, I>>(object: I): ReleaseReceiptsRequest {
+    const message = createBaseReleaseReceiptsRequest();
+    message.requestIds = object.requestIds?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseReleaseReceiptsResponse(): ReleaseReceiptsResponse {
+  return {};
+}
+
+export const ReleaseReceiptsResponse: MessageFns<ReleaseReceiptsResponse> = {
+  encode(_: ReleaseReceiptsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReleaseReceiptsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReleaseReceiptsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ReleaseReceiptsResponse>, I>>(base?: I): ReleaseReceiptsResponse {
+    return ReleaseReceiptsResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ReleaseReceiptsResponse>, I>>(_: I): ReleaseReceiptsResponse {
+    const message = createBaseReleaseReceiptsResponse();
     return message;
   },
 };
@@ -4755,6 +4878,18 @@ export const JobServiceDefinition = {
       responseStream: false,
       options: {},
     },
+    /**
+     * The receipt of a request id that is a version 8 UUID does not expire. This lets such receipts, of jobs or runs, expire in 15
+     * minutes. Fails with outcome_unknown while a server is running that writes no receipts.
+     */
+    releaseReceipts: {
+      name: "ReleaseReceipts",
+      requestType: ReleaseReceiptsRequest as typeof ReleaseReceiptsRequest,
+      requestStream: false,
+      responseType: ReleaseReceiptsResponse as typeof ReleaseReceiptsResponse,
+      responseStream: false,
+      options: {},
+    },
     /** One job with its attempts. */
     get: {
       name: "Get",
@@ -4899,6 +5034,21 @@ export const JobServiceService = {
     responseSerialize: (value: SubmitManyResponse): Buffer => Buffer.from(SubmitManyResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): SubmitManyResponse => SubmitManyResponse.decode(value),
   },
+  /**
+   * The receipt of a request id that is a version 8 UUID does not expire. This lets such receipts, of jobs or runs, expire in 15
+   * minutes. Fails with outcome_unknown while a server is running that writes no receipts.
+   */
+  releaseReceipts: {
+    path: "/baton.v1.JobService/ReleaseReceipts" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ReleaseReceiptsRequest): Buffer =>
+      Buffer.from(ReleaseReceiptsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ReleaseReceiptsRequest => ReleaseReceiptsRequest.decode(value),
+    responseSerialize: (value: ReleaseReceiptsResponse): Buffer =>
+      Buffer.from(ReleaseReceiptsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ReleaseReceiptsResponse => ReleaseReceiptsResponse.decode(value),
+  },
   /** One job with its attempts. */
   get: {
     path: "/baton.v1.JobService/Get" as const,
@@ -5013,6 +5163,11 @@ export interface JobServiceServer extends UntypedServiceImplementation {
    * was not committed and never will be, so it is safe to send it again with a new id.
    */
   recover: handleUnaryCall<RecoverRequest, SubmitManyResponse>;
+  /**
+   * The receipt of a request id that is a version 8 UUID does not expire. This lets such receipts, of jobs or runs, expire in 15
+   * minutes. Fails with outcome_unknown while a server is running that writes no receipts.
+   */
+  releaseReceipts: handleUnaryCall<ReleaseReceiptsRequest, ReleaseReceiptsResponse>;
   /** One job with its attempts. */
   get: handleUnaryCall<GetJobRequest, Job>;
   /** Jobs, newest first, without input, result and attempts unless asked for. */
@@ -5108,6 +5263,25 @@ export interface JobServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: SubmitManyResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * The receipt of a request id that is a version 8 UUID does not expire. This lets such receipts, of jobs or runs, expire in 15
+   * minutes. Fails with outcome_unknown while a server is running that writes no receipts.
+   */
+  releaseReceipts(
+    request: ReleaseReceiptsRequest,
+    callback: (error: ServiceError | null, response: ReleaseReceiptsResponse) => void,
+  ): ClientUnaryCall;
+  releaseReceipts(
+    request: ReleaseReceiptsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ReleaseReceiptsResponse) => void,
+  ): ClientUnaryCall;
+  releaseReceipts(
+    request: ReleaseReceiptsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ReleaseReceiptsResponse) => void,
   ): ClientUnaryCall;
   /** One job with its attempts. */
   get(request: GetJobRequest, callback: (error: ServiceError | null, response: Job) => void): ClientUnaryCall;

@@ -90,7 +90,11 @@ export interface StartRunRequest {
   traceParent: string;
   /** Milliseconds from acceptance to the start of the first steps, 0 to 10 years. Not together with run_at. */
   delayMs?: number | undefined;
-  runAt: Date | undefined;
+  runAt:
+    | Date
+    | undefined;
+  /** Milliseconds that the request has waited in an outbox. They are taken off the delay, and idempotency keys ignore them. */
+  waitedMs?: number | undefined;
 }
 
 /** At most this number of runs with the key run at the same time. */
@@ -1017,6 +1021,7 @@ function createBaseStartRunRequest(): StartRunRequest {
     traceParent: "",
     delayMs: undefined,
     runAt: undefined,
+    waitedMs: undefined,
   };
 }
 
@@ -1057,6 +1062,9 @@ export const StartRunRequest: MessageFns<StartRunRequest> = {
     }
     if (message.runAt !== undefined) {
       Timestamp.encode(toTimestamp(message.runAt), writer.uint32(98).fork()).join();
+    }
+    if (message.waitedMs !== undefined) {
+      writer.uint32(104).int64(message.waitedMs);
     }
     return writer;
   },
@@ -1170,6 +1178,14 @@ export const StartRunRequest: MessageFns<StartRunRequest> = {
             message.runAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
             continue;
           }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.waitedMs = longToNumber(reader.int64());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1201,6 +1217,7 @@ export const StartRunRequest: MessageFns<StartRunRequest> = {
     message.traceParent = object.traceParent ?? "";
     message.delayMs = object.delayMs ?? undefined;
     message.runAt = object.runAt ?? undefined;
+    message.waitedMs = object.waitedMs ?? undefined;
     return message;
   },
 };

@@ -26,6 +26,7 @@ export function jobSpecFromMessage(message: JobSpecMessage, payloadBytesMax: num
     queue: presentText(message.queue),
     priority: message.priority,
     delayMs: message.delayMs,
+    waitedMs: message.waitedMs,
     runAt: message.runAt,
     maxAttempts: message.maxAttempts,
     retry: retryPolicyFromMessage(message.retry),

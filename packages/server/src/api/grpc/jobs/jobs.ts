@@ -69,6 +69,7 @@ export function jobMethods(context: MethodContext, payloadBytesMax: number): rea
       recover: async ({ requestId }, operations) => ({
         jobs: await operations.submitRecover(requestId),
       }),
+      releaseReceipts: ({ requestIds }, operations) => operations.receiptRelease(requestIds),
       get: async ({ jobId }, operations) =>
         jobMessage(
           ...(await Promise.all([operations.jobGet(jobId), operations.attemptList(jobId)])),

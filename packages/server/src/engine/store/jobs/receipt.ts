@@ -4,6 +4,9 @@
  * A call with a request id inserts its receipt in the transaction of its jobs or runs. Recovery inserts a tombstone under the
  * same primary key. Exactly one of the two inserts succeeds: either the client gets the receipt, or the call can never
  * commit, however late it arrives, and is safe to send again under a new id.
+ *
+ * The receipt of an id that starts with `ffffffff` is held until its caller releases it. The outbox's relay may be down for any time before it
+ * sends a request again.
  */
 import { NAMED_RECEIPT_KEPT_MS, RECEIPT_KEPT_MS, TOMBSTONE_KEPT_MS } from "../../../base/limits.ts";
 import { integerArray, uuidArray } from "../../../db/array-parameter.ts";
@@ -23,6 +26,10 @@ export interface Receipt {
   readonly items: readonly ReceiptItem[];
 }
 
+const IS_HELD = sql`request_id >= 'ffffffff-0000-0000-0000-000000000000'`;
+/** Ten years: in effect, until it is released. */
+const HELD_MS_MAX = 3_650 * 86_400_000;
+
 /** The insert of receipts as part of another statement; a `where` may follow. */
 export function insertReceipts(receipts: readonly Receipt[]): Statement {
   const items = receipts.flatMap((receipt) => receipt.items);
@@ -32,7 +39,8 @@ export function insertReceipts(receipts: readonly Receipt[]): Statement {
   return sql`
     insert into baton.receipt (namespace_id, request_id, ids, is_duplicates, expires_at)
     select namespace_id, request_id, ids, is_duplicates,
-           baton.clock() + interval '1 ms' * case when substr(request_id::text, 15, 1) = '8' then ${NAMED_RECEIPT_KEPT_MS}::bigint
+           baton.clock() + interval '1 ms' * case when ${IS_HELD} then ${HELD_MS_MAX}::bigint
+                                                  when substr(request_id::text, 15, 1) = '8' then ${NAMED_RECEIPT_KEPT_MS}::bigint
                                                   else ${RECEIPT_KEPT_MS}::bigint end
       from (select namespace_id, request_id,
                    (${uuidArray(items.map(({ id }) => id))}::uuid[])[last - count + 1:last] as ids,
@@ -106,6 +114,22 @@ export async function receiptSettle(
               ) as is_known`);
   if (row?.is_known !== true) return undefined;
   return row.ids.map((id, index) => ({ id, isDuplicate: row.is_duplicates?.[index] === true }));
+}
+
+/** Lets held receipts expire like others. @returns false while a server runs that writes no receipts */
+export async function receiptRelease(
+  db: Db,
+  namespaceId: number,
+  requestIds: readonly string[],
+): Promise<boolean> {
+  const rows = await db.query(sql`
+    with released as (
+      update baton.receipt
+         set expires_at = least(expires_at, baton.clock() + ${RECEIPT_KEPT_MS}::integer * interval '1 ms')
+       where namespace_id = ${namespaceId} and request_id = any(${uuidArray(requestIds)}::uuid[]) and ${IS_HELD} and ids <> '{}'
+    )
+    select from baton.server where not writes_receipts and stopped_at is null`);
+  return rows.length === 0;
 }
 
 /** Deletes expired receipts and tombstones. @returns how many of at most `limit` */

@@ -1,0 +1,27 @@
+/** From requests to outbox entries. An entry's options are those of the SDK, and `traceParent`. */
+import { BatonError } from "../base/errors.ts";
+import type { JobSpec } from "../gen/baton/v1/job.ts";
+import type { StartRunRequest } from "../gen/baton/v1/workflow.ts";
+import { isJson } from "../jobs/from-wire.ts";
+import { optionsOfSpec } from "../middleware/client-middleware.ts";
+import type { NewEntry } from "./transaction.ts";
+
+export function entryOfJob(spec: JobSpec, namespace: string): NewEntry {
+  const input = isJson(spec.inputContentType || undefined)
+    ? spec.input.toString()
+    : `"${spec.input.toString("base64")}"`;
+  const options = { ...optionsOfSpec(spec), traceParent: spec.traceParent || undefined };
+  return { namespace, kind: "job", name: spec.task, input, options };
+}
+
+/** @throws BatonError invalid_argument: a run of a definition */
+export function entryOfRun(request: StartRunRequest, namespace: string): NewEntry {
+  const { workflow: name, definition, input, ...given } = request;
+  if (definition !== "") {
+    const message =
+      "option tx needs a workflow or its name, got a definition; put the workflow first";
+    throw new BatonError("invalid_argument", message, { option: "tx" });
+  }
+  const options = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== ""));
+  return { namespace, kind: "run", name, input, options };
+}

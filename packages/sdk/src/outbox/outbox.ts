@@ -1,0 +1,85 @@
+/** The outbox in an application's database: its installation, its relay and its entries. */
+import { BatonError } from "../base/errors.ts";
+import { stderrLogger, type WorkerLogger } from "../base/logger.ts";
+import { checkOptionNames, optionNames } from "../base/option-names.ts";
+import { shown } from "../base/shown.ts";
+import type { Durations } from "../time/duration.ts";
+import { readOptions } from "../time/time-options.ts";
+import { resolveConnection, type ConnectionOptions } from "../transport/connection.ts";
+import { openServices } from "../transport/services.ts";
+import { runRelay } from "./relay.ts";
+import { OUTBOX_SQL } from "./schema.ts";
+import { entryDiscard, entryList, entryRetry, type OutboxEntry, type OutboxPool } from "./store.ts";
+
+export interface RelayOptions extends ConnectionOptions, Durations<"pollInterval"> {
+  /** Stops the relay. */
+  readonly signal?: AbortSignal | undefined;
+  /** Pause while the outbox is empty, 1 to 60,000. @default 100 */
+  readonly pollIntervalMs?: number | undefined;
+  /** @default warnings and errors to stderr */
+  readonly logger?: WorkerLogger | undefined;
+}
+
+/** Except for `relay`, the methods cover all namespaces, and throw the pool's errors. */
+export interface Outbox {
+  /** Runs {@link OUTBOX_SQL}. */
+  install(): Promise<void>;
+  /**
+   * Sends the entries of one namespace to Baton, through outages of either side. Resolves after the signal has aborted and the
+   * entries in flight are finished. Any number of relays can run at once.
+   *
+   * @throws BatonError invalid_argument
+   */
+  relay(options?: RelayOptions): Promise<void>;
+  /** Entries that have not been relayed, oldest first. @param options `limit` defaults to 100 */
+  list(options?: {
+    readonly state?: OutboxEntry["state"] | undefined;
+    readonly limit?: number | undefined;
+  }): Promise<readonly OutboxEntry[]>;
+  /** Makes entries that were set aside pending again. @returns how many */
+  retry(ids: readonly string[] | "all"): Promise<number>;
+  /** Deletes entries that were set aside. @returns how many */
+  discard(ids: readonly string[] | "all"): Promise<number>;
+}
+
+const RELAY_OPTION_NAMES = optionNames<RelayOptions>({
+  address: true,
+  namespace: true,
+  apiKey: true,
+  token: true,
+  tls: true,
+  credentials: true,
+  signal: true,
+  pollIntervalMs: true,
+  logger: true,
+});
+
+/** Keeps processes that start together from creating the same objects at once, which fails. */
+const INSTALL_LOCK = "select pg_advisory_xact_lock(hashtext('baton_outbox'));";
+
+/** @param pool stays the caller's to close. Give it a `query_timeout`: the relay waits for every statement */
+export function createOutbox(pool: OutboxPool): Outbox {
+  return {
+    install: async () => void (await pool.query(INSTALL_LOCK + OUTBOX_SQL)),
+    relay: async (given = {}) => {
+      const options = readOptions(given, RELAY_OPTION_NAMES);
+      const { signal, logger = stderrLogger, pollIntervalMs = 100 } = options;
+      if (!(pollIntervalMs >= 1 && pollIntervalMs <= 60_000)) {
+        const message = `option pollIntervalMs must be from 1 to 60000, got ${shown(pollIntervalMs)}`;
+        throw new BatonError("invalid_argument", message, { option: "pollIntervalMs" });
+      }
+      const services = openServices(resolveConnection(options));
+      try {
+        await runRelay({ pool, services, logger, pollIntervalMs, signal });
+      } finally {
+        services.close();
+      }
+    },
+    list: async (options = {}) => {
+      checkOptionNames(options, ["state", "limit"]);
+      return entryList(pool, options.state, options.limit ?? 100);
+    },
+    retry: async (ids) => entryRetry(pool, ids === "all" ? null : [...ids]),
+    discard: async (ids) => entryDiscard(pool, ids === "all" ? null : [...ids]),
+  };
+}

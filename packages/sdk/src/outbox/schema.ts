@@ -1,0 +1,44 @@
+/**
+ * Creates the outbox in an application's database, PostgreSQL 13 or later. Safe to run again.
+ *
+ * @see docs/outbox.md
+ */
+export const OUTBOX_SQL: string = `create schema if not exists baton_outbox;
+
+create table if not exists baton_outbox.entry (
+  id          uuid        primary key,
+  position    bigint      not null generated always as identity,
+  created_at  timestamptz not null default clock_timestamp(),
+  namespace   text        not null,
+  kind        text        not null constraint kind_is_job_or_run check (kind in ('job', 'run')),
+  -- Of the task or the workflow.
+  name        text        not null,
+  -- JSON as it was written, so that numbers keep all digits.
+  input       text        not null constraint input_is_at_most_32_mib check (octet_length(input) <= 33554432),
+  options     jsonb       not null constraint options_are_an_object check (jsonb_typeof(options) = 'object'),
+  -- Baton accepts this id once. The prefix makes Baton keep its receipt until the relay releases it.
+  request_id  uuid        not null default overlay(gen_random_uuid()::text placing 'ffffffff' from 1)::uuid,
+  attempts    integer     not null default 0,
+  -- When a relay may take the entry. Null: it is set aside.
+  due_at      timestamptz default clock_timestamp(),
+  error_code  text,
+  error       text
+);
+
+create index if not exists entry_due on baton_outbox.entry (namespace, (attempts > 0), due_at)
+  where due_at is not null;
+
+create index if not exists entry_debounced on baton_outbox.entry ((options #>> '{debounce,key}'), position)
+  where due_at is not null and options #>> '{debounce,key}' is not null;
+
+create or replace function baton_outbox.enqueue(
+  kind text, name text, input anycompatible default null::text, options jsonb default '{}', namespace text default 'default'
+) returns uuid language plpgsql as $$
+declare
+  entry_id uuid := gen_random_uuid();
+begin
+  insert into baton_outbox.entry (id, namespace, kind, name, input, options)
+  values (entry_id, namespace, kind, name, coalesce(input::text, 'null')::json::text, jsonb_strip_nulls(coalesce(options, '{}')));
+  return entry_id;
+end $$;
+`;

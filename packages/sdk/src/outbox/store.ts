@@ -1,0 +1,180 @@
+/** The statements of the relay and of the outbox's administration. Each commits by itself, and is safe to repeat. */
+import type { StoredEntry } from "./stored-entry.ts";
+
+/** A `pg` pool on the application's database, or anything with the same `query`. */
+export interface OutboxPool {
+  query(text: string, values?: unknown[]): Promise<{ readonly rows: readonly unknown[] }>;
+}
+
+/** An entry that has not been relayed. */
+export interface OutboxEntry {
+  readonly id: string;
+  readonly namespace: string;
+  readonly kind: "job" | "run";
+  /** Of the task or the workflow. */
+  readonly name: string;
+  /** `set_aside`: Baton has not accepted it, and no relay tries again. */
+  readonly state: "pending" | "set_aside";
+  readonly createdAt: Date;
+  readonly attempts: number;
+  /** Of the last attempt. */
+  readonly error: { readonly code: string; readonly message: string } | undefined;
+}
+
+export interface ClaimedEntry extends StoredEntry {
+  readonly id: string;
+  readonly kind: "job" | "run";
+  readonly requestId: string;
+  /** This one included. */
+  readonly attempts: number;
+}
+
+/** What becomes of a claimed entry that Baton has not accepted. */
+export interface Failure {
+  readonly code: string;
+  readonly message: string;
+  /** Undefined sets the entry aside. */
+  readonly retryInMs: number | undefined;
+  /** Baton refuses the request id from now on, so the entry needs a new one. */
+  readonly isRequestVoid: boolean;
+}
+
+/** Of new entries, and as many of those that were tried before: neither kind starves the other. */
+const CLAIM_ENTRIES_MAX = 100;
+/** A claim ends with the entry that exceeds this. */
+const CLAIM_BYTES_MAX = 8 * 1024 * 1024;
+
+const SAME_DEBOUNCE = `other.due_at is not null
+  and other.options #>> '{debounce,key}' = entry.options #>> '{debounce,key}'
+  and (other.namespace, other.kind, other.name) = (entry.namespace, entry.kind, entry.name)`;
+
+/**
+ * Hides due entries from other relays for `leaseMs`, and returns them. Entries with one debounce key go one after the other,
+ * so that the last input wins; all but the last get their full delay, so that a backlog still becomes one job.
+ */
+export async function entryClaim(
+  pool: OutboxPool,
+  namespace: string,
+  leaseMs: number,
+): Promise<readonly ClaimedEntry[]> {
+  return rowsOf<ClaimedEntry>(
+    pool,
+    `with due as materialized (
+       select entry.id, entry.bytes, sum(entry.bytes) over (order by entry.due_at, entry.id) as total_bytes
+         from (values (false), (true)) as line(is_retry)
+        cross join lateral (
+               select id, due_at, octet_length(input) as bytes
+                 from baton_outbox.entry
+                where namespace = $1 and (attempts > 0) = line.is_retry and due_at <= now()
+                  and (options #>> '{debounce,key}' is null
+                       or (select other.id from baton_outbox.entry as other
+                            where ${SAME_DEBOUNCE} order by other.position limit 1) = entry.id)
+                order by due_at
+                limit ${CLAIM_ENTRIES_MAX}
+                  for update skip locked) as entry
+     )
+     update baton_outbox.entry
+        set attempts = attempts + 1, due_at = now() + $2::integer * interval '1 ms'
+      where id = any(array(select id from due where total_bytes - bytes < ${CLAIM_BYTES_MAX}))
+     returning id::text, kind, name, input, options::text, request_id::text as "requestId", attempts,
+               case when exists (select from baton_outbox.entry as other
+                                  where ${SAME_DEBOUNCE} and other.position > entry.position) then 0
+                    else greatest(0, floor(extract(epoch from now() - created_at) * 1000))
+               end::float8 as "waitedMs"`,
+    [namespace, leaseMs],
+  );
+}
+
+/** The commit is durable whatever the session's setting: an entry must not come back after its receipt was released. */
+export async function entryDelete(pool: OutboxPool, ids: readonly string[]): Promise<void> {
+  await pool.query(
+    `with deleted as (delete from baton_outbox.entry where id = any($1::uuid[]))
+     select set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'), true)`,
+    [ids],
+  );
+}
+
+/** Changes nothing of an entry that has a new request id since it was claimed. Durable, as a new id must be before it is sent. */
+export async function entryFail(
+  pool: OutboxPool,
+  failures: readonly (Failure & Pick<ClaimedEntry, "id" | "requestId">)[],
+): Promise<void> {
+  await pool.query(
+    `with failed as (
+       update baton_outbox.entry
+          set due_at = now() + failure."retryInMs" * interval '1 ms', error_code = failure.code, error = failure.message,
+              request_id = case when failure."isRequestVoid"
+                                then overlay(gen_random_uuid()::text placing 'ffffffff' from 1)::uuid else request_id end
+         from json_to_recordset($1::text::json)
+              as failure(id uuid, "requestId" uuid, code text, message text, "retryInMs" float8, "isRequestVoid" boolean)
+        where entry.id = failure.id and entry.request_id = failure."requestId"
+     )
+     select set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'), true)`,
+    [JSON.stringify(failures)],
+  );
+}
+
+interface ListedRow extends Omit<OutboxEntry, "createdAt" | "error"> {
+  readonly created_at_ms: number;
+  readonly error_code: string | null;
+  readonly error: string;
+}
+
+export async function entryList(
+  pool: OutboxPool,
+  state: OutboxEntry["state"] | undefined,
+  limit: number,
+): Promise<readonly OutboxEntry[]> {
+  const rows = await rowsOf<ListedRow>(
+    pool,
+    `select id::text, namespace, kind, name, state, attempts, error_code, error,
+            (extract(epoch from created_at) * 1000)::float8 as created_at_ms
+       from baton_outbox.entry
+      cross join lateral (select case when due_at is null then 'set_aside' else 'pending' end as state) as derived
+      where state = coalesce($1, state)
+      order by position
+      limit $2`,
+    [state ?? null, limit],
+  );
+  return rows.map(({ error_code: code, error: message, created_at_ms: createdAtMs, ...entry }) => ({
+    ...entry,
+    createdAt: new Date(createdAtMs),
+    error: code === null ? undefined : { code, message },
+  }));
+}
+
+const SET_ASIDE = "due_at is null and ($1::uuid[] is null or id = any($1::uuid[]))";
+
+/** @param ids null: all that are set aside. @returns how many */
+export async function entryRetry(pool: OutboxPool, ids: readonly string[] | null): Promise<number> {
+  const [row] = await rowsOf<{ readonly count: number }>(
+    pool,
+    `with changed as (update baton_outbox.entry set due_at = now(), attempts = 0 where ${SET_ASIDE} returning id)
+     select count(*)::integer as count from changed`,
+    [ids],
+  );
+  return row?.count ?? 0;
+}
+
+/** @param ids null: all that are set aside. @returns how many */
+export async function entryDiscard(
+  pool: OutboxPool,
+  ids: readonly string[] | null,
+): Promise<number> {
+  const [row] = await rowsOf<{ readonly count: number }>(
+    pool,
+    `with changed as (delete from baton_outbox.entry where ${SET_ASIDE} returning id)
+     select count(*)::integer as count from changed`,
+    [ids],
+  );
+  return row?.count ?? 0;
+}
+
+async function rowsOf<Row>(
+  pool: OutboxPool,
+  text: string,
+  values: unknown[],
+): Promise<readonly Row[]> {
+  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- only the statement knows its columns
+  return (await pool.query(text, values)).rows as readonly Row[];
+}

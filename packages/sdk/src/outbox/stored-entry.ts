@@ -1,0 +1,69 @@
+/** From outbox entries to requests. */
+import { BatonError } from "../base/errors.ts";
+import { JobSpec } from "../gen/baton/v1/job.ts";
+import { StartRunRequest } from "../gen/baton/v1/workflow.ts";
+import { readEnqueueOptions, type EnqueueOptions } from "../jobs/enqueue-options.ts";
+import { isJson } from "../jobs/from-wire.ts";
+import { toJobSpec } from "../jobs/job-spec.ts";
+import { checkInt32, checkMessage, checkText } from "../transport/check-message.ts";
+import { startRequest, type StartRunOptions } from "../workflows/workflows.ts";
+
+/** What a relay reads of an entry. Its options are unchecked: the SQL function takes any. */
+export interface StoredEntry {
+  readonly name: string;
+  readonly input: string;
+  /** JSON text. */
+  readonly options: string;
+  readonly waitedMs: number;
+}
+
+/** @throws BatonError invalid_argument or whatever a value of the wrong type causes */
+export async function jobOfEntry(entry: StoredEntry): Promise<JobSpec> {
+  const { traceParent = "", ...options }: EnqueueOptions & Traced = optionsOf(entry);
+  const isText = isJson(options.inputContentType);
+  const input = isText ? null : bytesOf(entry.input);
+  const spec = await toJobSpec({ task: entry.name, input, options });
+  // Not parsed, so that numbers keep all digits.
+  if (isText) spec.input = Buffer.from(entry.input);
+  const job = { ...spec, traceParent, waitedMs: entry.waitedMs };
+  // What cannot be encoded would look like a broken connection, and be retried for ever.
+  JobSpec.encode(job);
+  return job;
+}
+
+/** @throws as {@link jobOfEntry} */
+export async function runOfEntry(entry: StoredEntry): Promise<StartRunRequest> {
+  const { traceParent = "", ...options }: StartRunOptions & Traced = optionsOf(entry);
+  readEnqueueOptions({ tags: options.tags });
+  checkText("correlationId", options.correlationId ?? "");
+  checkInt32("version", options.version ?? 1);
+  if (options.limit !== undefined) {
+    checkText("limit.key", options.limit.key);
+    checkInt32("limit.count", options.limit.count);
+  }
+  const request = await startRequest(entry.name, null, options);
+  checkMessage(request);
+  const run = { ...request, input: entry.input, traceParent, waitedMs: entry.waitedMs };
+  StartRunRequest.encode(run);
+  return run;
+}
+
+/** The table guarantees an object. The callers check its members, as those of a call from plain JavaScript. */
+function optionsOf(entry: StoredEntry): object {
+  const options: unknown = JSON.parse(entry.options);
+  return typeof options === "object" && options !== null ? options : {};
+}
+
+interface Traced {
+  readonly traceParent?: string;
+}
+
+function bytesOf(json: string): Buffer {
+  const text: unknown = JSON.parse(json);
+  const bytes = Buffer.from(String(text), "base64");
+  // PostgreSQL's `encode` breaks lines.
+  if (typeof text === "string" && bytes.toString("base64") === text.replaceAll("\n", ""))
+    return bytes;
+  const message = "input must be a JSON string in base64 when inputContentType is set";
+  throw new BatonError("invalid_argument", message, { field: "input" });
+}

@@ -1,0 +1,117 @@
+/** Writes an outbox entry through the transaction object of a driver or an ORM, without depending on any. */
+import { BatonError } from "../base/errors.ts";
+
+type Method = (...parameters: never[]) => unknown;
+
+/** An open PostgreSQL transaction: a `pg` client after `BEGIN`, or the transaction object of one of these libraries. */
+export type OutboxTransaction =
+  /** pg, TypeORM */
+  | { readonly query: Method }
+  /** Kysely */
+  | { readonly executeQuery: Method }
+  /** Drizzle */
+  | { readonly execute: Method }
+  /** Knex */
+  | { readonly raw: Method }
+  /** Postgres.js */
+  | { readonly unsafe: Method }
+  /** Prisma */
+  | { readonly $queryRawUnsafe: Method };
+
+export interface InTransaction {
+  /** The job or run is created if and only if this transaction commits. Needs the outbox and a relay: see docs/outbox.md. */
+  readonly tx: OutboxTransaction;
+}
+
+/** What a call with `tx` has written. The job or run does not exist yet, so it has no id. */
+export interface OutboxHandle {
+  readonly outboxId: string;
+}
+
+/** The arguments of `baton_outbox.enqueue`. */
+export interface NewEntry {
+  readonly namespace: string;
+  readonly kind: "job" | "run";
+  readonly name: string;
+  /** JSON text. */
+  readonly input: string;
+  readonly options: object;
+}
+
+/** Also true for `tx: undefined`, which must not pass for a call without a transaction. */
+export function hasTransaction(options: unknown): options is InTransaction {
+  return typeof options === "object" && options !== null && "tx" in options;
+}
+
+/** For calls that would otherwise ignore `tx`. @throws BatonError invalid_argument */
+export function refuseTransaction(call: string, options: unknown): void {
+  if (!hasTransaction(options)) return;
+  throw invalid(
+    `is not supported by ${call}; call client.enqueue or client.runs.start with tx for each item`,
+  );
+}
+
+/** @throws BatonError invalid_argument: `tx` is no open transaction, and nothing was written; the driver's errors */
+export async function writeEntry(tx: unknown, entry: NewEntry): Promise<OutboxHandle> {
+  const { kind, name, input, options, namespace } = entry;
+  // Two statements have the same id only inside one transaction. This finds pools, clients without BEGIN, and a transaction that
+  // ends between the two, after which the insert would commit by itself.
+  const transactionId = await firstId(tx, "select pg_current_xact_id()::text as id", []);
+  const outboxId = await firstId(
+    tx,
+    `select baton_outbox.enqueue($1::text, $2::text, $3::text, $4::text::jsonb, $5::text)::text as id
+      where pg_current_xact_id()::text = $6::text`,
+    [kind, name, input, JSON.stringify(options), namespace, transactionId ?? ""],
+  );
+  if (outboxId !== undefined) return { outboxId };
+  throw invalid("must be an open transaction, got a pool or a connection outside a transaction");
+}
+
+async function firstId(tx: unknown, text: string, values: string[]): Promise<string | undefined> {
+  const result: unknown = await send(tx, text, values);
+  const rows: unknown = Array.isArray(result) ? result : Reflect.get(Object(result), "rows");
+  if (!Array.isArray(rows)) throw unknownLibrary();
+  const id: unknown = Reflect.get(Object(rows[0]), "id");
+  return typeof id === "string" ? id : undefined;
+}
+
+/** The arguments of each library's method for raw SQL. Some have several of these methods, so the order matters. */
+const METHODS: Readonly<Record<string, (text: string, values: string[]) => unknown[]>> = {
+  $queryRawUnsafe: (text, values) => [text, ...values],
+  unsafe: (text, values) => [text, values],
+  executeQuery: (sql, parameters) => [
+    {
+      sql,
+      parameters,
+      query: { kind: "RawNode", sqlFragments: [sql], parameters: [] },
+      queryId: {},
+    },
+  ],
+  raw: (text, values) => [text.replaceAll(/\$\d/g, "?"), values],
+  query: (text, values) => [text, values],
+  // Drizzle takes parameters only in objects of its own classes. Hexadecimal literals need no escaping.
+  execute: (text, values) => [
+    text.replaceAll(/\$(\d)/g, (_, place: string) => {
+      const hex = Buffer.from(values[Number(place) - 1] ?? "").toString("hex");
+      return `convert_from(decode('${hex}', 'hex'), 'utf8')`;
+    }),
+  ],
+};
+
+function send(tx: unknown, text: string, values: string[]): unknown {
+  for (const [name, argumentsOf] of Object.entries(METHODS)) {
+    const method: unknown = Reflect.get(Object(tx), name);
+    if (typeof method === "function") return Reflect.apply(method, tx, argumentsOf(text, values));
+  }
+  throw unknownLibrary();
+}
+
+function unknownLibrary(): BatonError {
+  return invalid(
+    "must be a transaction of pg, Kysely, Drizzle, Knex, Postgres.js, TypeORM or Prisma",
+  );
+}
+
+function invalid(problem: string): BatonError {
+  return new BatonError("invalid_argument", `option tx ${problem}`, { option: "tx" });
+}

@@ -1,0 +1,160 @@
+import { createOutbox, OUTBOX_SQL, type Outbox, type OutboxEntry } from "@baton/sdk";
+import { Command, Option } from "commander";
+
+import { reasonOf } from "../../../base/error-reason.ts";
+import { AppError } from "../../../base/errors.ts";
+import { isUuid } from "../../../base/job-id.ts";
+import { openPlainPool } from "../../../db/plain-pool.ts";
+import { tlsOf, withConnectionOptions, type ConnectionFlags } from "../../client.ts";
+import { CliError, usageError } from "../../failure.ts";
+import { parseDuration, parseInteger } from "../../input/option-values.ts";
+import { note, writeJson, writeLine, writeRawLine, writeView } from "../../output/output.ts";
+import { tableText, type Column } from "../../output/table.ts";
+import { agoText } from "../../output/time-text.ts";
+import { openLifetime } from "../../run/lifetime.ts";
+import { createLogger } from "../../run/log.ts";
+import { apiKeyFor } from "../../saved-keys.ts";
+
+interface Flags {
+  readonly databaseUrl?: string;
+  readonly json?: true;
+}
+
+interface ListFlags extends Flags {
+  readonly state?: OutboxEntry["state"];
+  readonly limit: number;
+}
+
+/** Not DATABASE_URL, which names Baton's own database. */
+const URL_VARIABLE = "BATON_OUTBOX_DATABASE_URL";
+
+/** `baton outbox` */
+export function createCommand(): Command {
+  const outbox = new Command("outbox").description(
+    "Installs and relays the outbox, for jobs and runs that start in your own transactions.",
+  );
+  const onDatabase = (name: string, description: string): Command =>
+    outbox
+      .command(name)
+      .description(description)
+      .addOption(
+        new Option("--database-url <url>", "your application's database").env(URL_VARIABLE),
+      );
+  outbox
+    .command("sql")
+    .description("Prints the SQL that creates the outbox, for your own migrations.")
+    .action(() => writeRawLine(OUTBOX_SQL.trimEnd()));
+  onDatabase("install", "Creates the outbox. Safe to run again.")
+    .option("--json", "print JSON")
+    .action(async (flags: Flags) => {
+      await useOutbox(flags, (own) => own.install());
+      await (flags.json ? writeJson({ isInstalled: true }) : writeLine("The outbox is installed."));
+    });
+  withConnectionOptions(
+    onDatabase("relay", "Sends the entries of one namespace to Baton until it is stopped."),
+  )
+    .option(
+      "--poll-interval-ms <duration>",
+      "pause while the outbox is empty (default: 100ms)",
+      parseDuration,
+    )
+    .action(relay);
+  onDatabase("list", "Lists entries that have not been relayed, oldest first.")
+    .addOption(
+      new Option("--state <state>", "only entries in this state").choices(["pending", "set_aside"]),
+    )
+    .option("--limit <n>", "maximum number to show, 1 to 10000", parseInteger(1, 10_000), 100)
+    .option("--json", "print JSON")
+    .action(async ({ state, limit, ...flags }: ListFlags) => {
+      const entries = await useOutbox(flags, (own) => own.list({ state, limit }));
+      if (flags.json) return writeView({ entries });
+      return entries.length === 0 ? note("No entries.") : writeLine(tableText(COLUMNS, entries));
+    });
+  for (const [change, description, done] of [
+    ["retry", "Makes entries that were set aside pending again.", "Retried"],
+    ["discard", "Deletes entries that were set aside.", "Discarded"],
+  ] as const) {
+    onDatabase(change, description)
+      .argument("[ids...]", "ids of the entries")
+      .option("--all", "all entries that were set aside")
+      .option("--json", "print JSON")
+      .action(async (ids: readonly string[], flags: Flags & { readonly all?: true }) => {
+        if (ids.length > 0 === (flags.all ?? false)) throw usageError("Give either ids or --all.");
+        const wrong = ids.find((id) => !isUuid(id));
+        if (wrong !== undefined)
+          throw usageError(`An entry's id is a UUID, got ${JSON.stringify(wrong)}.`);
+        const count = await useOutbox(flags, (own) => own[change](flags.all ? "all" : ids));
+        if (count < ids.length) note("Ids of entries that are not set aside were skipped.");
+        await (flags.json ? writeJson({ count }) : writeLine(`${done}: ${count}`));
+      });
+  }
+  return outbox;
+}
+
+async function relay(
+  flags: Flags & ConnectionFlags & { readonly pollIntervalMs?: number },
+): Promise<void> {
+  const { address, namespace, pollIntervalMs } = flags;
+  const connection = { address, namespace, apiKey: await apiKeyFor(address), tls: tlsOf(flags) };
+  const log = createLogger("info");
+  const at =
+    (level: "debug" | "info" | "warn" | "error") =>
+    (message: string, fields = {}) =>
+      log[level](fields, message);
+  const logger = { debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") };
+  const pool = poolOf(flags);
+  const lifetime = openLifetime(() => process.exit(1));
+  try {
+    log.info({ address, namespace }, "outbox relay started");
+    await createOutbox(pool).relay({
+      ...connection,
+      pollIntervalMs,
+      logger,
+      signal: lifetime.stopping,
+    });
+    log.info("outbox relay stopped");
+  } finally {
+    lifetime.release();
+    await pool.close();
+  }
+}
+
+function poolOf({ databaseUrl }: Flags): ReturnType<typeof openPlainPool> {
+  if (!databaseUrl)
+    throw usageError(`Name your application's database with --database-url or ${URL_VARIABLE}.`);
+  try {
+    return openPlainPool(databaseUrl, "baton outbox");
+  } catch (error) {
+    if (!(error instanceof AppError)) throw error;
+    throw usageError(error.message.replace("DATABASE_URL", URL_VARIABLE));
+  }
+}
+
+async function useOutbox<Result>(
+  flags: Flags,
+  work: (outbox: Outbox) => Promise<Result>,
+): Promise<Result> {
+  const pool = poolOf(flags);
+  try {
+    return await work(createOutbox(pool));
+  } catch (error) {
+    const message = `Cannot use the outbox: ${reasonOf(error)}. Check ${URL_VARIABLE}, and that the outbox is installed there.`;
+    throw new CliError("database_unusable", message, {}, { cause: error });
+  } finally {
+    await pool.close();
+  }
+}
+
+const COLUMNS: readonly Column<OutboxEntry>[] = [
+  { head: "ID", cell: ({ id }) => id },
+  { head: "NAMESPACE", cell: ({ namespace }) => namespace },
+  { head: "KIND", cell: ({ kind }) => kind },
+  { head: "NAME", cell: ({ name }) => name },
+  { head: "STATE", cell: ({ state }) => state },
+  { head: "CREATED", cell: ({ createdAt }) => agoText(createdAt) },
+  {
+    head: "ERROR",
+    cell: ({ error }) => (error ? `${error.code}: ${error.message}` : ""),
+    isElastic: true,
+  },
+];
