@@ -280,6 +280,15 @@ CREATE INDEX credential_expiry ON baton.credential USING btree (expires_at) WHER
 CREATE INDEX credential_opened_by ON baton.credential USING btree (opened_by) WHERE (opened_by IS NOT NULL);
 CREATE INDEX credential_revocation ON baton.credential USING btree (revoked_at) WHERE (revoked_at IS NOT NULL);
 
+create table baton.debounce (
+  holder_id uuid not null,
+  expires_at timestamp with time zone not null,
+  namespace_id integer not null,
+  key text not null,
+  constraint debounce_pkey PRIMARY KEY (namespace_id, key)
+);
+CREATE INDEX debounce_expiring ON baton.debounce USING btree (expires_at);
+
 create table baton.delivery (
   namespace_id integer not null,
   number bigint generated always as identity not null,

@@ -205,6 +205,7 @@ describe("client.enqueue", () => {
       traceParent: "",
       wants: undefined,
       waitedMs: undefined,
+      debounce: undefined,
     });
   });
 

@@ -58,7 +58,7 @@ export {
 } from "./jobs/control-errors.ts";
 export type { FatalOptions, TimeoutReason } from "./jobs/control-errors.ts";
 export { createClient } from "./create-client.ts";
-export type { EnqueueOptions } from "./jobs/enqueue-options.ts";
+export type { Debounce, EnqueueOptions } from "./jobs/enqueue-options.ts";
 export { BatonError, JobFailedError } from "./base/errors.ts";
 export type { BatonErrorCode, ClientErrorCode, ServerErrorCode } from "./base/errors.ts";
 export type { BatchProgress, JobBatch } from "./jobs/job-batch.ts";

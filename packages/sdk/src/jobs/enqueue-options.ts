@@ -1,10 +1,14 @@
 /** How a job shall be run: options of one submission, checked before they are sent. */
 import { BatonError } from "../base/errors.ts";
 import { shown } from "../base/shown.ts";
-import type { RetryPolicy as WireRetryPolicy } from "../gen/baton/v1/job.ts";
+import type {
+  Debounce as WireDebounce,
+  RetryPolicy as WireRetryPolicy,
+} from "../gen/baton/v1/job.ts";
 import { refuseTransaction } from "../outbox/transaction.ts";
 import type { Durations } from "../time/duration.ts";
 import { readOptions, toDate } from "../time/time-options.ts";
+import { checkText } from "../transport/check-message.ts";
 import type { RetryPolicy } from "./retry-policy.ts";
 import type { WorkerWants } from "./wants.ts";
 
@@ -12,6 +16,16 @@ import type { WorkerWants } from "./wants.ts";
 export type JobDurations = Durations<
   "attemptTimeout" | "queueTimeout" | "deadline" | "heartbeatTimeout" | "cancelGrace"
 >;
+
+/** Calls with one key and task become one job, with the input and options of the last call. Give `delay` or `delayMs`. */
+export interface Debounce extends Durations<"delay" | "maxDelay"> {
+  /** 1 to 255 characters. */
+  readonly key: string;
+  /** From the last call to the start, 1 ms to 10 years. */
+  readonly delayMs?: number | undefined;
+  /** Longest time from the first call to the start. @default no limit */
+  readonly maxDelayMs?: number | undefined;
+}
 
 /** Absent options come from the task's definition, then from the server's defaults. */
 export interface EnqueueOptions extends WorkerWants, JobDurations, Durations<"delay"> {
@@ -47,6 +61,8 @@ export interface EnqueueOptions extends WorkerWants, JobDurations, Durations<"de
   readonly uniqueKey?: string | undefined;
   /** What to do when another unfinished job holds the unique key. @default "return_existing" */
   readonly onConflict?: "return_existing" | "reject" | undefined;
+  /** Not together with `delay`, `runAt` or `uniqueKey`. */
+  readonly debounce?: Debounce | undefined;
   /** Of an input that is a Uint8Array or a string and shall be sent as it is; the handler gets a Buffer. */
   readonly inputContentType?: string | undefined;
   /** Only `client.enqueue` takes a transaction, and then returns no handle of a job. */
@@ -114,6 +130,17 @@ export function toWireRetryPolicy(retry: RetryPolicy | undefined): WireRetryPoli
   };
 }
 
+/** @throws BatonError invalid_argument */
+export function toWireDebounce(given: Debounce | undefined): WireDebounce | undefined {
+  if (given === undefined) return undefined;
+  const { key, delayMs, maxDelayMs } = readOptions(given, ["key", "delayMs", "maxDelayMs"]);
+  checkText("debounce.key", key);
+  if (delayMs !== undefined && [delayMs, maxDelayMs ?? 0].every(Number.isSafeInteger))
+    return { key, delayMs, maxDelayMs };
+  const message = `debounce must have a delay, and durations such as "5s" or milliseconds, got ${shown(given)}`;
+  throw new BatonError("invalid_argument", message, { option: "debounce" });
+}
+
 type Kind = "text" | "integer" | "instant" | "texts" | "labels" | "object";
 
 const KINDS: Readonly<
@@ -134,6 +161,7 @@ const KINDS: Readonly<
   idempotencyKey: "text",
   uniqueKey: "text",
   onConflict: "text",
+  debounce: "object",
   inputContentType: "text",
   requires: "labels",
   prefers: "labels",

@@ -7,7 +7,7 @@ import type { Hold, Job, JobState, LogLine } from "./views.ts";
 /** One job, from wherever its id came. `Output` is what its task returns, after its trip through JSON. */
 export interface JobHandle<Output = unknown> {
   readonly id: string;
-  /** True when an idempotency key or a unique key led to an earlier job. */
+  /** True when an idempotency, unique or debounce key led to an earlier job. */
   readonly isDuplicate: boolean;
   /** At acceptance; undefined for `client.job(id)`. */
   readonly state: JobState | undefined;

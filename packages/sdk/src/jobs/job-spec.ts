@@ -10,6 +10,7 @@ import { checkMessage, checkText } from "../transport/check-message.ts";
 import { checkJobBytes } from "../transport/message-size.ts";
 import {
   readEnqueueOptions,
+  toWireDebounce,
   toWireRetryPolicy,
   type EnqueueOptions,
   type ReadEnqueueOptions,
@@ -64,6 +65,7 @@ export function toJobSpec(
     idempotencyKey: options.idempotencyKey ?? "",
     uniqueKey: options.uniqueKey ?? "",
     onConflict: options.onConflict ?? "",
+    debounce: toWireDebounce(options.debounce),
     traceParent: activeTraceParent() ?? "",
     wants: toWireWants(options),
   };

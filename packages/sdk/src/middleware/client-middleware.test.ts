@@ -12,6 +12,7 @@ const EVERY_OPTION: {
     Name in Exclude<keyof EnqueueOptions, keyof JobDurations | "delay" | "tx">
   ]-?: EnqueueOptions[Name];
 } = {
+  debounce: { key: "d", delayMs: 8, maxDelayMs: 9 },
   ...{ queue: "q", priority: 0, delayMs: 0, runAt: new Date(5), maxAttempts: 7, tags: ["a"] },
   ...{
     attemptTimeoutMs: 0,

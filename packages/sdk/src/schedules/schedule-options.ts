@@ -74,6 +74,7 @@ export type ScheduledJobOptions = Omit<
   | "uniqueKey"
   | "onConflict"
   | "inputContentType"
+  | "debounce"
   | "tx"
 >;
 

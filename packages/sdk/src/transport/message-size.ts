@@ -8,7 +8,7 @@ export function jobBytesMost(spec: JobSpec): number {
   const { task, inputContentType, queue, tags, idempotencyKey, uniqueKey, onConflict, retry } =
     spec;
   const names = task.length + inputContentType.length + queue.length + onConflict.length;
-  const keys = idempotencyKey.length + uniqueKey.length;
+  const keys = idempotencyKey.length + uniqueKey.length + (spec.debounce?.key.length ?? 0);
   const policy = (retry?.strategy.length ?? 0) + (retry?.jitter.length ?? 0);
   const tagCharacters = tags.reduce((sum, tag) => sum + tag.length, 0);
   const characters = names + keys + policy + tagCharacters;
@@ -59,7 +59,7 @@ const CHARACTER_BYTES_MAX = 3;
 /** Tag and length of a field. */
 const FIELD_BYTES = 6;
 /** Tags, lengths, numbers and instants of a job: fewer than 20 fields of at most 12 bytes. */
-const JOB_BYTES_AROUND = 256;
+const JOB_BYTES_AROUND = 304;
 
 function exactBytes(spec: JobSpec): number {
   return SubmitManyRequest.encode({ jobs: [spec] }).finish().length;

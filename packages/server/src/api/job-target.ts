@@ -8,9 +8,25 @@ import type { JobTarget } from "../engine/domain/job-target.ts";
  * @throws AppError invalid_argument: it has an option that makes no sense for a job that runs again and again
  */
 export function jobTargetOf(spec: JobSpec): JobTarget {
-  const { inputContentType, delayMs, runAt, idempotencyKey, uniqueKey, onConflict, ...target } =
-    spec;
-  const single = { inputContentType, delayMs, runAt, idempotencyKey, uniqueKey, onConflict };
+  const {
+    inputContentType,
+    delayMs,
+    runAt,
+    idempotencyKey,
+    uniqueKey,
+    onConflict,
+    debounce,
+    ...target
+  } = spec;
+  const single = {
+    inputContentType,
+    delayMs,
+    runAt,
+    idempotencyKey,
+    uniqueKey,
+    onConflict,
+    debounce,
+  };
   for (const [name, value] of Object.entries(single)) {
     if (value === undefined) continue;
     throw new AppError("invalid_argument", `job.${name} must be absent in a schedule`, {

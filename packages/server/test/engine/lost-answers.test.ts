@@ -24,6 +24,8 @@ const CALLS: Record<string, (client: Client, mark: string) => Promise<Handles>> 
   "a job with a limit": (c, mark) => c.enqueue("limited", mark),
   "a unique job": (c, mark) => c.enqueue("plain", mark, { uniqueKey: mark, onConflict: "reject" }),
   "a job with a key": (c, mark) => c.enqueue("plain", mark, { idempotencyKey: mark }),
+  "a debounced job": (c, mark) =>
+    c.enqueue("plain", mark, { debounce: { key: "one", delay: "1h" } }),
   "a bulk": (c, mark) => c.enqueueMany("plain", Array(120).fill(mark)),
   "a bulk with one key": (c, mark) =>
     c.enqueueMany("plain", [mark, mark], (_, n) => (n === 0 ? { idempotencyKey: mark } : {})),

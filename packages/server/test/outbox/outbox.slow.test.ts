@@ -151,6 +151,25 @@ describe("the outbox", () => {
     assert.deepEqual(rows, [{ hours: 1 }, { hours: 1 }]);
   });
 
+  it("turns a backlog with one debounce key into one job with the last input, with two relays", async () => {
+    const mark = randomUUID();
+    await site.pool.query(
+      `select baton_outbox.enqueue('job', 'plain', json_build_array($1::text, n), '{"debounce": {"key": "k", "delay": "1m"}}')
+         from generate_series(1, 20) as n`,
+      [mark],
+    );
+    await site.pool.query(
+      "update baton_outbox.entry set created_at = created_at - interval '1 hour'",
+    );
+
+    await Promise.all([site.relayUntil(), site.relayUntil()]);
+
+    assert.deepEqual(await site.inputs(mark), [`["${mark}", 20]`]);
+    const due =
+      "select from baton.job where strpos(input, $1) > 0 and coalesce(run_at, now()) <= now()";
+    assert.equal((await site.baton.query(due, [mark])).rowCount, 1);
+  });
+
   it("waits for a task that is not deployed yet, and sets it aside after a day", async () => {
     const mark = randomUUID();
     await enqueue(`'job', 'soon', '"${mark} soon"'`);

@@ -122,6 +122,7 @@ const {
   idempotencyKey: _idempotencyKey,
   uniqueKey: _uniqueKey,
   onConflict: _onConflict,
+  debounce: _debounce,
   ...targetProperties
 } = JobBody.properties;
 const ScheduledJobBody = Type.Object(targetProperties, {

@@ -67,6 +67,9 @@ const JobObject = z.strictObject({
   idempotencyKey: wellFormed.optional(),
   uniqueKey: wellFormed.optional(),
   onConflict: z.enum(ON_CONFLICT).optional(),
+  debounce: z
+    .strictObject({ key: wellFormed, delayMs: z.int().min(1), maxDelayMs: milliseconds })
+    .optional(),
   requires: z.record(wellFormed, wellFormed).optional(),
   prefers: z.record(wellFormed, wellFormed).optional(),
   slots: z.int32().min(1).optional(),

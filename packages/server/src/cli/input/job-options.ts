@@ -2,6 +2,7 @@
 import type { EnqueueOptions, RetryPolicy } from "@baton/sdk";
 import { Option, type Command } from "commander";
 
+import { usageError } from "../failure.ts";
 import {
   parseDuration,
   parseInstant,
@@ -34,6 +35,9 @@ export interface JobFlags {
   readonly idempotencyKey?: string;
   readonly uniqueKey?: string;
   readonly onConflict?: (typeof ON_CONFLICT)[number];
+  readonly debounceKey?: string;
+  readonly debounceDelayMs?: number;
+  readonly debounceMaxDelayMs?: number;
   readonly inputContentType?: string;
   readonly requires?: Readonly<Record<string, string>>;
   readonly prefers?: Readonly<Record<string, string>>;
@@ -48,6 +52,7 @@ const WORKER_SLOTS_MAX = 10_000;
 /** Options of a single job that make no sense for jobs that run again and again. */
 const ONCE_ONLY: ReadonlySet<string> = new Set([
   ...["delayMs", "runAt", "idempotencyKey", "uniqueKey", "onConflict", "inputContentType"],
+  ...["debounceKey", "debounceDelayMs", "debounceMaxDelayMs"],
 ]);
 
 /** Adds one option for each option of a job. */
@@ -125,6 +130,18 @@ function jobOptions(): readonly Option[] {
       "--on-conflict <what>",
       "if another unfinished job has the unique key (default: return_existing)",
     ).choices(ON_CONFLICT),
+    new Option(
+      "--debounce-key <key>",
+      "replace and postpone the job that still waits with this key",
+    ),
+    durationOption(
+      "--debounce-delay-ms <duration>",
+      "start this long after the last submit with the debounce key",
+    ),
+    durationOption(
+      "--debounce-max-delay-ms <duration>",
+      "start at most this long after the first submit with the debounce key",
+    ),
     new Option("--input-content-type <type>", "send the input as bytes of this type, not as JSON"),
   ];
 }
@@ -147,11 +164,19 @@ export function enqueueOptionsOf(flags: JobFlags): EnqueueOptions {
     idempotencyKey: flags.idempotencyKey,
     uniqueKey: flags.uniqueKey,
     onConflict: flags.onConflict,
+    debounce: debounceOf(flags),
     inputContentType: flags.inputContentType,
     requires: flags.requires,
     prefers: flags.prefers,
     slots: flags.slots,
   };
+}
+
+function debounceOf(flags: JobFlags): EnqueueOptions["debounce"] {
+  const { debounceKey: key, debounceDelayMs: delayMs, debounceMaxDelayMs: maxDelayMs } = flags;
+  if ((key ?? delayMs ?? maxDelayMs) === undefined) return undefined;
+  if (key !== undefined && delayMs !== undefined) return { key, delayMs, maxDelayMs };
+  throw usageError("Debouncing needs both --debounce-key and --debounce-delay-ms.");
 }
 
 function retryOf(flags: JobFlags): RetryPolicy | undefined {

@@ -76,7 +76,24 @@ export function checkSpec(spec: JobSpec): SpecProblem | undefined {
     checkKey("idempotencyKey", spec.idempotencyKey) ??
     checkKey("uniqueKey", spec.uniqueKey) ??
     checkKey("inputContentType", spec.inputContentType) ??
-    checkMember("onConflict", spec.onConflict, ON_CONFLICT)
+    checkMember("onConflict", spec.onConflict, ON_CONFLICT) ??
+    checkDebounce(spec)
+  );
+}
+
+function checkDebounce(spec: JobSpec): SpecProblem | undefined {
+  if (spec.debounce === undefined) return undefined;
+  const other = (["delayMs", "runAt", "uniqueKey"] as const).find(
+    (name) => spec[name] !== undefined,
+  );
+  if (other !== undefined) {
+    return { field: "debounce", message: `debounce and ${other} are mutually exclusive, got both` };
+  }
+  const { key, delayMs, maxDelayMs } = spec.debounce;
+  return (
+    checkKey("debounce.key", key) ??
+    checkInteger("debounce.delayMs", delayMs, 1, DELAY_MS_MAX) ??
+    checkInteger("debounce.maxDelayMs", maxDelayMs, delayMs, DELAY_MS_MAX)
   );
 }
 

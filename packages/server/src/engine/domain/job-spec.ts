@@ -1,6 +1,13 @@
 import type { RetryPolicy } from "./retry.ts";
 import type { Labels } from "./wants.ts";
 
+/** Calls with one key and task become one job, which starts `delayMs` after the last, and at most `maxDelayMs` after the first. */
+export interface Debounce {
+  readonly key: string;
+  readonly delayMs: number;
+  readonly maxDelayMs?: number | undefined;
+}
+
 /**
  * What a caller asks for, after its door has translated names and before it is checked.
  * Absent options come from the task's definition, then from limits.ts. All durations are milliseconds.
@@ -32,6 +39,7 @@ export interface JobSpec {
   readonly idempotencyKey?: string | undefined;
   readonly uniqueKey?: string | undefined;
   readonly onConflict?: string | undefined;
+  readonly debounce?: Debounce | undefined;
   /** Which workers run it. Absent: as the task says. */
   readonly requires?: Labels | undefined;
   readonly prefers?: Labels | undefined;

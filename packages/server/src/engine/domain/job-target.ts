@@ -4,7 +4,13 @@ import type { JobSpec } from "./job-spec.ts";
 /** The job that each tick or step starts. Its input may be a template. */
 export type JobTarget = Omit<
   JobSpec,
-  "inputContentType" | "delayMs" | "runAt" | "idempotencyKey" | "uniqueKey" | "onConflict"
+  | "inputContentType"
+  | "delayMs"
+  | "runAt"
+  | "idempotencyKey"
+  | "uniqueKey"
+  | "onConflict"
+  | "debounce"
 >;
 
 const WORKFLOW_PREFIX = "workflow:";

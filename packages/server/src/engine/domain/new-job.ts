@@ -44,7 +44,15 @@ export interface NewJobExtra {
 
 /** Whether a job may conflict with another one. */
 export function hasKey(spec: JobSpec): boolean {
-  return spec.idempotencyKey !== undefined || spec.uniqueKey !== undefined;
+  return (spec.idempotencyKey ?? spec.uniqueKey ?? spec.debounce) !== undefined;
+}
+
+/** Each task has its own debounce keys. Keys have no control characters, so the two parts stay apart. */
+export function debounceKeyOf({
+  task,
+  debounce,
+}: Partial<Pick<JobSpec, "task" | "debounce">>): string | undefined {
+  return debounce && `${task}\n${debounce.key}`;
 }
 
 /** The jobs or runs of a call with their places in it; those between them could not be read. */
@@ -64,18 +72,19 @@ export function numberedSpecs<Spec>(
 /** A key that an earlier job or run of the same call has, if there is one. @param keys of those before, by field and key */
 export function repeatedKey(
   keys: Map<string, number>,
-  spec: Pick<JobSpec, "idempotencyKey" | "uniqueKey">,
+  spec: Partial<Pick<JobSpec, "task" | "idempotencyKey" | "uniqueKey" | "debounce">>,
   index: number,
 ): SpecProblem | undefined {
   let twin: SpecProblem | undefined;
-  for (const [field, key] of [
+  for (const [field, key, scoped = key] of [
     ["idempotencyKey", spec.idempotencyKey],
     ["uniqueKey", spec.uniqueKey],
+    ["debounce.key", spec.debounce?.key, debounceKeyOf(spec)],
   ] as const) {
     if (key === undefined) continue;
-    const before = keys.get(`${field} ${key}`);
+    const before = keys.get(`${field} ${scoped}`);
     if (before === undefined) {
-      keys.set(`${field} ${key}`, index);
+      keys.set(`${field} ${scoped}`, index);
       continue;
     }
     twin ??= {
@@ -102,7 +111,9 @@ export function newJobExtra(
   { permits, share, caps }: Pick<NewJobExtra, "permits" | "share" | "caps"> = {},
 ): NewJobExtra | undefined {
   const { runAt, inputContentType, uniqueKey } = spec;
-  const delayMs = delayLeftMs(spec) || undefined;
+  const delayMs =
+    delayLeftMs({ delayMs: spec.debounce?.delayMs ?? spec.delayMs, waitedMs: spec.waitedMs }) ||
+    undefined;
   const queueTimeoutMs = (spec.queueTimeoutMs ?? task.queueTimeoutMs) || undefined;
   const deadlineMs = (spec.deadlineMs ?? task.deadlineMs) || undefined;
   const tags = spec.tags?.length ? spec.tags : undefined;
@@ -140,6 +151,11 @@ export function fingerprintOf(spec: JobSpec): Fingerprints {
       input,
       queue: spec.queue ?? DEFAULT_QUEUE,
       priority: spec.priority ?? 0,
+      debounce: spec.debounce && [
+        spec.debounce.key,
+        spec.debounce.delayMs,
+        spec.debounce.maxDelayMs,
+      ],
       retry: retry && [retry.strategy, retry.baseMs, retry.maxMs, retry.jitter],
     };
     return Object.entries(filled)

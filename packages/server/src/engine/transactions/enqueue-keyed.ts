@@ -8,13 +8,12 @@ import * as store from "../store/jobs/job-enqueue.ts";
 import type { NewJob } from "../store/jobs/job-enqueue.ts";
 import { receiptInsert, type Receipt } from "../store/jobs/receipt.ts";
 import { decideCapped, settleCapped } from "./admit-capped.ts";
-import { NO_EFFECTS, type Effects } from "./effects.ts";
+import { holdDebounced, replaceDebounced, type DebouncedItem } from "./debounce-jobs.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
 import { findPlaces, takePlaces } from "./place-shared.ts";
 
 /** A job with its keys, on its way in. */
-export interface EnqueueItem extends Submitter {
-  readonly job: NewJob;
-  readonly idempotency: Omit<store.IdempotencyClaim, "jobId"> | undefined;
+export interface EnqueueItem extends Submitter, DebouncedItem {
   readonly onConflict: "return_existing" | "reject";
 }
 
@@ -70,7 +69,7 @@ export interface KeyedOptions {
 /**
  * Inserts jobs with keys, in one transaction of which nothing remains when `isAllOrNone` and one of them is refused.
  *
- * @param items distinct idempotency keys and distinct unique keys
+ * @param items whose idempotency, unique and debounce keys are distinct
  * @returns one result an item, in order
  */
 export async function enqueueKeyed(
@@ -175,7 +174,16 @@ async function insertKeyed(
     );
   }
 
-  const unheld = items.filter(({ job }) => !results.has(job.id));
+  const claimed = items.filter(({ job }) => !results.has(job.id));
+  const debounced = await replaceDebounced(tx, namespaceId, claimed);
+  for (const [id, jobId] of debounced.holderIds)
+    results.set(id, { kind: "duplicate", jobId, state: undefined });
+  if (options.isRepeat && debounced.holderIds.size > 0) {
+    const replacing = claimed.flatMap(({ job }) => (results.has(job.id) ? [job] : []));
+    await refuseOvertaken(tx, replacing, new Set());
+  }
+
+  const unheld = claimed.filter(({ job }) => !results.has(job.id));
   const decision = await decideCapped(tx, unheld);
   for (const [id, cap] of decision.refused) {
     results.set(id, { kind: "limit_reached", message: reachedText(cap) });
@@ -233,8 +241,16 @@ async function insertKeyed(
       ? { endedIds: [], effects: NO_EFFECTS }
       : await settleCapped(tx, decision, new Set(capped.map(({ job }) => job.id)));
   for (const id of endedIds) results.set(id, { kind: "accepted", state: "cancelled" });
+  await holdDebounced(
+    tx,
+    namespaceId,
+    fresh.filter(({ job }) => results.get(job.id)?.kind === "accepted"),
+  );
   const all = items.map(({ job }) => results.get(job.id) ?? missing(job.id));
-  return { results: await withHolders(tx, items, all), effects };
+  return {
+    results: await withHolders(tx, items, all),
+    effects: mergeEffects([debounced.effects, effects]),
+  };
 }
 
 async function insertFresh(

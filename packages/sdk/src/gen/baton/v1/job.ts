@@ -86,7 +86,21 @@ export interface JobSpec {
     | Wants
     | undefined;
   /** Milliseconds that the request has waited in an outbox. They are taken off the delay, and idempotency keys ignore them. */
-  waitedMs?: number | undefined;
+  waitedMs?:
+    | number
+    | undefined;
+  /** Not together with delay_ms, run_at or unique_key. */
+  debounce: Debounce | undefined;
+}
+
+/** Replaces the input and options of the job that still waits with this key, and postpones it. Without one, creates a job. */
+export interface Debounce {
+  /** 1 to 255 characters. Each task has its own keys. */
+  key: string;
+  /** From the last call to the start, 1 ms to 10 years. */
+  delayMs: number;
+  /** Longest time from the first call to the start, at least delay_ms. Default: no limit. */
+  maxDelayMs?: number | undefined;
 }
 
 /**
@@ -129,7 +143,7 @@ export interface RetryPolicy {
 
 export interface SubmitResponse {
   jobId: string;
-  /** True when an idempotency key or a unique key led to an earlier job. */
+  /** True when an idempotency, unique or debounce key led to an earlier job. */
   isDuplicate: boolean;
   /** State at acceptance. */
   state: string;
@@ -567,6 +581,7 @@ function createBaseJobSpec(): JobSpec {
     traceParent: "",
     wants: undefined,
     waitedMs: undefined,
+    debounce: undefined,
   };
 }
 
@@ -634,6 +649,9 @@ export const JobSpec: MessageFns<JobSpec> = {
     }
     if (message.waitedMs !== undefined) {
       writer.uint32(168).int64(message.waitedMs);
+    }
+    if (message.debounce !== undefined) {
+      Debounce.encode(message.debounce, writer.uint32(178).fork()).join();
     }
     return writer;
   },
@@ -819,6 +837,14 @@ export const JobSpec: MessageFns<JobSpec> = {
             message.waitedMs = longToNumber(reader.int64());
             continue;
           }
+          case 22: {
+            if (tag !== 178) {
+              break;
+            }
+
+            message.debounce = Debounce.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -859,6 +885,88 @@ export const JobSpec: MessageFns<JobSpec> = {
     message.traceParent = object.traceParent ?? "";
     message.wants = (object.wants !== undefined && object.wants !== null) ? Wants.fromPartial(object.wants) : undefined;
     message.waitedMs = object.waitedMs ?? undefined;
+    message.debounce = (object.debounce !== undefined && object.debounce !== null)
+      ? Debounce.fromPartial(object.debounce)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseDebounce(): Debounce {
+  return { key: "", delayMs: 0, maxDelayMs: undefined };
+}
+
+export const Debounce: MessageFns<Debounce> = {
+  encode(message: Debounce, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.delayMs !== 0) {
+      writer.uint32(16).int64(message.delayMs);
+    }
+    if (message.maxDelayMs !== undefined) {
+      writer.uint32(24).int64(message.maxDelayMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Debounce {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDebounce();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.delayMs = longToNumber(reader.int64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.maxDelayMs = longToNumber(reader.int64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Debounce>, I>>(base?: I): Debounce {
+    return Debounce.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Debounce>, I>>(object: I): Debounce {
+    const message = createBaseDebounce();
+    message.key = object.key ?? "";
+    message.delayMs = object.delayMs ?? 0;
+    message.maxDelayMs = object.maxDelayMs ?? undefined;
     return message;
   },
 };
@@ -4879,7 +4987,7 @@ export const JobServiceDefinition = {
       options: {},
     },
     /**
-     * The receipt of a request id that is a version 8 UUID does not expire. This lets such receipts, of jobs or runs, expire in 15
+     * The receipt of a request id that starts with ffffffff does not expire. This lets such receipts, of jobs or runs, expire in 15
      * minutes. Fails with outcome_unknown while a server is running that writes no receipts.
      */
     releaseReceipts: {
@@ -5035,7 +5143,7 @@ export const JobServiceService = {
     responseDeserialize: (value: Buffer): SubmitManyResponse => SubmitManyResponse.decode(value),
   },
   /**
-   * The receipt of a request id that is a version 8 UUID does not expire. This lets such receipts, of jobs or runs, expire in 15
+   * The receipt of a request id that starts with ffffffff does not expire. This lets such receipts, of jobs or runs, expire in 15
    * minutes. Fails with outcome_unknown while a server is running that writes no receipts.
    */
   releaseReceipts: {
@@ -5164,7 +5272,7 @@ export interface JobServiceServer extends UntypedServiceImplementation {
    */
   recover: handleUnaryCall<RecoverRequest, SubmitManyResponse>;
   /**
-   * The receipt of a request id that is a version 8 UUID does not expire. This lets such receipts, of jobs or runs, expire in 15
+   * The receipt of a request id that starts with ffffffff does not expire. This lets such receipts, of jobs or runs, expire in 15
    * minutes. Fails with outcome_unknown while a server is running that writes no receipts.
    */
   releaseReceipts: handleUnaryCall<ReleaseReceiptsRequest, ReleaseReceiptsResponse>;
@@ -5265,7 +5373,7 @@ export interface JobServiceClient extends Client {
     callback: (error: ServiceError | null, response: SubmitManyResponse) => void,
   ): ClientUnaryCall;
   /**
-   * The receipt of a request id that is a version 8 UUID does not expire. This lets such receipts, of jobs or runs, expire in 15
+   * The receipt of a request id that starts with ffffffff does not expire. This lets such receipts, of jobs or runs, expire in 15
    * minutes. Fails with outcome_unknown while a server is running that writes no receipts.
    */
   releaseReceipts(

@@ -39,6 +39,7 @@ export function jobSpecFromMessage(message: JobSpecMessage, payloadBytesMax: num
     idempotencyKey: presentText(message.idempotencyKey),
     uniqueKey: presentText(message.uniqueKey),
     onConflict: presentText(message.onConflict),
+    debounce: message.debounce,
     traceParent: presentText(message.traceParent),
     ...wantsFromMessage(message.wants),
   };

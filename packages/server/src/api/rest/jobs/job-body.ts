@@ -79,6 +79,25 @@ export const JobBody = Type.Object(
         description: "When another unfinished job holds uniqueKey. Default: return_existing.",
       }),
     ),
+    debounce: optional(
+      Type.Object(
+        {
+          key: Type.String({
+            description: `1 to ${KEY_CHARACTERS_MAX} characters. Each task has its own keys.`,
+          }),
+          delayMs: milliseconds(`From the last call to the start, 1 to ${DELAY_MS_MAX}.`),
+          maxDelayMs: optional(
+            milliseconds("Longest time from the first call to the start. Default: no limit."),
+          ),
+        },
+        {
+          additionalProperties: false,
+          description:
+            "Replaces the input and options of the job that still waits with this key, and postpones it. " +
+            "Not together with delayMs, runAt or uniqueKey.",
+        },
+      ),
+    ),
   },
   { $id: "JobBody", additionalProperties: false, description: "A job submission." },
 );
@@ -106,6 +125,9 @@ export function jobSpecOf(body: JobBody, exactInput: unknown): JobSpec {
     idempotencyKey: body.idempotencyKey ?? undefined,
     uniqueKey: body.uniqueKey ?? undefined,
     onConflict: body.onConflict ?? undefined,
+    debounce: body.debounce
+      ? { ...body.debounce, maxDelayMs: body.debounce.maxDelayMs ?? undefined }
+      : undefined,
   };
 }
 

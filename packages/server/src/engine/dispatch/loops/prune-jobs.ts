@@ -3,6 +3,7 @@ import { PARTITION_DAYS_AHEAD } from "../../../base/limits.ts";
 import { readerUnsentDays } from "../../store/event-reader.ts";
 import { partitionDrop, partitionEnsure } from "../../store/event.ts";
 import { bulkChangePrune } from "../../store/jobs/bulk-change.ts";
+import { debouncePrune } from "../../store/jobs/debounce.ts";
 import { idempotencyPrune } from "../../store/jobs/job-enqueue.ts";
 import { jobMinutePrune } from "../../store/jobs/job-minute.ts";
 import { receiptPrune } from "../../store/jobs/receipt.ts";
@@ -25,6 +26,7 @@ export const pruneJobs: Prune = (db, retention) => {
     ...dropPartitions(db, retention.deadDays, "job_dead"),
     ...dropPartitions(db, days, "attempt", "log_line"),
     idempotency: () => untilDone((limit) => idempotencyPrune(db, limit)),
+    debounce: () => untilDone((limit) => debouncePrune(db, limit)),
     receipt: () => untilDone((limit) => receiptPrune(db, limit)),
     worker: () => untilDone((limit) => workerPrune(db, days, limit)),
     pause: () => workerPausePrune(db),

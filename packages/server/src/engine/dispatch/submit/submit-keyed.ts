@@ -1,5 +1,5 @@
 /**
- * The way in of jobs with idempotency keys or unique keys, or with limits that do not let them wait, which may be in each other's way: one statement at a time, so
+ * The way in of jobs with idempotency, unique or debounce keys, or with limits that do not let them wait, which may be in each other's way: one statement at a time, so
  * that calls of this server with the same key take turns.
  */
 import { Batcher, type BatcherBounds } from "../../../base/batcher.ts";
@@ -8,7 +8,7 @@ import type { Database } from "../../../db/db.ts";
 import { isolateCalls } from "../../../db/isolate.ts";
 import { withRetry } from "../../../db/retry.ts";
 import type { SubmitResult } from "../../domain/job-spec.ts";
-import { fingerprintOf } from "../../domain/new-job.ts";
+import { debounceKeyOf, fingerprintOf } from "../../domain/new-job.ts";
 import type { Receipt } from "../../store/jobs/receipt.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../transactions/effects.ts";
 import {
@@ -75,10 +75,12 @@ export class KeyedSubmissions {
       const now: SubmitCall[] = [];
       const later: SubmitCall[] = [];
       for (const call of rest) {
-        const { idempotencyKey, uniqueKey } = call.jobs[0]?.keyed ?? {};
-        const own = [`i${idempotencyKey ?? ""}`, `u${uniqueKey ?? ""}`].filter(
-          (key) => key.length > 1,
-        );
+        const spec = call.jobs[0]?.keyed;
+        const own = [
+          `i${spec?.idempotencyKey ?? ""}`,
+          `u${spec?.uniqueKey ?? ""}`,
+          `d${debounceKeyOf(spec ?? {}) ?? ""}`,
+        ].filter((key) => key.length > 1);
         (own.some((key) => keys.has(key)) ? later : now).push(call);
         for (const key of own) keys.add(key);
       }
@@ -204,7 +206,9 @@ function refusal(job: CheckedJob, result: EnqueueResult): AppError {
 
 function toItem(job: CheckedJob, { callerTasks }: SubmitCall): EnqueueItem {
   const { keyed, extra, lane } = job;
-  const key = keyed?.idempotencyKey;
+  const debounceKey = keyed && debounceKeyOf(keyed);
+  // A replacement leaves no job with its id. This key, which no caller can give, tells a repeated write that it was committed.
+  const key = keyed?.idempotencyKey ?? (debounceKey === undefined ? undefined : `\n${job.id}`);
   const isMarked = callerTasks !== undefined && extra?.uniqueKey !== undefined;
   return {
     job: isMarked
@@ -217,6 +221,10 @@ function toItem(job: CheckedJob, { callerTasks }: SubmitCall): EnqueueItem {
     callerTasks,
     idempotency:
       keyed === undefined || key === undefined ? undefined : { key, ...fingerprintOf(keyed) },
+    debounce:
+      keyed?.debounce && debounceKey !== undefined
+        ? { ...keyed.debounce, key: debounceKey }
+        : undefined,
     onConflict: keyed?.onConflict === "reject" ? "reject" : "return_existing",
   };
 }
