@@ -431,9 +431,9 @@ export type JobBody = {
   readonly uniqueKey?: string | null;
   /** When another unfinished job holds uniqueKey. Default: return_existing. */
   readonly onConflict?: "return_existing" | "reject" | null;
-  /** Replaces the input and options of the job that still waits with this key, and postpones it. Not together with delayMs, runAt or uniqueKey. */
+  /** Replaces the input and options of the job or run that still waits with this key, and postpones it. Not together with delayMs, runAt or uniqueKey. */
   readonly debounce?: {
-    /** 1 to 255 characters. Each task has its own keys. */
+    /** 1 to 255 characters. Each task and workflow has its own keys. */
     readonly key: string;
     /** From the last call to the start, 1 to 315360000000. Milliseconds. */
     readonly delayMs: number;

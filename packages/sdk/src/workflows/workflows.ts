@@ -12,7 +12,7 @@ import type {
   StartRunResponse,
   StartRunsResponse,
 } from "../gen/baton/v1/workflow.ts";
-import { readEnqueueOptions } from "../jobs/enqueue-options.ts";
+import { readEnqueueOptions, toWireDebounce, type Debounce } from "../jobs/enqueue-options.ts";
 import { readWaitOptions, type ResultOptions } from "../jobs/job-handle.ts";
 import { submitOnce } from "../jobs/submit-once.ts";
 import type { WhenFull } from "../jobs/task-limit.ts";
@@ -84,6 +84,8 @@ export interface StartRunOptions extends Durations<"delay"> {
   readonly delayMs?: number | undefined;
   /** When the first steps and the timeout start. */
   readonly runAt?: Date | string | undefined;
+  /** Starts with one key become one run, with the last input. Not together with `delay` or `runAt`. */
+  readonly debounce?: Debounce | undefined;
   /** Only `start` takes a transaction, and then returns no handle of a run. */
   readonly tx?: never;
 }
@@ -110,7 +112,7 @@ export interface ApprovalDecision {
 /** A started run. */
 export interface RunHandle<Output = unknown> {
   readonly id: string;
-  /** True when an idempotency key led to an earlier run. */
+  /** True when an idempotency key or a debounce key led to an earlier run. */
   readonly isDuplicate: boolean;
   /**
    * Waits for the end of the run, and gives its output.
@@ -263,6 +265,7 @@ const START_OPTION_NAMES = optionNames<Omit<StartRunOptions, "tx">>({
   whenFull: true,
   delayMs: true,
   runAt: true,
+  debounce: true,
 });
 
 type StartedWorkflow = string | Workflow | { readonly definition: WorkflowDefinition };
@@ -290,6 +293,7 @@ export async function startRequest(
     whenFull: options.whenFull ?? "",
     delayMs,
     runAt,
+    debounce: toWireDebounce(options.debounce),
     traceParent: activeTraceParent() ?? "",
   };
   const { schema, function: code } = isWorkflow(workflow) ? extrasOf(workflow) : {};

@@ -37,6 +37,11 @@ describe("debounce, on two servers", () => {
     cleanup.after(() => db.close());
     cleanup.after(() => clients.forEach((client) => client.close()));
     for (const name of ["a", "b"]) await clients[0].tasks.put(task({ name, run: quiet }));
+    await clients[0].workflows.put({
+      name: "echo",
+      steps: { a: { pass: "${input}" } },
+      output: "${input}",
+    });
   });
 
   it("follows a model: one job for each burst, with the last input, due after the last call", async () => {
@@ -143,6 +148,44 @@ describe("debounce, on two servers", () => {
     for (const [id, input] of lastInputs) assert.equal(await clients[0].job(id).result(), input);
   });
 
+  it("makes one run of concurrent starts, and bounds its postponement", async () => {
+    const key = randomUUID();
+    const first = () =>
+      clients[0].runs.start("echo", "first", { debounce: { key, ...HOUR }, idempotencyKey: key });
+    const starts = Array.from({ length: 5 }).flatMap((_, n) =>
+      clients.map((client) => client.runs.start("echo", n, { debounce: { key, ...HOUR } })),
+    );
+    const ids = new Set((await Promise.all(starts)).map(({ id }) => id));
+    ids.add((await first()).id);
+
+    const last = await clients[1].runs.start("echo", "last", {
+      debounce: { key, ...HOUR, maxDelay: "1h" },
+    });
+    ids.add(last.id).add((await first()).id);
+
+    assert.equal(ids.size, 1);
+    const run = await clients[0].runs.get(last.id);
+    assert.equal(run.input, "last");
+    assert.ok(Math.abs(Number(run.startsAt) - Number(run.startedAt) - 60 * MINUTE_MS) <= 1);
+    const soon = await clients[0].runs.start("echo", "soon", { debounce: { key, delayMs: 1 } });
+    assert.deepEqual([soon.id, await soon.result()], [last.id, "soon"]);
+  });
+
+  it("never loses the last input to a run that is starting", async () => {
+    const lastInputs = new Map<string, number>();
+
+    for (let n = 0; n < 30; n += 1) {
+      const debounce = { key: "racing", delayMs: 1 + ((n * 37) % 150) };
+      lastInputs.set(
+        (await clients[n % 2 === 0 ? 0 : 1].runs.start("echo", n, { debounce })).id,
+        n,
+      );
+    }
+
+    for (const [id, input] of lastInputs)
+      assert.equal((await clients[0].runs.wait(id)).output, input);
+  });
+
   it("does not replace again when a server repeats a write that was committed", async () => {
     const key = randomUUID();
     const { id } = await clients[0].enqueue("a", 1, { debounce: { key, ...HOUR } });
@@ -220,8 +263,19 @@ describe("debounce, on two servers", () => {
       priority: 5,
       tags: ["new"],
     });
-    const run = await post("runs", { workflow: "any" });
-    assert.deepEqual([run.status, (await run.text()).includes("debounce")], [400, true]);
+    const run = await clients[0].runs.start("echo", 1, { debounce: { key, ...HOUR } });
+    await post("runs", { workflow: "echo", input: 2 });
+    assert.equal((await clients[0].runs.get(run.id)).input, 2);
+    await runCli(t, [
+      "runs",
+      "start",
+      "echo",
+      "3",
+      "--address",
+      server.address,
+      ...flags.slice(0, 4),
+    ]);
+    assert.equal((await clients[0].runs.get(run.id)).input, 3);
   });
 
   it("refuses what it cannot honour", async () => {
@@ -238,8 +292,8 @@ describe("debounce, on two servers", () => {
         { ...debounce, maxDelay: "1m" },
       ].map((wrong) => () => client.enqueue("a", 1, { debounce: wrong })),
       () => client.enqueueMany("a", [1, 2], { debounce }),
-      // @ts-expect-error -- not an option of runs
-      () => client.runs.start("any", 1, { debounce }),
+      () => client.runs.start("echo", 1, { debounce, delay: "1s" }),
+      () => client.runs.startMany("echo", [1, 2], { debounce }),
       // @ts-expect-error -- not an option of schedules
       () => client.schedules.put({ task: "a", cron: "* * * * *", debounce }),
     ];

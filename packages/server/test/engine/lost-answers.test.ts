@@ -34,6 +34,8 @@ const CALLS: Record<string, (client: Client, mark: string) => Promise<Handles>> 
   "a run with a limit": (c, mark) =>
     c.runs.start("waits", mark, { limit: { key: mark, count: 1 } }),
   "a run with a key": (c, mark) => c.runs.start("waits", mark, { idempotencyKey: mark }),
+  "a debounced run": (c, mark) =>
+    c.runs.start("waits", mark, { debounce: { key: "one", delay: "1h" } }),
   "a bulk of runs": (c, mark) => c.runs.startMany("waits", [mark, mark, mark]),
 };
 

@@ -153,6 +153,7 @@ function runRequest(request: StartRunRequest, payloadBytesMax: number): RunReque
     idempotencyKey: presentText(keys.idempotencyKey),
     limit: keys.limit,
     delayMs: keys.delayMs,
+    debounce: keys.debounce,
     waitedMs: keys.waitedMs,
     runAt: keys.runAt,
     whenFull: keys.whenFull === "" ? undefined : memberOf(WHEN_FULL, keys.whenFull, "whenFull"),

@@ -21,6 +21,7 @@ import { compileShape } from "../http/shape.ts";
 import { sendEvents, type ServerSentEvent } from "../http/sse.ts";
 import { viewJson, viewOf } from "../http/view-json.ts";
 import { runTargetOf } from "../run-target.ts";
+import { debounceOf, JobBody } from "./jobs/job-body.ts";
 import { parseOptionalInstant } from "./instant.ts";
 import { listCompiler, readList } from "./jobs/bulk-items.ts";
 import { reason } from "./jobs/job-change.ts";
@@ -69,6 +70,7 @@ const RunBody = closed({
       description: "Beyond the limit. drop cancels the new run, replace the others. Default: wait.",
     }),
   ),
+  debounce: JobBody.properties.debounce,
   delayMs: optional(
     Type.Integer({
       description: `Milliseconds until the first steps and the timeout start, 0 to ${DELAY_MS_MAX}. Not together with runAt.`,
@@ -100,6 +102,7 @@ function runRequestOf(body: Static<typeof RunBody>, exact: unknown): RunRequest 
     idempotencyKey: idempotencyKey ?? undefined,
     limit,
     whenFull: whenFull ?? undefined,
+    debounce: debounceOf(body),
     delayMs: body.delayMs ?? undefined,
     runAt: parseOptionalInstant("runAt", body.runAt),
   };

@@ -6,6 +6,7 @@ import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
 import { CliError } from "../failure.ts";
 import { onlyApproval } from "../find-approval.ts";
 import { readText, STDIN } from "../input/input.ts";
+import { debounceOf, debounceOptions, type DebounceFlags } from "../input/job-options.ts";
 import { parseDuration, parseInstant, parseInteger } from "../input/option-values.ts";
 import { runFilterOf, withRunFilter, type RunFilterFlags } from "../input/run-filter-options.ts";
 import { parseJsonText } from "../output/json-text.ts";
@@ -88,7 +89,7 @@ function listCommand(): Command {
   });
 }
 
-interface StartFlags extends ClientFlags {
+interface StartFlags extends ClientFlags, DebounceFlags {
   readonly workflowVersion?: number;
   readonly correlationId?: string;
   readonly tag?: readonly string[];
@@ -103,86 +104,94 @@ interface StartFlags extends ClientFlags {
 }
 
 function startCommand(): Command {
-  return withClientOptions(
-    new Command("start")
-      .description("Starts a run of a stored workflow or of a definition file.")
-      .argument("<workflow>", "name of the workflow, or a YAML or JSON file with one")
-      .argument("[input]", 'JSON; "-" reads it from standard input (default: null)')
-      .option(
-        "--workflow-version <n>",
-        "workflow version (default: the latest)",
-        parseInteger(1, VERSION_MAX),
-      )
-      .option("--correlation-id <id>", "your own id for looking up the run")
-      .option("--tag <tags...>", "tags of the run")
-      .option("--idempotency-key <key>", "the same key with the same request returns the first run")
-      .option("--limit-key <key>", "concurrency key; see --limit-count")
-      .option(
-        "--limit-count <n>",
-        "maximum concurrent runs with this key (default: 1)",
-        parseInteger(1, LIMIT_COUNT_MAX),
-      )
-      .addOption(
-        new Option("--when-full <what>", "what happens beyond the limit (default: wait)").choices(
-          WHEN_FULL,
-        ),
-      )
-      .addOption(
-        new Option("--delay-ms <duration>", "start the first steps after this delay")
-          .argParser(parseDuration)
-          .conflicts("runAt"),
-      )
-      .option(
-        "--run-at <instant>",
-        "start the first steps at this time, for example 2026-11-22T14:00:00Z",
-        parseInstant,
-      )
-      .option("--wait", "wait until the run ends and print its output")
-      .option(
-        "--wait-timeout-ms <duration>",
-        "maximum time to wait; the run continues",
-        parseDuration,
+  const command = new Command("start")
+    .description("Starts a run of a stored workflow or of a definition file.")
+    .argument("<workflow>", "name of the workflow, or a YAML or JSON file with one")
+    .argument("[input]", 'JSON; "-" reads it from standard input (default: null)')
+    .option(
+      "--workflow-version <n>",
+      "workflow version (default: the latest)",
+      parseInteger(1, VERSION_MAX),
+    )
+    .option("--correlation-id <id>", "your own id for looking up the run")
+    .option("--tag <tags...>", "tags of the run")
+    .option("--idempotency-key <key>", "the same key with the same request returns the first run")
+    .option("--limit-key <key>", "concurrency key; see --limit-count")
+    .option(
+      "--limit-count <n>",
+      "maximum concurrent runs with this key (default: 1)",
+      parseInteger(1, LIMIT_COUNT_MAX),
+    )
+    .addOption(
+      new Option("--when-full <what>", "what happens beyond the limit (default: wait)").choices(
+        WHEN_FULL,
       ),
-  ).action(async (name: string, text: string | undefined, flags: StartFlags) => {
-    const { workflowVersion: version, correlationId, tag: tags, waitTimeoutMs: timeoutMs } = flags;
-    const {
-      idempotencyKey,
-      limitKey: key,
-      limitCount: count = 1,
-      whenFull,
-      delayMs,
-      runAt,
-    } = flags;
-    if (key === undefined && (flags.limitCount ?? whenFull) !== undefined) {
-      throw new CliError("invalid_argument", "--limit-count and --when-full need --limit-key.");
-    }
-    const limit = key === undefined ? undefined : { key, count };
-    const options = {
-      version,
-      correlationId,
-      tags,
-      idempotencyKey,
-      limit,
-      whenFull,
-      delayMs,
-      runAt,
-    };
-    const input =
-      text === STDIN
-        ? parseJsonText(await readText(STDIN, "the input"), "the input")
-        : parseJsonText(text ?? "null", "the input");
-    const workflow = /\.(ya?ml|json|[cm]?[jt]s)$/i.test(name)
-      ? { definition: await definitionIn(name) }
-      : name;
-    await useClient(flags, async (client) => {
-      const run = await client.runs.start(workflow, input, options);
-      if (flags.wait) return writeJson(await run.result({ timeoutMs }));
-      if (flags.json) return writeJson({ runId: run.id });
-      await writeLine(run.id);
-      if (process.stderr.isTTY)
-        note(`"${commandName()} runs watch ${run.id}" shows how it is doing.`);
-    });
-  });
+    )
+    .addOption(
+      new Option("--delay-ms <duration>", "start the first steps after this delay")
+        .argParser(parseDuration)
+        .conflicts("runAt"),
+    )
+    .option(
+      "--run-at <instant>",
+      "start the first steps at this time, for example 2026-11-22T14:00:00Z",
+      parseInstant,
+    )
+    .option("--wait", "wait until the run ends and print its output")
+    .option(
+      "--wait-timeout-ms <duration>",
+      "maximum time to wait; the run continues",
+      parseDuration,
+    );
+  for (const option of debounceOptions()) command.addOption(option);
+  return withClientOptions(command).action(
+    async (name: string, text: string | undefined, flags: StartFlags) => {
+      const {
+        workflowVersion: version,
+        correlationId,
+        tag: tags,
+        waitTimeoutMs: timeoutMs,
+      } = flags;
+      const {
+        idempotencyKey,
+        limitKey: key,
+        limitCount: count = 1,
+        whenFull,
+        delayMs,
+        runAt,
+      } = flags;
+      if (key === undefined && (flags.limitCount ?? whenFull) !== undefined) {
+        throw new CliError("invalid_argument", "--limit-count and --when-full need --limit-key.");
+      }
+      const limit = key === undefined ? undefined : { key, count };
+      const options = {
+        version,
+        correlationId,
+        tags,
+        idempotencyKey,
+        limit,
+        whenFull,
+        delayMs,
+        runAt,
+        debounce: debounceOf(flags),
+      };
+      const input =
+        text === STDIN
+          ? parseJsonText(await readText(STDIN, "the input"), "the input")
+          : parseJsonText(text ?? "null", "the input");
+      const workflow = /\.(ya?ml|json|[cm]?[jt]s)$/i.test(name)
+        ? { definition: await definitionIn(name) }
+        : name;
+      await useClient(flags, async (client) => {
+        const run = await client.runs.start(workflow, input, options);
+        if (flags.wait) return writeJson(await run.result({ timeoutMs }));
+        if (flags.json) return writeJson({ runId: run.id });
+        await writeLine(run.id);
+        if (process.stderr.isTTY)
+          note(`"${commandName()} runs watch ${run.id}" shows how it is doing.`);
+      });
+    },
+  );
 }
 
 async function definitionIn(file: string): Promise<WorkflowDefinition> {

@@ -130,18 +130,7 @@ function jobOptions(): readonly Option[] {
       "--on-conflict <what>",
       "if another unfinished job has the unique key (default: return_existing)",
     ).choices(ON_CONFLICT),
-    new Option(
-      "--debounce-key <key>",
-      "replace and postpone the job that still waits with this key",
-    ),
-    durationOption(
-      "--debounce-delay-ms <duration>",
-      "start this long after the last submit with the debounce key",
-    ),
-    durationOption(
-      "--debounce-max-delay-ms <duration>",
-      "start at most this long after the first submit with the debounce key",
-    ),
+    ...debounceOptions(),
     new Option("--input-content-type <type>", "send the input as bytes of this type, not as JSON"),
   ];
 }
@@ -172,7 +161,29 @@ export function enqueueOptionsOf(flags: JobFlags): EnqueueOptions {
   };
 }
 
-function debounceOf(flags: JobFlags): EnqueueOptions["debounce"] {
+export function debounceOptions(): readonly Option[] {
+  return [
+    new Option(
+      "--debounce-key <key>",
+      "replace and postpone the job or run that still waits with this key",
+    ),
+    durationOption(
+      "--debounce-delay-ms <duration>",
+      "start this long after the last call with the debounce key",
+    ),
+    durationOption(
+      "--debounce-max-delay-ms <duration>",
+      "start at most this long after the first call with the debounce key",
+    ),
+  ];
+}
+
+export type DebounceFlags = Pick<
+  JobFlags,
+  "debounceKey" | "debounceDelayMs" | "debounceMaxDelayMs"
+>;
+
+export function debounceOf(flags: DebounceFlags): EnqueueOptions["debounce"] {
   const { debounceKey: key, debounceDelayMs: delayMs, debounceMaxDelayMs: maxDelayMs } = flags;
   if ((key ?? delayMs ?? maxDelayMs) === undefined) return undefined;
   if (key !== undefined && delayMs !== undefined) return { key, delayMs, maxDelayMs };

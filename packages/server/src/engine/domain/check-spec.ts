@@ -81,7 +81,9 @@ export function checkSpec(spec: JobSpec): SpecProblem | undefined {
   );
 }
 
-function checkDebounce(spec: JobSpec): SpecProblem | undefined {
+function checkDebounce(
+  spec: Pick<JobSpec, "debounce" | "delayMs" | "runAt" | "uniqueKey">,
+): SpecProblem | undefined {
   if (spec.debounce === undefined) return undefined;
   const other = (["delayMs", "runAt", "uniqueKey"] as const).find(
     (name) => spec[name] !== undefined,
@@ -99,7 +101,7 @@ function checkDebounce(spec: JobSpec): SpecProblem | undefined {
 
 /** The first problem of the options that runs share with jobs. */
 export function checkRunOptions(
-  run: Pick<JobSpec, "tags" | "delayMs" | "waitedMs" | "runAt"> & {
+  run: Pick<JobSpec, "tags" | "delayMs" | "waitedMs" | "runAt" | "debounce"> & {
     readonly correlationId?: string | undefined;
   },
 ): SpecProblem | undefined {
@@ -107,6 +109,7 @@ export function checkRunOptions(
     checkInteger("delayMs", run.delayMs, 0, DELAY_MS_MAX) ??
     checkInteger("waitedMs", run.waitedMs, 0, Number.MAX_SAFE_INTEGER) ??
     checkRunAt(run) ??
+    checkDebounce(run) ??
     checkTags(run.tags) ??
     // Conductor's clients send an empty one for none.
     checkKey("correlationId", run.correlationId === "" ? undefined : run.correlationId)

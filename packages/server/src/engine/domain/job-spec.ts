@@ -1,7 +1,7 @@
 import type { RetryPolicy } from "./retry.ts";
 import type { Labels } from "./wants.ts";
 
-/** Calls with one key and task become one job, which starts `delayMs` after the last, and at most `maxDelayMs` after the first. */
+/** Calls with one key, and one task or workflow, become one job or run, which starts `delayMs` after the last, and at most `maxDelayMs` after the first. */
 export interface Debounce {
   readonly key: string;
   readonly delayMs: number;

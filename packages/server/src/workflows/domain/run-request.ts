@@ -1,4 +1,5 @@
 /** What callers ask for when they start and list runs. */
+import type { Debounce } from "../../engine/domain/job-spec.ts";
 import type { WhenFull } from "../../engine/domain/when-full.ts";
 import type { JobDefaults } from "./run-state.ts";
 
@@ -22,6 +23,7 @@ export type RunRequest = RunTarget & {
   readonly whenFull?: WhenFull | undefined;
   /** Time until the first steps and the timeout start. Not together with `runAt`. */
   readonly delayMs?: number | undefined;
+  readonly debounce?: Debounce | undefined;
   /** Time spent in an outbox, which is taken off the delay. */
   readonly waitedMs?: number | undefined;
   readonly runAt?: Date | undefined;

@@ -326,7 +326,7 @@ export function isLinkVoid(
 }
 
 /** When a delayed run starts; undefined for all others, and once it has started. */
-export function startsAtMs(state: RunState, createdMs: number): number | undefined {
+export function startsAtMs(state: Partial<RunState>, createdMs: number): number | undefined {
   const { delay } = state;
   if (delay === undefined || hasStarted(state)) return undefined;
   return "forMs" in delay ? createdMs + delay.forMs : delay.untilMs;

@@ -185,12 +185,18 @@ function keyedRun(
   input: string,
 ): KeyedRun {
   const { namespaceId } = context;
-  const { correlationId, tags, idempotencyKey } = request;
+  const { correlationId, tags, debounce } = request;
+  // Its interpreter reads the input before the run starts.
+  if (debounce !== undefined && compiled?.dialect !== undefined) {
+    refuse({ field: "debounce", message: "debounce is not supported for Conductor's workflows" });
+  }
   const own = request.limit ? undefined : compiled && limitOfRun(compiled, program.workflow, input);
   const { limit = own?.limit, whenFull = own?.whenFull ?? "wait" } = request;
   const { traceParent, jobDefaults, depth } = request;
   const inherited = { traceParent, jobDefaults, depth, given: request.given };
   const id = newJobId(Date.now());
+  // No caller can give this key.
+  const idempotencyKey = request.idempotencyKey ?? (debounce && `\n${id}`);
   const delay = delayOf(request);
   const given = {
     input,
@@ -214,13 +220,16 @@ function keyedRun(
               request.limit,
               // Stored fingerprints of runs without a delay stay valid.
               ...(delay === undefined ? [] : [delay]),
+              ...(debounce === undefined ? [] : [debounce.key, debounce.maxDelayMs]),
             ],
             request.input,
           ),
           keepMs: context.idempotencyMs,
           isFreedAtEnd: request.isKeyFreedAtEnd === true,
         };
-  return { start, keys: { idempotency, whenFull } };
+  // The keys of jobs begin with a task's name.
+  const scoped = debounce && { ...debounce, key: `\n${program.workflow}\n${debounce.key}` };
+  return { start, keys: { idempotency, whenFull, debounce: scoped } };
 }
 
 async function startKeyed(
@@ -274,10 +283,12 @@ async function startRuns(
 }
 
 function delayLeft(delay: NonNullable<RunStart["delay"]>, request: RunRequest): typeof delay {
-  return "forMs" in delay ? { forMs: delayLeftMs(request) } : delay;
+  return "forMs" in delay
+    ? { forMs: delayLeftMs({ delayMs: delay.forMs, waitedMs: request.waitedMs }) }
+    : delay;
 }
 
-function delayOf({ delayMs, runAt }: RunRequest): RunStart["delay"] {
+function delayOf({ debounce, delayMs = debounce?.delayMs, runAt }: RunRequest): RunStart["delay"] {
   if (runAt !== undefined) return { untilMs: runAt.getTime() };
   return delayMs === undefined ? undefined : { forMs: delayMs };
 }

@@ -170,6 +170,18 @@ export async function runInsert(tx: Db, runs: readonly NewRun[]): Promise<void> 
   );
 }
 
+/** Gives a locked run that has not started the input of a later call. */
+export async function runReplace(
+  tx: Db,
+  run: Pick<NewRun, "id" | "state" | "input"> & Partial<Pick<NewRun, "correlationId" | "tags">>,
+): Promise<void> {
+  await tx.query(sql`
+    update baton.run
+       set state = ${run.state}::json, input = ${run.input}, correlation_id = ${run.correlationId ?? null},
+           tags = ${run.tags ?? null}::text[], revision = revision + 1
+     where id = ${run.id}`);
+}
+
 export interface AdvancedRun {
   readonly id: string;
   /** JSON text. */

@@ -5,6 +5,7 @@ import { AppError } from "../../base/errors.ts";
 import type { Database } from "../../db/db.ts";
 import { requireReplicated } from "../../db/replication.ts";
 import type { Transaction } from "../../db/transaction.ts";
+import type { Debounce } from "../../engine/domain/job-spec.ts";
 import type { WhenFull } from "../../engine/domain/when-full.ts";
 import {
   idempotencyClaim,
@@ -15,9 +16,10 @@ import {
   type IdempotencyClaim,
 } from "../../engine/store/jobs/job-enqueue.ts";
 import { receiptInsert, type ReceiptItem } from "../../engine/store/jobs/receipt.ts";
-import type { Effects } from "../../engine/transactions/effects.ts";
+import { mergeEffects, type Effects } from "../../engine/transactions/effects.ts";
 import type { StartedRun } from "../domain/run-view.ts";
 import { runOutcome, runsPresent } from "../store/run.ts";
+import { replaceDebouncedRuns } from "./debounce-runs.ts";
 import type { RunParts, RunStart } from "./run-parts.ts";
 import { startLimitedRuns } from "./start-limited-runs.ts";
 
@@ -30,6 +32,8 @@ export interface RunKeys {
     | undefined;
   /** What happens when as many runs as allowed have the limit key. `replace` cancels them. */
   readonly whenFull: WhenFull;
+  /** Its key includes the workflow. Needs `idempotency`, by which a repeated write knows that it has replaced a run. */
+  readonly debounce?: Debounce | undefined;
 }
 
 export interface KeyedRun {
@@ -49,7 +53,7 @@ export interface SingleStart extends KeyedRun {
 
 /** Whether a run can share a transaction with those of other calls: its keys need no decision about other runs' states. */
 export function isBatchable({ start, keys }: KeyedRun): boolean {
-  return start.limit === undefined && keys.idempotency?.isFreedAtEnd !== true;
+  return (start.limit ?? keys.debounce) === undefined && keys.idempotency?.isFreedAtEnd !== true;
 }
 
 /**
@@ -67,11 +71,19 @@ export function startKeyedRuns(
   { isRepeat, requestId }: { readonly isRepeat: boolean; readonly requestId: string | undefined },
 ): Promise<{ readonly started: readonly StartedRun[]; readonly effects: Effects }> {
   return database.transaction(async (tx) => {
-    const started = (await claimKeys(tx, runs)).map((answer) => {
+    const claimed = (await claimKeys(tx, runs)).map((answer) => {
       if (answer instanceof AppError) throw answer;
       return answer;
     });
-    const effects = await startNew(tx, parts, runs, started, isRepeat);
+    const replaced = await replaceWaiting(tx, runs, claimed, isRepeat);
+    const started = claimed.map((answer) => {
+      const runId = replaced.holderIds.get(answer.runId);
+      return runId === undefined ? answer : { runId, isDuplicate: true };
+    });
+    const effects = mergeEffects([
+      replaced.effects,
+      await startNew(tx, parts, runs, started, isRepeat),
+    ]);
     const namespaceId = runs[0]?.start.namespaceId;
     if (requestId !== undefined && namespaceId !== undefined)
       await receiptInsert(tx, [{ namespaceId, requestId, items: started.map(itemOf) }], isRepeat);
@@ -106,6 +118,31 @@ export function startSingleRuns(
     ]);
     return { answers, effects };
   });
+}
+
+/** Debounces the runs that are new. @param answers in the order of `runs` */
+async function replaceWaiting(
+  tx: Transaction,
+  runs: readonly KeyedRun[],
+  answers: readonly StartedRun[],
+  isRepeat: boolean,
+): ReturnType<typeof replaceDebouncedRuns> {
+  const debounced = runs.flatMap(({ start, keys: { debounce, idempotency } }, index) =>
+    debounce && idempotency && answers[index]?.runId === start.id
+      ? [{ start, debounce, claim: { ...idempotency, key: storedKey(idempotency.key) } }]
+      : [],
+  );
+  const ids = debounced.map(({ start }) => start.id);
+  const present = isRepeat && ids.length > 0 ? await runsPresent(tx, ids) : new Set<string>();
+  return replaceDebouncedRuns(
+    tx,
+    debounced.filter(({ start }) => !present.has(start.id)),
+  );
+}
+
+/** Jobs have keys of their own. */
+function storedKey(key: string): string {
+  return `run ${key}`;
 }
 
 type StartAnswer = StartedRun | AppError;
@@ -148,8 +185,7 @@ async function claimKeys(
 ): Promise<readonly StartAnswer[]> {
   const claims = runs.flatMap(({ start: { id, namespaceId }, keys: { idempotency } }) => {
     if (idempotency === undefined) return [];
-    // Jobs have keys of their own.
-    const key = `run ${idempotency.key}`;
+    const key = storedKey(idempotency.key);
     return [{ ...idempotency, namespaceId, jobId: id, key, given: idempotency.key }];
   });
   const byNamespace = Map.groupBy(claims, ({ namespaceId }) => namespaceId);

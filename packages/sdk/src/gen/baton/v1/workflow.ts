@@ -22,7 +22,7 @@ import {
 } from "@grpc/grpc-js";
 import { Timestamp } from "../../google/protobuf/timestamp.ts";
 import { StepRecord } from "./function.ts";
-import { JobError, LogLine, RecoverRequest } from "./job.ts";
+import { Debounce, JobError, LogLine, RecoverRequest } from "./job.ts";
 
 export interface Workflow {
   name: string;
@@ -94,7 +94,11 @@ export interface StartRunRequest {
     | Date
     | undefined;
   /** Milliseconds that the request has waited in an outbox. They are taken off the delay, and idempotency keys ignore them. */
-  waitedMs?: number | undefined;
+  waitedMs?:
+    | number
+    | undefined;
+  /** As for jobs; each workflow has its own keys. Not together with delay_ms or run_at. */
+  debounce: Debounce | undefined;
 }
 
 /** At most this number of runs with the key run at the same time. */
@@ -1022,6 +1026,7 @@ function createBaseStartRunRequest(): StartRunRequest {
     delayMs: undefined,
     runAt: undefined,
     waitedMs: undefined,
+    debounce: undefined,
   };
 }
 
@@ -1065,6 +1070,9 @@ export const StartRunRequest: MessageFns<StartRunRequest> = {
     }
     if (message.waitedMs !== undefined) {
       writer.uint32(104).int64(message.waitedMs);
+    }
+    if (message.debounce !== undefined) {
+      Debounce.encode(message.debounce, writer.uint32(114).fork()).join();
     }
     return writer;
   },
@@ -1186,6 +1194,14 @@ export const StartRunRequest: MessageFns<StartRunRequest> = {
             message.waitedMs = longToNumber(reader.int64());
             continue;
           }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.debounce = Debounce.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1218,6 +1234,9 @@ export const StartRunRequest: MessageFns<StartRunRequest> = {
     message.delayMs = object.delayMs ?? undefined;
     message.runAt = object.runAt ?? undefined;
     message.waitedMs = object.waitedMs ?? undefined;
+    message.debounce = (object.debounce !== undefined && object.debounce !== null)
+      ? Debounce.fromPartial(object.debounce)
+      : undefined;
     return message;
   },
 };

@@ -83,7 +83,7 @@ export const JobBody = Type.Object(
       Type.Object(
         {
           key: Type.String({
-            description: `1 to ${KEY_CHARACTERS_MAX} characters. Each task has its own keys.`,
+            description: `1 to ${KEY_CHARACTERS_MAX} characters. Each task and workflow has its own keys.`,
           }),
           delayMs: milliseconds(`From the last call to the start, 1 to ${DELAY_MS_MAX}.`),
           maxDelayMs: optional(
@@ -93,7 +93,7 @@ export const JobBody = Type.Object(
         {
           additionalProperties: false,
           description:
-            "Replaces the input and options of the job that still waits with this key, and postpones it. " +
+            "Replaces the input and options of the job or run that still waits with this key, and postpones it. " +
             "Not together with delayMs, runAt or uniqueKey.",
         },
       ),
@@ -125,10 +125,12 @@ export function jobSpecOf(body: JobBody, exactInput: unknown): JobSpec {
     idempotencyKey: body.idempotencyKey ?? undefined,
     uniqueKey: body.uniqueKey ?? undefined,
     onConflict: body.onConflict ?? undefined,
-    debounce: body.debounce
-      ? { ...body.debounce, maxDelayMs: body.debounce.maxDelayMs ?? undefined }
-      : undefined,
+    debounce: debounceOf(body),
   };
+}
+
+export function debounceOf({ debounce }: Pick<JobBody, "debounce">): JobSpec["debounce"] {
+  return debounce ? { ...debounce, maxDelayMs: debounce.maxDelayMs ?? undefined } : undefined;
 }
 
 /** The body that submits a job once more. A job with a unique key is refused while another one holds it. */
