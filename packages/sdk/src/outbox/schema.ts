@@ -22,14 +22,15 @@ create table if not exists baton_outbox.entry (
   -- When a relay may take the entry. Null: it is set aside.
   due_at      timestamptz default clock_timestamp(),
   error_code  text,
-  error       text
+  error       text,
+  debounce_id text generated always as (namespace || ' ' || kind || ' ' || name || ' ' || (options #>> '{debounce,key}')) stored
 );
 
 create index if not exists entry_due on baton_outbox.entry (namespace, (attempts > 0), due_at)
   where due_at is not null;
 
-create index if not exists entry_debounced on baton_outbox.entry ((options #>> '{debounce,key}'), position)
-  where due_at is not null and options #>> '{debounce,key}' is not null;
+create index if not exists entry_debounced on baton_outbox.entry (debounce_id, position)
+  where debounce_id is not null;
 
 create or replace function baton_outbox.enqueue(
   kind text, name text, input anycompatible default null::text, options jsonb default '{}', namespace text default 'default'

@@ -44,9 +44,9 @@ const CLAIM_ENTRIES_MAX = 100;
 /** A claim ends with the entry that exceeds this. */
 const CLAIM_BYTES_MAX = 8 * 1024 * 1024;
 
-const SAME_DEBOUNCE = `other.due_at is not null
-  and other.options #>> '{debounce,key}' = entry.options #>> '{debounce,key}'
-  and (other.namespace, other.kind, other.name) = (entry.namespace, entry.kind, entry.name)`;
+/** The pending entries with an entry's debounce key. `isfinite` keeps the planner from reading `entry_due` whole for each entry. */
+const SAME_DEBOUNCE = `select other.id from baton_outbox.entry as other
+  where other.debounce_id = entry.debounce_id and isfinite(other.due_at) is not null`;
 
 /**
  * Hides due entries from other relays for `leaseMs`, and returns them. Entries with one debounce key go one after the other,
@@ -66,9 +66,7 @@ export async function entryClaim(
                select id, due_at, octet_length(input) as bytes
                  from baton_outbox.entry
                 where namespace = $1 and (attempts > 0) = line.is_retry and due_at <= now()
-                  and (options #>> '{debounce,key}' is null
-                       or (select other.id from baton_outbox.entry as other
-                            where ${SAME_DEBOUNCE} order by other.position limit 1) = entry.id)
+                  and (debounce_id is null or id = (${SAME_DEBOUNCE} order by other.position limit 1))
                 order by due_at
                 limit ${CLAIM_ENTRIES_MAX}
                   for update skip locked) as entry
@@ -77,8 +75,7 @@ export async function entryClaim(
         set attempts = attempts + 1, due_at = now() + $2::integer * interval '1 ms'
       where id = any(array(select id from due where total_bytes - bytes < ${CLAIM_BYTES_MAX}))
      returning id::text, kind, name, input, options::text, request_id::text as "requestId", attempts,
-               case when exists (select from baton_outbox.entry as other
-                                  where ${SAME_DEBOUNCE} and other.position > entry.position) then 0
+               case when id <> (${SAME_DEBOUNCE} order by other.position desc limit 1) then 0
                     else greatest(0, floor(extract(epoch from now() - created_at) * 1000))
                end::float8 as "waitedMs"`,
     [namespace, leaseMs],

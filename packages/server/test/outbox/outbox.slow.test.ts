@@ -8,7 +8,7 @@ import { Kysely, PostgresDialect } from "kysely";
 import { runCli, startCli } from "../cli.ts";
 import { anEmptyDatabaseConnection, databaseUrl } from "../database.ts";
 import { suiteCleanup } from "../suite.ts";
-import { until } from "../until.ts";
+import { soon, until } from "../until.ts";
 import { anOutbox, logger, strict } from "./an-outbox.ts";
 
 const ADMIN_KEY = "a-key-of-the-administrator-that-is-long-enough";
@@ -168,6 +168,19 @@ describe("the outbox", () => {
     const due =
       "select from baton.job where strpos(input, $1) > 0 and coalesce(run_at, now()) <= now()";
     assert.equal((await site.baton.query(due, [mark])).rowCount, 1);
+  });
+
+  it("relays other entries past thousands with one debounce key", async () => {
+    const mark = randomUUID();
+    await site.pool
+      .query(`select count(baton_outbox.enqueue('job', 'plain', n, '{"debounce": {"key": "many", "delay": "1h"}}'))
+                             from generate_series(1, 5000) as n`);
+    await enqueue(`'job', 'plain', '"${mark}"'`);
+
+    await soon(async () => {
+      await site.relayUntil(async () => (await site.inputs(mark)).length === 1);
+      return true;
+    });
   });
 
   it("waits for a task that is not deployed yet, and sets it aside after a day", async () => {
