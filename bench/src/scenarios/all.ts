@@ -5,6 +5,7 @@ import { BURN_DOWN } from "./burn-down.ts";
 import { DASHBOARD } from "./dashboard.ts";
 import { END_TO_END } from "./end-to-end.ts";
 import { FIRST_SCREEN } from "./first-screen.ts";
+import { FUNCTIONS } from "./functions.ts";
 import { HISTORY } from "./history.ts";
 import { IDLE } from "./idle.ts";
 import { IDLE_WORKERS } from "./idle-workers.ts";
@@ -54,6 +55,7 @@ export const SCENARIOS: readonly Scenario[] = [
   LARGE_WORKFLOWS,
   WORKFLOW_SCALING,
   WORKFLOW_BOUNDS,
+  FUNCTIONS,
   DASHBOARD,
   SEARCH,
   HISTORY,
