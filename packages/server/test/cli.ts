@@ -107,6 +107,7 @@ export interface TestServer {
   readonly address: string;
   readonly httpPort: number;
   readonly databaseUrl: string;
+  readonly skipTime: (ms: number) => Promise<void>;
 }
 
 /** A server in this process on a database of its own, stopped after the test or suite. */
@@ -130,6 +131,7 @@ export async function aServer(
     address: `127.0.0.1:${server.grpcPort}`,
     httpPort: server.httpPort,
     databaseUrl: url,
+    skipTime: (ms) => server.skipTime(ms),
   };
 }
 

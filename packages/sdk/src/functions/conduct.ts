@@ -4,8 +4,9 @@ import { Cancelled, controlOf, Fatal } from "../jobs/control-errors.ts";
 import { messageOf, toWireError } from "../worker/job-error.ts";
 import { FAILURE, STOP } from "./history.ts";
 import { instantly } from "./make-context.ts";
-import type { Replay } from "./replay.ts";
+import { LEFTOVER_CODES, type Replay } from "./replay.ts";
 import { StepFailed } from "./step-failed.ts";
+import { causesOf } from "./unhandled-failures.ts";
 
 /** The result of the job that has run a function, see docs/protocol.md; or the error of that job. */
 export type FunctionEnd =
@@ -17,43 +18,31 @@ export type FunctionEnd =
 /** Runs the function's code. @param continueAs ends it with the input of its next generation */
 export type FunctionBody = (continueAs: (input: unknown) => void) => Promise<unknown>;
 
+type Failure = { readonly error: unknown };
+
 /** Never rejects. */
 export async function conduct(replay: Replay, body: FunctionBody): Promise<FunctionEnd> {
   const continued = deferred<FunctionEnd>();
+  const continueAs = (value: unknown): void => {
+    replay.isHalted = true;
+    continued.resolve({ kind: "continued", value });
+  };
   const ending = await Promise.race([
     continued.promise,
-    body((value) => continued.resolve({ kind: "continued", value })).then(
+    body(continueAs).then(
       (value): FunctionEnd => ({ kind: "returned", value }),
       (error: unknown) => ({ kind: "threw", error }) as const,
     ),
   ]);
   const { last, history } = replay;
   await replay.close();
-  const forgotten = replay.failed.find(({ step }) => !step.promise.isObserved)?.error;
-  const misuse = replay.fault ?? forgotten;
-  const failure = ending.kind === "threw" ? ending : misuse && { error: misuse };
-  if (failure === undefined && !history.steps.has(STOP)) {
-    return history.steps.has(FAILURE) || ending.kind === "threw"
-      ? { kind: "mismatch", value: HAS_FAILED }
-      : ending;
-  }
-  // It has come further with other code, or by luck: compensating for that would turn a bad deployment into refunds.
-  const beyond =
-    ending.kind === "threw" &&
-    replay.unused.find(
-      ({ after, compensates }) => after >= (last?.number ?? 0) && compensates === "",
-    );
-  if (beyond && !history.steps.has(FAILURE) && !(failure?.error instanceof Cancelled))
-    return {
-      kind: "mismatch",
-      value: `The code throws before the recorded step ${beyond.name}: ${messageOf(failure?.error)}`,
-    };
-  const lost = replay.unused.find(({ state, isUndoable }) => state === "succeeded" && isUndoable);
-  if (lost !== undefined)
-    return {
-      kind: "mismatch",
-      value: `Step ${lost.name} must be compensated, but the code no longer has it.`,
-    };
+  const failure = ending.kind === "threw" ? ending : hiddenFailure(replay);
+  if (ending.kind !== "threw" && failure === undefined && !history.steps.has(STOP))
+    return history.steps.has(FAILURE) ? { kind: "mismatch", value: HAS_FAILED } : ending;
+  const mismatch =
+    (ending.kind === "threw" ? throwsEarly(replay, last?.number ?? 0, ending) : undefined) ??
+    lostUndo(replay);
+  if (mismatch !== undefined) return { kind: "mismatch", value: mismatch };
   const cause = stepBehind(failure?.error) ?? (last?.state === "failed" ? last.name : undefined);
   await replay.create({
     name: FAILURE,
@@ -61,26 +50,63 @@ export async function conduct(replay: Replay, body: FunctionBody): Promise<Funct
     target: cause,
     work: instantly(() => undefined),
   });
-  const problem = await compensate(replay);
+  return endOf(replay, failure, await compensate(replay));
+}
+
+/** What fails a function that has not thrown. */
+function hiddenFailure({ fault, leftover, failed, unhandled }: Replay): Failure | undefined {
+  const forgotten = failed.find(({ step }) => !step.promise.isObserved)?.error;
+  const error =
+    fault ??
+    leftover ??
+    forgotten ??
+    [...unhandled.values()].find((one) => stepBehind(one) !== undefined);
+  return error === undefined ? undefined : { error };
+}
+
+/** The run has come further with other code. Compensating for this error would turn a bad deployment into refunds. */
+function throwsEarly(
+  { unused, history }: Replay,
+  number: number,
+  { error }: Failure,
+): string | undefined {
+  if (history.steps.has(FAILURE) || error instanceof Cancelled) return undefined;
+  const beyond = unused.find(({ after }) => after >= number);
+  return beyond && `The code throws before the recorded step ${beyond.name}: ${messageOf(error)}`;
+}
+
+function lostUndo({ unused }: Replay): string | undefined {
+  const lost = unused.find(({ state, isUndoable }) => state === "succeeded" && isUndoable);
+  return lost && `Step ${lost.name} must be compensated, but the code no longer has it.`;
+}
+
+/** @param problem the first compensation that has failed */
+function endOf(
+  { history, leftover }: Replay,
+  failure: Failure | undefined,
+  problem: Failure | undefined,
+): FunctionEnd {
+  const stop = history.steps.get(STOP);
   const isStopped =
-    history.steps.has(STOP) && (failure === undefined || failure.error instanceof Cancelled);
-  if (problem === undefined)
-    return isStopped ? { kind: "stopped" } : { kind: "failed", error: fatalOf(failure?.error) };
-  const reason = isStopped ? history.steps.get(STOP)?.error?.message : messageOf(failure?.error);
-  const message = `${messageOf(problem.error)} The run ended because: ${reason}`;
-  return {
-    kind: "failed",
-    error: new Fatal(message, { code: "compensation_failed", cause: problem.error }),
-  };
+    stop !== undefined && (failure === undefined || failure.error instanceof Cancelled);
+  if (problem !== undefined) {
+    const message = `${messageOf(problem.error)} The run ended because: ${isStopped ? stop.error?.message : messageOf(failure?.error)}`;
+    return {
+      kind: "failed",
+      error: new Fatal(message, { code: "compensation_failed", cause: problem.error }),
+    };
+  }
+  if (leftover === undefined && isStopped) return { kind: "stopped" };
+  return { kind: "failed", error: fatalOf(leftover ?? failure?.error) };
 }
 
 export const HAS_FAILED =
   "The run has failed and begun its compensations, but the code no longer fails.";
 
-/** In reverse order. One that fails does not stop the others. @returns the first failure */
-async function compensate(replay: Replay): Promise<{ readonly error: unknown } | undefined> {
-  let problem: { readonly error: unknown } | undefined;
-  for (const { step, result } of [...replay.undoable].reverse()) {
+/** In the reverse order of their effects. One that fails does not stop the others. @returns the first failure */
+async function compensate(replay: Replay): Promise<Failure | undefined> {
+  let problem: Failure | undefined;
+  for (const { step, result } of [...replay.undoable].sort((a, b) => b.number - a.number)) {
     try {
       const undo = step.spec.undo?.(result);
       if (undo !== undefined)
@@ -92,15 +118,8 @@ async function compensate(replay: Replay): Promise<{ readonly error: unknown } |
   return problem;
 }
 
-const CAUSES_MAX = 10;
-
 function stepBehind(thrown: unknown): string | undefined {
-  let error = thrown;
-  for (let depth = 0; depth < CAUSES_MAX && error instanceof Error; depth += 1) {
-    if (error instanceof StepFailed) return error.step;
-    error = error.cause;
-  }
-  return undefined;
+  return causesOf(thrown).find((error) => error instanceof StepFailed)?.step;
 }
 
 /** A replay would throw the same again, so the job gets no further attempt. */
@@ -110,8 +129,9 @@ function fatalOf(thrown: unknown): Fatal {
     thrown,
     control?.kind === "fatal" ? control.code : undefined,
   );
+  const own = thrown instanceof StepFailed ? thrown.code : code;
   return Object.assign(
-    new Fatal(message, { code: thrown instanceof StepFailed ? thrown.code : code }),
+    new Fatal(message, { code: LEFTOVER_CODES.has(own) ? "child_compensation_failed" : own }),
     { stack },
   );
 }

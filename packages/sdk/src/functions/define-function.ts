@@ -65,6 +65,9 @@ const OPTION_NAMES = optionNames<LooseFunctionOptions>({
 /** With `function:` before it, it is the name of a task. */
 const NAME_CHARACTERS_MAX = 119;
 
+/** As long as a step may take by default: one that succeeds after a cancellation must be recorded, to be compensated. */
+const CANCEL_GRACE_MS = 3_600_000;
+
 /** @throws BatonError invalid_argument */
 export function defineFunction(given: LooseFunctionOptions): {
   readonly definition: WorkflowDefinition;
@@ -77,7 +80,7 @@ export function defineFunction(given: LooseFunctionOptions): {
     requires,
     prefers,
     slots,
-    cancelGraceMs,
+    cancelGraceMs = CANCEL_GRACE_MS,
     ...settings
   } = readOptions(given, OPTION_NAMES);
   const { name } = settings;

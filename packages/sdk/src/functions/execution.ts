@@ -50,6 +50,7 @@ export class Execution {
   readonly #outbox: NewStepRecord[] = [];
   #isStarted = false;
   #isHeld = false;
+  #isSuspended = false;
   #end: FunctionEnd | undefined;
   #wake: (() => void) | undefined;
 
@@ -57,7 +58,7 @@ export class Execution {
     this.host = host;
     this.#keyPrefix = keyPrefix;
     this.#body = body;
-    this.replay.onStep = () => this.#wake?.();
+    this.replay.onStep = () => (this.#isSuspended ? this.#reportStray() : this.#wake?.());
   }
 
   /** Runs the function until it ends or only waits. @param revision of an empty history; absent: it is read @throws LeaseLost */
@@ -65,16 +66,28 @@ export class Execution {
     const { signal } = this.host;
     const abort = (): void => this.#running.forEach((attempt) => attempt.abort(signal.reason));
     signal.addEventListener("abort", abort);
+    this.#isSuspended = false;
     try {
       if (revision === undefined) await this.#exchange();
       else this.replay.history.revision = revision;
-      return await this.#drive();
+      const end = await this.#drive();
+      this.#isSuspended = end.kind === "suspended";
+      return end;
     } catch (error) {
       for (const attempt of this.#running.values()) attempt.abort(error);
       throw error;
     } finally {
       signal.removeEventListener("abort", abort);
     }
+  }
+
+  #reportStray(): void {
+    const message =
+      "a suspended function has gone on, so it has awaited something that is no step; what follows that await may never run. Move it into ctx.step";
+    this.host.logger.error(message, {
+      runId: this.host.runId,
+      step: [...this.replay.open.keys()].at(-1),
+    });
   }
 
   async #drive(): Promise<ActivationEnd> {

@@ -47,6 +47,7 @@ export function functionTask(code: DurableFunction, settings: Omit<TaskSettings,
     const host = { ...activation, signal: context.signal, log: context.log };
     const cache = kept.get(worker) ?? new KeptExecutions();
     kept.set(worker, cache);
+    await activation.registered;
     const key = `${runId} ${told.epoch}`;
     const execution = cache.take(key) ?? newExecution(code, host, told);
     execution.host = host;

@@ -15,9 +15,16 @@ import { FAILURE, History, isFinal, STOP, type RecordedStep } from "./history.ts
 import { currentStep } from "./step-attempt.ts";
 import { StepFailed } from "./step-failed.ts";
 import { Step, type StepSpec } from "./step.ts";
+import { watchRejections } from "./unhandled-failures.ts";
 
 /** Their order does not matter, so concurrent ones can share a name. */
 const VALUE_KINDS: ReadonlySet<string> = new Set(["now", "random", "uuid"]);
+
+/** Of runs that have ended with unfinished compensations. */
+export const LEFTOVER_CODES: ReadonlySet<string> = new Set([
+  "compensation_failed",
+  "child_compensation_failed",
+]);
 
 export class Replay {
   readonly history = new History();
@@ -25,10 +32,17 @@ export class Replay {
   readonly open = new Map<string, Step>();
   /** Open steps that may have to be started or cancelled. */
   readonly changed = new Set<Step>();
-  /** Steps that have succeeded and have a compensation, in order. */
-  readonly undoable: { readonly step: Step; readonly result: never }[] = [];
+  /** Steps that have succeeded and have a compensation, with the numbers of their records. */
+  readonly undoable: { readonly step: Step; readonly result: never; readonly number: number }[] =
+    [];
   /** Failures that were delivered. */
   readonly failed: { readonly step: Step; readonly error: StepFailed }[] = [];
+  /** Promises of the function that have rejected with the error of a step, and that nothing awaits. */
+  readonly unhandled = new Map<Promise<unknown>, unknown>();
+  /** The failure of a child run that was cancelled and could not undo its steps. The function has only seen `Cancelled`. */
+  leftover: StepFailed | undefined;
+  /** The function continues as new, so further steps are ignored. */
+  isHalted = false;
   /** The latest delivered record. */
   last: RecordedStep | undefined;
   /** Why the code does not fit the history. Nothing is delivered from then on. */
@@ -89,7 +103,11 @@ export class Replay {
         `two steps named ${spec.name} run at the same time; give each its own name, such as \`${spec.name} \${item.id}\`, or use ctx.race`,
       );
     const step = new Step(spec, numbered(spec.name, count), this.last?.number ?? 0);
-    if (this.#isClosed && spec.compensates === undefined && spec.name !== FAILURE)
+    if (
+      (this.#isClosed || this.isHalted) &&
+      spec.compensates === undefined &&
+      spec.name !== FAILURE
+    )
       return step.promise;
     this.#counts.set(spec.name, count);
     this.#created.add(step.name);
@@ -147,18 +165,31 @@ export class Replay {
       : undefined;
     // The function may change its own copy.
     if (state === "succeeded" && undo !== undefined)
-      this.undoable.push({ step, result: resultFrom(structuredClone(result)) });
-    if (step.cancellation === "stop")
-      return step.reject(new Cancelled(this.history.steps.get(STOP)?.error?.message));
-    if (isDone) return step.resolve(resultFrom(result));
-    if (step.cancellation === "race")
-      return step.reject(new Cancelled(`Step ${step.name} has lost its race.`));
+      this.undoable.push({
+        step,
+        result: resultFrom(structuredClone(result)),
+        number: recorded.number,
+      });
+    if (isDone && step.cancellation !== "stop") return step.resolve(resultFrom(result));
+    const error = this.#errorOf(step, recorded);
+    watchRejections(error, this.unhandled);
+    step.reject(error);
+  }
+
+  #errorOf(step: Step, recorded: RecordedStep): Error {
     const error = new StepFailed(
       step.name,
       recorded.error ?? wireError("cancelled", "It was cancelled."),
     );
-    this.failed.push({ step, error });
-    step.reject(error);
+    if (step.cancellation === undefined) {
+      this.failed.push({ step, error });
+      return error;
+    }
+    if (recorded.kind === "workflow" && LEFTOVER_CODES.has(error.code)) this.leftover ??= error;
+    const stop = this.history.steps.get(STOP)?.error?.message;
+    return new Cancelled(
+      step.cancellation === "stop" ? stop : `Step ${step.name} has lost its race.`,
+    );
   }
 
   #match(step: Step, recorded: RecordedStep | undefined): void {

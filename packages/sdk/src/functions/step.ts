@@ -32,14 +32,24 @@ export class StepPromise extends Promise<never> {
     return Promise;
   }
 
-  isObserved = false;
+  /** Private, so that JSON sees no member, and refuses a promise that was not awaited. */
+  #isObserved = false;
+
+  get isObserved(): boolean {
+    return this.#isObserved;
+  }
+
+  /** A step can fail before the function awaits it. */
+  silence(): void {
+    void super.then(undefined, ignore);
+  }
 
   // oxlint-disable-next-line unicorn/no-thenable -- It is a promise.
   override then<Result = never, Other = never>(
     onResult?: ((result: never) => Result | PromiseLike<Result>) | null,
     onError?: ((error: unknown) => Other | PromiseLike<Other>) | null,
   ): Promise<Result | Other> {
-    this.isObserved = true;
+    this.#isObserved = true;
     return super.then(onResult, onError);
   }
 }
@@ -67,9 +77,7 @@ export class Step {
     this.promise = new StepPromise((resolve, reject) => {
       [this.resolve, this.reject] = [resolve, reject];
     });
-    // A step can fail before the function awaits it.
-    this.promise.catch(ignore);
-    this.promise.isObserved = false;
+    this.promise.silence();
   }
 
   /** Whether the end of the function waits for it. Sleeps, signals and approvals are abandoned. */

@@ -1,6 +1,7 @@
 /** The checkpoints of durable functions on their way: kept until they are acknowledged, and sent again on the next stream. */
 import { deferred, type Deferred } from "../base/deferred.ts";
 import { OUTCOME_BATCH_BYTES_MAX, OUTCOME_BATCH_MAX } from "../base/limits.ts";
+import type { WorkerLogger } from "../base/logger.ts";
 import type {
   Checkpoint,
   CheckpointAck,
@@ -15,6 +16,9 @@ export interface Activation {
   readonly runId: string;
   /** The same for all jobs of one worker. */
   readonly worker: object;
+  readonly logger: WorkerLogger;
+  /** Resolves when the server has the worker's workflows, which the function may call. */
+  readonly registered: Promise<void> | undefined;
   readonly resultBytesMax: number;
   /** One at a time. @throws LeaseLost */
   readonly checkpoint: (revision: number, records: NewStepRecord[]) => Promise<CheckpointAck>;

@@ -92,6 +92,7 @@ class StreamWorker implements Worker {
   #isWelcomed = false;
   #wasEverWelcomed = false;
   #resultBytesMax = RESULT_BYTES_MAX_DEFAULT;
+  #registered: Promise<void> | undefined;
   #failures = 0;
   #connectionCount = 0;
   #contactAt = 0;
@@ -209,6 +210,8 @@ class StreamWorker implements Worker {
     if (runId === undefined) return undefined;
     return {
       ...{ runId, worker: this, resultBytesMax: this.#resultBytesMax },
+      logger: this.#settings.logger,
+      registered: this.#registered,
       isDraining: () => this.#phase !== "running",
       checkpoint: (revision, records) => {
         this.#planFlush();
@@ -283,9 +286,14 @@ class StreamWorker implements Worker {
     }
     this.#settings.logger.info("connected", { server: welcome.server });
     // Workflows first: a schedule may start one at once.
-    void sendWorkflows(this.#settings).then(() => sendSchedules(this.#settings));
+    const sent = sendWorkflows(this.#settings);
+    this.#registered ??= sent;
+    void sent.then(() => sendSchedules(this.#settings));
     if (this.#phase !== "running") this.#session?.drain();
-    this.#started.resolve();
+    // Its caller may start a function by its name next.
+    if (this.#settings.workflows.some((one) => one.function !== undefined))
+      void sent.then(this.#started.resolve);
+    else this.#started.resolve();
     this.#attempts.pump();
     this.#planFlush();
   }

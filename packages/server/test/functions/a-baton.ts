@@ -27,9 +27,7 @@ export class TestedBaton {
     });
   }
 
-  /** Its workflows are defined when it is returned. */
   async worker(options: Parameters<typeof createWorker>[0]): Promise<Worker> {
-    for (const one of options.workflows ?? []) await this.client.workflows.put(one);
     const worker = createWorker({ address: this.server.address, logger, ...options });
     this.cleanup.after(() => worker.stop());
     await worker.start();

@@ -1,13 +1,25 @@
 /** The module of a worker whose runs hang at their `point`, where the test kills it. Each event is a line in the file `EVENTS`. */
 import { appendFileSync } from "node:fs";
 
-import { workflow } from "@baton/sdk";
+import { Fatal, workflow } from "@baton/sdk";
 
 import { interpret, stepOfKey, type Statement } from "./generated-functions.ts";
 
 export { child, mixer } from "./generated-functions.ts";
 
 const { EVENTS = "", HANGS } = process.env;
+
+/** Its failure ends in a promise that it awaits late, or never. */
+export const careless = workflow({
+  name: "careless",
+  async run(isAwaited: boolean, ctx) {
+    const charging = (async () =>
+      ctx.step("charge", () => Promise.reject(new Fatal("declined"))))();
+    await ctx.sleep("meanwhile", 200);
+    if (isAwaited) await charging.catch(() => undefined);
+    return "paid";
+  },
+});
 
 export const generated = workflow({
   name: "generated",

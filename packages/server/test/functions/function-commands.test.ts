@@ -175,6 +175,72 @@ describe("the run of a durable function", () => {
     assert.deepEqual([await endOf(id), effects], ["succeeded", ["first 0", "second 0"]]);
   });
 
+  const OUTCOMES_OF_CHILD: Record<
+    string,
+    (ctx: WorkflowContext, child: Promise<unknown>) => Promise<unknown>
+  > = {
+    fails: (_ctx, child) => child,
+    "is cancelled with it": (_ctx, child) => child,
+    "loses a race": (ctx, child) => ctx.race("first", { child, other: ctx.waitFor("other") }),
+  };
+  for (const [what, use] of Object.entries(OUTCOMES_OF_CHILD)) {
+    it(`fails, and refuses a retry, while a child that ${what} has not undone its charge`, async () => {
+      const { effects, broken, undoable } = aWorld("undo charge");
+      await deploy(`child that ${what}`, async (ctx) => {
+        await undoable(ctx, "charge");
+        await ctx.waitFor("fail");
+        throw new Fatal("out of stock");
+      });
+      const { id } = await start(async (ctx) => {
+        await undoable(ctx, "reserve");
+        return use(ctx, ctx.call("child", { workflow: `child that ${what}` }));
+      });
+      await baton.suspendedAt(id, "child");
+      const childId =
+        (await baton.client.runs.get(id)).steps.find(({ name }) => name === "child")?.childId ?? "";
+      await baton.suspendedAt(childId, "signal:fail");
+
+      if (what === "fails") await baton.client.runs.signal(childId, { name: "fail" });
+      else if (what === "loses a race") await baton.client.runs.signal(id, { name: "other" });
+      else await baton.client.runs.cancel(id);
+
+      assert.equal(await endOf(id), "failed child_compensation_failed");
+      await assert.rejects(baton.client.runs.retry(id), /has unfinished compensations/);
+      broken.clear();
+      await baton.client.runs.retry(childId);
+      await endOf(childId);
+      await baton.client.runs.retry(id);
+      await until(() => effects.includes("charge 0") && effects.length === 6);
+      assert.deepEqual(effects, [
+        "reserve 0",
+        "charge 0",
+        "undo reserve 0",
+        "undo charge 0",
+        "reserve 1",
+        "charge 0",
+      ]);
+    });
+  }
+
+  it("compensates in the reverse order of the effects after a deployment has reordered the steps", async () => {
+    const { effects, undoable } = aWorld();
+    const inOrder =
+      (...names: string[]): Code =>
+      async (ctx) => {
+        for (const name of names) await undoable(ctx, name);
+        await ctx.waitFor("go");
+      };
+    const { id, name, worker } = await start(inOrder("a", "b"));
+    await baton.suspendedAt(id, "signal:go");
+    await worker.drain();
+    await deploy(name, inOrder("b", "a"));
+
+    await baton.client.runs.cancel(id);
+
+    await endOf(id);
+    assert.deepEqual(effects, ["a 0", "b 0", "undo b 0", "undo a 0"]);
+  });
+
   it("skips a wait and a failed step, reruns from a step, and restarts", async () => {
     const { effects, step } = aWorld("broken");
     const { id } = await start(async (ctx) => {

@@ -96,4 +96,23 @@ describe("generated functions in real processes", () => {
     assert.ok(before.filter(([, event]) => event === "hangs").length > 100);
     assert.match(check.stdout, /The code fits [1-9]\d* unfinished runs/);
   });
+
+  // Node's test runner takes every unhandled rejection of its own process for a failure.
+  it("fail for the failure of a step that nothing awaits", async (t) => {
+    const options = ["--no-built-in", "--metrics-port", "off", "--address", baton.server.address];
+    await startCli(t, ["worker", "--tasks", MODULE, ...options]).line(/connected/);
+    await until(async () =>
+      (await Array.fromAsync(baton.client.workflows.list())).some(
+        ({ name }) => name === "careless",
+      ),
+    );
+
+    const runs = await baton.client.runs.startMany("careless", [false, true]);
+
+    const ends = await Promise.all(runs.map(({ id }) => baton.client.runs.wait(id)));
+    assert.deepEqual(
+      ends.map(({ output, error }) => output ?? error?.message),
+      ["Step charge failed: declined", "paid"],
+    );
+  });
 });

@@ -188,6 +188,38 @@ describe("a durable function", () => {
     assert.equal(forgotten?.message, "Step lost failed: unseen");
   });
 
+  it("refuses the promise of a step that was not awaited as a value", async () => {
+    const error = await failureOf(async (ctx) => ({ total: ctx.step("sum", () => 5) }));
+
+    assert.match(error?.message ?? "", /total must be JSON, got a Promise/);
+  });
+
+  it("lets the earlier of two overdue timers win", async () => {
+    const run = await start((ctx) =>
+      ctx.race("first", { late: ctx.sleep("late", "9d"), early: ctx.sleep("early", "6d") }),
+    );
+    await baton.suspendedAt(run.id, "early");
+
+    await baton.server.skipTime(10 * 86_400_000);
+
+    assert.equal((await run.result()).winner, "early");
+  });
+
+  it("can call a function that its worker has only just brought along", async () => {
+    const others = Array.from({ length: 12 }, (_, n) =>
+      workflow({ name: `new ${n}`, run: async () => n }),
+    );
+    const parent = workflow({
+      name: "early parent",
+      run: (_input, ctx) => ctx.call("child", { workflow: "new 11" }),
+    });
+    const run = await baton.client.runs.start(parent, null);
+
+    await baton.worker({ workflows: [parent, ...others] });
+
+    assert.equal(await run.result(), 11);
+  });
+
   it("gives the signal of a race's loser to the next wait", async () => {
     const run = await start(async (ctx) => {
       await ctx.waitFor("go");

@@ -82,19 +82,28 @@ export async function recordInsert(tx: Db, histories: readonly NewRecords[]): Pr
   await tx.query(insertRecords(histories, sizes), "function_record_insert");
 }
 
-/** Joins checkpoints, `told`, with their `run`, its `size`, and its `job` if that still runs the function under their fence. */
-function fenced(checkpoints: readonly HeldCheckpoint[]): Statement {
-  const runIds = uuidArray(checkpoints.map(({ runId }) => runId));
-  const jobIds = uuidArray(checkpoints.map(({ jobId }) => jobId));
-  return sql`unnest(${runIds}::uuid[], ${jobIds}::uuid[],
+/**
+ * Joins checkpoints, `told`, with their `run`, its `size`, and its `job` if that still runs the function under their fence. The
+ * lateral subqueries force one index lookup each: as plain joins, the generic plan took quadratic time.
+ */
+function fenced(
+  checkpoints: readonly HeldCheckpoint[],
+  locks = { run: sql`offset 0`, job: sql`offset 0` },
+): Statement {
+  return sql`unnest(${uuidArray(checkpoints.map(({ runId }) => runId))}::uuid[],
+                  ${uuidArray(checkpoints.map(({ jobId }) => jobId))}::uuid[],
                   ${integerArray(checkpoints.map(({ attempt }) => attempt))}::integer[],
                   ${integerArray(checkpoints.map(({ namespaceId }) => namespaceId))}::integer[],
                   ${integerArray(checkpoints.map(({ revision }) => revision))}::integer[]
            ) with ordinality as told(run_id, job_id, attempt, namespace_id, revision, place)
-      join baton.run on run.id = told.run_id and run.id = any(${runIds}::uuid[]) and run.namespace_id = told.namespace_id
-       and ${readableJson(sql`run.state`)} #>> '{function,job,id}' = told.job_id::text
-      join baton.job on job.id = told.job_id and job.id = any(${jobIds}::uuid[])
-       and job.attempt = told.attempt and job.worker_id is not null
+     cross join lateral (
+             select id, namespace_id, revision, workflow, paused_at, is_ending from baton.run
+              where id = told.run_id and ${readableJson(sql`state`)} #>> '{function,job,id}' = told.job_id::text
+              ${locks.run}) as run
+     cross join lateral (
+             select cancel_requested_at from baton.job
+              where id = told.job_id and attempt = told.attempt and worker_id is not null and run.namespace_id = told.namespace_id
+              ${locks.job}) as job
      cross join ${sizeOf(sql`run.id`)} as size`;
 }
 
@@ -119,10 +128,8 @@ export function checkpointAppend(
     sql`
     with free as materialized (
       select run.id, size.count, size.bytes
-        from ${fenced(checkpoints)}
+        from ${fenced(checkpoints, { run: sql`for no key update skip locked`, job: sql`for share skip locked` })}
        where run.revision = told.revision and not ${isHeld} and not ${isFull}
-         for no key update of run skip locked
-         for share of job skip locked
     ), advanced as (
       update baton.run set revision = revision + 1 where id = any(array(select id from free))
     ), appended as (
@@ -142,10 +149,10 @@ export interface FenceRow {
   readonly is_full: boolean;
 }
 
-function fenceFacts(checkpoints: readonly HeldCheckpoint[]): Statement {
+function fenceFacts(rows: Statement): Statement {
   return sql`
     select told.place::integer - 1 as index, run.revision, ${isHeld} as is_held, ${isFull} as is_full
-      from ${fenced(checkpoints)}`;
+      from ${rows}`;
 }
 
 /** Those checkpoints whose fences hold. */
@@ -153,16 +160,16 @@ export function checkpointFences(
   db: Db,
   checkpoints: readonly HeldCheckpoint[],
 ): Promise<readonly FenceRow[]> {
-  return db.query(fenceFacts(checkpoints), "checkpoint_fences");
+  return db.query(fenceFacts(fenced(checkpoints)), "checkpoint_fences");
 }
 
-/** The same, and locks their jobs. Their runs are locked. */
+/** The same, and locks their jobs in this order. Their runs are locked. */
 export function checkpointLock(
   tx: Db,
   checkpoints: readonly HeldCheckpoint[],
 ): Promise<readonly FenceRow[]> {
   return tx.query(
-    sql`${fenceFacts(checkpoints)} order by job.id for no key update of job`,
+    fenceFacts(fenced(checkpoints, { run: sql`offset 0`, job: sql`for no key update` })),
     "checkpoint_lock",
   );
 }

@@ -3,6 +3,7 @@ import { cutText, storableText } from "../../base/cut-text.ts";
 import { newJobId } from "../../base/job-id.ts";
 import { REASON_CHARACTERS_MAX } from "../../base/limits.ts";
 import type { Transaction } from "../../db/transaction.ts";
+import { CHILD_COMPENSATION_FAILED, COMPENSATION_FAILED } from "../domain/decider/compensate.ts";
 import type { Happening } from "../domain/decision.ts";
 import { activate, isDue, takeHappening } from "../domain/functions/decide-function.ts";
 import { FunctionDraft } from "../domain/functions/function-draft.ts";
@@ -10,7 +11,7 @@ import { stepsOf } from "../domain/functions/history.ts";
 import { copyState, readState } from "../domain/run-state.ts";
 import { recordDelete, recordList } from "../store/function-record.ts";
 import { runCommandInsert } from "../store/run-command.ts";
-import { runDescendantsForget } from "../store/run-tree.ts";
+import { runDescendantsForget, runsEndedWith } from "../store/run-tree.ts";
 import { runInput, runPause, runRestart, type RunRow } from "../store/run.ts";
 import { timerDeleteTimeouts, timerDeleteWaits } from "../store/timer.ts";
 import { startChildren, startFollower } from "./child-runs.ts";
@@ -32,7 +33,11 @@ export async function decideFunctionRun(
   happenings: readonly Happening[],
 ): Promise<Omit<DecidedRun, "stateText">> {
   const isRepair = happenings.some(({ kind }) => REPAIRS.has(kind));
+  const [leftover] = isRepair
+    ? await runsEndedWith(tx, row.id, COMPENSATION_FAILED, CHILD_COMPENSATION_FAILED)
+    : [];
   const facts = {
+    leftoverChildId: leftover?.id,
     ...{ startedMs: row.started_ms, nowMs: row.now_ms, revision: row.revision + 1 },
     ...{
       isPaused: row.is_paused,

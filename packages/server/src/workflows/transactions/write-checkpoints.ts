@@ -22,8 +22,10 @@ const TOO_LARGE = {
 export async function writeCheckpoints(
   tx: Transaction,
   parts: RunParts,
-  checkpoints: readonly HeldCheckpoint[],
+  given: readonly HeldCheckpoint[],
 ): Promise<{ readonly effects: Effects; readonly held: ReadonlySet<HeldCheckpoint> }> {
+  // Jobs are locked in the order of their ids.
+  const checkpoints = given.toSorted((a, b) => (a.jobId < b.jobId ? -1 : 1));
   const [rows, fences] = await Promise.all([
     runLock(
       tx,

@@ -11,8 +11,8 @@ import { RefusedChange, type Ended, type Happening } from "../decision.ts";
 import { abort, beginAgain, cancel, close, fail, stop } from "./endings.ts";
 import type { FunctionDraft } from "./function-draft.ts";
 import { FUNCTION_STEP, waitsOf, type Activation } from "./function-state.ts";
-import { repair } from "./repairs.ts";
-import { callEnded, checkpointed, signalled, waitOver } from "./waits.ts";
+import { repair, retryForParent } from "./repairs.ts";
+import { callEnded, checkpointed, signalled, timerDue } from "./waits.ts";
 
 /** Of the JSON around the output in the result of an activation. */
 const ENVELOPE_BYTES = 64;
@@ -35,7 +35,7 @@ export function takeHappening(run: FunctionDraft, happening: Happening): void {
         ? activationEnded(run, run.own.job, happening)
         : callEnded(run, happening);
     case "due":
-      return happening.what === "run_timeout" ? timedOut(run) : waitOver(run, happening.step);
+      return happening.what === "run_timeout" ? timedOut(run) : timerDue(run, happening.step);
     case "signalled":
       return signalled(run, happening);
     case "broken":
@@ -46,9 +46,7 @@ export function takeHappening(run: FunctionDraft, happening: Happening): void {
       cancel(run, { kind: "cancelled", reason: "The run was restarted.", isForced: true });
       return void Object.assign(state, { isRestarting: true, signals: {}, signalIds: [] });
     case "continued":
-      return state.isClosed === true && state.ending !== undefined
-        ? repair(run, { kind: "retried" })
-        : undefined;
+      return retryForParent(run);
     case "retried":
     case "redriven":
     case "rerun":

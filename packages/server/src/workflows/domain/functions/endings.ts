@@ -31,12 +31,13 @@ export function stop(run: FunctionDraft, ending: Ending): void {
   stopWork(run, (step) => unpackStep(step).step !== CLEAN_UP_STEP);
 }
 
-/** Cancels everything. The run ends when its jobs and child runs have. */
+/** Cancels everything. The run ends when its calls have, and no longer waits for the code of its steps. */
 export function abort(run: FunctionDraft, ending: Ending): void {
   run.state.ending = ending;
   run.state.isForced = true;
   delete run.state.isClosed;
   stopWork(run, () => true);
+  run.own.job = undefined;
 }
 
 export function fail(run: FunctionDraft, error: JobError | undefined): void {

@@ -15,6 +15,8 @@ export interface FunctionFacts extends Pick<
   readonly newId: () => string;
   /** Read only for repairs. */
   readonly steps: ReadonlyMap<string, RecordedStep>;
+  /** The same: a child run that has ended with unfinished compensations. */
+  readonly leftoverChildId: string | undefined;
 }
 
 export class FunctionDraft {

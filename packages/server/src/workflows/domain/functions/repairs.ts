@@ -2,7 +2,7 @@
 import { AppError } from "../../../base/errors.ts";
 import { RefusedChange, UnchangedRun } from "../decision.ts";
 import type { Repair } from "../run-state.ts";
-import { revive } from "./endings.ts";
+import { abort, revive } from "./endings.ts";
 import type { FunctionDraft } from "./function-draft.ts";
 import { waitsOf } from "./function-state.ts";
 import { isFinal, STOP, type RecordedStep } from "./history.ts";
@@ -27,6 +27,11 @@ export function repair(run: FunctionDraft, command: Repair): void {
     throw new RefusedChange(
       `The run ${isUndone ? "has undone its steps" : "was cancelled"}. Retry it instead.`,
     );
+  // A new child would repeat what that one has not undone.
+  if (facts.leftoverChildId !== undefined && !hasLeftovers(steps))
+    throw new RefusedChange(
+      `The child run ${facts.leftoverChildId} has unfinished compensations. Retry that run or skip them first.`,
+    );
   revive(run);
   if (hasLeftovers(steps)) finishCompensations(run, steps, command, named);
   else resetSteps(run, steps, command.kind === "rerun" ? named : undefined);
@@ -34,6 +39,18 @@ export function repair(run: FunctionDraft, command: Repair): void {
   const { name, kind, target, after, compensates, round } = named;
   run.append({ name, kind, state: "reset", round });
   run.tell({ name, kind, target, after, compensates, state: "skipped" });
+}
+
+/** Retries a run for its parent. One that cannot go on ends again as it did. */
+export function retryForParent(run: FunctionDraft): void {
+  const { isClosed, ending } = run.state;
+  if (isClosed !== true || ending === undefined) return;
+  try {
+    repair(run, { kind: "retried" });
+  } catch (error) {
+    if (!(error instanceof RefusedChange)) throw error;
+    abort(run, ending);
+  }
 }
 
 function namedStep({ facts }: FunctionDraft, command: Repair): RecordedStep | undefined {

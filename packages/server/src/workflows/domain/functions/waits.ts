@@ -66,8 +66,16 @@ function openWait(run: FunctionDraft, record: NewRecord, request: Request): numb
   return step;
 }
 
-/** A timer is due. */
-export function waitOver(run: FunctionDraft, step: number): void {
+/** Timers that are overdue together come in any order, so earlier ones go first: they decide races. */
+export function timerDue(run: FunctionDraft, step: number): void {
+  const { dueMs = 0 } = run.own.waits[step] ?? {};
+  if (dueMs === 0) return;
+  const due = waitsOf(run.own).filter(([, wait]) => (wait.dueMs ?? Infinity) <= dueMs);
+  for (const [one] of due.toSorted(([, a], [, b]) => (a.dueMs ?? 0) - (b.dueMs ?? 0)))
+    waitOver(run, one);
+}
+
+function waitOver(run: FunctionDraft, step: number): void {
   const wait = run.own.waits[step];
   // A timer keeps microseconds, and the time of a decision is in whole milliseconds.
   if (wait?.dueMs === undefined || wait.dueMs > run.facts.nowMs + 1) return;
