@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { after, before, describe, it, type TestContext } from "node:test";
 
 import { AxeBuilder } from "@axe-core/playwright";
-import { task } from "@baton/sdk";
+import { createWorker, task, workflow } from "@baton/sdk";
 import type { Browser, Page } from "playwright-core";
 
 import { ensureDashboard } from "../../../scripts/launch/dashboard.mjs";
@@ -21,6 +21,15 @@ const charge = task({
   run: (input) => {
     if (input !== "valid card") throw new Error("Card declined");
     return { paid: true };
+  },
+});
+
+const refund = workflow({
+  name: "refund",
+  async run(_input, ctx) {
+    const order = await ctx.step("look up", () => ({ cents: 500 }));
+    await ctx.call("notify", echo, order);
+    return ctx.approval("confirm", { title: "Refund 5 €?" });
   },
 });
 
@@ -50,8 +59,8 @@ describe("runs in the dashboard", { skip: whyNoBrowser() }, () => {
     return runId;
   };
   /** Runs a workflow to its end. */
-  const runOnce = async (workflow: string, input: unknown): Promise<void> => {
-    const run = await baton.client.runs.start(workflow, input);
+  const runOnce = async (name: string, input: unknown): Promise<void> => {
+    const run = await baton.client.runs.start(name, input);
     await Promise.allSettled([run.result()]);
   };
   const put = (name: string, definition: object): Promise<Response> =>
@@ -115,6 +124,26 @@ describe("runs in the dashboard", { skip: whyNoBrowser() }, () => {
     await page.getByRole("link", { name: "step greet of a run" }).click();
 
     await page.getByRole("complementary", { name: "Step greet" }).waitFor();
+  });
+
+  it("shows the steps of a durable function, and approves one", async (test) => {
+    const worker = createWorker({ address: baton.address, workflows: [refund] });
+    test.after(() => worker.stop());
+    await worker.start();
+    const { id } = await baton.client.runs.start(refund, null);
+    const page = await visit(test, `/ui/runs/${id}?step=notify`);
+
+    await page.getByRole("link", { name: "Open the job" }).click();
+    await page.getByRole("link", { name: "step notify of a run" }).click();
+    await page.getByRole("button", { name: /look up/ }).click();
+    await page
+      .getByRole("complementary", { name: "Step look up" })
+      .getByText('"cents": 500')
+      .waitFor();
+    await page.getByRole("button", { name: "Approve", exact: true }).click();
+    await page.getByRole("dialog").getByRole("button", { name: "Approve" }).click();
+
+    await heading(page, "refund", "succeeded");
   });
 
   it("approves a step with a comment that later steps read", async (test) => {

@@ -110,7 +110,10 @@ export async function jobStep(
   runId: string,
 ): Promise<{ readonly name: string; readonly branch: number | null } | undefined> {
   const [step] = await db.query<{ readonly name: string; readonly branch: number | null }>(sql`
-    select ${readableJson(sql`program.program`)} -> 'steps' -> (job.step % ${STEP_NUMBERS}::integer) ->> 'name' as name, job.branch
+    select case when parsed ->> 'isFunction' is null then parsed -> 'steps' -> (job.step % ${STEP_NUMBERS}::integer) ->> 'name'
+                else coalesce((select ${readableJson(sql`head`)} ->> 'name' from baton.function_record
+                                where run_id = ${runId} and strpos(head, ${`"workId":"${jobId.toLowerCase()}"`}) > 0 limit 1), '(function)')
+           end as name, job.branch
       from (select step, branch from baton.job where id = ${jobId}
             union all
             select step, branch from baton.job_finished where id = ${jobId}) as job,
@@ -118,6 +121,7 @@ export async function jobStep(
             union all
             select program_id from baton.run_finished where id = ${runId}) as run
       join baton.program on program.id = run.program_id
+     cross join lateral (select ${readableJson(sql`program.program`)} as parsed offset 0) as own
      limit 1`);
   return step;
 }
