@@ -124,7 +124,13 @@ function Trouble({ run }: { readonly run: Run }) {
     );
   }
   if (error === null) return null;
-  const failed = steps.find(({ state, kind }) => state === "failed" && kind !== "group");
+  const failures = steps.filter(({ state, kind }) => state === "failed" && kind !== "group");
+  // A function can have handled earlier failures.
+  const failed =
+    failures[0]?.name === "(function)"
+      ? (failures.find(({ name }) => error.message.startsWith(`Step ${name} failed`)) ??
+        failures[0])
+      : failures[0];
   return (
     <Note look={run.state === "failed" ? "bad" : "plain"} title={failureText(error.message)}>
       {failed !== undefined && (

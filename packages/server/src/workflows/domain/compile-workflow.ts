@@ -30,6 +30,7 @@ import {
 import { jobOf } from "./step-job.ts";
 import { dependenciesOf, isInside, type Dependencies } from "./step-order.ts";
 import { OUTLINE_CONDITION } from "./interpreter.ts";
+import { FUNCTION_NAME } from "./functions/function-state.ts";
 
 const ITERATIONS_MAX_DEFAULT = 1_000;
 /** Names that templates can use in every step. */
@@ -92,8 +93,14 @@ class Compiler {
     if (definition.function !== undefined) {
       // The steps of a function have their own time limits.
       const run = { ...definition.function, attemptTimeoutMs: 0, if: OUTLINE_CONDITION };
+      const program = this.compile({
+        ...definition,
+        function: undefined,
+        steps: { function: run },
+      });
       return {
-        ...this.compile({ ...definition, function: undefined, steps: { function: run } }),
+        ...program,
+        steps: program.steps.map((step) => ({ ...step, name: FUNCTION_NAME })),
         isFunction: true,
       };
     }

@@ -10,7 +10,8 @@ import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
 import { withoutOutput } from "../../engine/operations/job-policy.ts";
 import { StepPlaces, type PlacedRun } from "../dispatch/step-places.ts";
-import { FUNCTION_NAME, viewFunction } from "../domain/functions/view-function.ts";
+import { FUNCTION_NAME } from "../domain/functions/function-state.ts";
+import { viewFunction } from "../domain/functions/view-function.ts";
 import { unpackStep, type Program } from "../domain/program.ts";
 import { readState, startsAtMs, type RunState } from "../domain/run-state.ts";
 import type {
@@ -20,7 +21,7 @@ import type {
   StepView,
   StepWorkView,
 } from "../domain/run-view.ts";
-import { NO_HISTORY, viewSteps, type StepBranches } from "../domain/view-steps.ts";
+import { NO_HISTORY, viewSteps, type StepBranches, type StepJob } from "../domain/view-steps.ts";
 import { recordList } from "../store/function-record.ts";
 import * as runs from "../store/run-read.ts";
 import { runNotFound } from "../transactions/change-runs.ts";
@@ -175,25 +176,29 @@ async function stepsOfRun(
   program: Program,
   state: RunState,
 ): Promise<readonly StepView[]> {
+  const jobsOfRun = async (): Promise<readonly StepJob[]> =>
+    (await runs.runStepJobs(db, run.id, RUN_HISTORY_MAX)).map((job) => ({
+      ...job,
+      startedAt: job.started_at ?? undefined,
+    }));
   if (program.isFunction === true) {
     const [whole] = viewSteps(program, state, NO_HISTORY);
-    return viewFunction(
-      run,
-      whole?.task,
-      state.function,
-      await recordList(db, run.id, 0, SHOWN_OUTPUT_BYTES_MAX),
-    );
+    const [records, jobs] = await Promise.all([
+      recordList(db, run.id, 0, SHOWN_OUTPUT_BYTES_MAX),
+      jobsOfRun(),
+    ]);
+    return viewFunction(run, whole?.task, state.function, { records, jobs });
   }
   const [entries, jobs, children, waits, branches] = await Promise.all([
     runs.runHistory(db, run.id, RUN_HISTORY_MAX),
-    runs.runStepJobs(db, run.id, RUN_HISTORY_MAX),
+    jobsOfRun(),
     runs.runStepChildren(db, run.id, RUN_HISTORY_MAX),
     runs.runWaits(db, run.id, RUN_HISTORY_MAX),
     runs.runBranches(db, run.id, FAILURES_MAX),
   ]);
   return viewSteps(program, state, {
     entries,
-    jobs: jobs.map((job) => ({ ...job, startedAt: job.started_at ?? undefined })),
+    jobs,
     children,
     branches: branches.map(branchesOf),
     timers: waits.map(({ step, due_at: dueAt }) => ({ step, dueAt })),

@@ -4,7 +4,8 @@ import { unpackStep } from "../program.ts";
 import type { RunHistoryEntryView } from "../run-history.ts";
 import type { StepState } from "../run-state.ts";
 import type { RunSummary, StepKind, StepView } from "../run-view.ts";
-import { waitsOf, type FunctionState } from "./function-state.ts";
+import type { StepJob } from "../view-steps.ts";
+import { FUNCTION_NAME, waitsOf, type FunctionState } from "./function-state.ts";
 import {
   isFinal,
   stepsOf,
@@ -12,9 +13,6 @@ import {
   type RecordKind,
   type StepRecord,
 } from "./history.ts";
-
-/** The step that shows the job of the function itself. No step of a function can have this name. */
-export const FUNCTION_NAME = "(function)";
 
 const KINDS: Readonly<Record<RecordKind, StepKind | undefined>> = {
   step: "step",
@@ -33,23 +31,25 @@ const KINDS: Readonly<Record<RecordKind, StepKind | undefined>> = {
 
 /** @param task of the function */
 export function viewFunction(
-  run: Pick<RunSummary, "state" | "startedAt" | "finishedAt" | "error">,
+  run: Pick<RunSummary, "state" | "error">,
   task: string | undefined,
   own: FunctionState | undefined,
-  records: readonly StepRecord[],
+  { records, jobs }: { readonly records: readonly StepRecord[]; readonly jobs: readonly StepJob[] },
 ): readonly StepView[] {
+  const jobsById = new Map(jobs.map((job) => [job.id, job]));
   const steps = [...stepsOf(records).values()].filter(({ kind }) => KINDS[kind] !== undefined);
   const names = new Map(steps.map(({ number, name }) => [number, name]));
   const waits = new Map(waitsOf(own).map(([step, wait]) => [wait.name, { step, ...wait }]));
   const whole: StepView = {
     ...{ name: FUNCTION_NAME, kind: "job", needs: [], isFinally: false, task, jobId: own?.jobId },
     state: run.state === "running" && own?.job === undefined ? "pending" : run.state,
-    ...{ startedAt: run.startedAt, finishedAt: run.finishedAt, error: run.error },
+    error: run.error,
   };
   const views = steps.map((step): StepView => {
     const { name, kind, target, atMs, decision, dueMs } = step;
     const wait = waits.get(name);
     const workId = step.workId ?? wait?.workId;
+    const job = jobsById.get(workId ?? "");
     const before = names.get(step.after ?? 0);
     return {
       name,
@@ -63,7 +63,8 @@ export function viewFunction(
       task: kind === "task" ? target : undefined,
       jobId: kind === "task" ? workId : undefined,
       childId: kind === "workflow" ? workId : undefined,
-      attempt: step.attempts,
+      attempt: job?.attempt ?? step.attempts,
+      jobStartedAt: job?.startedAt,
       signal: kind === "signal" ? target : undefined,
       dueAt: wait !== undefined && dueMs !== undefined ? new Date(dueMs) : undefined,
       error: step.error,
