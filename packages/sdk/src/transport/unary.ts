@@ -17,6 +17,8 @@ import {
 } from "./rpc-error.ts";
 import type { ServerSwitch } from "./several-servers.ts";
 
+export const REQUEST_ID = "baton-request-id";
+
 /** Whom to call. */
 export interface CallTarget {
   readonly connection: Connection;
@@ -30,7 +32,7 @@ export type UnaryMethod<Request, Response> = (
   metadata: Metadata,
   options: Partial<CallOptions>,
   callback: (error: ServiceError | null, response: Response) => void,
-) => ClientUnaryCall;
+) => Pick<ClientUnaryCall, "cancel" | "getPeer">;
 
 export interface CallLimits {
   /** From the first try to the last answer. */
@@ -109,7 +111,7 @@ function callOnce<Request, Response>(
   return new Promise((resolve, reject) => {
     const deadline = Date.now() + Math.min(Math.max(1, Math.ceil(timeoutMs)), TIMER_MS_MAX);
     const metadata = target.connection.metadata();
-    if (requestId !== undefined) metadata.set("baton-request-id", requestId);
+    if (requestId !== undefined) metadata.set(REQUEST_ID, requestId);
     const call = withoutStackTraces(() =>
       method(request, metadata, { deadline }, (error, response) => {
         untrack();

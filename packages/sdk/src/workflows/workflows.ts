@@ -38,6 +38,7 @@ import { validatedInput } from "./workflow-input.ts";
 import { toRun, toRunLogLine, toRunSummary, toWorkflowView } from "./workflow-message.ts";
 import type { FunctionCheck, Run, RunLogLine, RunSummary, WorkflowView } from "./workflow-views.ts";
 import { checkRuns } from "./check-runs.ts";
+import { sharedStarts } from "./shared-starts.ts";
 
 export interface Workflows {
   /**
@@ -336,6 +337,7 @@ export function makeWorkflows(calls: Calls): Workflows {
 
 export function makeRuns({ services, ask, once, explainWait }: Calls, limits: CallLimits): Runs {
   const { runs, workflows, parseJson } = services;
+  const startShared = sharedStarts(services);
   const watch = async function* <Output>(
     runId: string,
     { signal }: { readonly signal?: AbortSignal | undefined } = {},
@@ -416,7 +418,7 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
     const request = await startRequest(workflow, input, options);
     checkMessage(request);
     const submission = {
-      method: runs.start,
+      method: startShared,
       request,
       items: [request],
       recover: runs.recover,

@@ -3,7 +3,7 @@ import {
   type Run,
   RunServiceDefinition,
   RunServiceService,
-  type StartRunRequest,
+  StartRunRequest,
   WatchRunRequest,
   WorkflowServiceDefinition,
 } from "@baton/sdk/contract";
@@ -21,6 +21,7 @@ import { readEach } from "../read-each.ts";
 import { runTargetOf } from "../run-target.ts";
 import { decodeMessage } from "./decode.ts";
 import { requestIdOf } from "./entrance-request.ts";
+import { ERROR_TRAILER, errorStatus } from "./error-status.ts";
 import { type Method, type MethodContext, serverStream } from "./methods.ts";
 import { fromMessage, presentText } from "./present.ts";
 import { serve } from "./serve.ts";
@@ -31,6 +32,8 @@ import {
   workflowMessage,
 } from "./workflow-message.ts";
 import { recordMessage } from "./workers/checkpoint-message.ts";
+
+const START_CALLS_MAX = 100;
 
 export function workflowMethods(context: MethodContext): readonly Method[] {
   return serve(context, WorkflowServiceDefinition, {
@@ -61,6 +64,29 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
     {
       start: (request, operations, call) =>
         operations.runStart(runRequest(request, payloadBytesMax), requestIdOf(call)),
+      startEach: async ({ calls }, operations) => {
+        if (calls.length > START_CALLS_MAX) {
+          const message = `calls must have at most ${START_CALLS_MAX} items, got ${calls.length}`;
+          throw new AppError("invalid_argument", message, { field: "calls" });
+        }
+        const answers = calls.map(async ({ run = StartRunRequest.fromPartial({}), requestId }) => {
+          try {
+            return { run: await operations.runStart(runRequest(run, payloadBytesMax), requestId) };
+          } catch (error) {
+            const { code, details, metadata } = errorStatus(
+              error,
+              RunServiceService.startEach.path,
+              context.logger,
+            );
+            return {
+              status: code,
+              message: details,
+              error: String(metadata.get(ERROR_TRAILER)[0]),
+            };
+          }
+        });
+        return { answers: await Promise.all(answers) };
+      },
       startMany: async ({ runs }, operations, call) => {
         const { specs, unread } = readEach(runs, (run) => runRequest(run, payloadBytesMax));
         return { runs: await operations.runStartMany(specs, unread, requestIdOf(call)) };

@@ -157,6 +157,11 @@ export const WORKFLOW_CASES = {
       rpc(RunServiceService.start, () =>
         StartRunRequest.fromPartial({ workflow: "w", input: markerJson("request") }),
       ),
+      rpc(RunServiceService.startEach, () => ({
+        calls: [
+          { run: StartRunRequest.fromPartial({ workflow: "w", input: markerJson("request") }) },
+        ],
+      })),
     ],
     others: [
       rest("POST /api/jobs", {

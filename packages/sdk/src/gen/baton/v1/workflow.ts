@@ -113,6 +113,34 @@ export interface StartRunResponse {
   isDuplicate: boolean;
 }
 
+export interface StartEachRequest {
+  calls: StartCall[];
+}
+
+export interface StartCall {
+  run:
+    | StartRunRequest
+    | undefined;
+  /** In place of the header baton-request-id. */
+  requestId?: string | undefined;
+}
+
+export interface StartEachResponse {
+  /** In the order of the calls. */
+  answers: StartAnswer[];
+}
+
+export interface StartAnswer {
+  /** Absent: the call has failed. */
+  run:
+    | StartRunResponse
+    | undefined;
+  /** Of a failure: the gRPC status, its message, and the trailer baton-error that Start would have sent. */
+  status: number;
+  message: string;
+  error: string;
+}
+
 export interface StartRunsRequest {
   runs: StartRunRequest[];
 }
@@ -1371,6 +1399,278 @@ export const StartRunResponse: MessageFns<StartRunResponse> = {
     const message = createBaseStartRunResponse();
     message.runId = object.runId ?? "";
     message.isDuplicate = object.isDuplicate ?? false;
+    return message;
+  },
+};
+
+function createBaseStartEachRequest(): StartEachRequest {
+  return { calls: [] };
+}
+
+export const StartEachRequest: MessageFns<StartEachRequest> = {
+  encode(message: StartEachRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.calls) {
+      StartCall.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StartEachRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStartEachRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.calls.push(StartCall.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<StartEachRequest>, I>>(base?: I): StartEachRequest {
+    return StartEachRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<StartEachRequest>, I>>(object: I): StartEachRequest {
+    const message = createBaseStartEachRequest();
+    message.calls = object.calls?.map((e) => StartCall.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseStartCall(): StartCall {
+  return { run: undefined, requestId: undefined };
+}
+
+export const StartCall: MessageFns<StartCall> = {
+  encode(message: StartCall, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.run !== undefined) {
+      StartRunRequest.encode(message.run, writer.uint32(10).fork()).join();
+    }
+    if (message.requestId !== undefined) {
+      writer.uint32(18).string(message.requestId);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StartCall {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStartCall();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.run = StartRunRequest.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.requestId = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<StartCall>, I>>(base?: I): StartCall {
+    return StartCall.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<StartCall>, I>>(object: I): StartCall {
+    const message = createBaseStartCall();
+    message.run = (object.run !== undefined && object.run !== null)
+      ? StartRunRequest.fromPartial(object.run)
+      : undefined;
+    message.requestId = object.requestId ?? undefined;
+    return message;
+  },
+};
+
+function createBaseStartEachResponse(): StartEachResponse {
+  return { answers: [] };
+}
+
+export const StartEachResponse: MessageFns<StartEachResponse> = {
+  encode(message: StartEachResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.answers) {
+      StartAnswer.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StartEachResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStartEachResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.answers.push(StartAnswer.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<StartEachResponse>, I>>(base?: I): StartEachResponse {
+    return StartEachResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<StartEachResponse>, I>>(object: I): StartEachResponse {
+    const message = createBaseStartEachResponse();
+    message.answers = object.answers?.map((e) => StartAnswer.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseStartAnswer(): StartAnswer {
+  return { run: undefined, status: 0, message: "", error: "" };
+}
+
+export const StartAnswer: MessageFns<StartAnswer> = {
+  encode(message: StartAnswer, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.run !== undefined) {
+      StartRunResponse.encode(message.run, writer.uint32(10).fork()).join();
+    }
+    if (message.status !== 0) {
+      writer.uint32(16).int32(message.status);
+    }
+    if (message.message !== "") {
+      writer.uint32(26).string(message.message);
+    }
+    if (message.error !== "") {
+      writer.uint32(34).string(message.error);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StartAnswer {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStartAnswer();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.run = StartRunResponse.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.status = reader.int32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.message = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.error = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<StartAnswer>, I>>(base?: I): StartAnswer {
+    return StartAnswer.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<StartAnswer>, I>>(object: I): StartAnswer {
+    const message = createBaseStartAnswer();
+    message.run = (object.run !== undefined && object.run !== null)
+      ? StartRunResponse.fromPartial(object.run)
+      : undefined;
+    message.status = object.status ?? 0;
+    message.message = object.message ?? "";
+    message.error = object.error ?? "";
     return message;
   },
 };
@@ -6082,6 +6382,15 @@ export const RunServiceDefinition = {
       responseStream: false,
       options: {},
     },
+    /** Does up to 100 independent calls of Start at once. Each succeeds or fails by itself. */
+    startEach: {
+      name: "StartEach",
+      requestType: StartEachRequest as typeof StartEachRequest,
+      requestStream: false,
+      responseType: StartEachResponse as typeof StartEachResponse,
+      responseStream: false,
+      options: {},
+    },
     /** The lost answer of a Start or StartMany; see JobService.Recover. */
     recover: {
       name: "Recover",
@@ -6276,6 +6585,16 @@ export const RunServiceService = {
     requestDeserialize: (value: Buffer): StartRunsRequest => StartRunsRequest.decode(value),
     responseSerialize: (value: StartRunsResponse): Buffer => Buffer.from(StartRunsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): StartRunsResponse => StartRunsResponse.decode(value),
+  },
+  /** Does up to 100 independent calls of Start at once. Each succeeds or fails by itself. */
+  startEach: {
+    path: "/baton.v1.RunService/StartEach" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: StartEachRequest): Buffer => Buffer.from(StartEachRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): StartEachRequest => StartEachRequest.decode(value),
+    responseSerialize: (value: StartEachResponse): Buffer => Buffer.from(StartEachResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): StartEachResponse => StartEachResponse.decode(value),
   },
   /** The lost answer of a Start or StartMany; see JobService.Recover. */
   recover: {
@@ -6478,6 +6797,8 @@ export interface RunServiceServer extends UntypedServiceImplementation {
   start: handleUnaryCall<StartRunRequest, StartRunResponse>;
   /** Starts 1 to 1,000 runs, all or none. */
   startMany: handleUnaryCall<StartRunsRequest, StartRunsResponse>;
+  /** Does up to 100 independent calls of Start at once. Each succeeds or fails by itself. */
+  startEach: handleUnaryCall<StartEachRequest, StartEachResponse>;
   /** The lost answer of a Start or StartMany; see JobService.Recover. */
   recover: handleUnaryCall<RecoverRequest, StartRunsResponse>;
   /** With its steps. */
@@ -6549,6 +6870,22 @@ export interface RunServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: StartRunsResponse) => void,
+  ): ClientUnaryCall;
+  /** Does up to 100 independent calls of Start at once. Each succeeds or fails by itself. */
+  startEach(
+    request: StartEachRequest,
+    callback: (error: ServiceError | null, response: StartEachResponse) => void,
+  ): ClientUnaryCall;
+  startEach(
+    request: StartEachRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: StartEachResponse) => void,
+  ): ClientUnaryCall;
+  startEach(
+    request: StartEachRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: StartEachResponse) => void,
   ): ClientUnaryCall;
   /** The lost answer of a Start or StartMany; see JobService.Recover. */
   recover(
