@@ -341,9 +341,10 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
   const watch = async function* <Output>(
     runId: string,
     { signal }: { readonly signal?: AbortSignal | undefined } = {},
+    isEndOnly?: boolean,
   ): AsyncGenerator<Run<Output>, void, undefined> {
     const watched = {
-      open: () => runs.watch({ runId }, services.connection.metadata()),
+      open: () => runs.watch({ runId, isEndOnly }, services.connection.metadata()),
       isResponse: (response: object): response is WireRun => "steps" in response,
       isLast: (run: WireRun) => run.state !== "running",
     };
@@ -355,7 +356,7 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
     const ended = await withTimeout({ signal: given, timeoutMs }, async (signal) => {
       const stopExplaining = explainWait("run", async () => [runId]);
       try {
-        for await (const run of watch<Output>(runId, { signal })) {
+        for await (const run of watch<Output>(runId, { signal }, true)) {
           if (run.state !== "running") return run;
         }
         return undefined;

@@ -187,9 +187,9 @@ function runRequest(request: StartRunRequest, payloadBytesMax: number): RunReque
 }
 
 async function* watch(
-  { runId }: WatchRunRequest,
+  { runId, isEndOnly }: WatchRunRequest,
   operations: Operations,
   signal: AbortSignal,
 ): AsyncGenerator<Run, void, undefined> {
-  for await (const run of operations.watchRun(runId, signal)) yield runMessage(run);
+  for await (const run of operations.watchRun(runId, signal, isEndOnly)) yield runMessage(run);
 }

@@ -24,6 +24,7 @@ import type {
 import { NO_HISTORY, viewSteps, type StepBranches, type StepJob } from "../domain/view-steps.ts";
 import { recordList } from "../store/function-record.ts";
 import * as runs from "../store/run-read.ts";
+import { runOutcome } from "../store/run.ts";
 import { runNotFound } from "../transactions/change-runs.ts";
 import { REQUEST_PAYLOADS, type WorkflowContext } from "./context.ts";
 
@@ -58,15 +59,23 @@ const READS_RUN = {
 
 export const RUN_READS = {
   runGet: operation({ ...READS_RUN, run: runGet }),
-  /** The run as it is, then after changes, up to its end. */
+  /** The run as it is, then after changes, up to its end. @param isEndOnly skips the changes, whose views grow with the run */
   watchRun: stream({
     ...READS_RUN,
-    run: (context: WorkflowContext, runId: string, signal: AbortSignal): AsyncIterable<RunView> => {
+    run: (
+      context: WorkflowContext,
+      runId: string,
+      signal: AbortSignal,
+      isEndOnly?: boolean,
+    ): AsyncIterable<RunView> => {
       const { db, namespaceId } = context;
       if (!isUuid(runId)) throw runNotFound(runId);
       return context.watchers.watch(
         runId,
-        () => runs.runGlance(db, namespaceId, runId),
+        async () => {
+          if (isEndOnly !== true) return runs.runGlance(db, namespaceId, runId);
+          return (await runOutcome(db, namespaceId, runId)) === "running" ? "running" : undefined;
+        },
         async () => {
           const view = await runGet(context, runId);
           return { view, isLast: view.state !== "running" };

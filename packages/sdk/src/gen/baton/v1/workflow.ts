@@ -156,6 +156,8 @@ export interface GetRunRequest {
 
 export interface WatchRunRequest {
   runId: string;
+  /** Skips the changes between the first view and the last one. */
+  isEndOnly?: boolean | undefined;
 }
 
 export interface ListRunLogsRequest {
@@ -1841,13 +1843,16 @@ export const GetRunRequest: MessageFns<GetRunRequest> = {
 };
 
 function createBaseWatchRunRequest(): WatchRunRequest {
-  return { runId: "" };
+  return { runId: "", isEndOnly: undefined };
 }
 
 export const WatchRunRequest: MessageFns<WatchRunRequest> = {
   encode(message: WatchRunRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.runId !== "") {
       writer.uint32(10).string(message.runId);
+    }
+    if (message.isEndOnly !== undefined) {
+      writer.uint32(16).bool(message.isEndOnly);
     }
     return writer;
   },
@@ -1873,6 +1878,14 @@ export const WatchRunRequest: MessageFns<WatchRunRequest> = {
             message.runId = reader.string();
             continue;
           }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.isEndOnly = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1891,6 +1904,7 @@ export const WatchRunRequest: MessageFns<WatchRunRequest> = {
   fromPartial<I extends Exact<DeepPartial<WatchRunRequest>, I>>(object: I): WatchRunRequest {
     const message = createBaseWatchRunRequest();
     message.runId = object.runId ?? "";
+    message.isEndOnly = object.isEndOnly ?? undefined;
     return message;
   },
 };
