@@ -119,14 +119,14 @@ export function makeContext(
         work: asking({ approval: readOptions(options, APPROVAL_OPTIONS) }),
       }),
     race: (name, branches) => race(replay, checkedName(name), branches),
-    now: () =>
-      create("now", {
+    now: (name = "now") =>
+      create(name, {
         kind: "now",
         work: instantly(() => undefined),
         resultOf: ({ atMs }) => new Date(atMs),
       }),
-    random: () => create("random", { kind: "random", work: instantly(Math.random) }),
-    uuid: () => create("uuid", { kind: "uuid", work: instantly(() => randomUUID()) }),
+    random: (name = "random") => create(name, { kind: "random", work: instantly(Math.random) }),
+    uuid: (name = "uuid") => create(name, { kind: "uuid", work: instantly(() => randomUUID()) }),
     continueAsNew: (input) => {
       given.continueAs(JSON.parse(jsonText("input", input ?? null)));
       return new Promise<never>(() => undefined);

@@ -52,10 +52,10 @@ export interface WorkflowContext<Input = never> {
   ) => Promise<RaceResult<Branches>>;
 
   /** The time by the database's clock. */
-  readonly now: () => Promise<Date>;
+  readonly now: (name?: string) => Promise<Date>;
   /** Uniform in [0, 1). */
-  readonly random: () => Promise<number>;
-  readonly uuid: () => Promise<string>;
+  readonly random: (name?: string) => Promise<number>;
+  readonly uuid: (name?: string) => Promise<string>;
 
   /**
    * Starts the function again with this input and an empty history, in the same run. Buffered signals stay. It never resolves, so

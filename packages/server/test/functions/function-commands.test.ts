@@ -160,6 +160,44 @@ describe("the run of a durable function", () => {
     );
   });
 
+  it("finishes a compensation that a second cancellation has cut off, although nothing has recorded it", async () => {
+    const effects: string[] = [];
+    const { id } = await start(async (ctx) => {
+      const compensate = async (_result: unknown, { signal }: StepContext) => {
+        if (effects.push("refund") > 2) return;
+        await baton.client.runs.cancel(ctx.run.id);
+        await until(() => signal.aborted);
+      };
+      await ctx.step("charge", () => effects.push("charge"), { compensate });
+      await ctx.waitFor("go");
+    });
+    await baton.suspendedAt(id, "signal:go");
+    await baton.client.runs.cancel(id);
+    await endOf(id);
+
+    await baton.client.runs.retry(id);
+
+    await until(
+      async () => effects.length === 3 || (await baton.steps(id)).includes("signal:go running"),
+    );
+    assert.deepEqual(effects, ["charge", "refund", "refund"]);
+    assert.equal(await endOf(id), "cancelled run_cancelled");
+  });
+
+  it("refuses a retry that would give the result of one branch to another", async () => {
+    const { step } = aWorld("card");
+    const { id } = await start(async (ctx) => {
+      const failing = step(ctx, "card").finally(() => ctx.uuid());
+      await Promise.allSettled([failing, ctx.waitFor("go").then(() => ctx.uuid())]);
+      await failing;
+    });
+    await until(async () => (await baton.steps(id)).includes("uuid succeeded"));
+    await baton.client.runs.signal(id, { name: "go" });
+    await endOf(id);
+
+    await assert.rejects(baton.client.runs.retry(id), /Concurrent branches have steps named uuid/);
+  });
+
   it("continues a failed child on a retry", async () => {
     const { effects, broken, step } = aWorld("second");
     await deploy("continued child", async (ctx) => [

@@ -111,4 +111,63 @@ describe("generated functions", () => {
       results.some(({ wanted }) => wanted.effects.some((name) => name.endsWith(".compensate"))),
     );
   });
+
+  it("undo exactly what has succeeded when they are cancelled at any effect, and end as usual after a retry", async () => {
+    const cancelled = new Set<string>();
+    const interrupted = workflow({
+      name: "interrupted",
+      run({ program, point }: { program: Statement[]; point: string }, ctx) {
+        const effect = async (key: string) => {
+          if (stepOfKey(key) !== point || cancelled.has(ctx.run.id)) return;
+          cancelled.add(ctx.run.id);
+          await baton.client.runs.cancel(ctx.run.id);
+        };
+        return interpret(ctx, { effect }, program);
+      },
+    });
+    await baton.worker({ tasks: [mixer], workflows: [interrupted, child], slots: 200 });
+    const cases = [];
+    for (const sample of fc.sample(programs, { seed: SEED, numRuns: 15 })) {
+      // A retry waits for signals again, and refuses to renumber unnamed values.
+      const program = JSON.parse(
+        JSON.stringify(sample).replaceAll(/"signal"|"random"/g, '"sleep"'),
+      ) as Statement[];
+      const wanted = await expected(program);
+      cases.push(...wanted.effects.map((point) => ({ program, point, wanted })));
+    }
+
+    await Promise.all(
+      cases.map(async ({ wanted, ...input }) => {
+        const { id } = await baton.client.runs.start(interrupted, input);
+        const stopped = await baton.client.runs.wait(id);
+        const done = new Set(
+          stopped.steps.filter(({ state }) => state === "succeeded").map(({ name }) => name),
+        );
+        const { rows } = await baton.pool.query<{ name: string }>(
+          `select head::json ->> 'name' as name from baton.function_record where run_id = $1 and head like '%"isUndoable":true%'`,
+          [id],
+        );
+        await baton.client.runs.retry(id);
+        const { state, output, error } = await baton.client.runs.wait(id);
+
+        const about = `seed ${SEED}: ${JSON.stringify(input)}`;
+        const undoable = new Set(rows.map(({ name }) => name)).intersection(done);
+        assert.notEqual(stopped.state, "succeeded", about);
+        assert.deepEqual(
+          new Set(stopped.steps.flatMap(({ compensates }) => compensates ?? [])),
+          undoable,
+          about,
+        );
+        assert.deepEqual(
+          state === "succeeded" ? { output } : { error: error?.message },
+          wanted.end,
+          about,
+        );
+      }),
+    );
+    assert.ok(
+      cancelled.size > 30 && cancelled.size === cases.length,
+      `${cancelled.size} of ${cases.length}`,
+    );
+  });
 });

@@ -137,7 +137,7 @@ async function statementOf(
       return ctx.waitFor<number>(name).then((payload) => mix(value + payload, name));
     case "random": {
       // A replay that drew another number would disagree with the step.
-      const drawn = await ctx.random();
+      const drawn = await ctx.random(name.length % 2 === 0 ? undefined : `${name}r`);
       return (await ctx.step(name, () => drawn)) === drawn ? value : -1;
     }
     case "race": {

@@ -80,7 +80,8 @@ function isDone({ state }: RecordedStep): boolean {
 
 /** Whether compensation has begun and is not complete. */
 function hasLeftovers(steps: readonly RecordedStep[]): boolean {
-  if (steps.every(({ compensates }) => compensates === undefined)) return false;
+  // The first compensation can have had its effect without a record.
+  if (steps.every(({ kind }) => kind !== "failure")) return false;
   const undone = new Set(steps.filter(isDone).map(({ compensates }) => compensates));
   return steps.some(
     ({ name, state, isUndoable }) =>
@@ -142,6 +143,33 @@ function resetSteps(
       step === rerun || (isDone(step) && (repeated.has(step) || isFollower || isMarker)),
       isFollower,
     );
+  }
+  requireSameNumbers(steps, discarded);
+}
+
+/**
+ * Concurrent branches can use one name in turn. If a repair delays an earlier one of those steps, a later one that is kept would get
+ * its number and run again, and its result would go to the other branch.
+ */
+function requireSameNumbers(steps: readonly RecordedStep[], discarded: ReadonlySet<number>): void {
+  const numbered = steps.map((step) => {
+    const [, base = step.name, count = 1] = /^(.*)~(\d+)$/.exec(step.name) ?? [];
+    return { step, base, count: Number(count) };
+  });
+  for (const [base, alike] of Map.groupBy(numbered, (one) => one.base)) {
+    const keptMax = alike.reduce(
+      (most, { step, count }) => (discarded.has(step.number) ? most : Math.max(most, count)),
+      0,
+    );
+    if (
+      alike.some(
+        ({ step, count }) =>
+          count < keptMax && discarded.has(step.number) && discarded.has(step.after ?? 0),
+      )
+    )
+      throw new RefusedChange(
+        `Concurrent branches have steps named ${base}, which this would mix up. Restart the run instead.`,
+      );
   }
 }
 
