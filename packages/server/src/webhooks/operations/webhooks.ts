@@ -23,7 +23,7 @@ import type {
 import { deliveryList, type DeliveryRow } from "../store/delivery.ts";
 import * as store from "../store/webhook.ts";
 
-interface WebhookContext extends EngineContext {
+export interface WebhookContext extends EngineContext {
   readonly receiver: Receiver;
   /** Of this server, ending with a slash. */
   readonly baseUrl: () => string;
