@@ -171,6 +171,7 @@ async function take(execution: Execution, happening: Happening): Promise<void> {
     case "resumed":
     case "due":
     case "handed":
+    case "checkpointed":
     case "undone":
   }
 }
