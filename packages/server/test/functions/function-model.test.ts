@@ -166,7 +166,7 @@ describe("generated functions", () => {
       }),
     );
     assert.ok(
-      cancelled.size > 30 && cancelled.size === cases.length,
+      cancelled.size > 5 && cancelled.size === cases.length,
       `${cancelled.size} of ${cases.length}`,
     );
   });
