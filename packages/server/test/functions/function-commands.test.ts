@@ -187,7 +187,10 @@ describe("the run of a durable function", () => {
   it("refuses a retry that would give the result of one branch to another", async () => {
     const { step } = aWorld("card");
     const { id } = await start(async (ctx) => {
-      const failing = step(ctx, "card").finally(() => ctx.uuid());
+      const failing = step(ctx, "card").catch(async (error: unknown) => {
+        await ctx.uuid();
+        throw error;
+      });
       await Promise.allSettled([failing, ctx.waitFor("go").then(() => ctx.uuid())]);
       await failing;
     });
