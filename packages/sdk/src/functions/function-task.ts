@@ -28,7 +28,7 @@ interface Told {
 
 /**
  * A function that waits for a call or a retry usually goes on soon, so its worker keeps it, and the next job replays nothing. One that
- * only sleeps or waits for people is kept only while its history is long, since a loop would otherwise take quadratic time.
+ * only waits for timers, signals or approvals is kept only if its history is long, since a loop would otherwise take quadratic time.
  */
 const KEPT_MS = 10_000;
 const KEPT_MAX = 1_000;

@@ -1,7 +1,7 @@
 import { brand } from "../base/brand.ts";
 import type { JobError } from "../gen/baton/v1/job.ts";
 
-/** A step of a durable function has failed. It stands for the original error, of which the history keeps only text. */
+/** A step of a durable function has failed. It replaces the original error, of which the history keeps only text. */
 export class StepFailed extends Error {
   static {
     brand(this, "StepFailed");

@@ -91,6 +91,10 @@ export class Attempts {
       }));
   }
 
+  get resultBytesMax(): number {
+    return this.#resultBytesMax;
+  }
+
   setResultBytesMax(resultBytesMax: number): void {
     this.#resultBytesMax = resultBytesMax;
   }

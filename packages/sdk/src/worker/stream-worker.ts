@@ -91,7 +91,6 @@ class StreamWorker implements Worker {
   #client: BatonClient | undefined;
   #isWelcomed = false;
   #wasEverWelcomed = false;
-  #resultBytesMax = RESULT_BYTES_MAX_DEFAULT;
   #registered: Promise<void> | undefined;
   #failures = 0;
   #connectionCount = 0;
@@ -209,7 +208,7 @@ class StreamWorker implements Worker {
     const { runId } = attempt.job;
     if (runId === undefined) return undefined;
     return {
-      ...{ runId, worker: this, resultBytesMax: this.#resultBytesMax },
+      ...{ runId, worker: this, resultBytesMax: this.#attempts.resultBytesMax },
       logger: this.#settings.logger,
       registered: this.#registered,
       isDraining: () => this.#phase !== "running",
@@ -274,8 +273,7 @@ class StreamWorker implements Worker {
   #onWelcome(welcome: Welcome): void {
     this.#isWelcomed = true;
     this.#wasEverWelcomed = true;
-    this.#resultBytesMax = welcome.payloadBytesMax || RESULT_BYTES_MAX_DEFAULT;
-    this.#attempts.setResultBytesMax(this.#resultBytesMax);
+    this.#attempts.setResultBytesMax(welcome.payloadBytesMax || RESULT_BYTES_MAX_DEFAULT);
     this.#outbox.discard(welcome.stale);
     this.#attempts.abandon(welcome.stale);
     // Only now it is known that no server has stored it.

@@ -290,7 +290,7 @@ describe("a webhook", () => {
     assert.equal(short(await send(name, { key: name })), "409 change_refused");
   });
 
-  it("tells strangers nothing, and operators why it rejects them", async () => {
+  it("tells unauthenticated callers nothing, and operators why it rejects them", async () => {
     const name = await aWebhook({ task: "t" });
     const event = { id: "1", text: "{}" };
     const valid = await signed("standard", KEY, event);

@@ -24,7 +24,7 @@ export function StepActions({ runId, step }: { readonly runId: string; readonly 
     ? state === "failed" || state === "cancelled"
     : state !== "succeeded" && state !== "skipped";
   const close = () => setAsked(undefined);
-  // It stands for the code of a durable function, which the actions of its run steer.
+  // This row is the job of a durable function. Only the commands of its run apply to it.
   if (step.name === "(function)") return null;
   return (
     <>

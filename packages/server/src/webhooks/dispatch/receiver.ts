@@ -43,7 +43,7 @@ export interface ReceiverParts extends TargetParts {
   readonly idKey: string;
 }
 
-/** Strangers cause at most one write in this time for each webhook and reason. */
+/** Unauthenticated requests cause at most one write in this time for each webhook and reason. */
 const REJECTION_INTERVAL_MS = 10_000;
 const ERROR_CHARACTERS_MAX = 1_000;
 

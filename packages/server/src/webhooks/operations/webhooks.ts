@@ -93,7 +93,7 @@ export const WEBHOOKS = {
   }),
   /**
    * Takes a delivery, whose signature is its only credential. An unknown namespace is like an unknown webhook. The audit log
-   * records the call that it makes, so that strangers cannot fill the log. See {@link Receiver.receive}.
+   * records the call that it makes, so that unauthenticated callers cannot fill the log. See {@link Receiver.receive}.
    */
   webhookReceive: operation({
     ...GLOBAL,

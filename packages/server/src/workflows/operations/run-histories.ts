@@ -71,13 +71,8 @@ export const RUN_HISTORIES = {
       const program = await programOfRun(context, runId);
       if (program.isFunction === true) {
         const { steps } = await runGet(context, runId);
-        const shown =
-          steps[
-            requireStep(
-              steps.findIndex((one) => one.name === name),
-              name,
-            )
-          ];
+        const index = steps.findIndex((one) => one.name === name);
+        const shown = steps[requireStep(index, name)];
         const {
           state = "",
           jobId,

@@ -3,11 +3,12 @@ import { storableText } from "../../../base/cut-text.ts";
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
 import { RUN_SIGNALS_CHARACTERS_MAX } from "../../../base/limits.ts";
 import { readInstant } from "../../../base/time/instant.ts";
+import type { JobError } from "../../../engine/domain/job.ts";
 import { approvedStep } from "../approval-link.ts";
 import { readDecision, requireApprover } from "../approvers.ts";
 import { RefusedChange, type Happening } from "../decision.ts";
 import { approvalOf, type WaitAction } from "../program.ts";
-import { isLinkVoid, requestOf, type RunState } from "../run-state.ts";
+import { isLinkVoid, requestOf, type ApprovalRequest, type RunState } from "../run-state.ts";
 import { StepProblem } from "../step-problem.ts";
 import { failAttempt } from "./attempts.ts";
 import { succeed } from "./compensate.ts";
@@ -18,7 +19,7 @@ import { asText } from "./run-values.ts";
 const KEPT_SIGNALS_MAX = 100;
 
 /** Title and details are stored in the run's state, which each decision writes. */
-export const REQUEST_CHARACTERS_MAX = 16_384;
+const REQUEST_CHARACTERS_MAX = 16_384;
 
 export function startWait(
   run: RunDraft,
@@ -38,7 +39,7 @@ export function startWait(
   else waitOver(run, step);
 }
 
-/** @throws StepProblem: details are never cut, because approvers would decide without a part of them */
+/** @throws StepProblem */
 function keepRequest(
   run: RunDraft,
   step: number,
@@ -49,13 +50,21 @@ function keepRequest(
   const title = request.title && asText(values.fill(request.title, context));
   const details =
     request.details === undefined ? undefined : values.write(values.fill(request.details, context));
+  const kept = { ...checkedRequest(title, details), execution: state.open[step] ?? 0 };
+  state.requests = { ...state.requests, [step]: kept };
+}
+
+/** @throws StepProblem: details are never cut, because approvers would decide without a part of them */
+export function checkedRequest(
+  title: string | undefined,
+  details: string | undefined,
+): ApprovalRequest {
   const characters = (title?.length ?? 0) + (details?.length ?? 0);
   if (characters > REQUEST_CHARACTERS_MAX) {
     const message = `The title and details of an approval must have at most ${REQUEST_CHARACTERS_MAX} characters, got ${characters}.`;
     throw new StepProblem("payload_too_large", message);
   }
-  const kept = { title: title && storableText(title), details, execution: state.open[step] ?? 0 };
-  state.requests = { ...state.requests, [step]: kept };
+  return { title: title && storableText(title), details };
 }
 
 function dueOf(
@@ -104,12 +113,8 @@ export function signalled(
     executions = Infinity,
   }: Extract<Happening, { readonly kind: "signalled" }>,
 ): void {
-  const { signalIds } = run.state;
   const approved = approvedStep(signal);
-  if (id !== undefined && signalIds.includes(id)) {
-    if (approved !== undefined) throw new RefusedChange("This decision has already been recorded.");
-    return;
-  }
+  if (isDuplicate(run, signal, id)) return;
   const waiting = waitingFor(run, signal);
   if (
     approved !== undefined &&
@@ -133,12 +138,26 @@ export function signalled(
   if (error !== undefined) return failAttempt(run, waiting, error, JSON.stringify(payload));
   const decision = approval && readDecision(payload);
   const request = requestOf(run.state, waiting);
-  if (decision?.isApproved === false) {
-    const reason = decision.comment === "" ? "." : `: ${decision.comment}`;
-    run.fail(waiting, { code: "rejected", message: `It was rejected${reason}` });
-  } else succeed(run, waiting, JSON.stringify(payload));
+  if (decision?.isApproved === false) run.fail(waiting, rejectionOf(decision.comment));
+  else succeed(run, waiting, JSON.stringify(payload));
   if (decision && by)
     run.record(waiting, { ...decision, by: by.name, ...(request && { request }) });
+}
+
+/** @throws RefusedChange for the duplicate of a decision */
+export function isDuplicate(
+  { state }: Pick<RunDraft, "state">,
+  signal: string,
+  id: string | undefined,
+): boolean {
+  if (id === undefined || !state.signalIds.includes(id)) return false;
+  if (approvedStep(signal) === undefined) return true;
+  throw new RefusedChange("This decision has already been recorded.");
+}
+
+/** The error of an approval that was rejected. */
+export function rejectionOf(comment: string): JobError {
+  return { code: "rejected", message: `It was rejected${comment === "" ? "." : `: ${comment}`}` };
 }
 
 /** Records the id of a signal for deduplication. */
@@ -146,7 +165,8 @@ export function remember({ state }: Pick<RunDraft, "state">, id: string | undefi
   if (id !== undefined && state.signalIds.push(id) > KEPT_SIGNALS_MAX) state.signalIds.shift();
 }
 
-function bufferOf({ signals }: RunState, signal: string): unknown[] {
+/** The buffered payloads of a signal. */
+export function bufferOf({ signals }: RunState, signal: string): unknown[] {
   return Object.hasOwn(signals, signal) ? (signals[signal] ?? []) : [];
 }
 

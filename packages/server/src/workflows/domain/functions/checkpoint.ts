@@ -1,12 +1,11 @@
 /** What workers send about a durable function, and how it is checked. */
-import { storableText } from "../../../base/cut-text.ts";
 import { checkWorkName } from "../../../base/names.ts";
 import { isPermitted, type Caller } from "../../../base/scope.ts";
 import { withoutReferences } from "../../../base/secret-text.ts";
 import { readInstant } from "../../../base/time/instant.ts";
 import { checkTags } from "../../../engine/domain/check-spec.ts";
 import type { AttemptRef } from "../../../engine/domain/job.ts";
-import { REQUEST_CHARACTERS_MAX } from "../decider/wait.ts";
+import { checkedRequest } from "../decider/wait.ts";
 import type { StepDefinition } from "../definition.ts";
 import { readLoneStep } from "../read-definition.ts";
 import { jobOf } from "../step-job.ts";
@@ -101,12 +100,7 @@ function approvalOf({
   ...given
 }: NonNullable<StepDefinition["approval"]>): Request {
   const details = given.details === undefined ? undefined : JSON.stringify(given.details);
-  const characters = (given.title?.length ?? 0) + (details?.length ?? 0);
-  if (characters > REQUEST_CHARACTERS_MAX) {
-    const message = `The title and details of an approval must have at most ${REQUEST_CHARACTERS_MAX} characters, got ${characters}.`;
-    throw new StepProblem("payload_too_large", message);
-  }
-  return { forMs: timeoutMs, approvers, title: given.title && storableText(given.title), details };
+  return { forMs: timeoutMs, approvers, ...checkedRequest(given.title, details) };
 }
 
 function inputOf({ input = null }: StepDefinition, bytesMax: number): string {

@@ -1,8 +1,8 @@
 /**
  * Decides about the run of a durable function. Pure: the caller writes the draft.
  *
- * The function runs as a job, an activation, whenever its history has news. It has at most one at a time. An activation that ends
- * tells up to which revision it has read, so news that arrive meanwhile start the next one.
+ * The function runs as a job, an activation, whenever its history has new records. It has at most one at a time. An activation that
+ * ends reports the last revision that it has read, so records that arrive meanwhile start the next one.
  */
 import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
 import { withoutReferences } from "../../../base/secret-text.ts";

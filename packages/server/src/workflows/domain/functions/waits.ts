@@ -1,7 +1,7 @@
 /** What a durable function waits for on the server: calls, timers, signals and approvals. */
 import { approvedStep } from "../approval-link.ts";
 import { readDecision, requireApprover } from "../approvers.ts";
-import { buffer, handed, remember } from "../decider/wait.ts";
+import { buffer, bufferOf, handed, isDuplicate, rejectionOf, remember } from "../decider/wait.ts";
 import { RefusedChange, type Ended, type Happening } from "../decision.ts";
 import { unpackStep } from "../program.ts";
 import type { CheckedRecord, Request } from "./checked-record.ts";
@@ -105,10 +105,7 @@ export function callEnded(
 export function signalled(run: FunctionDraft, happening: Signalled): void {
   const { signal, payload, id, error } = happening;
   const approved = approvedStep(signal);
-  if (id !== undefined && run.state.signalIds.includes(id)) {
-    if (approved !== undefined) throw new RefusedChange("This decision has already been recorded.");
-    return;
-  }
+  if (isDuplicate(run, signal, id)) return;
   remember(run, id);
   if (approved !== undefined) return decided(run, approved, happening);
   const step = waitingFor(run, signal);
@@ -138,16 +135,12 @@ function decided(
   if (error !== undefined) return run.settle(step, { state: "failed", error });
   const decision = { ...readDecision(payload), by: by?.name ?? "" };
   const { isApproved, comment } = decision;
-  const rejection = {
-    code: "rejected",
-    message: `It was rejected${comment === "" ? "." : `: ${comment}`}`,
-  };
   const output = JSON.stringify({ by: decision.by, comment });
   run.settle(
     step,
     isApproved
       ? { state: "succeeded", output, decision }
-      : { state: "failed", error: rejection, decision },
+      : { state: "failed", error: rejectionOf(comment), decision },
   );
 }
 
@@ -160,7 +153,6 @@ function giveBack(run: FunctionDraft, signal: string, payload: unknown): void {
   const step = waitingFor(run, signal);
   if (step !== undefined)
     return run.settle(step, { state: "succeeded", output: JSON.stringify(payload) });
-  const { signals } = run.state;
-  const kept = Object.hasOwn(signals, signal) ? (signals[signal] ?? []) : [];
-  run.state.signals = { ...signals, [signal]: [payload, ...kept] };
+  const { state } = run;
+  state.signals = { ...state.signals, [signal]: [payload, ...bufferOf(state, signal)] };
 }
