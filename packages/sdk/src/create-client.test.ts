@@ -59,8 +59,7 @@ const NOT_JSON = [
   ],
   ["a Set", { s: new Set([1]) }, "input.s must be JSON, got a Set; use [...set]"],
   ["a Map", [new Map([[1, 2]])], "input[0] must be JSON, got a Map; use Object.fromEntries(map)"],
-  ["NaN", { n: Number.NaN }, "input.n must be JSON, got NaN; use null or a string"],
-  ["an invalid Date", [new Date("soon")], "input[0] must be JSON, got an invalid Date"],
+  ["a Set behind NaN", [Number.NaN, new Set()], "input[1] must be JSON, got a Set; use [...set]"],
   [
     "a RegExp",
     [/a/],
@@ -111,12 +110,26 @@ describe("a restriction", () => {
     const client = await aClient(t, {});
     const refusal = { code: "invalid_argument", message: /unknown option "onlyTasks"/ };
     const given = { name: "a", onlyTasks: ["pay"] };
-    const pause = { reason: "", onlyTasks: ["pay"] };
 
     await assert.rejects(client.keys.create({ ...given, roles: ["worker"] }), refusal);
+  });
+
+  it("is refused under BATON_STRICT where it otherwise gets a warning, as is all untidy input", async (t) => {
+    const client = await aClient(t, {});
+    process.env["BATON_STRICT"] = "true";
+    t.after(() => delete process.env["BATON_STRICT"]);
+    const refusal = { code: "invalid_argument", message: /unknown option "onlyTasks"/ };
+    const given = { name: "a", onlyTasks: ["pay"] };
+    const pause = { reason: "", onlyTasks: ["pay"] };
+    const retry = { baseMs: 1, attempts: 5 };
+
     await assert.rejects(client.roles.put({ ...given, permissions: [] }), refusal);
     await assert.rejects(client.limits.set({ ...given, count: 1 }), refusal);
     await assert.rejects(client.holds.pause("queue", "a", pause), refusal);
+    await assert.rejects(client.enqueue("a", 1, { retry }), /unknown option "attempts"/);
+    await assert.rejects(client.enqueue("a", { n: Number.NaN }), /input\.n must be JSON, got NaN/);
+    await assert.rejects(client.enqueue("a", [new Date("soon")]), /got an invalid Date/);
+    await assert.rejects(client.cancelMany({ queue: "a", states: [] }), /must not be empty/);
   });
 
   it("to an empty list is refused, since servers read that as all", async (t) => {
@@ -269,7 +282,6 @@ describe("client.enqueue", () => {
       { priority: "high" },
       /option priority must be an integer, got "high"/,
     ],
-    ["a misspelt retry option", { retry: { attempts: 5 } }, /unknown option "attempts"/],
     ["an instant that is none", { runAt: new Date("soon") }, /option runAt must be a valid Date/],
     [
       "a cron string where a time belongs",

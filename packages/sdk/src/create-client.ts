@@ -89,7 +89,7 @@ import {
   type OutboxHandle,
 } from "./outbox/transaction.ts";
 import { makeCalendars, makeSchedules } from "./schedules/schedules.ts";
-import { readOptions } from "./time/time-options.ts";
+import { readKnownOptions } from "./time/time-options.ts";
 import { checkMessage } from "./transport/check-message.ts";
 import { resolveConnection } from "./transport/connection.ts";
 import { checkBulkBytes } from "./transport/message-size.ts";
@@ -142,10 +142,10 @@ const PASSING_HOLDS: ReadonlySet<string> = new Set([
 /**
  * Makes a client. Connects with the first call.
  *
- * @throws BatonError invalid_argument: an unknown option, a malformed address
+ * @throws BatonError invalid_argument: a misspelt option, a malformed address
  */
 export function createClient(options: ClientOptions = {}): Client {
-  return new BatonClient(readOptions(options, OPTION_NAMES));
+  return new BatonClient(readKnownOptions(options, OPTION_NAMES));
 }
 
 /** The client, with methods that take any task: for callers that have checked their types already. */

@@ -4,47 +4,86 @@ import { types } from "node:util";
 import { messageOf } from "../worker/job-error.ts";
 import { BatonError } from "./errors.ts";
 import { shown } from "./shown.ts";
+import { tolerate } from "./untidy.ts";
 
-/** @param name of the value, for instance `input` @throws BatonError invalid_argument */
+/** What to say of a value that JSON does not keep. */
+type Loss = (value: unknown) => string | undefined;
+
+export interface WrittenJson {
+  readonly text: string;
+  /** Names the first value that became `{}`, such as a `Set`. */
+  readonly emptied?: string | undefined;
+  /** Names the first value that became `null`, such as `NaN`. */
+  readonly nulled?: string | undefined;
+}
+
+/**
+ * The JSON of something that a caller sends. `NaN` and the like become null, with a warning.
+ *
+ * @param name of the value, for instance `input`
+ * @throws BatonError invalid_argument: the value has no JSON, or would lose its content
+ */
 export function jsonText(
   name: string,
   value: unknown,
   details: Readonly<Record<string, unknown>> = { field: name },
-  { mayLose = false }: { readonly mayLose?: boolean } = {},
 ): string {
+  const { text, emptied, nulled } = writeJson(name, value, details);
+  if (emptied !== undefined) throw new BatonError("invalid_argument", emptied, details);
+  if (nulled !== undefined) tolerate(nulled, "It is sent as null.", details);
+  return text;
+}
+
+/** Converts as `JSON.stringify` does, and says what was lost. @throws BatonError invalid_argument: the value has no JSON */
+export function writeJson(
+  name: string,
+  value: unknown,
+  details: Readonly<Record<string, unknown>> = {},
+): WrittenJson {
+  let text: string | undefined;
   let cause: unknown;
   try {
-    const text: string | undefined = JSON.stringify(value);
-    // What JSON loses becomes one of these two, so most values need no second look.
-    const isSuspect =
-      !mayLose && text !== undefined && (text.includes("{}") || text.includes("null"));
-    if (text !== undefined && !(isSuspect && hasLoss(value))) return text;
+    text = JSON.stringify(value);
   } catch (error) {
     cause = error;
   }
-  throw new BatonError("invalid_argument", jsonFault(name, value, cause), details, { cause });
+  if (text === undefined) {
+    throw new BatonError("invalid_argument", jsonFault(name, value, cause), details, { cause });
+  }
+  const find = (lossOf: Loss): string | undefined =>
+    hasLoss(value, lossOf) ? findFault({ place: name, key: "", value }, [], lossOf) : undefined;
+  // Most values have neither text, and need no second look.
+  return {
+    text,
+    emptied: text.includes("{}") ? find(emptiedBy) : undefined,
+    nulled: text.includes("null") ? find(nulledBy) : undefined,
+  };
 }
 
 /** For a value that `JSON.stringify` has accepted, so it has no cycle. */
-function hasLoss(value: unknown): boolean {
+function hasLoss(value: unknown, lossOf: Loss): boolean {
   if (typeof value !== "object" || value === null) return lossOf(value) !== undefined;
   if ("toJSON" in value) return types.isDate(value) && lossOf(value) !== undefined;
-  return lossOf(value) !== undefined || Object.values(value).some(hasLoss);
+  return (
+    lossOf(value) !== undefined || Object.values(value).some((member) => hasLoss(member, lossOf))
+  );
 }
 
-/** What to say of a value that `JSON.stringify` would write as `{}` or `null`. */
-function lossOf(value: unknown): string | undefined {
+function nulledBy(value: unknown): string | undefined {
   if (typeof value === "number")
     return Number.isFinite(value) ? undefined : `${value}; use null or a string`;
+  return types.isDate(value) && Number.isNaN(value.getTime()) ? "an invalid Date" : undefined;
+}
+
+function emptiedBy(value: unknown): string | undefined {
   if (typeof value !== "object" || value === null || value.constructor === Object) return undefined;
   if (types.isSet(value)) return "a Set; use [...set]";
   if (types.isMap(value)) return "a Map; use Object.fromEntries(map)";
   if (types.isPromise(value)) return "a Promise; await it";
-  if (types.isDate(value)) return Number.isNaN(value.getTime()) ? "an invalid Date" : undefined;
   // A RegExp, a Blob or an iterator has no enumerable properties either. Errors stay allowed: results often hold them as reasons.
   const kind = Object.prototype.toString.call(value).slice("[object ".length, -1);
   const isHidden =
-    !["Object", "Array", "Error"].includes(kind) &&
+    !["Object", "Array", "Error", "Date"].includes(kind) &&
     !types.isBoxedPrimitive(value) &&
     Object.keys(value).length === 0;
   return isHidden ? `an object of the class ${kind}, which has no members for JSON` : undefined;
@@ -58,7 +97,7 @@ function lossOf(value: unknown): string | undefined {
  * @param thrown what `JSON.stringify` threw; undefined when it returned nothing
  */
 export function jsonFault(name: string, value: unknown, thrown?: unknown): string {
-  const fault = findFault(name, "", value, []);
+  const fault = findFault({ place: name, key: "", value }, [], () => undefined);
   if (fault !== undefined) return fault;
   const reason = thrown === undefined ? `got ${shown(value)}` : messageOf(thrown);
   return `${name} must be JSON: ${reason}`;
@@ -70,10 +109,9 @@ const IDENTIFIER = /^[\p{L}_$][\p{L}\p{N}_$]*$/u;
 
 /** Follows the way of `JSON.stringify` to the first value that stops it. */
 function findFault(
-  place: string,
-  key: string,
-  value: unknown,
+  { place, key, value }: { readonly place: string; readonly key: string; readonly value: unknown },
   parents: readonly object[],
+  lossOf: Loss,
 ): string | undefined {
   let written: unknown;
   let members: readonly (readonly [string, unknown])[];
@@ -100,7 +138,8 @@ function findFault(
   const isList = Array.isArray(written);
   const inside = [...parents, written];
   for (const [name, member] of members) {
-    const fault = findFault(`${place}${isList ? `[${name}]` : step(name)}`, name, member, inside);
+    const below = `${place}${isList ? `[${name}]` : step(name)}`;
+    const fault = findFault({ place: below, key: name, value: member }, inside, lossOf);
     if (fault !== undefined) return fault;
   }
   return undefined;

@@ -1,5 +1,6 @@
 import { BatonError } from "./errors.ts";
 import { shown } from "./shown.ts";
+import { tolerate } from "./untidy.ts";
 
 /**
  * Refuses options that do not exist, so that a misspelt one is not silently ignored. An option that is `undefined`
@@ -14,17 +15,69 @@ export function checkOptionNames(
   known: readonly string[],
   readOnly: readonly string[] = [],
 ): void {
+  const [name] = unknownNames(options, known, readOnly);
+  if (name !== undefined) throw refusal(name, known);
+}
+
+/**
+ * Warns about options that do not exist. For calls that a release accepted with such options.
+ *
+ * @returns the options without them
+ * @throws BatonError invalid_argument under `BATON_STRICT`
+ */
+export function withoutUnknown<Options extends object>(
+  options: Options,
+  known: readonly string[],
+  readOnly: readonly string[] = [],
+): Options {
+  const names = unknownNames(options, known, readOnly);
+  if (names.length === 0) return options;
+  const rest = { ...options };
+  for (const name of names) {
+    tolerate(unknownText(name, known), "It is ignored.", { option: name });
+    Reflect.deleteProperty(rest, name);
+  }
+  return rest;
+}
+
+/** Refuses an unknown option that is one typing mistake away from an absent one: ignoring it would change the result. */
+export function refuseMisspelt(options: object, known: readonly string[]): void {
+  const isMeant = (name: string, other: string): boolean =>
+    !(other in options) && isOneEditApart(name.toLowerCase(), other.toLowerCase());
+  for (const name of unknownNames(options, known, [])) {
+    if (known.some((other) => isMeant(name, other))) throw refusal(name, known);
+  }
+}
+
+function unknownNames(
+  options: object,
+  known: readonly string[],
+  readOnly: readonly string[],
+): readonly string[] {
   if (typeof options !== "object" || options === null) {
     throw new BatonError("invalid_argument", `options must be an object, got ${shown(options)}`);
   }
-  for (const [name, value] of Object.entries(options)) {
-    if (value === undefined || known.includes(name) || readOnly.includes(name)) continue;
-    throw new BatonError(
-      "invalid_argument",
-      `unknown option "${name}"; options are ${known.join(", ")}`,
-      { option: name },
-    );
-  }
+  return Object.keys(options).filter(
+    (name) =>
+      !known.includes(name) && !readOnly.includes(name) && Reflect.get(options, name) !== undefined,
+  );
+}
+
+function refusal(name: string, known: readonly string[]): BatonError {
+  return new BatonError("invalid_argument", unknownText(name, known), { option: name });
+}
+
+function unknownText(name: string, known: readonly string[]): string {
+  return `unknown option "${name}"; options are ${known.join(", ")}`;
+}
+
+/** At most one letter is added, missing, replaced, or swapped with the next. */
+function isOneEditApart(one: string, other: string): boolean {
+  let at = 0;
+  while (at < one.length && one[at] === other[at]) at += 1;
+  const [a, b] = [one.slice(at), other.slice(at)];
+  const swapped = `${a.charAt(1)}${a.charAt(0)}${a.slice(2)}`;
+  return a.slice(1) === b || a === b.slice(1) || a.slice(1) === b.slice(1) || swapped === b;
 }
 
 /** `delay` beside `delayMs`. */

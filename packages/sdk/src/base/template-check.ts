@@ -30,6 +30,7 @@ export class TemplateCheck {
     if (typeof value === "string") return this.#checkText(field, withoutMarks(value));
     // Throws when the reference is out of its scope.
     if (isReference(value)) return void value.toJSON();
+    // `NaN` is what arithmetic makes of a reference. `jsonText` warns about an infinity.
     if (!isJson(value)) throw fault(field, `must be JSON, got ${shown(value)}`);
     // `jsonText` reports cycles.
     if (typeof value !== "object" || value === null || parents.includes(value)) return;
@@ -105,7 +106,7 @@ export function warn(workflow: string, message: string): void {
 }
 
 function isJson(value: unknown): boolean {
-  if (typeof value === "number") return Number.isFinite(value);
+  if (typeof value === "number") return !Number.isNaN(value);
   if (typeof value !== "object") return !["function", "symbol", "bigint"].includes(typeof value);
   if (value === null) return true;
   // By its tag, because test runners have classes of another realm.

@@ -12,6 +12,9 @@ import { makeContext } from "./make-context.ts";
 import type { Replay } from "./replay.ts";
 import type { WorkflowContext } from "./workflow-context.ts";
 
+/** Before the name of a function, it is the name of its task. */
+export const FUNCTION_TASK_PREFIX = "function:";
+
 export interface DurableFunction {
   readonly name: string;
   readonly schema: StandardSchemaV1 | undefined;
@@ -58,7 +61,7 @@ export function functionTask(code: DurableFunction, settings: Omit<TaskSettings,
   };
   return task({
     ...settings,
-    name: `function:${code.name}`,
+    name: FUNCTION_TASK_PREFIX + code.name,
     description: `Runs the workflow ${code.name}.`,
     attemptTimeoutMs: 0,
     run,

@@ -82,6 +82,7 @@ export class StepAttempt {
         knownTasks: [],
         stopReason: undefined,
         resultBytesMax,
+        isExact: true,
       }),
     );
   }

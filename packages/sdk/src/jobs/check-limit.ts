@@ -1,4 +1,4 @@
-import { checkOptionNames } from "../base/option-names.ts";
+import { withoutUnknown } from "../base/option-names.ts";
 import type { TaskLimit } from "./task-limit.ts";
 
 const LIMIT_NAMES = [
@@ -14,8 +14,8 @@ const LIMIT_NAMES = [
 ];
 const RATE_NAMES = ["count", "perMs", "burst", "isWindowed"];
 
-/** A misspelt option would leave jobs unlimited. @throws BatonError invalid_argument */
+/** Warns about unknown options: a misspelt one would leave jobs unlimited. */
 export function checkLimit(limit: TaskLimit): void {
-  checkOptionNames(limit, LIMIT_NAMES, ["keys", "updatedAt"]);
-  if (limit.rate) checkOptionNames(limit.rate, RATE_NAMES);
+  withoutUnknown(limit, LIMIT_NAMES, ["keys", "updatedAt"]);
+  if (limit.rate) withoutUnknown(limit.rate, RATE_NAMES);
 }

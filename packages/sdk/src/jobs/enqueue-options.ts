@@ -7,7 +7,7 @@ import type {
 } from "../gen/baton/v1/job.ts";
 import { refuseTransaction } from "../outbox/transaction.ts";
 import type { Durations } from "../time/duration.ts";
-import { readOptions, toDate } from "../time/time-options.ts";
+import { readLooseOptions, readOptions, toDate } from "../time/time-options.ts";
 import { checkText } from "../transport/check-message.ts";
 import type { RetryPolicy } from "./retry-policy.ts";
 import type { WorkerWants } from "./wants.ts";
@@ -104,9 +104,9 @@ function hasDate(options: EnqueueOptions): options is ReadEnqueueOptions {
 
 const RETRY_NAMES = ["strategy", "baseMs", "maxMs", "jitter"];
 
-/** With durations as milliseconds. @throws BatonError invalid_argument: an unknown option */
+/** With durations as milliseconds. @throws BatonError invalid_argument: a text that is no duration */
 export function readRetryPolicy(retry: RetryPolicy | undefined): RetryPolicy | undefined {
-  return typeof retry === "object" && retry !== null ? readOptions(retry, RETRY_NAMES) : retry;
+  return typeof retry === "object" && retry !== null ? readLooseOptions(retry, RETRY_NAMES) : retry;
 }
 
 /** A retry policy as a message. @throws BatonError invalid_argument: a delay that is no integer */

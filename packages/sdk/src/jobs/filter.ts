@@ -1,5 +1,6 @@
 import { BatonError } from "../base/errors.ts";
 import { shown } from "../base/shown.ts";
+import { tolerate } from "../base/untidy.ts";
 import type { JobFilter as WireJobFilter } from "../gen/baton/v1/job.ts";
 import { readBound } from "../time/instant.ts";
 import { toDate } from "../time/time-options.ts";
@@ -64,26 +65,32 @@ export function toWireFilter(filter: JobFilter): WireJobFilter {
   };
 }
 
+/** Conditions that say which jobs are meant. */
+const SELECTING = ["queue", "task", "tag", "jobIds", "errorCode"] as const;
+
 /**
  * The filter of a cancel or a redrive. On the wire an empty condition is no condition, so an unset variable would match every job.
+ * It is refused, unless another condition selects the jobs.
  *
  * @throws BatonError invalid_argument
  */
 export function toChangeFilter(filter: JobFilter): WireJobFilter {
   const message = toWireFilter(filter);
-  refuseEmpty(filter);
+  if (SELECTING.every((field) => isEmpty(message[field]))) refuseEmpty(filter);
+  for (const [field, value] of Object.entries(filter)) {
+    if (isEmpty(value)) tolerate(emptyText(field), "It is ignored.", { field });
+  }
   return message;
 }
 
 /** @throws BatonError invalid_argument */
 export function refuseEmpty(filter: object): void {
   const [field] = Object.entries(filter).find(([, value]) => isEmpty(value)) ?? [];
-  if (field === undefined) return;
-  throw new BatonError(
-    "invalid_argument",
-    `filter.${field} must not be empty. Give it a value, or omit it.`,
-    { field },
-  );
+  if (field !== undefined) throw new BatonError("invalid_argument", emptyText(field), { field });
+}
+
+function emptyText(field: string): string {
+  return `filter.${field} must not be empty; give it a value, or omit it`;
 }
 
 export function isEmpty(condition: unknown): boolean {

@@ -15,7 +15,7 @@ import {
   readScheduleOptions,
   type TaskSchedule,
 } from "../schedules/schedule-options.ts";
-import { readOptions } from "../time/time-options.ts";
+import { readKnownOptions } from "../time/time-options.ts";
 import { checkLimit } from "./check-limit.ts";
 import type { HandlerContext, TaskContext } from "./context.ts";
 import { readRetryPolicy, type JobDurations } from "./enqueue-options.ts";
@@ -118,7 +118,7 @@ export interface TaskSteps {
  *     return { bytes: (await resizeImage(url, width, ctx.signal)).length };
  *   },
  * });
- * @throws BatonError invalid_argument: an unknown option, a bad name, no `run`, an `input` that is no Standard Schema
+ * @throws BatonError invalid_argument: a misspelt option, a bad name, no `run`, an `input` that is no Standard Schema
  */
 export function task<Schema extends StandardSchemaV1, Output>(
   options: SchemaTaskOptions<Schema, Output>,
@@ -127,7 +127,7 @@ export function task<Input = unknown, Output = unknown>(
   options: PlainTaskOptions<Input, Output>,
 ): Task<Input, Output>;
 export function task(given: LooseTaskOptions): Task {
-  const options = readOptions(given, OPTION_NAMES);
+  const options = readKnownOptions(given, OPTION_NAMES);
   checkOptions(options);
   const { input: schema, run: handle, ...settings } = options;
   const schedules: TaskSchedule[] = [];

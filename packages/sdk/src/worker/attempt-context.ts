@@ -1,5 +1,5 @@
 import { BatonError } from "../base/errors.ts";
-import { jsonText } from "../base/json-text.ts";
+import { writeJson } from "../base/json-text.ts";
 import { PROGRESS_BYTES_MAX } from "../base/limits.ts";
 import type { LeasedJob } from "../gen/baton/v1/worker.ts";
 import type {
@@ -131,7 +131,7 @@ export function toJobInfo(attempt: Attempt): HandlerJobInfo {
 
 function encodeProgress(value: unknown): Buffer {
   // A percentage of nothing is NaN, which must not fail the job.
-  const bytes = Buffer.from(jsonText("progress", value ?? null, {}, { mayLose: true }));
+  const bytes = Buffer.from(writeJson("progress", value ?? null).text);
   if (bytes.length <= PROGRESS_BYTES_MAX) return bytes;
   throw new BatonError(
     "payload_too_large",

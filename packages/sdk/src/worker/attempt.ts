@@ -13,7 +13,12 @@ export type StopReason = "cancelled" | TimeoutReason | "worker_stopped" | "lease
 
 /** How an attempt ended, before it knows whose it is. Kinds are those of the wire. */
 export type Ending =
-  | { readonly kind: "succeeded"; readonly result: Buffer | undefined }
+  | {
+      readonly kind: "succeeded";
+      readonly result: Buffer | undefined;
+      /** Names a value of the result that JSON did not keep. */
+      readonly loss?: string;
+    }
   | { readonly kind: "retry"; readonly error: JobError; readonly delayMs?: number }
   | { readonly kind: "failed"; readonly error: JobError }
   | { readonly kind: "snoozed"; readonly delayMs: number; readonly closesLimits?: true }

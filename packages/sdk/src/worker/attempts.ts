@@ -13,6 +13,7 @@ import type {
   Outcome,
   StopAttempt,
 } from "../gen/baton/v1/worker.ts";
+import { FUNCTION_TASK_PREFIX } from "../functions/function-task.ts";
 import { controlOf } from "../jobs/control-errors.ts";
 import { aroundRun } from "../middleware/around-run.ts";
 import { AttemptContext, toJobInfo, type ReportSink } from "./attempt-context.ts";
@@ -299,12 +300,13 @@ export class Attempts {
       knownTasks: this.#knownTasks,
       stopReason: attempt.stopReason,
       resultBytesMax: attempt.job.resultBytesMax ?? this.#resultBytesMax,
+      isExact: attempt.job.task.startsWith(FUNCTION_TASK_PREFIX),
     });
     const ending =
       secrets === undefined ? told : withoutSecrets(told, new Redactor(secrets.secrets));
     this.#freeSlots(attempt);
     this.#report(attempt, ending);
-    if (ending.kind !== "succeeded") this.#options.failures.add(attempt.job, ending);
+    this.#options.failures.add(attempt.job, ending);
     if (thrown !== undefined && attempt.stopReason === undefined) {
       if (controlOf(thrown.error) === undefined) this.#tellError(thrown.error, attempt);
     }
@@ -401,6 +403,7 @@ function thrownBy(settlement: Settlement): Thrown | undefined {
 
 /** Redacts the error, which the worker logs itself. The server redacts results. */
 function withoutSecrets(ending: Ending, redactor: Redactor): Ending {
+  if ("loss" in ending) return { ...ending, loss: redactor.message(ending.loss) };
   return "error" in ending ? { ...ending, error: redactor.error(ending.error) } : ending;
 }
 

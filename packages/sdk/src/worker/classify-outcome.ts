@@ -1,6 +1,7 @@
 /** Decides what a settlement means for the job. */
-import { jsonText } from "../base/json-text.ts";
+import { writeJson, type WrittenJson } from "../base/json-text.ts";
 import { invalidInput } from "../base/schema.ts";
+import { isStrict } from "../base/untidy.ts";
 import { controlOf } from "../jobs/control-errors.ts";
 import type { Ending, StopReason } from "./attempt.ts";
 import type { Settlement } from "./execute.ts";
@@ -14,6 +15,8 @@ export interface EndingFacts {
   readonly stopReason: StopReason | undefined;
   /** Largest result that the server takes. */
   readonly resultBytesMax: number;
+  /** Refuses a result that JSON would change, because code goes on with it. */
+  readonly isExact?: boolean;
 }
 
 /**
@@ -82,15 +85,19 @@ function classifyError(error: unknown): Ending {
 function encodeResult(value: unknown, facts: EndingFacts): Ending {
   if (value === undefined || typeof value === "function" || typeof value === "symbol")
     return { kind: "succeeded", result: undefined };
-  let text: string;
+  let written: WrittenJson;
   try {
-    text = jsonText("result", value);
+    written = writeJson("result", value);
   } catch (error) {
     // The next attempt would return the same: there is no use in trying again.
     return { kind: "failed", error: wireError("invalid_result", messageOf(error)) };
   }
-  const result = Buffer.from(text);
-  if (result.length <= facts.resultBytesMax) return { kind: "succeeded", result };
+  const loss = written.emptied ?? written.nulled;
+  if (loss !== undefined && (facts.isExact === true || isStrict()))
+    return { kind: "failed", error: wireError("invalid_result", loss) };
+  const result = Buffer.from(written.text);
+  if (result.length <= facts.resultBytesMax)
+    return { kind: "succeeded", result, ...(loss !== undefined && { loss }) };
   return {
     kind: "failed",
     error: wireError(

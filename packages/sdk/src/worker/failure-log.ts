@@ -18,6 +18,7 @@ export class FailureLog {
   #lineCount = 0;
   /** Failures of this window without a line of their own, by task. */
   readonly #untold = new Map<string, number>();
+  readonly #tasksWithLoss = new Set<string>();
   #cancelTimer: (() => void) | undefined;
 
   constructor(logger: WorkerLogger, clock: Clock) {
@@ -25,8 +26,9 @@ export class FailureLog {
     this.#clock = clock;
   }
 
-  /** Takes note of how an attempt ended. Only failures are told. */
+  /** Takes note of how an attempt ended. Only failures and converted results are told. */
   add(job: LeasedJob, ending: Ending): void {
+    if ("loss" in ending) this.#tellLoss(job, ending.loss);
     if (ending.kind !== "retry" && ending.kind !== "failed" && ending.kind !== "timed_out") return;
     const now = this.#clock.now();
     if (now - this.#windowStartedAt >= WINDOW_MS) {
@@ -57,6 +59,15 @@ export class FailureLog {
     this.#logger.warn(`${count} more attempts failed`, {
       tasks: named.join(", ") + (counts.length > TASKS_NAMED_MAX ? ", …" : ""),
       show: "baton dlq errors",
+    });
+  }
+
+  #tellLoss({ task, jobId }: LeasedJob, loss: string): void {
+    if (this.#tasksWithLoss.has(task)) return;
+    this.#tasksWithLoss.add(task);
+    this.#logger.warn(`${loss}. The job succeeded, with null or {} in its place.`, {
+      task,
+      job: jobId,
     });
   }
 

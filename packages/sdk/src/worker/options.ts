@@ -17,7 +17,7 @@ import { toWireTaskDefinition } from "../jobs/job-spec.ts";
 import { isCollectingTasks, isTask, type Task } from "../jobs/task.ts";
 import { layersOf, type Middleware, type RunMiddleware } from "../middleware/middleware.ts";
 import type { Durations } from "../time/duration.ts";
-import { readOptions } from "../time/time-options.ts";
+import { readKnownOptions } from "../time/time-options.ts";
 import { checkMessage, checkText } from "../transport/check-message.ts";
 import {
   resolveConnection,
@@ -141,7 +141,7 @@ const OPTION_NAMES = optionNames<WorkerOptions>({
 
 /** @throws BatonError invalid_argument that names the option and what it was */
 export function resolveWorkerOptions(given: WorkerOptions | FunctionWorkerOptions): WorkerSettings {
-  const options = readOptions(given, OPTION_NAMES);
+  const options = readKnownOptions(given, OPTION_NAMES);
   if (isCollectingTasks()) {
     const message = "the module of an isolated task must not make a worker; move the task out";
     throw new BatonError("invalid_argument", message);

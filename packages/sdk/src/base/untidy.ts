@@ -1,0 +1,29 @@
+/** Untidy input that a release accepted: it keeps working with a warning, unless `BATON_STRICT` is true. */
+import { BatonError } from "./errors.ts";
+
+const WARNINGS_MAX = 100;
+const warned = new Set<string>();
+
+/**
+ * Emits a process warning, once for each problem.
+ *
+ * @param problem is also the message of the refusal
+ * @param outcome what happens instead of a refusal
+ * @throws BatonError invalid_argument when `BATON_STRICT` is true
+ */
+export function tolerate(
+  problem: string,
+  outcome: string,
+  details: Readonly<Record<string, unknown>> = {},
+): void {
+  if (isStrict()) throw new BatonError("invalid_argument", problem, details);
+  // The items of a list share one warning.
+  const kind = problem.replaceAll(/\[\d+\]/g, "[]");
+  if (warned.has(kind) || warned.size === WARNINGS_MAX) return;
+  warned.add(kind);
+  process.emitWarning(`${problem}. ${outcome}`, { code: "BATON_UNTIDY" });
+}
+
+export function isStrict(): boolean {
+  return process.env["BATON_STRICT"]?.toLowerCase() === "true";
+}
