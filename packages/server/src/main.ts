@@ -19,7 +19,7 @@ import { sharePort } from "./api/grpc/shared-port.ts";
 import { openPrivateDoor, socketFolder } from "./api/grpc/workers/private-door.ts";
 import { workerStream } from "./api/grpc/workers/worker-stream.ts";
 import { createHttpApp } from "./api/http/http.ts";
-import { listenDuringStartup } from "./api/http/startup-listener.ts";
+import { listenDuringStartup, type FreePort } from "./api/http/startup-listener.ts";
 import { asAddressInUse, requireFreePorts } from "./api/ports.ts";
 import { ServerTls } from "./api/server-tls.ts";
 import { proxiedEntrance, TrustedProxies } from "./api/trusted-proxies.ts";
@@ -165,7 +165,7 @@ export async function startServer({
     }
     if (failures.length > 0) throw failures[0];
   };
-  let freeHttpPort: (() => void) | undefined;
+  let freeHttpPort: FreePort | undefined;
   try {
     await requireFreePorts(config);
     // Not fatal: an installation without such steps needs no folder.
@@ -330,7 +330,7 @@ export async function startServer({
       const endSharing = sharePort(http.server, grpc.server);
       stops.push(["gRPC on the HTTP port", async () => endSharing()]);
     } else logger.warn(`With TLS, port ${furtherPort} serves only HTTP. gRPC is at ${grpcPort}.`);
-    freeHttpPort();
+    freeHttpPort((request, response) => http.routing(request, response));
     const httpPort = await listen(http, config);
     stops.push([
       "new traffic",

@@ -126,10 +126,10 @@ describe("a client and a worker", () => {
     assert.deepEqual(await client.runs.startMany("any", []), []);
   });
 
-  it("fail a job whose result JSON would empty", async () => {
+  it("convert a result that JSON empties, since its job has done its work", async () => {
     const job = await client.enqueue("collect");
 
-    await assert.rejects(job.result(), { message: /result\.seen must be JSON, got a Set/ });
+    assert.deepEqual(await job.result(), { seen: {} });
   });
 
   it("take the members of an input in any order as the same request", async () => {

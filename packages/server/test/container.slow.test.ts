@@ -46,6 +46,16 @@ describe("a server whose migration waits", () => {
     assert.deepEqual(await Promise.all(paths.map(server.status)), [200, 200, 200]);
   });
 
+  it("serves a request that has waited for it", async (t) => {
+    const { server, release } = await aServerWhoseMigrationWaits(t);
+    const early = server.status("/api/v1/jobs");
+    assert.equal(await server.status("/ready"), 503);
+
+    await release();
+
+    assert.equal(await early, 200);
+  });
+
   it("stops on SIGTERM", { timeout: 30_000 }, async (t) => {
     const { server } = await aServerWhoseMigrationWaits(t);
 

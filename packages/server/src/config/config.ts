@@ -81,6 +81,8 @@ export interface CompatibilityConfig {
   readonly retryMaxMs?: number | undefined;
   /** Where access decisions about calls of the compatibility services go: `stdout`, `stderr`, the path of a file, or `off`. */
   readonly decisionLog?: string | undefined;
+  /** Every metric is served under this prefix too. */
+  readonly secondMetricsPrefix?: string | undefined;
 }
 
 export interface Config {
@@ -138,6 +140,8 @@ export interface Config {
   /** `database`, `stdout` or the path of a file. Absent: there is no audit log. */
   readonly audit: string | undefined;
   readonly logLevel: string;
+  /** Whether untidy input is refused. */
+  readonly isStrict: boolean;
 }
 
 /**
@@ -274,6 +278,7 @@ export function readConfig(
     },
     audit: audit === "off" ? undefined : audit,
     logLevel: settings.BATON_LOG_LEVEL,
+    isStrict: settings.BATON_STRICT === "true",
   };
 }
 

@@ -65,19 +65,25 @@ export function loadConfig({ options = {}, environment, directory }: LoadOptions
   putVariable("BATON_PROFILE", "CONDUCTOR_PROFILE");
   if (file === environment["CONFIG_PATH"]) putVariable("BATON_CONFIG_FILE", "CONFIG_PATH");
   const others = new OtherValues(sources.others);
-  const compatibility = translateOthers(others, settings);
-  const given = settings.readAll();
+  let compatibility = translateOthers(others, settings);
+  const { given, unreadable } = settings.readAll();
   if (environment["CONDUCTOR_PROFILE"] && !given.has("BATON_METRICS_PREFIX")) {
+    // Schema 0075 served them as `baton_…` despite this variable.
+    compatibility = { ...compatibility, secondMetricsPrefix: "baton" };
     given.set("BATON_METRICS_PREFIX", { value: "conductor", from: "variable CONDUCTOR_PROFILE" });
   }
   const config = configOf(given, environment, others.peek("scheduler.host"), settings);
-  const ofAccess = [...given.keys()]
+  if (config.access !== undefined && unreadable.size > 0) throw [...unreadable.values()][0];
+  if (config.isStrict && others.ignored.length > 0)
+    throw new AppError("invalid_config", `Invalid settings. ${others.ignored.join(". ")}`);
+  const ofAccess = [...given.keys(), ...unreadable.keys()]
     .filter((name) => OF_ACCESS.test(name))
     .map((name) => settings.keyOf(name));
   if ((compatibility.decisionLog ?? "off") !== "off") ofAccess.push("log.audit_output");
   const warnings = [
     ...sources.warnings,
     ...settings.warnings,
+    ...others.ignored.map((problem) => `${problem}. It is ignored.`),
     ...unusedWarnings(others),
     ...listed(
       "These settings have no effect, because access control is off (BATON_ACCESS)",
@@ -132,12 +138,20 @@ class GivenSettings implements SettingSink {
     this.warnings.push(message);
   }
 
-  readAll(): Map<string, Given> {
-    const all = Array.from(
-      this.#entries,
-      ([name, { read, from }]) => [name, { value: read(), from }] as const,
-    );
-    return new Map(all.filter(([, { value }]) => value !== ""));
+  /** @returns apart, the settings of access control that name an unset variable: they may be of no consequence */
+  readAll(): { given: Map<string, Given>; unreadable: ReadonlyMap<string, unknown> } {
+    const given = new Map<string, Given>();
+    const unreadable = new Map<string, unknown>();
+    for (const [name, { read, from }] of this.#entries) {
+      try {
+        const value = read();
+        if (value !== "") given.set(name, { value, from });
+      } catch (error) {
+        if (!OF_ACCESS.test(name)) throw error;
+        unreadable.set(name, error);
+      }
+    }
+    return { given, unreadable };
   }
 }
 

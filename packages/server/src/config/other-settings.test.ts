@@ -194,9 +194,28 @@ describe("settings of other schedulers", () => {
 
   for (const [content, message] of [
     [{ storage: { backend: "postgress" } }, /must be memory or postgres, got "postgress"/],
-    [{ security: { rbac: { enabled: "ture" } } }, /must be true or false, got "ture"/],
+    [{ cluster: { bootstrap: "ture" } }, /must be true or false, got "ture"/],
     [{ retry: { max_attempts: 0 } }, /retry\.max_attempts in .*: must be a whole number/],
     [{ retry: { max_backoff: "1m 5" } }, /retry\.max_backoff in .*: must be milliseconds/],
+  ] as const) {
+    it(`ignores ${JSON.stringify(content)} with a warning, unless it is strict`, (t) => {
+      assert.match(load(t, "baton.yaml", content).warnings.join(), message);
+      assert.throws(() => load(t, "baton.yaml", content, { BATON_STRICT: "true" }), { message });
+    });
+  }
+
+  it("needs the variable of a token secret only with access control", (t) => {
+    const start = (enabled: boolean) => {
+      const security = { jwt: { secret_key: "${JWT_SECRET_KEY}" }, rbac: { enabled } };
+      return load(t, "config/dev.yaml", { security }, { CONDUCTOR_PROFILE: "development" });
+    };
+
+    assert.match(start(false).warnings.join(), /no effect.*security\.jwt\.secret_key/);
+    assert.throws(() => start(true), /JWT_SECRET_KEY is not set/);
+  });
+
+  for (const [content, message] of [
+    [{ security: { rbac: { enabled: "ture" } } }, /must be true or false, got "ture"/],
     [{ scheduler: { host: "localhost:http" } }, /must be host:port/],
   ] as const) {
     it(`refuses ${JSON.stringify(content)}`, (t) => {

@@ -513,6 +513,12 @@ const SETTINGS = {
     .regex(/^[\w-]+: *[ -~]+$/, "must be a header such as Authorization: Bearer abc")
     .optional()
     .meta({ description: "Header of the requests to these URLs, as name: value.", isSecret: true }),
+  BATON_STRICT: z
+    .enum(["true", "false"])
+    .default("false")
+    .describe(
+      "true refuses the untidy input that otherwise gets a warning, see docs/upgrading.md. The SDK reads it too.",
+    ),
   BATON_LOG_LEVEL: z
     .enum(["trace", "debug", "info", "warn", "error", "silent"])
     .default("info")

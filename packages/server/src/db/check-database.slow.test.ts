@@ -73,13 +73,16 @@ describe("checkDatabase on Debian's PostgreSQL", { skip: lacksDebianPostgres() }
     assert.ok(((await databaseHealth(db))[0]?.connection_count ?? 0) > others.length);
   });
 
-  for (const encoding of ["LATIN1", "SQL_ASCII"]) {
-    it(`refuses a new installation in ${encoding}, and opens an existing one`, async () => {
+  for (const [encoding, verb, complaint] of [
+    ["LATIN1", "refuses", /encoding 'UTF8'/],
+    ["SQL_ASCII", "accepts", /^$/],
+  ] as const) {
+    it(`${verb} a new installation in ${encoding}, and opens an existing one`, async () => {
       const name = encoding.toLowerCase();
       await psql(`create database ${name} encoding '${encoding}' template template0`);
       const db = open("postgres", name);
       const args = ["migrate", "--database-url", postgres.url.replace(/postgres$/, name)];
-      assert.match((await runCli(cleanup, args)).stderr, /encoding 'UTF8'/);
+      assert.match((await runCli(cleanup, args)).stderr, complaint);
 
       await migrate(db);
 

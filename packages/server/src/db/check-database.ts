@@ -77,7 +77,11 @@ function checkSettings(facts: Facts, connectionCount: number): readonly Finding[
       : "Create the database with: create database baton encoding 'UTF8' template template0.",
   };
   return [
-    ...(facts.is_installed ? warning : error)(facts.encoding !== "UTF8", encoding),
+    // SQL_ASCII stores any text, and only searches it badly.
+    ...(facts.is_installed || facts.encoding === "SQL_ASCII" ? warning : error)(
+      facts.encoding !== "UTF8",
+      encoding,
+    ),
     ...error(facts.is_read_only && !facts.is_standby, {
       check: "read_only",
       message: "default_transaction_read_only is on, so Baton cannot write.",

@@ -17,6 +17,7 @@ import { AppError } from "../base/errors.ts";
 import { SERVER_DEAD_MS } from "../base/limits.ts";
 import type { Database, Db } from "./db.ts";
 import { isConflictError, isLockTimeout } from "./errors.ts";
+import { MIGRATION_PRELUDES } from "./migration-preludes.ts";
 import { sql, Statement } from "./sql.ts";
 
 export interface MigrateOptions {
@@ -147,6 +148,8 @@ async function applyOne(
   await lockMigrations(tx);
   if (!pendingOf(files, await migrationList(tx)).includes(file)) return false;
   await setLockTimeout(tx, lockTimeoutMs);
+  const prelude = MIGRATION_PRELUDES[file.name];
+  if (prelude !== undefined) await tx.query(prelude);
   await runScript(tx, file);
   await tx.query(sql`
     insert into baton.migration (number, name, checksum)

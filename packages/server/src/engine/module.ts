@@ -1,4 +1,5 @@
 /** The engine: jobs, queues, workers, limits, pauses and secrets. All other modules build on it. */
+import { Untidy } from "../base/untidy.ts";
 import { LOOP_REPORT_MS, LoopReports } from "./dispatch/loops/loop-reports.ts";
 import { ERROR_GROUPS } from "./operations/errors.ts";
 import { HEALTH } from "./operations/health.ts";
@@ -88,6 +89,7 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
     sharedJobs: new SharedReads(),
     sharedErrors: new SharedReads(),
     isStopping: () => isRetired || lease.isDraining,
+    untidy: new Untidy(options.isStrict === true, (message) => core.logger.warn(message)),
   };
   return {
     core,

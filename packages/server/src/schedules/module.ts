@@ -42,7 +42,15 @@ export function scheduleModule(
     wake,
   };
   const { name: serverName, payloadBytesMax } = core;
-  const schedules: ScheduleParts = { owners, serverName, payloadBytesMax, kinds, gate, ...work };
+  const schedules: ScheduleParts = {
+    owners,
+    serverName,
+    payloadBytesMax,
+    kinds,
+    gate,
+    untidy: engine.untidy,
+    ...work,
+  };
   const tickGate = new TickGate({ ...core, announce }, schedules, tickHook);
   gateLoop.add(GATE_LOOP, core.loops.measured(GATE_LOOP, tickGate.passOnce));
   gateLoop.start();

@@ -13,8 +13,8 @@ const CONDUCTOR_STATES = {
 } as const satisfies Record<FinalState, string>;
 
 export interface CollectOptions {
-  /** Before each name. */
-  readonly prefix: string;
+  /** Before each name. Every metric is served once for each. */
+  readonly prefixes: readonly string[];
   readonly sources: MetricSources;
   readonly cluster: Pick<ClusterFigures, "read">;
   readonly now: () => number;
@@ -22,19 +22,22 @@ export interface CollectOptions {
 
 /** All metrics of a server as text. */
 export async function collectMetrics(options: CollectOptions): Promise<string> {
-  const { prefix, sources, cluster, now } = options;
-  const reading: MetricReading = {
+  const { prefixes, sources, cluster, now } = options;
+  const reading = {
     ...sources,
     // One server answers, so that sums over all servers are right.
     cluster: sources.lease.isLeader ? await cluster.read() : undefined,
     nowMs: now(),
-    stateName: (state) => (prefix === CONDUCTOR_PREFIX ? CONDUCTOR_STATES[state] : state),
   };
   return metricsText(
-    METRICS.map((metric) => ({
-      ...metric,
-      name: `${prefix}_${metric.name}`,
-      samples: metric.read(reading),
-    })),
+    prefixes.flatMap((prefix) => {
+      const stateName: MetricReading["stateName"] = (state) =>
+        prefix === CONDUCTOR_PREFIX ? CONDUCTOR_STATES[state] : state;
+      return METRICS.map((metric) => ({
+        ...metric,
+        name: `${prefix}_${metric.name}`,
+        samples: metric.read({ ...reading, stateName }),
+      }));
+    }),
   );
 }

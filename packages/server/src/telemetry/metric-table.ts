@@ -25,7 +25,7 @@ export interface MetricSources {
   readonly submissions: Pick<Submissions, "batches">;
   readonly outcomes: Pick<Outcomes, "batches" | "refusedCount">;
   readonly leaser: Pick<Leaser, "batches" | "emptyCount" | "failedCount">;
-  readonly workers: Pick<Workers, "all" | "tally">;
+  readonly workers: Pick<Workers, "all" | "tally" | "assignSeconds">;
   readonly lease: {
     readonly isLeader: boolean;
     readonly isValid: boolean;
@@ -211,9 +211,9 @@ export const METRICS: readonly Metric[] = [
   counter(
     "scheduling_attempts_total",
     ["policy", "result"],
-    "Lease queries, by result: assigned, empty, failed.",
-    ({ leaser, schedulingPolicy }) => [
-      { labels: [schedulingPolicy, "assigned"], value: leaser.batches.rows.count },
+    "Jobs that were assigned to a worker (assigned), and lease queries without a job (empty, failed).",
+    ({ leaser, workers, schedulingPolicy }) => [
+      { labels: [schedulingPolicy, "assigned"], value: workers.assignSeconds.count },
       { labels: [schedulingPolicy, "empty"], value: leaser.emptyCount },
       { labels: [schedulingPolicy, "failed"], value: leaser.failedCount },
     ],
@@ -221,8 +221,8 @@ export const METRICS: readonly Metric[] = [
   histogram(
     "scheduling_latency_seconds",
     [],
-    "Duration of lease queries that returned jobs.",
-    ({ leaser }) => [{ value: leaser.batches.seconds }],
+    "For each assigned job, the duration of the insert or lease query that assigned it.",
+    ({ workers }) => [{ value: workers.assignSeconds }],
   ),
   counter("assignment_failures_total", ["reason"], "Failed lease queries.", ({ leaser }) => [
     { labels: ["database"], value: leaser.failedCount },

@@ -50,6 +50,13 @@ describe("the metrics of a server", () => {
     );
     assert.equal(metrics.get('baton_job_retries_total{type="mail"}'), 1);
     assert.equal(metrics.get("baton_dlq_movements_total"), 1);
+    assert.deepEqual(
+      [
+        metrics.get("baton_scheduling_latency_seconds_count"),
+        metrics.get('baton_scheduling_attempts_total{policy="least-loaded",result="assigned"}'),
+      ],
+      [3, 3],
+    );
     assert.equal(metrics.get('baton_job_duration_seconds_count{type="mail",status="dead"}'), 2);
   });
 
@@ -160,7 +167,7 @@ async function read(
   calls.count("GET /", "404", 1);
   const now = (): number => performance.now();
   const text = await collectMetrics({
-    prefix,
+    prefixes: [prefix],
     sources: {
       ...engine.counting,
       schedulingPolicy: "least-loaded",

@@ -12,7 +12,7 @@ import { ProcessMeasure } from "./process-measure.ts";
 const PORT_DEFAULT = 9_090;
 
 export interface StartMetricsOptions {
-  readonly config: Pick<Config, "metricsHost" | "metricsPort" | "metricsPrefix">;
+  readonly config: Pick<Config, "metricsHost" | "metricsPort" | "metricsPrefix" | "compatibility">;
   readonly sources: Omit<MetricSources, "process">;
   readonly reads: Database;
   readonly logger: Logger;
@@ -29,7 +29,8 @@ export async function startMetrics({
   reads,
   logger,
 }: StartMetricsOptions): Promise<MetricsServer | undefined> {
-  const { metricsHost: host, metricsPort, metricsPrefix: prefix } = config;
+  const { metricsHost: host, metricsPort, metricsPrefix, compatibility } = config;
+  const prefixes = [metricsPrefix, compatibility.secondMetricsPrefix ?? []].flat();
   if (metricsPort === "off") return undefined;
   const port = metricsPort ?? PORT_DEFAULT;
   const now = (): number => performance.now();
@@ -43,7 +44,7 @@ export async function startMetrics({
       port,
       isPortOptional: metricsPort === undefined,
       collect: () =>
-        collectMetrics({ prefix, sources: { ...sources, process: measure }, cluster, now }),
+        collectMetrics({ prefixes, sources: { ...sources, process: measure }, cluster, now }),
       onError,
     });
     return { port: server.port, close: () => server.close().finally(() => measure.stop()) };

@@ -81,6 +81,7 @@ export async function workflowModule(
     journals: new Journals(),
     knownTask: (namespaceId, name) => engine.lanes.task(namespaceId, name),
     readEnvironment,
+    untidy: engine.untidy,
     checkInputs: runInputs.checkRuns.bind(runInputs),
     links: new ApprovalLinks(key, () => publicUrl ?? `${lease.httpAddress ?? ""}/`),
   };

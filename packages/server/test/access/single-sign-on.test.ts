@@ -102,6 +102,7 @@ describe("single sign-on", () => {
   const [BASIC, POST] = ["client_secret_basic", "client_secret_post"] as const;
   for (const [listed, takes, clientAuth] of [
     [undefined, BASIC, undefined],
+    [undefined, POST, undefined],
     [[BASIC], BASIC, undefined],
     [[BASIC, POST], POST, undefined],
     [[BASIC, POST], BASIC, BASIC],

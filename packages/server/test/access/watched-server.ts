@@ -62,7 +62,12 @@ export async function aWatchedServer(cleanup: Cleanup): Promise<WatchedServer> {
   const databases = { engine: new DatabaseMeasure(), reads: new DatabaseMeasure() };
   const metrics = present(
     await startMetrics({
-      config: { metricsHost: "127.0.0.1", metricsPort: 0, metricsPrefix: "baton" },
+      config: {
+        compatibility: {},
+        metricsHost: "127.0.0.1",
+        metricsPort: 0,
+        metricsPrefix: "baton",
+      },
       sources: {
         schedulingPolicy: "least-loaded",
         ...engine.counting,

@@ -1,6 +1,7 @@
 /** Schedules on a test database whose clock a test moves, with workers that it plays. */
 import assert from "node:assert/strict";
 
+import { Untidy } from "../../src/base/untidy.ts";
 import { LoopTally } from "../../src/base/loop-tally.ts";
 import { createEntrance } from "../../src/app/entrance.ts";
 import type { Bound } from "../../src/base/operation.ts";
@@ -55,6 +56,7 @@ export async function aScheduler(
   const { announce } = announcer;
   const { insert: insertJobs } = new OwnedJobs(lanes, placement);
   const parts: ScheduleParts = {
+    untidy: new Untidy(false, () => undefined),
     kinds: new Map(),
     gate: undefined,
     owners,

@@ -75,7 +75,7 @@ describe("typed values", () => {
     });
   });
 
-  for (const until of ["03.04.2027", "2027-02-30T00:00:00Z", "1", "2027-04-03 09:00"]) {
+  for (const until of ["03.04.2027", "2027-02-30T00:00:00Z", "1", "3/4/2027 09:00"]) {
     it(`end no wait at ${until}`, async () => {
       const start = (text: string) =>
         baton.client.runs.start(
@@ -93,7 +93,7 @@ describe("typed values", () => {
       name: "ops",
       kind: "slack",
       url: "https://example.com/hook",
-      quietHours: { from: "22:00", to: "07:00", timeZone: "PST" },
+      quietHours: { from: "22:00", to: "07:00", timeZone: "BST" },
     };
 
     const kinds = [{}, { isStored: true }].map(

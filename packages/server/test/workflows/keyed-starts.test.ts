@@ -192,7 +192,14 @@ describe("concurrent starts of runs", () => {
     const repeats = held.map(({ namespace_id: namespaceId, key, fingerprint }): SingleStart => {
       const program = { programId: 0, workflow: "waits", workflowVersion: 1 };
       const given = { input: "1", correlationId: mark, tags: undefined };
-      const idempotency = { key, fingerprint, unordered: "", keepMs: 1, isFreedAtEnd: false };
+      const fingerprintsWith = () => ({ fingerprint, unordered: "" });
+      const idempotency = {
+        key,
+        ...fingerprintsWith(),
+        fingerprintsWith,
+        keepMs: 1,
+        isFreedAtEnd: false,
+      };
       return {
         start: { id: randomUUID(), namespaceId, ...program, ...given },
         keys: { idempotency, whenFull: "wait" },

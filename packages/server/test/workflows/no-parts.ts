@@ -1,3 +1,4 @@
+import { Untidy } from "../../src/base/untidy.ts";
 import { CONDUCTOR_TRANSLATIONS } from "../../src/compat/conductor/domain/dialect.ts";
 import { NO_EFFECTS } from "../../src/engine/transactions/effects.ts";
 import { ApprovalLinks } from "../../src/workflows/transactions/approval-links.ts";
@@ -8,6 +9,7 @@ import type { RunParts } from "../../src/workflows/transactions/run-parts.ts";
 
 /** For transactions that start and end nothing. */
 export const NO_PARTS: RunParts = {
+  untidy: new Untidy(false, () => undefined),
   owners: {},
   programs: new Programs(),
   values: new ValueCache(),

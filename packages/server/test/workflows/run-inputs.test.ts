@@ -16,7 +16,7 @@ describe("the start of a run", () => {
   const cleanup = suiteCleanup();
   let operations: StartedEngine["operations"];
   before(async () => {
-    ({ operations } = await anEngine(await aDatabase(cleanup), cleanup));
+    ({ operations } = await anEngine(await aDatabase(cleanup), cleanup, { isStrict: true }));
     await operations.workflowPut({ name: "pay", inputSchema: WITH_DEFAULT, steps });
   });
 
@@ -64,7 +64,7 @@ describe("the start of a run", () => {
     ["a long correlation id", { correlationId: "c".repeat(256) }],
     ["a control character in a correlation id", { correlationId: "a\nb" }],
   ] as const) {
-    it(`refuses ${what}`, async () => {
+    it(`refuses ${what} on a strict server`, async () => {
       await assert.rejects(operations.runStart({ workflow: "pay", input: "{}", ...request }), {
         code: "invalid_argument",
       });

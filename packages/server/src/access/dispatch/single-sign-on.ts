@@ -73,11 +73,19 @@ export class SingleSignOn {
     const provider = await this.#discover();
     const { state, nonce, verifier } = read(begun);
     try {
-      const tokens = await authorizationCodeGrant(provider, answer, {
-        expectedState: state,
-        expectedNonce: nonce,
-        pkceCodeVerifier: verifier,
-        idTokenExpected: true,
+      const grant = (from: Configuration) =>
+        authorizationCodeGrant(from, answer, {
+          expectedState: state,
+          expectedNonce: nonce,
+          pkceCodeVerifier: verifier,
+          idTokenExpected: true,
+        });
+      const tokens = await grant(provider).catch(async (error: unknown) => {
+        if (!this.#mayNeedPost(provider, error)) throw error;
+        const posting = connect({ ...this.#config, clientAuth: "client_secret_post" });
+        const granted = await grant(await posting);
+        this.#provider = posting;
+        return granted;
       });
       // Keycloak tells roles in the access token alone. Both came from the provider itself, over its own connection.
       const claims = { ...claimsIn(tokens.access_token), ...tokens.claims() };
@@ -97,26 +105,38 @@ export class SingleSignOn {
     }
   }
 
+  /** Some providers want the secret in the body without listing that method. */
+  #mayNeedPost(provider: Configuration, error: unknown): boolean {
+    const { clientSecret, clientAuth } = this.#config;
+    const listed = provider.serverMetadata().token_endpoint_auth_methods_supported ?? [];
+    const isRefused =
+      error instanceof ResponseBodyError
+        ? ["invalid_client", "invalid_request"].includes(error.error)
+        : responseOf(error)?.status === 401;
+    return isRefused && !!clientSecret && !clientAuth && !listed.includes("client_secret_post");
+  }
+
   #discover(): Promise<Configuration> {
-    const { issuer, clientId } = this.#config;
-    const url = new URL(issuer);
-    // Only for a provider that was configured without TLS, as on a developer's machine.
-    // oxlint-disable-next-line typescript/no-deprecated -- It is only marked so to stand out.
-    const execute = url.protocol === "http:" ? [allowInsecureRequests] : [];
-    const auth = clientAuthOf(this.#config);
-    this.#provider ??= discovery(url, clientId, undefined, auth, { execute }).catch(
-      async (error: unknown) => {
-        this.#provider = undefined;
-        throw new AppError(
-          "unavailable",
-          `The identity provider ${issuer} does not answer. Try again, or check BATON_OIDC_ISSUER.`,
-          {},
-          { cause: await reasonOf(error) },
-        );
-      },
-    );
+    const { issuer } = this.#config;
+    this.#provider ??= connect(this.#config).catch(async (error: unknown) => {
+      this.#provider = undefined;
+      throw new AppError(
+        "unavailable",
+        `The identity provider ${issuer} does not answer. Try again, or check BATON_OIDC_ISSUER.`,
+        {},
+        { cause: await reasonOf(error) },
+      );
+    });
     return this.#provider;
   }
+}
+
+function connect(config: SingleSignOnConfig): Promise<Configuration> {
+  const url = new URL(config.issuer);
+  // Only for a provider that was configured without TLS, as on a developer's machine.
+  // oxlint-disable-next-line typescript/no-deprecated -- It is only marked so to stand out.
+  const execute = url.protocol === "http:" ? [allowInsecureRequests] : [];
+  return discovery(url, config.clientId, undefined, clientAuthOf(config), { execute });
 }
 
 /** Without a list of methods, a provider takes `client_secret_basic` (OpenID Connect Discovery 1.0 §3). */

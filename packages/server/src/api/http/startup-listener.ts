@@ -1,6 +1,6 @@
 /** Answers on the HTTP port until the API is there, so that a liveness probe does not kill a long migration. */
 import { once } from "node:events";
-import type { IncomingMessage, ServerResponse } from "node:http";
+import type { RequestListener, ServerResponse } from "node:http";
 
 import { AppError } from "../../base/errors.ts";
 import type { Config } from "../../config/config.ts";
@@ -10,23 +10,48 @@ import { conductorHealth, PLAIN_TEXT } from "./health.ts";
 import { createNodeServer } from "./node-server.ts";
 import { problemJson, RETRY_AFTER_SECONDS } from "./problem.ts";
 
-/** @returns a function that frees the port at once @throws AppError address_in_use */
+/** A script may call as soon as `/health` answers. Its requests wait this long for the start, and then get 503. */
+const HOLD_MS = 10_000;
+const HELD_MAX = 1_000;
+
+/** Frees the port at once. @param api serves the requests that have waited; without it they are dropped */
+export type FreePort = (api?: RequestListener) => void;
+
+/** @throws AppError address_in_use */
 export async function listenDuringStartup(
   { host, httpPort }: Pick<Config, "host" | "httpPort">,
   tls: ServerTls | undefined,
-): Promise<() => void> {
-  const server = createNodeServer(answer, tls);
+): Promise<FreePort> {
+  const held = new Map<ServerResponse, NodeJS.Timeout>();
+  const server = createNodeServer((request, response) => {
+    const [path = ""] = (request.url ?? "").split("?", 1);
+    response.setHeader("connection", "close");
+    if (path === "/health" || path === "/ready" || held.size >= HELD_MAX)
+      return answer(path, response);
+    held.set(response, setTimeout(answer, HOLD_MS, path, response));
+    response.on("close", () => {
+      clearTimeout(held.get(response));
+      held.delete(response);
+    });
+  }, tls);
   await once(server.listen({ host, port: httpPort }), "listening").catch((error: unknown) => {
     throw asAddressInUse(error, "HTTP", host, httpPort, "BATON_HTTP_PORT");
   });
-  return () => server.close().closeAllConnections();
+  return (api) => {
+    server.close();
+    if (api === undefined) return server.closeAllConnections();
+    server.removeAllListeners("request").on("request", api);
+    for (const [response, timer] of held) {
+      clearTimeout(timer);
+      if (!response.headersSent) api(response.req, response);
+    }
+  };
 }
 
-function answer({ url = "", headers }: IncomingMessage, response: ServerResponse): void {
-  const [path = ""] = url.split("?", 1);
+function answer(path: string, response: ServerResponse): void {
   const send = (status: number, type: string, body: string): void => {
     if (status === 503) response.setHeader("retry-after", RETRY_AFTER_SECONDS);
-    response.writeHead(status, { "content-type": type, connection: "close" }).end(body);
+    response.writeHead(status, { "content-type": type }).end(body);
   };
   if (path === "/ready") return send(503, PLAIN_TEXT, "NOT READY");
   if (path !== "/health") {
@@ -34,7 +59,7 @@ function answer({ url = "", headers }: IncomingMessage, response: ServerResponse
     return send(503, "application/problem+json", problemJson(error, path));
   }
   // Clients of Conductor ask for JSON, and wait for `healthy` before they call.
-  return headers.accept?.includes("application/json") === true
+  return response.req.headers.accept?.includes("application/json") === true
     ? send(200, "application/json", JSON.stringify(conductorHealth(false)))
     : send(200, PLAIN_TEXT, "OK");
 }

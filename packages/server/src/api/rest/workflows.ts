@@ -3,6 +3,7 @@ import { Type } from "@fastify/type-provider-typebox";
 
 import { cutText } from "../../base/cut-text.ts";
 import { AppError } from "../../base/errors.ts";
+import type { SpecProblem } from "../../base/names.ts";
 import { exactJson } from "../../base/json/exact-json.ts";
 import { NO_PLACE, readDefinitions } from "../../config/definition-file.ts";
 import {
@@ -81,15 +82,14 @@ export function workflowRoutes(app: HttpApp): void {
       const [first, second] = definitions;
       const checked = await operations.workflowCheck(first?.value ?? {});
       if (problems.length > 0) return { problems, warnings, steps: [] };
-      const all = checked.problems.map(({ field, message }) => ({
-        ...(first?.placeOf(field) ?? NO_PLACE),
-        message,
-      }));
+      const placed = (found: readonly SpecProblem[] = []) =>
+        found.map(({ field, message }) => ({ ...(first?.placeOf(field) ?? NO_PLACE), message }));
+      const all = placed(checked.problems);
       if (second) all.push({ ...second.placeOf(""), message: "starts a second document; use one" });
       const definition = all.length === 0 ? JSON.stringify(first?.value) : undefined;
       return {
         problems: all.toSorted((a, b) => a.line - b.line),
-        warnings,
+        warnings: [...warnings, ...placed(checked.warnings)],
         steps: checked.steps,
         definition,
       };

@@ -1,7 +1,9 @@
 /** Workflows from YAML and JSON files and from modules, with the places of what is wrong with them. */
-import { NO_PLACE, type FileProblem } from "../../config/definition-file.ts";
+import type { SpecProblem } from "../../base/names.ts";
+import { NO_PLACE, problemText, type FileProblem } from "../../config/definition-file.ts";
 import { checkWorkflow } from "../../workflows/domain/check-workflow.ts";
 import type { WorkflowDefinition } from "../../workflows/domain/definition.ts";
+import { warn } from "../output/warnings.ts";
 import { readDefinitionFile } from "./definitions.ts";
 import { isModuleFile } from "./input.ts";
 
@@ -25,10 +27,12 @@ export async function readWorkflowFile(file: string): Promise<WorkflowFile> {
   const problems = [...read.problems];
   for (const definition of read.definitions) {
     const checked = checkWorkflow(definition.value);
-    if (checked.kind === "definition") workflows.push(checked.definition);
+    const placed = (found: readonly SpecProblem[]): readonly FileProblem[] =>
+      found.map(({ field, message }) => ({ file, ...definition.placeOf(field), message }));
+    if (checked.kind === "problems") problems.push(...placed(checked.problems));
     else {
-      for (const { field, message } of checked.problems)
-        problems.push({ file, ...definition.placeOf(field), message });
+      workflows.push(checked.definition);
+      for (const warning of placed(checked.warnings)) warn(problemText(warning));
     }
   }
   if (workflows.length + problems.length === 0)
@@ -46,8 +50,10 @@ async function readModule(file: string): Promise<WorkflowFile> {
   const loaded = await loadWorkflows(file);
   for (const workflow of loaded) {
     const checked = checkWorkflow(workflow);
-    if (checked.kind === "definition") workflows.push(checked.definition);
-    else for (const { message } of checked.problems) note(`${workflow.name}: ${message}`);
+    if (checked.kind === "definition") {
+      workflows.push(checked.definition);
+      for (const { message } of checked.warnings) warn(`${file}: ${workflow.name}: ${message}`);
+    } else for (const { message } of checked.problems) note(`${workflow.name}: ${message}`);
   }
   if (loaded.length === 0)
     note("exports no workflow: export what workflow({ name, steps }) returns");

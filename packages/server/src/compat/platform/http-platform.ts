@@ -90,6 +90,13 @@ export function platformDoor(app: HttpApp): void {
             job_id: optional(
               Type.String({ description: "The cron job or recurring DAG that this one replaces." }),
             ),
+            on_conflict: optional(
+              Type.Enum(["replace", "add"], {
+                type: "string",
+                description:
+                  "What a cron job does to a different one of its name: replace (default), or add to run beside it.",
+              }),
+            ),
           },
           { additionalProperties: false },
         ),
@@ -132,6 +139,7 @@ export function platformDoor(app: HttpApp): void {
         const cron = {
           name,
           jobId,
+          isAdded: request.body.on_conflict === "add",
           cron: schedule ?? "",
           task,
           priority: dag ? undefined : priority,

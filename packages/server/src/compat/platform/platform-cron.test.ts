@@ -37,22 +37,39 @@ describe("jobs of /api/jobs", () => {
   const cronOf = async (id: string): Promise<unknown> =>
     (await engine.operations.scheduleGet(id)).rule.cron?.[0];
 
-  it("keeps different cron jobs of one name, and adds none for a repeated call", async () => {
+  it("keeps different cron jobs of one name on request, and adds none for a repeated call", async () => {
     const job = { name: "report", type: "cron", schedule: JANUARY, payload: { a: 1, b: 2 } };
     const again = { ...job, payload: { b: 2, a: 1 } };
 
     const first = await post(job);
-    const second = await post({ ...job, schedule: JULY });
+    const second = await post({ ...job, schedule: JULY, on_conflict: "add" });
     const repeated = [await post(again), await post({ ...again, schedule: JULY })];
 
     assert.deepEqual([await cronOf("report"), await cronOf(second.job_id)], [JANUARY, JULY]);
-    assert.match(second.warnings?.join() ?? "", /"report" differs and goes on/);
     assert.deepEqual(
       repeated.map(({ job_id: id }) => id),
       [first.job_id, second.job_id],
     );
     await engine.operations.scheduleDelete("report");
     assert.equal((await post({ ...job, schedule: JULY })).job_id, second.job_id);
+  });
+
+  it("replaces a cron job and a recurring DAG that are posted again, but no other schedule", async () => {
+    const foreign = { rule: { cron: JANUARY }, job: { task: "other", input: "null" } };
+    await engine.operations.schedulePut({ name: "foreign", ...foreign });
+    const dag = (name: string) => ({ name: "graph", type: "dag", jobs: [{ name }] });
+
+    await post({ name: "again", type: "cron", schedule: JANUARY });
+    await post({ ...dag("a"), schedule: JANUARY });
+    const ids = [
+      await post({ name: "again", type: "cron", schedule: JULY }),
+      await post({ ...dag("b"), schedule: JULY }),
+    ].map(({ job_id: id }) => id);
+    const beside = await post({ name: "foreign", type: "cron", schedule: JULY });
+
+    assert.deepEqual(ids, ["again", "graph"]);
+    assert.deepEqual(await Promise.all([...ids, "foreign"].map(cronOf)), [JULY, JULY, JANUARY]);
+    assert.match(beside.warnings?.join() ?? "", /"foreign" differs and goes on/);
   });
 
   it("goes on replacing a cron job that 7599a007 has stored", async () => {
@@ -70,7 +87,9 @@ describe("jobs of /api/jobs", () => {
     const payloads = [1, 2, 3, 4, 1, 2];
 
     const answers = await Promise.all(
-      payloads.map((payload) => post({ name: "race", type: "cron", schedule: JULY, payload })),
+      payloads.map((payload) =>
+        post({ name: "race", type: "cron", schedule: JULY, payload, on_conflict: "add" }),
+      ),
     );
 
     assert.equal(new Set(answers.map(({ job_id: id }) => id)).size, 4);

@@ -4,11 +4,14 @@ import { createHash } from "node:crypto";
 import type { Operations } from "../../app/operations.ts";
 import { AppError, ERRORS } from "../../base/errors.ts";
 import { NAME_CHARACTERS_MAX } from "../../base/limits.ts";
+import { workflowOf } from "../../engine/domain/job-target.ts";
 
 export interface CronRequest {
   readonly name: string;
   /** Of the cron job that it replaces. */
   readonly jobId: string | undefined;
+  /** It runs beside a different one of its name. */
+  readonly isAdded: boolean;
   readonly cron: string;
   readonly task: string;
   readonly priority: number | undefined;
@@ -17,45 +20,58 @@ export interface CronRequest {
 
 const DESCRIPTION = "A cron job of POST /api/jobs.";
 
-/** Adds a cron job, unless the same one exists. @throws AppError invalid_argument, schedule_not_found, change_refused */
+/**
+ * Replaces the cron job of this name. A schedule that is not this cron job stays, and the job is added beside it.
+ *
+ * @throws AppError invalid_argument, schedule_not_found, change_refused
+ */
 export async function putCron(
   operations: Operations,
-  { name, jobId, cron, task, priority, payload }: CronRequest,
+  { name, jobId, isAdded, cron, task, priority, payload }: CronRequest,
 ): Promise<{ readonly id: string; readonly warnings: readonly string[] }> {
   const first = name.replaceAll(/[^\w.:/-]+/g, "-");
   const otherName = withHash(first, [cron, task, priority ?? 0, payload]);
   // A misspelt id must not add a job beside the one that was meant.
   if (jobId !== undefined) await operations.scheduleGet(jobId);
-  const isOfRelease = await isMadeByRelease(operations, jobId ?? first, task);
+  const replaces =
+    jobId !== undefined || (!isAdded && (await mayReplace(operations, first, otherName, task)));
   const request = {
     name: jobId ?? first,
-    description: isOfRelease ? undefined : DESCRIPTION,
+    description: DESCRIPTION,
     rule: { cron },
     job: { task, input: JSON.stringify(payload), priority },
   };
   const { name: id, warnings } = await operations
-    .schedulePut(request, jobId === undefined && !isOfRelease ? { otherName } : undefined)
+    .schedulePut(request, replaces ? undefined : { otherName })
     .catch((error: unknown) => {
       throw inThisDoorsWords(error);
     });
-  if (id === request.name) return { id, warnings };
-  const beside = `The cron job ${JSON.stringify(first)} differs and goes on, too. To replace a cron job, send its job_id.`;
+  if (id === request.name || isAdded) return { id, warnings };
+  const beside = `The schedule ${JSON.stringify(first)} differs and goes on, too. To replace it, send its job_id.`;
   return { id, warnings: [...warnings, beside] };
 }
 
-/** 7599a007 wrote no description, and replaced a cron job by its name. A program that relies on it must not get two. */
-async function isMadeByRelease(
+/** Whether the name is free or that of this cron job, and the request does not repeat one that was added beside it. */
+async function mayReplace(
   operations: Operations,
   name: string,
+  otherName: string,
   task: string,
 ): Promise<boolean> {
-  try {
-    const { description, source, target } = await operations.scheduleGet(name);
-    return description === undefined && source === undefined && target.job.task === task;
-  } catch (error) {
-    if (error instanceof AppError && !ERRORS[error.code].isRetryable) return false;
-    throw error;
-  }
+  const find = (one: string) =>
+    operations.scheduleGet(one).catch((error: unknown) => {
+      if (error instanceof AppError && !ERRORS[error.code].isRetryable) return undefined;
+      throw error;
+    });
+  const [stored, added] = await Promise.all([find(name), find(otherName)]);
+  if (added !== undefined) return false;
+  if (stored === undefined) return true;
+  const { description, source, target } = stored;
+  // The workflow of a DAG is named after its content.
+  const isSameDag = [target.job, { task }].every((job) => workflowOf(job) !== undefined);
+  // Schema 0075 wrote no description.
+  if (description === undefined) return source === undefined && target.job.task === task;
+  return description === DESCRIPTION && (target.job.task === task || isSameDag);
 }
 
 /** A name that is the same for the same content, whatever the order of its members. */

@@ -110,10 +110,20 @@ export function checkRunOptions(
     checkInteger("waitedMs", run.waitedMs, 0, Number.MAX_SAFE_INTEGER) ??
     checkRunAt(run) ??
     checkDebounce(run) ??
-    checkTags(run.tags) ??
-    // Conductor's clients send an empty one for none.
-    checkKey("correlationId", run.correlationId === "" ? undefined : run.correlationId)
+    checkText("tags", run.tags?.join(), RUN_LABELS_CHARACTERS_MAX) ??
+    checkText("correlationId", run.correlationId, RUN_LABELS_CHARACTERS_MAX)
   );
+}
+
+/** Of the tags of a run together, and of its correlation id: every list and event of the run has them. */
+const RUN_LABELS_CHARACTERS_MAX = 65_536;
+
+/** Where the tags and the correlation id of a run exceed the limits of a job's tags and keys. */
+export function untidyRunOptions(
+  run: Pick<JobSpec, "tags"> & { readonly correlationId?: string | undefined },
+): readonly (SpecProblem | undefined)[] {
+  // Conductor's clients send an empty one for none.
+  return [checkTags(run.tags), checkKey("correlationId", run.correlationId || undefined)];
 }
 
 /** The part of a spec that a task's definition shares. */

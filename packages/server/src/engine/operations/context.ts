@@ -1,6 +1,7 @@
 import type { LoopReports } from "../dispatch/loops/loop-reports.ts";
 import type { Page } from "../../base/page.ts";
 import type { Scope } from "../../base/scope.ts";
+import type { Untidy } from "../../base/untidy.ts";
 import type { Database } from "../../db/db.ts";
 import type { HoldReader } from "../dispatch/hold-reader.ts";
 import type { JobSpans } from "../dispatch/job-spans.ts";
@@ -41,6 +42,7 @@ export interface EngineParts {
   readonly spans: JobSpans | undefined;
   readonly announce: (effects: Effects) => void;
   readonly isStopping: () => boolean;
+  readonly untidy: Untidy;
 }
 
 export type EngineContext = EngineParts & Scope;

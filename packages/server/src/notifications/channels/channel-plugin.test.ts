@@ -103,12 +103,16 @@ describe("the built-in channels", () => {
     assert.deepEqual(JSON.parse(body), { text: MESSAGE.text });
   });
 
-  it("cuts a chat message to what every chat accepts", async (t) => {
+  it("cuts a chat message only when it is refused", async (t) => {
     const receiver = await aReceiver(t);
+    receiver.answer(({ body }, response) =>
+      response.writeHead(body.length > 2_100 ? 400 : 200).end(),
+    );
     const channel = { name: "chat", kind: "slack", url: receiver.url } as const;
 
     await aSend("local")(channel, ID, { ...MESSAGE, text: "x".repeat(3_000) }, signal);
 
+    assert.equal(JSON.parse((await receiver.next()).body).text.length, 3_000);
     assert.equal(JSON.parse((await receiver.next()).body).text.length, 2_000);
   });
 

@@ -10,7 +10,7 @@ import { resultOf } from "./send-error.ts";
 import { sendSms } from "./sms.ts";
 import { sendWebhook } from "./webhook.ts";
 
-/** Discord accepts no more; Slack and Mattermost do. */
+/** Discord accepts no more; Slack and Mattermost do. A longer message is cut when it is refused. */
 const CHAT_CHARACTERS_MAX = 2_000;
 /** Above SEND_MS_MAX, after which each kind gives up with a reason of its own. */
 const TIMEOUT_MS = 20_000;
@@ -24,8 +24,13 @@ export function channelPlugin(addresses: ChannelAddresses): Plugin {
       await resultOf(sendWebhook(fields, id, message, postUntil(signal))),
     ]),
     slack: builtIn("slack", async ({ fields: { url }, message, signal }) => {
-      const body = JSON.stringify({ text: cutText(message.text, CHAT_CHARACTERS_MAX) });
-      return [await resultOf(postUntil(signal)(url, body, { "content-type": "application/json" }))];
+      const headers = { "content-type": "application/json" };
+      const send = (text: string, finalStatuses?: readonly number[]) =>
+        resultOf(postUntil(signal)(url, JSON.stringify({ text }), headers, finalStatuses));
+      if (message.text.length <= CHAT_CHARACTERS_MAX) return [await send(message.text)];
+      const whole = await send(message.text, [400, 410, 413]);
+      const isTooLong = whole.kind === "failed" && !whole.isRetryable;
+      return [isTooLong ? await send(cutText(message.text, CHAT_CHARACTERS_MAX)) : whole];
     }),
     email: builtIn("email", ({ id, fields, message, signal }) =>
       sendEmail(fields, id, message, signal),

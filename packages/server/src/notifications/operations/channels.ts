@@ -10,6 +10,9 @@ import type { Page } from "../../base/page.ts";
 import { checkLimit, page, positionOf, type PageOptions } from "../../base/pages.ts";
 import { contentTag, requirePrecondition, type Precondition } from "../../base/precondition.ts";
 import { isPermitted } from "../../base/scope.ts";
+import { isJsonObject } from "../../base/json/exact-json.ts";
+import { show } from "../../base/names.ts";
+import { zoneWarning } from "../../base/time/time-zone.ts";
 import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
 import type { Db } from "../../db/sql.ts";
@@ -73,6 +76,11 @@ export const CHANNELS = {
       precondition: Precondition = {},
     ) => {
       const { db, namespaceId } = context;
+      for (const channel of wanted.channels) {
+        const { name, quietHours } = isJsonObject(channel) ? channel : {};
+        const warning = zoneWarning(isJsonObject(quietHours) && quietHours["timeZone"]);
+        context.untidy.tolerate(`Channel ${show(String(name))}`, [warning]);
+      }
       const keys = await context.secretKeys();
       const check = async (tx: Db): Promise<void> =>
         requirePrecondition(

@@ -254,9 +254,9 @@ describe("times as people type them", () => {
   }
 
   it("keep an abbreviation that the stored rule has", () => {
-    const rule = { cron: ["0 9 * * *"], timeZone: "PST" };
+    const rule = { cron: ["0 9 * * *"], timeZone: "BST" };
 
-    assert.deepEqual(read(rule, { cron: ["0 8 * * *"], timeZone: "PST" }), rule);
+    assert.deepEqual(read(rule, { cron: ["0 8 * * *"], timeZone: "BST" }), rule);
   });
 
   const described = {

@@ -23,6 +23,7 @@ import {
   TICK_INTERVAL_MS_MIN,
 } from "../../base/limits.ts";
 import { checkName, type SpecProblem } from "../../base/names.ts";
+import { zoneWarning } from "../../base/time/time-zone.ts";
 import { nearestName } from "../../base/nearest-name.ts";
 import { compileRule, type CompiledRule } from "./compile-rule.ts";
 import { daysOfLine } from "./cron-search.ts";
@@ -139,6 +140,11 @@ export function checkRule(value: unknown, bounds: RuleBounds = {}): CheckedRule 
   return problems.length > 0
     ? { kind: "problems", problems }
     : { kind: "rule", rule: withoutUndefined(rule) };
+}
+
+/** What to say of the abbreviations among the time zones of a valid rule. */
+export function zoneWarnings(rule: ScheduleRule): readonly SpecProblem[] {
+  return zonesOf(rule).flatMap((zone) => zoneWarning(zone) ?? []);
 }
 
 function zonesOf(rule: ScheduleRule | undefined): readonly string[] {

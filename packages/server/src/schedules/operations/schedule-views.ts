@@ -6,6 +6,7 @@ import { withRetry } from "../../db/retry.ts";
 import { workflowOf } from "../../engine/domain/job-target.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
 import type { TickGate } from "../dispatch/tick-gate.ts";
+import { zoneWarnings } from "../domain/check-rule.ts";
 import { compileRule, type CompiledRule } from "../domain/compile-rule.ts";
 import { orRuleFailure } from "../domain/custom-ticks.ts";
 import { describeRule } from "../domain/describe-rule.ts";
@@ -84,7 +85,7 @@ function scheduleView(
   const next = found instanceof AppError ? undefined : found;
   const isStopped = row.paused_ms !== null && row.paused_until_ms === null;
   const { task } = row.target.job;
-  const warnings: string[] = [];
+  const warnings = zoneWarnings(row.rule).map(({ message }) => message);
   if (found instanceof AppError) warnings.push(found.message);
   if (found === undefined) warnings.push("Its rule has no tick left.");
   if (unknownTasks.has(task)) {

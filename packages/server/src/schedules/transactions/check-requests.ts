@@ -2,6 +2,8 @@
 import { AppError } from "../../base/errors.ts";
 import type { SpecProblem } from "../../base/names.ts";
 import type { Db } from "../../db/db.ts";
+import { untidyRunOptions } from "../../engine/domain/check-spec.ts";
+import { zoneWarnings } from "../domain/check-rule.ts";
 import type { Calendar } from "../domain/rule.ts";
 import {
   checkSchedule,
@@ -59,14 +61,19 @@ export async function checkAll(
 /** The stored rule is read only for a request that fails without it. */
 async function checkAgainstStored(
   db: Db,
-  { kinds }: ScheduleParts,
+  { kinds, untidy }: ScheduleParts,
   namespaceId: number,
   request: ScheduleRequest,
   calendars: readonly Calendar[],
 ): Promise<CheckedSchedule> {
   const checked = checkSchedule(request, calendars, { kinds });
-  if (checked.kind === "schedule" || checked.problems.some(({ field }) => field === "name"))
+  if (checked.kind === "schedule") {
+    const { rule, target } = checked.spec;
+    const problems = [...zoneWarnings(rule), ...untidyRunOptions(target.run ?? {})];
+    untidy.tolerate(`Schedule ${JSON.stringify(request.name)}`, problems);
     return checked;
+  }
+  if (checked.problems.some(({ field }) => field === "name")) return checked;
   const found = await store.scheduleFind(db, namespaceId, [request.name]);
   const [row] = await store.scheduleRead(
     db,

@@ -2,8 +2,8 @@
 import type { Program, Step } from "./program.ts";
 import { cyclesOf, isInside, unitOf, type Dependencies } from "./step-order.ts";
 
-/** `field` follows the path of the step, such as `.needs`. */
-type Problem = readonly [step: number, field: string, problem: string];
+/** `field` follows the path of the step, such as `.needs`. A workflow can run despite a warning. */
+type Problem = readonly [step: number, field: string, problem: string, kind?: "warning"];
 
 export function* orderProblems(
   {
@@ -32,7 +32,8 @@ export function* orderProblems(
       yield [
         number,
         ".set",
-        "cannot be inside each: items share no variables. Use the outputs of the items",
+        "has no effect inside each: items share no variables. Use the outputs of the items",
+        "warning",
       ];
     }
     if (dialect === undefined && compensates === undefined)
@@ -75,6 +76,7 @@ function* crossings(
         number,
         "",
         `refers to ${steps[read]?.name}, which cannot have ended when this step starts`,
+        "warning",
       ];
     }
   }

@@ -83,22 +83,12 @@ describe("checkWorkflow", () => {
       "steps.a.needs names a, which is around or inside this step",
     ],
     [
-      "a step that reads itself",
-      { a: { pass: "${a.output}" } },
-      "steps.a refers to a, which cannot have ended when this step starts",
-    ],
-    [
       "a loop that reads a step after it",
       {
         l: { loop: { items: [1] }, steps: { a: { pass: "${b.output}" } } },
         b: { ...pass, needs: "l" },
       },
       "steps.l.needs is a cycle, in which no step can start: l needs b needs l",
-    ],
-    [
-      "variables that an item would lose",
-      { all: { each: [1], steps: { a: { set: { x: 1 } } } } },
-      "steps.all.steps.a.set cannot be inside each: items share no variables. Use the outputs of the items",
     ],
     [
       "a compensation that does nothing",
@@ -160,6 +150,20 @@ describe("checkWorkflow", () => {
     ],
     ["10,001 steps", chain(10_001), "steps must be at most 10000 steps, got 10001"],
   ];
+  it("warns about a step that reads itself, and variables that an item would lose", () => {
+    const steps = {
+      a: { pass: "${a.output}" },
+      all: { each: [1], steps: { b: { set: { x: 1 } } } },
+    };
+
+    const checked = checkWorkflow({ name: "w", steps });
+
+    assert.deepEqual(checked.kind === "definition" && checked.warnings.map((one) => one.message), [
+      "steps.all.steps.b.set has no effect inside each: items share no variables. Use the outputs of the items",
+      "steps.a refers to a, which cannot have ended when this step starts",
+    ]);
+  });
+
   for (const [what, steps, problem] of wrong) {
     it(`refuses ${what}`, () => {
       assert.deepEqual(problemsOf({ name: "w", steps }), [problem]);

@@ -4,7 +4,11 @@ import type { WorkflowDefinition } from "./definition.ts";
 import { readDefinition } from "./read-definition.ts";
 
 export type CheckedWorkflow =
-  | { readonly kind: "definition"; readonly definition: WorkflowDefinition }
+  | {
+      readonly kind: "definition";
+      readonly definition: WorkflowDefinition;
+      readonly warnings: readonly SpecProblem[];
+    }
   | { readonly kind: "problems"; readonly problems: readonly SpecProblem[] };
 
 /** More are not told: a program that writes definitions may make the same mistake in each step. */
@@ -22,6 +26,7 @@ export function checkWorkflow(value: unknown): CheckedWorkflow {
     ...ofShape,
     ...ofMeaning.filter(({ field }) => ofShape.length === 0 || field !== "steps"),
   ];
-  if (problems.length === 0) return { kind: "definition", definition };
+  if (problems.length === 0 && compiled.kind === "program")
+    return { kind: "definition", definition, warnings: compiled.warnings.slice(0, PROBLEMS_MAX) };
   return { kind: "problems", problems: problems.slice(0, PROBLEMS_MAX) };
 }

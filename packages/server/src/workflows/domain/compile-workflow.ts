@@ -20,6 +20,7 @@ import type { StepDefinition, StepDefinitions, WorkflowDefinition } from "./defi
 import { partInput } from "./part-input.ts";
 import {
   PROGRAM_STEPS_MAX,
+  RULES,
   type EachAction,
   type JobAction,
   type Program,
@@ -27,6 +28,7 @@ import {
   type Step,
   type StepAction,
 } from "./program.ts";
+import { readUntil } from "./read-until.ts";
 import { jobOf } from "./step-job.ts";
 import { dependenciesOf, isInside, type Dependencies } from "./step-order.ts";
 import { OUTLINE_CONDITION } from "./interpreter.ts";
@@ -49,6 +51,8 @@ export type CompiledWorkflow =
       readonly program: Program;
       /** Programs that it runs for each item of a list, by hash. */
       readonly parts: ReadonlyMap<string, Program>;
+      /** What is probably a mistake. */
+      readonly warnings: readonly SpecProblem[];
     }
   | { readonly kind: "problems"; readonly problems: readonly SpecProblem[] };
 
@@ -56,7 +60,7 @@ export function compileWorkflow(definition: WorkflowDefinition): CompiledWorkflo
   const compiler = new Compiler(new Map());
   const program = compiler.compile(definition);
   if (compiler.problems.length > 0) return { kind: "problems", problems: compiler.problems };
-  return { kind: "program", program, parts: compiler.parts };
+  return { kind: "program", program, parts: compiler.parts, warnings: compiler.warnings };
 }
 
 /** Names a program in the table of programs. */
@@ -75,6 +79,7 @@ interface Placed {
 
 class Compiler {
   readonly problems: SpecProblem[] = [];
+  readonly warnings: SpecProblem[] = [];
   readonly parts: Map<string, Program>;
   readonly #placed: Placed[] = [];
   readonly #numbers = new Map<string, number>();
@@ -130,8 +135,9 @@ class Compiler {
       dialect: definition.dialect,
       isPart: this.#outerNames.size > 0,
     };
-    for (const [step, field, problem] of orderProblems(program, dependencies)) {
-      this.#problem(`${this.#placed[step]?.field}${field}`, problem);
+    for (const [step, field, problem, kind] of orderProblems(program, dependencies)) {
+      const list = kind === "warning" ? this.warnings : this.problems;
+      this.#problem(`${this.#placed[step]?.field}${field}`, problem, list);
     }
     const limitProblem = checkTemplate(definition.limit?.key ?? "", ["input"]);
     if (limitProblem !== undefined) {
@@ -146,6 +152,7 @@ class Compiler {
         : null;
     const outputReads = this.#stepsOf(namesIn(output));
     return {
+      rules: RULES,
       steps: withLoopReads(steps, outputReads),
       finallyFrom,
       output,
@@ -365,8 +372,11 @@ class Compiler {
       };
     }
     if (definition.steps !== undefined) return { kind: "group" };
-    if (wait !== undefined)
-      return { kind: "wait", ...wait, ...(wait.until !== undefined && { needsOffset: true }) };
+    if (wait !== undefined) {
+      const until = readUntil(wait.until ?? "");
+      if ("warning" in until) this.#problem(`${field}.wait.until`, until.warning, this.warnings);
+      return { kind: "wait", ...wait };
+    }
     if (approval !== undefined) {
       const { timeoutMs, approvers, title, details } = approval;
       const signal = approvalSignal(this.#placed[number]?.name ?? "");
@@ -447,11 +457,13 @@ class Compiler {
 
   /** Of a program that is part of this one. */
   #addProblems(compiler: Compiler, field: string): void {
-    for (const problem of compiler.problems) {
-      this.problems.push({
-        field: `${field}.${problem.field}`,
-        message: `${field}.${problem.message}`,
-      });
+    for (const list of ["problems", "warnings"] as const) {
+      for (const problem of compiler[list]) {
+        this[list].push({
+          field: `${field}.${problem.field}`,
+          message: `${field}.${problem.message}`,
+        });
+      }
     }
   }
 
@@ -544,8 +556,8 @@ class Compiler {
     return [...names].flatMap((name) => this.#numbers.get(name) ?? []);
   }
 
-  #problem(field: string, message: string): void {
-    this.problems.push({ field, message: `${field} ${message}` });
+  #problem(field: string, message: string, list = this.problems): void {
+    list.push({ field, message: `${field} ${message}` });
   }
 }
 

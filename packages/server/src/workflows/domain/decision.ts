@@ -1,4 +1,5 @@
 /** What the decider is told and what it answers. Steps are named by `packStep`. */
+import type { SpecProblem } from "../../base/names.ts";
 import type { Caller } from "../../base/scope.ts";
 import type { JobTarget } from "../../engine/domain/job-target.ts";
 import type { FinalState, JobError } from "../../engine/domain/job.ts";
@@ -114,6 +115,8 @@ export interface RunFacts {
   readonly budget: Budget;
   /** Ends a decision like its budget, for work that this does not count, such as comparisons of large values. */
   readonly isOutOfTime?: (() => boolean) | undefined;
+  /** Told of untidy input. @returns false when it must be refused */
+  readonly accepts?: ((problem: SpecProblem) => boolean) | undefined;
   /** The placeholder of the link by which people decide about an approval step. */
   readonly approvalUrl: (step: string, executions: number) => string;
 }

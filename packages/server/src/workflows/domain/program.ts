@@ -17,6 +17,11 @@ export const STEP_CONDITIONS = ["succeeded", "ended", "failed"] as const;
 export type StepCondition = (typeof STEP_CONDITIONS)[number];
 
 export interface Program {
+  /**
+   * The release whose rules its runs follow, by its schema: 75, 200, or absent for 121. With 75, a member that refers to an absent
+   * field is null, and `inputSchema` only checks runs that a caller starts.
+   */
+  readonly rules?: 75 | typeof RULES | undefined;
   readonly steps: readonly Step[];
   /** Steps from this number on are those of `finally`, and then the compensations. */
   readonly finallyFrom: number;
@@ -51,6 +56,14 @@ export interface Program {
   readonly isFunction?: boolean | undefined;
   /** It is a part of a workflow that has compensations anywhere. */
   readonly isInSaga?: boolean | undefined;
+}
+
+/** Of new programs. It also keeps their hashes apart from those of equal programs with other rules. */
+export const RULES = 200;
+
+/** The schema for a run that a parent, a schedule or a restart starts. */
+export function impliedSchemaOf(program: Program | undefined): unknown {
+  return program?.rules === 75 ? undefined : program?.inputSchema;
 }
 
 export interface WorkflowLimit {
@@ -187,8 +200,6 @@ export interface WaitAction {
   readonly forMs?: number | undefined;
   /** A template of an instant. */
   readonly until?: string | undefined;
-  /** Absent in programs of earlier releases, where a time without an offset is in the zone of the server. */
-  readonly needsOffset?: true | undefined;
   /** The name of the signal. With a time as well, the step fails when the signal does not come in time. */
   readonly signal?: string | undefined;
   /** People decide: the signal comes by a link. */

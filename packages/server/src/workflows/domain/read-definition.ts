@@ -24,7 +24,8 @@ import {
   WORKER_SLOTS_MAX,
 } from "../../base/limits.ts";
 import { checkWorkName, type SpecProblem } from "../../base/names.ts";
-import { INSTANT_EXAMPLES, readInstant } from "../../base/time/instant.ts";
+import { INSTANT_EXAMPLES } from "../../base/time/instant.ts";
+import { readUntil } from "./read-until.ts";
 import { checkWanted } from "../../engine/domain/check-spec.ts";
 import { RETRY_JITTERS, RETRY_STRATEGIES, type RetryPolicy } from "../../engine/domain/retry.ts";
 import type { Labels } from "../../engine/domain/wants.ts";
@@ -412,16 +413,16 @@ function readWait(
   }
   return present({
     forMs: reader.field("forMs", readInteger(0, DELAY_MS_MAX)),
-    until: reader.field("until", readUntil),
+    until: reader.field("until", readWaitEnd),
     signal: reader.field("signal", readText),
   });
 }
 
-function readUntil(reader: FieldReader, value: unknown, field: string): string | undefined {
+function readWaitEnd(reader: FieldReader, value: unknown, field: string): string | undefined {
   const text = readText(reader, value, field);
   if (text === undefined || text.includes("${")) return text;
-  const read = readInstant(text);
-  if (read.kind === "instant" || read.kind === "date") return text;
+  const read = readUntil(text);
+  if (read.ms !== undefined) return text;
   reader.refuse(field, `an instant such as ${INSTANT_EXAMPLES}`, text, read.hint);
   return text;
 }

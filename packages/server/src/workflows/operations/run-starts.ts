@@ -15,7 +15,7 @@ import { DEFINES, itself, itsName, namesText, operation } from "../../base/opera
 import { refuse } from "../../base/pages.ts";
 import { validTraceParent } from "../../base/trace-parent.ts";
 import { withRetry } from "../../db/retry.ts";
-import { checkRunOptions } from "../../engine/domain/check-spec.ts";
+import { checkRunOptions, untidyRunOptions } from "../../engine/domain/check-spec.ts";
 import { delayLeftMs, numberedSpecs, repeatedKey } from "../../engine/domain/new-job.ts";
 import { settleRequest, withRequestId } from "../../engine/transactions/request-ids.ts";
 import { checkWorkflow } from "../domain/check-workflow.ts";
@@ -128,7 +128,7 @@ async function programOf(context: WorkflowContext, request: RunRequest): Promise
     const known = found ?? refuseWorkflow(workflow, version);
     return { programId: known.program_id, workflow, workflowVersion: known.version };
   }
-  const definition = readDefinition(request.definition);
+  const definition = readDefinition(context, request.definition);
   const programId = await withRetry(db, () => keepNewProgram(db, definition));
   return { programId, workflow: definition.name, workflowVersion: undefined };
 }
@@ -151,6 +151,8 @@ async function prepareRuns(
     try {
       refuse(repeatedKey(keys, request, index) ?? checkRequest(request));
       const program = await programOfCall(request);
+      const subject = `A run of ${JSON.stringify(program.workflow)}`;
+      context.untidy.tolerate(subject, untidyRunOptions(request));
       const known = await withRetry(db, () => context.runs.programs.read(db, [program.programId]));
       return [{ request, index, program, compiled: known.get(program.programId) }];
     } catch (error) {
@@ -169,8 +171,9 @@ async function prepareRuns(
   );
   const runs = found.flatMap((run, place) => {
     try {
-      const input = inputs[place] ?? run.request.input;
-      return typeof input === "string" ? [keyedRun(context, run, input)] : note(run.index, input);
+      const checked = inputs[place] ?? run.request.input;
+      if (typeof checked !== "string") return note(run.index, checked);
+      return [keyedRun(context, run, run.compiled?.rules === 75 ? run.request.input : checked)];
     } catch (error) {
       return note(run.index, error);
     }
@@ -206,24 +209,27 @@ function keyedRun(
     ...(delay && { delay: delayLeft(delay, request) }),
   };
   const start = { id, namespaceId, ...program, ...given, ...inherited };
+  const fingerprintsWith = (programId: number) =>
+    fingerprintsOf(
+      (text) => [
+        { ...program, programId },
+        text,
+        correlationId,
+        tags,
+        request.limit,
+        // Stored fingerprints of runs without a delay stay valid.
+        ...(delay === undefined ? [] : [delay]),
+        ...(debounce === undefined ? [] : [debounce.key, debounce.maxDelayMs]),
+      ],
+      request.input,
+    );
   const idempotency =
     idempotencyKey === undefined
       ? undefined
       : {
           key: idempotencyKey,
-          ...fingerprintsOf(
-            (text) => [
-              program,
-              text,
-              correlationId,
-              tags,
-              request.limit,
-              // Stored fingerprints of runs without a delay stay valid.
-              ...(delay === undefined ? [] : [delay]),
-              ...(debounce === undefined ? [] : [debounce.key, debounce.maxDelayMs]),
-            ],
-            request.input,
-          ),
+          ...fingerprintsWith(program.programId),
+          fingerprintsWith,
           keepMs: context.idempotencyMs,
           isFreedAtEnd: request.isKeyFreedAtEnd === true,
         };
@@ -331,9 +337,12 @@ export function refuseWorkflow(name: string, version: number | undefined): never
 }
 
 /** @throws AppError invalid_workflow */
-export function readDefinition(value: unknown): WorkflowDefinition {
+export function readDefinition({ untidy }: WorkflowContext, value: unknown): WorkflowDefinition {
   const checked = checkWorkflow(value);
   if (checked.kind === "problems") throw invalidWorkflow(checked.problems);
+  const subject = `Workflow ${JSON.stringify(checked.definition.name)}`;
+  const refused = checked.warnings.filter((warning) => !untidy.accepts(subject, warning));
+  if (refused.length > 0) throw invalidWorkflow(refused);
   return checked.definition;
 }
 

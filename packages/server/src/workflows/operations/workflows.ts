@@ -56,7 +56,7 @@ export const WORKFLOWS = {
       const { db, namespaceId } = context;
       let definition: WorkflowDefinition;
       try {
-        definition = readDefinition(given);
+        definition = readDefinition(context, given);
         await context.runInputs.requireUsable(namespaceId, definition.inputSchema);
       } catch (error) {
         // Workers send their definitions whenever they connect, also those that an earlier version accepted.
@@ -81,6 +81,7 @@ export const WORKFLOWS = {
       if (compiled.kind === "problems") return { problems: compiled.problems, steps: [] };
       return {
         problems: [],
+        warnings: checked.warnings,
         steps: viewSteps(compiled.program, initialState(compiled.program), NO_HISTORY),
       };
     },

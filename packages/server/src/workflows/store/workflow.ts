@@ -35,6 +35,17 @@ export function programRead(db: Db, ids: readonly number[]): Promise<readonly Pr
     select id, hash, program from baton.program where id = any(${integerArray(ids)}::integer[])`);
 }
 
+/** The program of a live or finished run. */
+export async function programOfRun(db: Db, runId: string): Promise<ProgramRow | undefined> {
+  const [row] = await db.query<ProgramRow>(sql`
+    select id, hash, program
+      from baton.program
+     where id in (select program_id from baton.run where id = ${runId}
+                  union all
+                  select program_id from baton.run_finished where id = ${runId})`);
+  return row;
+}
+
 /** The id of a program that is part of another one. */
 export async function programFind(db: Db, hash: string): Promise<number | undefined> {
   const [row] = await db.query<{ readonly id: number }>(sql`
@@ -123,18 +134,6 @@ export async function workflowInsert(
     values (${namespaceId}, ${name}, ${version}, ${programId}, ${JSON.stringify(definition)})
     on conflict (namespace_id, name, version) do update
        set program_id = excluded.program_id, definition = excluded.definition, created_at = baton.clock()`);
-}
-
-/** Gives a version another program of the same definition. Runs keep theirs. */
-export async function workflowCompile(
-  tx: Db,
-  namespaceId: number,
-  { name, version, program_id: programId }: Pick<WorkflowRow, "name" | "version" | "program_id">,
-): Promise<void> {
-  await tx.query(sql`
-    update baton.workflow
-       set program_id = ${programId}
-     where namespace_id = ${namespaceId} and name = ${name} and version = ${version}`);
 }
 
 /** Runs of this version go on: they have its program. @returns whether it was there */

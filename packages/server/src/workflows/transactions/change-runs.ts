@@ -21,7 +21,7 @@ import {
   type Command,
   type Happening,
 } from "../domain/decision.ts";
-import type { Program } from "../domain/program.ts";
+import { impliedSchemaOf, type Program } from "../domain/program.ts";
 import { limitOfRun } from "../domain/run-limit.ts";
 import {
   StepStates,
@@ -307,7 +307,7 @@ export function restartRun(
     const inputs =
       given === undefined
         ? []
-        : [{ workflow: row.workflow, schema: program.inputSchema, input: given }];
+        : [{ workflow: row.workflow, schema: impliedSchemaOf(program), input: given }];
     const [input] = await parts.checkInputs(namespaceId, inputs);
     if (input instanceof AppError) throw input;
     await store.runRestart(tx, runId, { input, correlationId });

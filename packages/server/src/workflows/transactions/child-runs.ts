@@ -7,7 +7,7 @@ import { RUN_DEPTH_MAX, RUN_DESCENDANTS_MAX } from "../../base/limits.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import type { JobError } from "../../engine/domain/job.ts";
 import type { Ended, RunEnd, StartedRun } from "../domain/decision.ts";
-import type { Program } from "../domain/program.ts";
+import { impliedSchemaOf, type Program } from "../domain/program.ts";
 import { limitOfRun } from "../domain/run-limit.ts";
 import { initialState, writeState } from "../domain/run-state.ts";
 import { runAdopt, runChildrenOfSteps, runDescendantCount, runRequeue } from "../store/run-tree.ts";
@@ -170,10 +170,10 @@ async function checkedInputs(
   row: store.RunRow,
   found: readonly (readonly [StartedRun, FoundProgram])[],
 ): Promise<readonly (string | AppError)[]> {
-  if (found.every(([, { program }]) => program.inputSchema === undefined)) return [];
+  if (found.every(([, { program }]) => impliedSchemaOf(program) === undefined)) return [];
   const given = found.map(([{ input }, { name, program }]) => ({
     workflow: name,
-    schema: program.inputSchema,
+    schema: impliedSchemaOf(program),
     input,
   }));
   return parts.checkInputs(row.namespace_id, given).catch((error: unknown) => {

@@ -72,6 +72,7 @@ async function decideSteps(
     dialect: parts.dialectOf(program),
     budget,
     isOutOfTime: () => performance.now() - sinceMs > budget.ms,
+    accepts: (problem) => parts.untidy.accepts(`Workflow ${JSON.stringify(row.workflow)}`, problem),
     approvalUrl: (step, executions) =>
       parts.links.placeholder(
         { runId: row.id, step, executions, generation: row.generation },

@@ -15,7 +15,7 @@ export async function keepNewProgram(db: Db, definition: WorkflowDefinition): Pr
       definition.function === undefined
         ? "Conductor's definitions cannot change"
         : "Functions cannot be defined";
-    const message = `${what} until the last server of 0.1.0 has stopped.`;
+    const message = `${what} until the last server of schema 0075 has stopped.`;
     throw new AppError("unavailable", message);
   }
   return keepProgram(db, definition);

@@ -5,7 +5,6 @@ import type { Database, Db } from "../../db/db.ts";
 import type { WorkflowDefinition } from "../domain/definition.ts";
 import { readDefinition } from "../domain/read-definition.ts";
 import {
-  workflowCompile,
   workflowFind,
   workflowHad,
   workflowInsert,
@@ -48,18 +47,15 @@ export function putWorkflow(
     if (latest !== undefined && isSameOrigin && (await mustWait(tx, definition))) {
       return { workflow: latest, isNew: false };
     }
-    const programId = await keepNewProgram(tx, definition);
     const text = JSON.stringify(definition);
+    // It keeps its program, and so the rules that it was stored under.
     if (latest !== undefined && JSON.stringify(latest.definition) === text) {
-      // An earlier Baton may have made another program of it.
-      if (latest.program_id !== programId) {
-        await workflowCompile(tx, namespaceId, { ...latest, program_id: programId });
-      }
       return { workflow: latest, isNew: false };
     }
     if (latest !== undefined && isNewOnly && (await workflowHad(tx, namespaceId, name, text))) {
       return { workflow: latest, isNew: false };
     }
+    const programId = await keepNewProgram(tx, definition);
     const version = given ?? (latest?.version ?? 0) + 1;
     await workflowInsert(tx, namespaceId, { name, version, program_id: programId, definition });
     const workflow = await workflowFind(tx, namespaceId, name, version);

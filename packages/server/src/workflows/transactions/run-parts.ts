@@ -1,5 +1,6 @@
 /** What the transactions about runs share. */
 import type { AppError } from "../../base/errors.ts";
+import type { Untidy } from "../../base/untidy.ts";
 import type { Db } from "../../db/db.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import type { RunInput } from "../../engine/domain/job-target.ts";
@@ -36,6 +37,7 @@ export interface RunParts extends Translations {
   readonly readEnvironment: ReadEnvironment;
   readonly payloadBytesMax: number;
   readonly links: ApprovalLinks;
+  readonly untidy: Untidy;
   /** Inserts jobs in a transaction. They reach their workers with its commit. */
   readonly insertJobs: (tx: Transaction, jobs: readonly OwnedJob[]) => Promise<Effects>;
   /**

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 
 import { AppError } from "../../base/errors.ts";
+import type { Fingerprints } from "../../base/json/fingerprints.ts";
 import type { Database } from "../../db/db.ts";
 import { requireReplicated } from "../../db/replication.ts";
 import type { Transaction } from "../../db/transaction.ts";
@@ -17,8 +18,10 @@ import {
 } from "../../engine/store/jobs/job-enqueue.ts";
 import { receiptInsert, type ReceiptItem } from "../../engine/store/jobs/receipt.ts";
 import { mergeEffects, type Effects } from "../../engine/transactions/effects.ts";
+import { RULES } from "../domain/program.ts";
 import type { StartedRun } from "../domain/run-view.ts";
 import { runOutcome, runsPresent } from "../store/run.ts";
+import { programOfRun } from "../store/workflow.ts";
 import { replaceDebouncedRuns } from "./debounce-runs.ts";
 import type { RunParts, RunStart } from "./run-parts.ts";
 import { startLimitedRuns } from "./start-limited-runs.ts";
@@ -28,6 +31,8 @@ export interface RunKeys {
     | (Omit<IdempotencyClaim, "jobId"> & {
         readonly keepMs: number;
         readonly isFreedAtEnd: boolean;
+        /** Those of the same request with another program. */
+        readonly fingerprintsWith: (programId: number) => Fingerprints;
       })
     | undefined;
   /** What happens when as many runs as allowed have the limit key. `replace` cancels them. */
@@ -203,10 +208,22 @@ async function claimKeys(
         continue;
       }
       const duplicate = { runId: holder.job_id, isDuplicate: true };
-      taken.set(jobId, isHeldFor(holder, claim) ? duplicate : conflictOf(given, holder.job_id));
+      const isSame = isHeldFor(holder, claim) || (await isHeldByEarlierRelease(tx, holder, claim));
+      taken.set(jobId, isSame ? duplicate : conflictOf(given, holder.job_id));
     }
   }
   return runs.map(({ start: { id } }) => taken.get(id) ?? { runId: id, isDuplicate: false });
+}
+
+/** An earlier release compiled the same definition to another program, so the rest of the request must tell. */
+async function isHeldByEarlierRelease(
+  tx: Transaction,
+  holder: HeldKey,
+  { fingerprintsWith }: NonNullable<RunKeys["idempotency"]>,
+): Promise<boolean> {
+  const used = await programOfRun(tx, holder.job_id);
+  if (used === undefined || used.program.rules === RULES) return false;
+  return isHeldFor(holder, fingerprintsWith(used.id));
 }
 
 /** Who has each key after its first claim. A claim that loses locks the key's row too, which serializes concurrent callers. */

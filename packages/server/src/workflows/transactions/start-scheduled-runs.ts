@@ -4,6 +4,7 @@ import type { Transaction } from "../../db/transaction.ts";
 import { workflowOf } from "../../engine/domain/job-target.ts";
 import { mergeEffects } from "../../engine/transactions/effects.ts";
 import type { OwnedJob, OwnedWork } from "../../engine/transactions/job-owner.ts";
+import { impliedSchemaOf } from "../domain/program.ts";
 import { limitOfRun } from "../domain/run-limit.ts";
 import { timerInsert } from "../store/timer.ts";
 import { workflowFind } from "../store/workflow.ts";
@@ -62,7 +63,7 @@ async function runsOf(
   for (const [namespaceId, own] of Map.groupBy(starts, (start) => start.namespaceId)) {
     const inputs = await parts.checkInputs(
       namespaceId,
-      own.map((start) => ({ ...start, schema: programs.get(start.programId)?.inputSchema })),
+      own.map((start) => ({ ...start, schema: impliedSchemaOf(programs.get(start.programId)) })),
     );
     for (const [index, start] of own.entries()) {
       const input = inputs[index] ?? start.input;

@@ -175,6 +175,7 @@ export class Leaser {
     const { rows } = leased;
     if (rows.length === 0) this.emptyCount += 1;
     else this.batches.add(rows.length, now() - startMs);
+    workers.assignSeconds.observe((now() - startMs) / 1_000, rows.length);
     const byLane = Map.groupBy(rows, (row) => row.lane_id);
     // The database measures by a clock that may be set: never more than what passed here.
     const searchMs = Math.min(shares.searchMs + leased.searchMs, now() - startMs);

@@ -61,6 +61,7 @@ export class Placement {
    * @param withLimits also for those with limits: what inserts them looks for their permits
    */
   reserve(jobs: readonly CheckedJob[], withLimits = false): Placed {
+    const startMs = performance.now();
     const slots = this.#slotsFor(jobs, withLimits);
     jobs.forEach((job, index) => {
       job.workerId = slots[index]?.session.id;
@@ -75,6 +76,8 @@ export class Placement {
         const deliveries = jobs.map((job, index) =>
           states[index] === "running" && slots[index] ? toDelivery(job, createdAt) : undefined,
         );
+        const leasedCount = deliveries.filter(Boolean).length;
+        this.#workers.assignSeconds.observe((performance.now() - startMs) / 1_000, leasedCount);
         this.#workers.deliver(deliveries, slots);
       },
       release: () => this.#workers.unreserve(slots),

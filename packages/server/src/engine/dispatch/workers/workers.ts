@@ -1,4 +1,7 @@
 /** The workers connected to this server, their groups, and the way jobs are delivered to them. */
+import { Histogram } from "@baton/sdk/metrics";
+
+import { STATEMENT_SECONDS } from "../../../base/batch-measure.ts";
 import { connectionReplaced } from "../../../base/errors.ts";
 import { DELIVERY_MS_MAX, JOBS_PER_MESSAGE_MAX } from "../../../base/limits.ts";
 import { partsOf } from "../../../base/parts.ts";
@@ -51,6 +54,8 @@ export function reservedSlot(session: WorkerSession, slots: number): ReservedSlo
 
 export class Workers {
   readonly tally = new WorkerTally();
+  /** For each job that was leased to a worker, how long that took. */
+  readonly assignSeconds = new Histogram(STATEMENT_SECONDS);
   readonly #options: WorkersOptions;
   readonly #byId = new Map<number, WorkerSession>();
   readonly #groups = new Map<string, WorkerGroup>();

@@ -114,7 +114,8 @@ export class RunValues {
   /** A template with its references filled in. @throws StepProblem */
   fill(template: unknown, context: ExpressionContext, isPlainData = true): unknown {
     const { payloadBytesMax: charactersMax, dialect } = this.#run.facts;
-    const options = { charactersMax, isPlainData, isAbsentNull: dialect.isAbsentNull };
+    const isAbsentNull = dialect.isAbsentNull || this.#run.program.rules === 75;
+    const options = { charactersMax, isPlainData, isAbsentNull };
     const filled = templateInput(template, context, options);
     if (filled.kind === "input") return filled.input;
     this.characters += ROW_CHARACTERS;

@@ -2,13 +2,13 @@
 import { storableText } from "../../../base/cut-text.ts";
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
 import { RUN_SIGNALS_CHARACTERS_MAX } from "../../../base/limits.ts";
-import { readInstant } from "../../../base/time/instant.ts";
 import type { JobError } from "../../../engine/domain/job.ts";
 import { approvedStep } from "../approval-link.ts";
 import { readDecision, requireApprover } from "../approvers.ts";
 import { RefusedChange, type Happening } from "../decision.ts";
 import { approvalOf, type WaitAction } from "../program.ts";
 import { isLinkVoid, requestOf, type ApprovalRequest, type RunState } from "../run-state.ts";
+import { readUntil } from "../read-until.ts";
 import { StepProblem } from "../step-problem.ts";
 import { failAttempt } from "./attempts.ts";
 import { succeed } from "./compensate.ts";
@@ -69,17 +69,20 @@ export function checkedRequest(
 
 function dueOf(
   run: RunDraft,
-  { forMs, until, needsOffset }: WaitAction,
+  { forMs, until }: WaitAction,
   context: ExpressionContext,
 ): number | undefined {
   if (forMs !== undefined) return run.facts.nowMs + forMs;
   if (until === undefined) return undefined;
   const text = asText(run.values.fill(until, context));
-  const read = readInstant(text);
-  if (read.kind === "instant" || read.kind === "date") return read.ms;
-  const isLocal = read.kind === "local" || /^[a-z]{3,9} \d\d?, \d{4}/i.test(text);
-  if (isLocal && needsOffset !== true && !Number.isNaN(Date.parse(text))) return Date.parse(text);
-  const message = `until must be an instant, got ${JSON.stringify(text)}${read.hint}`;
+  const read = readUntil(text);
+  if (read.ms === undefined) {
+    const message = `until must be an instant, got ${JSON.stringify(text)}${read.hint}`;
+    throw new StepProblem("not_an_instant", message);
+  }
+  const message = `until ${read.warning}`;
+  if (read.warning === undefined || run.facts.accepts?.({ field: "until", message }) !== false)
+    return read.ms;
   throw new StepProblem("not_an_instant", message);
 }
 

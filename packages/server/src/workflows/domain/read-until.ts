@@ -1,0 +1,32 @@
+/** The end of a `wait` step. */
+import { readInstant } from "../../base/time/instant.ts";
+
+export type ReadUntil =
+  /** @param warning follows the name of the field */
+  | { readonly ms: number; readonly warning?: string }
+  /** @param hint for the end of a message */
+  | { readonly ms: undefined; readonly hint: string };
+
+const CHARACTERS_MAX = 100;
+/** Dates in which day and month cannot be confused: the year comes first, the month has a name, or the day is above 12. */
+const UNAMBIGUOUS = [
+  /^\s*\d{4}([-/.]\d\d?\b|$)/,
+  /^(?=.*\b\d{4}\b).*\b(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)/i,
+  /^\s*\d\d?[-/.](1[3-9]|[23]\d)[-/.]\d{4}\b/,
+];
+
+/** Reads an instant, or with a warning what `Date.parse` takes. That reads a time without an offset in the zone of this process. */
+export function readUntil(text: string): ReadUntil {
+  const read = readInstant(text);
+  if (read.kind === "instant" || read.kind === "date") return { ms: read.ms };
+  const isReadable =
+    text.length <= CHARACTERS_MAX &&
+    !read.hint.includes("not in the calendar") &&
+    UNAMBIGUOUS.some((form) => form.test(text));
+  const ms = isReadable ? Date.parse(text) : Number.NaN;
+  if (Number.isNaN(ms)) return { ms: undefined, hint: read.hint };
+  return {
+    ms,
+    warning: "should be RFC 3339 with an offset: without one, it is read in the server's time zone",
+  };
+}
