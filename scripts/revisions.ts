@@ -13,6 +13,7 @@ import { linkPackages, unlinkPackages } from "./working-copy.ts";
 export const RELEASES = [
   { commit: "3ad186d", lastMigration: 1 },
   { commit: "7599a007", lastMigration: 75 },
+  { commit: "3ab34cf7", lastMigration: 121 },
 ] as const;
 export type ReleaseCommit = (typeof RELEASES)[number]["commit"];
 

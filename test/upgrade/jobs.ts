@@ -90,6 +90,17 @@ async function leaveJob(site: Site, name: string, one: JobCase): Promise<Work> {
   };
 }
 
+/** Only for a release without secrets. */
+export async function leaveSecretText({ client }: Site): Promise<Work> {
+  const value = ["${secret.a}", "$${secret.b} ${secret.}"];
+  const job = await client.enqueue("step", { of: "text", value }, { delayMs: LATER_MS });
+  return {
+    name: "a job with text that looks like a reference to a secret",
+    read: async () => (await job.get()).state,
+    finish: async () => assert.deepEqual(await job.result(WAIT), { value }),
+  };
+}
+
 async function leaveCancelled({ client, baton, calls }: Site): Promise<Work> {
   const cancelled = await client.enqueue("step", { of: "cancelled" }, { delayMs: LATER_MS });
   await cancelled.cancel("not needed");

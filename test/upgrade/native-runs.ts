@@ -5,7 +5,7 @@ import type { Run, StepDefinition, WorkflowDefinition } from "@baton/sdk";
 
 import { readJob, RETRY_LATER } from "./jobs.ts";
 import { WAIT } from "./release.ts";
-import { eventually, LATER_MS, type Site, type Work } from "./upgrade.ts";
+import { eventually, LATER_MS, outcomeOf, type Site, type Work } from "./upgrade.ts";
 
 /** The step `main` runs between a job and a step that reads the outputs of both. The input of the run is its name. */
 interface RunCase {
@@ -23,7 +23,7 @@ interface RunCase {
   readonly end?: object;
 }
 
-const call = (value: unknown, more: StepDefinition = {}): StepDefinition => ({
+export const call = (value: unknown, more: StepDefinition = {}): StepDefinition => ({
   task: "step",
   input: { of: "${input}", value },
   ...more,
@@ -174,13 +174,6 @@ const CASES: Readonly<Record<string, RunCase>> = {
     calls: PAIR_CALLS,
     output: PAIR_OUTPUT,
   },
-  "failure-in-item": {
-    main: { each: [1], steps: { get: call("a"), put: call("fatal", { needs: "get" }) } },
-    isHalted: ({ state }) => state === "failed",
-    resume: ({ client }, id) => client.runs.retry(id),
-    calls: [["a", "fatal"], ["fatal"]],
-    output: [{ value: "fatal" }],
-  },
   failure: {
     main: call("fatal"),
     isHalted: ({ state }) => state === "failed",
@@ -193,6 +186,17 @@ const CASES: Readonly<Record<string, RunCase>> = {
 export async function leaveNativeRuns(site: Site): Promise<readonly Work[]> {
   await site.client.workflows.put({ name: "child", steps: PAIR });
   return [...(await leaveRuns(site, CASES)), await leaveLimitedRun(site)];
+}
+
+/** It has no twin in schema 0075, whose retry repeated the succeeded steps of an item. */
+export function leaveFailedItem(site: Site): Promise<Work> {
+  return leaveRun(site, "failure-in-item", {
+    main: { each: [1], steps: { get: call("a"), put: call("fatal", { needs: "get" }) } },
+    isHalted: ({ state }) => state === "failed",
+    resume: ({ client }, id) => client.runs.retry(id),
+    calls: [["a", "fatal"], ["fatal"]],
+    output: [{ value: "fatal" }],
+  });
 }
 
 /** Steps that the server runs itself; their queue must be paused. @param url answers `{"answer":42}` */
@@ -242,11 +246,13 @@ async function leaveRun(site: Site, name: string, one: RunCase): Promise<Work> {
     },
     finish: async () => {
       await one.resume?.(site, id);
-      const { state, output } = await runs.wait(id, WAIT);
+      const run = await runs.wait(id, WAIT);
+      const { state, output } = run;
       const end = one.end ?? { state: "succeeded", output: ["before", one.output] };
       assert.deepEqual({ state, ...(state === "succeeded" && { output }) }, end);
       assert.deepEqual(site.calls(name), ["before", ...earlier, ...later]);
       assert.equal((await start()).id, id, "its idempotency key holds");
+      return outcomeOf(run, site.calls(name));
     },
   };
 }
@@ -279,6 +285,7 @@ async function leaveLimitedRun({ client: { runs }, calls }: Site): Promise<Work>
     finish: async () => {
       assert.deepEqual(await waiting.result(WAIT), PAIR_OUTPUT);
       assert.deepEqual(calls("run-limit"), [PAIR_CALLS, PAIR_CALLS].flat(2));
+      return outcomeOf(await runs.get(waiting.id), calls("run-limit"));
     },
   };
 }

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { randomUUID } from "node:crypto";
-import { readFileSync, writeFileSync } from "node:fs";
+import { globSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { chmod, cp, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
@@ -25,6 +25,7 @@ import type { Call } from "./tasks-program.ts";
 
 /** The working tree. */
 export const TODAY = path.resolve(import.meta.dirname, "../..");
+const PROGRAMS = "test/upgrade";
 /** Only a failing test waits this long. */
 export const WAIT_MS = 120_000;
 export const WAIT = { timeoutMs: WAIT_MS };
@@ -41,35 +42,56 @@ export interface Server {
   replace(tree: string, settings?: Environment): Promise<void>;
 }
 
+/** Each release is extracted once for all tests of a process. */
+const trees = new Map<ReleaseCommit, Promise<string>>();
+
+async function extract(commit: ReleaseCommit): Promise<string> {
+  const directory = await mkdtemp(path.join(tmpdir(), `baton-${commit}-`));
+  process.on("exit", () => rmSync(directory, { recursive: true, force: true }));
+  await extractTree(TODAY, commit, directory);
+  await installRuntime(TODAY, directory);
+  // There, `@baton/sdk` is that of the release.
+  await cp(import.meta.dirname, path.join(directory, PROGRAMS), { recursive: true });
+  return directory;
+}
+
+/** The path of a file of this folder in a tree. */
+export function programIn(tree: string, name: string): string {
+  return path.join(tree, PROGRAMS, name);
+}
+
 export class Release {
   readonly directory: string;
+  /** For the logs, calls and data of this instance. */
+  readonly folder: string;
   /** Typed as today's, of which it has a part. */
   readonly sdk: typeof Sdk;
   readonly #stage: Stage;
 
   static async build(stage: Stage, commit: ReleaseCommit): Promise<Release> {
-    const directory = await mkdtemp(path.join(tmpdir(), `baton-${commit}-`));
-    stage.after(() => rm(directory, { recursive: true, force: true }));
+    const tree = trees.get(commit) ?? extract(commit);
+    trees.set(commit, tree);
+    const directory = await tree;
+    const folder = await mkdtemp(path.join(tmpdir(), "baton-upgrade-"));
+    stage.after(() => rm(folder, { recursive: true, force: true }));
     // As root, PostgreSQL's account must be able to pass.
-    await chmod(directory, 0o711);
-    await extractTree(TODAY, commit, directory);
-    await installRuntime(TODAY, directory);
-    // There, `@baton/sdk` is that of the release.
-    await cp(import.meta.dirname, path.join(directory, "upgrade"), { recursive: true });
-    writeFileSync(path.join(directory, "upgrade/calls.jsonl"), "");
+    await Promise.all([chmod(directory, 0o711), chmod(folder, 0o711)]);
+    writeFileSync(path.join(folder, "calls.jsonl"), "");
     const sdk: typeof Sdk = await import(
       entryPointsOf(directory).get("@baton/sdk") ?? assert.fail()
     );
-    return new Release(stage, directory, sdk);
+    return new Release(stage, { directory, folder }, sdk);
   }
 
-  private constructor(stage: Stage, directory: string, sdk: typeof Sdk) {
+  private constructor(stage: Stage, paths: Pick<Release, "directory" | "folder">, sdk: typeof Sdk) {
     this.#stage = stage;
-    this.directory = directory;
+    this.directory = paths.directory;
+    this.folder = paths.folder;
     this.sdk = sdk;
   }
 
-  async server(settings: Environment): Promise<Server> {
+  /** @param first the tree that it starts with */
+  async server(settings: Environment, first = this.directory): Promise<Server> {
     const [httpPort, grpcPort] = await freePorts(2);
     const start = async (tree: string, more: Environment = {}): Promise<RunningProgram> => {
       const ports = { BATON_HTTP_PORT: String(httpPort), BATON_GRPC_PORT: String(grpcPort) };
@@ -79,7 +101,7 @@ export class Release {
       await started.message();
       return started;
     };
-    let program = await start(this.directory);
+    let program = await start(first);
     return {
       address: `127.0.0.1:${grpcPort}`,
       origin: `http://127.0.0.1:${httpPort}`,
@@ -92,9 +114,14 @@ export class Release {
 
   /** `baton worker` with tasks-program.ts, and a lease that outlasts a restart of the server on a busy machine. */
   worker(environment: Environment, ...args: readonly string[]): RunningProgram {
-    const tasks = path.join(this.directory, "upgrade/tasks-program.ts");
+    return this.workerOf(this.directory, environment, ...args);
+  }
+
+  /** The same with the SDK of another tree. */
+  workerOf(tree: string, environment: Environment, ...args: readonly string[]): RunningProgram {
+    const tasks = programIn(tree, "tasks-program.ts");
     const flags = [`--tasks=${tasks}`, "--no-built-in", "--slots=100", `--lease-ms=${WAIT_MS}`];
-    return this.#start(this.directory, ["worker", ...flags, ...args], environment);
+    return this.#start(tree, ["worker", ...flags, ...args], environment);
   }
 
   client(options: Sdk.ClientOptions): Sdk.Client {
@@ -120,16 +147,20 @@ export class Release {
 
   /** Every call of a handler so far. */
   calls(): readonly Call[] {
-    const lines = readFileSync(path.join(this.directory, "upgrade/calls.jsonl"), "utf8").split(
-      "\n",
-    );
+    const lines = readFileSync(path.join(this.folder, "calls.jsonl"), "utf8").split("\n");
     const calls: readonly Call[] = JSON.parse(`[${lines.slice(0, -1).join()}]`);
     return calls;
   }
 
+  /** What its processes have logged so far. */
+  logs(): string {
+    const files = globSync(path.join(this.folder, "*.log"));
+    return files.map((file) => readFileSync(file, "utf8")).join("");
+  }
+
   /** Lets halted handlers return, and failing ones succeed. */
   proceed(): void {
-    writeFileSync(path.join(this.directory, "upgrade/proceed"), "");
+    writeFileSync(path.join(this.folder, "proceed"), "");
   }
 
   /** Compiled code of temporary files does not belong in the user's cache. */
@@ -138,11 +169,16 @@ export class Release {
   }
 
   #start(tree: string, args: readonly string[], environment: Environment): RunningProgram {
-    const logFile = path.join(this.directory, `${randomUUID()}.log`);
+    const logFile = path.join(this.folder, `${randomUUID()}.log`);
     const program = startProgram({
       program: commandOf(tree),
       arguments: args,
-      environment: { ...(tree !== TODAY && this.#cache), BATON_LOG_LEVEL: "warn", ...environment },
+      environment: {
+        ...(tree !== TODAY && this.#cache),
+        BATON_LOG_LEVEL: "warn",
+        BATON_TEST_FOLDER: this.folder,
+        ...environment,
+      },
       logFile,
     });
     this.#stage.after(async () => {

@@ -9,25 +9,30 @@ export interface Call {
   /** The job or run that it belongs to. */
   readonly of: string;
   readonly value: unknown;
+  /** The idempotency key of a function's step. */
+  readonly key?: string;
 }
 
 const POLL_MS = 100;
-const mayProceed = (): boolean => existsSync(path.join(import.meta.dirname, "proceed"));
+/** Shared by the workers of one test, whichever tree they run in. */
+const FOLDER = process.env["BATON_TEST_FOLDER"] ?? "";
+const mayProceed = (): boolean => existsSync(path.join(FOLDER, "proceed"));
 
-/** Records its call and returns the value. Until the test proceeds, "halt" blocks, "fail" fails and "fatal" fails for good. */
+/** Records a call and returns its value. Until the test proceeds, "halt" blocks, "fail" fails and "fatal" fails for good. */
+export async function perform(call: Call, signal: AbortSignal): Promise<{ value: unknown }> {
+  const { value } = call;
+  appendFileSync(path.join(FOLDER, "calls.jsonl"), `${JSON.stringify(call)}\n`);
+  if (value === "slow") await sleep(POLL_MS);
+  if (value === "fail" && !mayProceed()) throw new Error("not yet");
+  if (value === "fatal" && !mayProceed()) throw new Fatal("not yet");
+  if (value === "halt") while (!mayProceed()) await sleep(POLL_MS, undefined, { signal });
+  return { value };
+}
+
 export const step = task({
   name: "step",
-  run: async ({ of, value }: Call, ctx) => {
-    appendFileSync(
-      path.join(import.meta.dirname, "calls.jsonl"),
-      `${JSON.stringify({ of, value })}\n`,
-    );
+  run: ({ of, value }: Call, ctx) => {
     if (value === "log") ctx.log.info("logged", { of });
-    if (value === "slow") await sleep(POLL_MS);
-    if (value === "fail" && !mayProceed()) throw new Error("not yet");
-    if (value === "fatal" && !mayProceed()) throw new Fatal("not yet");
-    if (value === "halt")
-      while (!mayProceed()) await sleep(POLL_MS, undefined, { signal: ctx.signal });
-    return { value };
+    return perform({ of, value }, ctx.signal);
   },
 });
