@@ -1,5 +1,5 @@
 /** The engine: jobs, queues, workers, limits, pauses and secrets. All other modules build on it. */
-import { Untidy } from "../base/untidy.ts";
+import { Untidy } from "./domain/untidy.ts";
 import { LOOP_REPORT_MS, LoopReports } from "./dispatch/loops/loop-reports.ts";
 import { ERROR_GROUPS } from "./operations/errors.ts";
 import { HEALTH } from "./operations/health.ts";

@@ -1,7 +1,7 @@
 /** Schedules on a test database whose clock a test moves, with workers that it plays. */
 import assert from "node:assert/strict";
 
-import { Untidy } from "../../src/base/untidy.ts";
+import { Untidy } from "../../src/engine/domain/untidy.ts";
 import { LoopTally } from "../../src/base/loop-tally.ts";
 import { createEntrance } from "../../src/app/entrance.ts";
 import type { Bound } from "../../src/base/operation.ts";

@@ -1,4 +1,4 @@
-import { Untidy } from "../../src/base/untidy.ts";
+import { Untidy } from "../../src/engine/domain/untidy.ts";
 import { CONDUCTOR_TRANSLATIONS } from "../../src/compat/conductor/domain/dialect.ts";
 import { NO_EFFECTS } from "../../src/engine/transactions/effects.ts";
 import { ApprovalLinks } from "../../src/workflows/transactions/approval-links.ts";

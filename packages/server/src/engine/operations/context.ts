@@ -1,7 +1,7 @@
 import type { LoopReports } from "../dispatch/loops/loop-reports.ts";
 import type { Page } from "../../base/page.ts";
 import type { Scope } from "../../base/scope.ts";
-import type { Untidy } from "../../base/untidy.ts";
+import type { Untidy } from "../domain/untidy.ts";
 import type { Database } from "../../db/db.ts";
 import type { HoldReader } from "../dispatch/hold-reader.ts";
 import type { JobSpans } from "../dispatch/job-spans.ts";

@@ -7,7 +7,7 @@
  */
 import { reasonOf } from "../../base/error-reason.ts";
 import { AppError } from "../../base/errors.ts";
-import type { Untidy } from "../../base/untidy.ts";
+import type { Untidy } from "../../engine/domain/untidy.ts";
 import type { Among } from "../../db/among.ts";
 import { templateInput } from "../../base/expression/template-input.ts";
 import { newJobId } from "../../base/job-id.ts";

@@ -1,6 +1,6 @@
 /** What the transactions about runs share. */
 import type { AppError } from "../../base/errors.ts";
-import type { Untidy } from "../../base/untidy.ts";
+import type { Untidy } from "../../engine/domain/untidy.ts";
 import type { Db } from "../../db/db.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import type { RunInput } from "../../engine/domain/job-target.ts";

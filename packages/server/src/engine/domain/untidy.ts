@@ -1,6 +1,6 @@
 /** Untidy input that a release accepted: it keeps working with a warning in the log, unless `BATON_STRICT` is true. */
-import { AppError } from "./errors.ts";
-import type { SpecProblem } from "./names.ts";
+import { AppError } from "../../base/errors.ts";
+import type { SpecProblem } from "../../base/names.ts";
 
 /** Of different warnings in the life of a server. */
 const WARNINGS_MAX = 1_000;
