@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import type { WorkflowDefinition } from "@baton/sdk";
 
 import { WAIT } from "./release.ts";
-import type { Site, Work } from "./upgrade.ts";
+import { outcomeOf, type Site, type Work } from "./upgrade.ts";
 
 const echo = (value: unknown) => ({ task: "step", input: { of: "rules", value } });
 const SCHEMA = {
@@ -64,7 +64,7 @@ export async function leaveStoredRules({ client }: Site): Promise<readonly Work[
     const begun = [await runs.start(definition.name, input), await startInline()];
     return {
       name: `the rule for ${title}`,
-      read: () => Promise.all(begun.map(({ id }) => runs.get(id))),
+      read: () => Promise.all(begun.map(async ({ id }) => outcomeOf(await runs.get(id), []))),
       finish: async () => {
         // As a worker does when it connects.
         await workflows.put(definition);
