@@ -140,9 +140,11 @@ async function finishTwins(stage: Stage, upgrade: Upgrade): Promise<ReadonlyMap<
   return outcomes;
 }
 
-/** What a run has come to, without ids and times. */
+/** What a run and the steps that did work have come to, without ids and times. */
 export function outcomeOf({ id, state, output, error, steps }: Run, calls: unknown): unknown {
-  const ends = steps.map((step) => [step.name, step.state, step.error?.code]);
+  const ends = steps
+    .filter((step) => step.kind !== "group" && !["pending", "skipped"].includes(step.state))
+    .map((step) => [step.name, step.state, step.error?.code]);
   const text = JSON.stringify({ state, output, error: error?.code, steps: ends, calls });
   return JSON.parse(text.replaceAll(id, "run"));
 }
