@@ -75,7 +75,7 @@ describe("checkDatabase on Debian's PostgreSQL", { skip: lacksDebianPostgres() }
 
   for (const [encoding, verb, complaint] of [
     ["LATIN1", "refuses", /encoding 'UTF8'/],
-    ["SQL_ASCII", "accepts", /^$/],
+    ["SQL_ASCII", "accepts", /^applied 0001-jobs/],
   ] as const) {
     it(`${verb} a new installation in ${encoding}, and opens an existing one`, async () => {
       const name = encoding.toLowerCase();
