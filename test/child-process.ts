@@ -75,7 +75,7 @@ function isRunning(child: ChildProcess): boolean {
 }
 
 function basicEnvironment(): Record<string, string> {
-  const names = ["PATH", "HOME", "TMPDIR", "LANG"];
+  const names = ["PATH", "HOME", "TMPDIR", "LANG", "NODE_COMPILE_CACHE"];
   return Object.fromEntries(
     names.flatMap((name) => {
       const value = process.env[name];

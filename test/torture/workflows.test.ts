@@ -2,7 +2,7 @@
  * Two servers and two workers run workflows while one process after the other is killed. Generated workflows must do what the
  * reference interpreter does. Beside them run the shapes with timers, limits and `onFailure`, which the generator does not make.
  *
- * BATON_TORTURE_RUNS  generated runs (default 300)
+ * BATON_TORTURE_RUNS  generated runs (default 80, or 300 at full size)
  */
 import assert from "node:assert/strict";
 import { mkdtemp, rm } from "node:fs/promises";
@@ -20,11 +20,11 @@ import { JournalReader } from "../../packages/server/src/cli/torture/journal.ts"
 import { driveModelRuns } from "../../packages/server/src/cli/torture/model-runs.ts";
 import { runFaults } from "../../packages/server/src/cli/torture/run-faults.ts";
 import { TorturedRuns } from "../../packages/server/src/cli/torture/tortured-runs.ts";
-import { TORTURE_SEED } from "../../packages/server/test/seed.ts";
+import { sized, TORTURE_SEED } from "../../packages/server/test/seed.ts";
 import { readRunTables } from "./run-tables.ts";
 import { aWorker } from "./worker-process.ts";
 
-const RUNS = Number(process.env["BATON_TORTURE_RUNS"] ?? 300);
+const RUNS = Number(process.env["BATON_TORTURE_RUNS"] ?? sized({ usual: 80, full: 300 }));
 const RUNS_AT_ONCE = 40;
 const SHAPES_PER_SECOND = 1.5;
 const KILL_INTERVAL_MS = 3_000;

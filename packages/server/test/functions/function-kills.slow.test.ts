@@ -8,7 +8,7 @@ import fc from "fast-check";
 
 import { aDirectory } from "../a-directory.ts";
 import { runCli, startCli } from "../cli.ts";
-import { SEED } from "../seed.ts";
+import { SEED, sized } from "../seed.ts";
 import { until } from "../until.ts";
 import { TestedBaton } from "./a-baton.ts";
 import { expected, programs } from "./generated-functions.ts";
@@ -42,7 +42,10 @@ describe("generated functions in real processes", () => {
     };
     assert.equal((await runCli(t, ["workflows", "apply", MODULE, ...address])).exitCode, 0);
     const runs = [];
-    for (const program of fc.sample(programs, { seed: SEED, numRuns: 25 })) {
+    for (const program of fc.sample(programs, {
+      seed: SEED,
+      numRuns: sized({ usual: 12, full: 25 }),
+    })) {
       const wanted = await expected(program);
       for (let point = 1; point <= wanted.pointCount; point += 1) {
         const { id } = await baton.client.runs.start("generated", { program, point });

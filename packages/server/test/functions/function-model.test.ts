@@ -8,7 +8,7 @@ import fc from "fast-check";
 import { ACTIVATION, activationOf, type Activation } from "../../../sdk/src/worker/checkpoints.ts";
 import { extrasOf } from "../../../sdk/src/workflows/workflow-builder.ts";
 import { present } from "../engine/a-job.ts";
-import { SEED } from "../seed.ts";
+import { SEED, sized } from "../seed.ts";
 import { TestedBaton } from "./a-baton.ts";
 import {
   child,
@@ -82,7 +82,7 @@ describe("generated functions", () => {
     await baton.client.workflows.put(generated);
     await baton.worker({ tasks: [mixer, unreliable], workflows: [child], slots: 200 });
     const cases = fc
-      .sample(programs, { seed: SEED, numRuns: 40 })
+      .sample(programs, { seed: SEED, numRuns: sized({ usual: 20, full: 40 }) })
       .flatMap((program) => FAULTS.map((fault) => ({ program, fault })));
 
     const results = await Promise.all(
@@ -127,7 +127,10 @@ describe("generated functions", () => {
     });
     await baton.worker({ tasks: [mixer], workflows: [interrupted, child], slots: 200 });
     const cases = [];
-    for (const sample of fc.sample(programs, { seed: SEED, numRuns: 15 })) {
+    for (const sample of fc.sample(programs, {
+      seed: SEED,
+      numRuns: sized({ usual: 7, full: 15 }),
+    })) {
       // A retry waits for signals again, and refuses to renumber unnamed values.
       const program = JSON.parse(
         JSON.stringify(sample).replaceAll(/"signal"|"random"/g, '"sleep"'),

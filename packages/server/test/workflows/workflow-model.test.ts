@@ -12,9 +12,10 @@ import {
 import { ReferenceWorld } from "../../src/cli/torture/model/reference-world.ts";
 import type { Move, Sight } from "../../src/cli/torture/model/world.ts";
 import type { StepDefinition, WorkflowDefinition } from "../../src/workflows/domain/definition.ts";
+import { sized } from "../seed.ts";
 import { DeciderWorld } from "./decider-world.ts";
 
-const CASES = Number(process.env["BATON_TEST_CASES"] || 5_000);
+const CASES = Number(process.env["BATON_TEST_CASES"] || sized({ usual: 1_000, full: 5_000 }));
 
 /** A sequence of choices. It shrinks towards few and small ones, which are the simplest. */
 const choices = (maxLength: number) => fc.noBias(fc.array(fc.nat(839), { maxLength, size: "max" }));

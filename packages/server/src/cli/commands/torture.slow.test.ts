@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 
 import { runCli } from "../../../test/cli.ts";
-import { TORTURE_SEED } from "../../../test/seed.ts";
+import { sized, TORTURE_SEED } from "../../../test/seed.ts";
 
 it("a cluster loses and doubles nothing while its parts are killed, halted and cut off", async (t) => {
   const { exitCode, stdout, stderr } = await runCli(t, [
     "torture",
-    "--duration=60s",
+    `--duration=${sized({ usual: 30, full: 60 })}s`,
     "--rate=30",
     `--seed=${TORTURE_SEED}`,
   ]);
