@@ -455,14 +455,16 @@ proves(theGate("lock file"), {
   },
 });
 
-proves(theGate("release"), {
-  "an entry of a package that is not in it": {
-    files: {
-      "packages/sdk/package.json": (text) => text.replace("./dist/testing.js", "./dist/zz.js"),
+for (const name of ["release", "packages"] as const) {
+  proves(theGate(name), {
+    "an entry of a package that is not in it": {
+      files: {
+        "packages/sdk/package.json": (text) => text.replace("./dist/testing.js", "./dist/zz.js"),
+      },
+      says: /dist\/zz\.js/,
     },
-    says: /dist\/zz\.js/,
-  },
-});
+  });
+}
 
 proves(theGate("schema"), {
   "a dump that is not what the migrations give": {

@@ -21,6 +21,7 @@ const COMMANDS = {
   bench: { file: "bench/src/bench.ts" },
   demo: { file: "scripts/demo.ts" },
   test: { file: "scripts/test.ts" },
+  "test-programs": { file: "scripts/test-programs.ts" },
   verify: { file: "scripts/verify.ts" },
   "conductor-compare": { file: "test/compat/conductor/differential/compare-program.ts" },
   contracts: { file: "scripts/contracts.ts" },

@@ -1,8 +1,11 @@
 /**
  * `npm run release -- --dry-run`: packs the packages, checks them, and uses them in empty projects, installed from
  * the tarballs and from a git URL.
- * `npm run release`: the same, then publishes exactly what was tested. Only from a clean tree whose tag is the version.
+ * `npm run release -- --pack-only`: only packs and checks them.
+ * `npm run release`: runs `.ci/run --all` and the dry run, then publishes exactly what was tested. Only from a clean tree whose
+ * tag is the version.
  */
+import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { chmod, mkdir, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -17,10 +20,14 @@ import { copyWorkingTree } from "./working-copy.ts";
 const STEP_MS_MAX = 5 * 60_000;
 
 const root = dirname(import.meta.dirname);
-const isDryRun = process.argv.includes("--dry-run");
+const isPackOnly = process.argv.includes("--pack-only");
+const isDryRun = isPackOnly || process.argv.includes("--dry-run");
 const released = versionOf("server");
 
-const problem = isDryRun ? undefined : await problemOfClone();
+// The checks take long enough for the tree to change meanwhile.
+const problem = isDryRun
+  ? undefined
+  : ((await problemOfClone()) ?? problemOfChecks() ?? (await problemOfClone()));
 if (problem !== undefined) {
   console.error(`Cannot publish: ${problem}`);
   process.exit(1);
@@ -31,9 +38,11 @@ const folder = await mkdtemp(join(tmpdir(), "baton-release-"));
 try {
   const tarballs: string[] = [];
   for (const name of PACKAGES) tarballs.push(await pack(name));
-  await chmod(folder, 0o755);
-  await tryTarballs(folder, tarballs);
-  await tryGitUrl(folder, copy);
+  if (!isPackOnly) {
+    await chmod(folder, 0o755);
+    await tryTarballs(folder, tarballs);
+    await tryGitUrl(folder, copy);
+  }
   if (!isDryRun) {
     for (const tarball of tarballs) {
       await run(["npm", "publish", tarball, "--access=public"], root);
@@ -51,6 +60,11 @@ async function problemOfClone(): Promise<string | undefined> {
     changes: await run(["git", "status", "--porcelain"], root),
     tags: (await run(["git", "tag", "--points-at", "HEAD"], root)).split("\n"),
   });
+}
+
+function problemOfChecks(): string | undefined {
+  const { status } = spawnSync("bash", [".ci/run", "--all"], { cwd: root, stdio: "inherit" });
+  return status === 0 ? undefined : ".ci/run --all has failed.";
 }
 
 /** Packs and checks one package. @returns the path of its tarball */

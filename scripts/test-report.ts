@@ -3,6 +3,9 @@ import { relative } from "node:path";
 import type { TestEvent } from "node:test/reporters";
 import { inspect } from "node:util";
 
+import { isSlow } from "./test-files.ts";
+
+/** Files of the slow tier are always shown. */
 const SLOWEST_FILES_SHOWN = 10;
 /** Of the output of one process, which is shown only when the process fails. */
 const OUTPUT_CHARACTERS_MAX = 8_000;
@@ -49,7 +52,7 @@ export class TestReport {
       failures.push("no test ran");
     const slowest = [...this.#msOfFiles]
       .sort(([, left], [, right]) => right - left)
-      .slice(0, SLOWEST_FILES_SHOWN)
+      .filter(([file], place) => place < SLOWEST_FILES_SHOWN || isSlow(file))
       .map(([file, ms]) => `${secondsText(ms).padStart(7)}  ${file}`);
     printList("Skipped", this.#skips);
     printList("Slowest files", slowest);

@@ -15,6 +15,11 @@ import { compileCacheDirectory } from "../packages/server/src/cli/run/compile-ca
 import { onParentExit } from "../packages/server/src/cli/run/parent.ts";
 import { TEST_POSTGRES } from "../packages/server/test/run-postgres.ts";
 import { SEED } from "../packages/server/test/seed.ts";
+import {
+  selectionsOf,
+  withSelectionFlags,
+  type SelectionFlags,
+} from "./selection/selection-flags.ts";
 import { chooseFiles, isSlow, type Tier } from "./test-files.ts";
 import { groupTests } from "./test-groups.ts";
 import { TestReport } from "./test-report.ts";
@@ -44,7 +49,7 @@ const PROCESSES = {
 };
 const EXIT_INTERRUPTED = 130;
 
-interface Flags {
+interface Flags extends SelectionFlags {
   readonly name?: readonly string[];
   readonly slow?: boolean;
   readonly torture?: boolean;
@@ -53,7 +58,7 @@ interface Flags {
   readonly verbose?: boolean;
 }
 
-const command = new Command("npm test --")
+const command = withSelectionFlags(new Command("npm test --"))
   .argument(
     "[files...]",
     "files of either tier, folders or parts of paths (default: the fast tier)",
@@ -84,13 +89,19 @@ onParentExit(() => interrupt.abort());
 // `npm test | head`: nobody reads on.
 process.stdout.on("error", () => interrupt.abort());
 
-const files = chooseFiles(ROOT, tierOf(options), parts);
+const candidates = chooseFiles(ROOT, tierOf(options), parts);
+const selections = (await selectionsOf(ROOT, options)).filter((selection) =>
+  selection.files.some((file) => candidates.includes(file)),
+);
+const omitted = selections.filter(({ isSelected }) => !isSelected);
+const files = candidates.filter((file) => !omitted.some((one) => one.files.includes(file)));
+for (const { text } of selections) console.log(text);
 const pace = files.some(isSlow) ? "slow" : "fast";
 const timeoutsMs = TIMEOUTS_MS[pace];
-if (files.length === 0) {
+if (candidates.length === 0) {
   console.error(`No test file matches ${parts.join(" ")}.`);
   process.exitCode = 1;
-} else {
+} else if (files.length > 0) {
   process.exitCode = await runWithPostgres();
 }
 
@@ -129,6 +140,7 @@ async function runRounds(): Promise<number> {
   if (options.long !== true) return runFiles(SEED);
   // Ten rounds check a million workflows against the reference interpreter.
   process.env["BATON_TEST_CASES"] ??= "100000";
+  process.env["BATON_TEST_SIZE"] ??= "full";
   for (let round = 0; round < options.rounds; round += 1) {
     const exitCode = await runFiles(randomInt(2 ** 31));
     if (exitCode !== 0) return exitCode;
@@ -150,6 +162,8 @@ async function runFiles(seed: number): Promise<number> {
     console.error("The tests were interrupted.");
     return EXIT_INTERRUPTED;
   }
+  // Again, because the end of a long log is what people read.
+  for (const { text } of omitted) console.log(text);
   return report.finish(options.name === undefined ? files : [], seed) ? 0 : 1;
 }
 

@@ -1,28 +1,67 @@
 /**
  * `npm run verify`: everything that must hold before a change is taken. All gates run, whatever fails; then the tests.
- * One line for each gate, what failed in full, and the totals of the tests last. Arguments go to the tests;
- * `--no-tests` leaves them out.
+ * One line for each gate, what failed in full, and the totals of the tests last. Other arguments than those
+ * below go to the tests.
  */
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { availableParallelism } from "node:os";
 import { dirname, join } from "node:path";
 
+import { Command } from "commander";
+
 import { onParentExit } from "../packages/server/src/cli/run/parent.ts";
 import { GATES, runGate, type Gate } from "./gates/gates.ts";
+import {
+  selectionsOf,
+  withSelectionFlags,
+  type SelectionFlags,
+} from "./selection/selection-flags.ts";
+import { INSTALL_SUITE } from "./selection/suites.ts";
+
+interface Flags extends SelectionFlags {
+  readonly tests: boolean;
+  readonly only?: string;
+  readonly except?: readonly string[];
+}
 
 const root = dirname(import.meta.dirname);
 
-const failed = [...(await runGates()), ...(await runTests(process.argv.slice(2)))];
+const command = withSelectionFlags(new Command("npm run verify --"))
+  .option("--no-tests", "only the gates")
+  .option("--only <name>", "only the gates whose names start with this")
+  .option("--except <name...>", "omit the gates whose names start with this")
+  .allowUnknownOption()
+  .allowExcessArguments()
+  .parse();
+const flags = command.opts<Flags>();
+
+const gates = await chooseGates(flags);
+if (gates.length === 0) command.error("No gate has such a name.");
+const failed = [
+  ...(await runGates([...gates])),
+  ...(flags.tests ? await runTests(command.args) : []),
+];
 if (failed.length > 0) {
   console.error(`\nverify failed: ${failed.join(", ")}`);
   process.exitCode = 1;
 }
 
+async function chooseGates({ only, except = [], ...selection }: Flags): Promise<readonly Gate[]> {
+  const install = (await selectionsOf(root, selection)).find(
+    ({ suite }) => suite === INSTALL_SUITE,
+  );
+  if (install !== undefined) console.log(install.text);
+  const all: readonly Gate[] = GATES;
+  if (only !== undefined) return all.filter(({ name }) => name.startsWith(only));
+  const omitted = [...except, install?.isSelected === false ? "release" : "packages"];
+  return all
+    .filter(({ isForCi }) => isForCi !== true || process.env["CI"] === "true")
+    .filter(({ name }) => !omitted.some((start) => name.startsWith(start)));
+}
+
 /** Runs the gates, as many at a time as there are cores; returns the names of those that failed. */
-async function runGates(): Promise<readonly string[]> {
-  const gates: readonly Gate[] = GATES;
-  const waiting = gates.filter(({ isForCi }) => isForCi !== true || process.env["CI"] === "true");
+async function runGates(waiting: Gate[]): Promise<readonly string[]> {
   const failures: { readonly name: string; readonly output: string }[] = [];
   const work = async (): Promise<void> => {
     for (let gate = waiting.shift(); gate !== undefined; gate = waiting.shift()) {
@@ -40,7 +79,6 @@ async function runGates(): Promise<readonly string[]> {
 
 /** Runs the tests, which print for themselves and end by themselves when they are interrupted. */
 async function runTests(args: readonly string[]): Promise<readonly string[]> {
-  if (args.includes("--no-tests")) return [];
   console.log("");
   const tests = fork(join(root, "scripts/test.ts"), args);
   // Ctrl-C reaches them without us; we wait until they have stopped PostgreSQL.

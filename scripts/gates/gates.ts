@@ -8,7 +8,7 @@ export interface Gate {
   readonly command: readonly [string, ...string[]];
   /** Where it runs, below the clone. */
   readonly directory?: string;
-  /** It downloads packages and takes minutes: only CI runs it unasked. */
+  /** It builds the packages, which takes long: only CI runs it unasked. */
   readonly isForCi?: boolean;
 }
 
@@ -17,6 +17,12 @@ export const GATES = [
   {
     name: "release",
     command: ["node", "--conditions=source", "scripts/release.ts", "--dry-run"],
+    isForCi: true,
+  },
+  {
+    // The first part of `release`; it runs in place of that.
+    name: "packages",
+    command: ["node", "--conditions=source", "scripts/release.ts", "--pack-only"],
     isForCi: true,
   },
   {
