@@ -1,7 +1,8 @@
 /** Conductor executions halted inside every type of task. Types that take no time stand before and after a halt. */
 import assert from "node:assert/strict";
 
-import { ADMIN_KEY, eventually, LATER_MS, type Site, type Work } from "./upgrade.ts";
+import { api, typed } from "./conductor-twins.ts";
+import { eventually, LATER_MS, type Site, type Work } from "./upgrade.ts";
 
 /** The tasks follow a SIMPLE one. `workflow.input.of` is the name of the case. */
 interface ExecutionCase {
@@ -28,15 +29,6 @@ interface Execution {
 
 const OF = "${workflow.input.of}";
 const VALUE = "${main.output.value}";
-const typed = (
-  type: string,
-  reference: string,
-  inputParameters: object = {},
-  more: object = {},
-): object => ({
-  ...{ name: reference, taskReferenceName: reference, type, inputParameters },
-  ...more,
-});
 const call = (reference: string, value: unknown, more: object = {}): object =>
   typed("SIMPLE", reference, { of: OF, value }, { name: "step", ...more });
 const PAIR = [call("first", "halt"), call("second", "after ${first.output.value}")];
@@ -293,14 +285,4 @@ function complete(site: Site, { workflowId, tasks }: Execution): Promise<string>
     status: "COMPLETED",
     outputData: { value: 1 },
   });
-}
-
-async function api({ server }: Site, path: string, body?: object): Promise<string> {
-  const response = await fetch(`${server.origin}/api/${path}`, {
-    headers: { "x-authorization": ADMIN_KEY, "content-type": "application/json" },
-    ...(body && { method: "POST", body: JSON.stringify(body) }),
-  });
-  const text = await response.text();
-  assert.ok(response.ok, `${path}: ${text}`);
-  return text;
 }

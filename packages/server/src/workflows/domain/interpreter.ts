@@ -74,6 +74,8 @@ export interface RunHost {
   jobEnd(id: string): Promise<(Ended & { readonly isFatal: boolean }) | undefined>;
   /** What the parent's interpreter has noted, or undefined. */
   parentMemo(): Promise<object | undefined>;
+  /** Whether the decider runs its parent, from a translation of schema 0075. */
+  hasTranslatedParent(): Promise<boolean>;
 
   /** Keeps what is absent. @param start `input` is JSON text */
   replaceStart(

@@ -9,6 +9,7 @@ import { hasStarted, readState, type RunState } from "../domain/run-state.ts";
 import type { RunRow } from "../store/run.ts";
 import { LockedRunHost } from "./run-host.ts";
 import type { BatchBudget, DecidedRun, RunParts } from "./run-parts.ts";
+import { hasTranslatedParent } from "./translated-parent.ts";
 
 /**
  * Stored in the state of every live interpreted run. A 0.1.0 server then treats any event as the run's start and fails it, so that it
@@ -25,17 +26,22 @@ const FOR_OLD_SERVERS: Partial<RunState> = {
 
 /**
  * The interpreter of a run. Programs that 0.1.0 translated can be run by either decider: their runs keep the one that they began
- * with, and begin with their steps as long as such a server may get them.
+ * with, and begin with their steps as long as such a server may get them, or if their parent has.
  */
 export async function interpreterOf(
   tx: Transaction,
-  { interpreter }: RunParts,
-  { state }: RunRow,
+  parts: RunParts,
+  row: RunRow,
   program: Program,
 ): Promise<Interpreter | undefined> {
+  const [{ interpreter }, { state }] = [parts, row];
   if (program.dialect === undefined || interpreter?.canRun(program) !== true) return undefined;
   if (state.journal !== undefined || isOutline(program)) return interpreter;
-  return state.isStarted === true || (await hasServerOf010(tx)) ? undefined : interpreter;
+  const hasSteps =
+    state.isStarted === true ||
+    (await hasServerOf010(tx)) ||
+    (await hasTranslatedParent(tx, parts, row));
+  return hasSteps ? undefined : interpreter;
 }
 
 /** @param budget is reduced by what the run spends @throws RefusedChange, UnchangedRun */

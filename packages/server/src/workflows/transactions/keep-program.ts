@@ -23,10 +23,19 @@ export async function keepNewProgram(db: Db, definition: WorkflowDefinition): Pr
 
 /** Whether the definition needs an interpreter while a server without one is still running. */
 export async function mustWait(db: Db, definition: WorkflowDefinition): Promise<boolean> {
-  const isNew =
-    definition.function !== undefined ||
-    isOutline({ ...definition, steps: Object.values(definition.steps) });
+  const isNew = definition.function !== undefined || hasOutline(definition);
   return isNew && (await hasServerOf010(db));
+}
+
+/** Whether an outline says nothing new about a translation of schema 0075, whose steps the children of its executions need. */
+export function isOutlineOf(stored: WorkflowDefinition, given: WorkflowDefinition): boolean {
+  const source = ({ dialect, origin, inputSchema }: WorkflowDefinition): string =>
+    JSON.stringify([dialect, origin, inputSchema]);
+  return hasOutline(given) && !hasOutline(stored) && source(stored) === source(given);
+}
+
+function hasOutline(definition: WorkflowDefinition): boolean {
+  return isOutline({ ...definition, steps: Object.values(definition.steps) });
 }
 
 /** The id of a definition's program. @throws AppError invalid_workflow */

@@ -11,7 +11,7 @@ import {
   workflowLock,
   type WorkflowRow,
 } from "../store/workflow.ts";
-import { keepNewProgram, mustWait } from "./keep-program.ts";
+import { isOutlineOf, keepNewProgram, mustWait } from "./keep-program.ts";
 
 export interface PutOptions extends Precondition {
   readonly isNewOnly?: boolean | undefined;
@@ -40,6 +40,8 @@ export function putWorkflow(
       `Workflow ${JSON.stringify(name)}`,
       latest?.version.toString(),
     );
+    if (latest !== undefined && isOutlineOf(latest.definition, definition))
+      return { workflow: latest, isNew: false };
     const isSameOrigin =
       definition.function === undefined &&
       JSON.stringify(latest?.definition.origin) === JSON.stringify(definition.origin);

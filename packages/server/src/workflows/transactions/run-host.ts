@@ -26,6 +26,7 @@ import { resumeTimer, timerDeleteCancels } from "../store/timer.ts";
 import { workflowProgram } from "../store/workflow.ts";
 import { startChildren } from "./child-runs.ts";
 import type { Children, RunParts } from "./run-parts.ts";
+import { hasTranslatedParent } from "./translated-parent.ts";
 
 /** Of the large payloads that one decision reads. */
 const READ_BYTES_MAX = 4 * RUN_GATHERED_BYTES_MAX;
@@ -164,6 +165,10 @@ export class LockedRunHost implements RunHost {
     return id === null
       ? undefined
       : (await runFull(this.#tx, namespaceId, id))?.state.journal?.memo;
+  }
+
+  hasTranslatedParent(): Promise<boolean> {
+    return hasTranslatedParent(this.#tx, this.#parts, this.#row);
   }
 
   async replaceStart(start: Parameters<RunHost["replaceStart"]>[0]): Promise<void> {

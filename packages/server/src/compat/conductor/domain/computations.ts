@@ -5,7 +5,7 @@ import type { Computation, SystemType } from "../../../workflows/domain/program.
 import { readTask } from "./definition.ts";
 import { CANCELLATIONS, failureInput } from "./failure.ts";
 import { joinForked, planFork } from "./forked-tasks.ts";
-import { findByPath, parseJsonPath } from "./json-path.ts";
+import { findByLegacyPath } from "./legacy-json-path.ts";
 import { looseText, memberOf } from "./references.ts";
 import { asObject, parseJson, systemOutput } from "./system-output.ts";
 import { ownOptionsOf } from "./task-definition.ts";
@@ -21,10 +21,8 @@ export const COMPUTATIONS: Readonly<
   conductor_failure: failureInput,
   conductor_status: (input) => TASK_STATUS[looseText(memberOf(input, ["state"]))] ?? null,
   conductor_wait: (input, { nowMs }) => waitEnd(input, nowMs),
-  json_path: (input) => {
-    const path = parseJsonPath(looseText(memberOf(input, ["path"])));
-    return findByPath(memberOf(input, ["value"]), path ?? []);
-  },
+  json_path: (input) =>
+    findByLegacyPath(memberOf(input, ["value"]), looseText(memberOf(input, ["path"]))),
 };
 
 /** What other tasks see of one whose job or child run has ended. @returns JSON text; undefined when there is none */

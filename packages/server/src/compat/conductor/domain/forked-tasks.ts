@@ -2,6 +2,7 @@
 import { isJsonObject } from "../../../base/json/exact-json.ts";
 import { StepProblem } from "../../../workflows/domain/step-problem.ts";
 import { allTasks, mapTasks, readTask, typeOf, type ConductorTask } from "./definition.ts";
+import { legacyCall } from "./legacy-call.ts";
 import { literal, resolveKnown, resolveParameters, rootsIn, type Scope } from "./parameters.ts";
 import { looseText, memberOf } from "./references.ts";
 import { asObject, isSystemType, systemOutput } from "./system-output.ts";
@@ -220,47 +221,15 @@ function branchOf(task: ConductorTask): Branch {
     case "DYNAMIC":
       return { ...own, name: looseText(memberOf(input, [task.dynamicTaskNameParam ?? ""])) };
     case "INLINE":
-      return {
-        ...own,
-        name: "script",
-        input: scriptInput(looseText(memberOf(input, ["expression"])), input),
-      };
-    case "LAMBDA": {
-      const code = `(function () { ${looseText(memberOf(input, ["scriptExpression"]))} })()`;
-      return { ...own, name: "script", input: scriptInput(code, input) };
-    }
+    case "LAMBDA":
     case "JSON_JQ_TRANSFORM":
-      return {
-        ...own,
-        name: "jq",
-        input: { filter: memberOf(input, ["queryExpression"]), input, all: true },
-      };
-    case "HTTP":
-      return { ...own, name: "http", input: requestOf(memberOf(input, ["http_request"]) ?? input) };
+    case "HTTP": {
+      const call = legacyCall(type, input);
+      return { ...own, name: call.task, input: call.input };
+    }
     default:
       return { ...own, name: type === "SIMPLE" ? name || ref : type };
   }
-}
-
-function scriptInput(code: string, input: unknown): object {
-  return { code: `const $ = input; ${code}`, input, timeoutMs: 4_000 };
-}
-
-function requestOf(request: unknown): object {
-  const member = (name: string): unknown => memberOf(request, [name]) ?? undefined;
-  const [accept, type, body] = [member("accept"), member("contentType"), member("body")];
-  return {
-    url: member("uri"),
-    headerLists: true,
-    lenient: true,
-    method: member("method") ?? "GET",
-    headers: {
-      accept: Array.isArray(accept) ? accept.join() : (accept ?? "application/json"),
-      ...(type !== undefined && { "content-type": type }),
-      ...asObject(member("headers")),
-    },
-    ...(body !== undefined && { body }),
-  };
 }
 
 /** The outputs of all branches by their reference names. @param given the fork as it was planned, and what its branches gave */

@@ -13,7 +13,7 @@ export type JsonPath = readonly Selector[];
 export type Roots = (name: string) => unknown;
 
 /** Values that one path may visit: enough for a scan of the largest payload, and a few tenths of a second. */
-const STEPS_MAX = 4_000_000;
+export const STEPS_MAX = 4_000_000;
 const CHARACTERS_PER_STEP = 16;
 /** For a path with a regular expression, whose steps cannot be counted. */
 const PATTERN_MS_MAX = 500;
@@ -50,7 +50,7 @@ export function findByPath(value: unknown, path: JsonPath, roots?: Roots): unkno
   return found;
 }
 
-function tooLong(what: string): StepProblem {
+export function tooLong(what: string): StepProblem {
   const advice = "Simplify it, or use a JSON_JQ_TRANSFORM task.";
   return new StepProblem("invalid_reference", `The JSONPath of a reference ${what}. ${advice}`);
 }

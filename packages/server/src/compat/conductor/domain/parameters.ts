@@ -1,14 +1,17 @@
-/** References of Conductor, followed in an execution as it is: for what people see. Running workflows use Baton's templates. */
+/** References of Conductor outside of the interpreter: in event handlers, and in the dynamic forks and views of translated executions. */
 import { isNested } from "../../../base/json/exact-json.ts";
-import { findByPath, parseJsonPath } from "./json-path.ts";
+import { findByLegacyPath } from "./legacy-json-path.ts";
 import { memberOf, splitPath } from "./references.ts";
 
 /** `workflow` and the tasks by their reference names. */
 export type Scope = ReadonlyMap<string, unknown>;
 
+/** Follows what a reference has after its names and indexes. */
+type Search = (value: unknown, path: string) => unknown;
+
 /** A value with its references filled in; null for what does not exist. */
-export function resolveParameters(value: unknown, scope: Scope): unknown {
-  return mapTexts(value, (text) => resolveText(text, scope));
+export function resolveParameters(value: unknown, scope: Scope, search?: Search): unknown {
+  return mapTexts(value, (text) => resolveText(text, scope, search));
 }
 
 /** A value with those references filled in that begin with a name in `scope`. The others stay. */
@@ -54,12 +57,12 @@ function mapTexts(value: unknown, map: (text: string) => unknown): unknown {
 const REFERENCE = /\$?\$\{([^}]*)\}/g;
 const WHOLE = /^\$\{([^}]*)\}$/;
 
-function resolveText(text: string, scope: Scope): unknown {
+function resolveText(text: string, scope: Scope, search?: Search): unknown {
   const whole = WHOLE.exec(text)?.[1];
-  if (whole !== undefined) return follow(whole, scope);
+  if (whole !== undefined) return follow(whole, scope, search);
   return text.replaceAll(REFERENCE, (found, reference: string) => {
     if (found.startsWith("$$")) return found.slice(1);
-    return asText(follow(reference, scope));
+    return asText(follow(reference, scope, search));
   });
 }
 
@@ -67,9 +70,9 @@ function asText(value: unknown): string {
   return typeof value === "string" ? value : JSON.stringify(value);
 }
 
-function follow(reference: string, scope: Scope): unknown {
+function follow(reference: string, scope: Scope, search: Search = findByLegacyPath): unknown {
   const { path, rest } = splitPath(reference);
   const [name, ...inner] = path;
   const found = memberOf(scope.get(String(name)), inner) ?? null;
-  return rest === "" ? found : findByPath(found, parseJsonPath(rest) ?? []);
+  return rest === "" ? found : search(found, rest);
 }

@@ -56,8 +56,15 @@ export function systemCall(type: CalledType, input: object): SystemJob | TaskEnd
 }
 
 /** How a task ends whose job has ended. */
-export function systemEnd(type: CalledType, end: JobEnd): TaskEnd {
-  if ("result" in end) return { status: "COMPLETED", output: systemOutput(type, end.result) };
+export function systemEnd(type: CalledType, end: JobEnd, isLegacy = false): TaskEnd {
+  if ("result" in end) {
+    const output = systemOutput(type, end.result);
+    const isEmpty = type === "JSON_JQ_TRANSFORM" && memberOf(output, ["result"]) === undefined;
+    return {
+      status: "COMPLETED",
+      output: isEmpty && !isLegacy ? { ...output, result: null } : output,
+    };
+  }
   const { code, message } = end.error;
   const reason = message.replace(/^jq: error \(at [^)]*\): /, "");
   // A script that ran out of time, or lost its server, is retried.

@@ -28,7 +28,7 @@ export function systemOutput(type: SystemType, result: unknown, reason?: string)
     case "LAMBDA":
       return { result };
     case "JSON_JQ_TRANSFORM":
-      return { result: memberOf(result, [0]) ?? null, resultList: result };
+      return { result: memberOf(result, [0]), resultList: result };
     case "EXCLUSIVE_JOIN":
     case "EVENT":
       return asObject(result);

@@ -13,11 +13,12 @@ import {
   type EventHandler,
 } from "../domain/event-handler.ts";
 import { Domains } from "../domain/json-schemas.ts";
+import { knownDefinition } from "../domain/known-definition.ts";
 import { memberOf } from "../domain/references.ts";
 import type { PolledWorkers } from "../polled-workers.ts";
 import { startExecution } from "../routes/executions.ts";
-import { terminate } from "../routes/recovery.ts";
-import { taskIdOf, update } from "../routes/task-updates.ts";
+import { hasJournal, terminate } from "../routes/recovery.ts";
+import { placeOf, taskIdOf, update } from "../routes/task-updates.ts";
 
 export const Event = z.looseObject({ event_produced: z.string() });
 type Event = z.infer<typeof Event>;
@@ -99,10 +100,22 @@ async function endTask(
     throw new AppError("invalid_argument", message);
   }
   const names = { workflowId, taskId, taskRefName, reasonForIncompletion };
+  const outputData = (await isTranslated(operations, found))
+    ? { ...given?.output }
+    : { ...names, ...given?.output, ...marks };
   await update(operations, workers, {
-    ...{ taskId: found, status, outputData: { ...names, ...given?.output, ...marks } },
+    ...{ taskId: found, status, outputData },
     ...(status === "FAILED" && { reasonForIncompletion }),
   });
+}
+
+/** Whether a task is of an execution that schema 0075 has started. */
+async function isTranslated(operations: Operations, taskId: string): Promise<boolean> {
+  const place = placeOf(taskId);
+  if (place.kind === "entry") return false;
+  const { runId } = place.kind === "job" ? await operations.jobGet(place.jobId) : place;
+  if (runId === undefined || (await hasJournal(operations, runId))) return false;
+  return knownDefinition((await operations.runGet(runId)).origin) !== undefined;
 }
 
 /** A condition names a member of the event, or is JavaScript, which runs where all scripts run. */

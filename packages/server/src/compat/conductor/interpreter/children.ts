@@ -77,18 +77,21 @@ export async function childInput(
 
 export async function startSubWorkflow(execution: Execution, task: Task): Promise<void> {
   const given = await execution.tasks.input(task);
+  const { isLegacy } = execution.memo;
   const definition = given["subWorkflowDefinition"] ?? undefined;
   const own = asPayload(given["workflowInput"]);
   const version = given["subWorkflowVersion"];
   const name = memberOf(definition, ["name"]) ?? given["subWorkflowName"];
   // Conductor gives a child without parameters the whole input of its task.
-  const input = Object.keys(own).length > 0 ? own : given;
-  const marks = definition && {
-    _systemMetadata: { ...asPayload(input["_systemMetadata"]), dynamic: true },
-  };
+  const input = Object.keys(own).length > 0 || isLegacy ? own : given;
+  const priority = isLegacy ? execution.priority : given["priority"];
+  const marks = definition &&
+    !isLegacy && {
+      _systemMetadata: { ...asPayload(input["_systemMetadata"]), dynamic: true },
+    };
   const started = await startExecution(execution, execution.placeOf(task), {
     ...{ name, version, definition, input: Object.assign({}, input, marks), parent: task },
-    ...{ priority: given["priority"], taskToDomain: given["subWorkflowTaskToDomain"] },
+    ...{ priority, taskToDomain: given["subWorkflowTaskToDomain"] },
   });
   if ("code" in started) return execution.end(task, { status: "FAILED", reason: started.message });
   const title = `${looseText(name)}.${started.version ?? looseText(memberOf(definition, ["version"]) ?? 1)}`;
@@ -153,6 +156,7 @@ export async function startExecution(
   const given: Given = {
     ...(domains.length > 0 && { taskToDomain }),
     parentTaskId: parent && execution.idOf(parent),
+    isParentLegacy: parent && execution.memo.isLegacy,
     seal: sealOf(execution),
     test:
       execution.given.test &&

@@ -34,6 +34,8 @@ export interface Memo {
   /** Versions pinned at the start for sub-workflows that the definition names without a version. */
   versions?: readonly (readonly [name: string, version: number])[] | undefined;
   isBegun?: boolean | undefined;
+  /** It is a child or a branch of an execution that schema 0075 has started, and makes its values by the rules of that one. */
+  isLegacy?: true | undefined;
   status?: EndStatus | undefined;
   reason?: string | undefined;
   failedReferences?: readonly string[] | undefined;
@@ -76,6 +78,7 @@ export interface Given {
   /** The event whose handler has started it. */
   readonly event?: string | undefined;
   readonly parentTaskId?: string | undefined;
+  readonly isParentLegacy?: true | undefined;
   readonly seal?: string | undefined;
   readonly test?: TestRequest | undefined;
 }
@@ -201,7 +204,7 @@ export class Execution {
     if (own !== undefined && (own !== NATIVE || isPolled === true)) return own;
     const polled = type === "DYNAMIC" ? await this.#registered(polledName) : undefined;
     // Conductor goes by the name of a DYNAMIC task itself, and not by that of the task that it has chosen.
-    if (polled === NATIVE || (polled !== undefined && fork !== undefined)) return polled;
+    if (polled === NATIVE || (polled !== undefined && (fork ?? this.memo.isLegacy))) return polled;
     if (type !== "SIMPLE") return none;
     return fork === undefined ? { name: none.name } : { name: none.name, retryCount: 0 };
   }

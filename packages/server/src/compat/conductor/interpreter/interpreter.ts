@@ -7,7 +7,11 @@ import type { Config } from "../../../config/config.ts";
 import { buffer, remember } from "../../../workflows/domain/decider/wait.ts";
 import { RefusedChange, type Happening, type RunEnd } from "../../../workflows/domain/decision.ts";
 import type { Translations } from "../../../workflows/domain/dialect.ts";
-import type { Interpreter, RunHost } from "../../../workflows/domain/interpreter.ts";
+import {
+  isOutline,
+  type Interpreter,
+  type RunHost,
+} from "../../../workflows/domain/interpreter.ts";
 import { unpackStep } from "../../../workflows/domain/program.ts";
 import { StepProblem } from "../../../workflows/domain/step-problem.ts";
 import { CONDUCTOR_TRANSLATIONS } from "../domain/dialect.ts";
@@ -89,11 +93,14 @@ async function decide(
 
 /** Once for each execution. The definition's `inputTemplate` fills missing input fields. */
 async function begin(execution: Execution): Promise<void> {
-  const { host, memo, tasks } = execution;
+  const { host, memo, tasks, given } = execution;
   if (memo.isBegun === true) return;
   memo.isBegun = true;
-  await pinVersions(execution);
-  const defaults = Object.entries(tasks.workflow.inputTemplate ?? {});
+  // A definition that was registered after the upgrade has the present rules.
+  const isOld = host.run.version === undefined || !isOutline(host.program);
+  if (isOld && (given.isParentLegacy ?? (await host.hasTranslatedParent()))) memo.isLegacy = true;
+  else await pinVersions(execution);
+  const defaults = Object.entries(memo.isLegacy ? {} : (tasks.workflow.inputTemplate ?? {}));
   const input = defaults.length === 0 ? {} : asPayload(await execution.input());
   const lacking = defaults.filter(([name]) => !Object.hasOwn(input, name));
   if (lacking.length > 0) {

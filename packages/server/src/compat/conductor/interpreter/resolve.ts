@@ -2,6 +2,8 @@
 import { isJsonObject, isNested } from "../../../base/json/exact-json.ts";
 import { RUN_GATHERED_BYTES_MAX } from "../../../base/limits.ts";
 import { findByPath, parseJsonPath, type Roots } from "../domain/json-path.ts";
+import { findByLegacyPath } from "../domain/legacy-json-path.ts";
+import { memberOf, splitPath } from "../domain/references.ts";
 import { parseJson } from "../domain/system-output.ts";
 import { Failure, type Execution } from "./execution.ts";
 import { sealedReference } from "./secrets.ts";
@@ -116,6 +118,10 @@ class Resolver {
     const value = await this.#root(root, rest);
     if (value === undefined)
       return (isTrusted ? execution.options.environment.get(reference) : undefined) ?? null;
+    if (execution.memo.isLegacy) {
+      const { path, rest: search } = splitPath(rest);
+      return findByLegacyPath(memberOf(value, path), search);
+    }
     // Filters and functions can name other tasks.
     const others = new Map<string, unknown>();
     for (const [, other = ""] of rest.matchAll(OTHER_ROOT))

@@ -207,13 +207,14 @@ export class Schedule {
   }
 
   #branches(task: Started, definition: ConductorTask, input: Payload): readonly ConductorTask[] {
-    const { tasks } = this.#execution;
+    const { tasks, memo } = this.#execution;
     const isFirst = !tasks.all.values().some(({ type }) => type === "FORK_JOIN_DYNAMIC");
     const branches = forkBranches(definition, input, {
-      isFirst,
+      isFirst: memo.isLegacy ?? isFirst,
       forkId: this.#nextId(task),
       isSystemType: (type) => this.#isSystemType(type),
     });
+    if (memo.isLegacy) return branches;
     const names = new Set<string>();
     for (const { taskReferenceName: name } of branches) {
       if (names.has(name) || (tasks.named(name) !== undefined && iterationOf(task.path) === 0)) {
@@ -253,7 +254,7 @@ export class Schedule {
     this.#add(
       { ...running, ...(hasCase && { hasCase }) },
       { ...(!isDecision && input), case: label, ...(hasCase && { hasChildren: "true" }) },
-      caseOutput(definition, label),
+      caseOutput(definition, this.#execution.memo.isLegacy ? (evaluated.value ?? null) : label),
     );
     await this.at({ ...task, path: first });
   }

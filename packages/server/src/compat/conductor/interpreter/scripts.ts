@@ -7,6 +7,7 @@ import { readJson } from "../../../base/json/exact-json.ts";
 import { SYSTEM_QUEUE } from "../../../engine/domain/new-job.ts";
 import type { Ended } from "../../../workflows/domain/decision.ts";
 import type { WorkPlace } from "../../../workflows/domain/interpreter.ts";
+import { legacyScript } from "../domain/legacy-call.ts";
 import { memberOf, splitPath } from "../domain/references.ts";
 import { scriptJob, type SystemJob } from "../domain/system-call.ts";
 import type { Execution } from "./execution.ts";
@@ -35,7 +36,8 @@ export function evaluate(
   if (script !== undefined) return "value" in script ? { value: script.value } : undefined;
   const value = simpleValue(code.trim().replace(/;$/, ""), input);
   if (value !== undefined) return { value };
-  scripts[keyOf(path)] = { jobId: startSystemJob(execution, place, scriptJob(code, input)) };
+  const job = (execution.memo.isLegacy ? legacyScript : scriptJob)(code, input);
+  scripts[keyOf(path)] = { jobId: startSystemJob(execution, place, job) };
   return undefined;
 }
 

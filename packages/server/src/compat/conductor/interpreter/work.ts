@@ -9,6 +9,7 @@ import { StepProblem } from "../../../workflows/domain/step-problem.ts";
 import type { ConductorTask } from "../domain/definition.ts";
 import { queueOf } from "../domain/domains.ts";
 import { TIMEOUTS } from "../domain/failure.ts";
+import { legacyCall } from "../domain/legacy-call.ts";
 import { kafkaCall } from "../domain/published.ts";
 import { looseText, memberOf } from "../domain/references.ts";
 import { reportedReason } from "../domain/reported.ts";
@@ -148,7 +149,10 @@ async function startCall(
 
 function callOf(execution: Execution, task: Task, input: Payload): SystemJob | TaskEnd {
   const { type } = task;
-  if (isScript(type) || type === "HTTP") return systemCall(type, input);
+  if (isScript(type) || type === "HTTP") {
+    const call = systemCall(type, input);
+    return execution.memo.isLegacy && "task" in call ? legacyCall(type, input) : call;
+  }
   if (type === "KAFKA_PUBLISH") return kafkaCall(input);
   const { id, workflow, correlationId = null } = execution.host.run;
   const sink = looseText(input["sink"]);
@@ -232,7 +236,9 @@ export async function workEnded(execution: Execution, ended: Ended): Promise<voi
   if (hasEnded(task)) return;
   if (task.child !== undefined) return childEnded(execution, task, ended);
   const end =
-    task.isPolled === true ? await polledEnd(execution, task, ended) : callEnd(task, ended);
+    task.isPolled === true
+      ? await polledEnd(execution, task, ended)
+      : callEnd(execution, task, ended);
   const isAsync =
     !task.isPolled &&
     end.status === "COMPLETED" &&
@@ -249,7 +255,7 @@ export async function workEnded(execution: Execution, ended: Ended): Promise<voi
   execution.end(task, end);
 }
 
-function callEnd({ type }: Task, { state, result, error }: Ended): TaskEnd {
+function callEnd({ memo }: Execution, { type }: Task, { state, result, error }: Ended): TaskEnd {
   if (state === "cancelled") return { status: "CANCELED" };
   if (isScript(type) || type === "HTTP") {
     return systemEnd(
@@ -257,6 +263,7 @@ function callEnd({ type }: Task, { state, result, error }: Ended): TaskEnd {
       error === undefined || state === "succeeded"
         ? { result: parseJson(result) ?? null }
         : { error },
+      memo.isLegacy,
     );
   }
   if (state !== "succeeded") return { status: "FAILED", reason: error?.message };
