@@ -7,6 +7,8 @@ export interface PermitKey {
   /** Absent: any number of jobs. */
   readonly count?: number | undefined;
   readonly inUse: number;
+  /** Snoozed jobs in whose places no other job may start. */
+  readonly keptBy?: readonly string[] | undefined;
   /** Whether jobs may wait for it. */
   readonly hasWaiting?: boolean | undefined;
   readonly rate?: JobRate | undefined;
@@ -113,7 +115,9 @@ function burstOf({ count, perMs, burst = 1 }: JobRate): number {
  *
  * @param keys those that have a limit: a key that is absent lost its own
  */
-export function decidePermits<Job extends { readonly permits?: Permits | null | undefined }>(
+export function decidePermits<
+  Job extends { readonly id?: string; readonly permits?: Permits | null | undefined },
+>(
   jobs: readonly Job[],
   slotCount: number,
   keys: ReadonlyMap<string, PermitKey>,
@@ -128,7 +132,7 @@ export function decidePermits<Job extends { readonly permits?: Permits | null | 
     const wanted = Object.entries(job.permits ?? {});
     const full = wanted.find(([name, permits]) => {
       const key = now.get(name);
-      return key !== undefined && !isFree(key, permits);
+      return key !== undefined && !isFree(seenBy(job.id, key), permits);
     });
     if (full !== undefined) {
       const [name, permits] = full;
@@ -146,7 +150,7 @@ export function decidePermits<Job extends { readonly permits?: Permits | null | 
       taken.set(name, (taken.get(name) ?? 0) + permits);
       const key = now.get(name);
       if (key === undefined) continue;
-      const next = after(key, permits);
+      const next = { ...after(key, permits), keptBy: key.keptBy?.filter((id) => id !== job.id) };
       now.set(name, next);
       if (key.larger !== undefined) {
         overtaken.set(name, { larger: next.larger, overtaken: next.overtaken });
@@ -166,6 +170,14 @@ export function decidePermits<Job extends { readonly permits?: Permits | null | 
     });
   }
   return { started, blocked, taken, times, overtaken };
+}
+
+/** Kept places are in use, except for the jobs that keep one: there may be more of these than a lowered limit allows. */
+function seenBy(jobId: string | undefined, key: PermitKey): PermitKey {
+  const { keptBy = [], inUse } = key;
+  return keptBy.length === 0 || keptBy.includes(jobId ?? "")
+    ? key
+    : { ...key, inUse: inUse + keptBy.length };
 }
 
 function after(before: PermitKey, permits: number): PermitKey {

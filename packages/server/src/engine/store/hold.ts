@@ -10,6 +10,7 @@ import { runsWith } from "./jobs/lease-batch.ts";
 import { slotsTaken, type LaneName } from "./lane.ts";
 import { isSuspect } from "./jobs/suspect.ts";
 import { isWorkerPaused } from "./pause.ts";
+import { keepersOf } from "./limits/kept-place.ts";
 
 /** Facts about jobs of one task in one queue. */
 export interface LaneFactsRow extends LaneName {
@@ -198,7 +199,8 @@ export async function limitFacts(
   >(
     sql`
     select job.id, job_limit.name as limit, substr(limit_key.key, strpos(limit_key.key, ':') + 1) as key,
-           job_limit.count, limit_key.in_use as "inUse", limit_key.opens_at as "opensAt", row_to_json(pause) as pause
+           job_limit.count, limit_key.in_use + (select count(*)::integer from ${keepersOf(sql`limit_key.key`)}) as "inUse",
+           limit_key.opens_at as "opensAt", row_to_json(pause) as pause
       from baton.job
      cross join lateral json_object_keys(job.permits) as taken(key)
       join baton.limit_key on limit_key.key = taken.key and (limit_key.key = job.waits_for or limit_key.is_held)

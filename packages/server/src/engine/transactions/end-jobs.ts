@@ -33,7 +33,7 @@ import {
   type EndedJob,
   type JobOwners,
 } from "./job-owner.ts";
-import { closeKeys, givePermitsBack, replaceInLine } from "./permits.ts";
+import { closeKeys, givePermitsBack, keepPlaces, replaceInLine } from "./permits.ts";
 
 /** How an attempt ends, as it was decided. */
 export type AttemptEnd = {
@@ -42,6 +42,8 @@ export type AttemptEnd = {
   readonly permits?: Permits | undefined;
   /** The keys of its limits let no other job start for so long: an API said "try again later". */
   readonly closesLimitsMs?: number | undefined;
+  /** See store/limits/kept-place.ts. */
+  readonly keptLimit?: string | undefined;
   /** Of its job. */
   readonly laneId: number;
 } & (
@@ -236,6 +238,8 @@ async function endAttended(
     finish(tx, finished, "owned"),
     reactToEnds(tx, owners, finished.filter(hasOwner)),
   ]);
+  const isLimited = running.some(({ permits }) => permits !== null);
+  if (isLimited) await keepPlaces(tx, moved.endings);
   const returning = await givePermitsBack(tx, running);
   const closing = await closeKeys(tx, matched);
   const endings = [...moved.endings, ...finished];

@@ -4,6 +4,7 @@ import { BATCH_BYTES_MAX, LEASE_BATCH_MAX } from "../../base/limits.ts";
 import type { Database, Db } from "../../db/db.ts";
 import { withConflictRetry } from "../../db/retry.ts";
 import { limitIdOf, type Permits } from "../domain/job-limit.ts";
+import type { Outcome } from "../domain/job.ts";
 import { splitKeyName } from "../domain/pause.ts";
 import {
   decidePermits,
@@ -15,6 +16,7 @@ import type { NewJob } from "../store/jobs/job-enqueue.ts";
 import { jobTake, type LaneShare, type LeaseRow } from "../store/jobs/job-lease.ts";
 import type { Receipt } from "../store/jobs/receipt.ts";
 import { limitGet, limitList, type ClockedLimit } from "../store/limits/job-limit.ts";
+import { keptPlaceAdd, keptPlaceDelete } from "../store/limits/kept-place.ts";
 import * as store from "../store/limits/permit.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
 import { enqueuePlain } from "./enqueue.ts";
@@ -188,6 +190,25 @@ export async function givePermitsBack(tx: Db, ended: readonly Taking[]): Promise
   const wakes = awaited.map((key) => ({ key, freed: 0, wake: freed.get(key) ?? 0 }));
   const [effects] = await Promise.all([changeKeys(tx, wakes), store.limitKeyLook(tx, awaited)]);
   return effects;
+}
+
+/** Notes the places that jobs keep whose attempts this transaction ends. A failed attempt frees its job's. */
+export async function keepPlaces(
+  tx: Db,
+  ended: readonly {
+    readonly jobId: string;
+    readonly outcome: Outcome;
+    readonly keptLimit?: string | undefined;
+  }[],
+): Promise<void> {
+  const kept = ended.filter(({ keptLimit }) => keptLimit !== undefined);
+  const failed = ended.filter(({ outcome }) => outcome === "retry" || outcome === "timed_out");
+  if (kept.length > 0) await keptPlaceAdd(tx, kept);
+  if (failed.length > 0)
+    await keptPlaceDelete(
+      tx,
+      failed.map(({ jobId }) => jobId),
+    );
 }
 
 /** Counts what running jobs take besides since their limits changed. Like {@link givePermitsBack}, to be called last. */
@@ -414,6 +435,7 @@ function toKey(row: store.KeyRow, limit: ClockedLimit | undefined): PermitKey {
     count: limit?.count,
     rate: limit?.rate,
     inUse: row.in_use,
+    keptBy: row.kept_by,
     hasWaiting: row.has_waiting,
     nextInMs: row.next_in_ms ?? undefined,
     closedForMs:

@@ -104,6 +104,9 @@ export function withTemplate(input: object, template: object): object {
   return { ...input, ...Object.fromEntries(defaults) };
 }
 
+/** Of the limit that a definition gives its task. */
+export const LIMIT_NAME = "conductor";
+
 /** How many tasks run at the same time, and how many start in a time. */
 export function limitsOf({
   concurrentExecLimit,
@@ -115,7 +118,7 @@ export function limitsOf({
   const perMs = (rateLimitFrequencyInSeconds || 1) * 1_000;
   return [
     {
-      name: "conductor",
+      name: LIMIT_NAME,
       ...(count > 0 && { count }),
       ...(starts > 0 && { rate: { count: starts, perMs, isWindowed: true } }),
     },

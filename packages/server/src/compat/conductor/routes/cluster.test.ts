@@ -121,14 +121,15 @@ describe("Conductor's workers behind a load balancer", () => {
   ] as const) {
     it(`complete a task that is ${state} again, and leave the permit of another one alone`, async () => {
       const name = `single-${state}`;
-      await one.json("POST", "/metadata/taskdefs", [
-        { name, concurrentExecLimit: 1, ownerEmail: "a@example.com" },
-      ]);
+      const limitTo = (concurrentExecLimit: number) =>
+        one.json("POST", "/metadata/taskdefs", [{ name, concurrentExecLimit }]);
+      await limitTo(2);
       const id = await one.start([aTask(name)]);
       const task = await one.poll(name);
       await one.start([aTask(name)]);
-      await one.update(task, "IN_PROGRESS", { callbackAfterSeconds });
       await one.poll(name);
+      await limitTo(1);
+      await one.update(task, "IN_PROGRESS", { callbackAfterSeconds });
       await until(async () => {
         await one.call("GET", `/tasks/poll/batch/${name}?timeout=50`);
         return (await one.operations.jobGet(await one.jobOf(task))).state === state;

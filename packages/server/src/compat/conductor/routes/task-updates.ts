@@ -16,6 +16,7 @@ import {
   reportedSeconds,
   type Report,
 } from "../domain/reported.ts";
+import { LIMIT_NAME } from "../domain/task-definition.ts";
 import {
   entryTaskId,
   jobTaskId,
@@ -235,7 +236,7 @@ async function updateJob(
   return next.attempt !== ref.attempt && report(next);
 }
 
-function outcomeOf(result: TaskResult): ReportedOutcome {
+function outcomeOf(result: TaskResult): ReportedOutcome & { readonly keptLimit?: string } {
   const status = result.status ?? "IN_PROGRESS";
   if (status === "COMPLETED") return { kind: "succeeded" };
   const error = reportedError(status, result);
@@ -244,6 +245,7 @@ function outcomeOf(result: TaskResult): ReportedOutcome {
     kind: "snoozed",
     delayMs: Math.min(Math.round((result.callbackAfterSeconds ?? 0) * 1_000), DELAY_MS_MAX),
     error,
+    keptLimit: LIMIT_NAME,
   };
 }
 

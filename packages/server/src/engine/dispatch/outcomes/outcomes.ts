@@ -24,6 +24,8 @@ export interface AttemptOutcome extends AttemptRef, ReportedOutcome {
   readonly result?: string | undefined;
   /** Of snoozed ones: the keys of its limits let no other job start meanwhile. */
   readonly closesLimits?: boolean | undefined;
+  /** Of snoozed ones: the limit of its task, by its name there, in which the job keeps its place meanwhile. */
+  readonly keptLimit?: string | undefined;
   /** From the handler's start to its end; absent when it never started. */
   readonly durationMs?: number | undefined;
 }
@@ -198,7 +200,18 @@ export class Outcomes {
     const ended = "heardAtMs" in known ? endedOf(known, this.#options) : known;
     const decision = decideOutcome(ended, outcome, this.#options.random());
     const closesLimitsMs = outcome.closesLimits === true ? outcome.delayMs : undefined;
-    return { owner, permits, closesLimitsMs, laneId, jobId, attempt, durationMs, ...decision };
+    const { keptLimit } = outcome;
+    return {
+      owner,
+      permits,
+      closesLimitsMs,
+      keptLimit,
+      laneId,
+      jobId,
+      attempt,
+      durationMs,
+      ...decision,
+    };
   }
 }
 

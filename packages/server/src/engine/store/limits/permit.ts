@@ -21,6 +21,7 @@ import {
   type LeaseRow,
 } from "../jobs/job-lease.ts";
 import { insertBatches } from "../jobs/lease-batch.ts";
+import { keepersOf } from "./kept-place.ts";
 
 /** A job in line that may need permits. */
 export interface ReadyJob {
@@ -59,6 +60,7 @@ export interface KeyRow {
   readonly key: string;
   readonly limit_id: number;
   readonly in_use: number;
+  readonly kept_by: readonly string[];
   /** Whether jobs may wait for it. */
   readonly has_waiting: boolean;
   readonly next_in_ms: number | null;
@@ -92,6 +94,7 @@ export function limitKeyGet(tx: Db, keys: readonly string[]): Promise<readonly K
   return tx.query<KeyRow>(
     sql`
     select key, limit_id, in_use, has_waiting, is_held, larger, overtaken,
+           array(select job.id::text from ${keepersOf(sql`limit_key.key`)}) as kept_by,
            date_part('epoch', next_at - baton.clock()) * 1000 as next_in_ms,
            date_part('epoch', closed_until - baton.clock()) * 1000 as closed_for_ms
       from baton.limit_key
@@ -347,10 +350,18 @@ export async function waitingReturn(
              ) as next
        where room.wake > 0
     ),
+    -- Those before them in the line cannot take their places, and would keep them waiting for ever.
+    keeping_job as materialized (
+      select keeper.id
+        from room
+       cross join lateral (select job.id from ${keepersOf(sql`room.key`)} and job.waits_for = room.key
+                              for update of job skip locked) as keeper
+       where room.wake > 0
+    ),
     moved as (
       update baton.job
          set state = 'queued', is_in_line = true, waits_for = null
-       where job.id = any(array(select id from returning_job))
+       where job.id = any(array(select id from returning_job union select id from keeping_job))
       returning job.id, job.lane_id, job.attempt
     ),
     told as (${insertJobEvents(sql`moved`, "queued")}
