@@ -43,6 +43,8 @@ export interface JobProgress {
   readonly leases: readonly { readonly worker: string | null; readonly atMs: number }[];
   /** Of a live job: how the last one of those has ended. */
   readonly error: JobError | undefined;
+  /** What came with the last of those that was snoozed, unless one has failed since. Also of a job that has ended. */
+  readonly snoozed?: JobError | undefined;
 }
 
 export type ChildStart = Omit<StartedRun, "step" | "branch" | "earlier">;

@@ -62,7 +62,11 @@ export const RUN_JOURNALS = {
       error: withoutOutput,
       variables: () => ({}),
       origin: (origin, _caller, { outline }) => outline ?? origin,
-      entries: { input: () => null, output: () => null, job: { error: withoutOutput } },
+      entries: {
+        input: () => null,
+        output: () => null,
+        job: { error: withoutOutput, snoozed: withoutOutput },
+      },
     } satisfies Payloads<JournalView>,
     run: journalGet,
   }),

@@ -166,10 +166,13 @@ export async function jobProgress(
 ): Promise<ReadonlyMap<string, JobProgress>> {
   const given = uuidArray(ids);
   const rows = await db.query<
-    Omit<JobProgress, "error"> & { readonly id: string; readonly error: JobError | null }
+    Pick<JobProgress, "state" | "leases"> & { readonly id: string } & Readonly<
+        Record<"error" | "snoozed", JobError | null>
+      >
   >(
     sql`
-    select job.id, job.state, coalesce(earlier.leases, '[]') as leases, case when job.is_live then earlier.error end as error
+    select job.id, job.state, coalesce(earlier.leases, '[]') as leases, case when job.is_live then earlier.error end as error,
+           earlier.snoozed
       from (select id, state, attempt, worker_id, leased_at, state = 'running' as is_own, true as is_live
               from baton.job where id = any(${given}::uuid[])
             union all
@@ -178,15 +181,21 @@ export async function jobProgress(
      cross join lateral (
              select json_agg(json_build_object('worker', (select name from baton.worker where id = lease.worker_id),
                                                'atMs', ${ms(sql`lease.leased_at`)}) order by attempt) as leases,
-                    (array_agg(error order by attempt desc) filter (where error is not null))[1] as error
-               from (select attempt, worker_id, leased_at, error from baton.attempt
+                    (array_agg(error order by attempt desc) filter (where error is not null))[1] as error,
+                    (array_agg(case when outcome = 'snoozed' then error end order by attempt desc) filter (where outcome <> 'lost'))[1] as snoozed
+               from (select attempt, worker_id, leased_at, error, outcome from baton.attempt
                       where job_id = job.id and not (job.attempt = 1 and job.is_own) and (outcome <> 'snoozed' or error is not null)
                      union all
-                     select job.attempt, job.worker_id, job.leased_at, null where job.is_own) as lease
+                     select job.attempt, job.worker_id, job.leased_at, null, null where job.is_own) as lease
               where leased_at is not null) as earlier`,
     "job_progress",
   );
-  return new Map(rows.map(({ id, error, ...job }) => [id, { ...job, error: error ?? undefined }]));
+  return new Map(
+    rows.map(({ id, error, snoozed, ...job }) => [
+      id,
+      { ...job, error: error ?? undefined, snoozed: snoozed ?? undefined },
+    ]),
+  );
 }
 
 export interface JobEndRow {

@@ -27,9 +27,9 @@ export function reportedReason({ code, message }: JobError): string | undefined 
   return message === NO_REASON ? undefined : message;
 }
 
-/** What the worker has given with the last postponement of a job that is still live. */
+/** What the worker has given with the last postponement of a job. */
 export function outputSoFar(job: JobProgress | undefined): object | undefined {
-  return job?.error?.code === "IN_PROGRESS" ? asObject(parseJson(job.error.stack)) : undefined;
+  return job?.snoozed?.code === "IN_PROGRESS" ? asObject(parseJson(job.snoozed.stack)) : undefined;
 }
 
 export function reportedSeconds({ message }: JobError): number {

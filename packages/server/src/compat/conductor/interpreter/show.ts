@@ -3,7 +3,7 @@ import { readJson } from "../../../base/json/exact-json.ts";
 import type { JobProgress } from "../../../workflows/domain/interpreter.ts";
 import { Journal, type Entry } from "../../../workflows/domain/journal.ts";
 import type { JournalView } from "../../../workflows/operations/run-journals.ts";
-import { allTasks, readTask, typeOf } from "../domain/definition.ts";
+import { allTasks, mapTasks, readTask, typeOf, type ConductorTask } from "../domain/definition.ts";
 import { workflowStatus, type ShownTask, type WorkflowStatus } from "../domain/execution.ts";
 import type { ShownExecution } from "../domain/failure.ts";
 import { knownDefinition } from "../domain/known-definition.ts";
@@ -15,7 +15,7 @@ import { asPayload } from "./resolve.ts";
 import { unsealed } from "./secrets.ts";
 import { showTask } from "./show-task.ts";
 import { TaskList } from "./task-list.ts";
-import { hasEnded, type Task } from "./task.ts";
+import { hasEnded, isTask, type Task } from "./task.ts";
 
 /** The entry that keeps the output of an execution's last end while it runs again. */
 export const EARLIER_OUTPUT = 0;
@@ -81,7 +81,8 @@ export async function readShown(view: JournalView, taskDefs?: TaskDefs): Promise
 
 /** Only the job of a postponed task has what its worker has given so far. */
 function withOutputSoFar(entry: JournalView["entries"][number]): Entry {
-  const output = entry.output === null ? undefined : outputSoFar(entry.job);
+  const isOpen = entry.output !== null && isTask(entry.head) && !hasEnded(entry.head);
+  const output = isOpen ? outputSoFar(entry.job) : undefined;
   return output === undefined ? entry : { ...entry, output: JSON.stringify(output) };
 }
 
@@ -90,6 +91,7 @@ export async function showExecution(
   listed: readonly Task[],
 ): Promise<ShownExecution & { readonly tasks: readonly ShownTask[] }> {
   const { memo, startedMs, endMs } = shown;
+  const { workflow } = shown.tasks;
   const plain = plainOf(shown);
   return {
     ownerApp: "",
@@ -111,7 +113,10 @@ export async function showExecution(
     event: shown.given.event,
     taskToDomain: shown.taskToDomain,
     failedReferenceTaskNames: memo.failedReferences ?? [],
-    workflowDefinition: shownWorkflow(shown.tasks.workflow, shown.taskDefs),
+    workflowDefinition: shownWorkflow(
+      { ...workflow, tasks: workflow.tasks.map((task) => withVersions(task, memo)) },
+      shown.taskDefs,
+    ),
     priority: shown.priority,
     variables: plain(shown.variables),
     lastRetriedTime: memo.retriedMs ?? 0,
@@ -137,8 +142,9 @@ export async function showTasks(
       path.length === 0
         ? allTasks(tasks.workflow.tasks).find((one) => one.taskReferenceName === taskReferenceName)
         : await tasks.definitionAt(path);
+    const pinned = own && !task.fork ? withVersions(own, shown.memo) : own;
     const workflowTask = plain(
-      shownWorkflowTask(own ?? { name, taskReferenceName, type }, taskDefs),
+      shownWorkflowTask(pinned ?? { name, taskReferenceName, type }, taskDefs),
     );
     found.push(
       showTask(task, {
@@ -149,6 +155,17 @@ export async function showTasks(
     );
   }
   return found;
+}
+
+/** With the versions that sub-workflows got at the start of the execution. */
+function withVersions(task: ConductorTask, { versions }: Memo): ConductorTask {
+  if (versions === undefined) return task;
+  return mapTasks(task, (one) => {
+    const { name, version: own, workflowDefinition } = one.subWorkflowParam ?? {};
+    const version = versions.find(([pinned]) => pinned === name)?.[1];
+    if (version === undefined || (own ?? workflowDefinition ?? null) !== null) return one;
+    return { ...one, subWorkflowParam: { ...one.subWorkflowParam, version } };
+  });
 }
 
 /** The branches of a dynamic fork are stored without their defaults. */

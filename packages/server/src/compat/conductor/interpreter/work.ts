@@ -12,7 +12,7 @@ import { TIMEOUTS } from "../domain/failure.ts";
 import { legacyCall } from "../domain/legacy-call.ts";
 import { kafkaCall } from "../domain/published.ts";
 import { looseText, memberOf } from "../domain/references.ts";
-import { reportedReason } from "../domain/reported.ts";
+import { outputSoFar, reportedReason } from "../domain/reported.ts";
 import { systemCall, systemEnd, type SystemJob } from "../domain/system-call.ts";
 import { asObject, parseJson } from "../domain/system-output.ts";
 import { attemptsOf, limitedMs, responseSecondsOf } from "../domain/task-definition.ts";
@@ -279,19 +279,23 @@ async function polledEnd(
   const code = state === "cancelled" ? "CANCELED" : error?.code;
   const reason = error && reportedReason(error);
   // An attempt that failed has no result: its output is kept with its error.
-  const output =
+  const given =
     error?.stack?.startsWith("{") === true ? asObject(parseJson(error.stack)) : undefined;
-  if (code === "FAILED" || code === "FAILED_WITH_TERMINAL_ERROR" || code === "CANCELED") {
-    return { status: code, reason, output };
-  }
+  if (code === "FAILED" || code === "FAILED_WITH_TERMINAL_ERROR")
+    return { status: code, reason, output: given };
+  // The worker has not ended it, so it keeps what it had.
+  const { jobId = "" } = task;
+  const output = outputSoFar((await execution.host.jobs([jobId])).get(jobId));
+  if (code === "CANCELED") return { status: code, reason, output: given ?? output };
   if (code === "heartbeat_timed_out" && task.responseSeconds) {
     const names = `the taskId: ${execution.idOf(task)} with Task Definition: ${task.name}`;
     return {
       status: "TIMED_OUT",
       reason: `responseTimeout: ${task.responseSeconds} exceeded for ${names}`,
+      output,
     };
   }
-  if (TIMEOUTS.has(code)) return { status: "TIMED_OUT", reason };
-  const isFatal = (await execution.host.jobEnd(task.jobId ?? ""))?.isFatal === true;
-  return { status: isFatal ? "FAILED_WITH_TERMINAL_ERROR" : "FAILED", reason };
+  if (TIMEOUTS.has(code)) return { status: "TIMED_OUT", reason, output };
+  const isFatal = (await execution.host.jobEnd(jobId))?.isFatal === true;
+  return { status: isFatal ? "FAILED_WITH_TERMINAL_ERROR" : "FAILED", reason, output };
 }
