@@ -59,6 +59,7 @@ export type TickView = View<typeof TickEntry>;
 /** A tick that started something, or that could not. */
 export interface StartView {
   readonly schedule: string;
+  readonly isDeleted: boolean;
   readonly nominalAt: Date;
   readonly at: Date;
   /** The job or run. Absent: nothing could be started, for this reason. */

@@ -181,8 +181,10 @@ export const SCHEDULE_READS = {
     run: async (
       { reads, namespaceId }: ScheduleContext,
       names?: readonly string[],
+      deletedName?: string,
     ): Promise<readonly StartView[]> => {
       const wanted = {
+        deletedName,
         schedules: names,
         reasonsLeftOut: SKIP_REASONS,
         limitEach: STARTS_OF_ONE_MAX,
@@ -191,6 +193,7 @@ export const SCHEDULE_READS = {
       const rows = await read(reads, () => tickStarts(reads, namespaceId, wanted));
       return rows.map((row) => ({
         schedule: row.schedule,
+        isDeleted: row.is_deleted,
         nominalAt: row.nominal_at,
         at: row.at,
         jobId: row.job_id ?? undefined,

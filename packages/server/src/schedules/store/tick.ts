@@ -107,6 +107,7 @@ export function tickList(
 /** A tick that started something, or that could not. */
 export interface StartRow {
   readonly schedule: string;
+  readonly is_deleted: boolean;
   readonly at: Date;
   readonly nominal_at: Date;
   readonly job_id: string | null;
@@ -120,6 +121,8 @@ export interface StartRow {
 export interface StartPage {
   /** Names; absent: all schedules that start runs. */
   readonly schedules: readonly string[] | undefined;
+  /** Adds deleted schedules whose runs have this as their workflow and their correlation id. */
+  readonly deletedName?: string | undefined;
   /** Of skipped ticks that did not try to start anything. */
   readonly reasonsLeftOut: readonly string[];
   /** Of each schedule, the latest ones. */
@@ -127,19 +130,38 @@ export interface StartPage {
   readonly limit: number;
 }
 
+/** Only its runs tell the id of a deleted schedule, and no index finds the finished ones by their workflow. */
+const SEARCHED_RUNS_MAX = 100_000;
+
 /** What schedules started lately, newest first. */
 export function tickStarts(
   db: Db,
   namespaceId: number,
-  { schedules, reasonsLeftOut, limitEach, limit }: StartPage,
+  { schedules, deletedName, reasonsLeftOut, limitEach, limit }: StartPage,
 ): Promise<readonly StartRow[]> {
+  const isOfName = sql`namespace_id = ${namespaceId} and workflow = ${deletedName ?? null}::text and correlation_id = workflow`;
   return db.query<StartRow>(sql`
-    select schedule.name as schedule, tick.at, tick.nominal_at, tick.job_id, tick.reason, tick.server_name, tick.next_at,
+    select schedule.name as schedule, schedule.is_deleted, tick.at, tick.nominal_at, tick.job_id, tick.reason, tick.server_name, tick.next_at,
            coalesce(tick.workflow_version,
                     (select workflow_version from baton.run where id = tick.job_id),
                     (select workflow_version from baton.run_finished where id = tick.job_id limit 1)) as workflow_version,
            lag(tick.at) over (partition by schedule.id order by tick.number) as previous_at
-      from baton.schedule
+      from (select id, name, false as is_deleted
+              from baton.schedule
+             where namespace_id = ${namespaceId}
+               and ${schedules === undefined ? sql`starts_with(${readableJson(sql`target`)} #>> '{job,task}', 'workflow:')` : sql`name = any(${schedules}::text[])`}
+            union
+            select schedule_id, workflow, true
+              from ((select schedule_id, workflow from baton.run where ${isOfName} and parent_id is null limit ${limit})
+                    union all
+                    (select schedule_id, workflow
+                       from (select namespace_id, schedule_id, workflow, correlation_id
+                               from baton.run_finished
+                              where namespace_id = ${namespaceId}
+                              order by id desc
+                              limit ${deletedName === undefined ? 0 : SEARCHED_RUNS_MAX}) as recent
+                      where ${isOfName})) as run
+             where schedule_id is not null and not exists (select from baton.schedule where id = run.schedule_id)) as schedule
      cross join lateral
            (select at, number, nominal_at, job_id, reason, server_name, workflow_version, next_at
               from baton.tick
@@ -147,8 +169,6 @@ export function tickStarts(
                and (outcome = 'fired' or (outcome = 'skipped' and reason <> all(${reasonsLeftOut}::text[])))
              order by number desc
              limit ${limitEach}) as tick
-     where schedule.namespace_id = ${namespaceId}
-       and ${schedules === undefined ? sql`starts_with(${readableJson(sql`schedule.target`)} #>> '{job,task}', 'workflow:')` : sql`schedule.name = any(${schedules}::text[])`}
      order by tick.at desc, tick.number desc
      limit ${limit}`);
 }

@@ -175,8 +175,12 @@ function springLine({ dialect = "standard" }: ScheduleRule, line: string): strin
   return dialect === "standard" && !line.startsWith("@") ? `0 ${line}` : line;
 }
 
-/** What became of a tick, as Conductor's history of executions has it. */
-export function scheduledExecution(start: StartView, schedule: ScheduleView): object {
+/** What became of a tick, as Conductor's history of executions has it. @param earlier members that its request had then */
+export function scheduledExecution(
+  start: StartView,
+  schedule: ScheduleView,
+  earlier: object = {},
+): object {
   const { jobId, reason, nominalAt, at } = start;
   const workflowName = workflowOf(schedule.target.job);
   const { workflowVersion: version } = start;
@@ -192,6 +196,7 @@ export function scheduledExecution(start: StartView, schedule: ScheduleView): ob
     reason,
     startWorkflowRequest: {
       ...request,
+      ...earlier,
       ...(schedule.target.run?.version && version && { version }),
     },
     state: jobId === undefined ? "FAILED" : "EXECUTED",

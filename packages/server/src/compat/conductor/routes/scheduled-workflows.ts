@@ -19,12 +19,14 @@ import { option, Payload } from "../domain/json-schemas.ts";
 import { ScheduledWfOrigin, withoutTemplates } from "../domain/schedule.ts";
 import { asObject } from "../domain/system-output.ts";
 import { invalid, read } from "./conductor-error.ts";
+import { inputAt } from "./earlier-inputs.ts";
 import { inputTemplateOf } from "./executions.ts";
 import {
   callerOf,
   deleteSchedule,
   isEmpty,
   nameTaken,
+  pageOf,
   replacedSchedule,
   startsOf,
   workflowSchedules,
@@ -103,18 +105,28 @@ export function scheduledWorkflowRoutes(app: HttpApp, entrance: Entrance): void 
       const found = manager ? (await workflowSchedules(operations)).filter(isWanted(wanted)) : [];
       return pageOf(wanted, found, (schedule) => scheduledWorkflow(schedule, manager));
     });
-    app.get(`/scheduler/scheduled/workflows/executions${end}`, hide, async (request) => {
-      const wanted = read(ScheduledQuery, request.query);
-      const manager = await managerOf(request.operations, wanted);
-      // A node that is gone has its history, and no manager.
-      const node = wanted.managerId === undefined ? wanted.nodeAddress : (manager?.name ?? "");
-      const found = (await startsOf(request.operations)).filter(
-        ([{ serverName }, schedule]) =>
-          isWanted(wanted)(schedule) && (node === undefined || serverName === node),
-      );
-      const servers = await request.operations.serverList();
-      return pageOf(wanted, found, ([start, schedule]) => execution(start, schedule, servers));
-    });
+    app.get(
+      `/scheduler/scheduled/workflows/executions${end}`,
+      hide,
+      async ({ operations, query }) => {
+        const wanted = read(ScheduledQuery, query);
+        const manager = await managerOf(operations, wanted);
+        // A node that is gone has its history, and no manager.
+        const node = wanted.managerId === undefined ? wanted.nodeAddress : (manager?.name ?? "");
+        const { name, schedulerId = name } = wanted;
+        const isOneName = (name ?? schedulerId) === schedulerId;
+        const found = (await startsOf(operations, isOneName ? schedulerId : undefined)).filter(
+          ([{ serverName }, schedule]) =>
+            (schedule === undefined || isWanted(wanted)(schedule)) &&
+            (node === undefined || serverName === node),
+        );
+        const servers = await operations.serverList();
+        return pageOf(wanted, found, async ([start, schedule]) => ({
+          ...execution(start, schedule, servers),
+          input: await inputAt(operations, start, schedule, schedule && inputOf(schedule.target)),
+        }));
+      },
+    );
   }
 }
 
@@ -125,9 +137,9 @@ async function register(entrance: Entrance, request: FastifyRequest): Promise<vo
   const version = wfVersion ?? 1;
   await requireWorkflow(operations, name, version);
   const { old, isHidden } = await replacedSchedule(entrance, request, name);
-  const stored = ScheduledWfOrigin.safeParse(old?.target.origin).data;
-  if (old !== undefined && stored === undefined) throw nameTaken(name);
-  const wfInput = isHidden && isEmpty(definition.wfInput) ? stored?.wfInput : definition.wfInput;
+  if (old !== undefined && !isDefinition(old)) throw nameTaken(name);
+  const isKept = old !== undefined && isHidden && isEmpty(definition.wfInput);
+  const wfInput = isKept ? { ...inputOf(old.target) } : definition.wfInput;
   if (old !== undefined && old.pause === undefined) {
     const message =
       "ScheduleWfDef already running. Cannot accept register. First SHUTDOWN or DELETE scheduler.";
@@ -240,14 +252,6 @@ function isWanted({ name, schedulerId }: ScheduledQuery): (schedule: ScheduleVie
     (schedulerId === undefined || schedule.name === schedulerId);
 }
 
-function pageOf<Found>(
-  { start, size }: ScheduledQuery,
-  found: readonly Found[],
-  toJson: (one: Found) => object,
-): object {
-  return { totalHits: found.length, results: found.slice(start, start + size).map(toJson) };
-}
-
 function scheduledWorkflow(schedule: ScheduleView, manager: ServerView | undefined): object {
   const { name, target, rule, pause } = schedule;
   return {
@@ -265,14 +269,14 @@ function scheduledWorkflow(schedule: ScheduleView, manager: ServerView | undefin
 }
 
 function execution(
-  { jobId, reason, at, serverName, workflowVersion, nextAt, previousAt }: StartView,
-  { name, target }: ScheduleView,
+  { schedule: name, jobId, reason, at, serverName, workflowVersion, nextAt, previousAt }: StartView,
+  schedule: ScheduleView | undefined,
   servers: readonly ServerView[],
 ): object {
   return {
     schedulerId: name,
     name,
-    wfName: workflowOf(target.job),
+    wfName: schedule === undefined ? name : workflowOf(schedule.target.job),
     wfVersion: workflowVersion,
     nodeAddress: serverName,
     managerRefId: servers.find((server) => server.name === serverName)?.id,
@@ -283,7 +287,6 @@ function execution(
     triggerId: jobId,
     executionStatus: jobId === undefined ? "FAILURE" : "SUCCESS",
     executionFailureReason: reason,
-    input: inputOf(target),
   };
 }
 

@@ -294,6 +294,38 @@ describe("schedules of scheduledwf", () => {
     assert.notEqual(second?.["nextRunAt"], first?.["nextRunAt"]);
   });
 
+  it("shows the input that each execution had, also after DELETE", async () => {
+    const workflow = { ...WORKFLOW, name: "kept", version: 1, inputTemplate: { more: 1 } };
+    await door.json("POST", "/metadata/workflow", workflow);
+    await door.json("POST", PATH, definition("kept", { cronExpression: "* * * * * ?" }));
+    const list = (): Promise<Found> =>
+      door.json("GET", "/scheduler/scheduled/workflows/executions?name=kept");
+    await until(async () => (await list()).totalHits > 0);
+    await door.json("PUT", `${PATH}/kept?status=SHUTDOWN`);
+    const ran = await list();
+
+    const changed = { cronExpression: ONCE_A_YEAR, wfInput: { day: 2 } };
+    await door.json("POST", PATH, definition("kept", changed));
+    assert.deepEqual(await list(), ran);
+    assert.partialDeepStrictEqual(await door.json("GET", "/scheduler/schedules/kept/executions"), [
+      { startWorkflowRequest: { input: { day: 1 } } },
+    ]);
+    await door.json("PUT", `${PATH}/kept?status=DELETE`);
+
+    assert.deepEqual(await list(), ran);
+    assert.deepEqual(ran.results[0]?.["input"], { day: 1 });
+  });
+
+  it("replaces a paused schedule of another API that has the same name and workflow", async () => {
+    await door.json("POST", "/metadata/workflow", { ...WORKFLOW, name: "same", version: 1 });
+    const start = { startWorkflowRequest: { name: "same" }, cronExpression: ONCE_A_YEAR };
+    await door.json("POST", "/scheduler/schedules", { ...start, name: "same", paused: true });
+
+    await door.json("POST", PATH, definition("same", { cronExpression: ONCE_A_YEAR }));
+
+    assert.partialDeepStrictEqual(await door.json("GET", `${PATH}/same`), { wfInput: { day: 1 } });
+  });
+
   it("replaces no schedule of Conductor's own scheduler, nor is replaced by one", async () => {
     for (const name of ["x", "y"])
       await door.json("POST", "/metadata/workflow", { ...WORKFLOW, name, version: 1 });

@@ -22,6 +22,7 @@ import {
 import { asObject } from "../domain/system-output.ts";
 import { inBulk } from "./bulk.ts";
 import { invalid, read } from "./conductor-error.ts";
+import { inputAt } from "./earlier-inputs.ts";
 import { inputTemplateOf } from "./executions.ts";
 import { comparing, conditionsOf, fulfils, PageQuery } from "./search-query.ts";
 
@@ -119,19 +120,43 @@ export function schedulerRoutes(app: HttpApp, entrance: Entrance): void {
   app.get("/scheduler/schedules/:name/executions", hide, async ({ operations, params, query }) => {
     const schedule = await operations.scheduleGet(read(Named, params).name);
     const starts = await operations.tickStarts([schedule.name]);
-    return starts
-      .slice(0, read(HistoryQuery, query).limit)
-      .map((start) => scheduledExecution(start, schedule));
+    const page = { start: 0, size: read(HistoryQuery, query).limit };
+    return (await pageOf(page, starts, (start) => pastExecution(operations, start, schedule)))
+      .results;
   });
   app.get("/scheduler/search/executions", hide, async ({ operations, query }) => {
     const { start, size, query: text, sort } = read(PageQuery, query);
-    const conditions = conditionsOf(text);
+    const [conditions, compare] = [conditionsOf(text), comparing(sort)];
     const found = (await startsOf(operations))
-      .map(([one, schedule]) => scheduledExecution(one, schedule))
-      .filter((execution) => fulfils(execution, conditions))
-      .toSorted(comparing(sort));
-    return { totalHits: found.length, results: found.slice(start, start + size) };
+      .flatMap(([one, schedule]) =>
+        schedule ? { one, schedule, shown: scheduledExecution(one, schedule) } : [],
+      )
+      .filter(({ shown }) => fulfils(shown, conditions))
+      .toSorted((left, right) => compare(left.shown, right.shown));
+    return pageOf({ start, size }, found, ({ one, schedule }) =>
+      pastExecution(operations, one, schedule),
+    );
   });
+}
+
+async function pastExecution(
+  operations: Operations,
+  start: StartView,
+  schedule: ScheduleView,
+): Promise<object> {
+  const present = memberOf(startRequestOf(schedule), "input");
+  const input = await inputAt(operations, start, schedule, present);
+  return scheduledExecution(start, schedule, isEmpty(input) && isEmpty(present) ? {} : { input });
+}
+
+export async function pageOf<Found>(
+  { start, size }: Pick<PageQuery, "start" | "size">,
+  found: readonly Found[],
+  toJson: (one: Found) => object | Promise<object>,
+): Promise<{ readonly totalHits: number; readonly results: readonly object[] }> {
+  const results: object[] = [];
+  for (const one of found.slice(start, start + size)) results.push(await toJson(one));
+  return { totalHits: found.length, results };
 }
 
 async function saveSchedule(
@@ -144,7 +169,7 @@ async function saveSchedule(
   const { old, isHidden } = await replacedSchedule(entrance, request, name);
   const isSameWorkflow = old && workflowOf(old.target.job) === given.startWorkflowRequest.name;
   const isOfExtension = ScheduledWfOrigin.safeParse(old?.target.origin).success;
-  if (old && (!scheduleJson(old) || (isOfExtension && !isSameWorkflow))) throw nameTaken(name);
+  if (old && !isSameWorkflow && (!scheduleJson(old) || isOfExtension)) throw nameTaken(name);
   const body = asObject(request.body);
   const wanted = asObject(memberOf(body, "startWorkflowRequest"));
   // What such a caller was shown as empty stays.
@@ -262,18 +287,19 @@ export async function workflowSchedules(
   });
 }
 
-/** What schedules started lately, newest first, with each one's schedule. */
+/** What schedules started lately, newest first, with each one's schedule. @param deletedName of scheduledwf's that are gone */
 export async function startsOf(
   operations: Operations,
-): Promise<readonly (readonly [StartView, ScheduleView])[]> {
+  deletedName?: string,
+): Promise<readonly (readonly [StartView, ScheduleView | undefined])[]> {
   const [schedules, starts] = await Promise.all([
     workflowSchedules(operations),
-    operations.tickStarts(),
+    operations.tickStarts(undefined, deletedName),
   ]);
   const byName = new Map(schedules.map((schedule) => [schedule.name, schedule]));
   return starts.flatMap((start) => {
-    const schedule = byName.get(start.schedule);
-    return schedule === undefined ? [] : [[start, schedule] as const];
+    const schedule = start.isDeleted ? undefined : byName.get(start.schedule);
+    return schedule === undefined && !start.isDeleted ? [] : [[start, schedule] as const];
   });
 }
 
