@@ -102,7 +102,7 @@ export function startApp(
       for (const own of [EVENT_TASK, STATUS_TASK])
         watchLanes(
           engine,
-          ({ task }) => task === own,
+          ({ task, queue }) => task === own && (own === EVENT_TASK || queue === SYSTEM_QUEUE),
           (namespace) => listener(namespace, own),
         );
     },

@@ -119,6 +119,7 @@ export interface Config {
   readonly payloadBytesMax: number;
   /** At least `payloadBytesMax`. */
   readonly conductorPayloadBytesMax: number;
+  readonly isConductorStrict: boolean;
   /** Of attempts whose job and task have none; 0 is no limit. */
   readonly attemptTimeoutMs: number;
   readonly idempotencyMs: number;
@@ -241,6 +242,7 @@ export function readConfig(
       settings.BATON_PAYLOAD_BYTES_MAX,
       settings.BATON_CONDUCTOR_PAYLOAD_BYTES_MAX,
     ),
+    isConductorStrict: settings.BATON_CONDUCTOR_STRICT === "true",
     attemptTimeoutMs: settings.BATON_ATTEMPT_TIMEOUT_MS,
     idempotencyMs: settings.BATON_IDEMPOTENCY_MS,
     retention: {

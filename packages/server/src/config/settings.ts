@@ -508,6 +508,12 @@ const SETTINGS = {
   )
     .optional()
     .describe("Statuses for that listener, separated by commas. Default: SCHEDULED."),
+  BATON_CONDUCTOR_STRICT: z
+    .enum(["true", "false"])
+    .default("false")
+    .describe(
+      "true: refuses as Conductor does a batch with an invalid definition, and the skip of a task that is already scheduled.",
+    ),
   BATON_CONDUCTOR_LISTENER_HEADER: z
     .string()
     .regex(/^[\w-]+: *[ -~]+$/, "must be a header such as Authorization: Bearer abc")

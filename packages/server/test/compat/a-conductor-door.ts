@@ -72,6 +72,7 @@ const POLLS_MAX = 12;
 export async function aConductorDoor(
   cleanup: Parameters<typeof aDatabase>[0],
   different: Parameters<typeof anEngine>[2] = {},
+  http: Partial<Parameters<typeof createHttpApp>[0]> = {},
 ): Promise<ConductorDoor> {
   const db = different.db ?? (await aDatabase(cleanup));
   const engine = await anEngine(db, cleanup, different);
@@ -79,7 +80,7 @@ export async function aConductorDoor(
   const events = new EventWorker({ entrance, onError: () => undefined });
   engine.onEvents((namespace, task) => events.take(namespace, task));
   cleanup.after(() => events.stop());
-  const app = createHttpApp({ compat: COMPATIBILITY_APIS, entrance, version: "0.0.0" });
+  const app = createHttpApp({ compat: COMPATIBILITY_APIS, entrance, version: "0.0.0", ...http });
   cleanup.after(() => app.close());
   const call: ConductorDoor["call"] = async (method, path, body) => {
     const response = await app.inject({

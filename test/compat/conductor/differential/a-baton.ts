@@ -7,7 +7,10 @@ import { Session } from "./session.ts";
 
 /** A server of this working copy whose `HTTP` tasks may call the mock. @returns the URL of its Conductor API */
 export async function aBaton(stage: Stage): Promise<string> {
-  const server = await anEmbeddedServer(stage, { BATON_TASKS_ALLOWED_ADDRESSES: "127.0.0.1" });
+  const server = await anEmbeddedServer(stage, {
+    BATON_TASKS_ALLOWED_ADDRESSES: "127.0.0.1",
+    BATON_CONDUCTOR_STRICT: "true",
+  });
   const url = `${server.origin}/api`;
   await runScript(new Session({ url, mockOrigin: MOCK_ORIGIN }));
   return url;

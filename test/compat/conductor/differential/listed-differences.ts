@@ -255,6 +255,16 @@ const OCCASIONAL_BUGS: Readonly<Record<string, (move: Move) => boolean>> = {
       return new Set(names).size < names.length;
     }),
 
+  "a parent that fails again after the recovery of a child starts its failure workflow again": ({
+    action,
+    before,
+    after,
+  }) =>
+    isRecovery(action) &&
+    "execution" in action &&
+    (("task" in action && action.task) || action.execution).includes("/") &&
+    executionsOf(after).some(({ key }) => key.includes("failure~") && !(key in before)),
+
   "a parent that fails again within a rerun starts its failure workflow twice": ({ action }) =>
     action.kind === "poll" && action.task.includes("failure~"),
 

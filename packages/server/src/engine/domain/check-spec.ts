@@ -55,18 +55,20 @@ export interface JobOptions {
 
 export const ON_CONFLICT = ["return_existing", "reject"] as const;
 
-/** Its jobs carry what Conductor's status listeners get. They cannot be submitted, so that listeners can trust them. */
+/** Where steps of workflows wait that need no code of users. Each server runs a worker for it. */
+export const SYSTEM_QUEUE = "system";
+/** Its jobs carry what Conductor's status listeners get. They cannot be submitted to the servers' queue, so that listeners can trust them. */
 export const STATUS_TASK = "conductor-status";
 const RESERVED_TASK: SpecProblem = {
   field: "task",
-  message: `task must not be ${STATUS_TASK}: only servers create its jobs`,
+  message: `task must not be ${STATUS_TASK} in the queue ${SYSTEM_QUEUE}: only servers create these jobs`,
 };
 
 /** The first problem of a spec, or undefined. Whether its task exists and its input is JSON is checked elsewhere. */
 export function checkSpec(spec: JobSpec): SpecProblem | undefined {
   return (
     checkWorkName("task", spec.task) ??
-    (spec.task === STATUS_TASK ? RESERVED_TASK : undefined) ??
+    (spec.task === STATUS_TASK && spec.queue === SYSTEM_QUEUE ? RESERVED_TASK : undefined) ??
     checkInteger("priority", spec.priority, PRIORITY_MIN, PRIORITY_MAX) ??
     checkInteger("delayMs", spec.delayMs, 0, DELAY_MS_MAX) ??
     checkInteger("waitedMs", spec.waitedMs, 0, Number.MAX_SAFE_INTEGER) ??

@@ -1,7 +1,7 @@
 /** What follows from a job's spec alone, before anything is looked up or written. */
 import { fingerprintsOf, type Fingerprints } from "../../base/json/fingerprints.ts";
 import type { SpecProblem } from "../../base/names.ts";
-import { jobOptions, type JobOptions } from "./check-spec.ts";
+import { jobOptions, STATUS_TASK, SYSTEM_QUEUE, type JobOptions } from "./check-spec.ts";
 import type { Share } from "./fair-share.ts";
 import type { Permits } from "./job-limit.ts";
 import type { JobSpec } from "./job-spec.ts";
@@ -11,8 +11,7 @@ import type { Cap } from "./when-full.ts";
 
 /** Where jobs go that name no queue. */
 export const DEFAULT_QUEUE = "default";
-/** Where steps of workflows wait that need no code of users. Each server runs a worker for it. */
-export const SYSTEM_QUEUE = "system";
+export { SYSTEM_QUEUE };
 /** Jobs of that queue that a server runs itself: events that workflows publish. */
 export const EVENT_TASK = "conductor-event";
 /** The built-in tasks of that worker. */
@@ -20,7 +19,8 @@ export const SYSTEM_TASKS: ReadonlySet<string> = new Set(["script", "jq", "http"
 
 /** Where a job goes: where it says, else where its task says. */
 export function queueOf(spec: Pick<JobSpec, "queue">, task: TaskDefinition | undefined): string {
-  return spec.queue ?? task?.queue ?? DEFAULT_QUEUE;
+  const isReserved = task?.name === STATUS_TASK && task.queue === SYSTEM_QUEUE;
+  return spec.queue ?? (isReserved ? undefined : task?.queue) ?? DEFAULT_QUEUE;
 }
 
 /** What few jobs have. */

@@ -124,7 +124,7 @@ export interface ConductorTask {
     | undefined;
 }
 
-const ConductorTask: z.ZodType<ConductorTask> = z.lazy(() =>
+export const ConductorTask: z.ZodType<ConductorTask> = z.lazy(() =>
   z.looseObject({
     name: text,
     taskReferenceName: Name,

@@ -23,6 +23,7 @@ export async function advance(execution: Execution): Promise<void> {
   const { host, memo } = execution;
   const { isPaused } = host.run;
   if (!isPaused) await checkTimeouts(execution);
+  memo.isDeciding = undefined;
   while (memo.status === undefined) {
     const isHeld = isPaused || (await isWaitingForScripts(execution));
     const hasChanged = !isHeld && (await round(execution));
@@ -30,9 +31,12 @@ export async function advance(execution: Execution): Promise<void> {
     if (
       !hasChanged &&
       !(await startOthers(execution, isPaused || !(await isWaitingForScripts(execution))))
-    )
+    ) {
+      if (await isWaitingForScripts(execution)) memo.isDeciding = true;
       return;
+    }
     if (host.spend(1)) {
+      memo.isDeciding = true;
       await startOthers(execution, false);
       return host.wakeAt(host.nowMs);
     }

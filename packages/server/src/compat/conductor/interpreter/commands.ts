@@ -2,7 +2,8 @@
 import { RefusedChange, UnchangedRun } from "../../../workflows/domain/decision.ts";
 import type { Execution } from "./execution.ts";
 import { finish } from "./finish.ts";
-import { expectChild, reopen, rerun, restart, skipAhead } from "./repairs.ts";
+import { expectChild, reopen, rerun, restart } from "./repairs.ts";
+import { skipAhead, skipLeniently } from "./skips.ts";
 import type { Payload } from "./task-list.ts";
 import { hasEnded, type Status, type Task } from "./task.ts";
 
@@ -30,6 +31,8 @@ export type Command =
       readonly reference: string;
       readonly input: Payload;
       readonly output: Payload;
+      /** Also where Conductor refuses. */
+      readonly isLenient?: true;
     }
   /** Of an execution that has failed. */
   | { readonly kind: "terminate"; readonly reason: string | undefined }
@@ -72,7 +75,9 @@ export async function carryOut(execution: Execution, command: Command): Promise<
       if (memo.status === "COMPLETED" || memo.status === "TERMINATED") throw new UnchangedRun();
       return finish(execution, { status: "TERMINATED", reason: command.reason });
     case "skip":
-      if (host.run.isPaused) throw new RefusedChange(`The workflow ${host.run.id} is not running.`);
+      if (command.isLenient) return skipLeniently(execution, command.reference, command);
+      if (host.run.isPaused || memo.status !== undefined)
+        throw new RefusedChange(`The workflow ${host.run.id} is not running.`);
       return skipAhead(execution, command.reference, command);
     case "rerun":
       if (memo.status === undefined)

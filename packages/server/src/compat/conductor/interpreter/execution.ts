@@ -44,6 +44,10 @@ export interface Memo {
   /** Of its latest end, also while it runs again. */
   endMs?: number | undefined;
   isPaused?: boolean | undefined;
+  /** What Conductor does in one decision is not over: it waits for a script, or has used up its budget. */
+  isDeciding?: true | undefined;
+  /** The failure workflow of its latest failure, until it is recovered itself. */
+  follower?: { readonly id: string; readonly atMs: number } | undefined;
   /** See secrets.ts. */
   seal?: string | undefined;
   /** How many mocks of each reference are used up. */

@@ -11,7 +11,7 @@ import { asPayload, resolve } from "./resolve.ts";
 import { cancelScripts } from "./scripts.ts";
 import { EARLIER_OUTPUT } from "./show.ts";
 import type { Payload } from "./task-list.ts";
-import { hasEnded, hasFailed, shownReference, type Task } from "./task.ts";
+import { hasEnded, hasFailed, isOperator, shownReference, type Task } from "./task.ts";
 
 export interface Ending {
   readonly status: EndStatus;
@@ -50,7 +50,7 @@ export async function finish(
   );
   cancelTasks(execution);
   if (failure !== undefined) {
-    const id = await startFailureWorkflow(execution, failure.task);
+    const id = repeatedFailure(execution) ?? (await startFailureWorkflow(execution, failure.task));
     if (id !== undefined) execution.output = { ...execution.output, [FAILURE_WORKFLOW]: id };
   }
   if (status !== "COMPLETED") keepOutput(execution, execution.output);
@@ -141,6 +141,22 @@ function merged(
   return names.length === 0 ? undefined : names;
 }
 
+/**
+ * The recovery of a child reopens its parent, which fails again if its failure was another: with a task that has stayed failed, or at once.
+ *
+ * @returns the failure workflow that has heard of this failure; undefined for a new failure
+ */
+function repeatedFailure({ memo, tasks, host }: Execution): string | undefined {
+  const { follower, retriedMs } = memo;
+  if (follower === undefined) return undefined;
+  const isCause = (task: Task): boolean =>
+    task === tasks.termination ||
+    (hasFailed(task) && task.status !== "CANCELED" && !task.isRetried && !isOperator(task.type));
+  const causes = [...tasks.all].filter(isCause);
+  const isNew = causes.some(({ endMs = 0 }) => endMs > follower.atMs);
+  return !isNew && (causes.length > 0 || retriedMs === host.nowMs) ? follower.id : undefined;
+}
+
 /** @returns its id, or why it did not start; undefined when there is none */
 async function startFailureWorkflow(
   execution: Execution,
@@ -166,7 +182,8 @@ async function startFailureWorkflow(
     version,
     input: { ...input, ...told },
   });
-  return "id" in started
-    ? started.id
-    : `Error workflow ${name} failed to start.  reason: ${started.message}`;
+  if (!("id" in started))
+    return `Error workflow ${name} failed to start.  reason: ${started.message}`;
+  memo.follower = { id: started.id, atMs: host.nowMs };
+  return started.id;
 }

@@ -1,6 +1,6 @@
 /** The branches of a dynamic fork, in each of the three forms that its input can have. */
 import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
-import { readTask, type ConductorTask } from "../domain/definition.ts";
+import { ConductorTask } from "../domain/definition.ts";
 import { literal } from "../domain/parameters.ts";
 import { looseText, memberOf } from "../domain/references.ts";
 import { Failure } from "./execution.ts";
@@ -28,7 +28,7 @@ export function forkBranches(
   return givenBranches(fork, input, forking).map((task) => {
     const text = JSON.stringify(task);
     if (!text.includes(forking.forkId)) return task;
-    return branch(readJson(text.replaceAll(forking.forkId, "${CPEWF_TASK_ID}")));
+    return ConductorTask.parse(readJson(text.replaceAll(forking.forkId, "${CPEWF_TASK_ID}")));
   });
 }
 
@@ -48,7 +48,7 @@ function givenBranches(
     const workflow = member("forkTaskWorkflow");
     const version = Number(looseText(member("forkTaskWorkflowVersion"))) || undefined;
     return inputs.map((one: unknown, index) =>
-      branch({
+      branch("forkTaskInputs", index, {
         name: workflow ?? name,
         taskReferenceName: `_${isFirst ? "" : `${fork.taskReferenceName}_`}${name}_${index}`,
         type: workflow === undefined ? type : "SUB_WORKFLOW",
@@ -65,13 +65,14 @@ function givenBranches(
     );
   }
   if (typeof fork.dynamicForkTasksParam === "string") {
-    const tasks = listOf(member(fork.dynamicForkTasksParam), fork.dynamicForkTasksParam).map(
-      branch,
+    const { dynamicForkTasksParam: parameter, dynamicForkTasksInputParamName: inputsName } = fork;
+    const tasks = listOf(member(parameter), parameter).map((one, index) =>
+      branch(parameter, index, one),
     );
-    const byReference = member(fork.dynamicForkTasksInputParamName);
+    const byReference = member(inputsName);
     if (!isJsonObject(byReference)) {
       throw new Failure(
-        "Input to the dynamically forked tasks is not a map of inputs by reference name.",
+        `Input to the dynamically forked tasks is not a map. Input '${inputsName}' must have their inputs by reference name.`,
       );
     }
     return tasks.map((task) => {
@@ -80,9 +81,9 @@ function givenBranches(
     });
   }
   const parameter = fork.dynamicForkJoinTasksParam ?? "forkTaskInputs";
-  return listOf(memberOf(member(parameter), ["dynamicTasks"]), parameter).map((one) => {
+  return listOf(memberOf(member(parameter), ["dynamicTasks"]), parameter).map((one, index) => {
     const workflow = memberOf(one, ["workflowName"]) ?? undefined;
-    return branch({
+    return branch(parameter, index, {
       name: memberOf(one, ["taskName"]),
       taskReferenceName: memberOf(one, ["referenceName"]),
       type: memberOf(one, ["type"]) ?? "SIMPLE",
@@ -101,8 +102,10 @@ function listOf(value: unknown, parameter: string): readonly unknown[] {
   throw new Failure(`Input '${parameter}' is invalid. It must have a list of tasks.`);
 }
 
-function branch(value: unknown): ConductorTask {
-  const task = readTask(value);
-  if (task !== undefined) return task;
-  throw new Failure("A task of the dynamic fork is invalid. Each needs a taskReferenceName.");
+function branch(parameter: string, index: number, value: unknown): ConductorTask {
+  const { data, error } = ConductorTask.safeParse(value);
+  if (data !== undefined) return data;
+  const [issue] = error.issues;
+  const field = [`${parameter}[${index}]`, ...(issue?.path ?? [])].join(".");
+  throw new Failure(`Input '${parameter}' is invalid. ${field}: ${issue?.message}`);
 }

@@ -179,6 +179,72 @@ describe("Conductor's executions", () => {
     assert.equal((await door.ended(id)).status, "FAILED");
   });
 
+  /** Fails in its fork while its child runs. Its failure workflow has the same name. */
+  const aFailedParent = async (name: string, beside: object = once(`${name}-other`)) => {
+    await door.json("POST", "/metadata/workflow", { name, tasks: [typed("NOOP", "undo")] });
+    const branches = [[beside], [child("sub", [once(`${name}-inner`)])]];
+    const id = await door.start(fork(branches, [`${name}-other`, "sub"]), {
+      failureWorkflow: name,
+    });
+    const childId = (await door.poll(`${name}-inner`)).workflowInstanceId;
+    const failures = async () =>
+      (await door.operations.runList({ filter: { workflow: name } })).items.length;
+    return { id, childId, failures };
+  };
+
+  for (const how of ["retry", "restart", "rerun"]) {
+    it(`start their failure workflow once for a failure, also after a ${how} of a child`, async () => {
+      const { id, childId, failures } = await aFailedParent(how);
+      await work(`-${how}-other`);
+      const { output } = await door.ended(id);
+      await door.ended(childId);
+
+      const { status } = await door.call("POST", `/workflow/${childId}/${how}`, {});
+
+      assert.ok(status < 300);
+      assert.deepEqual([(await door.ended(id)).output, await failures()], [output, 1]);
+      await door.call("POST", `/workflow/${id}/retry`);
+      await work(`-${how}-other`);
+      await door.ended(id);
+      assert.equal(await failures(), 2);
+    });
+  }
+
+  it("start their failure workflow again when a child that was retried fails again", async () => {
+    const { id, childId, failures } = await aFailedParent("again", typed("NOOP", "again-other"));
+    await door.json("POST", `/tasks/${childId}/again-inner/FAILED/sync`, {});
+    await door.ended(id);
+
+    await door.call("POST", `/workflow/${childId}/retry`);
+    await work("-again-inner");
+
+    await door.ended(id);
+    assert.equal(await failures(), 2);
+  });
+
+  it("show the versions that their sub-workflows have got", async () => {
+    for (const version of [1, 2])
+      await door.json("POST", "/metadata/workflow", { name: "shown", version, tasks: [once("v")] });
+    const sub = typed("SUB_WORKFLOW", "sub", { subWorkflowParam: { name: "shown" } });
+
+    const shown = await read(await door.start([choice([sub])]));
+
+    const pinned = { subWorkflowParam: { name: "shown", version: 2 } };
+    assert.partialDeepStrictEqual(shown, {
+      tasks: [{ workflowTask: pinned }],
+      workflowDefinition: { tasks: [{ decisionCases: { a: [pinned] } }] },
+    });
+  });
+
+  it("name the input and the entry of a dynamic fork that is invalid", async () => {
+    const id = await door.start(aDynamicFork([once("fine"), { name: "x", type: "SIMPLE" }]));
+
+    assert.match(
+      JSON.stringify(await door.ended(id)),
+      /Input 'tasks' is invalid\. tasks\[1\]\.taskReferenceName/,
+    );
+  });
+
   it("stay as they are when a child is retried that a rerun has replaced", async () => {
     const id = await door.start([child("replaced", [once("k")])]);
     await work("-k");

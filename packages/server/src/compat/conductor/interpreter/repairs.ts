@@ -1,7 +1,8 @@
-/** What people do to executions: retry, rerun, restart and skip. All functions throw RefusedChange. */
+/** What people do to executions: retry, rerun and restart. All functions throw RefusedChange. */
+import { isUuid } from "../../../base/job-id.ts";
 import { RefusedChange } from "../../../workflows/domain/decision.ts";
 import type { ChildEnd } from "../../../workflows/domain/run-state.ts";
-import { allTasks, typeOf } from "../domain/definition.ts";
+import { FAILURE_WORKFLOW } from "../domain/failure.ts";
 import { childEnded } from "./children.ts";
 import type { Execution } from "./execution.ts";
 import { cancelTasks, keepOutput, outputOf } from "./finish.ts";
@@ -17,7 +18,6 @@ import {
   isFork,
   isInside,
   isSwitch,
-  iterationOf,
   orderOf,
   type Task,
 } from "./task.ts";
@@ -37,7 +37,7 @@ export async function retry(execution: Execution): Promise<void> {
     throw new RefusedChange(NOTHING_TO_RETRY);
   }
   await reopen(execution);
-  memo.retriedMs = execution.host.nowMs;
+  Object.assign(memo, { retriedMs: execution.host.nowMs, follower: undefined });
   const schedule = new Schedule(execution);
   for (const task of failed) {
     if (isKeptInPlace(task)) {
@@ -92,6 +92,7 @@ export async function childReopened(
 export async function expectChild(execution: Execution, task: Task): Promise<void> {
   if (task.isRetried === true) throw new RefusedChange(NOT_AWAITED);
   const failed = failedTasks(execution).filter((other) => other !== task);
+  await recallFollower(execution);
   await reopen(execution);
   forgetFailures(execution);
   execution.memo.retriedMs = execution.host.nowMs;
@@ -117,6 +118,14 @@ export async function expectChild(execution: Execution, task: Task): Promise<voi
   await announce(execution, "RETRIED");
 }
 
+/** Schema 0121 has noted the failure workflow only in the output. */
+async function recallFollower({ memo, tasks }: Execution): Promise<void> {
+  if (memo.status === undefined || memo.status === "COMPLETED" || memo.follower !== undefined)
+    return;
+  const id = (await tasks.ownOutput({ number: EARLIER_OUTPUT }))[FAILURE_WORKFLOW];
+  if (typeof id === "string" && isUuid(id)) memo.follower = { id, atMs: memo.endMs ?? 0 };
+}
+
 async function followChild(execution: Execution, task: Task): Promise<void> {
   const end = await execution.host.continueRun(execution.placeOf(task), task.child?.id ?? "");
   if (end !== undefined) childEnded(execution, task, end);
@@ -133,6 +142,7 @@ export async function rerun(
   cancelTasks(execution);
   await reopen(execution);
   forgetFailures(execution);
+  memo.follower = undefined;
   const isAlone = task.type === "SUB_WORKFLOW";
   const isRemade = isFork(task.type) || isSwitch(task.type);
   const follows = (other: Task): boolean =>
@@ -198,61 +208,16 @@ export async function restart(execution: Execution, event: "RESTARTED" | "RERAN"
     host.journal.remove(EARLIER_OUTPUT);
   }
   remove(execution, [...tasks.all]);
-  Object.assign(memo, { due: [[0]], mocked: undefined });
+  Object.assign(memo, { due: [[0]], mocked: undefined, follower: undefined });
   await announce(execution, event);
 }
 
-/** Leaves out a task that has not been scheduled yet. */
-export function skipAhead(
-  execution: Execution,
-  reference: string,
-  payloads: Readonly<Record<"input" | "output", object>>,
-): void {
-  const { tasks, memo, host, priority } = execution;
-  const definition = allTasks(tasks.workflow.tasks).find(
-    (one) => one.taskReferenceName === reference,
-  );
-  if (memo.status !== undefined)
-    throw new RefusedChange(`The workflow ${host.run.id} is not running.`);
-  if (definition === undefined)
-    throw new RefusedChange(`The task referenced by ${reference} does not exist in the workflow.`);
-  const earlier = tasks.named(reference);
-  if (earlier !== undefined && iterationOf(earlier.path) === 0) {
-    throw new RefusedChange(
-      `The task referenced ${reference} has already been processed, cannot be skipped`,
-    );
-  }
-  memo.count += 1;
-  const names = { reference, type: typeOf(definition), name: definition.name ?? reference };
-  const ended = { status: "SKIPPED", isExecuted: true, scheduledMs: 0, endMs: host.nowMs } as const;
-  execution.add(
-    { number: memo.count, seq: 0, path: [], retryCount: 0, priority, ...names, ...ended },
-    { input: JSON.stringify(payloads.input), output: JSON.stringify(payloads.output) },
-  );
-  tasks.reindex();
-}
-
-/** Baton's own skip: also of a task that runs or has failed. The others that have failed are retried. */
-export async function skip(execution: Execution, reference: string): Promise<void> {
-  const task = execution.tasks.named(reference);
-  const hadEnded = execution.memo.status !== undefined;
-  if (task !== undefined && hasEnded(task) && !hasFailed(task))
-    throw new RefusedChange(`The task ${reference} has ended.`);
-  if (hadEnded && task === undefined) await retry(execution);
-  if (task === undefined) return skipAhead(execution, reference, { input: {}, output: {} });
-  execution.stop(task, { status: "SKIPPED", output: {} });
-  execution.change(task, { isExecuted: false });
-  if (!hadEnded) return;
-  await reopen(execution);
-  await retry(execution);
-}
-
-function failedTasks({ tasks }: Execution): readonly Task[] {
+export function failedTasks({ tasks }: Execution): readonly Task[] {
   return [...tasks.all].filter((task) => hasFailed(task) && task.isRetried !== true);
 }
 
 /** They have no attempts: they only watch other tasks. */
-function isKeptInPlace({ type }: Task): boolean {
+export function isKeptInPlace({ type }: Task): boolean {
   return type === "JOIN" || type === "DO_WHILE" || type === "EXCLUSIVE_JOIN";
 }
 

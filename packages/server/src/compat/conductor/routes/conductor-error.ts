@@ -70,11 +70,14 @@ function problemsOf({ details }: AppError): readonly SpecProblem[] {
 export function read<Shape>(schema: z.ZodType<Shape>, value: unknown): Shape {
   const result = schema.safeParse(value);
   if (result.success) return result.data;
-  const problems = result.error.issues.map(({ path, message }) => ({
+  throw invalid(issuesOf(result.error));
+}
+
+export function issuesOf(error: z.ZodError | undefined): readonly SpecProblem[] {
+  return (error?.issues ?? []).map(({ path, message }) => ({
     field: z.core.toDotPath(path),
     message: `${z.core.toDotPath(path) || "the body"}: ${message}`,
   }));
-  throw invalid(problems);
 }
 
 /** @param problems at least one */

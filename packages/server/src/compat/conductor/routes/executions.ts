@@ -15,20 +15,20 @@ import { queueOf } from "../domain/domains.ts";
 import { outputOf, workflowStatus } from "../domain/execution.ts";
 import { Domains, option, Payload } from "../domain/json-schemas.ts";
 import { knownDefinition } from "../domain/known-definition.ts";
-import type { Command } from "../interpreter/commands.ts";
 import type { Given } from "../interpreter/execution.ts";
 import type { PolledWorkers } from "../polled-workers.ts";
 import { invalid, read } from "./conductor-error.ts";
+import type { Leniency } from "./leniency.ts";
 import { translated } from "./metadata.ts";
 import { readExecution } from "./read-execution.ts";
 import {
-  hasJournal,
   rerun,
   RerunRequest,
   restart,
   resume,
   retry,
-  stepOf,
+  skip,
+  SkipRequest,
   terminate,
 } from "./recovery.ts";
 import { resetCallbacks } from "./task-updates.ts";
@@ -56,7 +56,6 @@ const StartQuery = z.object({
 });
 const RestartQuery = z.object({ useLatestDefinitions: flag });
 const RetryQuery = z.object({ resumeSubworkflowTasks: flag });
-const SkipRequest = z.object({ taskInput: Payload.nullish(), taskOutput: Payload.nullish() });
 const Id = z.object({ id: z.string() });
 const Named = z.object({ name: z.string() });
 const Skipped = z.object({ id: z.string(), reference: z.string() });
@@ -64,7 +63,7 @@ const GetQuery = z.object({ includeTasks: flag });
 const StatusQuery = z.object({ includeOutput: flag, includeVariables: flag });
 const Reason = z.object({ reason: z.string().optional() });
 
-export function executionRoutes(app: HttpApp, workers: PolledWorkers): void {
+export function executionRoutes(app: HttpApp, workers: PolledWorkers, leniency: Leniency): void {
   const runOf = ({ params }: FastifyRequest): string => read(Id, params).id;
 
   app.post("/workflow", hide, async ({ operations, body }, reply) =>
@@ -114,15 +113,7 @@ export function executionRoutes(app: HttpApp, workers: PolledWorkers): void {
     hide,
     async ({ operations, params, body }, reply) => {
       const { id, reference } = read(Skipped, params);
-      const { taskInput, taskOutput } = read(SkipRequest, body ?? {});
-      const command: Command = {
-        kind: "skip",
-        reference,
-        input: taskInput ?? {},
-        output: taskOutput ?? {},
-      };
-      if (await hasJournal(operations, id)) await operations.runCommand(id, command);
-      else await operations.runSkip(id, stepOf(await operations.runGet(id), reference));
+      await skip(operations, id, { reference, ...read(SkipRequest, body ?? {}) }, leniency);
       return reply.send();
     },
   );

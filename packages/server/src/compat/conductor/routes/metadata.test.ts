@@ -32,16 +32,6 @@ describe("Conductor's metadata and settings", () => {
     return [answer.statusCode, answer.body];
   };
 
-  it("keep nothing of a batch with an invalid workflow", async () => {
-    const good = { name: "good", tasks: [aTask("a")] };
-    const bad = { name: "bad", tasks: [aTask("a", { type: "EVENT" })] };
-
-    const [status, text] = await call("PUT", "/metadata/workflow", [good, bad]);
-
-    assert.deepEqual([status, JSON.parse(text).validationErrors[0].path], [400, "[1].tasks[0]"]);
-    assert.equal((await call("GET", "/metadata/workflow/good"))[0], 404);
-  });
-
   it("validate a workflow with the templates of its tasks", async () => {
     await call("POST", "/metadata/taskdefs", [
       { name: "fetch", inputTemplate: { http_request: {} } },

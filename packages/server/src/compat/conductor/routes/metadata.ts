@@ -12,6 +12,7 @@ import {
   RATE_MS_MAX,
   RETRY_BASE_MS_MAX,
 } from "../../../base/limits.ts";
+import type { SpecProblem } from "../../../base/names.ts";
 import type { TaskDefinition } from "../../../engine/domain/views/task-view.ts";
 import type { WorkflowDefinition } from "../../../workflows/domain/definition.ts";
 import type { WorkflowView } from "../../../workflows/domain/run-view.ts";
@@ -28,15 +29,17 @@ import { outlineWorkflow } from "../domain/outline.ts";
 import { memberOf } from "../domain/references.ts";
 import { shownTaskDef, shownWorkflow } from "../domain/shown-definition.ts";
 import { jobOptionsOf, limitsOf, WITHOUT_DEFINITION } from "../domain/task-definition.ts";
-import { invalid, read } from "./conductor-error.ts";
+import { invalid, issuesOf, read } from "./conductor-error.ts";
+import type { Leniency } from "./leniency.ts";
 
 const hide = { schema: { hide: true } } as const;
 const Version = z.object({ version: z.coerce.number().pipe(z.int32()).optional() });
 const Overwrite = z.object({ overwrite: z.string().optional() });
 const Named = z.object({ name: z.string() });
+const NamedWorkflow = ConductorWorkflow.pick({ name: true });
 const NamedVersion = z.object({ name: z.string(), version: z.coerce.number().pipe(z.int32()) });
 
-export function metadataRoutes(app: HttpApp): void {
+export function metadataRoutes(app: HttpApp, leniency: Leniency): void {
   app.post("/metadata/workflow", hide, async (request, reply) => {
     const { operations, body, query } = request;
     const definition = await translated(operations, body);
@@ -54,24 +57,22 @@ export function metadataRoutes(app: HttpApp): void {
     return reply.send();
   });
   app.put("/metadata/workflow", hide, async ({ operations, body }) => {
-    // An invalid definition refuses the whole batch.
-    const workflows = read(z.array(ConductorWorkflow), body);
+    const batch = read(z.array(NamedWorkflow), body);
     const known = await tasksIfPermitted(operations);
-    const problems = workflows.flatMap((workflow, index) => {
-      const result = outlineWorkflow(workflow, workflow, known && templatesOf(known));
-      if (result.kind !== "problems") return [];
-      return result.problems.map(({ field, message }) => ({
-        field: `[${index}].${field}`,
-        message,
-      }));
-    });
-    if (problems.length > 0) throw invalid(problems);
+    const problems = batch.map((one, index) => problemsOf(one, `[${index}].`, known));
+    const invalidCount = problems.filter((own) => own.length > 0).length;
+    // SDKs do not read the answer of a batch, so one that keeps nothing must not look like a success.
+    if (invalidCount > 0 && (leniency.isStrict || invalidCount === batch.length))
+      throw invalid(problems.flat());
+    if (invalidCount > 0) leniency.warn("the valid definitions of a batch with an invalid one");
     const errors = new Map<string, string>();
     const done: string[] = [];
     for (const one of read(z.array(z.unknown()), body)) {
-      const { name, version } = read(ConductorWorkflow, one);
+      const { name } = read(NamedWorkflow, one);
       try {
-        await operations.workflowPut(await translated(operations, one), { version: version ?? 1 });
+        await operations.workflowPut(await translated(operations, one), {
+          version: versionOf(one),
+        });
         done.push(name);
       } catch (error) {
         if (!(error instanceof AppError)) throw error;
@@ -157,6 +158,18 @@ async function tasksIfPermitted(operations: Operations): Promise<Tasks | undefin
 
 function templatesOf(known: Tasks): Templates {
   return (name) => memberOf(known.find((task) => task.name === name)?.origin, ["inputTemplate"]);
+}
+
+/** @param place in its batch, before the names of the fields */
+function problemsOf(
+  body: unknown,
+  place: string,
+  known: Tasks | undefined,
+): readonly SpecProblem[] {
+  const { data, error } = ConductorWorkflow.safeParse(body);
+  const result = data && outlineWorkflow(data, body, known && templatesOf(known));
+  const problems = result?.kind === "problems" ? result.problems : issuesOf(error);
+  return problems.map(({ field, message }) => ({ field: place + field, message }));
 }
 
 /** The workflow that a definition of Conductor is here. @throws AppError invalid_argument */

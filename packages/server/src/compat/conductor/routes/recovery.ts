@@ -1,4 +1,4 @@
-/** Retry, rerun, restart, resume and terminate, as Conductor's API asks for them. */
+/** Retry, rerun, restart, skip, resume and terminate, as Conductor's API asks for them. */
 import { z } from "zod";
 
 import type { Operations } from "../../../app/operations.ts";
@@ -13,6 +13,7 @@ import { knownDefinition } from "../domain/known-definition.ts";
 import { entryTaskId, parseTaskId } from "../domain/task-id.ts";
 import type { Command } from "../interpreter/commands.ts";
 import { hasFailed, type Task } from "../interpreter/task.ts";
+import type { Leniency } from "./leniency.ts";
 import { headsOf } from "./read-execution.ts";
 
 /** How long the answer to a termination waits for what runs. */
@@ -23,6 +24,11 @@ export const RerunRequest = z.object({
   reRunFromTaskId: z.string().nullish(),
   taskInput: Payload.nullish(),
   correlationId: z.string().nullish(),
+});
+
+export const SkipRequest = z.object({
+  taskInput: Payload.nullish(),
+  taskOutput: Payload.nullish(),
 });
 
 /** Otherwise it is one of Baton's own runs, or 0.1.0 has started it. @throws AppError run_not_found */
@@ -130,6 +136,37 @@ export async function retry(operations: Operations, id: string, isInChild = fals
     throw new AppError("change_refused", NOT_RETRYABLE);
   }
   await operations.runRetry(id);
+}
+
+/** @throws AppError run_not_found, change_refused */
+export async function skip(
+  operations: Operations,
+  id: string,
+  {
+    reference,
+    taskInput,
+    taskOutput,
+  }: z.infer<typeof SkipRequest> & { readonly reference: string },
+  leniency: Leniency,
+): Promise<void> {
+  if (!(await hasJournal(operations, id)))
+    return operations.runSkip(id, stepOf(await operations.runGet(id), reference));
+  const command = {
+    kind: "skip",
+    reference,
+    input: taskInput ?? {},
+    output: taskOutput ?? {},
+  } as const;
+  try {
+    await operations.runCommand(id, command satisfies Command);
+  } catch (error) {
+    const isRefused = error instanceof AppError && error.code === "change_refused";
+    if (!isRefused || leniency.isStrict) throw error;
+    await operations.runCommand(id, { ...command, isLenient: true } satisfies Command);
+    leniency.warn(
+      "a skip of a task that was already scheduled, or in an execution that did not run",
+    );
+  }
 }
 
 /** @throws AppError run_not_found, change_refused */

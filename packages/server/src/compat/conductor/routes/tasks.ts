@@ -27,6 +27,7 @@ import {
   update,
   updateByReference,
 } from "./task-updates.ts";
+import { untilDecided } from "./until-blocked.ts";
 
 export interface TaskRoutesOptions {
   readonly longRequests: LongRequests;
@@ -166,7 +167,7 @@ export function taskRoutes(app: HttpApp, { longRequests, workers }: TaskRoutesOp
     );
     return taskId === undefined ? reply.send() : reply.type("text/plain").send(taskId);
   });
-  app.post("/tasks/:workflowId/:reference/:status/sync", hide, async (request) => {
+  app.post("/tasks/:workflowId/:reference/:status/sync", hide, async (request, reply) => {
     const { operations, params, body } = request;
     const place = read(ByReference, params);
     const taskId = await updateByReference(
@@ -176,8 +177,12 @@ export function taskRoutes(app: HttpApp, { longRequests, workers }: TaskRoutesOp
       body,
       read(PollQuery, request.query).workerid,
     );
-    if (taskId !== undefined) return readExecution(operations, place.workflowId, true);
     const { workflowId, reference } = place;
+    if (taskId !== undefined) {
+      using open = longRequests.open(reply.raw);
+      await untilDecided(operations, workflowId, open.signal);
+      return await readExecution(operations, workflowId, true);
+    }
     const message = `Found no running task ${reference} of workflow ${workflowId} to update`;
     throw new AppError("step_not_found", message);
   });

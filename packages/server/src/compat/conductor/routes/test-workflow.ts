@@ -7,6 +7,7 @@ import { hasEnded, type Task } from "../interpreter/task.ts";
 import { read } from "./conductor-error.ts";
 import { definitionToStart, startExecution, StartRequest } from "./executions.ts";
 import { headsOf, readExecution } from "./read-execution.ts";
+import { untilDecided } from "./until-blocked.ts";
 
 const hide = { schema: { hide: true } } as const;
 const RUN_MS_MAX = 30_000;
@@ -23,6 +24,7 @@ export function testRoutes(app: HttpApp, longRequests: LongRequests): void {
       id,
       AbortSignal.any([open.signal, AbortSignal.timeout(RUN_MS_MAX)]),
     );
+    await untilDecided(operations, id, open.signal);
     return await readExecution(operations, id, true);
   });
 }

@@ -3,7 +3,10 @@ import type { StepState } from "../../../workflows/domain/run-state.ts";
 import type { RunView } from "../../../workflows/domain/run-view.ts";
 import { blockedTask } from "../domain/blocked-task.ts";
 import { knownDefinition } from "../domain/known-definition.ts";
+import { readMemo } from "../interpreter/execution.ts";
 
+/** Scripts can loop for ever, and their queue can be paused. */
+const DECISION_MS_MAX = 10_000;
 const ENDED: ReadonlySet<StepState> = new Set(["succeeded", "failed", "ignored", "cancelled"]);
 
 /** Waits until a workflow has ended, has come to a task that waits for something outside, or has ended one of the given tasks. */
@@ -15,12 +18,34 @@ export async function untilBlocked(
 ): Promise<void> {
   try {
     for await (const run of operations.watchRun(id, signal)) {
-      if (run.state !== "running" || blockedTask(run) !== undefined) return;
-      if (hasEnded(run, references)) return;
+      if (run.state !== "running") return;
+      const isThere = blockedTask(run) !== undefined || hasEnded(run, references);
+      if (isThere && (await isDecided(operations, id))) return;
     }
   } catch (error) {
     if (!signal.aborted) throw error;
   }
+}
+
+/** Waits for the scripts and events that Conductor runs within a decision, and for what follows from them. */
+export async function untilDecided(
+  operations: Operations,
+  id: string,
+  gone: AbortSignal,
+): Promise<void> {
+  if (await isDecided(operations, id)) return;
+  const signal = AbortSignal.any([gone, AbortSignal.timeout(DECISION_MS_MAX)]);
+  try {
+    for await (const _ of operations.watchRun(id, signal))
+      if (await isDecided(operations, id)) return;
+  } catch (error) {
+    if (!signal.aborted) throw error;
+  }
+}
+
+async function isDecided(operations: Operations, id: string): Promise<boolean> {
+  const view = await operations.journalGet(id, "none");
+  return view?.state !== "running" || readMemo(view.memo).isDeciding !== true;
 }
 
 function hasEnded({ origin, steps }: RunView, references: readonly string[]): boolean {
