@@ -66,8 +66,8 @@ async function finishFirst(site: Site, title: string, one: TwinCase): Promise<()
   const definitions = named([...(one.children ?? []), { name, tasks: one.tasks, ...one.more }]);
   await api(site, "metadata/taskdefs", named(one.taskDefs ?? []));
   const register = async (): Promise<void> => {
-    const answer = JSON.parse(await api(site, "metadata/workflow", definitions, "PUT"));
-    assert.deepEqual(answer.bulkErrorResults, {});
+    const bulk = JSON.parse(await api(site, "metadata/workflow", definitions, "PUT"));
+    assert.deepEqual(bulk.bulkErrorResults, {});
   };
   const start = (): Promise<string> => api(site, "workflow", { name, ...named(one.start ?? {}) });
   const halt = async (id: string): Promise<Task> => {
@@ -82,7 +82,10 @@ async function finishFirst(site: Site, title: string, one: TwinCase): Promise<()
     const { status, output, tasks } = await read(site, id);
     assert.equal(status, one.status ?? "COMPLETED", `${name}: ${JSON.stringify(tasks.at(-1))}`);
     const outputs = tasks.map((t) => [t.referenceTaskName, t.status, t.outputData] as const);
-    const text = JSON.stringify({ output, tasks: outputs.toSorted() });
+    const text = JSON.stringify({
+      output,
+      tasks: outputs.toSorted(([a], [b]) => a.localeCompare(b)),
+    });
     return JSON.parse(text.replaceAll(/[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/g, "<id>"));
   };
 
