@@ -149,18 +149,13 @@ function systemCases(uri: string): typeof CASES {
   );
 }
 
-/** Pauses the queue `system`, and its first work resumes it. So call it last, and put its works first. */
-export async function leaveInterpretedExecutions(site: Site): Promise<readonly Work[]> {
+/** @returns what starts the twins; the queue `system` must be paused by then */
+export async function finishInterpretedExecutions(
+  site: Site,
+): Promise<() => Promise<readonly Work[]>> {
   const cases = Object.entries({ ...CASES, ...systemCases(await anEchoServer(site)) });
-  const leave = await finishFirstTwins(
+  return finishFirstTwins(
     site,
     Object.fromEntries(cases.map(([name, one]) => [name, { ...one, start }])),
   );
-  const { holds } = site.client;
-  await holds.pause("queue", "system");
-  const resume = () => holds.resume("queue", "system");
-  return [
-    { name: "the pause of Conductor's system tasks", read: () => holds.list(), finish: resume },
-    ...(await leave()),
-  ];
 }

@@ -1,6 +1,7 @@
 import { it } from "node:test";
 
 import { missingHistory } from "../../scripts/revisions.ts";
+import { finishInterpretedExecutions } from "./conductor-interpreted.ts";
 import { leaveFunctionRuns } from "./function-runs.ts";
 import { leaveIntake } from "./intake.ts";
 import { leaveJobs } from "./jobs.ts";
@@ -40,6 +41,7 @@ async function fill(site: Site): Promise<readonly Work[]> {
     ...(await leaveResources(site)),
     await leaveChannel(site, url),
   ];
+  const leaveExecutions = await finishInterpretedExecutions(site);
   // Paused last and resumed first.
   const { holds } = site.client;
   await holds.pause("queue", "system");
@@ -50,6 +52,7 @@ async function fill(site: Site): Promise<readonly Work[]> {
       finish: () => holds.resume("queue", "system"),
     },
     ...(await leaveNativeSystemRuns(site, url)),
+    ...(await leaveExecutions()),
     ...works,
   ];
 }

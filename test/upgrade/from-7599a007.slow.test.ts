@@ -2,6 +2,7 @@ import { it } from "node:test";
 
 import { missingHistory } from "../../scripts/revisions.ts";
 import { leaveExecutions, leaveSystemExecutions } from "./conductor-runs.ts";
+import { leaveTranslatedExecutions } from "./conductor-translated.ts";
 import { leaveJobs } from "./jobs.ts";
 import {
   leaveFailedItem,
@@ -37,6 +38,7 @@ async function fill(site: Site): Promise<readonly Work[]> {
     await leaveFailedItem(site),
     await leaveStoredWorkflow(site),
     ...(await leaveExecutions(site)),
+    ...(await leaveTranslatedExecutions(site)),
   ];
   // Paused last and resumed first: conditions of Conductor's loops run in this queue, too.
   const { holds } = site.client;
