@@ -61,7 +61,7 @@ export const SYSTEM_QUEUE = "system";
 export const STATUS_TASK = "conductor-status";
 const RESERVED_TASK: SpecProblem = {
   field: "task",
-  message: `task must not be ${STATUS_TASK} in the queue ${SYSTEM_QUEUE}: only servers create these jobs`,
+  message: `task must not be ${STATUS_TASK} in the queue ${SYSTEM_QUEUE}: only servers create its jobs there`,
 };
 
 /** The first problem of a spec, or undefined. Whether its task exists and its input is JSON is checked elsewhere. */
