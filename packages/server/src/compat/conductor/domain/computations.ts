@@ -5,7 +5,7 @@ import type { Computation, SystemType } from "../../../workflows/domain/program.
 import { readTask } from "./definition.ts";
 import { CANCELLATIONS, failureInput } from "./failure.ts";
 import { joinForked, planFork } from "./forked-tasks.ts";
-import { findByLegacyPath } from "./legacy-json-path.ts";
+import { findByLegacyPath } from "./legacy/legacy-json-path.ts";
 import { looseText, memberOf } from "./references.ts";
 import { asObject, parseJson, systemOutput } from "./system-output.ts";
 import { ownOptionsOf } from "./task-definition.ts";

@@ -2,7 +2,7 @@
 import { isJsonObject } from "../../../base/json/exact-json.ts";
 import { StepProblem } from "../../../workflows/domain/step-problem.ts";
 import { allTasks, mapTasks, readTask, typeOf, type ConductorTask } from "./definition.ts";
-import { legacyCall } from "./legacy-call.ts";
+import { legacyCall } from "./legacy/legacy-call.ts";
 import { literal, resolveKnown, resolveParameters, rootsIn, type Scope } from "./parameters.ts";
 import { looseText, memberOf } from "./references.ts";
 import { asObject, isSystemType, systemOutput } from "./system-output.ts";

@@ -1,6 +1,6 @@
 /** References of Conductor outside of the interpreter: in event handlers, and in the dynamic forks and views of translated executions. */
 import { isNested } from "../../../base/json/exact-json.ts";
-import { findByLegacyPath } from "./legacy-json-path.ts";
+import { findByLegacyPath } from "./legacy/legacy-json-path.ts";
 import { memberOf, splitPath } from "./references.ts";
 
 /** `workflow` and the tasks by their reference names. */

@@ -2,7 +2,7 @@
 import { isJsonObject, isNested } from "../../../base/json/exact-json.ts";
 import { RUN_GATHERED_BYTES_MAX } from "../../../base/limits.ts";
 import { findByPath, parseJsonPath, type Roots } from "../domain/json-path.ts";
-import { findByLegacyPath } from "../domain/legacy-json-path.ts";
+import { findByLegacyPath } from "../domain/legacy/legacy-json-path.ts";
 import { memberOf, splitPath } from "../domain/references.ts";
 import { parseJson } from "../domain/system-output.ts";
 import { Failure, type Execution } from "./execution.ts";

@@ -7,7 +7,7 @@ import { readJson } from "../../../base/json/exact-json.ts";
 import { SYSTEM_QUEUE } from "../../../engine/domain/new-job.ts";
 import type { Ended } from "../../../workflows/domain/decision.ts";
 import type { WorkPlace } from "../../../workflows/domain/interpreter.ts";
-import { legacyScript } from "../domain/legacy-call.ts";
+import { legacyScript } from "../domain/legacy/legacy-call.ts";
 import { memberOf, splitPath } from "../domain/references.ts";
 import { scriptJob, type SystemJob } from "../domain/system-call.ts";
 import type { Execution } from "./execution.ts";

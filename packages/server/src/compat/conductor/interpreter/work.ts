@@ -9,7 +9,7 @@ import { StepProblem } from "../../../workflows/domain/step-problem.ts";
 import type { ConductorTask } from "../domain/definition.ts";
 import { queueOf } from "../domain/domains.ts";
 import { TIMEOUTS } from "../domain/failure.ts";
-import { legacyCall } from "../domain/legacy-call.ts";
+import { legacyCall } from "../domain/legacy/legacy-call.ts";
 import { kafkaCall } from "../domain/published.ts";
 import { looseText, memberOf } from "../domain/references.ts";
 import { outputSoFar, reportedReason } from "../domain/reported.ts";
