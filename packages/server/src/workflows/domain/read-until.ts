@@ -25,8 +25,19 @@ export function readUntil(text: string): ReadUntil {
     UNAMBIGUOUS.some((form) => form.test(text));
   const ms = isReadable ? Date.parse(text) : Number.NaN;
   if (Number.isNaN(ms)) return { ms: undefined, hint: read.hint };
+  if (isPastItsMonth(text)) return { ms: undefined, hint: ", which is not in the calendar" };
   return {
     ms,
     warning: "should be RFC 3339 with an offset: without one, it is read in the server's time zone",
   };
+}
+
+/** `Date.parse` reads 30 February as 2 March. Without its time and zone, the date must come back with the day that it names. */
+function isPastItsMonth(text: string): boolean {
+  const date = text.replace(/T?\d+:\d+\S*(\s*[ap]m)?(\s*[+-]\d\d:?\d\d)?/i, " ");
+  const day = /\b(29|30|31)\b/.exec(date)?.[0];
+  return (
+    day !== undefined &&
+    new Date(`${date.replace(/\b(UTC?|GMT|[ECMP][SD]T)\b\S*/i, "")} 12:00`).getDate() < 4
+  );
 }
