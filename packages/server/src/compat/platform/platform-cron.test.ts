@@ -72,6 +72,18 @@ describe("jobs of /api/jobs", () => {
     assert.match(beside.warnings?.join() ?? "", /"foreign" differs and goes on/);
   });
 
+  it("warns when it replaces a cron job with a different one", async () => {
+    const job = { name: "warned", type: "cron", schedule: JANUARY, payload: { a: 1 } };
+    const isWarned = async (changes: object) =>
+      /has replaced/.test((await post({ ...job, ...changes })).warnings?.join() ?? "");
+
+    assert.deepEqual(
+      [await isWarned({}), await isWarned({}), await isWarned({ schedule: JULY })],
+      [false, false, true],
+    );
+    assert.equal(await isWarned({ schedule: JULY, payload: { a: 2 } }), true);
+  });
+
   it("goes on replacing a cron job that 7599a007 has stored", async () => {
     const stored = { name: "old", rule: { cron: JANUARY }, job: { task: "old", input: "null" } };
     await engine.operations.schedulePut(stored);

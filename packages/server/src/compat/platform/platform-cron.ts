@@ -5,6 +5,7 @@ import type { Operations } from "../../app/operations.ts";
 import { AppError, ERRORS } from "../../base/errors.ts";
 import { NAME_CHARACTERS_MAX } from "../../base/limits.ts";
 import { workflowOf } from "../../engine/domain/job-target.ts";
+import type { ScheduleView } from "../../schedules/domain/schedule-view.ts";
 
 export interface CronRequest {
   readonly name: string;
@@ -33,38 +34,46 @@ export async function putCron(
   const otherName = withHash(first, [cron, task, priority ?? 0, payload]);
   // A misspelt id must not add a job beside the one that was meant.
   if (jobId !== undefined) await operations.scheduleGet(jobId);
-  const replaces =
-    jobId !== undefined || (!isAdded && (await mayReplace(operations, first, otherName, task)));
+  const isByName = jobId === undefined && !isAdded;
+  const [stored, added] = isByName
+    ? await Promise.all([find(operations, first), find(operations, otherName)])
+    : [];
+  // A request that repeats one which was added beside the first must not replace the first.
+  const replaces = jobId !== undefined || (isByName && added === undefined && isOwn(stored, task));
   const request = {
     name: jobId ?? first,
     description: DESCRIPTION,
     rule: { cron },
     job: { task, input: JSON.stringify(payload), priority },
   };
-  const { name: id, warnings } = await operations
+  const put = await operations
     .schedulePut(request, replaces ? undefined : { otherName })
     .catch((error: unknown) => {
       throw inThisDoorsWords(error);
     });
+  const { name: id, warnings } = put;
+  if (replaces && stored !== undefined && contentOf(stored) !== contentOf(put)) {
+    const replaced = `It has replaced a different cron job named ${JSON.stringify(first)}. To run both, send "on_conflict": "add".`;
+    return { id, warnings: [...warnings, replaced] };
+  }
   if (id === request.name || isAdded) return { id, warnings };
   const beside = `The schedule ${JSON.stringify(first)} differs and goes on, too. To replace it, send its job_id.`;
   return { id, warnings: [...warnings, beside] };
 }
 
-/** Whether the name is free or that of this cron job, and the request does not repeat one that was added beside it. */
-async function mayReplace(
-  operations: Operations,
-  name: string,
-  otherName: string,
-  task: string,
-): Promise<boolean> {
-  const find = (one: string) =>
-    operations.scheduleGet(one).catch((error: unknown) => {
-      if (error instanceof AppError && !ERRORS[error.code].isRetryable) return undefined;
-      throw error;
-    });
-  const [stored, added] = await Promise.all([find(name), find(otherName)]);
-  if (added !== undefined) return false;
+function find(operations: Operations, name: string): Promise<ScheduleView | undefined> {
+  return operations.scheduleGet(name).catch((error: unknown) => {
+    if (error instanceof AppError && !ERRORS[error.code].isRetryable) return undefined;
+    throw error;
+  });
+}
+
+function contentOf({ rule, target }: ScheduleView): string {
+  return JSON.stringify([rule, target]);
+}
+
+/** Whether the name is free, or that of a cron job of this API with this task. */
+function isOwn(stored: ScheduleView | undefined, task: string): boolean {
   if (stored === undefined) return true;
   const { description, source, target } = stored;
   // The workflow of a DAG is named after its content.
