@@ -68,7 +68,9 @@ function refusal(name: string, known: readonly string[]): BatonError {
 }
 
 function unknownText(name: string, known: readonly string[]): string {
-  return `unknown option "${name}"; options are ${known.join(", ")}`;
+  return known.includes(`${name}Ms`)
+    ? `unknown option "${name}"; for milliseconds, use ${name}Ms`
+    : `unknown option "${name}"; options are ${known.join(", ")}`;
 }
 
 /** At most one letter is added, missing, replaced, or swapped with the next. */

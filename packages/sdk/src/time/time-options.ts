@@ -47,7 +47,7 @@ function isDuration(value: unknown): boolean {
   return typeof value === "string" || value === 0 || value === null;
 }
 
-/** The same, leaving other names unchecked. @throws BatonError invalid_argument */
+/** Gives each duration as whole milliseconds under its `…Ms` name, and leaves other names unchecked. @throws BatonError invalid_argument */
 export function readDurations<Options extends object>(
   options: Options,
   names: readonly string[],

@@ -100,7 +100,7 @@ describe("misuse of a reference", () => {
       /cannot add step "b" to an outer flow inside the steps of "e"/,
     ],
     [
-      "(flow) => { flow.group('g', (g) => { g.group('h', (h) => { h.pass('a', 1); g.pass('b', 1); }); }); }",
+      "(flow) => { flow.group('g', (g) => { g.group('h', (h) => { h.pass('a', 1); g.pass('b', 1); }, { if: 'false' }); }); }",
       /cannot add step "b" to an outer flow inside the steps of "h"/,
     ],
     [
@@ -112,7 +112,7 @@ describe("misuse of a reference", () => {
       /cannot add the compensation of "a": the function/,
     ],
     [
-      "(flow) => { const a = flow.task('a', echo); flow.group('g', () => { a.compensate(echo); }); }",
+      "(flow) => { const a = flow.task('a', echo); flow.group('g', () => { a.compensate(echo); }, { if: 'false' }); }",
       /cannot add the compensation of "a" to an outer flow/,
     ],
     [
@@ -130,6 +130,13 @@ describe("misuse of a reference", () => {
       assert.throws(() => build(steps), { code: "invalid_argument", message });
     });
   }
+
+  it("leaves a step of the outer flow outside a group that has no options", () => {
+    assert.deepEqual(
+      build("(flow) => { flow.group('g', (g) => { g.pass('a', 1); flow.pass('b', 2); }); }"),
+      build("(flow) => { flow.pass('b', 2); flow.group('g', (g) => { g.pass('a', 1); }); }"),
+    );
+  });
 
   it("throws when a step is added after workflow() has returned", () => {
     const late: (() => unknown)[] = [];
