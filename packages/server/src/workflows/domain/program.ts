@@ -21,7 +21,7 @@ export interface Program {
    * The release whose rules its runs follow, by its schema: 75, 200, or absent for 121. With 75, a member that refers to an absent
    * field is null, and `inputSchema` only checks runs that a caller starts.
    */
-  readonly rules?: 75 | typeof RULES | undefined;
+  readonly rules?: typeof RULES_OF_0075 | typeof RULES | undefined;
   readonly steps: readonly Step[];
   /** Steps from this number on are those of `finally`, and then the compensations. */
   readonly finallyFrom: number;
@@ -60,10 +60,11 @@ export interface Program {
 
 /** Of new programs. It also keeps their hashes apart from those of equal programs with other rules. */
 export const RULES = 200;
+export const RULES_OF_0075 = 75;
 
 /** The schema for a run that a parent, a schedule or a restart starts. */
 export function impliedSchemaOf(program: Program | undefined): unknown {
-  return program?.rules === 75 ? undefined : program?.inputSchema;
+  return program?.rules === RULES_OF_0075 ? undefined : program?.inputSchema;
 }
 
 export interface WorkflowLimit {

@@ -20,7 +20,7 @@ import { delayLeftMs, numberedSpecs, repeatedKey } from "../../engine/domain/new
 import { settleRequest, withRequestId } from "../../engine/transactions/request-ids.ts";
 import { checkWorkflow } from "../domain/check-workflow.ts";
 import type { WorkflowDefinition } from "../domain/definition.ts";
-import type { Program } from "../domain/program.ts";
+import { RULES_OF_0075, type Program } from "../domain/program.ts";
 import { limitOfRun } from "../domain/run-limit.ts";
 import type { RunRequest } from "../domain/run-request.ts";
 import type { StartedRun } from "../domain/run-view.ts";
@@ -173,7 +173,9 @@ async function prepareRuns(
     try {
       const checked = inputs[place] ?? run.request.input;
       if (typeof checked !== "string") return note(run.index, checked);
-      return [keyedRun(context, run, run.compiled?.rules === 75 ? run.request.input : checked)];
+      return [
+        keyedRun(context, run, run.compiled?.rules === RULES_OF_0075 ? run.request.input : checked),
+      ];
     } catch (error) {
       return note(run.index, error);
     }

@@ -338,7 +338,7 @@ export interface JobFilter {
   finishedBefore:
     | Date
     | undefined;
-  /** The first characters of the id, at least 8. Servers of release 7599a007 and before ignore it. */
+  /** The first characters of the id, at least 8. Servers of schema 0075 and before ignore it. */
   idPrefix?: string | undefined;
 }
 

@@ -10,7 +10,7 @@ import { RUN_GATHERED_BYTES_MAX } from "../../../base/limits.ts";
 import { valueKey, type KnownValues, type SavedValue, type ValueRef } from "../decision.ts";
 import type { DialectFacts } from "../dialect.ts";
 import { shownState, type ProgramGraph } from "../program-graph.ts";
-import { approvalOf, isOutputKept, type Program } from "../program.ts";
+import { approvalOf, isOutputKept, RULES_OF_0075, type Program } from "../program.ts";
 import { TOP, type RunState, type StepStates } from "../run-state.ts";
 import { StepProblem } from "../step-problem.ts";
 
@@ -114,7 +114,7 @@ export class RunValues {
   /** A template with its references filled in. @throws StepProblem */
   fill(template: unknown, context: ExpressionContext, isPlainData = true): unknown {
     const { payloadBytesMax: charactersMax, dialect } = this.#run.facts;
-    const isAbsentNull = dialect.isAbsentNull || this.#run.program.rules === 75;
+    const isAbsentNull = dialect.isAbsentNull || this.#run.program.rules === RULES_OF_0075;
     const options = { charactersMax, isPlainData, isAbsentNull };
     const filled = templateInput(template, context, options);
     if (filled.kind === "input") return filled.input;
