@@ -34,12 +34,12 @@ export function jsonText(
   return text;
 }
 
-/** Converts as `JSON.stringify` does, and says what was lost. @throws BatonError invalid_argument: the value has no JSON */
-export function writeJson(
+/** Converts as `JSON.stringify` does. @throws BatonError invalid_argument: the value has no JSON */
+export function lossyJson(
   name: string,
   value: unknown,
   details: Readonly<Record<string, unknown>> = {},
-): WrittenJson {
+): string {
   let text: string | undefined;
   let cause: unknown;
   try {
@@ -50,6 +50,16 @@ export function writeJson(
   if (text === undefined) {
     throw new BatonError("invalid_argument", jsonFault(name, value, cause), details, { cause });
   }
+  return text;
+}
+
+/** The same, and says what was lost. */
+export function writeJson(
+  name: string,
+  value: unknown,
+  details: Readonly<Record<string, unknown>> = {},
+): WrittenJson {
+  const text = lossyJson(name, value, details);
   const find = (lossOf: Loss): string | undefined =>
     hasLoss(value, lossOf) ? findFault({ place: name, key: "", value }, [], lossOf) : undefined;
   // Most values have neither text, and need no second look.

@@ -33,9 +33,9 @@ export function readLooseOptions<Options extends object>(
   options: Options,
   names: readonly string[],
 ): Options {
-  const aliases = names
-    .flatMap(withAlias)
-    .filter((name) => isDuration(Reflect.get(Object(options), name)));
+  const aliases = Object.entries(options ?? {})
+    .filter(([name, value]) => isDuration(value) && names.includes(`${name}Ms`))
+    .map(([name]) => name);
   return readDurations(withoutUnknown(options, names, aliases), names);
 }
 

@@ -1,5 +1,5 @@
 import { BatonError } from "../base/errors.ts";
-import { writeJson } from "../base/json-text.ts";
+import { lossyJson } from "../base/json-text.ts";
 import { PROGRESS_BYTES_MAX } from "../base/limits.ts";
 import type { LeasedJob } from "../gen/baton/v1/worker.ts";
 import type {
@@ -131,7 +131,7 @@ export function toJobInfo(attempt: Attempt): HandlerJobInfo {
 
 function encodeProgress(value: unknown): Buffer {
   // A percentage of nothing is NaN, which must not fail the job.
-  const bytes = Buffer.from(writeJson("progress", value ?? null).text);
+  const bytes = Buffer.from(lossyJson("progress", value ?? null));
   if (bytes.length <= PROGRESS_BYTES_MAX) return bytes;
   throw new BatonError(
     "payload_too_large",
