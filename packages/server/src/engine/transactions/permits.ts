@@ -192,7 +192,7 @@ export async function givePermitsBack(tx: Db, ended: readonly Taking[]): Promise
   return effects;
 }
 
-/** Notes the places that jobs keep whose attempts this transaction ends. A failed attempt frees its job's. */
+/** Records the places that snoozed jobs keep in their limits, and frees those of jobs whose attempts have failed. */
 export async function keepPlaces(
   tx: Db,
   ended: readonly {

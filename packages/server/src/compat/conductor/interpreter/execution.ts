@@ -34,7 +34,7 @@ export interface Memo {
   /** Versions pinned at the start for sub-workflows that the definition names without a version. */
   versions?: readonly (readonly [name: string, version: number])[] | undefined;
   isBegun?: boolean | undefined;
-  /** It is a child or a branch of an execution that schema 0075 has started, and makes its values by the rules of that one. */
+  /** A child or branch of an execution from schema 0075. It evaluates paths, scripts and requests by the rules of that release. */
   isLegacy?: true | undefined;
   status?: EndStatus | undefined;
   reason?: string | undefined;
@@ -44,7 +44,7 @@ export interface Memo {
   /** Of its latest end, also while it runs again. */
   endMs?: number | undefined;
   isPaused?: boolean | undefined;
-  /** What Conductor does in one decision is not over: it waits for a script, or has used up its budget. */
+  /** A decision that is synchronous in Conductor is still in progress: it waits for a script, or has used up its budget. */
   isDeciding?: true | undefined;
   /** The failure workflow of its latest failure, until it is recovered itself. */
   follower?: { readonly id: string; readonly atMs: number } | undefined;

@@ -144,7 +144,7 @@ function merged(
 /**
  * The recovery of a child reopens its parent, which fails again if its failure was another: with a task that has stayed failed, or at once.
  *
- * @returns the failure workflow that has heard of this failure; undefined for a new failure
+ * @returns the id of the failure workflow that was already started for this failure; undefined for a new failure
  */
 function repeatedFailure({ memo, tasks, host }: Execution): string | undefined {
   const { follower, retriedMs } = memo;

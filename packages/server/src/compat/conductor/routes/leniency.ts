@@ -2,9 +2,9 @@
 import type { FastifyBaseLogger } from "fastify";
 
 export interface Leniency {
-  /** They are refused. */
+  /** Refuse them as Conductor does. */
   readonly isStrict: boolean;
-  /** Logs the first one of its kind that was accepted. */
+  /** Logs one warning for each kind of accepted request. */
   readonly warn: (what: string) => void;
 }
 
@@ -14,7 +14,9 @@ export function leniencyOf(log: Pick<FastifyBaseLogger, "warn">, isStrict = fals
     isStrict,
     warn: (what) => {
       if (!warned.has(what))
-        log.warn(`accepted ${what}, which Conductor refuses; so does BATON_CONDUCTOR_STRICT=true`);
+        log.warn(
+          `accepted ${what}, which Conductor refuses; set BATON_CONDUCTOR_STRICT=true to refuse it too`,
+        );
       warned.add(what);
     },
   };

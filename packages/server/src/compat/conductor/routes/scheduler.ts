@@ -287,7 +287,7 @@ export async function workflowSchedules(
   });
 }
 
-/** What schedules started lately, newest first, with each one's schedule. @param deletedName of scheduledwf's that are gone */
+/** What schedules started lately, newest first, with each one's schedule. @param deletedName also includes deleted scheduledwf schedules of this name */
 export async function startsOf(
   operations: Operations,
   deletedName?: string,

@@ -350,7 +350,7 @@ export async function waitingReturn(
              ) as next
        where room.wake > 0
     ),
-    -- Those before them in the line cannot take their places, and would keep them waiting for ever.
+    -- Jobs that keep a place skip the line: the jobs ahead of them cannot use that place, and would block them for ever.
     keeping_job as materialized (
       select keeper.id
         from room
