@@ -23,6 +23,8 @@ export type Happening =
       readonly jobId?: string | undefined;
       /** Of the job; 0: it never started. */
       readonly attempt?: number | undefined;
+      /** The job has started and not succeeded, and may have had its effect: all but a `Fatal` error in its only attempt. */
+      readonly isInDoubt?: boolean | undefined;
       /** Absent: it was a job. */
       readonly childId?: string | undefined;
       /** JSON text. */
@@ -55,13 +57,17 @@ export type Happening =
       readonly reason: string | undefined;
       /** The name of the caller. */
       readonly by?: string | undefined;
-      /** Whether compensations and `finally` are stopped too. Absent: the second time. */
+      /** Whether compensations and `finally` are stopped too. Absent: a person cancels, without force. */
       readonly isForced?: boolean | undefined;
     }
   /** @param isLatest with the latest versions of workflows */
   | { readonly kind: "restarted"; readonly isLatest?: boolean }
   /** The parent of a run that has ended retries it. */
   | { readonly kind: "continued" }
+  /** The same with another input: all its steps run again, and those that were not undone keep their keys. */
+  | { readonly kind: "repeated" }
+  /** An operator undoes or dismisses an unresolved step. A run that has ended is reopened for it, and ends again. */
+  | { readonly kind: "resolved"; readonly name: string; readonly action: "undo" | "dismiss" }
   /** The parent of an item that has ended undoes it. */
   | { readonly kind: "undone" }
   | Command
@@ -159,6 +165,10 @@ export interface SavedValue extends ValueRef {
 export interface StartedJob {
   /** @default a new one */
   readonly id?: string | undefined;
+  /** `id` is that of a finished job of this run, which goes on with its next attempt. */
+  readonly isAgain?: boolean | undefined;
+  /** For its handler. @default its id */
+  readonly idempotencyKey?: string | undefined;
   readonly step: number;
   readonly branch: number | undefined;
   readonly job: JobTarget;
@@ -185,7 +195,7 @@ export interface StartedRun {
 
 /** A child run that a step continues or undoes in place of starting one: by its id, or by the step that it belongs to. */
 export type EarlierChild = ({ readonly childId: string } | { readonly step: number }) & {
-  readonly order: "continued" | "undone";
+  readonly order: "continued" | "repeated" | "undone";
   /** Otherwise there may have been none, and a new one starts. */
   readonly isRequired: boolean;
 };

@@ -3,6 +3,7 @@ import { readJson } from "../../base/json/exact-json.ts";
 import type { JobError } from "../../engine/domain/job.ts";
 import { unpackStep, type Program } from "./program.ts";
 import type { FunctionState } from "./functions/function-state.ts";
+import type { RunNotices } from "./unresolved.ts";
 
 export const STEP_STATES = [
   "pending",
@@ -193,7 +194,7 @@ export interface Inherited {
   readonly ownerId?: string | undefined;
 }
 
-export interface RunState extends Inherited {
+export interface RunState extends Inherited, RunNotices {
   isStarted?: boolean;
   /** Start options for the run's interpreter. */
   readonly given?: object | undefined;
@@ -264,6 +265,8 @@ export interface RunState extends Inherited {
   isClosed?: boolean;
   /** A person cancelled it. */
   isCancelled?: boolean;
+  /** A person cancelled it while it was already stopping. Its child runs are told so too. */
+  isCancelledAgain?: boolean;
   /** Not even compensations and `finally` start any more. */
   isForced?: boolean;
   /** Some values stand in rows of their own. */

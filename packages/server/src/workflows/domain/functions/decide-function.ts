@@ -27,6 +27,8 @@ export function takeHappening(run: FunctionDraft, happening: Happening): void {
     case "resumed":
     case "handed":
     case "undone":
+    case "repeated":
+    case "resolved":
       return;
     case "checkpointed":
       return checkpointed(run, happening.records);

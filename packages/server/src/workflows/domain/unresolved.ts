@@ -1,0 +1,60 @@
+/** What a run says about effects that it could not account for. docs/function-reference.md has the laws. */
+import { cutText, storableText } from "../../base/cut-text.ts";
+
+export const UNRESOLVED_REASONS = [
+  /** The step began and has no result, so it may have had its effect. */
+  "in_doubt",
+  "compensation_failed",
+  /** The step succeeded, and its compensation has not finished. */
+  "not_compensated",
+] as const;
+
+/** A step with a compensation that has begun, and is neither part of a succeeded run nor undone. */
+export interface UnresolvedStep {
+  /** Unique within the run's list. Operators undo or dismiss it by this name. */
+  readonly step: string;
+  readonly reason: (typeof UNRESOLVED_REASONS)[number];
+  readonly idempotencyKey?: string | undefined;
+  /** The error of the step or of its compensation. */
+  readonly message?: string | undefined;
+  /** False if its history was discarded, as by a restart: it can only be dismissed. */
+  readonly canUndo: boolean;
+}
+
+/** The part of a run's state that callers see as it is. */
+export interface RunNotices {
+  /** The first `UNRESOLVED_MAX`. Absent or empty: none. */
+  unresolved?: UnresolvedStep[];
+  /** Of all, also those that are not listed. Absent: none. */
+  unresolvedCount?: number;
+  /** They have names of steps, but no payloads. */
+  warnings?: string[];
+}
+
+const UNRESOLVED_MAX = 1_000;
+const WARNINGS_MAX = 20;
+const TEXT_CHARACTERS_MAX = 500;
+
+export function setUnresolved(state: RunNotices, steps: readonly UnresolvedStep[]): void {
+  state.unresolved = steps
+    .slice(0, UNRESOLVED_MAX)
+    .map((one) => ({ ...one, message: one.message && shortened(one.message) }));
+  if (steps.length === 0) delete state.unresolvedCount;
+  else state.unresolvedCount = steps.length;
+}
+
+/** For the error of a run: "Unresolved steps: a, b." */
+export function unresolvedText({ unresolved = [], unresolvedCount = 0 }: RunNotices): string {
+  const names = unresolved.slice(0, 5).map(({ step }) => step);
+  const rest = unresolvedCount - names.length;
+  return `Unresolved steps: ${names.join(", ")}${rest > 0 ? ` and ${rest} more` : ""}.`;
+}
+
+/** Keeps the latest warnings, each once. */
+export function warn(state: RunNotices, text: string): void {
+  state.warnings = [...new Set([...(state.warnings ?? []), shortened(text)])].slice(-WARNINGS_MAX);
+}
+
+function shortened(text: string): string {
+  return storableText(cutText(text, TEXT_CHARACTERS_MAX));
+}
