@@ -221,7 +221,7 @@ function requestHeaders(request: Input, ctx: TaskContext): Headers {
   return {
     "user-agent": USER_AGENT,
     accept: "*/*",
-    ...(!isIdempotent && { "idempotency-key": ctx.job.id }),
+    ...(!isIdempotent && { "idempotency-key": ctx.idempotencyKey ?? ctx.job.id }),
     ...(request.body !== undefined && {
       "content-type":
         typeof request.body === "string" ? "text/plain; charset=utf-8" : "application/json",

@@ -15,6 +15,8 @@ export interface TaskContext extends Omittable<{ readonly enqueue?: EnqueueNext 
    * a stale worker cannot overwrite what its successor wrote.
    */
   readonly fence: { readonly jobId: string; readonly attempt: number };
+  /** See {@link HandlerContext}. */
+  readonly idempotencyKey?: string | undefined;
   /**
    * Aborted when the attempt shall stop. `signal.reason` is `Cancelled`, `TimedOut`, `LeaseLost` or `WorkerStopped`;
    * rethrow it (`signal.throwIfAborted()`) or return a result within the grace.
@@ -35,6 +37,11 @@ export interface TaskContext extends Omittable<{ readonly enqueue?: EnqueueNext 
 /** The context that a worker passes: nothing is omitted. */
 export interface HandlerContext extends TaskContext {
   readonly job: HandlerJobInfo;
+  /**
+   * Identifies the job's effect: pass it to APIs that deduplicate requests. All attempts have the same key. A workflow step keeps
+   * it when its run is retried, unless the step was undone. It is unrelated to the `idempotencyKey` option of `enqueue`.
+   */
+  readonly idempotencyKey: string;
   /**
    * Submits another job, to the server and the namespace of this one and, unless the options say otherwise, with its
    * priority. A handler that is run again submits again: give the job an `idempotencyKey`.

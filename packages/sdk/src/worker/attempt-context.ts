@@ -69,6 +69,10 @@ export class AttemptContext implements HandlerContext {
     return { jobId: this.#attempt.job.jobId, attempt: this.#attempt.job.attempt };
   }
 
+  get idempotencyKey(): string {
+    return this.#attempt.job.idempotencyKey ?? this.#attempt.job.jobId;
+  }
+
   get [ACTIVATION](): Activation | undefined {
     return this.#sink.activation?.(this.#attempt);
   }

@@ -49,6 +49,8 @@ export interface JobOptions {
   readonly resultBytesMax?: number | undefined;
   /** Of the span that submitted the job. */
   readonly traceParent?: string | undefined;
+  /** The `idempotencyKey` that its handler gets. Absent: its id. */
+  readonly effectKey?: string | undefined;
   /** Of a job with a unique key whose submitter is restricted to these tasks. */
   readonly callerTasks?: readonly string[] | undefined;
 }

@@ -33,6 +33,8 @@ export interface NewJobExtra {
   readonly uniqueKey?: string | undefined;
   readonly tags?: readonly string[] | undefined;
   readonly options?: JobOptions | undefined;
+  /** Of a job that had finished under the same id. */
+  readonly attemptsBefore?: number | undefined;
   readonly owner?: Owner | undefined;
   /** What it takes while it runs. Its lane is a limited one. */
   readonly permits?: Permits | undefined;

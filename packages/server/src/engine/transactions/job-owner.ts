@@ -14,7 +14,7 @@ import { isDatabaseTrouble } from "../../db/errors.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import type { JobSpec } from "../domain/job-spec.ts";
 import type { RunOptions } from "../domain/job-target.ts";
-import type { AttemptRef, FinalState, JobError, Owner } from "../domain/job.ts";
+import type { AttemptRef, FinalState, JobError, Outcome, Owner } from "../domain/job.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
 
 /** A job that the engine starts by itself, on behalf of its owner. */
@@ -24,6 +24,10 @@ export interface OwnedJob {
   /** Absent: nothing reacts to its end. */
   readonly owner: Owner | undefined;
   readonly spec: JobSpec;
+  /** See `JobOptions`. */
+  readonly effectKey?: string | undefined;
+  /** A finished job with this id continues with its next attempt. If that job is still live, this one gets a new id and the same key. */
+  readonly isAgain?: boolean | undefined;
   /** Defaults for a task without a definition. */
   readonly taskDefaults?: Pick<JobSpec, "maxAttempts"> | undefined;
   /** Where the task is a workflow. */
@@ -46,6 +50,8 @@ export interface OwnedWork {
 export interface EndedJob extends AttemptRef {
   readonly state: FinalState;
   readonly owner: Owner;
+  /** Of its last attempt. Absent: it was not running. */
+  readonly outcome?: Outcome | undefined;
   /** JSON text; only of succeeded jobs. */
   readonly result?: string | undefined;
   readonly error: JobError | undefined;

@@ -92,6 +92,7 @@ function take(run: RunDraft, happening: Happening): void {
     case "cancelled":
       return cancel(run, happening);
     case "restarted":
+    case "repeated":
       return restart(run);
     case "continued":
       return retryForParent(run);
@@ -102,6 +103,8 @@ function take(run: RunDraft, happening: Happening): void {
     case "rerun":
     case "skipped":
       return repair(run, happening);
+    case "resolved":
+      throw new RefusedChange(`Step ${happening.name} is not unresolved.`);
     case "checkpointed":
     case "commanded":
       throw new RefusedChange("The run has no interpreter.");

@@ -23,7 +23,7 @@ export type Happening =
       readonly jobId?: string | undefined;
       /** Of the job; 0: it never started. */
       readonly attempt?: number | undefined;
-      /** The job has started and not succeeded, and may have had its effect: all but a `Fatal` error in its only attempt. */
+      /** The job has started and not succeeded, and may have had its effect: unless all its attempts ended with `Fatal`. */
       readonly isInDoubt?: boolean | undefined;
       /** Absent: it was a job. */
       readonly childId?: string | undefined;
@@ -165,7 +165,10 @@ export interface SavedValue extends ValueRef {
 export interface StartedJob {
   /** @default a new one */
   readonly id?: string | undefined;
-  /** `id` is that of a finished job of this run, which goes on with its next attempt. */
+  /**
+   * `id` is that of a finished job of this run, which goes on with its next attempt. If that job is still live, this one gets
+   * the same key under a new id: recognise its end by `step`, not by `jobId`.
+   */
   readonly isAgain?: boolean | undefined;
   /** For its handler. @default its id */
   readonly idempotencyKey?: string | undefined;

@@ -126,6 +126,19 @@ export function runsEndedWith(
     select id from below where is_found limit 1`);
 }
 
+/** What a run, live or finished, was started with. */
+export function runStartRead(
+  db: Db,
+  id: string,
+): Promise<
+  readonly { readonly program_id: number; readonly workflow: string; readonly input: string }[]
+> {
+  return db.query(sql`
+    select program_id, workflow, input from baton.run where id = ${id}
+    union all
+    select program_id, workflow, input from baton.run_finished where id = ${id}`);
+}
+
 /** Lets a step wait for a live run, which is locked afterwards. @returns whether the run is live */
 export async function runAdopt(
   tx: Db,

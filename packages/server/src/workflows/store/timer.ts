@@ -10,12 +10,14 @@ export type TimerWhat = Exclude<TimerKind, "wake"> | "start" | "resume" | "cance
 
 /** The step of a `cancel` that stops compensations and `finally`, too. */
 export const FORCED = 1;
+/** The step of a `cancel` that passes on a person's repeated cancel. */
+export const CANCELLED_AGAIN = 2;
 
 /**
  * By the step of a `resume`, what it means. A server of 0.1.0 fails a run whose timer has a kind that it does not know, but a
  * `resume` only makes it look at the run again.
  */
-export const RESUME_KINDS = ["resumed", "woken", "continued", "undone"] as const;
+export const RESUME_KINDS = ["resumed", "woken", "continued", "undone", "repeated"] as const;
 
 export function resumeTimer(
   runId: string,

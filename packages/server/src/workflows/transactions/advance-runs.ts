@@ -84,11 +84,13 @@ export async function advanceRuns(
   for (const own of rows) {
     const happenings = [...happeningsOf(own)];
     if (happenings.length === 0) continue;
-    if (happenings.some(({ kind }) => kind === "continued")) continuedIds.push(own.id);
+    if (happenings.some(({ kind }) => kind === "continued" || kind === "repeated"))
+      continuedIds.push(own.id);
     const { isPaused, isStopped } = inherit(own, above, programs);
     if (isStopped) {
       const afterCommands =
-        happenings.findLastIndex(({ kind }) => kind === "continued" || kind === "undone") + 1;
+        happenings.findLastIndex(({ kind }) => ["continued", "repeated", "undone"].includes(kind)) +
+        1;
       happenings.splice(afterCommands, 0, {
         kind: "cancelled",
         reason: PARENT_ENDS,

@@ -2,7 +2,7 @@
 import { AppError, invalidWorkflow } from "../../base/errors.ts";
 import { templateInput } from "../../base/expression/template-input.ts";
 import { newJobId } from "../../base/job-id.ts";
-import { isJsonObject, readJson } from "../../base/json/exact-json.ts";
+import { isJsonObject, isSameJson, readJson } from "../../base/json/exact-json.ts";
 import { RUN_DEPTH_MAX, RUN_DESCENDANTS_MAX } from "../../base/limits.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import type { JobError } from "../../engine/domain/job.ts";
@@ -10,7 +10,13 @@ import type { Ended, RunEnd, StartedRun } from "../domain/decision.ts";
 import { impliedSchemaOf, type Program } from "../domain/program.ts";
 import { limitOfRun } from "../domain/run-limit.ts";
 import { initialState, writeState } from "../domain/run-state.ts";
-import { runAdopt, runChildrenOfSteps, runDescendantCount, runRequeue } from "../store/run-tree.ts";
+import {
+  runAdopt,
+  runChildrenOfSteps,
+  runDescendantCount,
+  runRequeue,
+  runStartRead,
+} from "../store/run-tree.ts";
 import * as store from "../store/run.ts";
 import { resumeTimer } from "../store/timer.ts";
 import { programFind, workflowProgram, type WorkflowProgram } from "../store/workflow.ts";
@@ -49,7 +55,7 @@ export async function startChildren(
     ends.push({ kind: "ended", step, branch, state: "dead", error });
   };
   const found: (readonly [StartedRun, FoundProgram])[] = [];
-  for (const run of await continueChildren(tx, row, runs, children, ends)) {
+  for (const run of await continueChildren(tx, parts, row, runs, children, ends)) {
     const program = run.earlier?.isRequired === true ? GONE : await admit(tx, parts, row, run);
     if ("error" in program) fail(run, program.error);
     else found.push([run, program]);
@@ -86,6 +92,7 @@ const GONE: Problem = {
 /** @returns the runs that have no earlier child */
 async function continueChildren(
   tx: Transaction,
+  parts: RunParts,
   row: store.RunRow,
   runs: readonly StartedRun[],
   { adopted, timers }: Children,
@@ -97,28 +104,61 @@ async function continueChildren(
   const rows =
     steps.length === 0 ? [] : await runChildrenOfSteps(tx, row.id, [...new Set(steps)], branches);
   const ids = new Map(rows.map((one) => [`${one.parent_step} ${one.parent_branch ?? 0}`, one.id]));
-  const isContinued = async ({ step, branch, earlier }: StartedRun): Promise<boolean> => {
+  const isContinued = async (run: StartedRun): Promise<boolean> => {
+    const { step, branch, earlier } = run;
     const id =
       earlier && ("step" in earlier ? ids.get(`${earlier.step} ${branch ?? 0}`) : earlier.childId);
     if (earlier === undefined || id === undefined) return false;
+    const input =
+      earlier.order === "repeated" ? await changedInput(tx, parts, row, run, id) : undefined;
+    if (input instanceof AppError) {
+      const error = { code: input.code, message: input.message };
+      ends.push({ kind: "ended", step, branch, childId: id, state: "dead", error });
+      return true;
+    }
+    const order = earlier.order === "repeated" && input === undefined ? "continued" : earlier.order;
+    const send = async (): Promise<void> => {
+      if (input !== undefined) await store.runStartSet(tx, id, { input, correlationId: undefined });
+      timers.push(resumeTimer(id, order));
+    };
     // An operator may have retried it, and it may have succeeded since.
     if (await runAdopt(tx, id, step, branch)) {
       adopted.push({ id, step, branch });
+      if (order === "repeated") await send();
       return true;
     }
     const [end] = await store.runEndRead(tx, [id]);
-    if (earlier.order === "continued" && end?.outcome === "succeeded") {
+    if (order === "continued" && end?.outcome === "succeeded") {
       ends.push(childEnded(step, branch, id, end));
       return true;
     }
     await store.runReopen(tx, row.namespace_id, id);
     if (!(await runAdopt(tx, id, step, branch))) return false;
     await runRequeue(tx, id);
-    timers.push(resumeTimer(id, earlier.order));
+    await send();
     return true;
   };
   const continued = await Promise.all(runs.map(isContinued));
   return runs.filter((_run, index) => continued[index] !== true);
+}
+
+/** The checked input of a child that is repeated. Undefined: it has that input already, or is gone. */
+async function changedInput(
+  tx: Transaction,
+  parts: RunParts,
+  row: store.RunRow,
+  run: StartedRun,
+  childId: string,
+): Promise<string | AppError | undefined> {
+  const [child] = await runStartRead(tx, childId);
+  if (child === undefined) return undefined;
+  const program = await parts.programs.get(tx, child.program_id);
+  const [input = run.input] = await checkedInputs(parts, row, [
+    [run, { name: child.workflow, program }],
+  ]);
+  return typeof input === "string" && isSameJson(readJson(input), readJson(child.input))
+    ? undefined
+    : input;
 }
 
 /** @param end absent: the child is gone */
@@ -168,7 +208,7 @@ export function rootOf({ id, state }: store.RunRow): string {
 async function checkedInputs(
   parts: RunParts,
   row: store.RunRow,
-  found: readonly (readonly [StartedRun, FoundProgram])[],
+  found: readonly (readonly [StartedRun, Pick<FoundProgram, "name" | "program">])[],
 ): Promise<readonly (string | AppError)[]> {
   if (found.every(([, { program }]) => impliedSchemaOf(program) === undefined)) return [];
   const given = found.map(([{ input }, { name, program }]) => ({

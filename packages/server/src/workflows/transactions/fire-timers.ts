@@ -7,6 +7,7 @@ import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transaction
 import type { Happening } from "../domain/decision.ts";
 import { runEndRead, runLock, runLockFree, type RunEndRow, type RunRow } from "../store/run.ts";
 import {
+  CANCELLED_AGAIN,
   FORCED,
   RESUME_KINDS,
   timerDeleteOrphans,
@@ -105,7 +106,7 @@ function toHappening(timer: TimerRow, ends: ReadonlyMap<string, RunEndRow>): Hap
       return {
         kind: "cancelled",
         reason: timer.has_parent ? PARENT_ENDS : "Its limit has dropped or replaced the run.",
-        isForced: step === FORCED,
+        isForced: step === CANCELLED_AGAIN ? undefined : step === FORCED,
       };
     case "wait":
     case "branches":

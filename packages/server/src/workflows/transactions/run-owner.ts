@@ -2,6 +2,8 @@
 import assert from "node:assert/strict";
 
 import type { Transaction } from "../../db/transaction.ts";
+import type { JobError } from "../../engine/domain/job.ts";
+import { attemptsFailed } from "../../engine/store/jobs/job-change.ts";
 import type { Effects } from "../../engine/transactions/effects.ts";
 import type { EndedJob, JobOwner } from "../../engine/transactions/job-owner.ts";
 import { runHold, runLock, type RunRow } from "../store/run.ts";
@@ -10,15 +12,16 @@ import { repairRun } from "./change-runs.ts";
 import type { RunParts } from "./run-parts.ts";
 
 export function runOwner(parts: RunParts): JobOwner {
-  const advance = (
+  const advance = async (
     tx: Transaction,
     rows: readonly RunRow[],
     ended: readonly EndedJob[],
   ): Promise<Effects> => {
+    const doubted = await jobsInDoubt(tx, ended);
     const byRun = Map.groupBy(ended, ({ owner }) => owner.id);
     const concerned = rows.filter(({ id }) => byRun.has(id));
     return advanceRuns(tx, parts, concerned, ({ id }) =>
-      (byRun.get(id) ?? []).flatMap(toHappening),
+      (byRun.get(id) ?? []).flatMap((job) => toHappening(job, doubted)),
     );
   };
   return {
@@ -34,7 +37,10 @@ export function runOwner(parts: RunParts): JobOwner {
     },
     fail: async (tx, ended, failure) => {
       const rows = await runLock(tx, [...new Set(ended.map(({ owner }) => owner.id))]);
-      return failRuns(tx, parts, rows, failure, () => ended.flatMap(toHappening));
+      const doubted = await jobsInDoubt(tx, ended);
+      return failRuns(tx, parts, rows, failure, () =>
+        ended.flatMap((job) => toHappening(job, doubted)),
+      );
     },
     // Its step starts a new job.
     redrive: (db, namespaceId, owner, by) => {
@@ -45,8 +51,44 @@ export function runOwner(parts: RunParts): JobOwner {
   };
 }
 
-function toHappening({ owner, jobId, attempt, state, result, error }: EndedJob) {
+function toHappening(
+  { owner, jobId, attempt, state, result, error }: EndedJob,
+  doubted: ReadonlySet<string>,
+) {
   if (owner.kind !== "run") return [];
   const { step, branch } = owner;
-  return [{ kind: "ended", step, branch, jobId, attempt, state, result, error } as const];
+  const isInDoubt = doubted.has(jobId);
+  return [
+    { kind: "ended", step, branch, jobId, attempt, state, result, error, isInDoubt } as const,
+  ];
+}
+
+/** The ids of jobs that did not succeed and may have had their effect: not each of their attempts has refused the work. */
+async function jobsInDoubt(
+  tx: Transaction,
+  ended: readonly EndedJob[],
+): Promise<ReadonlySet<string>> {
+  const refusedLast = ({ outcome, error }: EndedJob): number =>
+    Number(outcome === "failed" && isRefusal(error));
+  const open = ended.filter((job) => job.state !== "succeeded" && job.attempt > refusedLast(job));
+  if (open.length === 0) return new Set();
+  const earlier = await attemptsFailed(
+    tx,
+    open.map(({ jobId }) => jobId),
+  );
+  const refused = Map.groupBy(
+    earlier.filter(({ error }) => isRefusal(error)),
+    (row) => row.job_id,
+  );
+  const doubted = open.filter(
+    (job) => job.attempt > refusedLast(job) + (refused.get(job.jobId)?.length ?? 0),
+  );
+  return new Set(doubted.map(({ jobId }) => jobId));
+}
+
+/** Fatal errors of handlers that have done their work. */
+const LOST_RESULTS = new Set(["invalid_result", "result_undeliverable", "payload_too_large"]);
+
+function isRefusal(fatal: JobError | null | undefined): boolean {
+  return !LOST_RESULTS.has(fatal?.code ?? "");
 }

@@ -5,7 +5,7 @@ import type { JobTarget } from "../../engine/domain/job-target.ts";
 import { cancelJobsIn } from "../../engine/transactions/change-jobs.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
 import { reactToEnds, type EndedJob, type OwnedJob } from "../../engine/transactions/job-owner.ts";
-import type { JobDefaults } from "../domain/run-state.ts";
+import type { JobDefaults, RunState } from "../domain/run-state.ts";
 import { recordInsert } from "../store/function-record.ts";
 import { entryWrite } from "../store/run-entry.ts";
 import {
@@ -16,7 +16,14 @@ import {
 } from "../store/run-tree.ts";
 import { runValueSave } from "../store/run-value.ts";
 import * as store from "../store/run.ts";
-import { FORCED, resumeTimer, timerDelete, timerInsert, type NewTimer } from "../store/timer.ts";
+import {
+  CANCELLED_AGAIN,
+  FORCED,
+  resumeTimer,
+  timerDelete,
+  timerInsert,
+  type NewTimer,
+} from "../store/timer.ts";
 import { rootOf } from "./child-runs.ts";
 import { lockForEnds, wakeWaiting } from "./run-limits.ts";
 import type { DecidedRun, RunParts } from "./run-parts.ts";
@@ -162,13 +169,12 @@ async function stopWork(
     ids.length === 0 ? [] : runChildren(tx, ids, steps),
   ]);
   if (children.length > 0) {
-    const forced = runs.filter((run) => run.state.isForced === true);
-    const forcedIds = new Set(forced.map(({ row }) => row.id));
+    const kinds = new Map(runs.map(({ row, state }) => [row.id, cancelKindOf(state)]));
     await timerInsert(
       tx,
       children.map(({ id, parent_id: parentId }) => ({
         runId: id,
-        step: forcedIds.has(parentId) ? FORCED : 0,
+        step: kinds.get(parentId) ?? 0,
         what: "cancel",
       })),
     );
@@ -182,6 +188,11 @@ async function stopWork(
   return mergeEffects([cancelled, { timerInMs: children.length > 0 ? 0 : undefined }]);
 }
 
+function cancelKindOf({ isForced, isCancelledAgain }: RunState): number {
+  if (isForced === true) return FORCED;
+  return isCancelledAgain === true ? CANCELLED_AGAIN : 0;
+}
+
 function jobsOf(
   { dialectOf }: RunParts,
   { row, program, decided, end }: DecidedRun,
@@ -189,13 +200,17 @@ function jobsOf(
   const dialect = dialectOf(program);
   const { jobDefaults, traceParent } = row.state;
   const jobs: OwnedJob[] = decided.flatMap((one) =>
-    one.jobs.map(({ id = newJobId(row.now_ms), step, branch, job, delayMs }) => ({
-      id,
-      namespaceId: row.namespace_id,
-      owner: { kind: "run", id: row.id, step, branch },
-      taskDefaults: dialect.taskDefaults(branch !== undefined),
-      spec: { ...withDefaults(job, jobDefaults), delayMs, traceParent },
-    })),
+    one.jobs.map(
+      ({ id = newJobId(row.now_ms), step, branch, job, delayMs, isAgain, idempotencyKey }) => ({
+        id,
+        isAgain,
+        effectKey: idempotencyKey,
+        namespaceId: row.namespace_id,
+        owner: { kind: "run", id: row.id, step, branch },
+        taskDefaults: dialect.taskDefaults(branch !== undefined),
+        spec: { ...withDefaults(job, jobDefaults), delayMs, traceParent },
+      }),
+    ),
   );
   const spec = end && dialect.failureJob(program, end, row);
   if (spec !== undefined)

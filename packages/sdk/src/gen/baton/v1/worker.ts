@@ -171,7 +171,11 @@ export interface LeasedJob {
     | number
     | undefined;
   /** The run that owns the job. Absent: none. */
-  runId?: string | undefined;
+  runId?:
+    | string
+    | undefined;
+  /** Identifies the effect of the job to other systems. Absent: job_id. */
+  idempotencyKey?: string | undefined;
 }
 
 export interface JobSecrets {
@@ -1552,6 +1556,7 @@ function createBaseLeasedJob(): LeasedJob {
     slots: 0,
     resultBytesMax: undefined,
     runId: undefined,
+    idempotencyKey: undefined,
   };
 }
 
@@ -1604,6 +1609,9 @@ export const LeasedJob: MessageFns<LeasedJob> = {
     }
     if (message.runId !== undefined) {
       writer.uint32(130).string(message.runId);
+    }
+    if (message.idempotencyKey !== undefined) {
+      writer.uint32(138).string(message.idempotencyKey);
     }
     return writer;
   },
@@ -1749,6 +1757,14 @@ export const LeasedJob: MessageFns<LeasedJob> = {
             message.runId = reader.string();
             continue;
           }
+          case 17: {
+            if (tag !== 138) {
+              break;
+            }
+
+            message.idempotencyKey = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1784,6 +1800,7 @@ export const LeasedJob: MessageFns<LeasedJob> = {
     message.slots = object.slots ?? 0;
     message.resultBytesMax = object.resultBytesMax ?? undefined;
     message.runId = object.runId ?? undefined;
+    message.idempotencyKey = object.idempotencyKey ?? undefined;
     return message;
   },
 };

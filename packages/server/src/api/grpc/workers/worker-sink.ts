@@ -118,6 +118,7 @@ function leasedJobMessage(job: JobDelivery): LeasedJobMessage {
     traceParent: job.options?.traceParent ?? "",
     slots: job.lane.slots,
     resultBytesMax: job.options?.resultBytesMax,
+    idempotencyKey: job.options?.effectKey,
     runId: job.owner?.kind === "run" ? job.owner.id : undefined,
   };
 }

@@ -147,6 +147,10 @@ async function take(execution: Execution, happening: Happening): Promise<void> {
     case "restarted":
       if (happening.isLatest === true) await pinVersions(execution);
       return restart(execution, "RESTARTED");
+    case "repeated":
+      return restart(execution, "RESTARTED");
+    case "resolved":
+      throw new RefusedChange("An execution of Conductor has no unresolved steps.");
     case "retried":
       return retry(execution);
     case "continued":

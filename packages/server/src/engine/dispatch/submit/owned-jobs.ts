@@ -1,8 +1,10 @@
 /** Inserts the jobs that the engine starts by itself: ticks of schedules. Their specs were checked when their owner was made. */
+import { newJobId } from "../../../base/job-id.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import type { PermitsOfJob } from "../../domain/job-limit.ts";
 import { isWithoutDefinition, queueOf } from "../../domain/new-job.ts";
 import { wantsText } from "../../domain/wants.ts";
+import { jobTakeBack } from "../../store/jobs/job-change.ts";
 import type { Effects } from "../../transactions/effects.ts";
 import type { OwnedJob } from "../../transactions/job-owner.ts";
 import type { Lane } from "../lane.ts";
@@ -10,8 +12,12 @@ import type { Lanes } from "../lanes.ts";
 import type { Placement } from "./place.ts";
 import { admitted, type CheckedJob } from "./submit-check.ts";
 
+interface NumberedJob extends OwnedJob {
+  readonly attemptsBefore?: number | undefined;
+}
+
 /** Its lane is decided once: the task's definition may change while its lane is made. */
-interface PlacedJob extends OwnedJob {
+interface PlacedJob extends NumberedJob {
   readonly queue: string;
   readonly wants: string;
   readonly limits: PermitsOfJob;
@@ -28,7 +34,8 @@ export class OwnedJobs {
 
   /** @throws AppError resource_exhausted when a queue is new and has no room */
   readonly insert = async (tx: Transaction, jobs: readonly OwnedJob[]): Promise<Effects> => {
-    const placed = jobs.map((job) => this.#placed(job));
+    const numbered = jobs.some((job) => job.isAgain === true) ? await takeBack(tx, jobs) : jobs;
+    const placed = numbered.map((job) => this.#placed(job));
     // Where all are known, the insert travels with the transaction's other statements.
     const unknown = placed.filter((job) => this.#laneOf(job) === undefined);
     if (unknown.length > 0) await Promise.all(unknown.map((job) => this.#makeLane(job)));
@@ -36,7 +43,7 @@ export class OwnedJobs {
     return this.#placement.insert(tx, all);
   };
 
-  #placed(job: OwnedJob): PlacedJob {
+  #placed(job: NumberedJob): PlacedJob {
     const { namespaceId, spec } = job;
     const task = this.#lanes.task(namespaceId, spec.task);
     const queue = queueOf(spec, task);
@@ -54,7 +61,7 @@ export class OwnedJobs {
   }
 
   #admit(owned: PlacedJob): CheckedJob {
-    const { id, namespaceId, owner, spec } = owned;
+    const { id, namespaceId, owner, spec, effectKey = id, attemptsBefore } = owned;
     const lane = this.#laneOf(owned);
     if (lane === undefined) throw new Error(`the lane of job ${id} was not looked up`);
     // A task that no worker has registered yet has the defaults.
@@ -62,6 +69,22 @@ export class OwnedJobs {
     const isDefined = known !== undefined && !isWithoutDefinition(known);
     const task = isDefined ? known : { name: spec.task, ...known, ...owned.taskDefaults };
     const job = admitted(spec, lane, task, owned.limits, id);
-    return { ...job, extra: { ...job.extra, owner } };
+    // A job with nothing but an owner takes the faster insert.
+    const keyed = effectKey !== id && { options: { ...job.extra?.options, effectKey } };
+    const numbered = attemptsBefore !== undefined && { attemptsBefore };
+    return { ...job, extra: { ...job.extra, owner, ...keyed, ...numbered } };
   }
+}
+
+async function takeBack(
+  tx: Transaction,
+  jobs: readonly OwnedJob[],
+): Promise<readonly NumberedJob[]> {
+  const ids = jobs.filter((job) => job.isAgain === true).map(({ id }) => id);
+  const attempts = new Map((await jobTakeBack(tx, ids)).map(({ id, attempt }) => [id, attempt]));
+  return jobs.map((job) => {
+    const attemptsBefore = attempts.get(job.id);
+    if (attemptsBefore !== null) return { ...job, attemptsBefore };
+    return { ...job, id: newJobId(Date.now()), effectKey: job.effectKey ?? job.id };
+  });
 }

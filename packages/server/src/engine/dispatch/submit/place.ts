@@ -138,7 +138,7 @@ const NO_TAGS: readonly string[] = [];
 function toDelivery(job: CheckedJob, createdAt: Date): JobDelivery {
   return {
     id: job.id,
-    attempt: 1,
+    attempt: (job.extra?.attemptsBefore ?? 0) + 1,
     lane: job.lane,
     input: job.input,
     inputContentType: job.extra?.inputContentType,

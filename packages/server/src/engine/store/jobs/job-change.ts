@@ -3,7 +3,7 @@ import { ALL, dueIn, isAmong, type Among, type DueItem } from "../../../db/among
 import { uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
-import type { JobState } from "../../domain/job.ts";
+import type { JobError, JobState } from "../../domain/job.ts";
 import type { JobFilter } from "../../domain/views/job-filter.ts";
 import { insertJobEvents } from "../event.ts";
 import { inNamespace, isOfNamespace } from "../namespace.ts";
@@ -151,6 +151,41 @@ export function deadLockMany(
        for update skip locked`);
 }
 
+const keepLastAttempts = sql`
+      insert into baton.attempt (job_id, attempt, outcome, worker_id, leased_at, started_at, finished_at, error)
+      select id, attempt, outcome, worker_id, leased_at, started_at, finished_at, error
+        from gone
+       where outcome is not null`;
+
+/**
+ * Deletes finished jobs that this transaction inserts again, and keeps their attempts.
+ *
+ * @param jobIds whose owners are locked
+ * @returns those that existed; `attempt` is null if the job is still live
+ */
+export function jobTakeBack(
+  tx: Db,
+  jobIds: readonly string[],
+): Promise<readonly { readonly id: string; readonly attempt: number | null }[]> {
+  return tx.query(sql`
+    with gone as (
+      delete from baton.job_finished where id = any(${jobIds}::uuid[]) returning *
+    ),
+    kept as (${keepLastAttempts})
+    select id, attempt from gone
+    union all
+    select id, null from baton.job where id = any(${jobIds}::uuid[])`);
+}
+
+/** The earlier attempts of these jobs that ended with a fatal error. */
+export function attemptsFailed(
+  db: Db,
+  jobIds: readonly string[],
+): Promise<readonly { readonly job_id: string; readonly error: JobError | null }[]> {
+  return db.query(sql`
+    select job_id, error from baton.attempt where job_id = any(${jobIds}::uuid[]) and outcome = 'failed'`);
+}
+
 /**
  * Puts dead jobs back to their queues with their failures forgiven and their deadline lifted; the attempt number goes on,
  * and the last attempt moves to the kept ones.
@@ -167,12 +202,7 @@ export function jobRedrive(
        where id = any(${jobIds}::uuid[])
       returning *
     ),
-    kept as (
-      insert into baton.attempt (job_id, attempt, outcome, worker_id, leased_at, started_at, finished_at, error)
-      select id, attempt, outcome, worker_id, leased_at, started_at, finished_at, error
-        from gone
-       where outcome is not null
-    ),
+    kept as (${keepLastAttempts}),
     moved as (
       insert into baton.job
         (id, created_at, lane_id, attempt, max_attempts, state, is_in_line, priority, input, input_content_type, unique_key,

@@ -208,7 +208,7 @@ export function jobInsert(
          run_at, start_by, finish_by, input_content_type, unique_key, tags, options,
          run_id, step, branch, schedule_id, permits)
       select id, lane_id, state, state = 'queued', priority, max_attempts, input,
-             case when state = 'running' then 1 else 0 end,
+             coalesce((extra->>'attemptsBefore')::integer, 0) + case when state = 'running' then 1 else 0 end,
              case when state = 'running' then worker_id end,
              case when state = 'running' then baton.clock() end,
              case when state = 'scheduled' then run_at end,

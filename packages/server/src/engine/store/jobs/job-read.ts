@@ -415,6 +415,7 @@ function toSpec(row: JobRow): JobSpec {
   const {
     traceParent: _trace,
     callerTasks: _tasks,
+    effectKey: _key,
     resultBytesMax: _bytes,
     ...options
   } = row.options ?? {};
