@@ -7,7 +7,7 @@ set check_function_bodies = off;
 
 create type baton.delivery_outcome as enum ('delivered', 'retry', 'failed');
 
-create type baton.event_kind as enum ('waiting', 'scheduled', 'queued', 'running', 'succeeded', 'dead', 'cancelled', 'run_started', 'run_succeeded', 'run_failed', 'run_cancelled', 'run_paused', 'run_resumed', 'tick_fired', 'tick_skipped', 'tick_buffered', 'worker_connected', 'worker_detached', 'worker_lost', 'worker_left', 'queue_paused', 'queue_resumed', 'hold_set', 'hold_lifted');
+create type baton.event_kind as enum ('waiting', 'scheduled', 'queued', 'running', 'succeeded', 'dead', 'cancelled', 'run_started', 'run_succeeded', 'run_failed', 'run_cancelled', 'run_paused', 'run_resumed', 'tick_fired', 'tick_skipped', 'tick_buffered', 'worker_connected', 'worker_detached', 'worker_lost', 'worker_left', 'queue_paused', 'queue_resumed', 'hold_set', 'hold_lifted', 'run_unresolved');
 
 create type baton.job_state as enum ('waiting', 'scheduled', 'queued', 'running', 'succeeded', 'dead', 'cancelled');
 
@@ -925,6 +925,12 @@ create table baton.run_tree (
   root_id uuid not null,
   descendant_count integer not null,
   constraint run_tree_pkey PRIMARY KEY (root_id)
+);
+
+create table baton.run_unresolved (
+  run_id uuid not null,
+  step_count integer not null,
+  constraint run_unresolved_pkey PRIMARY KEY (run_id)
 );
 
 create table baton.run_value (

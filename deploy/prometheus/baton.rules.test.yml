@@ -182,3 +182,17 @@ tests:
             exp_annotations:
               summary: The certificate of one expires in 10d 0h 0m 0s.
               runbook: docs/alerts.md#batoncertificateexpires
+
+  - name: steps that stay unresolved
+    interval: 1m
+    input_series:
+      - series: baton_unresolved_steps{instance="one"}
+        values: 2x10
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: BatonUnresolvedSteps
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "2 steps are unresolved: their effects may remain."
+              runbook: docs/alerts.md#batonunresolvedsteps

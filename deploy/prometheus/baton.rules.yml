@@ -39,6 +39,14 @@ groups:
           summary: "{{ $value | humanize }} jobs died in the last 10 minutes."
           runbook: docs/alerts.md#batondeadjobs
 
+      - alert: BatonUnresolvedSteps
+        expr: max(baton_unresolved_steps) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value | humanize }} steps are unresolved: their effects may remain."
+          runbook: docs/alerts.md#batonunresolvedsteps
+
       - alert: BatonScheduleLate
         expr: max(baton_schedule_lateness_seconds) > 30
         for: 1m

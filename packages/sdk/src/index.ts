@@ -176,12 +176,15 @@ export type {
   RunState,
   RunStep,
   RunSummary,
+  StepRange,
   StepState,
+  UnresolvedStep,
   WorkflowView,
 } from "./workflows/workflow-views.ts";
 export { RunFailedError } from "./workflows/workflows.ts";
 export type {
   ApprovalDecision,
+  CancelRunOptions,
   RunHandle,
   Runs,
   RunSignal,
@@ -227,6 +230,8 @@ export { definePlugin, isPlugin } from "./plugins/plugin.ts";
 export type { Plugin, PluginContext, PluginOptions } from "./plugins/plugin.ts";
 export type { SearchHit, SearchOptions, SearchPage } from "./jobs/search.ts";
 export type {
+  PlannedStep,
+  RetryPlan,
   RunChange,
   RunCounts,
   RunHistory,

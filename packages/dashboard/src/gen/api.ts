@@ -185,7 +185,7 @@ export type Channels = {
   })[];
   readonly rules: readonly ({
     readonly name?: string;
-    readonly events?: readonly ("job_dead" | "job_cancelled" | "job_succeeded" | "run_failed" | "run_cancelled" | "run_succeeded" | "tick_skipped" | "worker_lost" | "worker_left")[];
+    readonly events?: readonly ("job_dead" | "job_cancelled" | "job_succeeded" | "run_failed" | "run_cancelled" | "run_succeeded" | "run_unresolved" | "tick_skipped" | "worker_lost" | "worker_left")[];
     readonly channels?: readonly (string)[];
     /** Names or prefix patterns such as mail-*. Default: all. */
     readonly tasks?: readonly (string)[] | null;
@@ -715,6 +715,22 @@ export type Refusal = {
   readonly lastAt: string;
 };
 
+export type RetryPlan = {
+  /** The first 1,000. */
+  readonly steps: readonly ({
+    readonly step: string;
+    /** redeliver: it gets the signal, decision or value that it had. */
+    readonly action: "run" | "compensate" | "redeliver";
+    readonly idempotencyKey: string | null;
+    /** Its effect was undone, so it takes effect again. */
+    readonly isNewKey: boolean;
+  })[];
+  /** Of all planned steps. */
+  readonly stepCount: number;
+  /** false for executions of Conductor: the retry would be accepted, but its steps are not listed. */
+  readonly isKnown: boolean;
+};
+
 export type Role = {
   readonly name: string;
   readonly permissions: readonly ("jobs:read" | "jobs:submit" | "jobs:change" | "jobs:redrive" | "payloads:read" | "queues:read" | "queues:change" | "holds:read" | "holds:change" | "tasks:read" | "tasks:change" | "workers:read" | "workers:connect" | "schedules:read" | "schedules:change" | "channels:read" | "channels:change" | "webhooks:read" | "webhooks:change" | "secrets:read" | "secrets:change" | "workflows:read" | "workflows:change" | "runs:read" | "runs:start" | "runs:change" | "servers:read" | "servers:change" | "namespaces:read" | "namespaces:change" | "access:read" | "access:change" | "audit:read")[];
@@ -745,6 +761,8 @@ export type Run = {
   readonly isWaiting: boolean;
   /** Starts at 1 and increases with each restart. */
   readonly generation: number;
+  /** How many steps are unresolved. */
+  readonly unresolvedCount: number;
   readonly pause: {
     readonly at: string;
     readonly by: string;
@@ -759,6 +777,20 @@ export type Run = {
   readonly variables: Readonly<Record<string, unknown>>;
   /** In the order of the definition. */
   readonly steps: readonly (RunStep)[];
+  /** Of all steps, also those outside the requested range. */
+  readonly stepCount: number;
+  /** The first 1,000 steps whose effects may remain. Undo or dismiss each. */
+  readonly unresolved: readonly ({
+    readonly step: string;
+    /** in_doubt: it began and has no result. */
+    readonly reason: "in_doubt" | "compensation_failed" | "not_compensated";
+    readonly idempotencyKey: string | null;
+    /** The error of the step or of its compensation. */
+    readonly message: string | null;
+    /** false: it can only be dismissed. */
+    readonly canUndo: boolean;
+  })[];
+  readonly warnings: readonly (string)[];
 };
 
 export type RunChanges = {
@@ -819,6 +851,8 @@ export type RunEntry = {
   readonly isWaiting: boolean;
   /** Starts at 1 and increases with each restart. */
   readonly generation: number;
+  /** How many steps are unresolved. */
+  readonly unresolvedCount: number;
   readonly pause: {
     readonly at: string;
     readonly by: string;
@@ -831,8 +865,8 @@ export type RunHistory = {
   /** Oldest first. */
   readonly items: readonly ({
     readonly at: string;
-    /** commanded: a change through Conductor's API. superseded: a run above it has repeated or skipped its work. failed: a step failed. */
-    readonly kind: "paused" | "resumed" | "cancelled" | "retried" | "restarted" | "rerun" | "redriven" | "skipped" | "commanded" | "superseded" | "approved" | "rejected" | "failed";
+    /** commanded: a change through Conductor's API. superseded: a run above it has repeated or skipped its work. failed: a step failed. undone, dismissed: a caller asked for that for an unresolved step. */
+    readonly kind: "paused" | "resumed" | "cancelled" | "retried" | "restarted" | "rerun" | "redriven" | "skipped" | "commanded" | "superseded" | "force_cancelled" | "undone" | "dismissed" | "approved" | "rejected" | "failed";
     /** null: a failure, or a command of its parent run. */
     readonly by: string | null;
     readonly step: string | null;

@@ -13,6 +13,8 @@ export interface RunFilter {
   readonly parentId?: string | undefined;
   /** Runs with an unrepaired dead step that has this error code or fingerprint. */
   readonly errorCode?: string | undefined;
+  /** Runs with unresolved steps, or without. */
+  readonly hasUnresolved?: boolean | undefined;
   readonly createdAfter?: Date | string | undefined;
   readonly createdBefore?: Date | string | undefined;
   readonly finishedAfter?: Date | string | undefined;
@@ -36,6 +38,7 @@ export function toWireRunFilter(filter: RunFilter): wire.RunFilter {
     tag: tag ?? "",
     parentId: parentId ?? "",
     runIds: [],
+    hasUnresolved: filter.hasUnresolved,
     errorCode: shared.errorCode,
     createdAfter: shared.createdAfter,
     createdBefore: shared.createdBefore,

@@ -1,4 +1,4 @@
-/** The part of the client that is about approvals, histories, and changes of many runs. */
+/** The part of the client that is about approvals, histories, unresolved steps, and changes of many runs. */
 import { checkOptionNames } from "../base/option-names.ts";
 import { toView, type View } from "../base/view.ts";
 import type * as wire from "../gen/baton/v1/workflow.ts";
@@ -10,6 +10,8 @@ export interface WaitingApproval extends View<wire.WaitingApproval> {}
 export interface RunHistory extends View<wire.RunHistory> {}
 export interface RunChange extends View<wire.RunChange> {}
 export interface RunCounts extends View<wire.RunCounts> {}
+export interface RetryPlan extends View<wire.RetryPlan> {}
+export interface PlannedStep extends View<wire.PlannedStep> {}
 
 export interface RunTriage {
   /** How many runs match, by state and workflow. */
@@ -18,6 +20,16 @@ export interface RunTriage {
   approvals(): AsyncIterable<WaitingApproval>;
   /** Who paused, repaired and approved a run, and which steps failed. @throws BatonError run_not_found */
   history(id: string): Promise<RunHistory>;
+  /** What `retry` would run now, and under which idempotency keys. It changes nothing. @throws what `retry` would throw */
+  planRetry(id: string): Promise<RetryPlan>;
+  /**
+   * Starts the compensation of an unresolved step. A run that has ended runs until that is done, so `wait` gives the result.
+   *
+   * @throws BatonError run_not_found, step_not_found, change_refused
+   */
+  undo(id: string, step: string): Promise<void>;
+  /** Takes a step off the unresolved ones, and leaves its effect as it is. @throws BatonError run_not_found, step_not_found, change_refused */
+  dismiss(id: string, step: string): Promise<void>;
   /**
    * Changes all runs that match, newest first. A run that refuses has a `refusal`, and does not stop the others.
    * Without `states`, a retry applies to failed runs.
@@ -45,6 +57,9 @@ export function makeRunTriage({
       } while (cursor !== "");
     },
     history: async (runId) => toView(await ask(runs.getHistory, { runId })),
+    planRetry: async (runId) => toView(await ask(runs.planRetry, { runId })),
+    undo: async (runId, step) => void (await once(runs.undo, { runId, step })),
+    dismiss: async (runId, step) => void (await once(runs.dismiss, { runId, step })),
     changeMany: async (kind, given, options = {}) => {
       checkOptionNames(options, ["reason", "isDryRun"]);
       const { reason = "", isDryRun = false } = options;

@@ -56,6 +56,7 @@ export function toRunSummary(run: wire.Run): RunSummary {
     limitKey: present(run.limitKey),
     isWaiting: run.isWaiting,
     generation: run.generation,
+    unresolvedCount: run.unresolvedCount,
     pause: pause && {
       at: pause.at ?? new Date(0),
       by: pause.by,
@@ -73,6 +74,10 @@ export function toRun<Output>(run: wire.Run, parse?: ParseJson): Run<Output> {
     output: run.output === "" ? undefined : parseTrusted<Output>(run.output, "output", parse),
     variables: parseTrusted(run.variables, "variables", parse),
     steps: run.steps.map(toRunStep),
+    // Older servers send all steps, and no count.
+    stepCount: run.stepCount || run.steps.length,
+    unresolved: run.unresolved.map((step) => toView(step)),
+    warnings: run.warnings,
   };
 }
 

@@ -33,6 +33,8 @@ export interface RunSummary {
   readonly isWaiting: boolean;
   /** Counts from 1: a restart begins the next one. */
   readonly generation: number;
+  /** How many steps are unresolved. */
+  readonly unresolvedCount: number;
   /** Absent: it is not paused. */
   readonly pause:
     | { readonly at: Date; readonly by: string; readonly reason: string | undefined }
@@ -48,6 +50,22 @@ export interface Run<Output = unknown> extends RunSummary {
   readonly variables: Readonly<Record<string, unknown>>;
   /** In the order of the definition. */
   readonly steps: readonly RunStep[];
+  /** Of all steps, also those outside the requested range. */
+  readonly stepCount: number;
+  /** The first 1,000 steps whose effects may remain. A run in any state can have some. */
+  readonly unresolved: readonly UnresolvedStep[];
+  readonly warnings: readonly string[];
+}
+
+/** A step with a compensation that has begun, and is neither part of a succeeded run nor undone. */
+export interface UnresolvedStep extends View<wire.UnresolvedStep> {}
+
+/** The steps that a view of a run has. */
+export interface StepRange {
+  /** @default all */
+  readonly stepLimit?: number | undefined;
+  /** Steps to skip. A negative number counts from the end. */
+  readonly stepOffset?: number | undefined;
 }
 
 /** A log line of a job of a run. */

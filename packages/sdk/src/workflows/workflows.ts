@@ -36,7 +36,14 @@ import { extrasOf, isWorkflow, type Workflow } from "./workflow-builder.ts";
 import type { WorkflowDefinition } from "./workflow-definition.ts";
 import { validatedInput } from "./workflow-input.ts";
 import { toRun, toRunLogLine, toRunSummary, toWorkflowView } from "./workflow-message.ts";
-import type { FunctionCheck, Run, RunLogLine, RunSummary, WorkflowView } from "./workflow-views.ts";
+import type {
+  FunctionCheck,
+  Run,
+  RunLogLine,
+  RunSummary,
+  StepRange,
+  WorkflowView,
+} from "./workflow-views.ts";
 import { checkRuns } from "./check-runs.ts";
 import { sharedStarts } from "./shared-starts.ts";
 
@@ -108,6 +115,12 @@ export interface ApprovalDecision {
   readonly comment?: string | undefined;
   /** Of the approval that you saw. The decision is refused if the step has made another request since. */
   readonly execution?: number | undefined;
+}
+
+export interface CancelRunOptions {
+  readonly reason?: string | undefined;
+  /** Also stops compensations and `finally` steps. Steps that are not undone become unresolved. */
+  readonly force?: boolean | undefined;
 }
 
 /** A started run. */
@@ -182,6 +195,8 @@ export interface Runs extends RunTriage {
     inputs: readonly Input[],
     options?: StartRunsOptions<Input>,
   ): Promise<readonly RunHandle<Output>[]>;
+  /** One run with some of its steps. @throws BatonError run_not_found */
+  get<Output = unknown>(id: string, range: StepRange): Promise<Run<Output>>;
   /** One run with its steps. @throws BatonError run_not_found */
   get<Output = unknown>(id: string): Promise<Run<Output>>;
   /** All that match, or the first `limit` of them, newest first. */
@@ -192,7 +207,7 @@ export interface Runs extends RunTriage {
   /** The run now and after each change; ends after its end, or quietly when the signal aborts. @throws BatonError run_not_found */
   watch<Output = unknown>(
     id: string,
-    options?: { readonly signal?: AbortSignal | undefined },
+    options?: StepRange & { readonly signal?: AbortSignal | undefined },
   ): AsyncIterable<Run<Output>>;
   /** Log lines of all steps, in the order in which they arrived. @throws BatonError run_not_found */
   logs(id: string): AsyncIterable<RunLogLine>;
@@ -207,10 +222,12 @@ export interface Runs extends RunTriage {
   /** @throws BatonError run_not_found, run_finished */
   resume(id: string): Promise<void>;
   /**
-   * Stops the steps, and then runs the `finally` steps. A second call stops these too.
+   * Stops the steps, and then runs compensations and `finally` steps. A repeated call does not stop these.
    *
    * @throws BatonError run_not_found, run_finished
    */
+  cancel(id: string, options: CancelRunOptions): Promise<void>;
+  /** The same without force. */
   cancel(id: string, reason?: string): Promise<void>;
   /** Tells a run something that a step waits for, now or later. @throws BatonError run_not_found, run_finished */
   signal(id: string, signal: RunSignal): Promise<void>;
@@ -340,11 +357,12 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
   const startShared = sharedStarts(services);
   const watch = async function* <Output>(
     runId: string,
-    { signal }: { readonly signal?: AbortSignal | undefined } = {},
+    { signal, ...range }: StepRange & { readonly signal?: AbortSignal | undefined } = {},
     isEndOnly?: boolean,
   ): AsyncGenerator<Run<Output>, void, undefined> {
+    const request = { runId, isEndOnly, ...checkedRange(range) };
     const watched = {
-      open: () => runs.watch({ runId, isEndOnly }, services.connection.metadata()),
+      open: () => runs.watch(request, services.connection.metadata()),
       isResponse: (response: object): response is WireRun => "steps" in response,
       isLast: (run: WireRun) => run.state !== "running",
     };
@@ -452,7 +470,8 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
       const started = await withWorkflow(workflow, () => submitOnce(services, submission, limits));
       return started.runs.map((run) => handle<Output>(run));
     },
-    get: async <Output>(runId: string) => toRun<Output>(await ask(runs.get, { runId }), parseJson),
+    get: async <Output>(runId: string, range?: StepRange) =>
+      toRun<Output>(await ask(runs.get, { runId, ...checkedRange(range ?? {}) }), parseJson),
     watch,
     logs: async function* (runId) {
       let cursor = "";
@@ -480,7 +499,12 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
     wait,
     pause: async (runId, reason = "") => void (await ask(runs.pause, { runId, reason })),
     resume: async (runId) => void (await ask(runs.resume, { runId })),
-    cancel: async (runId, reason = "") => void (await once(runs.cancel, { runId, reason })),
+    cancel: async (runId: string, given?: string | CancelRunOptions) => {
+      const options = isCancelOptions(given) ? given : { reason: given };
+      checkOptionNames(options, ["reason", "force"]);
+      const { reason = "", force }: CancelRunOptions = options;
+      await once(runs.cancel, { runId, reason, force: force === true });
+    },
     signal: async (runId, { name, payload = null, id = "" }) => {
       const request = { runId, name, payload: jsonText("payload", payload), signalId: id };
       await (id === "" ? once : ask)(runs.signal, request);
@@ -505,6 +529,17 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
     skip: async (runId, step) => void (await once(runs.skip, { runId, step })),
     approvalLink: async (runId, step) => (await ask(runs.getApprovalLink, { runId, step })).url,
   };
+}
+
+/** Programs without types also pass an Error as the reason. */
+function isCancelOptions(given: string | CancelRunOptions | undefined): given is CancelRunOptions {
+  return Object.prototype.toString.call(given) === "[object Object]";
+}
+
+function checkedRange({ stepLimit, stepOffset }: StepRange): StepRange {
+  checkInt32("stepLimit", stepLimit ?? 0);
+  checkInt32("stepOffset", stepOffset ?? 0);
+  return { stepLimit, stepOffset };
 }
 
 function targetOf(

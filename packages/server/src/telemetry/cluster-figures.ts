@@ -24,6 +24,7 @@ import {
   type DatabaseHealth,
   type QueueFigures,
 } from "../engine/store/figures.ts";
+import { unresolvedStepCount } from "../workflows/store/run-unresolved.ts";
 
 /** Jobs counted of one queue and task, and of each state. */
 const JOBS_COUNTED_MAX = 100_000;
@@ -40,6 +41,7 @@ export interface ClusterReading {
   readonly counts: ClusterCounts;
   readonly database: DatabaseHealth;
   readonly setAside: readonly SetAsideCount[];
+  readonly unresolvedCount: number;
   /** When it was read, by the clock of this process. */
   readonly atMs: number;
 }
@@ -81,11 +83,12 @@ export class ClusterFigures {
     const { reads, now, onError } = this.#options;
     const startMs = now();
     try {
-      const [[counts], queues, [database], setAside] = await Promise.all([
+      const [[counts], queues, [database], setAside, unresolvedCount] = await Promise.all([
         clusterCounts(reads, JOBS_COUNTED_MAX),
         queueFigures(reads, { most: JOBS_COUNTED_MAX, queuesMax: QUEUES_READ_MAX }),
         databaseHealth(reads),
         setAsideCounts(reads),
+        unresolvedStepCount(reads, JOBS_COUNTED_MAX),
       ]);
       if (counts === undefined || database === undefined) return;
       const atMs = now();
@@ -93,6 +96,7 @@ export class ClusterFigures {
         counts,
         database,
         setAside,
+        unresolvedCount,
         atMs,
         queues: queues.map((row) => ({
           ...row,

@@ -166,6 +166,12 @@ export const METRICS: readonly Metric[] = [
       { labels: ["cancelled"], value: counts.cancelled_run_count },
     ],
   ),
+  cluster(
+    "unresolved_steps",
+    [],
+    "Steps whose effects may remain, until they are undone or dismissed. Counts up to 100,000 runs.",
+    ({ unresolvedCount }) => unresolvedCount,
+  ),
 
   // Workers
   cluster(

@@ -14,7 +14,9 @@ import { RUN_JOURNALS } from "./operations/run-journals.ts";
 import { RUN_LISTS } from "./operations/run-lists.ts";
 import { runCommandPrune } from "./store/run-command.ts";
 import { entryPrune } from "./store/run-entry.ts";
-import { runChildrenRenew, runHistoryRenew } from "./store/run-retention.ts";
+import { runChildrenRenew, runHistoryRenew, runUnresolvedRenew } from "./store/run-retention.ts";
+import { unresolvedPrune } from "./store/run-unresolved.ts";
+import { LargeHistories } from "./dispatch/large-histories.ts";
 import { timerNextDue } from "./store/timer.ts";
 import { failWaking, fireDueTimers } from "./transactions/fire-timers.ts";
 import { WorkflowLookup } from "./dispatch/workflow-lookup.ts";
@@ -91,6 +93,7 @@ export async function workflowModule(
     checkpoints: new Checkpoints({ ...core, runs, announce }),
     workflowLookup: new WorkflowLookup(db, runs.programs),
     stepPlaces: new Map(),
+    largeHistories: new LargeHistories(),
   };
   const timers = new DueBatches(
     { ...core, announce },
@@ -128,6 +131,7 @@ export const pruneRuns: Prune = (db, retention) => {
   return {
     // One step: children that are not renewed would be dropped under their parents.
     runs: async () => {
+      await untilDone((limit) => runUnresolvedRenew(db, days, limit));
       // Each round reaches the children of those before.
       while ((await runChildrenRenew(db, days, SWEEP_BATCH_MAX)) > 0);
       let afterId: string | undefined;
@@ -136,6 +140,7 @@ export const pruneRuns: Prune = (db, retention) => {
       for (const table of ["run_finished", "run_step"] as const)
         await partitionDrop(db, table, days);
     },
+    run_unresolved: () => unresolvedPrune(db),
     run_value: () => untilDone((limit) => runValuePrune(db, limit)),
     run_command: () => untilDone((limit) => runCommandPrune(db, limit)),
     run_entry: () => untilDone((limit) => entryPrune(db, limit)),

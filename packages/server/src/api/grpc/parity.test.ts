@@ -38,7 +38,7 @@ import { Webhook, WebhookDelivery } from "../../webhooks/domain/webhook.ts";
 import { WaitingApproval } from "../../workflows/domain/approval-view.ts";
 import { RunChanges, RunCounts, RunFilterSchema } from "../../workflows/domain/run-filter.ts";
 import { RunHistory } from "../../workflows/domain/run-history.ts";
-import { Run, Workflow } from "../../workflows/domain/run-schemas.ts";
+import { RetryPlan, Run, Workflow } from "../../workflows/domain/run-schemas.ts";
 import { Delivery } from "../rest/channels.ts";
 import { CalendarEntry } from "../rest/schedule-json.ts";
 
@@ -61,6 +61,7 @@ const SCHEMAS_BY_MESSAGE: Readonly<Record<string, object>> = {
   Queue,
   Quota,
   Refusal,
+  RetryPlan,
   Role,
   Run,
   RunChanges,

@@ -94,7 +94,8 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
       recover: async ({ requestId }, operations) => ({
         runs: await operations.runStartRecover(requestId),
       }),
-      get: async ({ runId }, operations) => runMessage(await operations.runGet(runId)),
+      get: async ({ runId, ...range }, operations) =>
+        runMessage(await operations.runGet(runId, range)),
       count: ({ filter = {} }, operations) =>
         operations.runCount(fromMessage(RunFilterSchema, filter, "filter.")),
       list: async ({ limit, cursor, ...conditions }, operations) => {
@@ -109,7 +110,8 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
       restart: ({ runId, input }, operations) => operations.runRestart(runId, newInput(input)),
       pause: ({ runId, reason }, operations) => operations.runPause(runId, presentText(reason)),
       resume: ({ runId }, operations) => operations.runResume(runId),
-      cancel: ({ runId, reason }, operations) => operations.runCancel(runId, presentText(reason)),
+      cancel: ({ runId, reason, force }, operations) =>
+        operations.runCancel(runId, presentText(reason), force),
       signal: ({ runId, name, payload, signalId, execution }, operations) => {
         const { text } = checkedJson("payload", payload || "null", payloadBytesMax);
         return operations.runSignal(runId, {
@@ -120,6 +122,9 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
         });
       },
       retry: ({ runId }, operations) => operations.runRetry(runId),
+      planRetry: ({ runId }, operations) => operations.runRetryPlan(runId),
+      undo: ({ runId, step }, operations) => operations.runUndo(runId, step),
+      dismiss: ({ runId, step }, operations) => operations.runDismiss(runId, step),
       rerun: ({ runId, step, input }, operations) =>
         operations.runRerun(runId, step, newInput(input)),
       skip: ({ runId, step }, operations) => operations.runSkip(runId, step),
@@ -187,9 +192,10 @@ function runRequest(request: StartRunRequest, payloadBytesMax: number): RunReque
 }
 
 async function* watch(
-  { runId, isEndOnly }: WatchRunRequest,
+  { runId, isEndOnly, ...range }: WatchRunRequest,
   operations: Operations,
   signal: AbortSignal,
 ): AsyncGenerator<Run, void, undefined> {
-  for await (const run of operations.watchRun(runId, signal, isEndOnly)) yield runMessage(run);
+  for await (const run of operations.watchRun(runId, signal, isEndOnly, range))
+    yield runMessage(run);
 }

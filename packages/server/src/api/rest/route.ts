@@ -46,6 +46,8 @@ interface Route<Params extends TSchema, Query extends TProperties, Body extends 
   readonly params?: Params;
   /** Other parameters are refused. */
   readonly query?: Query;
+  /** Other parameters are ignored, as by the releases in which the route had none. */
+  readonly isQueryOpen?: true;
   readonly body?: Body;
   /** A request without a body has `{}`. */
   readonly isBodyOptional?: true;
@@ -78,7 +80,7 @@ type AddRoute = <
 
 /** @param tag groups the routes in the OpenAPI document */
 export function routesOf(app: HttpApp, tag: string): AddRoute {
-  return (line, { calls, params, query, isBodyOptional, handler, ...given }) => {
+  return (line, { calls, params, query, isQueryOpen, isBodyOptional, handler, ...given }) => {
     const [method = "", url = ""] = line.split(" ");
     const names = Array.from(
       url.matchAll(/(?<=:)\w+/g),
@@ -89,7 +91,7 @@ export function routesOf(app: HttpApp, tag: string): AddRoute {
       tags: [tag],
       ...(isBodyOptional && given.body && { [OPTIONAL_BODY]: true }),
       ...(names.length > 0 && { params: params ?? Type.Object(Object.fromEntries(names)) }),
-      ...(query && { querystring: closed(query) }),
+      ...(query && { querystring: isQueryOpen ? Type.Object(query) : closed(query) }),
     };
     app.route({
       method,

@@ -36,6 +36,9 @@ const filterQuery = {
   errorCode: Type.Optional(
     Type.String({ description: "Code or fingerprint of an unrepaired dead step." }),
   ),
+  hasUnresolved: Type.Optional(
+    Type.Boolean({ description: "Runs with unresolved steps, or without." }),
+  ),
   ...times,
 };
 

@@ -12,7 +12,7 @@ import { optional } from "../../base/schema.ts";
 import { WHEN_FULL } from "../../engine/domain/when-full.ts";
 import { RunHistory, StepExecutionPage } from "../../workflows/domain/run-history.ts";
 import type { RunRequest } from "../../workflows/domain/run-request.ts";
-import { Run, RunLogPage } from "../../workflows/domain/run-schemas.ts";
+import { RetryPlan, Run, RunLogPage } from "../../workflows/domain/run-schemas.ts";
 import type { RunView } from "../../workflows/domain/run-view.ts";
 import type { HttpApp } from "../http/app.ts";
 import { acceptJson, memberOf } from "../http/json-body.ts";
@@ -36,7 +36,14 @@ const Started = Type.Object({
 });
 const done = { 204: Type.Null(), ...refusals(400, 404, 409) };
 const Empty = closed({});
-const WithReason = closed({ reason });
+const stepRange = {
+  stepLimit: Type.Optional(
+    Type.Integer({ minimum: 0, description: "The most steps to return. Default: all." }),
+  ),
+  stepOffset: Type.Optional(
+    Type.Integer({ description: "Steps to skip. A negative number counts from the end." }),
+  ),
+};
 
 const RunBody = closed({
   workflow: optional(Type.String({ description: "Mutually exclusive with definition." })),
@@ -172,8 +179,10 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
   route("GET /runs/:id", {
     operationId: "getRun",
     summary: "One run with its steps",
-    response: { 200: viewOf(Run), ...refusals(404) },
-    handler: ({ params, operations }) => operations.runGet(params.id),
+    query: stepRange,
+    isQueryOpen: true,
+    response: { 200: viewOf(Run), ...refusals(400, 404) },
+    handler: ({ params, query, operations }) => operations.runGet(params.id, query),
   });
 
   route("GET /runs/:id/events", {
@@ -181,13 +190,20 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     summary: "Watches one run",
     description:
       "Server-sent events named `run`, each a whole run: its current state, then after each change until it finishes.",
+    query: stepRange,
+    isQueryOpen: true,
     response: {
       200: Type.Unsafe<string>(eventStream("run", "Run")),
-      ...refusals(404, 429),
+      ...refusals(400, 404, 429),
     },
     handler: async (request, reply) => {
       using watch = options.longRequests.open(reply.raw);
-      const run = request.operations.watchRun(request.params.id, watch.signal);
+      const run = request.operations.watchRun(
+        request.params.id,
+        watch.signal,
+        false,
+        request.query,
+      );
       const views = run[Symbol.asyncIterator]();
       // The first view is awaited before anything is sent, so that an unknown run is a plain 404.
       const first = await views.next();
@@ -252,7 +268,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     summary: "Pauses a run",
     description: "Running steps continue.",
     calls: ["runPause"],
-    body: WithReason,
+    body: closed({ reason }),
     isBodyOptional: true,
     response: done,
     handler: (request) =>
@@ -271,14 +287,22 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
 
   route("POST /runs/:id/cancel", {
     operationId: "cancelRun",
-    summary: "Cancels a run, then runs its finally steps",
-    description: "A second call also cancels the finally steps.",
+    summary: "Cancels a run, then runs its compensations and finally steps",
+    description: "A repeated call does not stop them.",
     calls: ["runCancel"],
-    body: WithReason,
+    body: closed({
+      reason,
+      force: optional(
+        Type.Boolean({
+          description:
+            "Also stops compensations and finally steps. Steps that are not undone become unresolved.",
+        }),
+      ),
+    }),
     isBodyOptional: true,
     response: done,
-    handler: (request) =>
-      request.operations.runCancel(request.params.id, request.body.reason ?? undefined),
+    handler: ({ params, body, operations }) =>
+      operations.runCancel(params.id, body.reason ?? undefined, body.force === true),
   });
 
   route("POST /runs/:id/retry", {
@@ -289,6 +313,35 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     isBodyOptional: true,
     response: done,
     handler: (request) => request.operations.runRetry(request.params.id),
+  });
+
+  route("GET /runs/:id/retry-plan", {
+    operationId: "planRetry",
+    summary: "What a retry would run, and under which idempotency keys",
+    description: "It changes nothing, and is refused when the retry would be.",
+    response: { 200: viewOf(RetryPlan), ...refusals(404, 409) },
+    handler: ({ params, operations }) => operations.runRetryPlan(params.id),
+  });
+
+  route("POST /runs/:id/steps/:step/undo", {
+    operationId: "undoStep",
+    summary: "Compensates an unresolved step",
+    description: "A run that has ended runs until that is done, and ends again.",
+    calls: ["runUndo"],
+    body: Empty,
+    isBodyOptional: true,
+    response: done,
+    handler: ({ params, operations }) => operations.runUndo(params.id, params.step),
+  });
+
+  route("POST /runs/:id/steps/:step/dismiss", {
+    operationId: "dismissStep",
+    summary: "Dismisses an unresolved step, and leaves its effect as it is",
+    calls: ["runDismiss"],
+    body: Empty,
+    isBodyOptional: true,
+    response: done,
+    handler: ({ params, operations }) => operations.runDismiss(params.id, params.step),
   });
 
   route("POST /runs/:id/signals/:name", {

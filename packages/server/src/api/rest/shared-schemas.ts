@@ -34,6 +34,7 @@ import { ApprovalList } from "../../workflows/domain/approval-view.ts";
 import { RunChanges, RunCounts } from "../../workflows/domain/run-filter.ts";
 import { RunHistory, StepExecutionPage } from "../../workflows/domain/run-history.ts";
 import {
+  RetryPlan,
   Run,
   RunEntry,
   RunLogEntry,
@@ -110,6 +111,7 @@ export const SHARED_SCHEMAS: readonly TSchema[] = [
   ApprovalList,
   RunChanges,
   RunCounts,
+  RetryPlan,
   RunHistory,
   StepExecutionPage,
   Workflow,

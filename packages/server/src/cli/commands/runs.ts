@@ -10,7 +10,8 @@ import { debounceOf, debounceOptions, type DebounceFlags } from "../input/job-op
 import { parseDuration, parseInstant, parseInteger } from "../input/option-values.ts";
 import { runFilterOf, withRunFilter, type RunFilterFlags } from "../input/run-filter-options.ts";
 import { parseJsonText } from "../output/json-text.ts";
-import { note, writeJson, writeLine, writeViewLine } from "../output/output.ts";
+import { note, writeJson, writeLine, writeView, writeViewLine } from "../output/output.ts";
+import { retryPlanText } from "../output/repair-text.ts";
 import { runLogLineText, runsText, runText } from "../output/run-text.ts";
 import { commandName, printable } from "../output/terminal.ts";
 import { watchRun } from "../output/watch-run.ts";
@@ -32,27 +33,13 @@ export function createCommand(): Command {
     .addCommand(logsCommand())
     .addCommand(countCommand())
     .addCommand(historyCommand())
-    .addCommand(
-      withReason(
-        "pause",
-        "Pauses a run. Running steps continue.",
-        "is paused",
-        (client, run, reason) => client.runs.pause(run, reason),
-      ),
-    )
+    .addCommand(pauseCommand())
     .addCommand(
       plain("resume", "Resumes a paused run.", "is resumed", (client, run) =>
         client.runs.resume(run),
       ),
     )
-    .addCommand(
-      withReason(
-        "cancel",
-        "Cancels a run, then runs its `finally` steps. A second call cancels these too.",
-        "is being cancelled",
-        (client, run, reason) => client.runs.cancel(run, reason),
-      ),
-    )
+    .addCommand(cancelCommand())
     .addCommand(retryCommand())
     .addCommand(restartCommand())
     .addCommand(signalCommand())
@@ -61,6 +48,8 @@ export function createCommand(): Command {
     .addCommand(approvalLinkCommand())
     .addCommand(rerunCommand())
     .addCommand(skipCommand())
+    .addCommand(undoCommand())
+    .addCommand(dismissCommand())
     .addCommand(changeCommand());
 }
 
@@ -320,12 +309,34 @@ function approvalLinkCommand(): Command {
 }
 
 function retryCommand(): Command {
-  return withRun(
-    "retry",
-    "Retries a run's failed and cancelled steps and their downstream steps.",
-  ).action((run: string, flags: ClientFlags) =>
-    repair("retry", run, undefined, flags, (client) => client.runs.retry(run)),
-  );
+  return withRun("retry", "Retries a run's failed and cancelled steps and their downstream steps.")
+    .option("--dry-run", "show what would run, and under which idempotency keys")
+    .action(async (run: string, flags: ClientFlags & { readonly dryRun?: true }) => {
+      if (!flags.dryRun)
+        return repair("retry", run, undefined, flags, (client) => client.runs.retry(run));
+      const plan = await useClient(flags, (client) => client.runs.planRetry(run));
+      await (flags.json ? writeView(plan) : writeLine(retryPlanText(plan)));
+    });
+}
+
+function undoCommand(): Command {
+  return withRun("undo", "Compensates an unresolved step.")
+    .argument("<step>", "name of the step")
+    .action((run: string, step: string, flags: ClientFlags) =>
+      change(run, flags, `is undoing step ${printable(step)}`, (client) =>
+        client.runs.undo(run, step),
+      ),
+    );
+}
+
+function dismissCommand(): Command {
+  return withRun("dismiss", "Dismisses an unresolved step, and leaves its effect as it is.")
+    .argument("<step>", "name of the step")
+    .action((run: string, step: string, flags: ClientFlags) =>
+      change(run, flags, `has dismissed step ${printable(step)}`, (client) =>
+        client.runs.dismiss(run, step),
+      ),
+    );
 }
 
 function rerunCommand(): Command {
@@ -399,17 +410,23 @@ interface ReasonFlags extends ClientFlags {
   readonly reason?: string;
 }
 
-function withReason(
-  command: string,
-  description: string,
-  done: string,
-  work: (client: Client, run: string, reason: string | undefined) => Promise<void>,
-): Command {
-  return withRun(command, description)
+function pauseCommand(): Command {
+  return withRun("pause", "Pauses a run. Running steps continue.")
     .option("--reason <text>", "shown with the run")
-    .action(async (run: string, flags: ReasonFlags) => {
-      await change(run, flags, done, (client) => work(client, run, flags.reason));
-    });
+    .action((run: string, flags: ReasonFlags) =>
+      change(run, flags, "is paused", (client) => client.runs.pause(run, flags.reason)),
+    );
+}
+
+function cancelCommand(): Command {
+  return withRun("cancel", "Cancels a run, then runs its compensations and `finally` steps.")
+    .option("--reason <text>", "shown with the run")
+    .option("--force", "stop these too; steps that are not undone become unresolved")
+    .action((run: string, { reason, force, ...flags }: ReasonFlags & { readonly force?: true }) =>
+      change(run, flags, "is being cancelled", (client) =>
+        client.runs.cancel(run, { reason, force }),
+      ),
+    );
 }
 
 async function change(

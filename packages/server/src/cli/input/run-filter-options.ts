@@ -5,9 +5,10 @@ import type { Command } from "commander";
 import { RUN_STATES } from "../../workflows/domain/run-schemas.ts";
 import { parseChoices, parseInstantOrAge } from "./option-values.ts";
 
-export interface RunFilterFlags extends Omit<RunFilter, "states" | "errorCode"> {
+export interface RunFilterFlags extends Omit<RunFilter, "states" | "errorCode" | "hasUnresolved"> {
   readonly state?: RunFilter["states"];
   readonly error?: string;
+  readonly unresolved?: true;
 }
 
 export function withRunFilter(command: Command): Command {
@@ -21,6 +22,7 @@ export function withRunFilter(command: Command): Command {
     .option("--correlation-id <id>", "only runs with this correlation id")
     .option("--tag <tag>", "only runs with this tag")
     .option("--error <code>", "only runs with a dead step that has this error code or fingerprint")
+    .option("--unresolved", "only runs with unresolved steps")
     .option(
       "--created-after <time>",
       "only runs started after this time, or within this age",
@@ -39,7 +41,7 @@ export function runFilterOf(flags: RunFilterFlags): RunFilter {
   const { workflow, state: states, correlationId, tag, error: errorCode } = flags;
   const { createdAfter, createdBefore, finishedAfter, finishedBefore } = flags;
   return {
-    ...{ workflow, states, correlationId, tag, errorCode },
+    ...{ workflow, states, correlationId, tag, errorCode, hasUnresolved: flags.unresolved },
     ...{ createdAfter, createdBefore, finishedAfter, finishedBefore },
   };
 }

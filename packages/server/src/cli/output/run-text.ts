@@ -3,6 +3,7 @@ import type { Run, RunLogLine, RunState, RunStep, RunSummary, StepState } from "
 
 import { countText } from "./count-text.ts";
 import { logLineText } from "./log-line-text.ts";
+import { unresolvedStepsText } from "./repair-text.ts";
 import { stepLines } from "./step-graph.ts";
 import { charactersLeft, stepLinesText } from "./step-lines-text.ts";
 import { charactersOf, sheetText, tableText, type Column, type SheetRow } from "./table.ts";
@@ -44,6 +45,11 @@ const RUN_COLUMNS: readonly Column<RunSummary>[] = [
   { head: "RUN", cell: ({ id }) => id },
   { head: "WORKFLOW", cell: workflowText },
   { head: "STATE", cell: runStateText, style: ({ state }) => STATE_STYLES[state] },
+  {
+    head: "UNRESOLVED",
+    cell: ({ unresolvedCount }) => String(unresolvedCount || ""),
+    style: () => "red",
+  },
   { head: "STARTED", cell: ({ startedAt }) => agoText(startedAt) },
   { head: "TOOK", cell: tookText, align: "right" },
   { head: "ID OF YOURS", cell: ({ correlationId }) => correlationId ?? "" },
@@ -53,7 +59,8 @@ const RUN_COLUMNS: readonly Column<RunSummary>[] = [
 export function runsText(runs: readonly RunSummary[]): string {
   const columns = RUN_COLUMNS.filter(
     ({ head, cell }) =>
-      !["ID OF YOURS", "ERROR"].includes(head) || runs.some((run) => cell(run) !== ""),
+      !["UNRESOLVED", "ID OF YOURS", "ERROR"].includes(head) ||
+      runs.some((run) => cell(run) !== ""),
   );
   return tableText(columns, runs);
 }
@@ -88,10 +95,12 @@ export function runText(run: Run, now = new Date()): string {
     ["input", run.input === null ? undefined : shortJson(run.input)],
     ["output", output === undefined || output === null ? undefined : shortJson(output)],
     ["error", error?.message, "red"],
+    ...run.warnings.map((text): SheetRow => ["warning", printable(text), "yellow"]),
     ...run.steps.map((step) => decisionRow(step, now)),
     ...run.steps.map(approversRow),
   ]);
-  return `${sheet}\n\n${runGraphText(run, now)}`;
+  const unresolved = run.unresolvedCount === 0 ? [] : [unresolvedStepsText(run)];
+  return [sheet, ...unresolved, runGraphText(run, now)].join("\n\n");
 }
 
 /** The steps of a run as a graph, with states and a timeline. */

@@ -2,6 +2,7 @@
 import { BatonError, type Client, type Run } from "@baton/sdk";
 
 import { writeJsonLine, writeLine, writeRawLine } from "./output.ts";
+import { unresolvedStepsText } from "./repair-text.ts";
 import { runStateText, runText } from "./run-text.ts";
 import { forTerminal, printable } from "./terminal.ts";
 import { clockText } from "./time-text.ts";
@@ -14,7 +15,7 @@ export async function watchRun(
 ): Promise<Run> {
   const show = json === true || !process.stdout.isTTY ? changesOf(json === true) : pictureOf();
   // A watch waits for minutes for a server to come; a person should hear at once that there is none.
-  await client.runs.get(id);
+  await client.runs.get(id, { stepLimit: 0 });
   for await (const run of client.runs.watch(id)) {
     await show(run);
     if (run.state !== "running") return run;
@@ -54,6 +55,7 @@ function changesOf(isJson: boolean): (run: Run) => Promise<void> {
         : writeLine(`${clockText(at)}  ${state.padEnd(9)}  ${name}${message}`));
     }
     if (run.state === "running") return;
+    if (!isJson && run.unresolvedCount > 0) await writeLine(unresolvedStepsText(run));
     await (isJson
       ? writeJsonLine({ runId: run.id, state: run.state, output: run.output ?? null })
       : writeLine(

@@ -26,6 +26,7 @@ export const NOTIFICATION_EVENTS = [
   "run_failed",
   "run_cancelled",
   "run_succeeded",
+  "run_unresolved",
   "tick_skipped",
   "worker_lost",
   "worker_left",
@@ -96,7 +97,11 @@ export interface Fact {
 export const NOTIFY_RULE = "(notify)";
 
 /** What a channel is told that is named in `notify`. */
-export const NOTIFY_EVENTS = ["job_dead", "run_failed"] as const satisfies NotificationEvent[];
+export const NOTIFY_EVENTS = [
+  "job_dead",
+  "run_failed",
+  "run_unresolved",
+] as const satisfies NotificationEvent[];
 
 export type CheckedNotificationRule =
   | { readonly kind: "rule"; readonly rule: NotificationRule }

@@ -81,9 +81,9 @@ const ERROR_CHARACTERS_MAX = 500;
 /** Five of them fit into one chat message with their links. */
 const CHAT_ERROR_CHARACTERS_MAX = 200;
 
-/** Whether the event is the end of a run. */
+/** Whether the event is about runs. */
 export function isRunEvent(event: NotificationEvent): boolean {
-  return event === "run_failed" || event === "run_cancelled" || event === "run_succeeded";
+  return ["run_failed", "run_cancelled", "run_succeeded", "run_unresolved"].includes(event);
 }
 
 /**
@@ -173,6 +173,8 @@ function titleOf(event: NotificationEvent, subject: string, count: number): stri
       return `${runs} ${have} been cancelled`;
     case "run_succeeded":
       return `${runs} ${have} succeeded`;
+    case "run_unresolved":
+      return `${runs} ${have} unresolved steps`;
     case "tick_skipped":
       return `${subject} has skipped ${count === 1 ? "a tick" : `${count} ticks`}`;
     case "worker_lost":

@@ -235,7 +235,7 @@ export async function scheduleNames(
 export async function endedItems(
   db: Db,
   ids: readonly string[],
-  /** Of runs; a run that was repaired since has another one. Absent: they are jobs. */
+  /** Of runs; a run that was repaired since has another one. `unresolved`: any. Absent: they are jobs. */
   outcome: string | undefined,
 ): Promise<readonly NotificationItem[]> {
   const rows = await db.query<{
@@ -246,9 +246,11 @@ export async function endedItems(
     outcome === undefined
       ? sql`select id, null as correlation_id, error from baton.job_finished where id = any(${uuidArray(ids)}::uuid[])`
       : sql`
-    select id, correlation_id, case when outcome::text = ${outcome} then error end as error
+    select id, correlation_id, case when ${outcome}::text in (outcome::text, 'unresolved') then error end as error
       from baton.run_finished
-     where id = any(${uuidArray(ids)}::uuid[])`,
+     where id = any(${uuidArray(ids)}::uuid[])
+    union all
+    select id, correlation_id, null from baton.run where id = any(${uuidArray(ids)}::uuid[])`,
   );
   const byId = new Map(rows.map((row) => [row.id, row]));
   return ids.map((id) => {

@@ -210,6 +210,7 @@ function eventOf(kind: string): Fact["event"] | undefined {
     case "run_failed":
     case "run_cancelled":
     case "run_succeeded":
+    case "run_unresolved":
     case "tick_skipped":
     case "worker_lost":
     case "worker_left":

@@ -22,6 +22,9 @@ export const RunFilterSchema = Type.Object(
           "Runs with an unrepaired dead step that has this error code or fingerprint, and the runs above them.",
       }),
     ),
+    hasUnresolved: optional(
+      Type.Boolean({ description: "Runs with unresolved steps, or without." }),
+    ),
     createdAfter: optional(instant()),
     createdBefore: optional(instant()),
     finishedAfter: optional(instant()),

@@ -17,6 +17,9 @@ export const RUN_COMMAND_KINDS = [
   "skipped",
   "commanded",
   "superseded",
+  "force_cancelled",
+  "undone",
+  "dismissed",
 ] as const;
 
 export const RunHistoryEntry = resource({
@@ -24,7 +27,7 @@ export const RunHistoryEntry = resource({
   kind: Type.Enum([...RUN_COMMAND_KINDS, "approved", "rejected", "failed"], {
     type: "string",
     description:
-      "commanded: a change through Conductor's API. superseded: a run above it has repeated or skipped its work. failed: a step failed.",
+      "commanded: a change through Conductor's API. superseded: a run above it has repeated or skipped its work. failed: a step failed. undone, dismissed: a caller asked for that for an unresolved step.",
   }),
   by: optional(Type.String({ description: "null: a failure, or a command of its parent run." })),
   step: optional(Type.String()),

@@ -3,7 +3,9 @@ import { Type } from "typebox";
 
 import { instant, jsonText, optional, refTo, resource, withDefault } from "../../base/schema.ts";
 import { JobError } from "../../engine/domain/views/job-view.ts";
+import { RETRY_ACTIONS } from "./retry-plan.ts";
 import { STEP_STATES } from "./run-state.ts";
+import { UNRESOLVED_REASONS } from "./unresolved.ts";
 
 export const RUN_STATES = ["running", "succeeded", "failed", "cancelled"] as const;
 
@@ -54,6 +56,7 @@ const summary = {
   limitKey: optional(Type.String()),
   isWaiting: Type.Boolean({ description: "Whether the run is blocked by its concurrency limit." }),
   generation: Type.Integer({ description: "Starts at 1 and increases with each restart." }),
+  unresolvedCount: Type.Integer({ description: "How many steps are unresolved." }),
   pause: optional(resource({ at: instant(), by: Type.String(), reason: optional(Type.String()) })),
 };
 export const RunEntry = resource(summary, { $id: "RunEntry" });
@@ -174,8 +177,50 @@ export const Run = resource(
     output: jsonText("Of a run that succeeded.", { default: null }),
     variables: Type.Record(Type.String(), Type.Unknown()),
     steps: Type.Array(refTo(RunStep), { description: "In the order of the definition." }),
+    stepCount: Type.Integer({
+      description: "Of all steps, also those outside the requested range.",
+    }),
+    unresolved: Type.Array(
+      resource({
+        step: Type.String(),
+        reason: Type.Enum(UNRESOLVED_REASONS, {
+          type: "string",
+          description: "in_doubt: it began and has no result.",
+        }),
+        idempotencyKey: optional(Type.String()),
+        message: optional(
+          Type.String({ description: "The error of the step or of its compensation." }),
+        ),
+        canUndo: Type.Boolean({ description: "false: it can only be dismissed." }),
+      }),
+      { description: "The first 1,000 steps whose effects may remain. Undo or dismiss each." },
+    ),
+    warnings: Type.Array(Type.String()),
   },
   { $id: "Run" },
+);
+
+export const RetryPlan = resource(
+  {
+    steps: Type.Array(
+      resource({
+        step: Type.String(),
+        action: Type.Enum(RETRY_ACTIONS, {
+          type: "string",
+          description: "redeliver: it gets the signal, decision or value that it had.",
+        }),
+        idempotencyKey: optional(Type.String()),
+        isNewKey: Type.Boolean({ description: "Its effect was undone, so it takes effect again." }),
+      }),
+      { description: "The first 1,000." },
+    ),
+    stepCount: Type.Integer({ description: "Of all planned steps." }),
+    isKnown: Type.Boolean({
+      description:
+        "false for executions of Conductor: the retry would be accepted, but its steps are not listed.",
+    }),
+  },
+  { $id: "RetryPlan" },
 );
 
 export const RunLogEntry = resource(

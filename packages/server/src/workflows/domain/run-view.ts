@@ -3,6 +3,7 @@ import type { View } from "../../base/schema.ts";
 import type { WorkflowDefinition } from "./definition.ts";
 import type { Approvers } from "./program.ts";
 import type {
+  RetryPlan,
   Run,
   RUN_STATES,
   RunEntry,
@@ -76,6 +77,16 @@ export interface RunView extends RunSummary, View<typeof Run> {
   /** The origin without its values, if the parent run gave it: then it can come from an input or an output. */
   readonly outline?: unknown;
 }
+
+/** The steps that a view of a run has. */
+export interface StepRange {
+  /** @default all */
+  readonly stepLimit?: number | undefined;
+  /** Steps to skip. A negative number counts from the end. */
+  readonly stepOffset?: number | undefined;
+}
+
+export type RetryPlanView = View<typeof RetryPlan>;
 
 /** What an approval link asks. */
 export interface ApprovalView extends ApprovalRequest {

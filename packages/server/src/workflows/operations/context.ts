@@ -2,6 +2,7 @@ import { IN_NAMESPACE, itself } from "../../base/operation.ts";
 import { isPermitted, type Caller } from "../../base/scope.ts";
 import type { InputCheck } from "../../engine/dispatch/submit/input-check.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
+import type { LargeHistories } from "../dispatch/large-histories.ts";
 import type { RunStarts } from "../dispatch/run-starts.ts";
 import type { StepPlaces } from "../dispatch/step-places.ts";
 import type { WorkflowLookup } from "../dispatch/workflow-lookup.ts";
@@ -13,6 +14,7 @@ export interface WorkflowParts {
   readonly runInputs: InputCheck;
   readonly runStarts: RunStarts;
   readonly checkpoints: Checkpoints;
+  readonly largeHistories: LargeHistories;
   readonly workflowLookup: WorkflowLookup;
   /** By the id of a namespace. */
   readonly stepPlaces: Map<number, StepPlaces>;

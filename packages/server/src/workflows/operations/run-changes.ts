@@ -12,6 +12,8 @@ import type { Effects } from "../../engine/transactions/effects.ts";
 import { withRequestId } from "../../engine/transactions/request-ids.ts";
 import { approvedStep } from "../domain/approval-link.ts";
 import { decisionText } from "../domain/approvers.ts";
+import type { RetryPlanView } from "../domain/run-view.ts";
+import { unresolvedText } from "../domain/unresolved.ts";
 import { stepNumber } from "../domain/view-steps.ts";
 import { runRemove } from "../store/run-remove.ts";
 import {
@@ -19,7 +21,9 @@ import {
   commandRuns,
   type RunCommand,
   pauseRun,
+  planRetry,
   repairRun,
+  resolveStep,
   requireStep,
   restartRun,
   resumeRun,
@@ -27,7 +31,7 @@ import {
 } from "../transactions/change-runs.ts";
 import type { RunParts } from "../transactions/run-parts.ts";
 import { CHANGES_RUN, type WorkflowContext } from "./context.ts";
-import { runGet } from "./run-reads.ts";
+import { requireRun } from "./run-reads.ts";
 import { FUNCTION_STEP } from "../domain/functions/function-state.ts";
 import type { Program } from "../domain/program.ts";
 
@@ -50,6 +54,8 @@ export interface RestartOptions {
   readonly correlationId?: string | undefined;
 }
 
+const PLANNED_STEPS_MAX = 1_000;
+
 export const RUN_CHANGES = {
   /** No further step starts. @throws AppError run_finished */
   runPause: operation({
@@ -64,15 +70,22 @@ export const RUN_CHANGES = {
     run: (context: WorkflowContext, runId: string) =>
       apply(context, runId, resumeRun, context.caller.name),
   }),
-  /** Stops what runs, and then runs the steps for the end. A second call stops these too. @throws AppError run_finished */
+  /** Stops what runs, and then runs the steps for the end. @param isForced stops these too @throws AppError run_finished */
   runCancel: operation({
     ...CHANGES_RUN,
-    run: async (context: WorkflowContext, runId: string, reason: string | undefined) => {
+    object: (runId, _reason, isForced) => (isForced === true ? `${runId} (forced)` : runId),
+    run: async (
+      context: WorkflowContext,
+      runId: string,
+      reason: string | undefined,
+      isForced?: boolean,
+    ) => {
       refuse(checkReason(reason));
       await apply(context, runId, changeRun, {
         kind: "cancelled",
         reason,
         by: context.caller.name,
+        ...(isForced === true && { isForced }),
       });
     },
   }),
@@ -108,6 +121,50 @@ export const RUN_CHANGES = {
     ...CHANGES_RUN,
     run: (context: WorkflowContext, runId: string) =>
       apply(context, runId, repairRun, () => ({ kind: "retried" }), context.caller),
+  }),
+  /** What a retry would do now. It locks the run as a retry does, so it needs the same permission. @throws what runRetry throws */
+  runRetryPlan: operation({
+    ...CHANGES_RUN,
+    isChange: false,
+    run: async (
+      { db, runs, namespaceId, caller }: WorkflowContext,
+      runId: string,
+    ): Promise<RetryPlanView> => {
+      if (!isUuid(runId)) throw runNotFound(runId);
+      const plan = await withRetry(db, () => planRetry(db, runs, namespaceId, runId, caller));
+      const steps = plan ?? [];
+      return {
+        steps: steps.slice(0, PLANNED_STEPS_MAX),
+        stepCount: steps.length,
+        isKnown: plan !== undefined,
+      };
+    },
+  }),
+  /** Compensates an unresolved step. @throws AppError step_not_found, change_refused */
+  runUndo: operation({
+    ...CHANGES_RUN,
+    object: (runId, step) => `${runId} ${step}`,
+    run: (context: WorkflowContext, runId: string, name: string) =>
+      apply(
+        context,
+        runId,
+        resolveStep,
+        { kind: "resolved", name, action: "undo" },
+        context.caller.name,
+      ),
+  }),
+  /** Takes a step off the unresolved ones, and leaves its effect. @throws AppError step_not_found, change_refused */
+  runDismiss: operation({
+    ...CHANGES_RUN,
+    object: (runId, step) => `${runId} ${step}`,
+    run: (context: WorkflowContext, runId: string, name: string) =>
+      apply(
+        context,
+        runId,
+        resolveStep,
+        { kind: "resolved", name, action: "dismiss" },
+        context.caller.name,
+      ),
   }),
   /** Runs a step and all that follow it again. @param input a template in place of the step's own; JSON text */
   runRerun: operation({
@@ -161,9 +218,13 @@ export const RUN_CHANGES = {
     ...CHANGES_RUN,
     run: async (context: WorkflowContext, runId: string) => {
       const { db, namespaceId } = context;
-      const { state } = await runGet(context, runId);
-      if (state === "running") {
+      const { outcome, state } = await requireRun(context, runId);
+      if (outcome === "running") {
         const message = `Run ${runId} is still running. Cancel it first.`;
+        throw new AppError("change_refused", message, { runId });
+      }
+      if (state.unresolvedCount !== undefined) {
+        const message = `Cannot remove run ${runId}. ${unresolvedText(state)} Undo or dismiss them first.`;
         throw new AppError("change_refused", message, { runId });
       }
       await withRetry(db, () => runRemove(db, namespaceId, runId));

@@ -1,5 +1,4 @@
 /** Operations that show the past of a run. All throw AppError run_not_found. */
-import { isUuid } from "../../base/job-id.ts";
 import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX, RUN_HISTORY_MAX } from "../../base/limits.ts";
 import { IN_NAMESPACE, itself, operation } from "../../base/operation.ts";
 import type { Page } from "../../base/page.ts";
@@ -18,12 +17,12 @@ import {
 import { stepNumber } from "../domain/view-steps.ts";
 import { runCommandList } from "../store/run-command.ts";
 import { runIncidents, stepFailures, stepWorkList } from "../store/run-history.ts";
-import { runFull, runHistory } from "../store/run-read.ts";
-import { requireStep, runNotFound } from "../transactions/change-runs.ts";
+import { runHistory, type RunFullRow } from "../store/run-read.ts";
+import { requireStep } from "../transactions/change-runs.ts";
 import { REQUEST_PAYLOADS, type WorkflowContext } from "./context.ts";
 import { incidentsIn } from "../domain/functions/view-function.ts";
 import { recordList } from "../store/function-record.ts";
-import { runGet } from "./run-reads.ts";
+import { readRun, requireRun, runGet } from "./run-reads.ts";
 
 const ENTRIES_MAX = 200;
 
@@ -34,26 +33,31 @@ export const RUN_HISTORIES = {
   runHistoryGet: operation({
     ...READS,
     payloads: { items: { ...REQUEST_PAYLOADS, input: omitted, comment: omitted } },
-    run: async (context: WorkflowContext, runId: string): Promise<RunHistoryView> => {
-      const { reads } = context;
-      const program = await programOfRun(context, runId);
-      const [commands, incidents] = await read(reads, () =>
-        Promise.all([
-          runCommandList(reads, runId, ENTRIES_MAX + 1),
-          incidentsOf(reads, runId, program),
-        ]),
-      );
-      const commanded = commands.toReversed().map(({ at, kind, by, step, reason, input }) => ({
-        ...{ at, kind, by: by ?? undefined },
-        ...(program.isFunction === true && step !== null
-          ? { step: reason ?? undefined }
-          : { step: program.steps[step ?? -1]?.name, reason: reason ?? undefined }),
-        isEdited: input !== null,
-        input: input || undefined,
-      }));
-      const all = [...commanded, ...incidents].toSorted((a, b) => a.at.getTime() - b.at.getTime());
-      return { items: all.slice(-ENTRIES_MAX), isPartial: all.length > ENTRIES_MAX };
-    },
+    run: (context: WorkflowContext, runId: string): Promise<RunHistoryView> =>
+      readRun(context, runId, async (row) => {
+        const { reads } = context;
+        const program = await programOfRun(context, row);
+        const [commands, incidents] = await read(reads, () =>
+          Promise.all([
+            runCommandList(reads, runId, ENTRIES_MAX + 1),
+            incidentsOf(reads, runId, program),
+          ]),
+        );
+        const commanded = commands.toReversed().map(({ at, kind, by, step, reason, input }) => ({
+          ...{ at, kind, by: by ?? undefined },
+          ...((program.isFunction === true && step !== null) ||
+          kind === "undone" ||
+          kind === "dismissed"
+            ? { step: reason ?? undefined }
+            : { step: program.steps[step ?? -1]?.name, reason: reason ?? undefined }),
+          isEdited: input !== null,
+          input: input || undefined,
+        }));
+        const all = [...commanded, ...incidents].toSorted(
+          (a, b) => a.at.getTime() - b.at.getTime(),
+        );
+        return { items: all.slice(-ENTRIES_MAX), isPartial: all.length > ENTRIES_MAX };
+      }),
   }),
 
   /** Every iteration, branch and repetition of a step, oldest first. @throws AppError step_not_found */
@@ -68,7 +72,7 @@ export const RUN_HISTORIES = {
     ): Promise<Page<StepExecutionView>> => {
       const { reads } = context;
       checkLimit(limit, LIST_LIMIT_MAX);
-      const program = await programOfRun(context, runId);
+      const program = await programOfRun(context, await requireRun(context, runId));
       if (program.isFunction === true) {
         const { steps } = await runGet(context, runId);
         const index = steps.findIndex((one) => one.name === name);
@@ -112,14 +116,7 @@ export const RUN_HISTORIES = {
   }),
 };
 
-async function programOfRun(
-  { db, runs, namespaceId }: WorkflowContext,
-  runId: string,
-): Promise<Program> {
-  const row = isUuid(runId)
-    ? await withRetry(db, () => runFull(db, namespaceId, runId))
-    : undefined;
-  if (row === undefined) throw runNotFound(runId);
+function programOfRun({ db, runs }: WorkflowContext, row: RunFullRow): Promise<Program> {
   return withRetry(db, () => runs.programs.get(db, row.program_id));
 }
 

@@ -170,7 +170,7 @@ function change(
     case "resume":
       return RUN_CHANGES.runResume.run(context, runId);
     case "cancel":
-      // Never counts as the second cancel, which would stop the compensations: the call can be repeated.
+      // The call can be repeated, so it never ends a function that is still handling the first one.
       return apply(context, runId, changeRun, {
         kind: "cancelled",
         reason,

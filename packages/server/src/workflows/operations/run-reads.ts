@@ -3,12 +3,13 @@ import { isUuid } from "../../base/job-id.ts";
 import { LOG_LIST_LIMIT_DEFAULT, LOG_LIST_LIMIT_MAX, RUN_HISTORY_MAX } from "../../base/limits.ts";
 import { IN_NAMESPACE, itself, operation, stream } from "../../base/operation.ts";
 import type { Page } from "../../base/page.ts";
-import { checkLimit, page, positionOf, type PageOptions } from "../../base/pages.ts";
+import { checkLimit, page, positionOf, refuse, type PageOptions } from "../../base/pages.ts";
 import { nullText, omitted, type Payloads } from "../../base/payloads.ts";
 import type { Db } from "../../db/db.ts";
 import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
 import { withoutOutput } from "../../engine/operations/job-policy.ts";
+import { SMALL_HISTORY_RECORDS_MAX } from "../dispatch/large-histories.ts";
 import { StepPlaces, type PlacedRun } from "../dispatch/step-places.ts";
 import { FUNCTION_NAME } from "../domain/functions/function-state.ts";
 import { viewFunction } from "../domain/functions/view-function.ts";
@@ -18,6 +19,7 @@ import type {
   RunLogLine,
   RunSummary,
   RunView,
+  StepRange,
   StepView,
   StepWorkView,
 } from "../domain/run-view.ts";
@@ -47,6 +49,7 @@ const READS_RUN = {
     ...SUMMARY_PAYLOADS,
     input: nullText,
     variables: () => ({}),
+    unresolved: { message: omitted },
     origin: (origin, _caller, { outline }) => outline ?? origin,
     steps: {
       ...REQUEST_PAYLOADS,
@@ -67,6 +70,7 @@ export const RUN_READS = {
       runId: string,
       signal: AbortSignal,
       isEndOnly?: boolean,
+      range?: StepRange,
     ): AsyncIterable<RunView> => {
       const { db, namespaceId } = context;
       if (!isUuid(runId)) throw runNotFound(runId);
@@ -77,7 +81,7 @@ export const RUN_READS = {
           return (await runOutcome(db, namespaceId, runId)) === "running" ? "running" : undefined;
         },
         async () => {
-          const view = await runGet(context, runId);
+          const view = await runGet(context, runId, range);
           return { view, isLast: view.state !== "running" };
         },
         signal,
@@ -155,17 +159,50 @@ export const RUN_READS = {
 };
 
 /** @throws AppError run_not_found */
-export async function runGet(context: WorkflowContext, runId: string): Promise<RunView> {
-  const { db, namespaceId } = context;
+export async function runGet(
+  context: WorkflowContext,
+  runId: string,
+  range: StepRange = {},
+): Promise<RunView> {
+  const { stepLimit = Infinity, stepOffset = 0 } = range;
+  if (stepLimit < 0)
+    refuse({ field: "stepLimit", message: `stepLimit must be at least 0, got ${stepLimit}` });
+  const view = await readRun(context, runId, (row) => viewOfRun(context, row));
+  return { ...view, steps: view.steps.slice(stepOffset).slice(0, stepLimit) };
+}
+
+/** @throws AppError run_not_found */
+export async function requireRun(
+  { db, namespaceId }: WorkflowContext,
+  runId: string,
+): Promise<runs.RunFullRow> {
   const row = isUuid(runId)
     ? await withRetry(db, () => runs.runFull(db, namespaceId, runId))
     : undefined;
   if (row === undefined) throw runNotFound(runId);
+  return row;
+}
+
+/** For all that reads the whole history of a run. @throws AppError run_not_found, unavailable */
+export async function readRun<Result>(
+  context: WorkflowContext,
+  runId: string,
+  show: (row: runs.RunFullRow) => Promise<Result>,
+): Promise<Result> {
+  const row = await requireRun(context, runId);
+  if ((row.record_count ?? 0) <= SMALL_HISTORY_RECORDS_MAX) return show(row);
+  // The run can change during the wait.
+  return context.largeHistories.inTurn(async () => show(await requireRun(context, runId)));
+}
+
+async function viewOfRun(context: WorkflowContext, row: runs.RunFullRow): Promise<RunView> {
+  const { db } = context;
   const program = await withRetry(db, () => context.runs.programs.get(db, row.program_id));
   const state = readState(row.state, program);
   const startMs = startsAtMs(state, row.created_at.getTime());
   const summary = runs.toSummary(row);
   const isGiven = summary.parentId !== undefined && summary.workflowVersion === undefined;
+  const steps = await withRetry(db, () => stepsOfRun(db, summary, program, state));
   return {
     ...summary,
     input: row.input,
@@ -175,7 +212,10 @@ export async function runGet(context: WorkflowContext, runId: string): Promise<R
     origin: program.origin,
     outline: isGiven ? context.runs.outlineOf(program.origin) : undefined,
     jobDefaults: state.jobDefaults ?? {},
-    steps: await withRetry(db, () => stepsOfRun(db, summary, program, state)),
+    steps,
+    stepCount: steps.length,
+    unresolved: state.unresolved ?? [],
+    warnings: state.warnings ?? [],
   };
 }
 

@@ -72,6 +72,10 @@ function finishedConditions(namespaceId: number, filter: RunSelection): Statemen
     ${given(finishedBefore, sql`finished_at < ${finishedBefore}`)}`;
 }
 
+/** As an array, so that no plan reads all runs to find these few. */
+const WITH_UNRESOLVED = sql`id = any(array(select run_id from baton.run_unresolved))`;
+const WITHOUT_UNRESOLVED = sql`not exists (select from baton.run_unresolved where run_id = id)`;
+
 function conditions(namespaceId: number, filter: RunSelection): Statement {
   const { workflow, correlationId, tag, parentId, runIds, createdAfter, createdBefore, errorCode } =
     filter;
@@ -92,6 +96,7 @@ function conditions(namespaceId: number, filter: RunSelection): Statement {
     ${given(createdAfter, sql`created_at >= ${createdAfter}`)}
     ${given(createdBefore, sql`created_at < ${createdBefore}`)}
     ${given(errorCode, withError)}
+    ${given(filter.hasUnresolved, filter.hasUnresolved === true ? WITH_UNRESOLVED : WITHOUT_UNRESOLVED)}
     ${filter.isRoot === true ? sql`and parent_id is null` : sql``}`;
 }
 

@@ -26,6 +26,7 @@ export interface RunListRow {
   readonly is_waiting: boolean;
   readonly generation: number;
   readonly limit_key: string | null;
+  readonly unresolved_count: number | null;
   /** Absent where payloads were not asked for. */
   readonly input?: string;
   readonly output?: string | null;
@@ -36,16 +37,23 @@ export interface RunFullRow extends RunListRow {
   readonly namespace_id: number;
   readonly parent_step: number | null;
   readonly revision: number;
+  /** Of the history of a function. */
+  readonly record_count: number | null;
   readonly state: Partial<RunState>;
   readonly input: string;
   readonly output: string | null;
 }
 
+const unresolvedCount = sql`(select step_count from baton.run_unresolved where run_id = id) as unresolved_count`;
+const recordCount = sql`(select number from baton.function_record as record
+             where run_id = id order by record.revision desc, number desc limit 1) as record_count`;
+
 export const liveColumns = sql`id, program_id, workflow, workflow_version, 'running'::baton.run_state as outcome, created_at,
          null::timestamptz as finished_at, null::json as error, parent_id, correlation_id, tags,
-         paused_at, paused_by, pause_reason, is_waiting, generation, limit_key`;
+         paused_at, paused_by, pause_reason, is_waiting, generation, limit_key, ${unresolvedCount}`;
 export const finishedColumns = sql`id, program_id, workflow, workflow_version, outcome, created_at, finished_at, error, parent_id, correlation_id,
-         tags, null::timestamptz as paused_at, null::text as paused_by, null::text as pause_reason, false as is_waiting, generation, limit_key`;
+         tags, null::timestamptz as paused_at, null::text as paused_by, null::text as pause_reason, false as is_waiting, generation, limit_key,
+         ${unresolvedCount}`;
 
 export async function runFull(
   db: Db,
@@ -54,10 +62,10 @@ export async function runFull(
 ): Promise<RunFullRow | undefined> {
   const [row] = await db.query<RunFullRow>(
     sql`
-    select ${liveColumns}, namespace_id, parent_step, revision, state, input, null::text as output from baton.run
+    select ${liveColumns}, ${recordCount}, namespace_id, parent_step, revision, state, input, null::text as output from baton.run
      where id = ${id} and namespace_id = ${namespaceId}
     union all
-    select ${finishedColumns}, namespace_id, parent_step, revision, state, input, output from baton.run_finished
+    select ${finishedColumns}, ${recordCount}, namespace_id, parent_step, revision, state, input, output from baton.run_finished
      where id = ${id} and namespace_id = ${namespaceId}`,
     "run_full",
   );
@@ -217,6 +225,7 @@ export function toSummary(row: RunListRow): RunSummary {
     limitKey: row.limit_key ?? undefined,
     isWaiting: row.is_waiting,
     generation: row.generation,
+    unresolvedCount: row.unresolved_count ?? 0,
     input: row.input,
     output: row.output ?? undefined,
     jobDefaults: row.job_defaults ?? undefined,

@@ -2,11 +2,13 @@
 import type { Db } from "../../db/db.ts";
 import { sql } from "../../db/sql.ts";
 
-/** Deletes a finished run and all that its jobs left. Its child runs stay. @returns whether it was there, and finished */
+/** Deletes a finished run and all that its jobs left. Its child runs stay. @returns whether it was there, finished and without unresolved steps */
 export async function runRemove(db: Db, namespaceId: number, id: string): Promise<boolean> {
   const rows = await db.query(sql`
     with removed as (
-      delete from baton.run_finished where id = ${id} and namespace_id = ${namespaceId} returning id
+      delete from baton.run_finished
+       where id = ${id} and namespace_id = ${namespaceId} and not exists (select from baton.run_unresolved where run_id = id)
+      returning id
     ), jobs as (
       delete from baton.job_finished where run_id in (select id from removed) returning id
     ), attempts as (

@@ -1,4 +1,4 @@
-/** Keeps what unfinished runs still need from partitions that are about to be dropped. */
+/** Keeps what unfinished and unresolved runs still need from partitions that are about to be dropped. */
 import { LOWEST_ID } from "../../base/job-id.ts";
 import type { Db } from "../../db/db.ts";
 import { sql, type Statement } from "../../db/sql.ts";
@@ -6,6 +6,19 @@ import { sql, type Statement } from "../../db/sql.ts";
 /** A day early, because midnight can pass before the drop. */
 function expiryOf(daysKept: number): Statement {
   return sql`(select date_trunc('day', baton.clock(), 'UTC') - make_interval(hours => 24 * ${Math.max(0, daysKept - 1)}::integer))`;
+}
+
+/** Moves finished runs with unresolved steps to today's partition before they are dropped. @returns how many of at most `limit` */
+export async function runUnresolvedRenew(db: Db, daysKept: number, limit: number): Promise<number> {
+  const expiry = expiryOf(daysKept);
+  const rows = await db.query(sql`
+    update baton.run_finished set finished_at = baton.clock()
+     where finished_at < ${expiry} and id = any(array(
+             select id from baton.run_finished
+              where finished_at < ${expiry} and id = any(array(select run_id from baton.run_unresolved))
+              limit ${limit}))
+    returning id`);
+  return rows.length;
 }
 
 /**
@@ -29,7 +42,7 @@ export async function runChildrenRenew(db: Db, daysKept: number, limit: number):
 }
 
 /**
- * Moves the old history of running runs to today's partition, for `limit` runs after the one with the id `afterId`.
+ * Moves the old history of running and unresolved runs to today's partition, for `limit` runs after the one with the id `afterId`.
  *
  * @returns the last of these runs; undefined when there are no more
  */
@@ -41,8 +54,9 @@ export async function runHistoryRenew(
   const expiry = expiryOf(daysKept);
   const [last] = await db.query<{ id: string }>(sql`
     with old as (
-      select id from baton.run
-       where id > ${afterId ?? LOWEST_ID}::uuid and created_at < ${expiry}
+      select id
+        from (select id from baton.run where created_at < ${expiry} union all select run_id from baton.run_unresolved) as run
+       where id > ${afterId ?? LOWEST_ID}::uuid
        order by id
        limit ${limit}
     ), moved as (

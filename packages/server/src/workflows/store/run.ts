@@ -6,6 +6,7 @@ import { sql, type Statement } from "../../db/sql.ts";
 import type { JobError } from "../../engine/domain/job.ts";
 import type { StepChange } from "../domain/decision.ts";
 import type { RunState } from "../domain/run-state.ts";
+import { deleteResolved, unresolvedCounts, unresolvedPut } from "./run-unresolved.ts";
 
 /** What a decision about a run needs. Instants are milliseconds since 1970. */
 export interface RunRow {
@@ -204,9 +205,11 @@ export async function runAdvance(
   history: readonly HistoryEntry[],
 ): Promise<void> {
   const ids = uuidArray(runs.map((run) => run.id));
+  const unresolved = unresolvedCounts(runs);
+  if (unresolved.size > 0) await unresolvedPut(tx, unresolved);
   await tx.query(
     sql`
-    with advanced as (
+    with resolved as (${deleteResolved(runs, unresolved)}), advanced as (
       update baton.run
          set revision = run.revision + 1, state = new.state::json, is_ending = new.is_ending = 1
         from unnest(
@@ -231,9 +234,11 @@ export interface EndedRun extends AdvancedRun {
 /** Moves locked runs to the finished ones. */
 export async function runFinish(tx: Db, runs: readonly EndedRun[]): Promise<void> {
   const ids = uuidArray(runs.map((run) => run.id));
+  const unresolved = unresolvedCounts(runs);
+  if (unresolved.size > 0) await unresolvedPut(tx, unresolved);
   await tx.query(
     sql`
-    with gone as (
+    with resolved as (${deleteResolved(runs, unresolved)}), gone as (
       delete from baton.run where id = any(${ids}::uuid[]) returning *
     )
     insert into baton.run_finished

@@ -2,6 +2,7 @@
 import { stepOf } from "../domain/decider/refusals.ts";
 import { runCommandInsert, runCommandSupersede, type NewRunCommand } from "../store/run-command.ts";
 import { runFull } from "../store/run-read.ts";
+import { storableText } from "../../base/cut-text.ts";
 import { AppError } from "../../base/errors.ts";
 import type { Database, Db } from "../../db/db.ts";
 import type { Transaction } from "../../db/transaction.ts";
@@ -30,17 +31,19 @@ import {
   writeState,
   type Repair,
 } from "../domain/run-state.ts";
+import { setUnresolved } from "../domain/unresolved.ts";
 import { runDescendantsForget, runsEndedWith } from "../store/run-tree.ts";
 import * as store from "../store/run.ts";
 import { timerDeleteTimeouts } from "../store/timer.ts";
 import { workflowFind } from "../store/workflow.ts";
 import { advanceRuns, isItem } from "./advance-runs.ts";
 import { childEnded } from "./child-runs.ts";
+import { batchBudget, decideRun } from "./decide-run.ts";
 import { guardRepair, guardRestart } from "./guard-repair.ts";
 import { handSignals, lockWaitingItem } from "./hand-signals.ts";
 import { programOf } from "./programs.ts";
 import { lockForEnds, requireRoom, wakeWaiting } from "./run-limits.ts";
-import type { RunParts } from "./run-parts.ts";
+import type { DecidedRun, RunParts } from "./run-parts.ts";
 
 /** Tells a live run of something. @param requestId of a receipt to commit with it @throws AppError run_not_found, run_finished, change_refused */
 export function changeRun(
@@ -58,7 +61,7 @@ export function changeRun(
         await receiptInsert(tx, [{ namespaceId, requestId, items: [row] }], false);
       if (happening.kind === "cancelled")
         await runCommandInsert(tx, [runId], {
-          kind: "cancelled",
+          kind: happening.isForced === true ? "force_cancelled" : "cancelled",
           by: happening.by,
           reason: happening.reason,
         });
@@ -143,6 +146,30 @@ async function repairIn(
   repairOf: (program: Program) => Repair | Command,
   by?: Decider,
 ): Promise<Effects> {
+  const { row, program, repair } = await admitRepair(tx, parts, namespaceId, runId, repairOf, by);
+  const failedSteps = failedStepsOf(row.state, program);
+  await runCommandInsert(tx, [runId], commandOf(repair, by));
+  const effects = await advanceRuns(tx, parts, [row], () => [repair]);
+  if (repair.kind === "rerun" || repair.kind === "skipped") {
+    const still = failedStepsOf((await runFull(tx, namespaceId, runId))?.state ?? {}, program);
+    await runCommandSupersede(tx, runId, [repair.step, ...failedSteps.difference(still)]);
+  }
+  return mergeEffects([effects, await reopenParent(tx, parts, row, by)]);
+}
+
+/** Locks and revives a run for a repair. @throws the refusals that do not come from its decider */
+async function admitRepair(
+  tx: Transaction,
+  parts: RunParts,
+  namespaceId: number,
+  runId: string,
+  repairOf: (program: Program) => Repair | Command,
+  by: Decider | undefined,
+): Promise<{
+  readonly row: store.RunRow;
+  readonly program: Program;
+  readonly repair: Repair | Command;
+}> {
   const { row, wasOver } = await lockRevived(tx, namespaceId, runId);
   const program = await parts.programs.get(tx, row.program_id);
   const repair = repairOf(program);
@@ -157,14 +184,63 @@ async function repairIn(
     if (wasOver) await requireOwnRoom(tx, parts, row);
     if (repair.kind === "rerun" || repair.kind === "skipped") await requireChildrenUndone(tx, row);
   }
-  const failedSteps = failedStepsOf(row.state, program);
-  await runCommandInsert(tx, [runId], commandOf(repair, by));
-  const effects = await advanceRuns(tx, parts, [row], () => [repair]);
-  if (repair.kind === "rerun" || repair.kind === "skipped") {
-    const still = failedStepsOf((await runFull(tx, namespaceId, runId))?.state ?? {}, program);
-    await runCommandSupersede(tx, runId, [repair.step, ...failedSteps.difference(still)]);
-  }
-  return mergeEffects([effects, await reopenParent(tx, parts, row, by)]);
+  return { row, program, repair };
+}
+
+/** Decides about a retry, and rolls it back. @returns undefined if an interpreter decides about the run */
+export async function planRetry(
+  database: Database,
+  parts: RunParts,
+  namespaceId: number,
+  runId: string,
+  by: Decider,
+): Promise<DecidedRun["plan"]> {
+  let plan: DecidedRun["plan"] = [];
+  await database
+    .transaction(async (tx) => {
+      const { repair, ...run } = await admitRepair(
+        tx,
+        parts,
+        namespaceId,
+        runId,
+        () => ({ kind: "retried" }),
+        by,
+      );
+      const decided = await decideRun(tx, parts, run, [repair], batchBudget());
+      plan = decided.interpreted === undefined ? (decided.plan ?? []) : undefined;
+      throw new UnchangedRun();
+    })
+    .catch((error: unknown) => unlessRefused(error, runId));
+  return plan;
+}
+
+/**
+ * Undoes or dismisses an unresolved step. A run that has ended is revived for it. It does no new work, so it needs no room in its
+ * limit, and its parent stays as it is.
+ *
+ * @throws AppError run_not_found, step_not_found, change_refused
+ */
+export function resolveStep(
+  database: Database,
+  parts: RunParts,
+  namespaceId: number,
+  runId: string,
+  resolved: Extract<Happening, { readonly kind: "resolved" }>,
+  by: string,
+): Promise<Effects> {
+  const { name, action } = resolved;
+  return database
+    .transaction(async (tx) => {
+      const row = await lockRun(tx, namespaceId, runId, async () => {
+        await store.runReopen(tx, namespaceId, runId);
+      });
+      if (row.state.unresolvedCount === undefined)
+        throw new AppError("step_not_found", `Run ${runId} has no unresolved steps.`, { name });
+      const kind = action === "undo" ? "undone" : "dismissed";
+      await runCommandInsert(tx, [runId], { kind, by, reason: storableText(name) });
+      return advanceRuns(tx, parts, [row], () => [resolved]);
+    })
+    .catch((error: unknown) => unlessRefused(error, runId));
 }
 
 function failedStepsOf(
@@ -320,6 +396,10 @@ export function restartRun(
       const own = row.state.function && { function: row.state.function };
       const kept = { executions, hasRows, ...(journal && { journal }), ...own, isStarted: true };
       const state = { ...initialState(program, row.state), ...kept };
+      setUnresolved(
+        state,
+        (row.state.unresolved ?? []).map((one) => ({ ...one, canUndo: false })),
+      );
       const { version } = latest;
       await store.runProgramSet(tx, runId, { programId, version, state: writeState(state) });
     }

@@ -152,12 +152,23 @@ export interface StartRunsResponse {
 
 export interface GetRunRequest {
   runId: string;
+  /** The most steps to return. Default: all. */
+  stepLimit?:
+    | number
+    | undefined;
+  /** Steps to skip. A negative number counts from the end. */
+  stepOffset?: number | undefined;
 }
 
 export interface WatchRunRequest {
   runId: string;
   /** Skips the changes between the first view and the last one. */
-  isEndOnly?: boolean | undefined;
+  isEndOnly?:
+    | boolean
+    | undefined;
+  /** These are as in GetRunRequest. */
+  stepLimit?: number | undefined;
+  stepOffset?: number | undefined;
 }
 
 export interface ListRunLogsRequest {
@@ -196,6 +207,7 @@ export interface ListRunsRequest {
   createdBefore: Date | undefined;
   finishedAfter: Date | undefined;
   finishedBefore: Date | undefined;
+  hasUnresolved?: boolean | undefined;
 }
 
 export interface ListRunsResponse {
@@ -241,7 +253,33 @@ export interface Run {
   /** Counts from 1: a restart begins the next one. */
   generation: number;
   /** When the first steps of a delayed run start; unset from then on. Absent in lists. */
-  startsAt: Date | undefined;
+  startsAt:
+    | Date
+    | undefined;
+  /** The first 1,000 steps whose effects may remain. Absent in lists. */
+  unresolved: UnresolvedStep[];
+  /** Of all unresolved steps. */
+  unresolvedCount: number;
+  /** Absent in lists. */
+  warnings: string[];
+  /** Of all steps, also those outside the requested range. Absent in lists. */
+  stepCount: number;
+}
+
+/** A step with a compensation that has begun, and is neither part of a succeeded run nor undone. */
+export interface UnresolvedStep {
+  step: string;
+  /** in_doubt (it began and has no result), compensation_failed, not_compensated. */
+  reason: string;
+  idempotencyKey?:
+    | string
+    | undefined;
+  /** The error of the step or of its compensation. */
+  message?:
+    | string
+    | undefined;
+  /** False: it can only be dismissed. */
+  canUndo: boolean;
 }
 
 export interface RunPause {
@@ -371,6 +409,8 @@ export interface ResumeRunResponse {
 export interface CancelRunRequest {
   runId: string;
   reason: string;
+  /** Also stops compensations and `finally` steps. Steps that are not undone become unresolved. */
+  force?: boolean | undefined;
 }
 
 export interface CancelRunResponse {
@@ -395,6 +435,46 @@ export interface RetryRunRequest {
 }
 
 export interface RetryRunResponse {
+}
+
+export interface PlanRetryRequest {
+  runId: string;
+}
+
+export interface RetryPlan {
+  /** The first 1,000. */
+  steps: PlannedStep[];
+  /** Of all planned steps. */
+  stepCount: number;
+  /** False for executions of Conductor: the retry would be accepted, but its steps are not listed. */
+  isKnown: boolean;
+}
+
+export interface PlannedStep {
+  step: string;
+  /** run, compensate, redeliver (it gets the signal, decision or value that it had). */
+  action: string;
+  idempotencyKey?:
+    | string
+    | undefined;
+  /** Its effect was undone, so it takes effect again. */
+  isNewKey: boolean;
+}
+
+export interface UndoStepRequest {
+  runId: string;
+  step: string;
+}
+
+export interface UndoStepResponse {
+}
+
+export interface DismissStepRequest {
+  runId: string;
+  step: string;
+}
+
+export interface DismissStepResponse {
 }
 
 export interface RestartRunRequest {
@@ -509,7 +589,8 @@ export interface RunHistoryEntry {
     | undefined;
   /**
    * paused, resumed, cancelled, retried, restarted, rerun, redriven, skipped, commanded (through Conductor's API), approved,
-   * rejected, failed (a step), superseded (a run above it has repeated or skipped its work).
+   * rejected, failed (a step), superseded (a run above it has repeated or skipped its work), force_cancelled, undone and
+   * dismissed (an unresolved step).
    */
   kind: string;
   /** Absent: a failure, or a command of its parent run. */
@@ -566,7 +647,11 @@ export interface RunFilter {
   createdAfter: Date | undefined;
   createdBefore: Date | undefined;
   finishedAfter: Date | undefined;
-  finishedBefore: Date | undefined;
+  finishedBefore:
+    | Date
+    | undefined;
+  /** Runs with unresolved steps, or without. */
+  hasUnresolved?: boolean | undefined;
 }
 
 export interface CountRunsRequest {
@@ -1788,13 +1873,19 @@ export const StartRunsResponse: MessageFns<StartRunsResponse> = {
 };
 
 function createBaseGetRunRequest(): GetRunRequest {
-  return { runId: "" };
+  return { runId: "", stepLimit: undefined, stepOffset: undefined };
 }
 
 export const GetRunRequest: MessageFns<GetRunRequest> = {
   encode(message: GetRunRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.runId !== "") {
       writer.uint32(10).string(message.runId);
+    }
+    if (message.stepLimit !== undefined) {
+      writer.uint32(16).int32(message.stepLimit);
+    }
+    if (message.stepOffset !== undefined) {
+      writer.uint32(24).int32(message.stepOffset);
     }
     return writer;
   },
@@ -1820,6 +1911,22 @@ export const GetRunRequest: MessageFns<GetRunRequest> = {
             message.runId = reader.string();
             continue;
           }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.stepLimit = reader.int32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.stepOffset = reader.int32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1838,12 +1945,14 @@ export const GetRunRequest: MessageFns<GetRunRequest> = {
   fromPartial<I extends Exact<DeepPartial<GetRunRequest>, I>>(object: I): GetRunRequest {
     const message = createBaseGetRunRequest();
     message.runId = object.runId ?? "";
+    message.stepLimit = object.stepLimit ?? undefined;
+    message.stepOffset = object.stepOffset ?? undefined;
     return message;
   },
 };
 
 function createBaseWatchRunRequest(): WatchRunRequest {
-  return { runId: "", isEndOnly: undefined };
+  return { runId: "", isEndOnly: undefined, stepLimit: undefined, stepOffset: undefined };
 }
 
 export const WatchRunRequest: MessageFns<WatchRunRequest> = {
@@ -1853,6 +1962,12 @@ export const WatchRunRequest: MessageFns<WatchRunRequest> = {
     }
     if (message.isEndOnly !== undefined) {
       writer.uint32(16).bool(message.isEndOnly);
+    }
+    if (message.stepLimit !== undefined) {
+      writer.uint32(24).int32(message.stepLimit);
+    }
+    if (message.stepOffset !== undefined) {
+      writer.uint32(32).int32(message.stepOffset);
     }
     return writer;
   },
@@ -1886,6 +2001,22 @@ export const WatchRunRequest: MessageFns<WatchRunRequest> = {
             message.isEndOnly = reader.bool();
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.stepLimit = reader.int32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.stepOffset = reader.int32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1905,6 +2036,8 @@ export const WatchRunRequest: MessageFns<WatchRunRequest> = {
     const message = createBaseWatchRunRequest();
     message.runId = object.runId ?? "";
     message.isEndOnly = object.isEndOnly ?? undefined;
+    message.stepLimit = object.stepLimit ?? undefined;
+    message.stepOffset = object.stepOffset ?? undefined;
     return message;
   },
 };
@@ -2160,6 +2293,7 @@ function createBaseListRunsRequest(): ListRunsRequest {
     createdBefore: undefined,
     finishedAfter: undefined,
     finishedBefore: undefined,
+    hasUnresolved: undefined,
   };
 }
 
@@ -2200,6 +2334,9 @@ export const ListRunsRequest: MessageFns<ListRunsRequest> = {
     }
     if (message.finishedBefore !== undefined) {
       Timestamp.encode(toTimestamp(message.finishedBefore), writer.uint32(98).fork()).join();
+    }
+    if (message.hasUnresolved !== undefined) {
+      writer.uint32(104).bool(message.hasUnresolved);
     }
     return writer;
   },
@@ -2313,6 +2450,14 @@ export const ListRunsRequest: MessageFns<ListRunsRequest> = {
             message.finishedBefore = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
             continue;
           }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.hasUnresolved = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2342,6 +2487,7 @@ export const ListRunsRequest: MessageFns<ListRunsRequest> = {
     message.createdBefore = object.createdBefore ?? undefined;
     message.finishedAfter = object.finishedAfter ?? undefined;
     message.finishedBefore = object.finishedBefore ?? undefined;
+    message.hasUnresolved = object.hasUnresolved ?? undefined;
     return message;
   },
 };
@@ -2434,6 +2580,10 @@ function createBaseRun(): Run {
     isWaiting: false,
     generation: 0,
     startsAt: undefined,
+    unresolved: [],
+    unresolvedCount: 0,
+    warnings: [],
+    stepCount: 0,
   };
 }
 
@@ -2495,6 +2645,18 @@ export const Run: MessageFns<Run> = {
     }
     if (message.startsAt !== undefined) {
       Timestamp.encode(toTimestamp(message.startsAt), writer.uint32(154).fork()).join();
+    }
+    for (const v of message.unresolved) {
+      UnresolvedStep.encode(v!, writer.uint32(162).fork()).join();
+    }
+    if (message.unresolvedCount !== 0) {
+      writer.uint32(168).int32(message.unresolvedCount);
+    }
+    for (const v of message.warnings) {
+      writer.uint32(178).string(v!);
+    }
+    if (message.stepCount !== 0) {
+      writer.uint32(184).int32(message.stepCount);
     }
     return writer;
   },
@@ -2664,6 +2826,38 @@ export const Run: MessageFns<Run> = {
             message.startsAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
             continue;
           }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.unresolved.push(UnresolvedStep.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 21: {
+            if (tag !== 168) {
+              break;
+            }
+
+            message.unresolvedCount = reader.int32();
+            continue;
+          }
+          case 22: {
+            if (tag !== 178) {
+              break;
+            }
+
+            message.warnings.push(reader.string());
+            continue;
+          }
+          case 23: {
+            if (tag !== 184) {
+              break;
+            }
+
+            message.stepCount = reader.int32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2704,6 +2898,113 @@ export const Run: MessageFns<Run> = {
     message.isWaiting = object.isWaiting ?? false;
     message.generation = object.generation ?? 0;
     message.startsAt = object.startsAt ?? undefined;
+    message.unresolved = object.unresolved?.map((e) => UnresolvedStep.fromPartial(e)) || [];
+    message.unresolvedCount = object.unresolvedCount ?? 0;
+    message.warnings = object.warnings?.map((e) => e) || [];
+    message.stepCount = object.stepCount ?? 0;
+    return message;
+  },
+};
+
+function createBaseUnresolvedStep(): UnresolvedStep {
+  return { step: "", reason: "", idempotencyKey: undefined, message: undefined, canUndo: false };
+}
+
+export const UnresolvedStep: MessageFns<UnresolvedStep> = {
+  encode(message: UnresolvedStep, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.step !== "") {
+      writer.uint32(10).string(message.step);
+    }
+    if (message.reason !== "") {
+      writer.uint32(18).string(message.reason);
+    }
+    if (message.idempotencyKey !== undefined) {
+      writer.uint32(26).string(message.idempotencyKey);
+    }
+    if (message.message !== undefined) {
+      writer.uint32(34).string(message.message);
+    }
+    if (message.canUndo !== false) {
+      writer.uint32(40).bool(message.canUndo);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UnresolvedStep {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUnresolvedStep();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.step = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.idempotencyKey = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.message = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.canUndo = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<UnresolvedStep>, I>>(base?: I): UnresolvedStep {
+    return UnresolvedStep.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<UnresolvedStep>, I>>(object: I): UnresolvedStep {
+    const message = createBaseUnresolvedStep();
+    message.step = object.step ?? "";
+    message.reason = object.reason ?? "";
+    message.idempotencyKey = object.idempotencyKey ?? undefined;
+    message.message = object.message ?? undefined;
+    message.canUndo = object.canUndo ?? false;
     return message;
   },
 };
@@ -3713,7 +4014,7 @@ export const ResumeRunResponse: MessageFns<ResumeRunResponse> = {
 };
 
 function createBaseCancelRunRequest(): CancelRunRequest {
-  return { runId: "", reason: "" };
+  return { runId: "", reason: "", force: undefined };
 }
 
 export const CancelRunRequest: MessageFns<CancelRunRequest> = {
@@ -3723,6 +4024,9 @@ export const CancelRunRequest: MessageFns<CancelRunRequest> = {
     }
     if (message.reason !== "") {
       writer.uint32(18).string(message.reason);
+    }
+    if (message.force !== undefined) {
+      writer.uint32(24).bool(message.force);
     }
     return writer;
   },
@@ -3756,6 +4060,14 @@ export const CancelRunRequest: MessageFns<CancelRunRequest> = {
             message.reason = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.force = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3775,6 +4087,7 @@ export const CancelRunRequest: MessageFns<CancelRunRequest> = {
     const message = createBaseCancelRunRequest();
     message.runId = object.runId ?? "";
     message.reason = object.reason ?? "";
+    message.force = object.force ?? undefined;
     return message;
   },
 };
@@ -4062,6 +4375,451 @@ export const RetryRunResponse: MessageFns<RetryRunResponse> = {
   },
   fromPartial<I extends Exact<DeepPartial<RetryRunResponse>, I>>(_: I): RetryRunResponse {
     const message = createBaseRetryRunResponse();
+    return message;
+  },
+};
+
+function createBasePlanRetryRequest(): PlanRetryRequest {
+  return { runId: "" };
+}
+
+export const PlanRetryRequest: MessageFns<PlanRetryRequest> = {
+  encode(message: PlanRetryRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.runId !== "") {
+      writer.uint32(10).string(message.runId);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PlanRetryRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePlanRetryRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.runId = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<PlanRetryRequest>, I>>(base?: I): PlanRetryRequest {
+    return PlanRetryRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<PlanRetryRequest>, I>>(object: I): PlanRetryRequest {
+    const message = createBasePlanRetryRequest();
+    message.runId = object.runId ?? "";
+    return message;
+  },
+};
+
+function createBaseRetryPlan(): RetryPlan {
+  return { steps: [], stepCount: 0, isKnown: false };
+}
+
+export const RetryPlan: MessageFns<RetryPlan> = {
+  encode(message: RetryPlan, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.steps) {
+      PlannedStep.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.stepCount !== 0) {
+      writer.uint32(16).int32(message.stepCount);
+    }
+    if (message.isKnown !== false) {
+      writer.uint32(24).bool(message.isKnown);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RetryPlan {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRetryPlan();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.steps.push(PlannedStep.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.stepCount = reader.int32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.isKnown = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RetryPlan>, I>>(base?: I): RetryPlan {
+    return RetryPlan.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RetryPlan>, I>>(object: I): RetryPlan {
+    const message = createBaseRetryPlan();
+    message.steps = object.steps?.map((e) => PlannedStep.fromPartial(e)) || [];
+    message.stepCount = object.stepCount ?? 0;
+    message.isKnown = object.isKnown ?? false;
+    return message;
+  },
+};
+
+function createBasePlannedStep(): PlannedStep {
+  return { step: "", action: "", idempotencyKey: undefined, isNewKey: false };
+}
+
+export const PlannedStep: MessageFns<PlannedStep> = {
+  encode(message: PlannedStep, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.step !== "") {
+      writer.uint32(10).string(message.step);
+    }
+    if (message.action !== "") {
+      writer.uint32(18).string(message.action);
+    }
+    if (message.idempotencyKey !== undefined) {
+      writer.uint32(26).string(message.idempotencyKey);
+    }
+    if (message.isNewKey !== false) {
+      writer.uint32(32).bool(message.isNewKey);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PlannedStep {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePlannedStep();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.step = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.action = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.idempotencyKey = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.isNewKey = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<PlannedStep>, I>>(base?: I): PlannedStep {
+    return PlannedStep.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<PlannedStep>, I>>(object: I): PlannedStep {
+    const message = createBasePlannedStep();
+    message.step = object.step ?? "";
+    message.action = object.action ?? "";
+    message.idempotencyKey = object.idempotencyKey ?? undefined;
+    message.isNewKey = object.isNewKey ?? false;
+    return message;
+  },
+};
+
+function createBaseUndoStepRequest(): UndoStepRequest {
+  return { runId: "", step: "" };
+}
+
+export const UndoStepRequest: MessageFns<UndoStepRequest> = {
+  encode(message: UndoStepRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.runId !== "") {
+      writer.uint32(10).string(message.runId);
+    }
+    if (message.step !== "") {
+      writer.uint32(18).string(message.step);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UndoStepRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUndoStepRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.runId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.step = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<UndoStepRequest>, I>>(base?: I): UndoStepRequest {
+    return UndoStepRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<UndoStepRequest>, I>>(object: I): UndoStepRequest {
+    const message = createBaseUndoStepRequest();
+    message.runId = object.runId ?? "";
+    message.step = object.step ?? "";
+    return message;
+  },
+};
+
+function createBaseUndoStepResponse(): UndoStepResponse {
+  return {};
+}
+
+export const UndoStepResponse: MessageFns<UndoStepResponse> = {
+  encode(_: UndoStepResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UndoStepResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUndoStepResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<UndoStepResponse>, I>>(base?: I): UndoStepResponse {
+    return UndoStepResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<UndoStepResponse>, I>>(_: I): UndoStepResponse {
+    const message = createBaseUndoStepResponse();
+    return message;
+  },
+};
+
+function createBaseDismissStepRequest(): DismissStepRequest {
+  return { runId: "", step: "" };
+}
+
+export const DismissStepRequest: MessageFns<DismissStepRequest> = {
+  encode(message: DismissStepRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.runId !== "") {
+      writer.uint32(10).string(message.runId);
+    }
+    if (message.step !== "") {
+      writer.uint32(18).string(message.step);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DismissStepRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDismissStepRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.runId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.step = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<DismissStepRequest>, I>>(base?: I): DismissStepRequest {
+    return DismissStepRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<DismissStepRequest>, I>>(object: I): DismissStepRequest {
+    const message = createBaseDismissStepRequest();
+    message.runId = object.runId ?? "";
+    message.step = object.step ?? "";
+    return message;
+  },
+};
+
+function createBaseDismissStepResponse(): DismissStepResponse {
+  return {};
+}
+
+export const DismissStepResponse: MessageFns<DismissStepResponse> = {
+  encode(_: DismissStepResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DismissStepResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDismissStepResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<DismissStepResponse>, I>>(base?: I): DismissStepResponse {
+    return DismissStepResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<DismissStepResponse>, I>>(_: I): DismissStepResponse {
+    const message = createBaseDismissStepResponse();
     return message;
   },
 };
@@ -5560,6 +6318,7 @@ function createBaseRunFilter(): RunFilter {
     createdBefore: undefined,
     finishedAfter: undefined,
     finishedBefore: undefined,
+    hasUnresolved: undefined,
   };
 }
 
@@ -5597,6 +6356,9 @@ export const RunFilter: MessageFns<RunFilter> = {
     }
     if (message.finishedBefore !== undefined) {
       Timestamp.encode(toTimestamp(message.finishedBefore), writer.uint32(90).fork()).join();
+    }
+    if (message.hasUnresolved !== undefined) {
+      writer.uint32(96).bool(message.hasUnresolved);
     }
     return writer;
   },
@@ -5702,6 +6464,14 @@ export const RunFilter: MessageFns<RunFilter> = {
             message.finishedBefore = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
             continue;
           }
+          case 12: {
+            if (tag !== 96) {
+              break;
+            }
+
+            message.hasUnresolved = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5730,6 +6500,7 @@ export const RunFilter: MessageFns<RunFilter> = {
     message.createdBefore = object.createdBefore ?? undefined;
     message.finishedAfter = object.finishedAfter ?? undefined;
     message.finishedBefore = object.finishedBefore ?? undefined;
+    message.hasUnresolved = object.hasUnresolved ?? undefined;
     return message;
   },
 };
@@ -6467,7 +7238,7 @@ export const RunServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Stops the steps, and then runs the `finally` steps. A second call stops these too. */
+    /** Stops the steps, and then runs compensations and `finally` steps. A repeated call does not stop these. */
     cancel: {
       name: "Cancel",
       requestType: CancelRunRequest as typeof CancelRunRequest,
@@ -6491,6 +7262,33 @@ export const RunServiceDefinition = {
       requestType: RetryRunRequest as typeof RetryRunRequest,
       requestStream: false,
       responseType: RetryRunResponse as typeof RetryRunResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** What Retry would do now. It changes nothing, and is refused when Retry would be. */
+    planRetry: {
+      name: "PlanRetry",
+      requestType: PlanRetryRequest as typeof PlanRetryRequest,
+      requestStream: false,
+      responseType: RetryPlan as typeof RetryPlan,
+      responseStream: false,
+      options: {},
+    },
+    /** Compensates an unresolved step. A run that has ended runs until that is done, and ends again. */
+    undo: {
+      name: "Undo",
+      requestType: UndoStepRequest as typeof UndoStepRequest,
+      requestStream: false,
+      responseType: UndoStepResponse as typeof UndoStepResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Takes a step off the unresolved ones, and leaves its effect as it is. */
+    dismiss: {
+      name: "Dismiss",
+      requestType: DismissStepRequest as typeof DismissStepRequest,
+      requestStream: false,
+      responseType: DismissStepResponse as typeof DismissStepResponse,
       responseStream: false,
       options: {},
     },
@@ -6679,7 +7477,7 @@ export const RunServiceService = {
     responseSerialize: (value: ResumeRunResponse): Buffer => Buffer.from(ResumeRunResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ResumeRunResponse => ResumeRunResponse.decode(value),
   },
-  /** Stops the steps, and then runs the `finally` steps. A second call stops these too. */
+  /** Stops the steps, and then runs compensations and `finally` steps. A repeated call does not stop these. */
   cancel: {
     path: "/baton.v1.RunService/Cancel" as const,
     requestStream: false as const,
@@ -6708,6 +7506,36 @@ export const RunServiceService = {
     requestDeserialize: (value: Buffer): RetryRunRequest => RetryRunRequest.decode(value),
     responseSerialize: (value: RetryRunResponse): Buffer => Buffer.from(RetryRunResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): RetryRunResponse => RetryRunResponse.decode(value),
+  },
+  /** What Retry would do now. It changes nothing, and is refused when Retry would be. */
+  planRetry: {
+    path: "/baton.v1.RunService/PlanRetry" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: PlanRetryRequest): Buffer => Buffer.from(PlanRetryRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): PlanRetryRequest => PlanRetryRequest.decode(value),
+    responseSerialize: (value: RetryPlan): Buffer => Buffer.from(RetryPlan.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RetryPlan => RetryPlan.decode(value),
+  },
+  /** Compensates an unresolved step. A run that has ended runs until that is done, and ends again. */
+  undo: {
+    path: "/baton.v1.RunService/Undo" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: UndoStepRequest): Buffer => Buffer.from(UndoStepRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): UndoStepRequest => UndoStepRequest.decode(value),
+    responseSerialize: (value: UndoStepResponse): Buffer => Buffer.from(UndoStepResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): UndoStepResponse => UndoStepResponse.decode(value),
+  },
+  /** Takes a step off the unresolved ones, and leaves its effect as it is. */
+  dismiss: {
+    path: "/baton.v1.RunService/Dismiss" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: DismissStepRequest): Buffer => Buffer.from(DismissStepRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): DismissStepRequest => DismissStepRequest.decode(value),
+    responseSerialize: (value: DismissStepResponse): Buffer => Buffer.from(DismissStepResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): DismissStepResponse => DismissStepResponse.decode(value),
   },
   /** Begins a run anew, whatever its state is. */
   restart: {
@@ -6826,12 +7654,18 @@ export interface RunServiceServer extends UntypedServiceImplementation {
   /** Starts no further steps. Running steps continue. */
   pause: handleUnaryCall<PauseRunRequest, PauseRunResponse>;
   resume: handleUnaryCall<ResumeRunRequest, ResumeRunResponse>;
-  /** Stops the steps, and then runs the `finally` steps. A second call stops these too. */
+  /** Stops the steps, and then runs compensations and `finally` steps. A repeated call does not stop these. */
   cancel: handleUnaryCall<CancelRunRequest, CancelRunResponse>;
   /** Tells a run something that one of its steps waits for, now or later. */
   signal: handleUnaryCall<SignalRunRequest, SignalRunResponse>;
   /** Runs failed and cancelled steps again, and those behind them. */
   retry: handleUnaryCall<RetryRunRequest, RetryRunResponse>;
+  /** What Retry would do now. It changes nothing, and is refused when Retry would be. */
+  planRetry: handleUnaryCall<PlanRetryRequest, RetryPlan>;
+  /** Compensates an unresolved step. A run that has ended runs until that is done, and ends again. */
+  undo: handleUnaryCall<UndoStepRequest, UndoStepResponse>;
+  /** Takes a step off the unresolved ones, and leaves its effect as it is. */
+  dismiss: handleUnaryCall<DismissStepRequest, DismissStepResponse>;
   /** Begins a run anew, whatever its state is. */
   restart: handleUnaryCall<RestartRunRequest, RestartRunResponse>;
   /** Runs a step and all that follow it again. */
@@ -6996,7 +7830,7 @@ export interface RunServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ResumeRunResponse) => void,
   ): ClientUnaryCall;
-  /** Stops the steps, and then runs the `finally` steps. A second call stops these too. */
+  /** Stops the steps, and then runs compensations and `finally` steps. A repeated call does not stop these. */
   cancel(
     request: CancelRunRequest,
     callback: (error: ServiceError | null, response: CancelRunResponse) => void,
@@ -7043,6 +7877,54 @@ export interface RunServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: RetryRunResponse) => void,
+  ): ClientUnaryCall;
+  /** What Retry would do now. It changes nothing, and is refused when Retry would be. */
+  planRetry(
+    request: PlanRetryRequest,
+    callback: (error: ServiceError | null, response: RetryPlan) => void,
+  ): ClientUnaryCall;
+  planRetry(
+    request: PlanRetryRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RetryPlan) => void,
+  ): ClientUnaryCall;
+  planRetry(
+    request: PlanRetryRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RetryPlan) => void,
+  ): ClientUnaryCall;
+  /** Compensates an unresolved step. A run that has ended runs until that is done, and ends again. */
+  undo(
+    request: UndoStepRequest,
+    callback: (error: ServiceError | null, response: UndoStepResponse) => void,
+  ): ClientUnaryCall;
+  undo(
+    request: UndoStepRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: UndoStepResponse) => void,
+  ): ClientUnaryCall;
+  undo(
+    request: UndoStepRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: UndoStepResponse) => void,
+  ): ClientUnaryCall;
+  /** Takes a step off the unresolved ones, and leaves its effect as it is. */
+  dismiss(
+    request: DismissStepRequest,
+    callback: (error: ServiceError | null, response: DismissStepResponse) => void,
+  ): ClientUnaryCall;
+  dismiss(
+    request: DismissStepRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: DismissStepResponse) => void,
+  ): ClientUnaryCall;
+  dismiss(
+    request: DismissStepRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: DismissStepResponse) => void,
   ): ClientUnaryCall;
   /** Begins a run anew, whatever its state is. */
   restart(

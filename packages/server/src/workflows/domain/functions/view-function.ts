@@ -37,7 +37,9 @@ export function viewFunction(
   { records, jobs }: { readonly records: readonly StepRecord[]; readonly jobs: readonly StepJob[] },
 ): readonly StepView[] {
   const jobsById = new Map(jobs.map((job) => [job.id, job]));
-  const steps = [...stepsOf(records).values()].filter(({ kind }) => KINDS[kind] !== undefined);
+  const steps = [...stepsOf(records).values()].filter(
+    ({ kind, name }) => KINDS[kind] !== undefined && !isMarker(name),
+  );
   const names = new Map(steps.map(({ number, name }) => [number, name]));
   const waits = new Map(waitsOf(own).map(([step, wait]) => [wait.name, { step, ...wait }]));
   const whole: StepView = {
@@ -80,6 +82,11 @@ export function viewFunction(
   return [whole, ...views];
 }
 
+/** Records that the runtime writes for itself. */
+function isMarker(name: string): boolean {
+  return name.startsWith("(");
+}
+
 function stateOf({ state }: RecordedStep, isLive: boolean): StepState {
   if (state === "succeeded" || state === "failed" || state === "skipped") return state;
   return state === "cancelled" || !isLive ? "cancelled" : "running";
@@ -106,7 +113,7 @@ export function incidentsIn(records: readonly StepRecord[]): readonly RunHistory
         },
       ];
     }
-    if (state !== "failed") return [];
+    if (state !== "failed" || (isMarker(name) && KINDS[kind] !== undefined)) return [];
     return [
       {
         ...entry,

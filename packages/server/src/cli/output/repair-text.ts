@@ -1,0 +1,40 @@
+/** What a run leaves unresolved, and what its retry would do. */
+import type { PlannedStep, RetryPlan, Run, UnresolvedStep } from "@baton/sdk";
+
+import { countText } from "./count-text.ts";
+import { tableText, type Column } from "./table.ts";
+import { commandName } from "./terminal.ts";
+
+const UNRESOLVED_COLUMNS: readonly Column<UnresolvedStep>[] = [
+  { head: "UNRESOLVED", cell: ({ step }) => step, style: () => "red" },
+  { head: "REASON", cell: ({ reason, canUndo }) => (canUndo ? reason : `${reason}, dismiss only`) },
+  { head: "IDEMPOTENCY KEY", cell: ({ idempotencyKey }) => idempotencyKey ?? "" },
+  { head: "ERROR", cell: ({ message }) => message ?? "", isElastic: true },
+];
+
+export function unresolvedStepsText({ id, unresolved, unresolvedCount }: Run): string {
+  const table = partText(UNRESOLVED_COLUMNS, unresolved, unresolvedCount);
+  return `${table}\nTheir effects may remain. Resolve each: ${commandName()} runs undo|dismiss ${id} STEP`;
+}
+
+const PLAN_COLUMNS: readonly Column<PlannedStep>[] = [
+  { head: "STEP", cell: ({ step }) => step },
+  { head: "ACTION", cell: ({ action, isNewKey }) => (isNewKey ? `${action}, new key` : action) },
+  { head: "IDEMPOTENCY KEY", cell: ({ idempotencyKey }) => idempotencyKey ?? "" },
+];
+
+export function retryPlanText({ steps, stepCount, isKnown }: RetryPlan): string {
+  if (!isKnown) return "A retry would be accepted. Executions of Conductor do not list its steps.";
+  return stepCount === 0
+    ? "A retry would repeat no step."
+    : partText(PLAN_COLUMNS, steps, stepCount);
+}
+
+function partText<Step>(
+  columns: readonly Column<Step>[],
+  steps: readonly Step[],
+  count: number,
+): string {
+  const rest = count > steps.length ? `\nand ${countText(count - steps.length, "more step")}` : "";
+  return tableText(columns, steps) + rest;
+}
