@@ -6,7 +6,8 @@ import type { Move, Sight, World } from "../../src/cli/torture/model/world.ts";
 import { dialectOf } from "../../src/compat/conductor/domain/dialect.ts";
 import { compileWorkflow } from "../../src/workflows/domain/compile-workflow.ts";
 import { decide } from "../../src/workflows/domain/decide.ts";
-import { hasLeftovers } from "../../src/workflows/domain/decider/compensate.ts";
+import { hasLeftovers, hasOnlyDoubts } from "../../src/workflows/domain/decider/compensate.ts";
+import { trackKeys } from "../../src/workflows/domain/decider/keys.ts";
 import {
   RefusedChange,
   UnchangedRun,
@@ -39,7 +40,7 @@ interface Place {
 interface Run {
   readonly id: string;
   readonly program: Program;
-  readonly input: string;
+  input: string;
   readonly rows: Map<string, Map<number, string>>;
   readonly mailbox: Happening[];
   state: string;
@@ -51,11 +52,13 @@ interface Run {
 export class DeciderWorld implements World {
   /** Leaves messages undelivered until a later move. */
   isLagging = () => false;
+  /** Told of each job that ends. @returns whether it is in doubt */
+  onEnd = (_job: { readonly input: string; readonly key: string }, _state: string) => false;
   readonly #parts: ReadonlyMap<string, Program>;
   readonly #budget: Budget;
   readonly #runs: Run[] = [];
   readonly #root: Run;
-  #jobs: (Place & { input: string; isCancelled: boolean })[] = [];
+  #jobs: (Place & { input: string; key: string; isCancelled: boolean })[] = [];
   readonly #dead = new Map<string, Place>();
   #waiters: { run: Run; step: number; signal: string }[] = [];
   #isPaused = false;
@@ -88,6 +91,17 @@ export class DeciderWorld implements World {
     };
   }
 
+  /** Of all runs of the tree. */
+  unresolved() {
+    return this.#runs.flatMap((run) => (stateOf(run).unresolved ?? []).map((one) => ({
+      ...one,
+      undo: () => {
+        this.#command(run, { kind: "resolved", name: one.step, action: "undo" });
+        this.#deliver();
+      },
+    })));
+  }
+
   play(move: Move): boolean {
     const isAccepted = this.#play(move);
     this.#deliver();
@@ -108,6 +122,7 @@ export class DeciderWorld implements World {
         step,
         branch,
         state,
+isInDoubt: this.onEnd(job, state),
         result: JSON.stringify(move.result),
       });
       return true;
@@ -129,6 +144,7 @@ export class DeciderWorld implements World {
     }
     if (move.kind === "timeout")
       return this.#command(root, { kind: "due", step: 0, what: "run_timeout" });
+    if (move.kind === "force") return this.#command(root, { kind: "cancelled", reason: undefined, isForced: true });
     if (move.kind === "cancel")
       return this.#command(root, { kind: "cancelled", reason: undefined });
     this.#isPaused = move.kind === "pause";
@@ -222,6 +238,7 @@ export class DeciderWorld implements World {
       const key = `${step} ${what}`;
       run.rows.set(key, (run.rows.get(key) ?? new Map<number, string>()).set(branch, value));
     }
+    for (const started of decided.runs) this.#startChild(run, started);
     for (const step of decided.stopped) {
       for (const job of this.#jobs)
         if (job.run === run && job.step === step) job.isCancelled = true;
@@ -234,17 +251,19 @@ export class DeciderWorld implements World {
         });
       }
     }
-    for (const { step, branch, job } of decided.jobs) {
-      this.#jobs.push({ run, step, branch, input: job.input, isCancelled: false });
+    for (const { step, branch, job, idempotencyKey: key = "" } of decided.jobs) {
+      this.#jobs.push({ run, step, branch, input: job.input, key, isCancelled: false });
     }
-    for (const started of decided.runs) this.#startChild(run, started);
     for (const wait of decided.awaited) this.#waiters.push({ run, ...wait });
     if (decided.timers.some(({ what }) => what === "wake")) run.mailbox.push({ kind: "woken" });
     if (run.end !== undefined && run === this.#root) this.#isPaused = false;
     report(run);
   }
 
-  #startChild(run: Run, { step, branch, workflow, input, earlier }: StartedRun): void {
+  #startChild(run: Run, { step, branch, workflow, input, keyed, mayExist, ...started }: StartedRun): void {
+    const placed = mayExist && !started.earlier?.isRequired ? this.#runs.findLast((one) => one.parent?.run === run && stateOf(one).placeId === keyed?.placeId) : undefined;
+    const isRepeated = placed !== undefined && stateOf(placed).key === keyed?.key;
+    const earlier = isRepeated ? ({ childId: placed.id, order: "repeated", isRequired: false } as const) : started.earlier;
     const child = this.#runs.findLast(({ id, parent }) => {
       if (earlier === undefined || "childId" in earlier) return id === earlier?.childId;
       return parent?.run === run && parent.step === earlier.step && parent.branch === branch;
@@ -252,10 +271,17 @@ export class DeciderWorld implements World {
     if (child === undefined) {
       assert(earlier?.isRequired !== true && "programHash" in workflow);
       const program = this.#parts.get(workflow.programHash) ?? assert.fail("no such part");
-      this.#add(program, input, { run, step, branch });
+      const added = this.#add(program, input, { run, step, branch });
+      const state = initialState(program, keyed);
+      added.state = writeState(placed ? { ...state, hasRows: true, keys: trackKeys(state) } : state);
+      for (const [name, rows] of placed?.rows ?? []) if (name.endsWith("received")) added.rows.set(name, new Map(rows));
       return;
     }
     Object.assign(child, { parent: { run, step, branch }, isAwaited: true });
+    if (isRepeated) {
+      child.input = input;
+      child.mailbox.splice(0, Infinity, { kind: "repeated" }, ...child.mailbox.filter(({ kind }) => kind !== "cancelled"));
+    }
     if (child.end === undefined) return;
     if (earlier?.order === "continued" && child.end.state === "succeeded") return report(child);
     child.end = undefined;
@@ -305,6 +331,7 @@ function report(run: Run): void {
     branch,
     state,
     childId,
+    hasOnlyDoubts: hasOnlyDoubts(stateOf(run), end.error?.code),
     result: end.output,
     error: end.error,
   });

@@ -13,6 +13,7 @@ import { ReferenceWorld } from "../../src/cli/torture/model/reference-world.ts";
 import type { Move, Sight } from "../../src/cli/torture/model/world.ts";
 import type { StepDefinition, WorkflowDefinition } from "../../src/workflows/domain/definition.ts";
 import { sized } from "../seed.ts";
+import { Bank, withBank } from "./bank.ts";
 import { DeciderWorld } from "./decider-world.ts";
 
 const CASES = Number(process.env["BATON_TEST_CASES"] || sized({ usual: 1_000, full: 5_000 }));
@@ -87,7 +88,7 @@ function randomMove(
     const name = `approval:${pick(approvals)[0]}`;
     return { kind: "signal", name, payload: { isApproved: choose(4) < 3, comment: "" } };
   };
-  const others = ["resume", "resume", "pause", "cancel", "timeout"] as const;
+  const others = ["resume", "resume", "pause", "cancel", "force", "timeout"] as const;
   return pick([go, approvals.length > 0 ? decision() : go, { kind: pick(others) }]);
 }
 
@@ -220,6 +221,39 @@ describe("a generated workflow", () => {
         const left = count(succeeded, `${name} `) - count(succeeded, `undo ${name} `);
         assert.equal(left, count(expected, `${name} `), name);
       }
+    }, CASES / 5);
+  });
+
+  it("has each effect once or names it as unresolved, whatever answers are lost", () => {
+    check((shape, choose, note) => {
+      const definition = generateWorkflow(shape, ["crossing", "compensate", "signals"]);
+      note(definition);
+      const [smooth, rough] = [0, 1].map(() => new DeciderWorld(withBank(definition), MODEL_INPUT));
+      assert(smooth && rough);
+      const expected = new Bank(smooth, () => false);
+      finish(smooth, definition);
+      fc.pre(smooth.look().end?.state === "succeeded");
+      const bank = new Bank(rough, () => choose(2) === 1);
+      for (let turn = 0; turn < 40; turn += 1) {
+        const { jobs, end } = rough.look();
+        if (end !== undefined && end.state !== "succeeded" && jobs.length === 0) {
+          const unresolved = rough.unresolved();
+          bank.assertNamed(unresolved);
+          if (choose(2) === 1) unresolved[choose(unresolved.length || 1)]?.undo();
+        }
+        const job = choose(5) < 4 ? jobs[choose(jobs.length || 1)] : undefined;
+        const command = (["retry", "retry", "cancel", "force", "timeout"] as const)[choose(5)];
+        const move = job ? endOf(job, choose(4) === 3) : { kind: command ?? "retry" };
+        note(move);
+        rough.play(move);
+      }
+      for (let retries = 0; retries < 10; retries += 1) {
+        finish(rough, definition);
+        fc.pre(rough.play({ kind: "retry" }));
+      }
+      assert.equal(rough.look().end?.state, "succeeded");
+      assert.deepEqual(bank.effects(), expected.effects());
+      assert.deepEqual(rough.unresolved(), []);
     }, CASES / 5);
   });
 

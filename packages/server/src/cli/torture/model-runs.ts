@@ -223,11 +223,11 @@ class ModelRun {
   async #judge({ expected }: Round, run: Run): Promise<readonly string[]> {
     const { timeOf } = this.#around;
     const all = await this.#jobs();
-    const earlier = new Set(this.#last?.jobs.map(({ id }) => id));
+    const earlier = new Set(this.#last?.jobs.map(fenceOf));
     this.#last = { run, jobs: all };
     const isCounted = ({ state }: Job): boolean =>
       !this.plan.isRetried || (state !== "dead" && state !== "cancelled");
-    const jobs = all.filter((job) => !earlier.has(job.id) && isCounted(job));
+    const jobs = all.filter((job) => !earlier.has(fenceOf(job)) && isCounted(job));
     const steps = run.steps.filter(({ name }) => !name.endsWith(".compensate"));
     const faults = outcomeFaults(expected, {
       jobs: jobs.map(({ state, input }) => `${state} ${JSON.stringify(input)}`),
@@ -302,6 +302,11 @@ class ModelRun {
     const delayMs = this.#random() * Math.min(count * POLL_MS, POLL_MS_MAX);
     return sleep(delayMs, undefined, { signal: this.#around.signal });
   }
+}
+
+/** A job in doubt runs again under its id. */
+function fenceOf({ id, attempt }: Job): string {
+  return `${id} ${attempt}`;
 }
 
 /** @param tries of a retried run so far */

@@ -46,10 +46,11 @@ function hasOnlyPermits({ extra = {} }: NewJob): boolean {
   return true;
 }
 
-/** A job that is a step of a run and has nothing else beyond the plain, with that run. */
+/** A job that is a step of a run and has nothing else beyond the plain but options, with that run. */
 function stepOf(job: NewJob): readonly [readonly [NewJob, store.RunOwner]] | undefined {
-  const { owner } = job.extra ?? {};
-  if (owner?.kind !== "run" || Object.keys(job.extra ?? {}).length > 1) return undefined;
+  const { owner, options } = job.extra ?? {};
+  const memberCount = options === undefined ? 1 : 2;
+  if (owner?.kind !== "run" || Object.keys(job.extra ?? {}).length > memberCount) return undefined;
   return [[job, owner]];
 }
 

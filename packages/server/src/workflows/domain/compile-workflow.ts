@@ -602,7 +602,7 @@ function defaultOutput(
 }
 
 /** Everything in an action that may hold references. */
-function templatesOf(action: StepAction): unknown {
+export function templatesOf(action: StepAction): unknown {
   switch (action.kind) {
     case "job":
       return [

@@ -5,13 +5,17 @@
  * A decision first records the happenings. Then it advances the steps that may be affected, always the first in the program, until
  * none can go on or its budget is spent. Nothing but the states of steps says what is left to do, so any later decision can do it.
  */
-import { advanceRun } from "./decider/advance-run.ts";
+import type { JobError } from "../../engine/domain/job.ts";
+import { advanceRun, close, withUnresolved } from "./decider/advance-run.ts";
 import { advanceStep } from "./decider/advance-step.ts";
 import { attemptTimedOut, nextAttempt } from "./decider/attempts.ts";
 import { begin } from "./decider/begin.ts";
-import { cancel, repair, restart, retryForParent } from "./decider/commands.ts";
-import { undoAll } from "./decider/compensate.ts";
+import { cancel, repair, repeat, restart, retryForParent } from "./decider/commands.ts";
+import { undoAll, withdrawEntry } from "./decider/compensate.ts";
 import { countRunning } from "./decider/count-running.ts";
+import { prepareDoubt } from "./decider/doubts.ts";
+import { planRetry } from "./decider/plan-retry.ts";
+import { advanceResolving, resolve, showUnresolved } from "./decider/resolve.ts";
 import { NOT_YET, RunDraft } from "./decider/run-draft.ts";
 import { UnknownValue } from "./decider/run-values.ts";
 import { handed, signalled, waitOver } from "./decider/wait.ts";
@@ -26,7 +30,8 @@ import {
 } from "./decision.ts";
 import type { DialectFacts } from "./dialect.ts";
 import type { Program } from "./program.ts";
-import { copyState, type RunState } from "./run-state.ts";
+import { breakOff, copyState, type RunState } from "./run-state.ts";
+import { setUnresolved } from "./unresolved.ts";
 
 /** Happenings that are not commands. */
 const EVENTS: ReadonlySet<Happening["kind"]> = new Set([
@@ -59,13 +64,40 @@ export function decide(
     if (draft.timeoutAtMs === NOT_YET) run.limitTime();
     for (const happening of happenings) take(run, happening);
     const isIdle = run.spent().changes === 0 && happenings.every(({ kind }) => EVENTS.has(kind));
-    if (draft.isClosed !== true || !isIdle) goOn(run);
+    if (draft.resolving === undefined) {
+      if (draft.isClosed !== true || !isIdle) goOn(run);
+    } else if (advanceResolving(run, draft.resolving.entries)) {
+      delete draft.resolving;
+      close(run);
+    }
+    if (run.end === undefined) showUnresolved(run);
     draft.running = countRunning(run);
     return run.result();
   } catch (error) {
     if (error instanceof UnknownValue) return { kind: "needs", values: error.refs };
     throw error;
   }
+}
+
+/** Ends a run about which {@link decide} throws. It evaluates nothing, and only names the steps that stay unresolved. */
+export function decideBroken(program: Program, facts: DialectFacts, state: RunState, error: JobError, known: KnownValues): Decided | Needs {
+  const before = new RunDraft(program, facts, copyState(state), known);
+  for (const step of before.runningSteps()) prepareDoubt(before, step, { canUndo: false })?.();
+  if (before.state.undo !== undefined) withdrawEntry(before, before.state.undo);
+  delete before.state.resolving;
+  before.state.repeat &&= "cancelled";
+  const run = new RunDraft(program, facts, { ...breakOff(before.state, error), isClosed: true }, known);
+  try {
+    showUnresolved(run);
+  } catch (cause) {
+    if (cause instanceof UnknownValue) return { kind: "needs", values: cause.refs };
+    // The undo log itself may be what is broken.
+    setUnresolved(run.state, [...run.graph.compensations.keys()].map((step) => ({ step: run.stepAt(step).name, reason: "in_doubt", canUndo: false })));
+    run.state.abandoned = [...(run.state.abandoned ?? []), ...(run.state.unresolved ?? [])];
+    delete run.state.undo;
+  }
+  run.end = withUnresolved(run, { state: "failed", output: undefined, error });
+  return run.result();
 }
 
 function take(run: RunDraft, happening: Happening): void {
@@ -91,20 +123,23 @@ function take(run: RunDraft, happening: Happening): void {
       return void handed(run, happening.signal);
     case "cancelled":
       return cancel(run, happening);
-    case "restarted":
     case "repeated":
+      return repeat(run);
+    case "restarted":
       return restart(run);
     case "continued":
       return retryForParent(run);
     case "undone":
       return undoAll(run);
     case "retried":
+      run.plan = planRetry(run, () => repair(run, happening));
+      return;
     case "redriven":
     case "rerun":
     case "skipped":
       return repair(run, happening);
     case "resolved":
-      throw new RefusedChange(`Step ${happening.name} is not unresolved.`);
+      return resolve(run, happening);
     case "checkpointed":
     case "commanded":
       throw new RefusedChange("The run has no interpreter.");

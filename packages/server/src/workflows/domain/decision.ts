@@ -4,6 +4,7 @@ import type { Caller } from "../../base/scope.ts";
 import type { JobTarget } from "../../engine/domain/job-target.ts";
 import type { FinalState, JobError } from "../../engine/domain/job.ts";
 import type { TranslatedLater } from "./program.ts";
+import type { PlannedStep } from "./retry-plan.ts";
 import type { ApprovalRequest, Repair, RunState, StepState } from "./run-state.ts";
 import type { CheckedRecord } from "./functions/checked-record.ts";
 
@@ -25,6 +26,8 @@ export type Happening =
       readonly attempt?: number | undefined;
       /** The job has started and not succeeded, and may have had its effect: unless all its attempts ended with `Fatal`. */
       readonly isInDoubt?: boolean | undefined;
+      /** The child run has unresolved steps, but no unfinished compensations: it can be retried. */
+      readonly hasOnlyDoubts?: boolean | undefined;
       /** Absent: it was a job. */
       readonly childId?: string | undefined;
       /** JSON text. */
@@ -128,9 +131,10 @@ export interface RunFacts {
 }
 
 /**
- * What is stored in separate rows: the list that a step goes through, its output, the variables that it replaced, or an entry of the undo log.
+ * What is stored in separate rows: the list that a step goes through, its output, the variables that it replaced, an entry of the undo log,
+ * or the signal that a wait has received.
  */
-export type ValueKind = "list" | "output" | "replaced" | "undo";
+export type ValueKind = "list" | "output" | "replaced" | "undo" | "received";
 
 export interface ValueRef {
   readonly step: number;
@@ -194,6 +198,10 @@ export interface StartedRun {
   /** JSON text. */
   readonly input: string;
   readonly earlier?: EarlierChild | undefined;
+  /** Of a step of a graph. */
+  readonly keyed?: Pick<RunState, "key" | "placeId"> | undefined;
+  /** A child with the same `keyed` may exist. Without `earlier`, it is repeated. */
+  readonly mayExist?: boolean | undefined;
 }
 
 /** A child run that a step continues or undoes in place of starting one: by its id, or by the step that it belongs to. */
@@ -221,6 +229,8 @@ export interface StepChange {
   readonly execution: number;
   /** Of a loop. */
   readonly iteration?: number | undefined;
+  /** Of a job in doubt, which no longer tells of this failure once a retry has continued it. */
+  readonly failure?: { readonly jobId: string | undefined; readonly reason: string | undefined };
   /** Of an approval that ends by it. */
   readonly decision?: Decision | undefined;
 }
@@ -253,6 +263,8 @@ export interface Decided {
   /** In the order in which they came about. */
   readonly changes: readonly StepChange[];
   readonly end: RunEnd | undefined;
+  /** Of a retry. */
+  readonly plan?: readonly PlannedStep[] | undefined;
   /** Signals that steps of a part have begun to wait for. */
   readonly awaited: readonly AwaitedSignal[];
   /** What it has used of its budget. */

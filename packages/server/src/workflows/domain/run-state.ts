@@ -3,7 +3,7 @@ import { readJson } from "../../base/json/exact-json.ts";
 import type { JobError } from "../../engine/domain/job.ts";
 import { unpackStep, type Program } from "./program.ts";
 import type { FunctionState } from "./functions/function-state.ts";
-import type { RunNotices } from "./unresolved.ts";
+import type { RunNotices, UnresolvedStep } from "./unresolved.ts";
 
 export const STEP_STATES = [
   "pending",
@@ -154,6 +154,37 @@ export interface UndoLog {
   running?: { readonly entry: number; readonly step: number };
   /** Steps that were undone. Absent: compensation has not begun. */
   undone?: number[];
+  /** Of steps in `undone`: whether keys were renewed. Absent for a step that an earlier release ran or undid. */
+  renewed?: Record<number, boolean>;
+}
+
+/** A step in certain iterations of the loops around it, or one of its items. */
+export interface Place {
+  readonly step: number;
+  /** Zero-based: the iterations from the outermost loop, then the item. */
+  readonly path: readonly number[];
+}
+
+/** How often places were renewed: by step and path without its last index, ranges of that index. Ranges can overlap. */
+export type Renewals = Record<string, [first: number, last: number][]>;
+
+/** What idempotency keys are derived from: see decider/keys.ts. */
+export interface Keys {
+  /** Changes with each restart. */
+  readonly epoch: number;
+  readonly rerun: Renewals;
+  readonly undone: Renewals;
+}
+
+/** Work with a compensation that may have had its effect, and has no result. */
+export interface Doubt extends Place {
+  readonly message: string;
+  /** The row of the undo log that runs it again. Absent: it can only be dismissed. */
+  readonly entry?: number | undefined;
+  /** The run has interrupted it, and runs it again before it compensates. */
+  isDue?: boolean;
+  /** Of work that was reset while it ran: the doubt ends when this many ends of that execution say that nothing was done. */
+  awaited?: { readonly step: number; count: number };
 }
 
 /** What an approval shows to its approvers. */
@@ -245,6 +276,24 @@ export interface RunState extends Inherited, RunNotices {
   /** What `set` steps have replaced, when it is small. */
   replaced?: Record<number, unknown>;
   undo?: UndoLog;
+  /** Of a child of a graph: the key of its step, from which its own keys are derived. */
+  readonly key?: string | undefined;
+  /** Of a child of a graph: see `placeId`. */
+  readonly placeId?: string | undefined;
+  /** Absent: no step was reset or undone, so each runs for the first time. */
+  keys?: Keys;
+  /** By key, jobs that ended in doubt. They continue under their ids, which handlers may use as keys. */
+  jobIds?: Record<string, string>;
+  /** By key. */
+  doubts?: Record<string, Doubt>;
+  /** Rows of doubts so far. They have negative numbers in the undo log. */
+  doubtRowCount?: number;
+  /** What restarts have left unresolved. */
+  abandoned?: UnresolvedStep[];
+  /** The run has ended, and only runs these entries of its undo log for an operator. */
+  resolving?: { readonly entries: number[] };
+  /** Its parent has reset its step, so it begins again: once it has cleaned up, or after a cancel at the next retry. */
+  repeat?: "due" | "cancelled";
   /** Commands that wait until the run, or an `each`, has stopped its work. */
   deferred?: Repair[];
   isRestarting?: boolean;
@@ -283,8 +332,8 @@ export function initialState(
     rootId,
     ownerId,
     delay,
-    given,
-  }: Inherited & Pick<RunState, "given"> & { readonly delay?: RunDelay | undefined } = {},
+    given, key, placeId,
+  }: Inherited & Pick<RunState, "given" | "key" | "placeId"> & { readonly delay?: RunDelay | undefined } = {},
 ): RunState {
   return {
     ...(traceParent !== undefined && { traceParent }),
@@ -293,6 +342,7 @@ export function initialState(
     ...(ownerId !== undefined && { ownerId }),
     ...(delay !== undefined && { delay }),
     ...(given !== undefined && { given }),
+    ...(key !== undefined && { key, placeId }),
     steps: LETTERS.pending.repeat(steps.length),
     executions: 0,
     open: {},

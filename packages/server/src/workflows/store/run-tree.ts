@@ -3,7 +3,7 @@ import { hashText } from "../../base/hash-text.ts";
 import { STEP_NUMBERS } from "../../base/limits.ts";
 import { integerArray, textArray, uuidArray } from "../../db/array-parameter.ts";
 import type { Db } from "../../db/db.ts";
-import { sql, type Statement } from "../../db/sql.ts";
+import { readableJson, sql, type Statement } from "../../db/sql.ts";
 import { isRunPaused } from "./run.ts";
 
 /** The places of live and finished runs in their trees. */
@@ -77,6 +77,32 @@ export function runChildrenOfSteps(
     select id, parent_step, parent_branch from baton.run where ${where}
     union all
     select id, parent_step, parent_branch from baton.run_finished where ${where}
+     order by id`);
+}
+
+export interface PlacedChildRow {
+  readonly id: string;
+  readonly program_id: number;
+  readonly workflow: string;
+  readonly key: string;
+  readonly place_id: string;
+}
+
+/** The children, live or finished, that were started at these places of a run, the oldest first. */
+export function runChildrenOfPlaces(
+  db: Db,
+  parentId: string,
+  places: readonly { readonly branch: number; readonly id: string }[],
+): Promise<readonly PlacedChildRow[]> {
+  const state = readableJson(sql`state`);
+  const columns = sql`id, program_id, workflow, ${state} ->> 'key' as key, ${state} ->> 'placeId' as place_id`;
+  const where = sql`parent_id = ${parentId} and coalesce(parent_branch = any(${integerArray(places.map(({ branch }) => branch))}::integer[]), true)`;
+  return db.query(sql`
+    select id, program_id, workflow, key, place_id
+      from (select ${columns} from baton.run where ${where}
+            union all
+            select ${columns} from baton.run_finished where ${where}) as child
+     where place_id = any(${textArray(places.map(({ id }) => id))}::text[])
      order by id`);
 }
 

@@ -27,6 +27,13 @@ export async function runValueSave(
     on conflict (run_id, step, what, branch) do update set value = excluded.value`);
 }
 
+/** Gives a new run the signals that the waits of another run of its program have received. */
+export async function runReceivedCopy(tx: Db, fromId: string, toId: string): Promise<void> {
+  await tx.query(sql`
+    insert into baton.run_value (run_id, step, what, branch, value)
+    select ${toId}::uuid, step, what, branch, value from baton.run_value where run_id = ${fromId} and what = 'received'`);
+}
+
 export interface ValueRow {
   /** The place of its reference, from 1 on. */
   readonly n: number;

@@ -6,6 +6,7 @@ import { sql, type Statement } from "../../db/sql.ts";
 import type { JobError } from "../../engine/domain/job.ts";
 import type { StepChange } from "../domain/decision.ts";
 import type { RunState } from "../domain/run-state.ts";
+import type { RunNotices } from "../domain/unresolved.ts";
 import { deleteResolved, unresolvedCounts, unresolvedPut } from "./run-unresolved.ts";
 
 /** What a decision about a run needs. Instants are milliseconds since 1970. */
@@ -297,12 +298,18 @@ export interface RunEndRow {
   readonly outcome: EndedRun["outcome"];
   readonly output: string | null;
   readonly error: JobError | null;
+  /** Null unless it has unresolved steps. */
+  readonly notices: RunNotices | null;
 }
 
 /** How those of these runs ended that are finished. */
 export function runEndRead(db: Db, ids: readonly string[]): Promise<readonly RunEndRow[]> {
   return db.query(
-    sql`select id, outcome, output, error from baton.run_finished where id = any(${uuidArray(ids)}::uuid[])`,
+    sql`
+    select id, outcome, output, error,
+           case when exists (select from baton.run_unresolved where run_id = id offset 0) then state end as notices
+      from baton.run_finished
+     where id = any(${uuidArray(ids)}::uuid[])`,
     "run_end_read",
   );
 }

@@ -16,7 +16,7 @@ import { runAncestors, runChildren, type AncestorRow } from "../store/run-tree.t
 import * as store from "../store/run.ts";
 import { resumeTimer, timerInsert } from "../store/timer.ts";
 import { startFollower } from "./child-runs.ts";
-import { batchBudget, decideRun } from "./decide-run.ts";
+import { batchBudget, breakSteps, decideRun } from "./decide-run.ts";
 import { programOf } from "./programs.ts";
 import type { Children, DecidedRun, RunParts, RunStart } from "./run-parts.ts";
 import { writeRuns } from "./write-runs.ts";
@@ -178,7 +178,7 @@ export async function breakRuns(
   rows: readonly store.RunRow[],
   error: JobError,
 ): Promise<Effects> {
-  const end = { state: "failed", output: undefined, error } as const;
+  const failed = { state: "failed", output: undefined, error } as const;
   const programs = await parts.programs.read(
     tx,
     rows.map((row) => row.program_id),
@@ -186,7 +186,10 @@ export async function breakRuns(
   const broken: DecidedRun[] = [];
   for (const row of rows) {
     const program = programOf(programs, row.program_id);
-    const state = { ...breakOff(readState(row.state, program), error), hasTimers: true };
+    const isSaga = program.steps.some(({ compensates }) => compensates !== undefined);
+    const saga = isSaga ? await breakSteps(tx, parts, { row, program }, error) : undefined;
+    const end = saga?.end ?? failed;
+    const state = { ...(saga?.state ?? breakOff(readState(row.state, program), error)), hasTimers: true };
     if (program.isFunction === true) {
       state.isClosed = true;
       state.function &&= { ...state.function, job: undefined, waits: {} };

@@ -6,19 +6,22 @@ import { isJsonObject, isSameJson, readJson } from "../../base/json/exact-json.t
 import { RUN_DEPTH_MAX, RUN_DESCENDANTS_MAX } from "../../base/limits.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import type { JobError } from "../../engine/domain/job.ts";
+import { hasOnlyDoubts } from "../domain/decider/compensate.ts";
+import { trackKeys } from "../domain/decider/keys.ts";
 import type { Ended, RunEnd, StartedRun } from "../domain/decision.ts";
 import { impliedSchemaOf, type Program } from "../domain/program.ts";
 import { limitOfRun } from "../domain/run-limit.ts";
 import { initialState, writeState } from "../domain/run-state.ts";
 import {
   runAdopt,
-  runChildrenOfSteps,
+runChildrenOfPlaces, runChildrenOfSteps,
   runDescendantCount,
   runRequeue,
-  runStartRead,
+  runStartRead, type PlacedChildRow,
 } from "../store/run-tree.ts";
+import { runReceivedCopy } from "../store/run-value.ts";
 import * as store from "../store/run.ts";
-import { resumeTimer } from "../store/timer.ts";
+import { resumeTimer, timerDeleteCancels } from "../store/timer.ts";
 import { programFind, workflowProgram, type WorkflowProgram } from "../store/workflow.ts";
 import { keepProgram } from "./keep-program.ts";
 import type { Children, RunParts } from "./run-parts.ts";
@@ -55,7 +58,10 @@ export async function startChildren(
     ends.push({ kind: "ended", step, branch, state: "dead", error });
   };
   const found: (readonly [StartedRun, FoundProgram])[] = [];
-  for (const run of await continueChildren(tx, parts, row, runs, children, ends)) {
+  const placed = await placedChildren(tx, row, runs);
+  const placedAt = ({ keyed }: StartedRun) => placed.get(keyed?.placeId ?? "");
+  const wanted = runs.map((run) => repeating(run, placedAt(run)));
+  for (const run of await continueChildren(tx, parts, row, wanted, children, ends)) {
     const program = run.earlier?.isRequired === true ? GONE : await admit(tx, parts, row, run);
     if ("error" in program) fail(run, program.error);
     else found.push([run, program]);
@@ -67,7 +73,11 @@ export async function startChildren(
       fail(run, { code: input.code, message: input.message });
       continue;
     }
-    const id = addChild(row, { ...run, input }, program, children);
+    // Its step was undone, so it has new keys. But no signal is sent twice.
+    const undone = placedAt(run);
+    const hasReceived = undone?.program_id === program.program_id;
+    const id = addChild(row, { ...run, input, hasReceived }, program, children);
+    if (hasReceived) await runReceivedCopy(tx, undone.id, id);
     const { step, branch, isDetached = false } = run;
     if (isDetached)
       ends.push({
@@ -79,6 +89,20 @@ export async function startChildren(
       });
   }
   return ends;
+}
+
+/** By place, the latest child of the steps of a graph that were reset. */
+async function placedChildren(tx: Transaction, row: store.RunRow, runs: readonly StartedRun[]): Promise<ReadonlyMap<string, PlacedChildRow>> {
+  const places = runs.flatMap(({ mayExist, earlier, keyed, branch = 0 }) => mayExist === true && earlier?.isRequired !== true ? { branch, id: keyed?.placeId ?? "" } : []);
+  const rows = places.length === 0 ? [] : await runChildrenOfPlaces(tx, row.id, places);
+  return new Map(rows.map((child) => [child.place_id, child]));
+}
+
+/** Only the earlier child knows which of its steps it has undone, so a step that has kept its key keeps its child. */
+function repeating(run: StartedRun, child: PlacedChildRow | undefined): StartedRun {
+  if (child === undefined || child.key !== run.keyed?.key || "conductor" in run.workflow) return run;
+  if (child.workflow !== (run.workflow.name ?? "")) return run;
+  return { ...run, earlier: { childId: child.id, order: "repeated", isRequired: false } };
 }
 
 const GONE: Problem = {
@@ -119,6 +143,7 @@ async function continueChildren(
     const order = earlier.order === "repeated" && input === undefined ? "continued" : earlier.order;
     const send = async (): Promise<void> => {
       if (input !== undefined) await store.runStartSet(tx, id, { input, correlationId: undefined });
+      if (order === "repeated") await timerDeleteCancels(tx, id);
       timers.push(resumeTimer(id, order));
     };
     // An operator may have retried it, and it may have succeeded since.
@@ -156,6 +181,8 @@ async function changedInput(
   const [input = run.input] = await checkedInputs(parts, row, [
     [run, { name: child.workflow, program }],
   ]);
+  // In a graph, a reset applies to all steps inside the step, whatever their input.
+  if (run.keyed !== undefined && program.isFunction !== true) return input;
   return typeof input === "string" && isSameJson(readJson(input), readJson(child.input))
     ? undefined
     : input;
@@ -176,6 +203,7 @@ export function childEnded(
     branch,
     childId,
     state,
+    hasOnlyDoubts: hasOnlyDoubts(end?.notices ?? {}, error?.code),
     result: output ?? undefined,
     error: error ?? undefined,
   };
@@ -225,7 +253,7 @@ async function checkedInputs(
 /** @returns its id */
 function addChild(
   row: store.RunRow,
-  { step, branch, input, queues, isDetached, own }: Omit<StartedRun, "workflow">,
+  { step, branch, input, queues, isDetached, own, keyed, hasReceived }: Omit<StartedRun, "workflow"> & { readonly hasReceived?: boolean },
   { program, program_id: programId, name, version }: FoundProgram,
   { started, timers }: Children,
 ): string {
@@ -237,8 +265,11 @@ function addChild(
     jobDefaults,
     rootId: rootOf(row),
     ...own,
+    ...keyed,
     ...(program.isPart === true && { ownerId }),
   };
+  const state = initialState(program, inherited);
+  if (hasReceived === true) Object.assign(state, { hasRows: true, keys: trackKeys(state) });
   // A step has no answer to a refusal: its run waits, whatever else the limit says.
   const limit = limitOfRun(program, name, input)?.limit;
   started.push({
@@ -251,7 +282,7 @@ function addChild(
       input,
       limit,
     },
-    state: writeState(initialState(program, inherited)),
+    state: writeState(state),
     // Until its timer wakes it and finds room.
     isWaiting: limit !== undefined,
     parent: isDetached === true ? undefined : { id: row.id, step, branch },

@@ -3,7 +3,8 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 
 import { RUN_STATE_CHARACTERS_MAX } from "../../base/limits.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import { decide } from "../domain/decide.ts";
+import type { JobError } from "../../engine/domain/job.ts";
+import { decide, decideBroken } from "../domain/decide.ts";
 import type { Happening, RunEnd } from "../domain/decision.ts";
 import type { DialectFacts } from "../domain/dialect.ts";
 import { readState, writeState } from "../domain/run-state.ts";
@@ -60,30 +61,14 @@ async function decideSteps(
   budget: BatchBudget,
 ): Promise<Omit<DecidedRun, "stateText">> {
   let sinceMs = 0;
-  const facts: DialectFacts = {
-    id: row.id,
-    input: row.input ?? undefined,
-    correlationId: row.correlation_id ?? undefined,
-    startedMs: row.started_ms,
-    nowMs: row.now_ms,
-    isPaused: row.is_paused,
-    isWaiting: row.is_waiting,
-    payloadBytesMax: parts.payloadBytesMax,
-    dialect: parts.dialectOf(program),
-    budget,
-    isOutOfTime: () => performance.now() - sinceMs > budget.ms,
-    accepts: (problem) => parts.untidy.accepts(`Workflow ${JSON.stringify(row.workflow)}`, problem),
-    approvalUrl: (step, executions) =>
-      parts.links.placeholder(
-        { runId: row.id, step, executions, generation: row.generation },
-        row.now_ms,
-      ),
-  };
+const facts = factsOf(parts, row, { dialect: parts.dialectOf(program), budget, isOutOfTime: () => performance.now() - sinceMs > budget.ms });
   let values = new ValueReader(row, parts.values);
   const decided: Writes[] = [];
   const children: Children = { started: [], adopted: [], timers: [] };
   let state = readState(row.state, program);
   let end: RunEnd | undefined;
+  let plan: DecidedRun["plan"];
+  const hadEnded = state.resolving !== undefined || (state.isClosed === true && happenings[0]?.kind === "resolved");
   for (let next = happenings; next.length > 0;) {
     sinceMs = performance.now();
     const answer = decide(program, facts, state, next, values.known);
@@ -94,6 +79,7 @@ async function decideSteps(
       continue;
     }
     ({ state, end } = answer);
+    plan ??= answer.plan;
     budget.characters -= answer.spent.characters;
     budget.changes -= answer.spent.changes;
     budget.ms -= tookMs;
@@ -111,6 +97,39 @@ async function decideSteps(
     values = new ValueReader(row, parts.values);
     decided.push({ ...answer, values: [] });
   }
-  if (end !== undefined) await startFollower(tx, parts, row, program, end, children);
-  return { row, program, decided, children, state, end };
+  if (end !== undefined && !hadEnded) await startFollower(tx, parts, row, program, end, children);
+  return { row, program, decided, children, state, end, plan };
+}
+
+/** The state and the end of a graph's run that ends without a decision. */
+export async function breakSteps(tx: Transaction, parts: RunParts, { row, program }: Pick<DecidedRun, "row" | "program">, error: JobError): Promise<Pick<DecidedRun, "state" | "end">> {
+  const facts = factsOf(parts, row, { dialect: parts.dialectOf(program), budget: RUN_BUDGET_MIN });
+  const values = new ValueReader(row, parts.values);
+  for (;;) {
+    const answer = decideBroken(program, facts, readState(row.state, program), error, values.known);
+    if (answer.kind === "decided") return answer;
+    await values.read(tx, answer.values);
+  }
+}
+
+function factsOf(parts: RunParts, row: DecidedRun["row"], { dialect, budget, isOutOfTime }: Pick<DialectFacts, "dialect" | "budget" | "isOutOfTime">): DialectFacts {
+  return {
+    id: row.id,
+    input: row.input ?? undefined,
+    correlationId: row.correlation_id ?? undefined,
+    startedMs: row.started_ms,
+    nowMs: row.now_ms,
+    isPaused: row.is_paused,
+    isWaiting: row.is_waiting,
+    payloadBytesMax: parts.payloadBytesMax,
+    dialect,
+    budget,
+    isOutOfTime,
+    accepts: (problem) => parts.untidy.accepts(`Workflow ${JSON.stringify(row.workflow)}`, problem),
+    approvalUrl: (step, executions) =>
+      parts.links.placeholder(
+        { runId: row.id, step, executions, generation: row.generation },
+        row.now_ms,
+      ),
+  };
 }

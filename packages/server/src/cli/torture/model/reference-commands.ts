@@ -37,6 +37,7 @@ export function waitsForEach(run: ReferenceRun, { kind }: Repair): boolean {
 }
 
 export function isRefused(run: ReferenceRun, repair: Repair): boolean {
+  if (run.repeat === "due") return true;
   const isAfterUndo =
     (run.undone?.size ?? 0) > 0 && !run.hasLeftovers() && run.undoing === undefined;
   if (isAfterUndo && repair.kind === "retry" && run.hasLeftoverChild()) return true;
@@ -85,7 +86,7 @@ export function isUnchanged(run: ReferenceRun, repair: Repair): boolean {
 }
 
 export function applyRepair(run: ReferenceRun, repair: Repair): void {
-  Object.assign(run, { isForced: false, isCancelledByHand: false });
+  run.isForced = false;
   if (repair.kind === "retry" && run.hasLeftovers()) {
     run.undos.push(...run.failedUndos.splice(0));
     return reset(run, "retry", [], withState(run, true, ["cancelled"]));
@@ -105,7 +106,7 @@ export function applyRepair(run: ReferenceRun, repair: Repair): void {
     again.push(...undoneUnits(run));
     Object.assign(run, { isClosing: false, undone: undefined });
   }
-  if (repair.kind === "rerun") reset(run, "rerun", [repair.node], []);
+  if (repair.kind === "rerun") rerun(run, repair.node);
   reset(run, "retry", repair.kind === "skip" ? [...again, repair.node] : again, continued);
   if (repair.kind === "rerun") repair.node.input = repair.input;
   if (repair.kind === "rerun" || repair.kind === "skip") {
@@ -113,6 +114,17 @@ export function applyRepair(run: ReferenceRun, repair: Repair): void {
     node.isSkippedByHand = repair.kind === "skip";
     if (node.isSkippedByHand && (node.parent?.state ?? "running") === "running")
       node.state = "skipped";
+  }
+}
+
+function rerun(run: ReferenceRun, first: Node): void {
+  reset(run, "rerun", [first], []);
+  const after = new Set([first]);
+  for (const node of after) {
+    if (node.state === "pending") run.memory.rerun(node);
+    for (const other of run.nodes) {
+      if (other.parent === node || [...other.all, ...other.any].some((one) => isIn(node, one))) after.add(other);
+    }
   }
 }
 

@@ -8,6 +8,7 @@ import type {
   WorkflowDefinition,
 } from "../../../workflows/domain/definition.ts";
 import type { StepState } from "../../../workflows/domain/run-state.ts";
+import { Memory, type Place } from "./reference-memory.ts";
 import * as steps from "./reference-steps.ts";
 import { asText, fill, Invalid, isTrue, type Scope } from "./reference-values.ts";
 
@@ -22,6 +23,8 @@ export interface Work {
   readonly step: StepDefinition;
   /** For an item of `each` with `steps`, all that it sees. */
   readonly input: unknown;
+  /** Of a compensation, what it undoes. */
+  readonly place?: Place;
   readonly order: "start" | "retry" | "undo";
   child: ReferenceRun | undefined;
 }
@@ -52,7 +55,7 @@ export class ReferenceRun {
   readonly definition: Omit<WorkflowDefinition, "name">;
   readonly nodes: readonly Node[];
   /** Of an item, what it sees outside. */
-  readonly outer: Scope;
+  outer: Scope;
   /** Work that has not left the run yet, and work that must stop. */
   started: Work[] = [];
   cancelled: Work[] = [];
@@ -65,7 +68,10 @@ export class ReferenceRun {
   /** Child workflows that a retry continues. */
   readonly children = new Map<Node, ReferenceRun>();
   isForced = false;
-  isCancelledByHand = false;
+  /** Its parent has reset its step. */
+  repeat: "due" | "cancelled" | undefined;
+  /** What survives a reset. */
+  memory = new Memory<ReferenceRun>();
   isClosing = false;
   undos: Undo[] = [];
   failedUndos: Undo[] = [];
@@ -160,6 +166,8 @@ export class ReferenceRun {
     const signal = signalOf(node);
     if (step.task !== undefined || step.workflow !== undefined) return this.startItems(node);
     if (signal !== undefined) {
+      const { id } = this.memory.placeOf(node);
+      if (this.memory.received.has(id)) return this.take(node, this.memory.received.get(id));
       const buffered = this.signals.find(({ name }) => name === signal);
       this.signals = this.signals.filter((one) => one !== buffered);
       const isWaiting = (): boolean => node.state === "running" && node.progress === by;
@@ -184,6 +192,7 @@ export class ReferenceRun {
 
   take(node: Node, payload: unknown): void {
     const isRejected = node.step.approval && JSON.stringify(payload).includes("false");
+    if (!isRejected) this.memory.received.set(this.memory.placeOf(node).id, payload);
     this.finish(node, isRejected ? "failed" : "succeeded", payload);
   }
 
@@ -198,7 +207,8 @@ export class ReferenceRun {
       const input = step.steps ? scope : fill(node.input ?? step.input ?? null, scope);
       const { child } = item;
       item.state = "running";
-      item.work = { run: this, node, item, step, input, child, order: child ? "retry" : "start" };
+      const place = this.memory.placeOf(node, step.each === undefined ? undefined : index);
+      item.work = { run: this, place, node, item, step, input, child, order: child ? "retry" : "start" };
       this.started.push(item.work);
     }
   }
@@ -259,11 +269,12 @@ export class ReferenceRun {
     return true;
   }
 
-  #remember(node: Node, scope: Scope): void {
+  #remember(node: Node, scope: Scope, index?: number): void {
     const { compensate: step } = node.step;
     if (step === undefined) return;
     const input = fill(step.input ?? null, scope);
-    this.undos.push({ node, step, input, order: "start", child: undefined });
+    const place = this.memory.placeOf(node, index);
+    this.undos.push({ node, step, input, place, order: "start", child: undefined });
   }
 
   /** A job or a child run has ended. */
@@ -275,6 +286,7 @@ export class ReferenceRun {
       this.undoing = undefined;
       const isDone =
         work.order === "undo" ? !hasLeftovers && !child?.hasLeftoverChild() : state === "succeeded";
+      if (isDone && undo.place) this.memory.undo(undo.place);
       if (isDone) this.undone?.add(node);
       else
         this.failedUndos.unshift({
@@ -308,7 +320,7 @@ export class ReferenceRun {
     if (state === "succeeded") {
       const index = node.progress.items.indexOf(item);
       const own = { [node.name]: { state, output }, item: item.value, index };
-      this.#remember(node, { ...this.scope(), ...own });
+      this.#remember(node, { ...this.scope(), ...own }, index);
     }
     if (!isStopped && count(node, "failed") > (node.step.failuresMax ?? 0)) this.cancelWork(node);
   }
@@ -385,7 +397,14 @@ export class ReferenceRun {
     return true;
   }
 
+  /** Makes all steps pending. The run keeps its memory and what it has to undo. */
+  beginAgain(): void {
+    for (const node of this.nodes) this.clear(node);
+    Object.assign(this, { writes: [], stop: undefined, undone: undefined, repeat: undefined, isClosing: false });
+  }
+
   close(): void {
+    this.repeat &&= "cancelled";
     const scope = this.scope();
     const isNeeded = (node: Node): boolean =>
       this.nodes.some(({ all, any }) => all.has(node) || any.has(node));

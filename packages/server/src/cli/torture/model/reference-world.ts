@@ -75,11 +75,7 @@ export class ReferenceWorld implements World {
     if (run.end !== undefined) return false;
     if (move.kind === "signal") return this.#signal(move.name, move.payload);
     if (move.kind === "timeout") return this.#tell(run, () => run.halt({ state: "failed" }));
-    if (move.kind === "cancel") {
-      const isForced = run.isCancelledByHand;
-      run.isCancelledByHand = true;
-      return this.#tell(run, () => this.#cancel(root, isForced));
-    }
+    if (move.kind === "cancel" || move.kind === "force") return this.#tell(run, () => this.#cancel(root, move.kind === "force"));
     this.#isPaused = move.kind === "pause";
     for (const member of this.#members) this.#tell(member.run, () => undefined);
     return true;
@@ -87,6 +83,7 @@ export class ReferenceWorld implements World {
 
   #cancel(member: Member, isForced: boolean): void {
     member.deferred = [];
+    member.run.repeat &&= "cancelled";
     member.run.isForced ||= isForced;
     member.run.halt({ state: "cancelled" });
   }
@@ -185,8 +182,8 @@ export class ReferenceWorld implements World {
     }
     const { run } = member;
     if (this.#isHeld(member)) this.#held.add(member);
-    for (const work of before.cancelled.splice(0)) this.#stop(work, run.isForced);
     for (const work of run.started.splice(0)) this.#start(work);
+    for (const work of before.cancelled.splice(0)) this.#stop(work, run.isForced);
     for (const wait of run.awaited.splice(0)) {
       if (member.isItem) this.#waiters.push({ member, ...wait });
     }
@@ -215,6 +212,10 @@ export class ReferenceWorld implements World {
         return true;
       }
       if (run.cleanUp()) return true;
+      if (run.repeat === "due" && !run.hasLeftovers()) {
+        run.beginAgain();
+        return true;
+      }
     }
     if (next === undefined || deferred === "restart") run.close();
     else {
@@ -238,12 +239,7 @@ export class ReferenceWorld implements World {
     if (order === "start" && step.task !== undefined) {
       this.#jobs.push({ work, input: JSON.stringify(input), isCancelled: false });
     } else if (child === undefined) {
-      const definition = step.definition ?? { steps: step.steps ?? {} };
-      work.child = new ReferenceRun(
-        definition,
-        step.definition ? { input } : Object.assign({}, input),
-      );
-      this.#add(work.child, work);
+      this.#startChild(work);
     } else {
       const member = Object.assign(this.#memberOf(child), { work, isAwaited: true });
       if (child.end === undefined) return;
@@ -251,6 +247,7 @@ export class ReferenceWorld implements World {
       child.end = undefined;
       member.mailbox.length = 0;
       this.#tell(child, () => {
+        if (order === "retry" && child.repeat !== undefined) return this.#repeat(member, true);
         if (order === "retry") {
           if (!commands.isRefused(child, { kind: "retry" }))
             commands.applyRepair(child, { kind: "retry" });
@@ -260,6 +257,32 @@ export class ReferenceWorld implements World {
         child.undos.push(...child.failedUndos.splice(0));
       });
     }
+  }
+
+  /** A step that has kept its key repeats its child. */
+  #startChild(work: Work): void {
+    const { run, step, input, place: { id = "", key = "" } = {} } = work;
+    const outer = step.definition ? { input } : Object.assign({}, input);
+    const earlier = run.memory.children.get(id);
+    if (earlier?.key !== key) {
+      work.child = new ReferenceRun(step.definition ?? { steps: step.steps ?? {} }, outer);
+      work.child.memory.received = new Map(earlier?.run.memory.received);
+      run.memory.children.set(id, { key, run: work.child });
+      return void this.#add(work.child, work);
+    }
+    const member = Object.assign(this.#memberOf(earlier.run), { work, isAwaited: true });
+    const hasEnded = earlier.run.end !== undefined;
+    work.child = Object.assign(earlier.run, { outer, end: undefined });
+    if (hasEnded) member.mailbox.length = 0;
+    this.#tell(work.child, () => this.#repeat(member, hasEnded));
+  }
+
+  #repeat(member: Member, hasEnded: boolean): void {
+    const { run } = member;
+    run.isForced = false;
+    if (!hasEnded) this.#cancel(member, false);
+    run.repeat = "due";
+    run.undos.push(...run.failedUndos.splice(0));
   }
 
   #stop(work: Work, isForced: boolean): void {

@@ -14,7 +14,7 @@ export type Move =
   | { readonly kind: "signal"; readonly name: string; readonly payload: unknown }
   | { readonly kind: "rerun"; readonly step: string; readonly input: unknown }
   | { readonly kind: "skip"; readonly step: string }
-  | { readonly kind: "retry" | "restart" | "cancel" | "timeout" | "pause" | "resume" };
+  | { readonly kind: "retry" | "restart" | "cancel" | "force" | "timeout" | "pause" | "resume" };
 
 export interface Sight {
   /** Live jobs of the whole tree, sorted by input. */

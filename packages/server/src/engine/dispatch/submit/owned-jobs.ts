@@ -69,7 +69,7 @@ export class OwnedJobs {
     const isDefined = known !== undefined && !isWithoutDefinition(known);
     const task = isDefined ? known : { name: spec.task, ...known, ...owned.taskDefaults };
     const job = admitted(spec, lane, task, owned.limits, id);
-    // A job with nothing but an owner takes the faster insert.
+    // A job with nothing but an owner and a key takes the faster insert.
     const keyed = effectKey !== id && { options: { ...job.extra?.options, effectKey } };
     const numbered = attemptsBefore !== undefined && { attemptsBefore };
     return { ...job, extra: { ...job.extra, owner, ...keyed, ...numbered } };
@@ -81,10 +81,12 @@ async function takeBack(
   jobs: readonly OwnedJob[],
 ): Promise<readonly NumberedJob[]> {
   const ids = jobs.filter((job) => job.isAgain === true).map(({ id }) => id);
-  const attempts = new Map((await jobTakeBack(tx, ids)).map(({ id, attempt }) => [id, attempt]));
+  const earlier = new Map((await jobTakeBack(tx, ids)).map((row) => [row.id, row]));
   return jobs.map((job) => {
-    const attemptsBefore = attempts.get(job.id);
-    if (attemptsBefore !== null) return { ...job, attemptsBefore };
-    return { ...job, id: newJobId(Date.now()), effectKey: job.effectKey ?? job.id };
+    const row = earlier.get(job.id);
+    if (row === undefined) return job;
+    const effectKey = row.effect_key ?? job.id;
+    if (row.attempt === null) return { ...job, effectKey, id: newJobId(Date.now()) };
+    return { ...job, effectKey, attemptsBefore: row.attempt };
   });
 }

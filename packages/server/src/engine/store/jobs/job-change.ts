@@ -166,15 +166,15 @@ const keepLastAttempts = sql`
 export function jobTakeBack(
   tx: Db,
   jobIds: readonly string[],
-): Promise<readonly { readonly id: string; readonly attempt: number | null }[]> {
+): Promise<readonly { readonly id: string; readonly attempt: number | null; readonly effect_key: string | null }[]> {
   return tx.query(sql`
     with gone as (
       delete from baton.job_finished where id = any(${jobIds}::uuid[]) returning *
     ),
     kept as (${keepLastAttempts})
-    select id, attempt from gone
+    select id, attempt, options->>'effectKey' as effect_key from gone
     union all
-    select id, null from baton.job where id = any(${jobIds}::uuid[])`);
+    select id, null, options->>'effectKey' from baton.job where id = any(${jobIds}::uuid[])`);
 }
 
 /** The earlier attempts of these jobs that ended with a fatal error. */

@@ -27,7 +27,7 @@ export interface InsertedJob {
   readonly state: JobState;
 }
 
-/** A column that some jobs have beyond the plain, and its values; those of runs come with the step. */
+/** A column that some jobs have beyond the plain, and its values; those of runs come with the step and options. */
 export type OneMore =
   | { readonly column: "schedule_id" | "permits"; readonly valueOf: (job: NewJob) => string }
   | { readonly column: "run_id"; readonly owners: ReadonlyMap<NewJob, RunOwner> };
@@ -127,10 +127,11 @@ function columnOf(
     case "run_id": {
       const owners = jobs.flatMap((job) => more.owners.get(job) ?? []);
       return [
-        sql`, run_id, step, branch`,
+        sql`, run_id, step, branch, options`,
         sql`, unnest(${uuidArray(owners.map(({ id }) => id))}::uuid[]) as run_id,
                      unnest(${integerArray(owners.map(({ step }) => step))}::integer[]) as step,
-                     nullif(unnest(${integerArray(owners.map(({ branch = NO_BRANCH }) => branch))}::integer[]), ${NO_BRANCH}) as branch`,
+                     nullif(unnest(${integerArray(owners.map(({ branch = NO_BRANCH }) => branch))}::integer[]), ${NO_BRANCH}) as branch,
+                     unnest(${textArray(jobs.map(({ extra }) => extra?.options && JSON.stringify(extra.options)))}::text[])::jsonb as options`,
       ];
     }
     case "schedule_id":

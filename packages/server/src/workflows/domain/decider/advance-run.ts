@@ -4,6 +4,7 @@ import type { RunEnd } from "../decision.ts";
 import { FINALLY } from "../program-graph.ts";
 import { TOP } from "../run-state.ts";
 import { StepProblem } from "../step-problem.ts";
+import { unresolvedText } from "../unresolved.ts";
 import { applyDeferred, beginAgain, waitsForFork } from "./commands.ts";
 import {
   compensateNext,
@@ -13,6 +14,7 @@ import {
 } from "./compensate.ts";
 import { isOver } from "./readiness.ts";
 import { isEnding, willSucceed } from "./refusals.ts";
+import { showUnresolved } from "./resolve.ts";
 import type { RunDraft } from "./run-draft.ts";
 
 const UNDONE = {
@@ -35,13 +37,15 @@ export function advanceRun(run: RunDraft): boolean {
   } else if (state.isClosing !== true) {
     state.isClosing = true;
     for (const step of run.childrenOf(FINALLY)) run.touch(step);
+  } else if (state.repeat === "due" && !hasLeftovers(state)) {
+    beginAgain(run);
   } else if (!applyDeferred(run)) {
     close(run);
   }
   return true;
 }
 
-function close(run: RunDraft): void {
+export function close(run: RunDraft): void {
   let output: string | undefined;
   try {
     if (run.state.ending === undefined && willSucceed(run)) output = outputOf(run);
@@ -57,13 +61,22 @@ function close(run: RunDraft): void {
     if (run.steps.get(step) === "pending" && !hasLeftovers(run.state)) run.change(step, "skipped");
   }
   run.state.isClosed = true;
+  run.state.repeat &&= "cancelled";
+  showUnresolved(run);
   const end = endOf(run, output);
   const step = stepWithLeftovers(run);
   const ofChild = step === undefined ? undefined : run.failureOf(step);
   const error = hasLeftovers(run.state) ? compensationFailure(run, end) : ofChild;
   // As a failure it reaches `onFailure` and notifications. A forced cancel stays `cancelled`.
   const state = run.state.isForced === true && end.state === "cancelled" ? "cancelled" : "failed";
-  run.end = error === undefined ? end : { state, output: undefined, error };
+  run.end = error === undefined ? withUnresolved(run, end) : { state, output: undefined, error };
+}
+
+/** Steps in doubt, and those that a restart has left, change only the error. */
+export function withUnresolved({ state }: RunDraft, end: RunEnd): RunEnd {
+  if (state.unresolvedCount === undefined || end.state === "succeeded") return end;
+  const message = `${unresolvedText(state)} The run ended because: ${end.error?.message}`;
+  return { ...end, error: { code: COMPENSATION_FAILED, message } };
 }
 
 function outputOf({ program, values }: RunDraft): string {
@@ -84,5 +97,5 @@ function endOf(run: RunDraft, output: string | undefined): RunEnd {
 function compensationFailure(run: RunDraft, { error }: RunEnd): JobError {
   const failure = run.firstFailure([...run.graph.compensations.values()]);
   const what = failure?.message ?? "The compensations were cancelled.";
-  return { code: COMPENSATION_FAILED, message: `${what} The run ended because: ${error?.message}` };
+  return { code: COMPENSATION_FAILED, message: `${what} ${unresolvedText(run.state)} The run ended because: ${error?.message}` };
 }

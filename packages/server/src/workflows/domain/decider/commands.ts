@@ -10,7 +10,8 @@ import {
   type Repair,
   type StepState,
 } from "../run-state.ts";
-import { hasLeftovers, retryCompensations, skipCompensation } from "./compensate.ts";
+import { forgetUndone, hasLeftovers, retryCompensations, skipCompensation } from "./compensate.ts";
+import { placeOf, renew, trackKeys } from "./keys.ts";
 import { isOver } from "./readiness.ts";
 import {
   isCompensation,
@@ -21,6 +22,7 @@ import {
   willSucceed,
 } from "./refusals.ts";
 import { resetSteps } from "./reset-steps.ts";
+import { abandonedSteps } from "./resolve.ts";
 import type { RunDraft } from "./run-draft.ts";
 
 const DEFERRED_MAX = 100;
@@ -30,9 +32,16 @@ export function cancel(
   { reason, isForced }: Extract<Happening, { readonly kind: "cancelled" }>,
 ): void {
   const { state } = run;
-  if (isForced ?? state.isCancelled === true) state.isForced = true;
-  // Others cancel as often as they like: only people mean it the second time.
-  if (isForced === undefined) state.isCancelled = true;
+  if (state.resolving !== undefined) {
+    // The run has ended already.
+    if (isForced !== true) return;
+    state.resolving.entries.length = 0;
+    for (const step of run.runningSteps()) if (!run.cancelWork(step)) run.settle(step, "cancelled");
+    return;
+  }
+  if (isForced === true) state.isForced = true;
+  if (isForced === undefined && state.ending !== undefined) state.isCancelledAgain = true;
+  state.repeat &&= "cancelled";
   delete state.deferred;
   delete state.isRestarting;
   const error = { code: "run_cancelled", message: reason ?? "The run was cancelled." };
@@ -41,8 +50,24 @@ export function cancel(
 
 /** Cancels all work. {@link beginAgain} follows when that has ended. */
 export function restart(run: RunDraft): void {
+  const { state } = run;
+  // The steps of a run that has succeeded are accounted for.
+  if (state.undo !== undefined && state.isClosed === true && willSucceed(run)) state.undo.count = 0;
+  // A restart with another version of the workflow keeps only the list.
+  if ((state.undo ?? state.doubts) === undefined) state.abandoned = state.unresolved ?? [];
+  delete state.resolving;
   cancel(run, { kind: "cancelled", reason: "The run was restarted.", isForced: true });
   Object.assign(run.state, { isRestarting: true, signals: {}, signalIds: [] });
+}
+
+/** The parent has reset the run's step. {@link beginAgain} follows when the run has cleaned up. */
+export function repeat(run: RunDraft): void {
+  const { state } = run;
+  delete state.resolving;
+  delete state.isForced;
+  if (state.isClosed !== true) cancel(run, { kind: "cancelled", reason: "The parent run repeats this run.", isForced: false });
+  state.repeat = "due";
+  retryCompensations(run);
 }
 
 export function beginAgain(run: RunDraft): void {
@@ -51,7 +76,7 @@ export function beginAgain(run: RunDraft): void {
   // One more, so that all approval links are older.
   const executions = state.executions + 1;
   const kept = { executions, executionsBefore: executions, signals, signalIds, hasRows, hasTimers };
-  const fresh = { ...initialState(program, state), ...kept, isStarted: true };
+  const fresh = { ...initialState(program, state), ...kept, ...keptEffects(run), isStarted: true };
   for (const name of Object.keys(state)) Reflect.deleteProperty(state, name);
   Object.assign(state, fresh);
   for (const step of program.steps.keys()) {
@@ -60,6 +85,14 @@ export function beginAgain(run: RunDraft): void {
   run.limitTime();
   run.touchAll();
   keepDelay(run);
+}
+
+/** A run that is repeated keeps its keys, and can still undo what it has done. */
+function keptEffects(run: RunDraft): object {
+  if (run.state.isRestarting === true) return { abandoned: abandonedSteps(run) };
+  forgetUndone(run);
+  const { undo, jobIds, doubts, doubtRowCount, abandoned } = run.state;
+  return { keys: trackKeys(run.state), undo, jobIds, doubts, doubtRowCount, abandoned };
 }
 
 /** A delayed run that was cancelled before its start goes back to waiting for it. */
@@ -88,6 +121,7 @@ export function repair(run: RunDraft, command: Repair): void {
 
 /** Retries a run for its parent. One that cannot go on ends again as it did. */
 export function retryForParent(run: RunDraft): void {
+  if (run.state.repeat !== undefined) return repeat(run);
   const command = { kind: "retried" } as const;
   if (refusalOf(run, command) === undefined && !isUnchanged(run, command)) repair(run, command);
 }
@@ -123,6 +157,7 @@ function apply(run: RunDraft, command: Repair): void {
   const step = stepOf(command);
   delete state.isForced;
   delete state.isCancelled;
+  delete state.isCancelledAgain;
   if (hasLeftovers(state)) {
     if (command.kind === "skipped") skipCompensation(run, command.step);
     else retryCompensations(run);
@@ -141,7 +176,11 @@ function apply(run: RunDraft, command: Repair): void {
   if (!isFinally) leaveEnd(run);
   if (!isFinally) keepDelay(run);
   if (command.kind === "rerun") {
-    resetSteps(run, { reset: [command.step, ...askAgain(run, command.step)], isRerun: true });
+    const seeds = [command.step, ...askAgain(run, command.step)];
+    resetSteps(run, { reset: seeds, isRerun: true });
+    for (const one of new Set(seeds.flatMap((seed) => [...stepsFrom(run.program, seed)]))) {
+      if (run.steps.get(one) === "pending") renew(run, "rerun", placeOf(run, one));
+    }
   }
   if (command.kind === "skipped") reset.push(command.step);
   const kept = command.kind === "redriven" ? { ...command, step: step ?? 0 } : undefined;
@@ -188,7 +227,7 @@ function hasMainWork(run: RunDraft): boolean {
   const { undo } = run.state;
   return (
     guardsIn(run, false).length > 0 ||
-    (undo?.undone ?? []).length > 0 ||
+    undo?.undone !== undefined ||
     !run.childrenOf(TOP).every((step) => isDone(run.steps.get(step)))
   );
 }
@@ -199,7 +238,7 @@ function leaveEnd(run: RunDraft): void {
   const last = state.isClosing === true ? run.childrenOf(FINALLY) : [];
   resetSteps(run, { reset: [...last, ...run.graph.compensations.values()], isRerun: true });
   delete state.isClosing;
-  delete state.undo?.undone;
+  forgetUndone(run);
 }
 
 /** What is reset because steps were undone. */

@@ -3,22 +3,22 @@
  * So iterations and items need nothing of their own, and a run that fails only pops the log.
  */
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
-import type { JobError } from "../../../engine/domain/job.ts";
+import { readJson } from "../../../base/json/exact-json.ts";
 import type { Ended } from "../decision.ts";
+import type { JobAction, RunAction } from "../program.ts";
 import type { RunState, UndoLog } from "../run-state.ts";
 import { StepProblem } from "../step-problem.ts";
+import type { RunNotices } from "../unresolved.ts";
 import { errorOf } from "./attempts.ts";
+import { doubtChild } from "./doubts.ts";
+import { compensationKey, keyOf, placeOf, renew } from "./keys.ts";
 import type { RunDraft } from "./run-draft.ts";
-import { asRecord, withNames } from "./run-values.ts";
-import { fillWork, sendWork, type Work } from "./start-work.ts";
+import { withNames } from "./run-values.ts";
+import { fillWork, keepJobId, sendWork } from "./start-work.ts";
+import { entryAt, ITEM_UNDO_CHARACTERS_MAX, logOf, saveEntry, type Entry, type Undoing } from "./undo-log.ts";
 
 export const COMPENSATION_FAILED = "compensation_failed";
 export const CHILD_COMPENSATION_FAILED = "child_compensation_failed";
-/** A decision cannot yield between the items whose ends it records. */
-const ITEM_UNDO_CHARACTERS_MAX = 64 * 1024;
-
-/** `step` is the compensation. `problem`: its templates could not be filled in. */
-type Entry = { readonly step: number } & ({ readonly work: Work } | { readonly problem: JobError });
 
 /** @param output JSON text; `isKept`: the step has kept its output already */
 export function succeed(
@@ -29,95 +29,78 @@ export function succeed(
 ): void {
   if (!isKept) run.values.keep(step, output);
   run.settle(step, "succeeded");
-  remember(run, step, (context) => context, Number.POSITIVE_INFINITY);
+  remember(run, step);
   run.values.moveReadBy(step);
 }
 
-/** An item of `each` has succeeded. */
-export function rememberItem(run: RunDraft, step: number, names: () => ExpressionContext): void {
-  remember(run, step, (context) => withNames(context, names()), ITEM_UNDO_CHARACTERS_MAX);
+/** A step has succeeded, or one of its items. @param names what only the item sees */
+export function remember(run: RunDraft, undone: number, branch?: number, names?: () => ExpressionContext): void {
+  const step = run.graph.compensations.get(undone);
+  const action = step === undefined ? undefined : ownAction(run, step);
+  if (step === undefined || action === undefined) return;
+  const context = (): ExpressionContext => withNames(run.values.contextOf(step), names?.() ?? {});
+  const undoing = fillUndoing(run, action, context, branch === undefined ? Infinity : ITEM_UNDO_CHARACTERS_MAX);
+  const place = placeOf(run, undone, branch);
+  saveEntry(run, logOf(run).count++, { step, place, key: keyOf(run, place), ...undoing });
 }
 
-function remember(
-  run: RunDraft,
-  undone: number,
-  extend: (context: ExpressionContext) => ExpressionContext,
-  charactersMax: number,
-): void {
-  const step = run.graph.compensations.get(undone);
-  if (step === undefined) return;
+/** Without an action of its own, a compensation only undoes the steps of items. */
+function ownAction(run: RunDraft, step: number): JobAction | RunAction | undefined {
   const { action } = run.stepAt(step);
-  // Without an action of its own, it only undoes the steps of items.
-  if (action.kind !== "job" && (action.kind !== "run" || action.isUndoable === true)) return;
+  return action.kind === "job" || (action.kind === "run" && action.isUndoable !== true) ? action : undefined;
+}
+
+function fillUndoing(run: RunDraft, action: JobAction | RunAction, context: () => ExpressionContext, charactersMax = Infinity): Undoing {
   try {
-    const work = fillWork(run, action, extend(run.values.contextOf(step)));
+    const work = fillWork(run, action, context());
     const { length } = "job" in work ? work.job.input : work.input;
-    if (length <= charactersMax) return push(run, { step, work });
-    throw new StepProblem(
-      "invalid_reference",
-      `input must have at most ${charactersMax} characters, got ${length}`,
-    );
+    if (length <= charactersMax) return { work };
+    throw new StepProblem("invalid_reference", `input must have at most ${charactersMax} characters, got ${length}`);
   } catch (error) {
     if (!(error instanceof StepProblem)) throw error;
-    push(run, { step, problem: { code: error.code, message: error.message } });
+    return { problem: { code: error.code, message: error.message } };
   }
 }
 
 /** An item whose steps have compensations has ended. */
-export function rememberChild(
-  run: RunDraft,
-  undone: number,
-  { state, error, childId }: Ended,
-): void {
+export function rememberChild(run: RunDraft, undone: number, { state, error, childId, branch }: Ended): void {
   const step = run.graph.compensations.get(undone);
   const hasUndoneItself = state !== "succeeded" && error?.code !== COMPENSATION_FAILED;
   if (step === undefined || childId === undefined || hasUndoneItself) return;
   const earlier = { childId, order: "undone", isRequired: true } as const;
-  push(run, { step, work: { workflow: { programHash: "" }, input: "null", earlier } });
-}
-
-function push(run: RunDraft, entry: Entry): void {
-  const log = (run.state.undo ??= { count: 0, failed: {}, again: [] });
-  save(run, log.count++, entry);
-}
-
-function save({ values }: RunDraft, number: number, entry: Entry): void {
-  values.save({ step: 0, what: "undo", branch: number, value: JSON.stringify(entry) });
-}
-
-function entryAt({ values }: RunDraft, number: number): Entry {
-  const entry = values.read({ step: 0, what: "undo", branch: number });
-  if (!isEntry(entry)) throw new Error(`the undo log has no entry ${number}`);
-  return entry;
-}
-
-function isEntry(value: unknown): value is Entry {
-  return typeof asRecord(value)["step"] === "number";
+  const work = { workflow: { programHash: "" }, input: "null", earlier };
+  saveEntry(run, logOf(run).count++, { step, place: placeOf(run, undone, branch), work });
 }
 
 /** Starts the next compensation of a run that does not succeed. @returns whether there was one */
 export function compensateNext(run: RunDraft): boolean {
-  const log = run.state.undo;
+  const { undo: log, doubts = {}, isForced } = run.state;
   if (log === undefined) return false;
-  // It was withdrawn in the decision that started it.
-  if (log.running !== undefined) log.again.push(log.running.entry);
-  delete log.running;
-  if (log.count + log.again.length === 0) return false;
+  withdrawEntry(run, log);
+  const due = isForced === true ? undefined : Object.values(doubts).findLast(({ isDue }) => isDue);
+  if (due === undefined && log.count + log.again.length === 0) return false;
   log.undone ??= [];
-  if (run.state.isForced === true) return false;
-  const number = log.again.pop() ?? --log.count;
-  const entry = entryAt(run, number);
-  log.running = { entry: number, step: entry.step };
-  run.open(entry.step);
-  if ("work" in entry) sendWork(run, entry.step, undefined, entry.work);
-  else
-    compensationEnded(run, entry.step, {
-      kind: "ended",
-      step: 0,
-      state: "dead",
-      error: entry.problem,
-    });
+  if (isForced === true) return false;
+  delete due?.isDue;
+  startEntry(run, due?.entry ?? log.again.pop() ?? --log.count);
   return true;
+}
+
+/** Puts back the entry whose work will not report its end. A step in doubt only stays in doubt. */
+export function withdrawEntry({ state: { doubts = {} } }: RunDraft, log: UndoLog): void {
+  const number = log.running?.entry;
+  delete log.running;
+  if (number !== undefined && Object.values(doubts).every(({ entry }) => entry !== number)) log.again.push(number);
+}
+
+export function startEntry(run: RunDraft, number: number): void {
+  const entry = entryAt(run, number);
+  const { step, key } = entry;
+  logOf(run).running = { entry: number, step };
+  run.open(step);
+  if ("redo" in entry) sendWork(run, step, undefined, entry.redo, key);
+  else if ("work" in entry) sendWork(run, step, undefined, entry.work, key && compensationKey(key));
+  else compensationEnded(run, step, { kind: "ended", step: 0, state: "dead", error: entry.problem });
 }
 
 export function compensationEnded(run: RunDraft, step: number, ended: Ended): void {
@@ -125,37 +108,78 @@ export function compensationEnded(run: RunDraft, step: number, ended: Ended): vo
   if (log?.running === undefined) return;
   const { entry: number } = log.running;
   const entry = entryAt(run, number);
+  delete log.running;
+  if ("redo" in entry) return redoEnded(run, number, entry, ended);
   const work = "work" in entry && "workflow" in entry.work ? entry.work : undefined;
   const { state, error, childId } = ended;
   const isItem = work?.earlier?.order === "undone";
-  delete log.running;
+  if (entry.key !== undefined) keepJobId(run, compensationKey(entry.key), ended);
+  if (isItem && entry.place !== undefined) doubtChild(run, entry.place, ended);
   if (isItem ? state === "cancelled" && error?.code === "run_cancelled" : state === "succeeded") {
-    return markUndone(run, log, step);
+    return closeEntry(run, entry, { isUndone: true });
   }
   (log.failed[step] ??= []).push(number);
   if (work !== undefined && !isItem && childId !== undefined) {
-    save(run, number, {
-      step,
-      work: { ...work, earlier: { childId, order: "continued", isRequired: true } },
-    });
+    const earlier = { childId, order: "continued", isRequired: true } as const;
+    saveEntry(run, number, { ...entry, work: { ...work, earlier } });
   }
   run.settle(step, "failed");
   run.keepError(step, errorOf(ended));
 }
 
-function markUndone(run: RunDraft, log: UndoLog, step: number): void {
+/** A step in doubt has run again. With its result, its entry becomes an ordinary one, and is next. */
+function redoEnded(run: RunDraft, number: number, { step, place, key = "", names }: Extract<Entry, { readonly redo: unknown }>, ended: Ended): void {
+  const action = ownAction(run, step);
+  keepJobId(run, key, ended);
+  if (ended.state !== "succeeded" || action === undefined) {
+    run.settle(step, "failed");
+    return run.keepError(step, errorOf(ended));
+  }
+  delete run.state.doubts?.[key];
+  const own = { state: "succeeded", output: readJson(ended.result ?? "null"), error: null };
+  const context = { ...names, [run.stepAt(place?.step ?? 0).name]: own };
+  saveEntry(run, number, { step, place, key, ...fillUndoing(run, action, () => context) });
+  logOf(run).again.push(number);
+  run.state.resolving?.entries.unshift(number);
+  run.change(step, "pending");
+}
+
+/** An entry has left the log. The next repair resets its step, under a new key if its effect was undone. */
+export function closeEntry(run: RunDraft, { step, place, key }: Entry, { isUndone }: { readonly isUndone: boolean }): void {
+  const log = logOf(run);
   const { compensates = 0 } = run.stepAt(step);
-  log.undone = [...new Set([...(log.undone ?? []), compensates])];
+  // After a rerun, the place has another effect.
+  const isRenewed = isUndone && place !== undefined && key === keyOf(run, place);
+  if (isRenewed) renew(run, "undone", place);
+  if (place !== undefined) (log.renewed ??= {})[compensates] ||= isRenewed;
+  log.undone &&= [...new Set([...log.undone, compensates])];
+  if (log.running?.step === step) return;
   run.settle(step, log.failed[step] === undefined ? "succeeded" : "failed");
+  if (!isUndone && log.failed[step] === undefined) run.change(step, "skipped");
 }
 
 /** An operator has undone what the compensation could not. */
 export function skipCompensation(run: RunDraft, step: number): void {
-  const log = run.state.undo;
-  if (log === undefined) return;
-  delete log.failed[step];
-  markUndone(run, log, step);
+  const { failed } = logOf(run);
+  const entries = (failed[step] ?? []).map((number) => entryAt(run, number, failed[step]));
+  delete failed[step];
+  for (const entry of entries) {
+    // Of an item, too, the operator has undone all steps.
+    const key = entry.key ?? (entry.place && keyOf(run, entry.place));
+    closeEntry(run, { ...entry, key }, { isUndone: true });
+  }
   run.change(step, "skipped");
+}
+
+/** Lets a run that has undone its steps go on. */
+export function forgetUndone(run: RunDraft): void {
+  const log = run.state.undo;
+  for (const step of log?.undone ?? []) {
+    // An earlier release did not note which of its executions it has undone.
+    if (log?.renewed?.[step] === undefined) renew(run, "undone", { step, path: [] });
+  }
+  delete log?.undone;
+  delete log?.renewed;
 }
 
 /** Queues the failed compensations again. */
@@ -170,6 +194,8 @@ export function undoAll(run: RunDraft): void {
   const error = { code: "run_cancelled", message: "The parent run has undone this item." };
   run.state.ending = { state: "cancelled", error };
   delete run.state.isForced;
+  delete run.state.resolving;
+  run.state.repeat &&= "cancelled";
   retryCompensations(run);
 }
 
@@ -214,4 +240,10 @@ export function hasLeftovers({ undo: log }: Partial<RunState>): boolean {
   if (log?.undone === undefined) return false;
   const count = log.count + log.again.length + Object.keys(log.failed).length;
   return count > 0 || log.running !== undefined;
+}
+
+/** Whether a run has ended with unresolved steps, none of which holds up a retry. */
+export function hasOnlyDoubts({ unresolved = [] }: RunNotices, errorCode: string | undefined): boolean {
+  if (unresolved.length === 0 || errorCode === CHILD_COMPENSATION_FAILED) return false;
+  return unresolved.every(({ reason, canUndo }) => reason === "in_doubt" || !canUndo);
 }

@@ -7,7 +7,9 @@ import type { EachAction } from "../program.ts";
 import type { Fork } from "../run-state.ts";
 import { StepProblem } from "../step-problem.ts";
 import { errorOf } from "./attempts.ts";
-import { rememberChild, rememberItem, stopForLeftovers } from "./compensate.ts";
+import { remember, rememberChild, stopForLeftovers } from "./compensate.ts";
+import { endDoubt } from "./doubts.ts";
+import { placeOf } from "./keys.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { withNames } from "./run-values.ts";
 import { startWork } from "./start-work.ts";
@@ -61,6 +63,7 @@ export function advanceFork(run: RunDraft, step: number, action: EachAction): vo
   if (fork.running > 0 || (!isComplete && fork.isStopping !== true)) return;
   if (isComplete && fork.failed.length <= (action.failuresMax ?? 0)) {
     if (run.values.isRead(step)) run.state.values[step] = { branchCount: fork.count };
+    if (fork.failed.length === 0) endDoubt(run, placeOf(run, step));
     run.settle(step, "succeeded");
     return run.values.moveReadBy(step);
   }
@@ -93,7 +96,8 @@ function startBranches(run: RunDraft, step: number, action: EachAction, fork: Fo
     if (place >= 0) fork.childless?.splice(place, 1);
     const hasChild = again !== undefined && action.action.kind === "run" && place < 0;
     const names = withNames(context, { item: list[branch] ?? null, index: branch });
-    run.branchCount += hasChild ? CONTINUED_CHANGES : 1;
+    const mayRepeat = action.action.kind === "run" && run.state.keys !== undefined;
+run.branchCount += hasChild || mayRepeat ? CONTINUED_CHANGES : 1;
     try {
       startWork(run, step, action.action, names, {
         branch,
@@ -125,7 +129,7 @@ export function branchEnded(
   const isUndoable = action.action.kind === "run" && action.action.isUndoable === true;
   if (isUndoable) rememberChild(run, step, ended);
   if (state === "succeeded") {
-    return rememberItem(run, step, () => ({
+    return remember(run, step, branch, () => ({
       item: run.values.listOf(step)[branch] ?? null,
       index: branch,
       [run.stepAt(step).name]: { state, output: readJson(output ?? "null"), error: null },

@@ -9,7 +9,8 @@ import type { RunDraft } from "./run-draft.ts";
 
 export function refusalOf(run: RunDraft, command: Repair): string | undefined {
   const { state, facts } = run;
-  if (state.isRestarting === true) return "The run is restarting.";
+  if (state.isRestarting === true || state.repeat === "due") return "The run is restarting.";
+  if (state.resolving !== undefined) return "The run is undoing a step. Wait for its end.";
   const step = stepOf(command);
   if (step === undefined) {
     // Resetting the undone steps could replace that child, and repeat what it has not undone.

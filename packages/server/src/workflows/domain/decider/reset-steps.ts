@@ -1,7 +1,9 @@
 /** The one mechanism behind retry, redrive, rerun and skip: "reset" and "continue" of docs/workflow-reference.md. */
 import { isBlock } from "../program.ts";
 import { hasBegun } from "./block.ts";
+import { prepareDoubt } from "./doubts.ts";
 import { continueFork } from "./fork.ts";
+import { trackKeys } from "./keys.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { takeBack } from "./variables.ts";
 
@@ -20,6 +22,8 @@ export function resetSteps(
   { reset = [], continued = [], isRerun = false, kept }: Reset,
 ): void {
   const { state, steps, graph, facts } = run;
+  trackKeys(state);
+  const abandoned = new Map(run.runningSteps().map((step) => [step, prepareDoubt(run, step, { canUndo: true })]));
   /** Steps whose results no longer hold. It grows while it is walked. */
   const changed = new Set<number>();
   const wiped = new Set<number>();
@@ -46,7 +50,7 @@ export function resetSteps(
       const isLoop = run.stepAt(inner).action.kind === "loop";
       if (isLoop) loopEnd = Math.max(loopEnd, run.endOf(inner));
       if (isRerun || isInLoop) state.skips &&= state.skips.filter((one) => one !== inner);
-      if (steps.get(inner) === "running") run.cancelWork(inner);
+      if (steps.get(inner) === "running" && run.cancelWork(inner)) abandoned.get(inner)?.();
       const mayHaveSet = isLoop
         ? state.loops[inner] !== undefined || steps.get(inner) === "ignored"
         : false;

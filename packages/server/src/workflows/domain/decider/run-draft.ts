@@ -1,11 +1,12 @@
 /** A run during one decision: its state, what it has decided so far, and the changes that all kinds of steps share. */
-import { cutText } from "../../../base/cut-text.ts";
+import { cutText, storableText } from "../../../base/cut-text.ts";
 import type { JobError } from "../../../engine/domain/job.ts";
 import type {
   AwaitedSignal,
   Budget,
   Decided,
   Decision,
+  Ended,
   KnownValues,
   RunEnd,
   StartedJob,
@@ -66,6 +67,7 @@ export class RunDraft {
   readonly timers: StartedTimer[] = [];
   readonly awaited: AwaitedSignal[] = [];
   end: RunEnd | undefined;
+  plan: Decided["plan"];
   /** Items of `each` that it has started. */
   branchCount = 0;
   readonly #stopped: number[] = [];
@@ -73,6 +75,7 @@ export class RunDraft {
   /** 1 for each step that may be able to go on. */
   readonly #touched: Uint8Array;
   #touchedFrom = 0;
+  #failures: Map<number, StepChange["failure"]> | undefined;
 
   constructor(program: Program, facts: DialectFacts, state: RunState, known: KnownValues) {
     this.program = program;
@@ -90,7 +93,7 @@ export class RunDraft {
     if (timers.length > 0) state.hasTimers = true;
     return {
       ...{ kind: "decided", state, jobs, runs, timers, awaited, end, spent: this.spent() },
-      ...{ values: this.values.saved, stopped: this.#stopped, changes: this.#changes },
+      ...{ values: this.values.saved, stopped: this.#stopped, changes: this.#changes, plan: this.plan },
     };
   }
 
@@ -215,8 +218,15 @@ export class RunDraft {
     this.steps.set(step, state);
     const iteration = this.state.loops[step]?.iteration;
     const execution = this.state.open[step] ?? 0;
-    this.#changes.push({ step, state, execution, ...(iteration !== undefined && { iteration }) });
+    const failure = state === "failed" ? this.#failures?.get(step) : undefined;
+    this.#changes.push({ step, state, execution, ...(iteration !== undefined && { iteration }), ...(failure && { failure }) });
     if (hasEnded(state) || state === "cancelled") this.#touchAfter(step);
+  }
+
+  /** Adds a job to the history if its step fails in this decision. */
+  noteFailure(step: number, { jobId, error }: Ended): void {
+    const reason = error && storableText(cutText(error.message, ERROR_CHARACTERS_MAX));
+    (this.#failures ??= new Map()).set(step, { jobId, reason });
   }
 
   /** Adds a decision to the history, at the latest change of its step. */

@@ -264,7 +264,9 @@ export class RunValues {
 
   #input(): unknown {
     const { input: text, startedMs } = this.#run.facts;
-    const ref = { step: 0, what: "input", version: String(startedMs) } as const;
+    // A run that is repeated gets another input before it begins again.
+    const version = `${startedMs} ${this.#run.state.executionsBefore}`;
+    const ref = { step: 0, what: "input", version } as const;
     if (text !== undefined && !this.#rows.has(valueKey(ref)))
       this.#rows.set(valueKey(ref), { text });
     return this.read(ref);

@@ -3,9 +3,10 @@ import type { ExpressionContext } from "../../../base/expression/evaluate-expres
 import { readJson, rounded } from "../../../base/json/exact-json.ts";
 import { checkWorkName, type SpecProblem } from "../../../base/names.ts";
 import { checkTags } from "../../../engine/domain/check-spec.ts";
-import type { EarlierChild, StartedJob, StartedRun } from "../decision.ts";
+import type { EarlierChild, Ended, StartedJob, StartedRun } from "../decision.ts";
 import type { JobAction, RunAction } from "../program.ts";
 import { StepProblem } from "../step-problem.ts";
+import { keyOf, placeId, placeOf } from "./keys.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { asText } from "./run-values.ts";
 
@@ -21,18 +22,31 @@ export function startWork(
   { branch, earlier }: { readonly branch?: number; readonly earlier: EarlierChild | undefined },
 ): void {
   const work = fillWork(run, action, context, run.state.inputs[step]);
-  sendWork(run, step, branch, earlier === undefined ? work : { ...work, earlier });
+  const place = placeOf(run, step, branch);
+  const key = run.facts.dialect.isRepairPlain ? undefined : keyOf(run, place);
+  if ("job" in work) return sendWork(run, step, branch, work, key);
+  const found = key !== undefined && work.isDetached !== true && {
+    keyed: { key, placeId: placeId(run, place) },
+    mayExist: run.state.keys !== undefined,
+  };
+  sendWork(run, step, branch, { ...work, ...found, ...(earlier && { earlier }) }, undefined);
 }
 
-export function sendWork(
-  run: RunDraft,
-  step: number,
-  branch: number | undefined,
-  work: Work,
-): void {
+export function sendWork(run: RunDraft, step: number, branch: number | undefined, work: Work, key: string | undefined): void {
   const place = { step: run.packed(step), branch };
-  if ("job" in work) run.jobs.push({ ...place, job: work.job, delayMs: work.delayMs });
-  else run.runs.push({ ...place, ...work });
+  if (!("job" in work)) return void run.runs.push({ ...place, ...work, ...(key && { keyed: { key } }) });
+  const id = key && run.state.jobIds?.[key];
+  run.jobs.push({ ...place, job: work.job, delayMs: work.delayMs, idempotencyKey: key, ...(id && { id, isAgain: true }) });
+}
+
+/** The run's state holds them. Further jobs keep only their keys. */
+const JOB_IDS_MAX = 1_000;
+
+/** Keeps the id of a job in doubt for the next job with its key. */
+export function keepJobId({ state }: RunDraft, key: string, { jobId, isInDoubt }: Ended): void {
+  if (isInDoubt !== true || jobId === undefined) return void delete state.jobIds?.[key];
+  state.jobIds ??= {};
+  if (Object.keys(state.jobIds).length < JOB_IDS_MAX) state.jobIds[key] = jobId;
 }
 
 /** @param input a template in place of the action's. @throws StepProblem */

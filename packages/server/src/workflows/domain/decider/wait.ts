@@ -12,6 +12,7 @@ import { readUntil } from "../read-until.ts";
 import { StepProblem } from "../step-problem.ts";
 import { failAttempt } from "./attempts.ts";
 import { succeed } from "./compensate.ts";
+import { keepReceived, receivedBefore, type Received } from "./received.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { asText } from "./run-values.ts";
 
@@ -30,8 +31,11 @@ export function startWait(
   const { signal } = action;
   const dueMs = dueOf(run, action, context);
   if (action.request !== undefined) keepRequest(run, step, action.request, context);
+  const before = signal === undefined ? undefined : receivedBefore(run, step);
+  const request = requestOf(run.state, step);
+  if (before !== undefined && JSON.stringify(before.request) === JSON.stringify(request)) return receive(run, step, before);
   const buffered = signal === undefined || action.isApproval ? undefined : handed(run, signal);
-  if (buffered !== undefined) return succeed(run, step, JSON.stringify(buffered.payload));
+  if (buffered !== undefined) return receive(run, step, { payload: JSON.stringify(buffered.payload) });
   if (signal !== undefined && run.program.isPart === true)
     run.awaited.push({ step: run.packed(step), signal });
   if (dueMs === undefined) return;
@@ -141,10 +145,16 @@ export function signalled(
   if (error !== undefined) return failAttempt(run, waiting, error, JSON.stringify(payload));
   const decision = approval && readDecision(payload);
   const request = requestOf(run.state, waiting);
-  if (decision?.isApproved === false) run.fail(waiting, rejectionOf(decision.comment));
-  else succeed(run, waiting, JSON.stringify(payload));
-  if (decision && by)
-    run.record(waiting, { ...decision, by: by.name, ...(request && { request }) });
+  const recorded = decision && by && { ...decision, by: by.name, ...(request && { request }) };
+  if (decision?.isApproved !== false) return receive(run, waiting, { payload: JSON.stringify(payload), request, decision: recorded });
+  run.fail(waiting, rejectionOf(decision.comment));
+  if (recorded) run.record(waiting, recorded);
+}
+
+function receive(run: RunDraft, step: number, received: Received): void {
+  keepReceived(run, step, received);
+  succeed(run, step, received.payload);
+  if (received.decision) run.record(step, received.decision);
 }
 
 /** @throws RefusedChange for the duplicate of a decision */

@@ -2,15 +2,21 @@
 import type { Ended } from "../decision.ts";
 import { errorOf, failAttempt, timeOut } from "./attempts.ts";
 import { compensationEnded, stopForLeftovers, succeed } from "./compensate.ts";
+import { doubtEnded, lateEnded } from "./doubts.ts";
 import { branchEnded } from "./fork.ts";
 import type { RunDraft } from "./run-draft.ts";
 
-export function workEnded(run: RunDraft, ended: Ended): void {
+export function workEnded(run: RunDraft, told: Ended): void {
+  // For its parent, a child that is only in doubt has failed or was cancelled like any other.
+  const code = told.state === "cancelled" ? "run_cancelled" : "run_failed";
+  const ended = told.hasOnlyDoubts === true && told.error ? { ...told, error: { ...told.error, code } } : told;
   const step = run.runningStep(ended.step);
-  if (step === undefined) return;
+  if (step === undefined) return lateEnded(run, ended);
   const { dialect } = run.facts;
   const { action, compensates } = run.stepAt(step);
+  if (ended.isInDoubt === true && ended.state === "dead") run.noteFailure(step, ended);
   if (compensates !== undefined) return compensationEnded(run, step, ended);
+  doubtEnded(run, step, ended);
   if (dialect.isRunTimeout(ended.error)) return timeOut(run, step, errorOf(ended), ended.branch);
   const output = dialect.outputOf(ended, run.stepAt(step));
   if (action.kind === "each") return branchEnded(run, step, action, ended, output);

@@ -1,0 +1,76 @@
+/**
+ * Idempotency keys. A key is derived from its place, and from how often that place and the blocks around it were undone or rerun.
+ * So a run stores nothing for its keys until one of them changes.
+ */
+import { hash } from "node:crypto";
+
+import type { Keys, Place, Renewals, RunState } from "../run-state.ts";
+import type { RunDraft } from "./run-draft.ts";
+
+/** Where a step is now. In a loop that has not begun, that is the first iteration. */
+export function placeOf(run: RunDraft, step: number, branch?: number): Place {
+  const path = loopsAround(run, step).map((loop) => (run.state.loops[loop]?.iteration ?? 1) - 1);
+  return { step, path: branch === undefined ? path : [...path, branch] };
+}
+
+/** Such as `charge[2]`. */
+export function nameOf(run: RunDraft, { step, path }: Place): string {
+  return run.stepAt(step).name + path.map((index) => `[${index}]`).join("");
+}
+
+export function keyOf(run: RunDraft, place: Place): string {
+  const { key = run.facts.id, keys } = run.state;
+  return uuidOf(`${key} ${placeId(run, place)} ${countAt(run, keys?.undone, place)}`);
+}
+
+export function compensationKey(stepKey: string): string {
+  return uuidOf(`${stepKey} compensate`);
+}
+
+/** Identifies a place within its run until a rerun or restart. Unlike its key, it survives compensation. */
+export function placeId(run: RunDraft, place: Place): string {
+  const { keys, executionsBefore = 0 } = run.state;
+  return `${nameOf(run, place)} ${keys?.epoch ?? executionsBefore} ${countAt(run, keys?.rerun, place)}`;
+}
+
+/** Notes that steps may run again from now on. */
+export function trackKeys(state: RunState): Keys {
+  return (state.keys ??= { epoch: state.executionsBefore ?? 0, rerun: {}, undone: {} });
+}
+
+/** Gives a place and all places in it new keys. With an empty path, that is every execution of the step. */
+export function renew(run: RunDraft, cause: "rerun" | "undone", place: Place): void {
+  const renewals = trackKeys(run.state)[cause];
+  const { line, index } = addressOf(place);
+  const ranges = renewals[line] ?? [];
+  const before = ranges.find(([, last]) => last === index - 1);
+  const after = ranges.find(([first]) => first === index + 1);
+  const others = ranges.filter((range) => range !== before && range !== after);
+  renewals[line] = [...others, [before?.[0] ?? index, after?.[1] ?? index]];
+}
+
+function countAt(run: RunDraft, renewals: Renewals | undefined, { step, path }: Place): number {
+  if (renewals === undefined) return 0;
+  let count = 0;
+  for (const around of [step, ...run.blocksAround(step)]) {
+    for (let depth = 0; depth <= path.length; depth += 1) {
+      const { line, index } = addressOf({ step: around, path: path.slice(0, depth) });
+      count += renewals[line]?.filter(([first, last]) => first <= index && index <= last).length ?? 0;
+    }
+  }
+  return count;
+}
+
+function addressOf({ step, path }: Place): { readonly line: string; readonly index: number } {
+  return { line: [step, ...path].slice(0, -1).join(" "), index: path.at(-1) ?? step };
+}
+
+function loopsAround(run: RunDraft, step: number): readonly number[] {
+  return run.blocksAround(step).filter((block) => run.stepAt(block).action.kind === "loop").reverse();
+}
+
+/** A name-based UUIDv8 (RFC 9562 §5.8), so that a key fits wherever a job id does. */
+function uuidOf(name: string): string {
+  const hex = hash("sha256", name);
+  return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-8${hex.slice(12, 15)}-8${hex.slice(15, 18)}-${hex.slice(18, 30)}`;
+}

@@ -1,0 +1,123 @@
+/** Lists the unresolved steps of a run, and lets operators undo or dismiss them. */
+import { RefusedChange, UnchangedRun, type Happening } from "../decision.ts";
+import { setUnresolved, type UnresolvedStep } from "../unresolved.ts";
+import { closeEntry, startEntry, withdrawEntry } from "./compensate.ts";
+import { nameOf } from "./keys.ts";
+import { willSucceed } from "./refusals.ts";
+import type { RunDraft } from "./run-draft.ts";
+import { entryAt, logOf, removeEntry, undoneName, waitingEntries } from "./undo-log.ts";
+
+/** Each is a row as large as a payload. The others are counted, and listed as these are resolved. */
+const LISTED_ENTRIES_MAX = 50;
+/** The run's state holds them. */
+const ABANDONED_MAX = 200;
+
+interface Listed {
+  readonly shown: UnresolvedStep;
+  /** Of the undo log. */
+  readonly entry?: number | undefined;
+  readonly dismiss: () => void;
+}
+
+/** Updates the list in the run's state. Until its end, a run can still account for all but what a restart has left. */
+export function showUnresolved(run: RunDraft): void {
+  const { state } = run;
+  if ((state.undo ?? state.doubts ?? state.abandoned ?? state.unresolved) === undefined) return;
+  const { listed, unlistedCount } = list(run, state.isClosed === true);
+  setUnresolved(state, listed.map(({ shown }) => shown));
+  state.unresolvedCount &&= state.unresolvedCount + unlistedCount;
+}
+
+/** What is unresolved when a restart discards the run's progress. */
+export function abandonedSteps(run: RunDraft): UnresolvedStep[] {
+  const { listed, unlistedCount } = list(run, true);
+  const steps = listed.slice(0, ABANDONED_MAX).map(({ shown }) => ({ ...shown, canUndo: false }));
+  const restCount = listed.length - steps.length + unlistedCount;
+  if (restCount === 0) return steps;
+  return [...steps, { step: `(${restCount} more)`, reason: "not_compensated", canUndo: false }];
+}
+
+/** The entries of the undo log that the run has not finished, although it should. The next one is first. */
+export function openEntries(run: RunDraft): { readonly first: readonly number[]; readonly count: number } {
+  const { undo: log, doubts = {} } = run.state;
+  if (log === undefined) return { first: [], count: 0 };
+  const ofDoubts = new Set(Object.values(doubts).map(({ entry }) => entry));
+  const numbers = [
+    ...(log.running === undefined ? [] : [log.running.entry]),
+    ...Object.values(log.failed).flat().sort((a, b) => b - a),
+    ...(willSucceed(run) && run.state.isRestarting !== true ? log.again : waitingEntries(log)).toReversed(),
+  ].filter((number) => !ofDoubts.has(number));
+  return { first: numbers.slice(0, LISTED_ENTRIES_MAX), count: numbers.length };
+}
+
+/** Unfinished compensations come first, so that a parent sees them in a list that is cut. */
+function list(run: RunDraft, hasEnded: boolean): { readonly listed: readonly Listed[]; readonly unlistedCount: number } {
+  const { doubts = {}, abandoned = [] } = run.state;
+  const names = new Set<string>();
+  const unique = (name: string): string => {
+    let free = name;
+    for (let number = 2; names.has(free); number += 1) free = `${name}#${number}`;
+    names.add(free);
+    return free;
+  };
+  const left = abandoned.map((one, index): Listed => ({ shown: { ...one, step: unique(one.step) }, dismiss: () => void abandoned.splice(index, 1) }));
+  if (!hasEnded) return { listed: left, unlistedCount: 0 };
+  const doubted = Object.entries(doubts).map(([key, { entry, message, ...place }]): Listed => {
+    const canUndo = entry !== undefined;
+    const idempotencyKey = canUndo || run.stepAt(place.step).action.kind === "job" ? key : undefined;
+    const shown = { step: unique(nameOf(run, place)), reason: "in_doubt", idempotencyKey, message, canUndo } as const;
+    return { shown, entry, dismiss: () => void delete doubts[key] };
+  });
+  const { first, count } = openEntries(run);
+  const logged = first.map((number): Listed => {
+    const entry = entryAt(run, number, first);
+    const { step, key } = entry;
+    const hasFailed = logOf(run).failed[step]?.includes(number) === true;
+    const shown: UnresolvedStep = {
+step: unique(undoneName(run, entry)),
+      reason: hasFailed ? "compensation_failed" : "not_compensated",
+      idempotencyKey: key,
+      message: hasFailed ? run.state.errors[step]?.message : undefined,
+      canUndo: true,
+    };
+    const dismiss = (): void => {
+      takeEntry(run, number);
+      closeEntry(run, entry, { isUndone: false });
+    };
+    return { shown, entry: number, dismiss };
+  });
+  return { listed: [...logged, ...doubted, ...left], unlistedCount: count - first.length };
+}
+
+/** @throws RefusedChange, UnchangedRun */
+export function resolve(run: RunDraft, { name, action }: Extract<Happening, { readonly kind: "resolved" }>): void {
+  const { state } = run;
+  const found = list(run, state.isClosed === true).listed.find(({ shown }) => shown.step === name);
+  if (found === undefined) throw new RefusedChange(`The run has no unresolved step ${JSON.stringify(name)}.`);
+  const { entry, dismiss } = found;
+  const entries = state.isClosed === true ? (state.resolving ??= { entries: [] }).entries : [];
+  if (entry !== undefined && (entries.includes(entry) || state.undo?.running?.entry === entry)) {
+    throw action === "undo" ? new UnchangedRun() : new RefusedChange(`Step ${name} is being undone.`);
+  }
+  if (action === "dismiss") return dismiss();
+  if (entry === undefined) throw new RefusedChange(`The run cannot undo step ${name}. Undo it by hand, then dismiss it.`);
+  entries.push(entry);
+}
+
+/** Starts the next compensation that an operator has asked for. @returns whether all have ended */
+export function advanceResolving(run: RunDraft, entries: number[]): boolean {
+  while (run.runningSteps().length === 0) {
+    withdrawEntry(run, logOf(run));
+    const number = entries.shift();
+    if (number === undefined) return true;
+    takeEntry(run, number);
+    startEntry(run, number);
+  }
+  return false;
+}
+
+function takeEntry(run: RunDraft, number: number): void {
+  const log = logOf(run);
+  if (!willSucceed(run)) log.undone ??= [];
+  removeEntry(log, number, entryAt(run, number).step);
+}

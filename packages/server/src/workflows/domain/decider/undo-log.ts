@@ -1,0 +1,65 @@
+/** The rows of a run's undo log. */
+import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
+import type { JobError } from "../../../engine/domain/job.ts";
+import type { ValueRef } from "../decision.ts";
+import type { Place, UndoLog } from "../run-state.ts";
+import { nameOf } from "./keys.ts";
+import type { RunDraft } from "./run-draft.ts";
+import { asRecord } from "./run-values.ts";
+import type { Work } from "./start-work.ts";
+
+/** A decision cannot yield between the items whose ends it records. */
+export const ITEM_UNDO_CHARACTERS_MAX = 64 * 1024;
+
+export type Undoing =
+  | { readonly work: Work }
+  /** Its templates could not be filled in. */
+  | { readonly problem: JobError }
+  /** A step in doubt runs first. `names` has what its compensation references besides its result. */
+  | { readonly redo: Work; readonly names: ExpressionContext };
+
+export type Entry = Undoing & {
+  /** The compensation. */
+  readonly step: number;
+  /** What it undoes. Earlier releases stored neither. An item that undoes its own steps has no key. */
+  readonly place?: Place | undefined;
+  readonly key?: string | undefined;
+};
+
+export function logOf({ state }: RunDraft): UndoLog {
+  return (state.undo ??= { count: 0, failed: {}, again: [] });
+}
+
+export function saveEntry({ values }: RunDraft, number: number, entry: Entry): void {
+  values.save({ step: 0, what: "undo", branch: number, value: JSON.stringify(entry) });
+}
+
+/** @param others are read with it */
+export function entryAt({ values }: RunDraft, number: number, others: readonly number[] = []): Entry {
+  const refOf = (branch: number): ValueRef => ({ step: 0, what: "undo", branch });
+  const entry = values.read(refOf(number), () => others.map(refOf));
+  if (!isEntry(entry)) throw new Error(`the undo log has no entry ${number}`);
+  return entry;
+}
+
+function isEntry(value: unknown): value is Entry {
+  return typeof asRecord(value)["step"] === "number";
+}
+
+/** The name of what an entry undoes. */
+export function undoneName(run: RunDraft, { step, place }: Entry): string {
+  return nameOf(run, place ?? { step: run.stepAt(step).compensates ?? 0, path: [] });
+}
+
+/** The entries that wait for their turn, the next one last. */
+export function waitingEntries({ count, again }: UndoLog): number[] {
+  return [...Array.from({ length: count }).keys(), ...again];
+}
+
+/** Takes an entry out of its turn. */
+export function removeEntry(log: UndoLog, number: number, step: number): void {
+  if (number >= 0 && number < log.count) Object.assign(log, { again: waitingEntries(log), count: 0 });
+  log.again = log.again.filter((one) => one !== number);
+  log.failed[step] = (log.failed[step] ?? []).filter((one) => one !== number);
+  if (log.failed[step].length === 0) delete log.failed[step];
+}
