@@ -285,6 +285,7 @@ create table baton.debounce (
   expires_at timestamp with time zone not null,
   namespace_id integer not null,
   key text not null,
+  earlier_ids uuid[] default '{}'::uuid[] not null,
   constraint debounce_pkey PRIMARY KEY (namespace_id, key)
 );
 CREATE INDEX debounce_expiring ON baton.debounce USING btree (expires_at);

@@ -2,15 +2,17 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { before, describe, it } from "node:test";
 
-import { createClient, createWorker, task, type Client } from "@baton/sdk";
+import { createClient, createWorker, RetryAfter, Snooze, task, type Client } from "@baton/sdk";
 import fc from "fast-check";
 
 import { openDatabase, type Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
 import { enqueueKeyed } from "../../src/engine/transactions/enqueue-keyed.ts";
+import { debouncePrune } from "../../src/engine/store/jobs/debounce.ts";
 import { aServer, runCli, type TestServer } from "../cli.ts";
 import { SEED } from "../seed.ts";
 import { suiteCleanup } from "../suite.ts";
+import { until } from "../until.ts";
 
 const quiet = () => undefined;
 const logger = { debug: quiet, info: quiet, warn: quiet, error: quiet };
@@ -87,9 +89,7 @@ describe("debounce, on two servers", () => {
 
           const job = await send();
 
-          let waiting = model.findLast(
-            (one) => one.task === name && one.due > now && !one.isCancelled,
-          );
+          let waiting = model.findLast((one) => one.task === name && !one.isCancelled);
           assert.equal(job.isDuplicate, waiting !== undefined);
           if (waiting === undefined) {
             waiting = { id: job.id, task: name, input, first: now, due: 0, isCancelled: false };
@@ -146,6 +146,90 @@ describe("debounce, on two servers", () => {
     }
 
     for (const [id, input] of lastInputs) assert.equal(await clients[0].job(id).result(), input);
+  });
+
+  it("writes the newest input last, however the attempts of older jobs and runs end", async (t) => {
+    const ENDS = {
+      succeed: undefined,
+      retry: new RetryAfter(0),
+      backOff: new RetryAfter(MINUTE_MS),
+      snooze: new Snooze(1),
+    };
+    const running: { input: number; end: PromiseWithResolvers<Error | undefined> }[] = [];
+    const write = task({
+      name: "write",
+      maxAttempts: 100,
+      run: async (input: number) => {
+        const end = Promise.withResolvers<Error | undefined>();
+        running.push({ input, end });
+        const error = await end.promise;
+        if (error !== undefined) throw error;
+      },
+    });
+    const worker = createWorker({ address: server.address, tasks: [write], logger });
+    await worker.start();
+    t.after(() => worker.stop());
+    await clients[0].workflows.put({
+      name: "write",
+      steps: { a: { task: "write", input: "${input}" } },
+    });
+    const round = fc.record({
+      isCallFirst: fc.boolean(),
+      cancelsOne: fc.boolean(),
+      end: fc.constantFrom("succeed", "retry", "backOff", "snooze"),
+    });
+    const property = fc.asyncProperty(
+      fc.boolean(),
+      fc.array(round, { minLength: 2, maxLength: 3 }),
+      async (isRun, rounds) => {
+        const options = { debounce: { key: randomUUID(), delayMs: 1 } };
+        const writes: number[] = [];
+        let newest = 0;
+        const call = async () => {
+          await debouncePrune(db, 100);
+          const client = clients[(newest += 1) % 2 === 0 ? 0 : 1];
+          return isRun
+            ? client.runs.start("write", newest, options)
+            : client.enqueue(write, newest, options);
+        };
+        const endAttempt = async (error: Error | undefined) => {
+          await until(() => running.length > 0);
+          assert.equal(running.length, 1, "two inputs run at the same time");
+          for (const { input, end } of running.splice(0)) {
+            writes.push(input);
+            end.resolve(error);
+          }
+        };
+        await call();
+        for (const { isCallFirst, cancelsOne, end } of rounds) {
+          await until(() => running.length > 0);
+          if (cancelsOne) {
+            const { id } = await call();
+            await (isRun ? clients[0].runs.cancel(id) : clients[0].job(id).cancel());
+          }
+          if (isCallFirst) await call();
+          // A later run passes through the timers and the queue, so the calls before it have had their chance to start.
+          await (await clients[0].runs.start("echo", null, { delayMs: 30 })).result();
+          await endAttempt(ENDS[isRun && end === "backOff" ? "retry" : end]);
+          if (!isCallFirst) await call();
+        }
+        while (writes.at(-1) !== newest) await endAttempt(undefined);
+
+        assert.deepEqual(
+          writes,
+          writes.toSorted((a, b) => a - b),
+        );
+        await until(
+          async () =>
+            (
+              await db.query(
+                sql`select from baton.job join baton.lane on lane.id = lane_id where task = 'write'`,
+              )
+            ).length === 0,
+        );
+      },
+    );
+    await fc.assert(property, { seed: SEED, numRuns: 8, endOnFailure: true });
   });
 
   it("makes one run of concurrent starts, and bounds its postponement", async () => {

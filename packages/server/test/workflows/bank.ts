@@ -13,13 +13,19 @@ interface Order {
 
 /** The same workflow without `finally`, in which every second job, and nothing else, has a compensation. */
 export function withBank(workflow: WorkflowDefinition, isRoot = true): WorkflowDefinition {
-  const map = <Value>(record: Readonly<Record<string, Value>>, change: (value: Value, name: string) => Value) =>
-    Object.fromEntries(Object.entries(record).map(([name, one]) => [name, change(one, name)]));
+  const map = <Value>(
+    record: Readonly<Record<string, Value>>,
+    change: (value: Value, name: string) => Value,
+  ) => Object.fromEntries(Object.entries(record).map(([name, one]) => [name, change(one, name)]));
   const change = ({ compensate: _own, ...step }: StepDefinition, name: string): StepDefinition => {
     const { task, steps, cases, definition } = step;
     if (task !== undefined && Number(name.slice(1)) % 2 === 1) {
       const { id } = step.input as Order;
-      return { ...step, input: { ...(step.input as Order), mustUndo: isRoot }, compensate: { task, input: { id: `undo ${id}` } } };
+      return {
+        ...step,
+        input: { ...(step.input as Order), mustUndo: isRoot },
+        compensate: { task, input: { id: `undo ${id}` } },
+      };
     }
     return {
       ...step,
@@ -39,7 +45,8 @@ export class Bank {
   constructor(world: DeciderWorld, toss: () => boolean) {
     world.onEnd = ({ input, key }, state) => {
       const isInDoubt = state !== "succeeded" && toss();
-      if (state === "succeeded" || (isInDoubt && toss())) this.#book(JSON.parse(input) as Order, key);
+      if (state === "succeeded" || (isInDoubt && toss()))
+        this.#book(JSON.parse(input) as Order, key);
       return isInDoubt;
     };
   }
@@ -50,13 +57,18 @@ export class Bank {
 
   assertNamed(unresolved: readonly UnresolvedStep[]): void {
     // An item that was not undone is named as a whole, without a key.
-    if (unresolved.some(({ reason, idempotencyKey }) => reason !== "in_doubt" && !idempotencyKey)) return;
+    if (unresolved.some(({ reason, idempotencyKey }) => reason !== "in_doubt" && !idempotencyKey))
+      return;
     const named = unresolved.map(({ idempotencyKey = "" }) => this.#ids.get(idempotencyKey));
-    assert.deepEqual(this.#standing.filter(({ id, mustUndo }) => mustUndo && !named.includes(id)), []);
+    assert.deepEqual(
+      this.#standing.filter(({ id, mustUndo }) => mustUndo && !named.includes(id)),
+      [],
+    );
   }
 
   #book(order: Order, key: string): void {
-    if (this.#ids.has(key)) return assert.equal(this.#ids.get(key), order.id, "two effects share a key");
+    if (this.#ids.has(key))
+      return assert.equal(this.#ids.get(key), order.id, "two effects share a key");
     this.#ids.set(key, order.id);
     if (!order.id.startsWith("undo ")) return void this.#standing.push(order);
     const index = this.#standing.findIndex(({ id }) => `undo ${id}` === order.id);

@@ -93,13 +93,15 @@ export class DeciderWorld implements World {
 
   /** Of all runs of the tree. */
   unresolved() {
-    return this.#runs.flatMap((run) => (stateOf(run).unresolved ?? []).map((one) => ({
-      ...one,
-      undo: () => {
-        this.#command(run, { kind: "resolved", name: one.step, action: "undo" });
-        this.#deliver();
-      },
-    })));
+    return this.#runs.flatMap((run) =>
+      (stateOf(run).unresolved ?? []).map((one) => ({
+        ...one,
+        undo: () => {
+          this.#command(run, { kind: "resolved", name: one.step, action: "undo" });
+          this.#deliver();
+        },
+      })),
+    );
   }
 
   play(move: Move): boolean {
@@ -122,7 +124,7 @@ export class DeciderWorld implements World {
         step,
         branch,
         state,
-isInDoubt: this.onEnd(job, state),
+        isInDoubt: this.onEnd(job, state),
         result: JSON.stringify(move.result),
       });
       return true;
@@ -144,7 +146,8 @@ isInDoubt: this.onEnd(job, state),
     }
     if (move.kind === "timeout")
       return this.#command(root, { kind: "due", step: 0, what: "run_timeout" });
-    if (move.kind === "force") return this.#command(root, { kind: "cancelled", reason: undefined, isForced: true });
+    if (move.kind === "force")
+      return this.#command(root, { kind: "cancelled", reason: undefined, isForced: true });
     if (move.kind === "cancel")
       return this.#command(root, { kind: "cancelled", reason: undefined });
     this.#isPaused = move.kind === "pause";
@@ -260,10 +263,20 @@ isInDoubt: this.onEnd(job, state),
     report(run);
   }
 
-  #startChild(run: Run, { step, branch, workflow, input, keyed, mayExist, ...started }: StartedRun): void {
-    const placed = mayExist && !started.earlier?.isRequired ? this.#runs.findLast((one) => one.parent?.run === run && stateOf(one).placeId === keyed?.placeId) : undefined;
+  #startChild(
+    run: Run,
+    { step, branch, workflow, input, keyed, mayExist, ...started }: StartedRun,
+  ): void {
+    const placed =
+      mayExist && !started.earlier?.isRequired
+        ? this.#runs.findLast(
+            (one) => one.parent?.run === run && stateOf(one).placeId === keyed?.placeId,
+          )
+        : undefined;
     const isRepeated = placed !== undefined && stateOf(placed).key === keyed?.key;
-    const earlier = isRepeated ? ({ childId: placed.id, order: "repeated", isRequired: false } as const) : started.earlier;
+    const earlier = isRepeated
+      ? ({ childId: placed.id, order: "repeated", isRequired: false } as const)
+      : started.earlier;
     const child = this.#runs.findLast(({ id, parent }) => {
       if (earlier === undefined || "childId" in earlier) return id === earlier?.childId;
       return parent?.run === run && parent.step === earlier.step && parent.branch === branch;
@@ -273,14 +286,22 @@ isInDoubt: this.onEnd(job, state),
       const program = this.#parts.get(workflow.programHash) ?? assert.fail("no such part");
       const added = this.#add(program, input, { run, step, branch });
       const state = initialState(program, keyed);
-      added.state = writeState(placed ? { ...state, hasRows: true, keys: trackKeys(state) } : state);
-      for (const [name, rows] of placed?.rows ?? []) if (name.endsWith("received")) added.rows.set(name, new Map(rows));
+      added.state = writeState(
+        placed ? { ...state, hasRows: true, keys: trackKeys(state) } : state,
+      );
+      for (const [name, rows] of placed?.rows ?? [])
+        if (name.endsWith("received")) added.rows.set(name, new Map(rows));
       return;
     }
     Object.assign(child, { parent: { run, step, branch }, isAwaited: true });
     if (isRepeated) {
       child.input = input;
-      child.mailbox.splice(0, Infinity, { kind: "repeated" }, ...child.mailbox.filter(({ kind }) => kind !== "cancelled"));
+      child.mailbox.splice(
+        0,
+        Infinity,
+        { kind: "repeated" },
+        ...child.mailbox.filter(({ kind }) => kind !== "cancelled"),
+      );
     }
     if (child.end === undefined) return;
     if (earlier?.order === "continued" && child.end.state === "succeeded") return report(child);

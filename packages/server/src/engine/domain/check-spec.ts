@@ -51,6 +51,10 @@ export interface JobOptions {
   readonly traceParent?: string | undefined;
   /** The `idempotencyKey` that its handler gets. Absent: its id. */
   readonly effectKey?: string | undefined;
+  /** Earlier jobs with its debounce key. It stays scheduled until they have finished. */
+  readonly afterIds?: readonly string[] | undefined;
+  /** A later job has its debounce key, so it gets no further attempt. */
+  readonly isSuperseded?: boolean | undefined;
   /** Of a job with a unique key whose submitter is restricted to these tasks. */
   readonly callerTasks?: readonly string[] | undefined;
 }

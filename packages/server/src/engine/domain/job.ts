@@ -44,9 +44,9 @@ export type Outcome = (typeof OUTCOMES)[number];
 
 /** Which states may follow which. */
 export const TRANSITIONS = {
-  waiting: ["queued", "dead", "cancelled"],
+  waiting: ["queued", "scheduled", "dead", "cancelled"],
   scheduled: ["queued", "dead", "cancelled"],
-  queued: ["running", "waiting", "dead", "cancelled"],
+  queued: ["running", "waiting", "scheduled", "dead", "cancelled"],
   running: ["succeeded", "queued", "scheduled", "dead", "cancelled"],
   succeeded: [],
   dead: ["queued"],

@@ -115,7 +115,8 @@ export function newJobExtra(
   const { runAt, inputContentType, uniqueKey } = spec;
   const delayMs =
     delayLeftMs({ delayMs: spec.debounce?.delayMs ?? spec.delayMs, waitedMs: spec.waitedMs }) ||
-    undefined;
+    // A debounced job is always scheduled first: it may have to wait for the one before it.
+    (spec.debounce && 1);
   const queueTimeoutMs = (spec.queueTimeoutMs ?? task.queueTimeoutMs) || undefined;
   const deadlineMs = (spec.deadlineMs ?? task.deadlineMs) || undefined;
   const tags = spec.tags?.length ? spec.tags : undefined;

@@ -1,9 +1,15 @@
-/** Lets new jobs with debounce keys replace the jobs that still wait with the same keys. */
+/** Lets new jobs with debounce keys replace the jobs that have the same keys and are not running. */
 import type { Db } from "../../db/db.ts";
+import type { Transaction } from "../../db/transaction.ts";
+import { LIVE_STATES } from "../domain/job.ts";
 import type { Debounce } from "../domain/job-spec.ts";
 import * as store from "../store/jobs/debounce.ts";
+import { jobLockMany } from "../store/jobs/job-change.ts";
 import type { IdempotencyClaim, NewJob } from "../store/jobs/job-enqueue.ts";
-import { NO_EFFECTS, type Effects } from "./effects.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
+import { endIdleJobs } from "./end-jobs.ts";
+import { NO_OWNERS } from "./job-owner.ts";
+import { replaceInLine } from "./permits.ts";
 
 export interface DebouncedItem {
   readonly job: NewJob;
@@ -46,21 +52,37 @@ export async function replaceDebounced(
   );
   return {
     holderIds: new Map(replacing.map(({ job, holderId }) => [job.id, holderId])),
-    effects: {
-      changedJobIds: [...changedJobIds],
-      dueInMs: Math.min(...rows.map((row) => row.due_in_ms)),
-    },
+    effects: mergeEffects([
+      await replaceInLine(tx, rows),
+      {
+        changedJobIds: [...changedJobIds],
+        dueInMs: Math.min(...rows.map((row) => row.due_in_ms)),
+      },
+    ]),
   };
 }
 
-/** Gives the keys that {@link replaceDebounced} has locked to the jobs that were inserted. */
+/**
+ * Gives the keys that {@link replaceDebounced} has locked to the jobs that were inserted. Earlier jobs that could not be replaced
+ * are cancelled, or finish their running attempt before the new ones start.
+ */
 export async function holdDebounced(
-  tx: Db,
+  tx: Transaction,
   namespaceId: number,
   inserted: readonly DebouncedItem[],
-): Promise<void> {
+): Promise<Effects> {
   const claims = claimsOf(inserted);
-  if (claims.length > 0) await store.debounceHold(tx, namespaceId, claims);
+  if (claims.length === 0) return NO_EFFECTS;
+  const earlier = await store.debounceHold(tx, namespaceId, claims);
+  if (earlier.size === 0) return NO_EFFECTS;
+  const locked = await jobLockMany(tx, [...earlier.values()].flat(), LIVE_STATES);
+  await store.jobOptionsAdd(tx, [
+    ...Array.from(earlier, ([id, afterIds]) => ({ id, options: { afterIds } })),
+    ...locked.map(({ id }) => ({ id, options: { isSuperseded: true } })),
+  ]);
+  const idleIds = locked.filter(({ state }) => state !== "running").map(({ id }) => id);
+  const reason = "Replaced by a newer job with the same debounce key.";
+  return (await endIdleJobs(tx, NO_OWNERS, idleIds, "cancelled", reason)).effects;
 }
 
 function claimsOf(items: readonly DebouncedItem[]): readonly store.DebounceClaim[] {

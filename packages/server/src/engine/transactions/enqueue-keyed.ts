@@ -241,15 +241,17 @@ async function insertKeyed(
       ? { endedIds: [], effects: NO_EFFECTS }
       : await settleCapped(tx, decision, new Set(capped.map(({ job }) => job.id)));
   for (const id of endedIds) results.set(id, { kind: "accepted", state: "cancelled" });
-  await holdDebounced(
+  const superseded = await holdDebounced(
     tx,
     namespaceId,
-    fresh.filter(({ job }) => results.get(job.id)?.kind === "accepted"),
+    fresh.filter(
+      ({ job }) => results.get(job.id)?.kind === "accepted" && !decision.dropped.has(job.id),
+    ),
   );
   const all = items.map(({ job }) => results.get(job.id) ?? missing(job.id));
   return {
     results: await withHolders(tx, items, all),
-    effects: mergeEffects([debounced.effects, effects]),
+    effects: mergeEffects([debounced.effects, effects, superseded]),
   };
 }
 

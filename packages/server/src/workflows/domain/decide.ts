@@ -80,19 +80,37 @@ export function decide(
 }
 
 /** Ends a run about which {@link decide} throws. It evaluates nothing, and only names the steps that stay unresolved. */
-export function decideBroken(program: Program, facts: DialectFacts, state: RunState, error: JobError, known: KnownValues): Decided | Needs {
+export function decideBroken(
+  program: Program,
+  facts: DialectFacts,
+  state: RunState,
+  error: JobError,
+  known: KnownValues,
+): Decided | Needs {
   const before = new RunDraft(program, facts, copyState(state), known);
   for (const step of before.runningSteps()) prepareDoubt(before, step, { canUndo: false })?.();
   if (before.state.undo !== undefined) withdrawEntry(before, before.state.undo);
   delete before.state.resolving;
   before.state.repeat &&= "cancelled";
-  const run = new RunDraft(program, facts, { ...breakOff(before.state, error), isClosed: true }, known);
+  const run = new RunDraft(
+    program,
+    facts,
+    { ...breakOff(before.state, error), isClosed: true },
+    known,
+  );
   try {
     showUnresolved(run);
   } catch (cause) {
     if (cause instanceof UnknownValue) return { kind: "needs", values: cause.refs };
     // The undo log itself may be what is broken.
-    setUnresolved(run.state, [...run.graph.compensations.keys()].map((step) => ({ step: run.stepAt(step).name, reason: "in_doubt", canUndo: false })));
+    setUnresolved(
+      run.state,
+      [...run.graph.compensations.keys()].map((step) => ({
+        step: run.stepAt(step).name,
+        reason: "in_doubt",
+        canUndo: false,
+      })),
+    );
     run.state.abandoned = [...(run.state.abandoned ?? []), ...(run.state.unresolved ?? [])];
     delete run.state.undo;
   }

@@ -205,7 +205,10 @@ export function requestOf(
 }
 
 /** Of the start of a run. */
-export type RunDelay = { readonly forMs: number } | { readonly untilMs: number };
+export type RunDelay = ({ readonly forMs: number } | { readonly untilMs: number }) & {
+  /** Earlier runs with its debounce key. It starts when they have ended. */
+  readonly afterIds?: readonly string[] | undefined;
+};
 
 /** What the jobs of a run have that name nothing else. The runs that it starts have it too. */
 export interface JobDefaults {
@@ -332,8 +335,11 @@ export function initialState(
     rootId,
     ownerId,
     delay,
-    given, key, placeId,
-  }: Inherited & Pick<RunState, "given" | "key" | "placeId"> & { readonly delay?: RunDelay | undefined } = {},
+    given,
+    key,
+    placeId,
+  }: Inherited &
+    Pick<RunState, "given" | "key" | "placeId"> & { readonly delay?: RunDelay | undefined } = {},
 ): RunState {
   return {
     ...(traceParent !== undefined && { traceParent }),

@@ -154,6 +154,12 @@ async function incidentsOf(
     }
     const failure = failures.get(packStep(change));
     const jobId = failure?.is_run === false ? failure.id : undefined;
-    return { ...entry, kind: "failed", jobId, reason: failure?.error ?? undefined, ...change.failure };
+    return {
+      ...entry,
+      kind: "failed",
+      jobId,
+      reason: failure?.error ?? undefined,
+      ...change.failure,
+    };
   });
 }

@@ -16,6 +16,7 @@ import { runAncestors, runChildren, type AncestorRow } from "../store/run-tree.t
 import * as store from "../store/run.ts";
 import { resumeTimer, timerInsert } from "../store/timer.ts";
 import { startFollower } from "./child-runs.ts";
+import { behindEarlierRuns } from "./debounce-runs.ts";
 import { batchBudget, breakSteps, decideRun } from "./decide-run.ts";
 import { programOf } from "./programs.ts";
 import type { Children, DecidedRun, RunParts, RunStart } from "./run-parts.ts";
@@ -97,7 +98,8 @@ export async function advanceRuns(
         isForced: false,
       });
     }
-    const row = isPaused ? { ...own, is_paused: true } : own;
+    const timed = own.state.delay?.afterIds === undefined ? own : await behindEarlierRuns(tx, own);
+    const row = isPaused ? { ...timed, is_paused: true } : timed;
     const program = programOf(programs, row.program_id);
     const run = await decideRun(tx, parts, { row, program }, happenings, budget);
     advanced.push(run);
@@ -189,7 +191,10 @@ export async function breakRuns(
     const isSaga = program.steps.some(({ compensates }) => compensates !== undefined);
     const saga = isSaga ? await breakSteps(tx, parts, { row, program }, error) : undefined;
     const end = saga?.end ?? failed;
-    const state = { ...(saga?.state ?? breakOff(readState(row.state, program), error)), hasTimers: true };
+    const state = {
+      ...(saga?.state ?? breakOff(readState(row.state, program), error)),
+      hasTimers: true,
+    };
     if (program.isFunction === true) {
       state.isClosed = true;
       state.function &&= { ...state.function, job: undefined, waits: {} };

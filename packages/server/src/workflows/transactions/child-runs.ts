@@ -14,10 +14,12 @@ import { limitOfRun } from "../domain/run-limit.ts";
 import { initialState, writeState } from "../domain/run-state.ts";
 import {
   runAdopt,
-runChildrenOfPlaces, runChildrenOfSteps,
+  runChildrenOfPlaces,
+  runChildrenOfSteps,
   runDescendantCount,
   runRequeue,
-  runStartRead, type PlacedChildRow,
+  runStartRead,
+  type PlacedChildRow,
 } from "../store/run-tree.ts";
 import { runReceivedCopy } from "../store/run-value.ts";
 import * as store from "../store/run.ts";
@@ -92,15 +94,22 @@ export async function startChildren(
 }
 
 /** By place, the latest child of the steps of a graph that were reset. */
-async function placedChildren(tx: Transaction, row: store.RunRow, runs: readonly StartedRun[]): Promise<ReadonlyMap<string, PlacedChildRow>> {
-  const places = runs.flatMap(({ mayExist, earlier, keyed, branch = 0 }) => mayExist === true && earlier?.isRequired !== true ? { branch, id: keyed?.placeId ?? "" } : []);
+async function placedChildren(
+  tx: Transaction,
+  row: store.RunRow,
+  runs: readonly StartedRun[],
+): Promise<ReadonlyMap<string, PlacedChildRow>> {
+  const places = runs.flatMap(({ mayExist, earlier, keyed, branch = 0 }) =>
+    mayExist === true && earlier?.isRequired !== true ? { branch, id: keyed?.placeId ?? "" } : [],
+  );
   const rows = places.length === 0 ? [] : await runChildrenOfPlaces(tx, row.id, places);
   return new Map(rows.map((child) => [child.place_id, child]));
 }
 
 /** Only the earlier child knows which of its steps it has undone, so a step that has kept its key keeps its child. */
 function repeating(run: StartedRun, child: PlacedChildRow | undefined): StartedRun {
-  if (child === undefined || child.key !== run.keyed?.key || "conductor" in run.workflow) return run;
+  if (child === undefined || child.key !== run.keyed?.key || "conductor" in run.workflow)
+    return run;
   if (child.workflow !== (run.workflow.name ?? "")) return run;
   return { ...run, earlier: { childId: child.id, order: "repeated", isRequired: false } };
 }
@@ -253,7 +262,16 @@ async function checkedInputs(
 /** @returns its id */
 function addChild(
   row: store.RunRow,
-  { step, branch, input, queues, isDetached, own, keyed, hasReceived }: Omit<StartedRun, "workflow"> & { readonly hasReceived?: boolean },
+  {
+    step,
+    branch,
+    input,
+    queues,
+    isDetached,
+    own,
+    keyed,
+    hasReceived,
+  }: Omit<StartedRun, "workflow"> & { readonly hasReceived?: boolean },
   { program, program_id: programId, name, version }: FoundProgram,
   { started, timers }: Children,
 ): string {

@@ -1,4 +1,4 @@
-/** Lets new runs with debounce keys replace the runs that still wait with the same keys. The keys work as those of jobs. */
+/** Lets new runs with debounce keys replace the runs that have the same keys and have not started. The keys work as those of jobs. */
 import type { Db } from "../../db/db.ts";
 import type { Debounce } from "../../engine/domain/job-spec.ts";
 import {
@@ -7,8 +7,8 @@ import {
   idempotencyRedirect,
 } from "../../engine/store/jobs/debounce.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
-import { startsAtMs } from "../domain/run-state.ts";
-import { runLock, runReplace, type RunRow } from "../store/run.ts";
+import { startsAtMs, type RunDelay } from "../domain/run-state.ts";
+import { runLock, runOutcome, runReplace, type RunRow } from "../store/run.ts";
 import { resumeTimer, timerInsert } from "../store/timer.ts";
 import type { RunStart } from "./run-parts.ts";
 
@@ -24,15 +24,20 @@ export interface DebouncedRun {
  * Replaces what can be replaced, and gives the other keys to the new runs, which this transaction must start.
  *
  * @param runs of one namespace, with distinct keys
- * @returns by the ids of new runs that must not start, the runs that they have replaced
+ * @returns by the ids of new runs that must not start, the runs that they have replaced; and the delays of those that follow others
  */
 export async function replaceDebouncedRuns(
   tx: Db,
   runs: readonly DebouncedRun[],
-): Promise<{ readonly holderIds: ReadonlyMap<string, string>; readonly effects: Effects }> {
+): Promise<{
+  readonly holderIds: ReadonlyMap<string, string>;
+  readonly delays: ReadonlyMap<string, RunDelay>;
+  readonly effects: Effects;
+}> {
   const holderIds = new Map<string, string>();
+  const delays = new Map<string, RunDelay>();
   const namespaceId = runs[0]?.start.namespaceId;
-  if (namespaceId === undefined) return { holderIds, effects: NO_EFFECTS };
+  if (namespaceId === undefined) return { holderIds, delays, effects: NO_EFFECTS };
   const claims = runs.map(({ start, debounce }) => ({ ...debounce, id: start.id }));
   const holders = await debounceLock(tx, namespaceId, claims);
   const rows = new Map((await runLock(tx, [...holders.values()])).map((row) => [row.id, row]));
@@ -40,16 +45,18 @@ export async function replaceDebouncedRuns(
   for (const { start, debounce, claim } of runs) {
     const row = rows.get(holders.get(debounce.key) ?? "");
     const dueMs = row && isAlike(row, start) ? startsAtMs(row.state, row.started_ms) : undefined;
-    if (row === undefined || dueMs === undefined || dueMs <= row.now_ms) continue;
-    const delayMs = start.delay !== undefined && "forMs" in start.delay ? start.delay.forMs : 0;
+    if (row === undefined || dueMs === undefined) continue;
     const untilMs = Math.min(
-      row.now_ms + delayMs,
+      row.now_ms + delayMsOf(start),
       row.started_ms + (debounce.maxDelayMs ?? Infinity),
     );
     await runReplace(tx, {
       ...start,
       id: row.id,
-      state: JSON.stringify({ ...row.state, delay: { untilMs } }),
+      state: JSON.stringify({
+        ...row.state,
+        delay: { untilMs, afterIds: row.state.delay?.afterIds },
+      }),
     });
     await idempotencyRedirect(tx, namespaceId, [{ ...claim, jobId: row.id }]);
     holderIds.set(start.id, row.id);
@@ -58,12 +65,36 @@ export async function replaceDebouncedRuns(
     await timerInsert(tx, [resumeTimer(row.id, "woken", untilMs)]);
     effects.push({ timerInMs: Math.max(0, untilMs - row.now_ms) });
   }
-  await debounceHold(
+  const earlier = await debounceHold(
     tx,
     namespaceId,
     claims.filter(({ id }) => !holderIds.has(id)),
   );
-  return { holderIds, effects: mergeEffects(effects) };
+  for (const { start } of runs) {
+    const afterIds = earlier.get(start.id);
+    if (afterIds !== undefined)
+      delays.set(start.id, { forMs: Math.max(1, delayMsOf(start)), afterIds });
+  }
+  return { holderIds, delays, effects: mergeEffects(effects) };
+}
+
+function delayMsOf({ delay }: RunStart): number {
+  return delay !== undefined && "forMs" in delay ? delay.forMs : 0;
+}
+
+/** A run polls for the end of the run before it, after a tenth of its age. */
+const POLL_MS_MIN = 250;
+const POLL_MS_MAX = 10_000;
+
+/** A locked run with its start postponed, if it is due and an earlier run with its debounce key has not ended. */
+export async function behindEarlierRuns(tx: Db, row: RunRow): Promise<RunRow> {
+  const { state, now_ms: nowMs, started_ms: startedMs } = row;
+  if ((startsAtMs(state, startedMs) ?? Infinity) > nowMs) return row;
+  const { afterIds = [] } = state.delay ?? {};
+  const outcomes = await Promise.all(afterIds.map((id) => runOutcome(tx, row.namespace_id, id)));
+  if (!outcomes.includes("running")) return row;
+  const pollMs = Math.min(POLL_MS_MAX, Math.max(POLL_MS_MIN, Math.round((nowMs - startedMs) / 10)));
+  return { ...row, state: { ...state, delay: { untilMs: nowMs + pollMs, afterIds } } };
 }
 
 /** A run's state belongs to its program, and its limit has admitted it under its key. */

@@ -61,14 +61,20 @@ async function decideSteps(
   budget: BatchBudget,
 ): Promise<Omit<DecidedRun, "stateText">> {
   let sinceMs = 0;
-const facts = factsOf(parts, row, { dialect: parts.dialectOf(program), budget, isOutOfTime: () => performance.now() - sinceMs > budget.ms });
+  const facts = factsOf(parts, row, {
+    dialect: parts.dialectOf(program),
+    budget,
+    isOutOfTime: () => performance.now() - sinceMs > budget.ms,
+  });
   let values = new ValueReader(row, parts.values);
   const decided: Writes[] = [];
   const children: Children = { started: [], adopted: [], timers: [] };
   let state = readState(row.state, program);
   let end: RunEnd | undefined;
   let plan: DecidedRun["plan"];
-  const hadEnded = state.resolving !== undefined || (state.isClosed === true && happenings[0]?.kind === "resolved");
+  const hadEnded =
+    state.resolving !== undefined ||
+    (state.isClosed === true && happenings[0]?.kind === "resolved");
   for (let next = happenings; next.length > 0;) {
     sinceMs = performance.now();
     const answer = decide(program, facts, state, next, values.known);
@@ -102,7 +108,12 @@ const facts = factsOf(parts, row, { dialect: parts.dialectOf(program), budget, i
 }
 
 /** The state and the end of a graph's run that ends without a decision. */
-export async function breakSteps(tx: Transaction, parts: RunParts, { row, program }: Pick<DecidedRun, "row" | "program">, error: JobError): Promise<Pick<DecidedRun, "state" | "end">> {
+export async function breakSteps(
+  tx: Transaction,
+  parts: RunParts,
+  { row, program }: Pick<DecidedRun, "row" | "program">,
+  error: JobError,
+): Promise<Pick<DecidedRun, "state" | "end">> {
   const facts = factsOf(parts, row, { dialect: parts.dialectOf(program), budget: RUN_BUDGET_MIN });
   const values = new ValueReader(row, parts.values);
   for (;;) {
@@ -112,7 +123,11 @@ export async function breakSteps(tx: Transaction, parts: RunParts, { row, progra
   }
 }
 
-function factsOf(parts: RunParts, row: DecidedRun["row"], { dialect, budget, isOutOfTime }: Pick<DialectFacts, "dialect" | "budget" | "isOutOfTime">): DialectFacts {
+function factsOf(
+  parts: RunParts,
+  row: DecidedRun["row"],
+  { dialect, budget, isOutOfTime }: Pick<DialectFacts, "dialect" | "budget" | "isOutOfTime">,
+): DialectFacts {
   return {
     id: row.id,
     input: row.input ?? undefined,

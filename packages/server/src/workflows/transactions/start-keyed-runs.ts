@@ -85,9 +85,13 @@ export function startKeyedRuns(
       const runId = replaced.holderIds.get(answer.runId);
       return runId === undefined ? answer : { runId, isDuplicate: true };
     });
+    const delayed = runs.map(({ start, keys }) => ({
+      start: { ...start, delay: replaced.delays.get(start.id) ?? start.delay },
+      keys,
+    }));
     const effects = mergeEffects([
       replaced.effects,
-      await startNew(tx, parts, runs, started, isRepeat),
+      await startNew(tx, parts, delayed, started, isRepeat),
     ]);
     const namespaceId = runs[0]?.start.namespaceId;
     if (requestId !== undefined && namespaceId !== undefined)

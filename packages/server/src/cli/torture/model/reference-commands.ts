@@ -123,7 +123,8 @@ function rerun(run: ReferenceRun, first: Node): void {
   for (const node of after) {
     if (node.state === "pending") run.memory.rerun(node);
     for (const other of run.nodes) {
-      if (other.parent === node || [...other.all, ...other.any].some((one) => isIn(node, one))) after.add(other);
+      if (other.parent === node || [...other.all, ...other.any].some((one) => isIn(node, one)))
+        after.add(other);
     }
   }
 }

@@ -21,7 +21,9 @@ export class Memory<Child> {
   readonly #undone: string[] = [];
 
   placeOf(node: LoopingNode, index?: number): Place {
-    const blocks = blocksAround(node).reverse().flatMap(({ name, step, progress }) => (step.loop ? [name, progress?.iteration ?? 1] : name));
+    const blocks = blocksAround(node)
+      .reverse()
+      .flatMap(({ name, step, progress }) => (step.loop ? [name, progress?.iteration ?? 1] : name));
     return this.#at(`/${[...blocks, node.name, index ?? []].flat().join("/")}/`);
   }
 
@@ -34,7 +36,8 @@ export class Memory<Child> {
   }
 
   #at(path: string): Place {
-    const count = (paths: readonly string[]): number => paths.filter((one) => path.startsWith(one)).length;
+    const count = (paths: readonly string[]): number =>
+      paths.filter((one) => path.startsWith(one)).length;
     const id = `${path} ${count(this.#rerun)}`;
     return { path, id, key: `${id} ${count(this.#undone)}` };
   }

@@ -208,7 +208,16 @@ export class ReferenceRun {
       const { child } = item;
       item.state = "running";
       const place = this.memory.placeOf(node, step.each === undefined ? undefined : index);
-      item.work = { run: this, place, node, item, step, input, child, order: child ? "retry" : "start" };
+      item.work = {
+        run: this,
+        place,
+        node,
+        item,
+        step,
+        input,
+        child,
+        order: child ? "retry" : "start",
+      };
       this.started.push(item.work);
     }
   }
@@ -400,7 +409,13 @@ export class ReferenceRun {
   /** Makes all steps pending. The run keeps its memory and what it has to undo. */
   beginAgain(): void {
     for (const node of this.nodes) this.clear(node);
-    Object.assign(this, { writes: [], stop: undefined, undone: undefined, repeat: undefined, isClosing: false });
+    Object.assign(this, {
+      writes: [],
+      stop: undefined,
+      undone: undefined,
+      repeat: undefined,
+      isClosing: false,
+    });
   }
 
   close(): void {

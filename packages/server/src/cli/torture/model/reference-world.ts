@@ -75,7 +75,8 @@ export class ReferenceWorld implements World {
     if (run.end !== undefined) return false;
     if (move.kind === "signal") return this.#signal(move.name, move.payload);
     if (move.kind === "timeout") return this.#tell(run, () => run.halt({ state: "failed" }));
-    if (move.kind === "cancel" || move.kind === "force") return this.#tell(run, () => this.#cancel(root, move.kind === "force"));
+    if (move.kind === "cancel" || move.kind === "force")
+      return this.#tell(run, () => this.#cancel(root, move.kind === "force"));
     this.#isPaused = move.kind === "pause";
     for (const member of this.#members) this.#tell(member.run, () => undefined);
     return true;

@@ -98,7 +98,10 @@ describe("SubmitCheck", () => {
 
   /** What each extra comes from: the types say when one is missing here. */
   const extras: Readonly<
-    Record<Exclude<keyof NewJobExtra, "owner" | "attemptsBefore" | "permits" | "share" | "caps">, Partial<JobSpec>>
+    Record<
+      Exclude<keyof NewJobExtra, "owner" | "attemptsBefore" | "permits" | "share" | "caps">,
+      Partial<JobSpec>
+    >
   > = {
     delayMs: { delayMs: 1 },
     runAt: { runAt: new Date(0) },

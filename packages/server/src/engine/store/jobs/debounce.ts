@@ -5,6 +5,9 @@
 import { bigintArray, integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
+import type { JobOptions } from "../../domain/check-spec.ts";
+import type { Permits } from "../../domain/job-limit.ts";
+import { insertJobEvents } from "../event.ts";
 import type { NewJob } from "./job-enqueue.ts";
 
 export interface DebounceClaim {
@@ -34,17 +37,41 @@ export async function debounceLock(
   return new Map(rows.map((row) => [row.key, row.holder_id]));
 }
 
-/** Gives locked keys to new jobs. */
+/** The holders of a key, present and earlier, that are unfinished jobs or runs. */
+const liveHolders = sql`array(
+           select holder.id
+             from unnest(debounce.earlier_ids || debounce.holder_id) as holder(id)
+            where exists (select from baton.job where job.id = holder.id offset 0)
+               or exists (select from baton.run where run.id = holder.id offset 0))`;
+
+/** Gives locked keys to new jobs. @returns by the ids of those that have any, the unfinished earlier holders */
 export async function debounceHold(
   tx: Db,
   namespaceId: number,
   claims: readonly DebounceClaim[],
-): Promise<void> {
-  await tx.query(sql`
+): Promise<ReadonlyMap<string, readonly string[]>> {
+  const rows = await tx.query<{ readonly id: string; readonly earlier_ids: readonly string[] }>(sql`
     update baton.debounce
-       set holder_id = claim.id
+       set holder_id = claim.id, earlier_ids = ${liveHolders}
       from unnest(${textArray(claims.map(({ key }) => key))}::text[], ${uuidArray(claims.map(({ id }) => id))}::uuid[]) as claim(key, id)
-     where namespace_id = ${namespaceId} and debounce.key = claim.key and holder_id <> claim.id`);
+     where namespace_id = ${namespaceId} and debounce.key = claim.key and holder_id <> claim.id
+    returning claim.id, earlier_ids::text[]`);
+  return new Map(
+    rows.filter((row) => row.earlier_ids.length > 0).map((row) => [row.id, row.earlier_ids]),
+  );
+}
+
+/** Adds options to locked jobs. */
+export async function jobOptionsAdd(
+  tx: Db,
+  jobs: readonly { readonly id: string; readonly options: JobOptions }[],
+): Promise<void> {
+  const ids = uuidArray(jobs.map(({ id }) => id));
+  await tx.query(sql`
+    update baton.job
+       set options = coalesce(job.options, '{}') || added.options::jsonb
+      from unnest(${ids}::uuid[], ${textArray(jobs.map(({ options }) => JSON.stringify(options)))}::text[]) as added(id, options)
+     where job.id = any(${ids}::uuid[]) and job.id = added.id`);
 }
 
 export interface Replacement {
@@ -54,18 +81,20 @@ export interface Replacement {
 }
 
 /**
- * Gives holders that still wait for their first start the input, options and delay of new jobs. A limit that does not let jobs wait
+ * Gives holders that are not running the input, options and delay of new jobs. A limit that does not let jobs wait
  * has admitted the holder under its key, so such a job replaces only a holder with the same permits.
  *
- * @returns the holders that were replaced
+ * @returns the holders that were replaced, with the permits of those that have left their line
  */
 export function jobReplace(
   tx: Db,
   replacements: readonly Replacement[],
-): Promise<readonly { readonly id: string; readonly due_in_ms: number }[]> {
+): Promise<
+  readonly { readonly id: string; readonly due_in_ms: number; readonly permits: Permits | null }[]
+> {
   const jobs = replacements.map(({ job }) => job);
   const extras = replacements.map(({ job, maxDelayMs }) =>
-    JSON.stringify({ ...job.extra, maxDelayMs }),
+    JSON.stringify({ ...job.extra, maxDelayMs, id: job.id }),
   );
   return tx.query(sql`
     with given as materialized (
@@ -80,28 +109,48 @@ export function jobReplace(
              ) as given(id, lane_id, priority, max_attempts, input, extra)
     ),
     held as materialized (
-      select given.*,
-             least(baton.clock() + coalesce((extra->>'delayMs')::bigint, 0) * interval '1 ms',
-                   job.created_at + (extra->>'maxDelayMs')::bigint * interval '1 ms') as run_at
+      select given.*, due.run_at, job.state as old_state, job.permits as old_permits,
+             -- Past its longest delay it keeps its place in line, or steady calls would starve it.
+             job.state <> 'scheduled' and due.run_at <= baton.clock()
+               and (job.lane_id, job.priority, job.permits::jsonb)
+                   is not distinct from (given.lane_id, given.priority, extra->'permits') as is_staying
         from baton.job
         join given on given.id = job.id
+       cross join lateral (
+               select least(baton.clock() + coalesce((extra->>'delayMs')::bigint, 0) * interval '1 ms',
+                            job.created_at + (extra->>'maxDelayMs')::bigint * interval '1 ms') as run_at) as due
        where job.id = any(array(select id from given))
-         and job.state = 'scheduled' and job.attempt = 0 and job.run_at > baton.clock()
+         and job.state <> 'running'
          and (not extra ? 'caps' or job.permits::jsonb = extra->'permits')
        order by job.id
          for no key update of job
+    ),
+    replaced as (
+      update baton.job
+         set lane_id = held.lane_id, priority = held.priority, max_attempts = held.max_attempts, input = held.input,
+             state = case when is_staying then job.state else 'scheduled' end,
+             is_in_line = is_staying and job.is_in_line,
+             waits_for = case when is_staying then job.waits_for end,
+             run_at = case when not is_staying then held.run_at end,
+             failure_count = 0, lost_count = 0, error = null,
+             start_by = greatest(held.run_at, baton.clock()) + (extra->>'queueTimeoutMs')::bigint * interval '1 ms',
+             finish_by = baton.clock() + (extra->>'deadlineMs')::bigint * interval '1 ms',
+             input_content_type = extra->>'inputContentType',
+             tags = case when extra ? 'tags' then array(select jsonb_array_elements_text(extra->'tags')) end,
+             -- Under the key of an earlier attempt, the new input would be dropped as a duplicate.
+             options = nullif(coalesce(extra->'options', '{}') || jsonb_strip_nulls(jsonb_build_object(
+                         'afterIds', job.options->'afterIds', 'effectKey', case when job.attempt > 0 then extra->'id' end)), '{}'),
+             permits = extra->'permits'
+        from held
+       where job.id = any(array(select id from held)) and job.id = held.id
+      returning job.id, job.lane_id, job.attempt, job.run_at, old_permits, job.state <> old_state as is_moved
+    ),
+    moved as (select id, lane_id, attempt from replaced where is_moved),
+    told as (${insertJobEvents(sql`moved`, "scheduled")}
     )
-    update baton.job
-       set lane_id = held.lane_id, priority = held.priority, max_attempts = held.max_attempts, input = held.input,
-           run_at = held.run_at,
-           start_by = greatest(held.run_at, baton.clock()) + (extra->>'queueTimeoutMs')::bigint * interval '1 ms',
-           finish_by = baton.clock() + (extra->>'deadlineMs')::bigint * interval '1 ms',
-           input_content_type = extra->>'inputContentType',
-           tags = case when extra ? 'tags' then array(select jsonb_array_elements_text(extra->'tags')) end,
-           options = extra->'options', permits = extra->'permits'
-      from held
-     where job.id = any(array(select id from held)) and job.id = held.id
-    returning job.id, greatest(0, ceil(extract(epoch from job.run_at - baton.clock()) * 1000))::bigint as due_in_ms`);
+    select id, case when is_moved then old_permits end as permits,
+           greatest(0, ceil(extract(epoch from run_at - baton.clock()) * 1000))::bigint as due_in_ms
+      from replaced`);
 }
 
 /** Lets idempotency keys that this transaction has claimed lead to the jobs that their calls have replaced. */
@@ -121,16 +170,22 @@ export async function idempotencyRedirect(
      where namespace_id = ${namespaceId} and idempotency.key = claim.key`);
 }
 
-/** Forgets keys whose holders are due. @returns how many of at most `limit` */
+/** Forgets keys whose holders have finished, and keeps the others for another hour. @returns how many of at most `limit` */
 export async function debouncePrune(db: Db, limit: number): Promise<number> {
   const rows = await db.query(sql`
-    delete from baton.debounce
-     where ctid = any(array(
-             select ctid from baton.debounce
-              where expires_at <= baton.clock()
-              order by expires_at
-              limit ${limit}
-                for update skip locked))
-    returning key`);
+    with expired as materialized (
+      select ctid as place, cardinality(${liveHolders}) > 0 as is_held
+        from baton.debounce
+       where expires_at <= baton.clock()
+       order by expires_at
+       limit ${limit}
+         for update skip locked
+    ),
+    kept as (
+      update baton.debounce set expires_at = baton.clock() + interval '1 hour'
+       where ctid = any(array(select place from expired where is_held))
+    ),
+    gone as (delete from baton.debounce where ctid = any(array(select place from expired where not is_held)))
+    select from expired`);
   return rows.length;
 }

@@ -166,7 +166,13 @@ const keepLastAttempts = sql`
 export function jobTakeBack(
   tx: Db,
   jobIds: readonly string[],
-): Promise<readonly { readonly id: string; readonly attempt: number | null; readonly effect_key: string | null }[]> {
+): Promise<
+  readonly {
+    readonly id: string;
+    readonly attempt: number | null;
+    readonly effect_key: string | null;
+  }[]
+> {
   return tx.query(sql`
     with gone as (
       delete from baton.job_finished where id = any(${jobIds}::uuid[]) returning *
@@ -208,7 +214,7 @@ export function jobRedrive(
         (id, created_at, lane_id, attempt, max_attempts, state, is_in_line, priority, input, input_content_type, unique_key,
          tags, options, error, run_id, step, branch, schedule_id, permits)
       select id, created_at, lane_id, attempt, max_attempts, 'queued', true, priority, input, input_content_type, unique_key,
-             tags, options, error, run_id, step, branch, schedule_id, permits
+             tags, options - 'isSuperseded', error, run_id, step, branch, schedule_id, permits
         from gone
        order by id
       returning id, lane_id, attempt
@@ -217,6 +223,9 @@ export function jobRedrive(
     )
     select id, lane_id from moved`);
 }
+
+/** A debounced job polls for the end of the job before it, so that the statements that end jobs need not look for followers. */
+const FOLLOWER_POLL = sql`interval '250 ms'`;
 
 /** Queues scheduled jobs that are due, earliest first. */
 export function jobPromote(
@@ -227,16 +236,25 @@ export function jobPromote(
   return db.query(
     sql`
     with due as (
-      select id, run_at
+      select id, run_at,
+             case when options ? 'afterIds'
+                  then exists (select from baton.job as earlier
+                                where earlier.id = any(array(select jsonb_array_elements_text(job.options->'afterIds')::uuid)))
+                  else false end as is_early
         from baton.job
        where state = 'scheduled' and run_at <= baton.clock() and ${isAmong(sql`id`, among)}
        order by run_at
        limit ${limit}
          for update skip locked
     ),
+    postponed as (
+      update baton.job
+         set run_at = baton.clock() + ${FOLLOWER_POLL}, start_by = start_by + (baton.clock() + ${FOLLOWER_POLL} - run_at)
+       where id = any(array(select id from due where is_early))
+    ),
     placed as (
       select id, nextval('baton.job_queue_position_seq') as queue_position
-        from (select id from due order by run_at) as due
+        from (select id from due where not is_early order by run_at) as due
     ),
     moved as (
       update baton.job

@@ -266,7 +266,7 @@ export function attemptOwned(
 export interface RescheduleResult extends AttemptKey {
   /** True when the fence matched nothing. */
   readonly is_stale: boolean;
-  /** True when the job was left as it is because its cancellation was requested. */
+  /** True when the job was left as it is because its cancellation was requested, or it is superseded. */
   readonly is_cancelled: boolean;
   readonly lane_id: number | null;
 }
@@ -344,7 +344,7 @@ const moveBack: Statement = sql`
         from held
        where job.id = held.id
          and job.id = any(array(select id from held))
-         and held.cancel_requested_at is null
+         and held.cancel_requested_at is null and job.options->'isSuperseded' is null
       returning job.id, job.state, job.lane_id, job.attempt`;
 
 function errorJson(error: JobError | undefined): string | null {

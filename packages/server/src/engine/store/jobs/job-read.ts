@@ -416,6 +416,8 @@ function toSpec(row: JobRow): JobSpec {
     traceParent: _trace,
     callerTasks: _tasks,
     effectKey: _key,
+    afterIds: _after,
+    isSuperseded: _superseded,
     resultBytesMax: _bytes,
     ...options
   } = row.options ?? {};

@@ -97,5 +97,8 @@ function endOf(run: RunDraft, output: string | undefined): RunEnd {
 function compensationFailure(run: RunDraft, { error }: RunEnd): JobError {
   const failure = run.firstFailure([...run.graph.compensations.values()]);
   const what = failure?.message ?? "The compensations were cancelled.";
-  return { code: COMPENSATION_FAILED, message: `${what} ${unresolvedText(run.state)} The run ended because: ${error?.message}` };
+  return {
+    code: COMPENSATION_FAILED,
+    message: `${what} ${unresolvedText(run.state)} The run ended because: ${error?.message}`,
+  };
 }

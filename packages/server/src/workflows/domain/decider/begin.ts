@@ -24,7 +24,7 @@ export function begin(
     onStart?.();
   } else if (kind === "rerun" || kind === "skipped" || kind === "commanded") {
     throw new RefusedChange("The run has not started yet.");
-  } else if (dueMs > facts.nowMs && kind !== "signalled") {
+  } else if (dueMs > facts.nowMs && kind !== "signalled" && timers.length === 0) {
     timers.push({ step: 0, what: "wake", dueMs });
   }
   return state.isStarted === true || kind === "signalled";

@@ -65,7 +65,8 @@ export function repeat(run: RunDraft): void {
   const { state } = run;
   delete state.resolving;
   delete state.isForced;
-  if (state.isClosed !== true) cancel(run, { kind: "cancelled", reason: "The parent run repeats this run.", isForced: false });
+  if (state.isClosed !== true)
+    cancel(run, { kind: "cancelled", reason: "The parent run repeats this run.", isForced: false });
   state.repeat = "due";
   retryCompensations(run);
 }

@@ -15,7 +15,14 @@ import { compensationKey, keyOf, placeOf, renew } from "./keys.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { withNames } from "./run-values.ts";
 import { fillWork, keepJobId, sendWork } from "./start-work.ts";
-import { entryAt, ITEM_UNDO_CHARACTERS_MAX, logOf, saveEntry, type Entry, type Undoing } from "./undo-log.ts";
+import {
+  entryAt,
+  ITEM_UNDO_CHARACTERS_MAX,
+  logOf,
+  saveEntry,
+  type Entry,
+  type Undoing,
+} from "./undo-log.ts";
 
 export const COMPENSATION_FAILED = "compensation_failed";
 export const CHILD_COMPENSATION_FAILED = "child_compensation_failed";
@@ -34,12 +41,22 @@ export function succeed(
 }
 
 /** A step has succeeded, or one of its items. @param names what only the item sees */
-export function remember(run: RunDraft, undone: number, branch?: number, names?: () => ExpressionContext): void {
+export function remember(
+  run: RunDraft,
+  undone: number,
+  branch?: number,
+  names?: () => ExpressionContext,
+): void {
   const step = run.graph.compensations.get(undone);
   const action = step === undefined ? undefined : ownAction(run, step);
   if (step === undefined || action === undefined) return;
   const context = (): ExpressionContext => withNames(run.values.contextOf(step), names?.() ?? {});
-  const undoing = fillUndoing(run, action, context, branch === undefined ? Infinity : ITEM_UNDO_CHARACTERS_MAX);
+  const undoing = fillUndoing(
+    run,
+    action,
+    context,
+    branch === undefined ? Infinity : ITEM_UNDO_CHARACTERS_MAX,
+  );
   const place = placeOf(run, undone, branch);
   saveEntry(run, logOf(run).count++, { step, place, key: keyOf(run, place), ...undoing });
 }
@@ -47,15 +64,25 @@ export function remember(run: RunDraft, undone: number, branch?: number, names?:
 /** Without an action of its own, a compensation only undoes the steps of items. */
 function ownAction(run: RunDraft, step: number): JobAction | RunAction | undefined {
   const { action } = run.stepAt(step);
-  return action.kind === "job" || (action.kind === "run" && action.isUndoable !== true) ? action : undefined;
+  return action.kind === "job" || (action.kind === "run" && action.isUndoable !== true)
+    ? action
+    : undefined;
 }
 
-function fillUndoing(run: RunDraft, action: JobAction | RunAction, context: () => ExpressionContext, charactersMax = Infinity): Undoing {
+function fillUndoing(
+  run: RunDraft,
+  action: JobAction | RunAction,
+  context: () => ExpressionContext,
+  charactersMax = Infinity,
+): Undoing {
   try {
     const work = fillWork(run, action, context());
     const { length } = "job" in work ? work.job.input : work.input;
     if (length <= charactersMax) return { work };
-    throw new StepProblem("invalid_reference", `input must have at most ${charactersMax} characters, got ${length}`);
+    throw new StepProblem(
+      "invalid_reference",
+      `input must have at most ${charactersMax} characters, got ${length}`,
+    );
   } catch (error) {
     if (!(error instanceof StepProblem)) throw error;
     return { problem: { code: error.code, message: error.message } };
@@ -63,7 +90,11 @@ function fillUndoing(run: RunDraft, action: JobAction | RunAction, context: () =
 }
 
 /** An item whose steps have compensations has ended. */
-export function rememberChild(run: RunDraft, undone: number, { state, error, childId, branch }: Ended): void {
+export function rememberChild(
+  run: RunDraft,
+  undone: number,
+  { state, error, childId, branch }: Ended,
+): void {
   const step = run.graph.compensations.get(undone);
   const hasUndoneItself = state !== "succeeded" && error?.code !== COMPENSATION_FAILED;
   if (step === undefined || childId === undefined || hasUndoneItself) return;
@@ -90,7 +121,8 @@ export function compensateNext(run: RunDraft): boolean {
 export function withdrawEntry({ state: { doubts = {} } }: RunDraft, log: UndoLog): void {
   const number = log.running?.entry;
   delete log.running;
-  if (number !== undefined && Object.values(doubts).every(({ entry }) => entry !== number)) log.again.push(number);
+  if (number !== undefined && Object.values(doubts).every(({ entry }) => entry !== number))
+    log.again.push(number);
 }
 
 export function startEntry(run: RunDraft, number: number): void {
@@ -100,7 +132,8 @@ export function startEntry(run: RunDraft, number: number): void {
   run.open(step);
   if ("redo" in entry) sendWork(run, step, undefined, entry.redo, key);
   else if ("work" in entry) sendWork(run, step, undefined, entry.work, key && compensationKey(key));
-  else compensationEnded(run, step, { kind: "ended", step: 0, state: "dead", error: entry.problem });
+  else
+    compensationEnded(run, step, { kind: "ended", step: 0, state: "dead", error: entry.problem });
 }
 
 export function compensationEnded(run: RunDraft, step: number, ended: Ended): void {
@@ -128,7 +161,12 @@ export function compensationEnded(run: RunDraft, step: number, ended: Ended): vo
 }
 
 /** A step in doubt has run again. With its result, its entry becomes an ordinary one, and is next. */
-function redoEnded(run: RunDraft, number: number, { step, place, key = "", names }: Extract<Entry, { readonly redo: unknown }>, ended: Ended): void {
+function redoEnded(
+  run: RunDraft,
+  number: number,
+  { step, place, key = "", names }: Extract<Entry, { readonly redo: unknown }>,
+  ended: Ended,
+): void {
   const action = ownAction(run, step);
   keepJobId(run, key, ended);
   if (ended.state !== "succeeded" || action === undefined) {
@@ -145,7 +183,11 @@ function redoEnded(run: RunDraft, number: number, { step, place, key = "", names
 }
 
 /** An entry has left the log. The next repair resets its step, under a new key if its effect was undone. */
-export function closeEntry(run: RunDraft, { step, place, key }: Entry, { isUndone }: { readonly isUndone: boolean }): void {
+export function closeEntry(
+  run: RunDraft,
+  { step, place, key }: Entry,
+  { isUndone }: { readonly isUndone: boolean },
+): void {
   const log = logOf(run);
   const { compensates = 0 } = run.stepAt(step);
   // After a rerun, the place has another effect.
@@ -243,7 +285,10 @@ export function hasLeftovers({ undo: log }: Partial<RunState>): boolean {
 }
 
 /** Whether a run has ended with unresolved steps, none of which holds up a retry. */
-export function hasOnlyDoubts({ unresolved = [] }: RunNotices, errorCode: string | undefined): boolean {
+export function hasOnlyDoubts(
+  { unresolved = [] }: RunNotices,
+  errorCode: string | undefined,
+): boolean {
   if (unresolved.length === 0 || errorCode === CHILD_COMPENSATION_FAILED) return false;
   return unresolved.every(({ reason, canUndo }) => reason === "in_doubt" || !canUndo);
 }

@@ -20,7 +20,10 @@ const MESSAGE_CHARACTERS_MAX = 200;
 /** Begins or ends the doubt about work that has ended. */
 export function doubtEnded(run: RunDraft, step: number, ended: Ended): void {
   const { state, facts } = run;
-  const isConcerned = ended.isInDoubt === true || ended.hasOnlyDoubts === true || (state.doubts ?? state.jobIds) !== undefined;
+  const isConcerned =
+    ended.isInDoubt === true ||
+    ended.hasOnlyDoubts === true ||
+    (state.doubts ?? state.jobIds) !== undefined;
   if (!isConcerned || facts.dialect.isRepairPlain) return;
   const place = placeOf(run, step, ended.branch);
   if (ended.childId !== undefined) return doubtChild(run, place, ended);
@@ -38,7 +41,9 @@ export function doubtEnded(run: RunDraft, step: number, ended: Ended): void {
 
 export function doubtChild(run: RunDraft, place: Place, { hasOnlyDoubts, childId }: Ended): void {
   if (hasOnlyDoubts !== true) return endDoubt(run, place);
-  addDoubt(run, place, () => ({ message: `Run ${childId} has unresolved steps. Resolve them there, then dismiss this one.` }));
+  addDoubt(run, place, () => ({
+    message: `Run ${childId} has unresolved steps. Resolve them there, then dismiss this one.`,
+  }));
 }
 
 export function endDoubt(run: RunDraft, place: Place): void {
@@ -50,19 +55,35 @@ export function endDoubt(run: RunDraft, place: Place): void {
  *
  * @returns what to call if the run will not wait for its end
  */
-export function prepareDoubt(run: RunDraft, step: number, { canUndo }: { readonly canUndo: boolean }): (() => void) | undefined {
-  if (!run.graph.compensations.has(step) || !["job", "run", "each"].includes(run.stepAt(step).action.kind)) return undefined;
+export function prepareDoubt(
+  run: RunDraft,
+  step: number,
+  { canUndo }: { readonly canUndo: boolean },
+): (() => void) | undefined {
+  if (
+    !run.graph.compensations.has(step) ||
+    !["job", "run", "each"].includes(run.stepAt(step).action.kind)
+  )
+    return undefined;
   const place = placeOf(run, step);
   const earlier = run.state.doubts?.[keyOf(run, place)];
   if (earlier !== undefined) return () => void delete earlier.awaited;
   const fork = run.state.forks[step];
   const entry = canUndo && fork === undefined ? saveRedo(run, place) : undefined;
   const awaited = { step: run.packed(step), count: fork?.running ?? 1 };
-  return () => addDoubt(run, place, () => ({ message: "The run did not wait for its result.", entry, awaited }));
+  return () =>
+    addDoubt(run, place, () => ({
+      message: "The run did not wait for its result.",
+      entry,
+      awaited,
+    }));
 }
 
 /** Work has ended for which its step no longer waits. */
-export function lateEnded({ state: { doubts = {} } }: RunDraft, { step, state, isInDoubt, hasOnlyDoubts }: Ended): void {
+export function lateEnded(
+  { state: { doubts = {} } }: RunDraft,
+  { step, state, isInDoubt, hasOnlyDoubts }: Ended,
+): void {
   if (state === "succeeded" || isInDoubt === true || hasOnlyDoubts === true) return;
   for (const [key, { awaited }] of Object.entries(doubts)) {
     if (awaited?.step === step && (awaited.count -= 1) === 0) delete doubts[key];
@@ -77,7 +98,10 @@ function addDoubt(run: RunDraft, place: Place, describe: () => Omit<Doubt, keyof
     return;
   }
   const whole = { step: place.step, path: [] };
-  doubts[keyOf(run, whole)] = { ...whole, message: "Too many steps are in doubt to list each. Check the jobs of this one." };
+  doubts[keyOf(run, whole)] = {
+    ...whole,
+    message: "Too many steps are in doubt to list each. Check the jobs of this one.",
+  };
 }
 
 /** Saves what it takes to run a job again and to undo it, when the run has moved on. @returns the number of the entry */
@@ -91,11 +115,26 @@ function saveRedo(run: RunDraft, place: Place, branch?: number): number | undefi
   referenceProblems(templatesOf(run.stepAt(step).action), "", (one) => void references.push(one));
   const template = partInput(references.filter((one) => one.name !== name));
   try {
-    const item = branch === undefined ? {} : { item: values.listOf(place.step)[branch] ?? null, index: branch };
-    const work = fillWork(run, action, withNames(values.contextOf(place.step), item), state.inputs[place.step]);
+    const item =
+      branch === undefined
+        ? {}
+        : { item: values.listOf(place.step)[branch] ?? null, index: branch };
+    const work = fillWork(
+      run,
+      action,
+      withNames(values.contextOf(place.step), item),
+      state.inputs[place.step],
+    );
     const names = asRecord(values.fill(template, withNames(values.contextOf(step), item)));
-    const entry = { step, place, key: keyOf(run, place), redo: { ...work, delayMs: undefined }, names };
-    if (branch !== undefined && values.write(entry).length > ITEM_UNDO_CHARACTERS_MAX) return undefined;
+    const entry = {
+      step,
+      place,
+      key: keyOf(run, place),
+      redo: { ...work, delayMs: undefined },
+      names,
+    };
+    if (branch !== undefined && values.write(entry).length > ITEM_UNDO_CHARACTERS_MAX)
+      return undefined;
     state.undo = logOf(run);
     state.doubtRowCount = (state.doubtRowCount ?? 0) + 1;
     saveEntry(run, -state.doubtRowCount, entry);

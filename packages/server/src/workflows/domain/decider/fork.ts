@@ -97,7 +97,7 @@ function startBranches(run: RunDraft, step: number, action: EachAction, fork: Fo
     const hasChild = again !== undefined && action.action.kind === "run" && place < 0;
     const names = withNames(context, { item: list[branch] ?? null, index: branch });
     const mayRepeat = action.action.kind === "run" && run.state.keys !== undefined;
-run.branchCount += hasChild || mayRepeat ? CONTINUED_CHANGES : 1;
+    run.branchCount += hasChild || mayRepeat ? CONTINUED_CHANGES : 1;
     try {
       startWork(run, step, action.action, names, {
         branch,

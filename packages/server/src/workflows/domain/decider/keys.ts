@@ -55,7 +55,8 @@ function countAt(run: RunDraft, renewals: Renewals | undefined, { step, path }: 
   for (const around of [step, ...run.blocksAround(step)]) {
     for (let depth = 0; depth <= path.length; depth += 1) {
       const { line, index } = addressOf({ step: around, path: path.slice(0, depth) });
-      count += renewals[line]?.filter(([first, last]) => first <= index && index <= last).length ?? 0;
+      count +=
+        renewals[line]?.filter(([first, last]) => first <= index && index <= last).length ?? 0;
     }
   }
   return count;
@@ -66,7 +67,10 @@ function addressOf({ step, path }: Place): { readonly line: string; readonly ind
 }
 
 function loopsAround(run: RunDraft, step: number): readonly number[] {
-  return run.blocksAround(step).filter((block) => run.stepAt(block).action.kind === "loop").reverse();
+  return run
+    .blocksAround(step)
+    .filter((block) => run.stepAt(block).action.kind === "loop")
+    .reverse();
 }
 
 /** A name-based UUIDv8 (RFC 9562 §5.8), so that a key fits wherever a job id does. */

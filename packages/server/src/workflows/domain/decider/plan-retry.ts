@@ -23,7 +23,13 @@ export function planRetry(run: RunDraft, retry: () => void): readonly PlannedSte
     if (!hadRun || was === run.steps.get(step) || compensates !== undefined) return [];
     if (action.kind === "wait") {
       const isReceived = was === "succeeded" && action.signal !== undefined;
-      return [{ step: nameOf(run, placeOf(run, step)), action: isReceived ? "redeliver" : "run", isNewKey: false }];
+      return [
+        {
+          step: nameOf(run, placeOf(run, step)),
+          action: isReceived ? "redeliver" : "run",
+          isNewKey: false,
+        },
+      ];
     }
     const { kind } = action.kind === "each" ? action.action : action;
     if (kind !== "job" && kind !== "run") return [];
@@ -31,8 +37,16 @@ export function planRetry(run: RunDraft, retry: () => void): readonly PlannedSte
     const items = run.state.forks[step]?.again ?? [];
     return (items.length === 0 || items.length > ITEMS_MAX ? [undefined] : items).map((branch) => {
       const place = placeOf(run, step, branch);
-      const hasKey = kind === "job" && (action.kind === "job" || branch !== undefined) && !run.facts.dialect.isRepairPlain;
-      return { step: nameOf(run, place), action: "run", idempotencyKey: hasKey ? keyOf(run, place) : undefined, isNewKey };
+      const hasKey =
+        kind === "job" &&
+        (action.kind === "job" || branch !== undefined) &&
+        !run.facts.dialect.isRepairPlain;
+      return {
+        step: nameOf(run, place),
+        action: "run",
+        idempotencyKey: hasKey ? keyOf(run, place) : undefined,
+        isNewKey,
+      };
     });
   });
 }
@@ -41,6 +55,11 @@ function plannedCompensations(run: RunDraft): readonly PlannedStep[] {
   const { first } = openEntries(run);
   return first.map((number) => {
     const entry = entryAt(run, number, first);
-    return { step: undoneName(run, entry), action: "compensate", idempotencyKey: entry.key && compensationKey(entry.key), isNewKey: false };
+    return {
+      step: undoneName(run, entry),
+      action: "compensate",
+      idempotencyKey: entry.key && compensationKey(entry.key),
+      isNewKey: false,
+    };
   });
 }

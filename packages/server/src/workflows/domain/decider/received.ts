@@ -15,13 +15,17 @@ export interface Received {
 export function keepReceived(run: RunDraft, step: number, received: Received): void {
   if (run.facts.dialect.isRepairPlain) return;
   const place = placeOf(run, step);
-  run.values.save({ ...rowOf(place), value: JSON.stringify({ ...received, placeId: placeId(run, place) }) });
+  run.values.save({
+    ...rowOf(place),
+    value: JSON.stringify({ ...received, placeId: placeId(run, place) }),
+  });
 }
 
 export function receivedBefore(run: RunDraft, step: number): Received | undefined {
   if (run.state.keys === undefined) return undefined;
   const place = placeOf(run, step);
-  const isOfPlace = (row: unknown): row is Received => asRecord(row)["placeId"] === placeId(run, place);
+  const isOfPlace = (row: unknown): row is Received =>
+    asRecord(row)["placeId"] === placeId(run, place);
   const row = run.values.read(rowOf(place));
   return isOfPlace(row) ? row : undefined;
 }
@@ -33,7 +37,8 @@ export function receivedBefore(run: RunDraft, step: number): Received | undefine
 function rowOf({ step, path }: Place): Omit<SavedValue, "value"> {
   let branch = 0;
   for (const [depth, index] of path.entries()) {
-    for (let bit = 0; index >> bit > 0; bit += 1) branch ^= ((index >> bit) & 1) << ((bit * path.length + depth) % 31);
+    for (let bit = 0; index >> bit > 0; bit += 1)
+      branch ^= ((index >> bit) & 1) << ((bit * path.length + depth) % 31);
   }
   return { step, what: "received", branch };
 }

@@ -23,7 +23,9 @@ export function resetSteps(
 ): void {
   const { state, steps, graph, facts } = run;
   trackKeys(state);
-  const abandoned = new Map(run.runningSteps().map((step) => [step, prepareDoubt(run, step, { canUndo: true })]));
+  const abandoned = new Map(
+    run.runningSteps().map((step) => [step, prepareDoubt(run, step, { canUndo: true })]),
+  );
   /** Steps whose results no longer hold. It grows while it is walked. */
   const changed = new Set<number>();
   const wiped = new Set<number>();

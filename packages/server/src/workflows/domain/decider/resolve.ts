@@ -24,7 +24,10 @@ export function showUnresolved(run: RunDraft): void {
   const { state } = run;
   if ((state.undo ?? state.doubts ?? state.abandoned ?? state.unresolved) === undefined) return;
   const { listed, unlistedCount } = list(run, state.isClosed === true);
-  setUnresolved(state, listed.map(({ shown }) => shown));
+  setUnresolved(
+    state,
+    listed.map(({ shown }) => shown),
+  );
   state.unresolvedCount &&= state.unresolvedCount + unlistedCount;
 }
 
@@ -38,20 +41,31 @@ export function abandonedSteps(run: RunDraft): UnresolvedStep[] {
 }
 
 /** The entries of the undo log that the run has not finished, although it should. The next one is first. */
-export function openEntries(run: RunDraft): { readonly first: readonly number[]; readonly count: number } {
+export function openEntries(run: RunDraft): {
+  readonly first: readonly number[];
+  readonly count: number;
+} {
   const { undo: log, doubts = {} } = run.state;
   if (log === undefined) return { first: [], count: 0 };
   const ofDoubts = new Set(Object.values(doubts).map(({ entry }) => entry));
   const numbers = [
     ...(log.running === undefined ? [] : [log.running.entry]),
-    ...Object.values(log.failed).flat().sort((a, b) => b - a),
-    ...(willSucceed(run) && run.state.isRestarting !== true ? log.again : waitingEntries(log)).toReversed(),
+    ...Object.values(log.failed)
+      .flat()
+      .sort((a, b) => b - a),
+    ...(willSucceed(run) && run.state.isRestarting !== true
+      ? log.again
+      : waitingEntries(log)
+    ).toReversed(),
   ].filter((number) => !ofDoubts.has(number));
   return { first: numbers.slice(0, LISTED_ENTRIES_MAX), count: numbers.length };
 }
 
 /** Unfinished compensations come first, so that a parent sees them in a list that is cut. */
-function list(run: RunDraft, hasEnded: boolean): { readonly listed: readonly Listed[]; readonly unlistedCount: number } {
+function list(
+  run: RunDraft,
+  hasEnded: boolean,
+): { readonly listed: readonly Listed[]; readonly unlistedCount: number } {
   const { doubts = {}, abandoned = [] } = run.state;
   const names = new Set<string>();
   const unique = (name: string): string => {
@@ -60,12 +74,22 @@ function list(run: RunDraft, hasEnded: boolean): { readonly listed: readonly Lis
     names.add(free);
     return free;
   };
-  const left = abandoned.map((one, index): Listed => ({ shown: { ...one, step: unique(one.step) }, dismiss: () => void abandoned.splice(index, 1) }));
+  const left = abandoned.map((one, index): Listed => ({
+    shown: { ...one, step: unique(one.step) },
+    dismiss: () => void abandoned.splice(index, 1),
+  }));
   if (!hasEnded) return { listed: left, unlistedCount: 0 };
   const doubted = Object.entries(doubts).map(([key, { entry, message, ...place }]): Listed => {
     const canUndo = entry !== undefined;
-    const idempotencyKey = canUndo || run.stepAt(place.step).action.kind === "job" ? key : undefined;
-    const shown = { step: unique(nameOf(run, place)), reason: "in_doubt", idempotencyKey, message, canUndo } as const;
+    const idempotencyKey =
+      canUndo || run.stepAt(place.step).action.kind === "job" ? key : undefined;
+    const shown = {
+      step: unique(nameOf(run, place)),
+      reason: "in_doubt",
+      idempotencyKey,
+      message,
+      canUndo,
+    } as const;
     return { shown, entry, dismiss: () => void delete doubts[key] };
   });
   const { first, count } = openEntries(run);
@@ -74,7 +98,7 @@ function list(run: RunDraft, hasEnded: boolean): { readonly listed: readonly Lis
     const { step, key } = entry;
     const hasFailed = logOf(run).failed[step]?.includes(number) === true;
     const shown: UnresolvedStep = {
-step: unique(undoneName(run, entry)),
+      step: unique(undoneName(run, entry)),
       reason: hasFailed ? "compensation_failed" : "not_compensated",
       idempotencyKey: key,
       message: hasFailed ? run.state.errors[step]?.message : undefined,
@@ -90,17 +114,24 @@ step: unique(undoneName(run, entry)),
 }
 
 /** @throws RefusedChange, UnchangedRun */
-export function resolve(run: RunDraft, { name, action }: Extract<Happening, { readonly kind: "resolved" }>): void {
+export function resolve(
+  run: RunDraft,
+  { name, action }: Extract<Happening, { readonly kind: "resolved" }>,
+): void {
   const { state } = run;
   const found = list(run, state.isClosed === true).listed.find(({ shown }) => shown.step === name);
-  if (found === undefined) throw new RefusedChange(`The run has no unresolved step ${JSON.stringify(name)}.`);
+  if (found === undefined)
+    throw new RefusedChange(`The run has no unresolved step ${JSON.stringify(name)}.`);
   const { entry, dismiss } = found;
   const entries = state.isClosed === true ? (state.resolving ??= { entries: [] }).entries : [];
   if (entry !== undefined && (entries.includes(entry) || state.undo?.running?.entry === entry)) {
-    throw action === "undo" ? new UnchangedRun() : new RefusedChange(`Step ${name} is being undone.`);
+    throw action === "undo"
+      ? new UnchangedRun()
+      : new RefusedChange(`Step ${name} is being undone.`);
   }
   if (action === "dismiss") return dismiss();
-  if (entry === undefined) throw new RefusedChange(`The run cannot undo step ${name}. Undo it by hand, then dismiss it.`);
+  if (entry === undefined)
+    throw new RefusedChange(`The run cannot undo step ${name}. Undo it by hand, then dismiss it.`);
   entries.push(entry);
 }
 

@@ -93,7 +93,12 @@ export class RunDraft {
     if (timers.length > 0) state.hasTimers = true;
     return {
       ...{ kind: "decided", state, jobs, runs, timers, awaited, end, spent: this.spent() },
-      ...{ values: this.values.saved, stopped: this.#stopped, changes: this.#changes, plan: this.plan },
+      ...{
+        values: this.values.saved,
+        stopped: this.#stopped,
+        changes: this.#changes,
+        plan: this.plan,
+      },
     };
   }
 
@@ -219,7 +224,13 @@ export class RunDraft {
     const iteration = this.state.loops[step]?.iteration;
     const execution = this.state.open[step] ?? 0;
     const failure = state === "failed" ? this.#failures?.get(step) : undefined;
-    this.#changes.push({ step, state, execution, ...(iteration !== undefined && { iteration }), ...(failure && { failure }) });
+    this.#changes.push({
+      step,
+      state,
+      execution,
+      ...(iteration !== undefined && { iteration }),
+      ...(failure && { failure }),
+    });
     if (hasEnded(state) || state === "cancelled") this.#touchAfter(step);
   }
 

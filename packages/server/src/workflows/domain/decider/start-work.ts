@@ -25,18 +25,32 @@ export function startWork(
   const place = placeOf(run, step, branch);
   const key = run.facts.dialect.isRepairPlain ? undefined : keyOf(run, place);
   if ("job" in work) return sendWork(run, step, branch, work, key);
-  const found = key !== undefined && work.isDetached !== true && {
-    keyed: { key, placeId: placeId(run, place) },
-    mayExist: run.state.keys !== undefined,
-  };
+  const found = key !== undefined &&
+    work.isDetached !== true && {
+      keyed: { key, placeId: placeId(run, place) },
+      mayExist: run.state.keys !== undefined,
+    };
   sendWork(run, step, branch, { ...work, ...found, ...(earlier && { earlier }) }, undefined);
 }
 
-export function sendWork(run: RunDraft, step: number, branch: number | undefined, work: Work, key: string | undefined): void {
+export function sendWork(
+  run: RunDraft,
+  step: number,
+  branch: number | undefined,
+  work: Work,
+  key: string | undefined,
+): void {
   const place = { step: run.packed(step), branch };
-  if (!("job" in work)) return void run.runs.push({ ...place, ...work, ...(key && { keyed: { key } }) });
+  if (!("job" in work))
+    return void run.runs.push({ ...place, ...work, ...(key && { keyed: { key } }) });
   const id = key && run.state.jobIds?.[key];
-  run.jobs.push({ ...place, job: work.job, delayMs: work.delayMs, idempotencyKey: key, ...(id && { id, isAgain: true }) });
+  run.jobs.push({
+    ...place,
+    job: work.job,
+    delayMs: work.delayMs,
+    idempotencyKey: key,
+    ...(id && { id, isAgain: true }),
+  });
 }
 
 /** The run's state holds them. Further jobs keep only their keys. */

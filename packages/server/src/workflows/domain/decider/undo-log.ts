@@ -35,7 +35,11 @@ export function saveEntry({ values }: RunDraft, number: number, entry: Entry): v
 }
 
 /** @param others are read with it */
-export function entryAt({ values }: RunDraft, number: number, others: readonly number[] = []): Entry {
+export function entryAt(
+  { values }: RunDraft,
+  number: number,
+  others: readonly number[] = [],
+): Entry {
   const refOf = (branch: number): ValueRef => ({ step: 0, what: "undo", branch });
   const entry = values.read(refOf(number), () => others.map(refOf));
   if (!isEntry(entry)) throw new Error(`the undo log has no entry ${number}`);
@@ -58,7 +62,8 @@ export function waitingEntries({ count, again }: UndoLog): number[] {
 
 /** Takes an entry out of its turn. */
 export function removeEntry(log: UndoLog, number: number, step: number): void {
-  if (number >= 0 && number < log.count) Object.assign(log, { again: waitingEntries(log), count: 0 });
+  if (number >= 0 && number < log.count)
+    Object.assign(log, { again: waitingEntries(log), count: 0 });
   log.again = log.again.filter((one) => one !== number);
   log.failed[step] = (log.failed[step] ?? []).filter((one) => one !== number);
   if (log.failed[step].length === 0) delete log.failed[step];

@@ -33,9 +33,11 @@ export function startWait(
   if (action.request !== undefined) keepRequest(run, step, action.request, context);
   const before = signal === undefined ? undefined : receivedBefore(run, step);
   const request = requestOf(run.state, step);
-  if (before !== undefined && JSON.stringify(before.request) === JSON.stringify(request)) return receive(run, step, before);
+  if (before !== undefined && JSON.stringify(before.request) === JSON.stringify(request))
+    return receive(run, step, before);
   const buffered = signal === undefined || action.isApproval ? undefined : handed(run, signal);
-  if (buffered !== undefined) return receive(run, step, { payload: JSON.stringify(buffered.payload) });
+  if (buffered !== undefined)
+    return receive(run, step, { payload: JSON.stringify(buffered.payload) });
   if (signal !== undefined && run.program.isPart === true)
     run.awaited.push({ step: run.packed(step), signal });
   if (dueMs === undefined) return;
@@ -146,7 +148,8 @@ export function signalled(
   const decision = approval && readDecision(payload);
   const request = requestOf(run.state, waiting);
   const recorded = decision && by && { ...decision, by: by.name, ...(request && { request }) };
-  if (decision?.isApproved !== false) return receive(run, waiting, { payload: JSON.stringify(payload), request, decision: recorded });
+  if (decision?.isApproved !== false)
+    return receive(run, waiting, { payload: JSON.stringify(payload), request, decision: recorded });
   run.fail(waiting, rejectionOf(decision.comment));
   if (recorded) run.record(waiting, recorded);
 }

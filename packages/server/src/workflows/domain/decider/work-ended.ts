@@ -9,7 +9,8 @@ import type { RunDraft } from "./run-draft.ts";
 export function workEnded(run: RunDraft, told: Ended): void {
   // For its parent, a child that is only in doubt has failed or was cancelled like any other.
   const code = told.state === "cancelled" ? "run_cancelled" : "run_failed";
-  const ended = told.hasOnlyDoubts === true && told.error ? { ...told, error: { ...told.error, code } } : told;
+  const ended =
+    told.hasOnlyDoubts === true && told.error ? { ...told, error: { ...told.error, code } } : told;
   const step = run.runningStep(ended.step);
   if (step === undefined) return lateEnded(run, ended);
   const { dialect } = run.facts;
