@@ -23,6 +23,15 @@ export class RunBench {
   ran: unknown[] = [];
   /** Each input fails as often as it is listed. All others succeed with their input. */
   failing: unknown[] = [];
+  /** Like `failing`, but the error is not fatal, so the job ends in doubt. */
+  doubted: unknown[] = [];
+  /** The next job with one of these inputs runs until its function is called. */
+  readonly held = new Map<
+    unknown,
+    ((kind: "cancelled" | "succeeded") => Promise<unknown>) | undefined
+  >();
+  /** What the handlers of the latest run were told, in order. */
+  calls: { input: unknown; id: string; attempt: number; key: string | undefined }[] = [];
   /** Ids of jobs by input. */
   readonly jobIds = new Map<unknown, string>();
 
@@ -41,7 +50,7 @@ export class RunBench {
   }
 
   async start(definition: object, input: unknown = null, failing: unknown[] = []): Promise<string> {
-    Object.assign(this, { ran: [], failing });
+    Object.assign(this, { ran: [], calls: [], failing });
     const request = { definition: { name: "x", ...definition }, input: JSON.stringify(input) };
     return (await this.operations.runStart(request)).runId;
   }
@@ -61,18 +70,27 @@ export class RunBench {
     for (;;) {
       const delivered = await worker.job();
       const input: unknown = JSON.parse(delivered.input);
-      const at = this.failing.indexOf(input);
+      const kind = this.doubted.includes(input) ? "retry" : "failed";
+      const listed = kind === "retry" ? this.doubted : this.failing;
+      const at = listed.indexOf(input);
+      const { id, attempt, options } = delivered;
+      this.calls.push({ input, id, attempt, key: options?.effectKey });
       this.ran.push(input);
       this.jobIds.set(input, delivered.id);
+      if (this.held.has(input)) {
+        this.held.set(input, (end) => {
+          this.held.delete(input);
+          return worker.connection.outcomes([{ ...refOf(delivered), kind: end, durationMs: 1 }]);
+        });
+        continue;
+      }
       if (at < 0) {
         await worker.succeed(delivered, input);
         continue;
       }
-      this.failing.splice(at, 1);
+      listed.splice(at, 1);
       const error = { code: "Error", message: "no money" };
-      await worker.connection.outcomes([
-        { ...refOf(delivered), kind: "failed", error, durationMs: 1 },
-      ]);
+      await worker.connection.outcomes([{ ...refOf(delivered), kind, error, durationMs: 1 }]);
     }
   }
 }

@@ -25,7 +25,6 @@ export class TorturedRuns {
   readonly #options: TorturedRunsOptions;
   readonly #over = new AbortController();
   readonly #calls = new Set<Promise<void>>();
-  /** A second cancellation would stop the steps for the end, too. */
   readonly #cancelled = new Set<string>();
   #loop: Promise<void> = Promise.resolve();
 

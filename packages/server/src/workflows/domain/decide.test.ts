@@ -159,12 +159,16 @@ describe("a run", () => {
     assert.deepEqual([run.ran, run.end?.state], [["a", "clean"], "cancelled"]);
   });
 
-  it("can be stopped in its last steps by two cancellations, also when it ends because of a failure", () => {
+  it("can be stopped in its last steps by force, also when it ends because of a failure", () => {
     const last = { one: task("one"), two: task("two", { needs: "one" }) };
     const steps = { a: task("a"), b: { wait: { signal: "go" } } };
     const run = new Rehearsal({ steps, finally: last, failFast: true }, { a: fail("no") });
     const cancelled = { kind: "cancelled", reason: undefined } as const;
-    run.tell({ kind: "started" }).workOnce().tell(cancelled).tell(cancelled).work();
+    run
+      .tell({ kind: "started" })
+      .workOnce()
+      .tell({ ...cancelled, isForced: true })
+      .work();
     assert.deepEqual([run.ran, run.end?.state], [["a", "one"], "failed"]);
   });
 

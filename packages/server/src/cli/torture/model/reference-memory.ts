@@ -12,11 +12,9 @@ export interface Place {
   readonly key: string;
 }
 
-export class Memory<Child> {
+export class Memory {
   /** Payloads of signals and approvals, by the id of the place. */
   received = new Map<string, unknown>();
-  /** The latest child run, by the id of the place. */
-  readonly children = new Map<string, { readonly key: string; readonly run: Child }>();
   readonly #rerun: string[] = [];
   readonly #undone: string[] = [];
 

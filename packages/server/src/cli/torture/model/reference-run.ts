@@ -71,7 +71,9 @@ export class ReferenceRun {
   /** Its parent has reset its step. */
   repeat: "due" | "cancelled" | undefined;
   /** What survives a reset. */
-  memory = new Memory<ReferenceRun>();
+  readonly memory = new Memory();
+  /** The latest child run, by the id of the place. */
+  readonly placed = new Map<string, { readonly key: string; readonly run: ReferenceRun }>();
   isClosing = false;
   undos: Undo[] = [];
   failedUndos: Undo[] = [];

@@ -264,11 +264,11 @@ export class ReferenceWorld implements World {
   #startChild(work: Work): void {
     const { run, step, input, place: { id = "", key = "" } = {} } = work;
     const outer = step.definition ? { input } : Object.assign({}, input);
-    const earlier = run.memory.children.get(id);
+    const earlier = run.placed.get(id);
     if (earlier?.key !== key) {
       work.child = new ReferenceRun(step.definition ?? { steps: step.steps ?? {} }, outer);
       work.child.memory.received = new Map(earlier?.run.memory.received);
-      run.memory.children.set(id, { key, run: work.child });
+      run.placed.set(id, { key, run: work.child });
       return void this.#add(work.child, work);
     }
     const member = Object.assign(this.#memberOf(earlier.run), { work, isAwaited: true });
