@@ -246,12 +246,17 @@ export type {
   SchemaFunctionOptions,
 } from "./functions/define-function.ts";
 export { StepFailed } from "./functions/step-failed.ts";
+export type { TransactionSource } from "./functions/step-transaction.ts";
 export type {
   FunctionApprovalOptions,
   FunctionCallOptions,
   FunctionStepOptions,
+  FunctionTransactionOptions,
+  RaceBranch,
+  RaceOptions,
   RaceResult,
   StepContext,
+  FunctionWaitOptions,
   WorkflowContext,
 } from "./functions/workflow-context.ts";
 export { createOutbox, type Outbox, type RelayOptions } from "./outbox/outbox.ts";

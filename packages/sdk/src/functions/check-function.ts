@@ -1,49 +1,49 @@
 /** Replays a function's code over the history of a run, without running any step. */
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { messageOf } from "../worker/job-error.ts";
+import type { FunctionCheck } from "../workflows/workflow-views.ts";
+import type { Course } from "./course.ts";
+import { isBug } from "./deployment.ts";
+import { FAILURE } from "./history.ts";
+import { anything, lookAhead, STRAY_MS } from "./look-ahead.ts";
+import type { Replay } from "./replay.ts";
 
-import type { StepRecord } from "../gen/baton/v1/function.ts";
-import type { FunctionCheck, Run } from "../workflows/workflow-views.ts";
-import { conduct, HAS_FAILED } from "./conduct.ts";
-import { runCode, type DurableFunction } from "./function-task.ts";
-import { FAILURE, isFinal } from "./history.ts";
-import { Replay } from "./replay.ts";
+/** @param course has the history, and has not started @returns why a worker would pause the run */
+export async function mismatchOf(course: Course): Promise<string | undefined> {
+  do for (let next = course.advance(); next !== undefined; next = course.advance()) await next;
+  while (course.end === undefined && course.isAdrift && (await course.wait(STRAY_MS)));
+  return course.replay.mismatch;
+}
 
-/** How long the code may await something that is no step, such as an import. */
-const STALL_MS = 5_000;
-const quiet = (): void => undefined;
-const log = { debug: quiet, info: quiet, warn: quiet, error: quiet };
-
-export async function checkFunction(
-  code: DurableFunction,
-  { id, generation, input }: Pick<Run, "id" | "generation" | "input">,
-  records: readonly StepRecord[],
-): Promise<FunctionCheck> {
-  const replay = new Replay();
-  replay.add(records);
-  const ended = conduct(replay, (continueAs) =>
-    runCode(code, replay, input, { run: { id, generation }, log, continueAs }),
-  );
-  let isOver = false;
-  void ended.then((end) => {
-    isOver = true;
-    if (end.kind === "mismatch") replay.mismatch ??= end.value;
-  });
-  const isBusy = (untilMs: number): boolean =>
-    replay.open.size === 0 && !isOver && performance.now() < untilMs;
-  do {
-    const untilMs = performance.now() + STALL_MS;
-    do await nextTurn();
-    while (isBusy(untilMs));
-  } while (replay.mismatch === undefined && replay.deliverNext());
-  const { steps } = replay.history;
-  const next = [...replay.open.values()].filter(
-    ({ name, cancellation }) => !isFinal(steps.get(name)) && cancellation === undefined,
-  );
-  const isFailing = steps.has(FAILURE) && next.some(({ spec }) => spec.compensates === undefined);
+export async function checkFunction(runId: string, course: Course): Promise<FunctionCheck> {
+  const mismatch = await mismatchOf(course);
+  const { replay } = course;
+  const next = [...replay.unplaced].filter((step) => !step.cancellation && step.name !== FAILURE);
+  const warnings = mismatch === undefined ? await warningsOf(replay) : [];
   return {
-    runId: id,
-    mismatch: replay.mismatch ?? (isFailing ? HAS_FAILED : undefined),
-    newSteps: next.map(({ name }) => name).filter((name) => !steps.has(name) && name !== FAILURE),
-    unusedSteps: replay.unused.map(({ name }) => name),
+    runId,
+    mismatch,
+    newSteps: next.map(({ name }) => name),
+    unusedSteps: replay.trail.unused.map(({ name }) => name),
+    ...(warnings.length > 0 && { warnings }),
   };
+}
+
+async function warningsOf(replay: Replay): Promise<readonly string[]> {
+  const warnings: string[] = [];
+  for (const { name, isAdded, isPassedOver } of replay.unplaced)
+    if (isAdded && !isPassedOver)
+      warnings.push(
+        `The added step ${name} will run, although the run is past it. To leave it out for such runs, use if (ctx.patched("name")).`,
+      );
+  const removed = replay.trail.takeMarkers().filter(([name]) => name.startsWith("(removed) "));
+  for (const [name] of removed)
+    warnings.push(
+      `The code no longer has the recorded step ${name.slice("(removed) ".length)}. Declare it as removed or renamed.`,
+    );
+  const question = { assumed: ({ open }: Replay) => [...open.values()], result: anything() };
+  const { ending } = (await lookAhead(replay, question)).fork;
+  // A made-up result has every property, so a recorded one lacks it.
+  if (isBug(ending?.value) && /of (undefined|null)\b/.test(messageOf(ending?.value)))
+    warnings.push(`The code may throw when the run goes on: ${messageOf(ending?.value)}`);
+  return warnings;
 }

@@ -10,8 +10,7 @@ import { readOptions } from "../time/time-options.ts";
 import type { WORKFLOW, Workflow } from "../workflows/typed-workflow.ts";
 import type { WorkflowDefinition } from "../workflows/workflow-definition.ts";
 import { stableSchemaOf } from "../workflows/workflow-input.ts";
-import { checkFunction } from "./check-function.ts";
-import { functionTask, type DurableFunction } from "./function-task.ts";
+import { checkRun, functionTask, type DurableFunction } from "./function-task.ts";
 import type { WorkflowContext } from "./workflow-context.ts";
 
 /** Those of `TaskSettings` apply to the jobs that run the function. */
@@ -24,7 +23,14 @@ export interface FunctionSettings
     Pick<
       TaskSettings,
       "queue" | "requires" | "prefers" | "slots" | "cancelGrace" | "cancelGraceMs"
-    > {}
+    > {
+  /** After a stop, only steps inside `ctx.cleanup` start, and all others reject with `Cancelled`. Recommended. @default false */
+  readonly strict?: boolean | undefined;
+  /** New names of steps by their old names. Runs that began earlier keep the old names and keys. A final `*` in both matches any rest. */
+  readonly renamed?: Readonly<Record<string, string>> | undefined;
+  /** Steps that runs may have recorded, and that the code has dropped on purpose. A final `*` matches any rest. */
+  readonly removed?: readonly string[] | undefined;
+}
 
 export interface SchemaFunctionOptions<
   Schema extends StandardSchemaV1,
@@ -60,6 +66,7 @@ const OPTION_NAMES = optionNames<LooseFunctionOptions>({
     onFailure: true,
   },
   ...{ queue: true, requires: true, prefers: true, slots: true, cancelGraceMs: true },
+  ...{ strict: true, renamed: true, removed: true },
 });
 
 /** With `function:` before it, it is the name of a task. */
@@ -81,6 +88,9 @@ export function defineFunction(given: LooseFunctionOptions): {
     prefers,
     slots,
     cancelGraceMs = CANCEL_GRACE_MS,
+    strict: isStrict = false,
+    renamed = {},
+    removed = [],
     ...settings
   } = readOptions(given, OPTION_NAMES);
   const { name } = settings;
@@ -94,7 +104,14 @@ export function defineFunction(given: LooseFunctionOptions): {
     refuse(
       `input of workflow "${name}" must be a Standard Schema (zod 4, valibot, arktype …), got ${shown(schema)}`,
     );
-  const code: DurableFunction = { name, schema, run };
+  if (typeof isStrict !== "boolean") refuse(`strict must be true or false, got ${shown(isStrict)}`);
+  if (!Array.isArray(removed) || !removed.every(isName))
+    refuse(`removed must be a list of names of steps, got ${shown(removed)}`);
+  if (!areRenames(renamed))
+    refuse(
+      `renamed must be like { "old name": "new name" } or { "old *": "new *" }, with each name once, got ${shown(renamed)}`,
+    );
+  const code: DurableFunction = { name, schema, run, isStrict, renamed, removed };
   const ofJobs = { queue, requires, prefers, slots, cancelGraceMs };
   const task = functionTask(code, ofJobs);
   // Runs can start before a worker has defined the task.
@@ -109,9 +126,24 @@ export function defineFunction(given: LooseFunctionOptions): {
     definition,
     extras: {
       schema,
-      function: { task, check: (...replayed) => checkFunction(code, ...replayed) },
+      function: { task, check: (...replayed) => checkRun(code, ...replayed) },
     },
   };
+}
+
+function isName(name: unknown): name is string {
+  return typeof name === "string" && name !== "" && name.length <= 170;
+}
+
+function areRenames(renamed: unknown): boolean {
+  if (typeof renamed !== "object" || renamed === null || Array.isArray(renamed)) return false;
+  const pairs = Object.entries(renamed);
+  return (
+    new Set(pairs.flat()).size === 2 * pairs.length &&
+    pairs.every(
+      ([old, name]) => isName(old) && isName(name) && old.endsWith("*") === name.endsWith("*"),
+    )
+  );
 }
 
 function refuse(message: string): never {

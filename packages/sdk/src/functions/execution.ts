@@ -10,11 +10,15 @@ import type { NewStepRecord } from "../gen/baton/v1/function.ts";
 import type { TaskLog } from "../jobs/context.ts";
 import { Cancelled, Fatal } from "../jobs/control-errors.ts";
 import type { Activation } from "../worker/checkpoints.ts";
-import { conduct, HAS_FAILED, type FunctionBody, type FunctionEnd } from "./conduct.ts";
-import { FAILURE, isFinal } from "./history.ts";
-import { Replay } from "./replay.ts";
+import { wireError } from "../worker/job-error.ts";
+import { mismatchOf } from "./check-function.ts";
+import type { Course } from "./course.ts";
+import type { FunctionEnd } from "./finish.ts";
+import { isFinal } from "./history.ts";
+import type { LateResults } from "./late-results.ts";
+import type { Replay } from "./replay.ts";
 import { StepAttempt } from "./step-attempt.ts";
-import type { Step, StepCode } from "./step.ts";
+import { markerRecord, type Step, type StepCode } from "./step.ts";
 
 /** The server's limits. Further waits queue here. */
 const WAITS_MAX = 1_000;
@@ -26,53 +30,68 @@ const NOTE_MS = 1_000;
 const POLL_MS_MIN = 20;
 /** How long the function may await something that is no step. */
 const STALL_MS = 60_000;
+/** A step in doubt may be what kills its workers, and must not hold up the other compensations. */
+const RECOVERIES_MAX = 2;
 
 export type ActivationEnd =
   | FunctionEnd
-  | { readonly kind: "held" }
-  | { readonly kind: "suspended"; readonly revision: number };
+  | { readonly kind: "held" | "fits" }
+  | { readonly kind: "suspended"; readonly revision: number; readonly isUnwinding?: true };
 
 export interface ExecutionHost extends Activation {
   readonly signal: AbortSignal;
   readonly log: TaskLog;
+  readonly late: LateResults;
+  /** How long the function gets to go on by itself before it is suspended. */
+  readonly lingerMs: number;
 }
 
 export class Execution {
-  readonly replay = new Replay();
+  readonly replay: Replay;
   /** Of the current job. */
   host: ExecutionHost;
-  readonly #body: FunctionBody;
-  /** The beginning of its steps' idempotency keys. */
-  readonly #keyPrefix: string;
+  readonly #course: Course;
   readonly #running = new Map<Step, StepAttempt>();
+  /** Steps that start as soon as that is recorded. */
+  readonly #announced = new Map<Step, StepCode>();
   /** Records that make the server wait, until it has room for them. */
   readonly #requests = new Map<Step, NewStepRecord>();
   readonly #outbox: NewStepRecord[] = [];
-  #isStarted = false;
   #isHeld = false;
-  #isSuspended = false;
-  #end: FunctionEnd | undefined;
-  #wake: (() => void) | undefined;
+  #suspendedAt: number | undefined;
 
-  constructor(host: ExecutionHost, keyPrefix: string, body: FunctionBody) {
+  constructor(host: ExecutionHost, course: Course) {
     this.host = host;
-    this.#keyPrefix = keyPrefix;
-    this.#body = body;
-    this.replay.onStep = () => (this.#isSuspended ? this.#reportStray() : this.#wake?.());
+    this.replay = course.replay;
+    this.#course = course;
+    course.onChange = () => {
+      if (this.#suspendedAt === undefined) return;
+      this.host.wake?.(this.host.lingerMs + performance.now() - this.#suspendedAt);
+      this.#suspendedAt = undefined;
+    };
+  }
+
+  /** Whether no step runs, and no attempt is still to be recorded. */
+  get isIdle(): boolean {
+    return this.#running.size + this.#requests.size === 0;
   }
 
   /** Runs the function until it ends or only waits. @param revision of an empty history; absent: it is read @throws LeaseLost */
   async activate(revision: number | undefined): Promise<ActivationEnd> {
     const { signal } = this.host;
-    const abort = (): void => this.#running.forEach((attempt) => attempt.abort(signal.reason));
+    const abort = (): void => {
+      for (const attempt of this.#running.values()) attempt.abort(signal.reason);
+      this.#course.wake();
+    };
     signal.addEventListener("abort", abort);
-    this.#isSuspended = false;
+    this.#suspendedAt = undefined;
     try {
       if (revision === undefined) await this.#exchange();
-      else this.replay.history.revision = revision;
-      const end = await this.#drive();
-      this.#isSuspended = end.kind === "suspended";
-      return end;
+      else {
+        this.replay.history.revision = revision;
+        this.replay.trail.useNewNames();
+      }
+      return await this.#drive();
     } catch (error) {
       for (const attempt of this.#running.values()) attempt.abort(error);
       throw error;
@@ -81,50 +100,56 @@ export class Execution {
     }
   }
 
-  #reportStray(): void {
-    const message =
-      "a suspended function has gone on, so it has awaited something that is no step; what follows that await may never run. Move it into ctx.step";
-    this.host.logger.error(message, {
-      runId: this.host.runId,
-      step: [...this.replay.open.keys()].at(-1),
-    });
+  /** Only finds out whether the code fits the history. @throws LeaseLost */
+  async probe(): Promise<ActivationEnd> {
+    await this.#exchange();
+    const value = await mismatchOf(this.#course);
+    return value === undefined ? { kind: "fits" } : { kind: "mismatch", value };
   }
 
   async #drive(): Promise<ActivationEnd> {
     const { replay, host } = this;
+    const course = this.#course;
     for (;;) {
-      const isHeld = this.#isHeld || host.signal.aborted || host.isDraining();
-      // A turn of the event loop lets the function run until it waits again.
-      if (!isHeld && replay.mismatch === undefined && this.#advance()) await nextTurn();
+      const isHeld = this.#isHeld || host.signal.aborted || host.isDraining() || !this.#hasLease();
+      const reacting = isHeld ? undefined : course.advance();
+      if (reacting !== undefined) await reacting;
+      else if (!isHeld && course.end === undefined && this.#startSteps()) await nextTurn();
       else if (this.#outbox.length > 0) await this.#exchange();
       else if (this.#running.size > 0) await this.#watchAttempts();
-      else if (replay.mismatch !== undefined) return { kind: "mismatch", value: replay.mismatch };
-      else if (this.#end !== undefined) return this.#end;
+      else if (course.end !== undefined) return course.end;
       else if (isHeld) return { kind: "held" };
-      else if (replay.open.size > 0)
-        return { kind: "suspended", revision: replay.history.revision };
-      else if (!(await this.#changeWithin(STALL_MS))) {
-        const message = `The function has awaited something that is no step for ${STALL_MS} ms. Move it into ctx.step.`;
-        return { kind: "failed", error: new Fatal(message, { code: "function_stalled" }) };
+      else if (course.isAdrift) await this.#awaitFunction();
+      else if (host.lingerMs === 0 || !(await course.wait(host.lingerMs))) {
+        this.#suspendedAt = performance.now();
+        const { revision } = replay.history;
+        return { kind: "suspended", revision, ...(course.isEnding && { isUnwinding: true }) };
       }
     }
   }
 
-  /** @returns whether code of the function or of a step may run now */
-  #advance(): boolean {
-    if (this.#isStarted) return this.replay.deliverNext() || this.#startSteps();
-    this.#isStarted = true;
-    void conduct(this.replay, this.#body).then((end) => {
-      this.#end = end;
-      this.#wake?.();
-    });
-    return true;
+  /** A frozen process can get here before the timer of its lease, while another worker has gone on with the run. */
+  #hasLease(): boolean {
+    return this.host.hasLease?.() ?? true;
   }
 
+  async #awaitFunction(): Promise<void> {
+    if (await this.#course.wait(STALL_MS)) return;
+    const message = `The function has awaited something that is no step for ${STALL_MS} ms. Move it into a step: await ctx.step("name", () => …).`;
+    this.replay.end({ kind: "threw", value: new Fatal(message, { code: "function_stalled" }) });
+  }
+
+  /** @returns whether the code of a step has started */
   #startSteps(): boolean {
-    const { changed, history } = this.replay;
+    const { changed, history, trail, after } = this.replay;
+    const markers = trail.takeMarkers();
+    for (const [name, value] of markers) this.#outbox.push(markerRecord(name, after, value));
+    if (markers.length > 0) return false;
+    const sending = new Set(this.#outbox.map(({ record }) => record?.name));
     const local: (readonly [Step, StepCode])[] = [];
     for (const step of changed) {
+      // Its result may be on its way.
+      if (!this.#course.admits(step) || sending.has(step.name)) continue;
       const code = this.#prepare(step);
       if (code === undefined) changed.delete(step);
       else local.push([step, code]);
@@ -139,68 +164,72 @@ export class Execution {
       this.#requests.delete(step);
       this.#outbox.push(record);
     }
+    for (const [step, code] of local) this.#announce(step, code);
     // First the requests: the code may tell others of them, as by sending the link of an approval.
-    if (this.#outbox.length > 0 || this.replay.mismatch !== undefined) return false;
-    for (const [step, code] of local) this.#attempt(step, code);
+    if (this.#outbox.length > 0) return false;
+    for (const [step, code] of local) this.#attempt(step, code, history.isInDoubt(step.name));
     return local.length > 0;
   }
 
   /** Does what a step needs that runs no code here. @returns its code, if that must start */
   #prepare(step: Step): StepCode | undefined {
-    const { steps } = this.replay.history;
-    const recorded = steps.get(step.name);
-    const { work, compensates } = step.spec;
+    const recorded = this.replay.history.steps.get(step.name);
+    const { work, kind } = step.spec;
     if (isFinal(recorded)) return undefined;
-    if (step.cancellation !== undefined) {
+    if (step.isPassedOver || (step.cancellation !== undefined && step.cleanUp !== "presumed")) {
       this.#requests.delete(step);
       const attempt = this.#running.get(step);
-      if (attempt !== undefined) attempt.abort(new Cancelled());
-      // Its result may be on its way.
-      else if (!this.#isSending(step)) this.#outbox.push(step.record({ state: "cancelled" }));
+      if (attempt === undefined) this.#outbox.push(step.record({ state: "cancelled" }));
+      else attempt.abort(new Cancelled());
       return undefined;
     }
-    if (
-      recorded?.state === "waiting" ||
-      this.#running.has(step) ||
-      this.#requests.has(step) ||
-      this.#isSending(step)
-    )
+    if (recorded?.state === "waiting" || this.#running.has(step) || this.#requests.has(step))
       return undefined;
-    if (steps.has(FAILURE) && compensates === undefined)
-      this.replay.mismatch ??= `${HAS_FAILED} It starts the step ${step.name}.`;
-    else if ("run" in work) return work;
-    else this.#requests.set(step, step.record({ state: "waiting" }, work));
+    if ("run" in work) return work;
+    const idempotencyKey = kind === "task" ? this.#keyOf(step) : undefined;
+    this.#requests.set(step, step.record({ state: "waiting" }, { ...work, idempotencyKey }));
     return undefined;
   }
 
-  #isSending({ name }: Step): boolean {
-    return this.#outbox.some(({ record }) => record?.name === name);
+  /** Records the start of a step or a compensation whose effect must be accounted for, whatever happens to this worker. */
+  #announce(step: Step, code: StepCode): void {
+    const { undo, compensates, isRecovery = false } = step.spec;
+    const { attempts = 0 } = this.replay.history.steps.get(step.name) ?? {};
+    if ((undo ?? compensates) === undefined || (attempts > 0 && !isRecovery)) return;
+    if (attempts < RECOVERIES_MAX) {
+      this.#announced.set(step, code);
+      this.#outbox.push(step.record({ state: "running", attempts: attempts + 1 }));
+    } else {
+      const error = wireError("lost_too_often", `its worker was lost ${attempts} times`);
+      this.#outbox.push(step.record({ state: "failed", attempts, error }));
+    }
   }
 
-  #attempt(step: Step, code: StepCode): void {
+  #keyOf({ name, spec: { isRecovery, compensates = name } }: Step): string {
+    return this.#course.keyOf(isRecovery === true ? compensates : name);
+  }
+
+  #attempt(step: Step, code: StepCode, isInDoubt: boolean): void {
     const { history, changed } = this.replay;
+    const { log, resultBytesMax, late, signal } = this.host;
     const { attempts = 0, failures = 0, state } = history.steps.get(step.name) ?? {};
     const attempt = new StepAttempt(step, code, {
+      ...{ failures, isInDoubt, log, resultBytesMax, late },
       attempt: state === "running" ? attempts : attempts + 1,
-      failures,
-      idempotencyKey: `${this.#keyPrefix}:${history.roundOf(step.name)}:${step.name}`,
-      log: this.host.log,
-      resultBytesMax: this.host.resultBytesMax,
+      idempotencyKey: this.#keyOf(step),
       onEnd: (record) => {
         this.#running.delete(step);
-        if (
-          record === undefined ||
-          (record.request !== undefined && step.cancellation !== undefined)
-        )
-          changed.add(step);
-        else if (record.request === undefined) this.#outbox.push(record);
-        else this.#requests.set(step, record);
-        this.#wake?.();
+        if (record === undefined || step.cancellation !== undefined) changed.add(step);
+        if (record?.request !== undefined) this.#requests.set(step, record);
+        else if (record !== undefined) this.#outbox.push(record);
+        this.#course.wake();
       },
     });
-    changed.delete(step);
+    attempt.isNoted = state === "running";
+    if (step.cancellation === undefined) changed.delete(step);
     this.#running.set(step, attempt);
     attempt.start();
+    if (signal.aborted) attempt.abort(signal.reason);
   }
 
   /** Waits for running code, and meanwhile notes it in the history and reads what the server adds to that. */
@@ -208,7 +237,7 @@ export class Execution {
     const isPolling = this.replay.history.waitingCount > 0;
     const [oldest] = this.#running.values();
     const ranMs = performance.now() - (oldest?.startedAt ?? 0);
-    if (await this.#changeWithin(isPolling ? Math.min(NOTE_MS, POLL_MS_MIN + ranMs / 4) : NOTE_MS))
+    if (await this.#course.wait(isPolling ? Math.min(NOTE_MS, POLL_MS_MIN + ranMs / 4) : NOTE_MS))
       return;
     for (const attempt of this.#running.values()) {
       if (attempt.isNoted || performance.now() - attempt.startedAt < NOTE_MS - POLL_MS_MIN)
@@ -216,25 +245,13 @@ export class Execution {
       attempt.isNoted = true;
       this.#outbox.push(attempt.record({ state: "running" }));
     }
-    if (isPolling) await this.#exchange();
-  }
-
-  /** @returns false after the time, if nothing has happened */
-  #changeWithin(ms: number): Promise<boolean> {
-    return new Promise((resolve) => {
-      const timer = setTimeout(() => resolve(false), ms).unref();
-      this.#wake = () => {
-        this.#wake = undefined;
-        clearTimeout(timer);
-        // The function may be in the middle of a reaction.
-        setImmediate(resolve, true);
-      };
-    });
+    if (isPolling || this.replay.isStopped) await this.#exchange();
   }
 
   /** Commits the first records of the outbox, and reads the history to its end. */
   async #exchange(): Promise<void> {
     const { replay } = this;
+    const begun: Step[] = [];
     for (let records = takeBatch(this.#outbox), hasMore = true; hasMore; records = []) {
       const ack = await this.host.checkpoint(replay.history.revision, records);
       replay.add(ack.records);
@@ -243,12 +260,19 @@ export class Execution {
       hasMore = ack.hasMore;
       for (const { name, state } of ack.records) {
         const step = replay.open.get(name);
-        if (step === undefined || state === "running") continue;
+        if (step === undefined) continue;
+        if (state === "running") begun.push(step);
         // Another worker has asked for it meanwhile, or an operator has skipped it.
-        this.#requests.delete(step);
+        else this.#requests.delete(step);
         if (state === "skipped")
           this.#running.get(step)?.abort(new Cancelled("The step was skipped."));
       }
+    }
+    // Even if a stop has come meanwhile: a step that is recorded as running and does not run would be in doubt.
+    for (const step of begun) {
+      const code = this.#announced.get(step);
+      this.#announced.delete(step);
+      if (code !== undefined && this.#hasLease()) this.#attempt(step, code, false);
     }
   }
 }

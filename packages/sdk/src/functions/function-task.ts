@@ -2,20 +2,25 @@
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
 import { invalidInput, validate } from "../base/schema.ts";
+import type { StepRecord } from "../gen/baton/v1/function.ts";
 import type { HandlerContext, TaskLog } from "../jobs/context.ts";
 import { Fatal } from "../jobs/control-errors.ts";
+import { parseTrusted } from "../jobs/from-wire.ts";
 import { task, type Task, type TaskSettings } from "../jobs/task.ts";
 import { activationOf } from "../worker/checkpoints.ts";
-import type { FunctionBody } from "./conduct.ts";
-import { Execution } from "./execution.ts";
+import type { FunctionCheck, Run } from "../workflows/workflow-views.ts";
+import { checkFunction } from "./check-function.ts";
+import { Course } from "./course.ts";
+import { Execution, type ExecutionHost } from "./execution.ts";
+import { LateResults } from "./late-results.ts";
 import { makeContext } from "./make-context.ts";
-import type { Replay } from "./replay.ts";
+import type { FunctionBody, Replay } from "./replay.ts";
 import type { WorkflowContext } from "./workflow-context.ts";
 
 /** Before the name of a function, it is the name of its task. */
 export const FUNCTION_TASK_PREFIX = "function:";
 
-export interface DurableFunction {
+export interface DurableFunction extends Omit<FunctionBody, "run"> {
   readonly name: string;
   readonly schema: StandardSchemaV1 | undefined;
   run(this: void, input: unknown, ctx: WorkflowContext<unknown>): unknown;
@@ -27,6 +32,9 @@ interface Told {
   readonly generation: number;
   readonly epoch: number;
   readonly revision?: number;
+  readonly lingerMs?: number;
+  readonly isProbe?: boolean;
+  readonly undo?: string;
 }
 
 /**
@@ -37,9 +45,18 @@ const KEPT_MS = 10_000;
 const KEPT_MAX = 1_000;
 const KEPT_BYTES_MAX = 64 * 1024 * 1024;
 const KEPT_STEPS_MIN = 50;
+/** Unfinished runs of which a function remembers that it has begun them. */
+const BEGUN_MAX = 10_000;
+const PATIENCE_MS = 1_000;
+/** A check goes through many runs. */
+const CHECK_PATIENCE_MS = 100;
+
+const codes = new WeakMap<Task, DurableFunction>();
 
 export function functionTask(code: DurableFunction, settings: Omit<TaskSettings, "name">): Task {
   const kept = new WeakMap<object, KeptExecutions>();
+  const late = new LateResults();
+  const begun = new Set<string>();
   const run = async (told: Told | null, context: HandlerContext): Promise<unknown> => {
     const activation = activationOf(context);
     if (activation === undefined || typeof told?.epoch !== "number")
@@ -47,54 +64,84 @@ export function functionTask(code: DurableFunction, settings: Omit<TaskSettings,
         code: "invalid_input",
       });
     const { runId, worker } = activation;
-    const host = { ...activation, signal: context.signal, log: context.log };
+    const { signal, log, job } = context;
+    const host = { ...activation, signal, log, late, lingerMs: told.lingerMs ?? 0 };
     const cache = kept.get(worker) ?? new KeptExecutions();
     kept.set(worker, cache);
     await activation.registered;
     const key = `${runId} ${told.epoch}`;
-    const execution = cache.take(key) ?? newExecution(code, host, told);
+    const revision = job.attempt === 1 ? told.revision : undefined;
+    const isOriginal = begun.delete(runId) || revision !== undefined;
+    const execution = cache.take(key) ?? newExecution(code, host, told, isOriginal);
     execution.host = host;
-    const end = await execution.activate(context.job.attempt === 1 ? told.revision : undefined);
+    const end = await (told.isProbe === true ? execution.probe() : execution.activate(revision));
+    if (begun.size >= BEGUN_MAX) begun.clear();
+    if (isOriginal && end.kind !== "returned") begun.add(runId);
     if (end.kind === "failed") throw end.error;
     if (end.kind === "suspended" && isWorthKeeping(execution.replay)) cache.keep(key, execution);
     return end;
   };
-  return task({
+  const made = task({
     ...settings,
     name: FUNCTION_TASK_PREFIX + code.name,
     description: `Runs the workflow ${code.name}.`,
     attemptTimeoutMs: 0,
     run,
   });
+  codes.set(made, code);
+  return made;
+}
+
+/** The function that a task runs. */
+export function codeOf(made: Task | undefined): DurableFunction | undefined {
+  return made && codes.get(made);
 }
 
 function newExecution(
   code: DurableFunction,
-  host: Execution["host"],
-  { input, generation }: Told,
+  host: ExecutionHost,
+  { input, generation, undo }: Told,
+  isOriginal: boolean,
 ): Execution {
-  const at =
-    (level: keyof TaskLog): TaskLog["info"] =>
-    (message, fields) =>
-      execution.host.log[level](message, fields);
-  const log = { debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") };
-  const run = { id: host.runId, generation };
-  const body: FunctionBody = (continueAs) =>
-    runCode(code, execution.replay, input, { run, log, continueAs });
-  const execution: Execution = new Execution(host, `${run.id}:${generation}`, body);
+  const { runId: id, late, lingerMs } = host;
+  const body = bodyOf(code, { id, generation, input }, () => execution.host.log);
+  const options = { late, undo, isOriginal, keyPrefix: `${id}:${generation}` };
+  const course = new Course(body, { ...options, patienceMs: PATIENCE_MS + lingerMs });
+  const execution: Execution = new Execution(host, course);
   return execution;
 }
 
-/** Validates the input, and calls the function. */
-export async function runCode(
-  { name, schema, run }: DurableFunction,
-  replay: Replay,
-  input: unknown,
-  given: Parameters<typeof makeContext>[1],
-): Promise<unknown> {
-  const validation = schema === undefined ? undefined : await validate(schema, input);
-  if (validation?.kind === "invalid") throw invalidInput(name, validation);
-  return run(validation === undefined ? input : validation.value, makeContext(replay, given));
+type RunStart = Pick<Run, "id" | "generation" | "input">;
+
+export function checkRun(
+  code: DurableFunction,
+  run: RunStart,
+  records: readonly StepRecord[],
+): Promise<FunctionCheck> {
+  const options = { late: new LateResults(), isOriginal: false, keyPrefix: "" };
+  const course = new Course(bodyOf(code, run), { ...options, patienceMs: CHECK_PATIENCE_MS });
+  course.replay.add(records);
+  return checkFunction(run.id, course);
+}
+
+export function bodyOf(
+  { name, schema, run, ...rules }: DurableFunction,
+  { id, generation, input }: RunStart,
+  logOf?: () => TaskLog,
+): FunctionBody {
+  // The function may change its input, and a fork needs the original.
+  const text = JSON.stringify(input ?? null);
+  const unused = [input];
+  return {
+    ...rules,
+    async run(replay) {
+      const own = unused.length > 0 ? unused.pop() : parseTrusted(text, "input");
+      const validation = schema === undefined ? undefined : await validate(schema, own);
+      if (validation?.kind === "invalid") throw invalidInput(name, validation);
+      const context = makeContext(replay, { id, generation }, logOf);
+      return run(validation === undefined ? own : validation.value, context);
+    },
+  };
 }
 
 function isWorthKeeping({ open, history }: Replay): boolean {

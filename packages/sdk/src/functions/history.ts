@@ -1,12 +1,20 @@
 /** A function's history as its worker knows it: always a prefix of what the server has. */
 import type { StepRecord } from "../gen/baton/v1/function.ts";
 
-/** The names of the records that are no steps. */
+/** Markers are the records that are no steps. See docs/protocol.md. */
 export const STOP = "(stop)";
+export const SECOND_STOP = "(stop)~2";
+export const UNWIND = "(unwind)";
+export const HALT = "(halt)";
 export const FAILURE = "(failure)";
+
+export function isMarker(name: string): boolean {
+  return name.startsWith("(");
+}
 
 /** A step as its records leave it: what it is comes from the first, and the rest from the last. */
 export interface RecordedStep extends StepRecord {
+  readonly firstNumber: number;
   /** Attempts that have failed. */
   readonly failures: number;
 }
@@ -21,7 +29,10 @@ export function isFinal(step: StepRecord | undefined): boolean {
 const RECORD_BYTES = 512;
 
 export class History {
+  /** In the order of their first records. */
   readonly steps = new Map<string, RecordedStep>();
+  /** The latest reset of each step that a repair has discarded. */
+  readonly resets = new Map<string, StepRecord>();
   revision = 0;
   /** About what it takes in memory. */
   bytes = 0;
@@ -29,7 +40,8 @@ export class History {
   waitingCount = 0;
   /** The function has reacted to all records before this one. */
   reactedTo = -1;
-  readonly #rounds = new Map<string, number>();
+  /** From the earliest record that a repair has discarded to the latest reset. */
+  readonly #repaired = { from: Infinity, to: 0 };
 
   add(record: StepRecord): void {
     const { name, state } = record;
@@ -40,17 +52,38 @@ export class History {
     if (state === "waiting") this.waitingCount += 1;
     if (state === "reset") {
       this.steps.delete(name);
-      this.#rounds.set(name, record.round);
+      this.resets.set(name, record);
+      this.#repaired.from = Math.min(this.#repaired.from, before?.number ?? Infinity);
+      this.#repaired.to = record.number;
       return;
     }
-    const { target, after, isUndoable, compensates } = before ?? record;
-    const failures = (before?.failures ?? 0) + (record.error === undefined ? 0 : 1);
-    this.steps.set(name, { ...record, target, after, isUndoable, compensates, failures });
-    if (name !== STOP) this.reactedTo = Math.max(this.reactedTo, after);
+    const { target, after, isUndoable, compensates, isAdded, dueMs } = before ?? record;
+    this.steps.set(name, {
+      ...record,
+      ...{ target, after, isUndoable, compensates, isAdded, dueMs },
+      firstNumber: before?.firstNumber ?? record.number,
+      attempts: Math.max(record.attempts, before?.attempts ?? 0),
+      isInDoubt: record.isInDoubt ?? before?.isInDoubt,
+      failures: (before?.failures ?? 0) + (record.error === undefined ? 0 : 1),
+    });
+    if (name === FAILURE || !isMarker(name)) this.reactedTo = Math.max(this.reactedTo, after);
   }
 
   /** How often a repair has told the step to repeat its effect. */
   roundOf(name: string): number {
-    return this.#rounds.get(name) ?? 0;
+    return this.resets.get(name)?.round ?? 0;
+  }
+
+  /** Whether a step may have had its effect, although it has not succeeded. */
+  isInDoubt(name: string): boolean {
+    const { state, attempts = 0, isInDoubt } = this.steps.get(name) ?? {};
+    if (state === "succeeded") return false;
+    return isInDoubt ?? this.resets.get(name)?.isInDoubt ?? (attempts > 0 && state !== "failed");
+  }
+
+  /** Whether the code that has recorded a step reaches it in every replay. After a repair, the way to it can be another one. */
+  isCertain({ after, firstNumber, state }: RecordedStep): boolean {
+    const { from, to } = this.#repaired;
+    return after < from || (firstNumber > to && state !== "skipped");
   }
 }

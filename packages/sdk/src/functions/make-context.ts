@@ -12,15 +12,26 @@ import { isTask, type Task } from "../jobs/task.ts";
 import { durationHint, DURATION_EXAMPLES, readDuration } from "../time/duration.ts";
 import { readOptions } from "../time/time-options.ts";
 import { WORKFLOW, type Workflow } from "../workflows/typed-workflow.ts";
+import { race } from "./race.ts";
 import type { Replay } from "./replay.ts";
-import type { StepCode, StepSpec } from "./step.ts";
+import { runOnce, undoOnce } from "./step-transaction.ts";
+import {
+  currentScope,
+  instantly,
+  trusted,
+  type StepCode,
+  type StepRequest,
+  type StepSpec,
+  type Undo,
+} from "./step.ts";
 import type {
   FunctionApprovalOptions,
   FunctionCallOptions,
   FunctionStepOptions,
   NamedWork,
-  RaceResult,
-  StepTimeout,
+  RaceBranch,
+  RaceOptions,
+  FunctionWaitOptions,
   StepContext,
   WorkflowContext,
 } from "./workflow-context.ts";
@@ -28,10 +39,12 @@ import type {
 type Target = Task | Workflow | NamedWork;
 type Compensation =
   | ((result: never, step: StepContext) => unknown)
+  | { readonly byKey: (key: string, step: StepContext) => unknown }
   | { readonly call: Target; readonly input: (result: never) => unknown };
 type CallOptions = Omit<FunctionCallOptions<never>, "compensate"> & {
   readonly compensate?: Compensation | undefined;
 };
+type StepOptions = Omit<FunctionStepOptions<never>, "compensate"> & Pick<CallOptions, "compensate">;
 type Unnamed = Omit<StepSpec, "name">;
 
 /** With its number and `.compensate`, a name stays below the server's 200. */
@@ -65,7 +78,11 @@ const CALL_OPTIONS = optionNames<FunctionCallOptions<never>>({
   },
   ...{ compensate: true, fillSecrets: true },
 });
-const WAIT_OPTIONS = optionNames<StepTimeout>({ timeoutMs: true });
+const WAIT_OPTIONS = optionNames<FunctionWaitOptions<unknown>>({
+  timeoutMs: true,
+  onTimeout: true,
+});
+const RACE_OPTIONS = optionNames<RaceOptions<never>>({ keep: true });
 const APPROVAL_OPTIONS = optionNames<FunctionApprovalOptions>({
   timeoutMs: true,
   title: true,
@@ -75,21 +92,44 @@ const APPROVAL_OPTIONS = optionNames<FunctionApprovalOptions>({
 
 export function makeContext(
   replay: Replay,
-  given: Pick<WorkflowContext, "run" | "log"> & { readonly continueAs: (input: unknown) => void },
+  ownRun: WorkflowContext["run"],
+  logOf: (() => TaskLog) | undefined,
 ): WorkflowContext<unknown> {
   const create = (name: string, spec: Unnamed): Promise<never> =>
-    replay.create({ ...spec, name: checkedName(name) });
+    replay.create({ ...spec, name: checkedName(name) }).promise;
+  const step = (name: string, run: StepCode["run"], options: StepOptions = {}): Promise<never> => {
+    requireFunction(`step ${name}`, run);
+    const { compensate, ...rest } = readOptions(options, STEP_OPTIONS);
+    const policy = policyOf(rest);
+    return create(name, {
+      kind: "step",
+      work: { ...policy, run },
+      undo: undoOf(compensate, policy),
+    });
+  };
+  // A retry can hand a value back.
+  const value = (name: string, kind: string, draw: () => unknown): Promise<never> => {
+    const { output } = replay.history.resets.get(replay.trail.nameOf(checkedName(name))) ?? {};
+    return create(name, {
+      kind,
+      work: instantly(() => (output ? JSON.parse(String(output)) : draw())),
+    });
+  };
   return {
-    run: given.run,
-    log: withoutReplay(replay, given.log),
-    step: (name, run, options = {}) => {
-      if (typeof run !== "function") refuse(`step ${name} needs a function, got ${shown(run)}`);
-      const { compensate, ...rest } = readOptions(options, STEP_OPTIONS);
-      const policy = policyOf(rest);
-      return create(name, {
-        kind: "step",
-        work: { ...policy, run },
-        undo: undoOf(compensate, policy),
+    run: ownRun,
+    log: withoutReplay(replay, logOf),
+    step,
+    transaction: (name, source, run, { compensate, ...options } = {}) => {
+      requireFunction(`transaction ${name}`, run);
+      if (compensate !== undefined) requireFunction(`compensate of ${name}`, compensate);
+      return step(name, (own) => runOnce(source, own, (tx) => run(trusted(tx), own)), {
+        ...options,
+        compensate: compensate && {
+          byKey: (key, own) =>
+            undoOnce(source, key, own, (result, tx) =>
+              compensate(trusted(result), trusted(tx), own),
+            ),
+        },
       });
     },
     call: (name: string, target: Target, input?: unknown, options: CallOptions = {}) => {
@@ -99,95 +139,72 @@ export function makeContext(
         undo: undoOf(compensate, CODE_DEFAULTS),
       });
     },
-    sleep: (name, until) =>
-      create(name, { kind: "sleep", work: asking({ wait: waitOf(name, until) }) }),
-    waitFor: (signal, options = {}) => {
-      const wait = {
-        signal: checkedName(signal),
-        forMs: readOptions(options, WAIT_OPTIONS).timeoutMs,
-      };
-      return replay.create({
-        name: `signal:${signal}`,
-        kind: "signal",
-        target: signal,
-        work: asking({ wait }),
-      });
+    sleep: (name, until) => {
+      const wait = waitOf(name, until);
+      const forMs = "forMs" in wait ? wait.forMs : Date.parse(wait.until) - Date.now();
+      return create(name, { kind: "sleep", forMs, work: asking({ wait }) });
+    },
+    waitFor: (signal: string, options: Partial<FunctionWaitOptions<unknown>> = {}) => {
+      const { timeoutMs: forMs, onTimeout } = readOptions(options, WAIT_OPTIONS);
+      const fallback = "onTimeout" in options ? { value: onTimeout } : undefined;
+      if (fallback !== undefined && forMs === undefined)
+        refuse(`onTimeout of the wait for ${signal} needs a timeout`);
+      const work = asking({ wait: { signal: checkedName(signal), forMs } });
+      const spec = { name: `signal:${signal}`, kind: "signal", target: signal };
+      return replay.create({ ...spec, forMs, fallback, work }).promise;
     },
     approval: (name, options = {}) =>
       create(name, {
         kind: "approval",
         work: asking({ approval: readOptions(options, APPROVAL_OPTIONS) }),
       }),
-    race: (name, branches) => race(replay, checkedName(name), branches),
+    race: async (name, branches, options = {}) => {
+      const { keep = [] } = readOptions(options, RACE_OPTIONS);
+      return trusted(await race(replay, checkedName(name), branchesOf(name, branches, keep), keep));
+    },
+    cleanup: async (run) => {
+      requireFunction("cleanup", run);
+      const throwIfStopped = replay.watchForStop();
+      const scope = { ...currentScope.getStore(), isCleanUp: true, branches: [] };
+      const result = await currentScope.run(scope, run);
+      throwIfStopped();
+      return result;
+    },
+    patched: (name) => replay.trail.isPatched(checkedName(name), replay.after),
     now: (name = "now") =>
       create(name, {
         kind: "now",
         work: instantly(() => undefined),
         resultOf: ({ atMs }) => new Date(atMs),
       }),
-    random: (name = "random") => create(name, { kind: "random", work: instantly(Math.random) }),
-    uuid: (name = "uuid") => create(name, { kind: "uuid", work: instantly(() => randomUUID()) }),
+    random: (name = "random") => value(name, "random", Math.random),
+    uuid: (name = "uuid") => value(name, "uuid", randomUUID),
     continueAsNew: (input) => {
-      given.continueAs(JSON.parse(jsonText("input", input ?? null)));
+      replay.end({ kind: "continued", value: JSON.parse(jsonText("input", input ?? null)) });
       return new Promise<never>(() => undefined);
     },
   };
 }
 
-/** Code of the SDK that only gives a value. */
-export function instantly(run: () => unknown): StepCode {
-  return { run, maxAttempts: 1, timeoutMs: 0 };
-}
-
-async function race<Branches extends Readonly<Record<string, Promise<unknown>>>>(
-  replay: Replay,
+function branchesOf(
   name: string,
-  branches: Branches,
-): Promise<RaceResult<Branches>> {
+  branches: Readonly<Record<string, RaceBranch>>,
+  keep: unknown,
+): readonly (readonly [string, RaceBranch])[] {
   const entries = Object.entries(branches);
   if (
     entries.length === 0 ||
     Array.isArray(branches) ||
-    entries.some(([, branch]) => !(branch instanceof Promise))
+    entries.some(([, branch]) => !(branch instanceof Promise) && typeof branch !== "function")
   )
-    refuse(`race ${name} needs an object of promises by name, got ${shown(branches)}`);
-  const first = await Promise.race(
-    entries.map(([key, branch]) =>
-      branch.then(
-        () => key,
-        () => key,
-      ),
-    ),
-  );
-  const losers = entries.flatMap(([key, branch]) =>
-    key === first ? [] : (replay.drop(branch) ?? []),
-  );
-  // A signal can reach a loser before its cancellation does. The next wait must get it.
-  const received = await Promise.all(
-    losers
-      .filter(({ spec }) => spec.kind === "signal")
-      .map(({ promise, name: own }) =>
-        promise.then(
-          () => replay.history.steps.get(own),
-          () => undefined,
-        ),
-      ),
-  );
-  const returned = received.flatMap((step) =>
-    step?.output === undefined ? [] : [{ name: step.target, payload: step.output }],
-  );
-  const winner: string = await replay.create({
-    name,
-    kind: "race",
-    work: instantly(() => first),
-    returned,
-  });
-  if (!Object.hasOwn(branches, winner)) {
-    replay.mismatch ??= `Race ${name} was won by ${winner}, but the code no longer has that branch.`;
-    return new Promise<never>(() => undefined);
-  }
-  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- The value is that of the winner's branch.
-  return { winner, value: await branches[winner] } as RaceResult<Branches>;
+    refuse(`race ${name} needs an object of promises or functions by name, got ${shown(branches)}`);
+  if (!Array.isArray(keep) || keep.some((key) => !Object.hasOwn(branches, key)))
+    refuse(`keep of race ${name} must list keys of its branches, got ${shown(keep)}`);
+  return entries;
+}
+
+function requireFunction(what: string, given: unknown): void {
+  if (typeof given !== "function") refuse(`${what} needs a function, got ${shown(given)}`);
 }
 
 function callOf(
@@ -226,20 +243,18 @@ function callOf(
 function undoOf(
   compensate: Compensation | undefined,
   policy: Omit<StepCode, "run">,
-): StepSpec["undo"] {
+): Undo | undefined {
   if (compensate === undefined) return undefined;
-  if (typeof compensate === "function")
-    return (result) => ({
-      kind: "step",
-      work: { ...policy, run: (step) => compensate(result, step) },
-    });
-  if (typeof compensate?.input !== "function")
+  if (typeof compensate === "function") return { by: "result", run: compensate, policy };
+  const { byKey, input, call } = { byKey: undefined, input: undefined, call: "", ...compensate };
+  if (typeof byKey === "function") return { by: "key", run: byKey, policy };
+  if (typeof input !== "function")
     refuse(
-      `compensate must be a function, or { call, input: (result) => … }, got ${shown(compensate)}`,
+      `compensate must be a function, { byKey: (key) => … } or { call, input: (result) => … }, got ${shown(compensate)}`,
     );
   // Now, while nothing has to be undone yet.
-  callOf(compensate.call, null, {});
-  return (result) => callOf(compensate.call, compensate.input(result), {});
+  callOf(call, null, {});
+  return { by: "call", input, call: (given) => callOf(call, given, {}) };
 }
 
 function policyOf({
@@ -281,15 +296,15 @@ function waitOf(
 }
 
 /** @param request a step of a workflow definition */
-function asking(request: object): Exclude<StepSpec["work"], StepCode> {
+function asking(request: object): StepRequest {
   return { request: Buffer.from(jsonText("step", request)), fillsSecrets: false };
 }
 
-function withoutReplay(replay: Replay, log: TaskLog): TaskLog {
+function withoutReplay(replay: Replay, logOf: (() => TaskLog) | undefined): TaskLog {
   const at =
     (level: keyof TaskLog): TaskLog["info"] =>
     (message, fields) =>
-      replay.isReplaying ? undefined : log[level](message, fields);
+      replay.isReplaying ? undefined : logOf?.()[level](message, fields);
   return { debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") };
 }
 

@@ -1,237 +1,380 @@
 /**
- * A durable function in memory, driven by its history.
+ * A durable function in memory, driven by its history. It starts no step, so it can be repeated freely.
  *
  * A step settles only through a committed record, live and in replay alike. Records are delivered one at a time, always the earliest
  * one that an open step has, and the function runs until it waits again before the next one. So concurrent branches interleave in
  * every replay as they did the first time.
  */
-import { deferred, type Deferred } from "../base/deferred.ts";
 import { BatonError } from "../base/errors.ts";
 import type { StepRecord } from "../gen/baton/v1/function.ts";
 import { Cancelled } from "../jobs/control-errors.ts";
 import { parseTrusted } from "../jobs/from-wire.ts";
-import { wireError } from "../worker/job-error.ts";
-import { FAILURE, History, isFinal, STOP, type RecordedStep } from "./history.ts";
-import { currentStep } from "./step-attempt.ts";
-import { StepFailed } from "./step-failed.ts";
-import { Step, type StepSpec } from "./step.ts";
-import { watchRejections } from "./unhandled-failures.ts";
+import { Failures } from "./failures.ts";
+import { HALT, History, isFinal, STOP, UNWIND, type RecordedStep } from "./history.ts";
+import { currentScope, isWait, Step, trusted, type StepSpec } from "./step.ts";
+import { Trail, type Changes } from "./trail.ts";
+
+/** A function with its input. */
+export interface FunctionBody extends Changes {
+  readonly isStrict: boolean;
+  readonly run: (replay: Replay) => Promise<unknown>;
+}
+
+export interface Ending {
+  readonly kind: "returned" | "continued" | "threw";
+  readonly value: unknown;
+}
 
 /** Their order does not matter, so concurrent ones can share a name. */
 const VALUE_KINDS: ReadonlySet<string> = new Set(["now", "random", "uuid"]);
-
-/** Of runs that have ended with unfinished compensations. */
-export const LEFTOVER_CODES: ReadonlySet<string> = new Set([
-  "compensation_failed",
-  "child_compensation_failed",
-]);
+const STOPS: ReadonlySet<string> = new Set([STOP, UNWIND, HALT]);
+/** Ends a loop that catches every refusal. */
+const REFUSALS_MAX = 10_000;
 
 export class Replay {
-  readonly history = new History();
+  readonly history: History;
+  readonly trail: Trail;
+  readonly failures = new Failures();
   /** Steps that the function has created, and whose results are not delivered. */
   readonly open = new Map<string, Step>();
   /** Open steps that may have to be started or cancelled. */
   readonly changed = new Set<Step>();
-  /** Steps that have succeeded and have a compensation, with the numbers of their records. */
-  readonly undoable: { readonly step: Step; readonly result: never; readonly number: number }[] =
-    [];
-  /** Failures that were delivered. */
-  readonly failed: { readonly step: Step; readonly error: StepFailed }[] = [];
-  /** Promises of the function that have rejected with the error of a step, and that nothing awaits. */
-  readonly unhandled = new Map<Promise<unknown>, unknown>();
-  /** The failure of a child run that was cancelled and could not undo its steps. The function has only seen `Cancelled`. */
-  leftover: StepFailed | undefined;
-  /** The function continues as new, so further steps are ignored. */
-  isHalted = false;
-  /** The latest delivered record. */
-  last: RecordedStep | undefined;
-  /** Why the code does not fit the history. Nothing is delivered from then on. */
-  mismatch: string | undefined;
-  /** A misuse of `ctx`, which fails the function even if it is caught. */
-  fault: BatonError | undefined;
-  onStep: () => void = () => undefined;
+  /** Open steps that have no record, or that a deployment has added. */
+  readonly unplaced = new Set<Step>();
+  /** All steps that have a compensation. */
+  readonly undoable: Step[] = [];
+  /** The latest wait for each signal. */
+  readonly listeners = new Map<string, Step>();
+  /** The function has created a step, or has ended. */
+  onChange: () => void = () => undefined;
 
-  /** Final records of open steps, and the stop; the earliest is last. */
+  readonly #body: FunctionBody;
+  readonly #fork: { readonly hidden: string | undefined } | undefined;
+  /** Final records of open steps, and stops; the earliest is last. */
   readonly #ready: RecordedStep[] = [];
-  readonly #counts = new Map<string, number>();
-  readonly #created = new Set<string>();
+  /** Steps that reject without a record. */
+  readonly #refused: Step[] = [];
+  /** Waits whose branches have lost. Only a stop wakes those. */
+  readonly #replaced: Step[] = [];
   readonly #steps = new WeakMap<Promise<unknown>, Step>();
+  #after = 0;
+  #delivered: Step | undefined;
+  #newest: Step | undefined;
+  #version = 0;
   #workCount = 0;
-  #closing: Deferred<void> | undefined;
+  #refusalCount = 0;
+  #ending: Ending | undefined;
+  #stopReason: string | undefined;
+  #mismatch: string | undefined;
+  #isStrict: boolean;
   #isClosed = false;
+
+  constructor(
+    body: FunctionBody,
+    fork?: { readonly of: Replay; readonly hidden: string | undefined },
+  ) {
+    this.#body = body;
+    this.#fork = fork;
+    this.#isStrict = body.isStrict;
+    this.history = fork?.of.history ?? new History();
+    this.trail = new Trail(this.history, body, fork?.of.trail);
+    this.#notice(this.history.steps.keys());
+  }
+
+  /** The number of the latest delivered record. */
+  get after(): number {
+    return this.#after;
+  }
+
+  /** The step of that record. */
+  get delivered(): Step | undefined {
+    return this.#delivered;
+  }
+
+  /** Grows whenever the function moves. */
+  get version(): number {
+    return this.#version;
+  }
+
+  get ending(): Ending | undefined {
+    return this.#ending;
+  }
+
+  get hasWork(): boolean {
+    return this.#workCount > 0;
+  }
+
+  /** Whether a stop was delivered. */
+  get isStopped(): boolean {
+    return this.#stopReason !== undefined;
+  }
+
+  /** Why the code does not fit the history. */
+  get mismatch(): string | undefined {
+    return this.#mismatch;
+  }
 
   /** Whether the function has been here before. */
   get isReplaying(): boolean {
-    return (this.last?.number ?? 0) <= this.history.reactedTo;
+    return this.#fork !== undefined || this.#after <= this.history.reactedTo;
   }
 
-  /** Recorded steps that the function has not created. */
-  get unused(): readonly RecordedStep[] {
-    return [...this.history.steps.values()].filter(
-      ({ name }) => !this.#created.has(name) && name !== STOP && name !== FAILURE,
+  start(): void {
+    this.#body.run(this).then(
+      (value) => this.end({ kind: "returned", value }),
+      (value: unknown) => this.end({ kind: "threw", value }),
     );
+  }
+
+  /** Another replay of the same history. @param hidden a step that never ends in it */
+  fork(hidden?: string): Replay {
+    return new Replay(this.#body, { of: this, hidden });
+  }
+
+  end(ending: Ending): void {
+    if (this.#ending !== undefined) return;
+    this.#ending = ending;
+    this.#moved();
+  }
+
+  reject(mismatch: string): void {
+    this.#mismatch ??= mismatch;
+  }
+
+  /** Abandons the open steps. Only those of `begin` can follow. */
+  close(): void {
+    this.#isClosed = true;
+    for (const steps of [this.open, this.changed, this.unplaced]) steps.clear();
   }
 
   add(records: readonly StepRecord[]): void {
     const names = new Set<string>();
     for (const record of records) {
-      if (record.state === "reset" || !isFinal(this.history.steps.get(record.name)))
-        names.add(record.name);
+      if (record.state === "reset") names.delete(record.name);
+      else if (!isFinal(this.history.steps.get(record.name))) names.add(record.name);
       this.history.add(record);
     }
-    // A page can end between a stop and the repair that has discarded it.
-    const stopIndex = this.#ready.findIndex(({ name }) => name === STOP);
-    if (stopIndex >= 0 && names.has(STOP)) this.#ready.splice(stopIndex, 1);
-    for (const name of names) {
-      const recorded = this.history.steps.get(name);
-      const step = this.open.get(name);
-      if (step !== undefined) this.#match(step, recorded);
-      else if (name === STOP && recorded !== undefined) this.#makeReady(recorded);
-    }
+    this.#notice(names);
   }
 
-  /** @throws BatonError invalid_argument */
-  create(spec: StepSpec): Promise<never> {
-    const outer = currentStep.getStore();
+  /** A step of the function's code. @throws BatonError invalid_argument */
+  create(spec: StepSpec): Step {
+    const { step: outer, isCleanUp = false, branches = [] } = currentScope.getStore() ?? {};
     if (outer !== undefined && this.#steps.has(outer.promise))
       this.#refuse(
         `the code of step ${outer.name} creates the step ${spec.name}; use ctx only outside of steps`,
       );
-    const count = (this.#counts.get(spec.name) ?? 0) + 1;
-    if (this.open.has(numbered(spec.name, count - 1)) && !VALUE_KINDS.has(spec.kind))
-      this.#refuse(
-        `two steps named ${spec.name} run at the same time; give each its own name, such as \`${spec.name} \${item.id}\`, or use ctx.race`,
-      );
-    const step = new Step(spec, numbered(spec.name, count), this.last?.number ?? 0);
-    if (
-      (this.#isClosed || this.isHalted) &&
-      spec.compensates === undefined &&
-      spec.name !== FAILURE
-    )
-      return step.promise;
-    this.#counts.set(spec.name, count);
-    this.#created.add(step.name);
+    const step = new Step(spec, this.trail.nameOf(spec.name), this.#after);
+    if (this.#isClosed || (this.#ending?.kind === "continued" && !isCleanUp)) return step;
+    if (this.isStopped || isCleanUp) step.cleanUp = isCleanUp ? "declared" : "undeclared";
+    if (step.cleanUp === "undeclared" && this.#isStrict) step.cancellation = "stop";
+    else if (branches.some(({ isLost }) => isLost)) step.cancellation = "race";
+    else if (this.open.size > 0) this.#replace(this.open.get(this.trail.nameOf(spec.name, -1)));
+    this.trail.reach(spec.name, step.name);
+    if (spec.undo !== undefined) this.undoable.push(step);
+    if (step.cancellation !== undefined && !this.history.steps.has(step.name)) {
+      this.#refused.push(step);
+      this.#moved();
+      return step;
+    }
+    // It has started before its function became strict.
+    if (step.cancellation === "stop") step.cancellation = undefined;
+    for (const { steps } of branches) steps.push(step);
+    if (spec.kind === "signal") {
+      if (!this.history.steps.has(step.name)) step.previous = this.listeners.get(spec.name);
+      this.listeners.set(spec.name, step);
+    }
+    return this.#open(step);
+  }
+
+  /** A step of the runtime, after `close`. */
+  begin(spec: StepSpec): Promise<never> {
+    const name = this.trail.hasReached(spec.name) ? `${spec.name}~0` : spec.name;
+    return this.#open(new Step(spec, name, this.#after)).promise;
+  }
+
+  stepOf(promise: Promise<unknown>): Step | undefined {
+    return this.#steps.get(promise);
+  }
+
+  /** It settles when its final record comes. */
+  cancel(step: Step, why: NonNullable<Step["cancellation"]>): void {
+    if (this.open.get(step.name) !== step) return;
+    if (step.cancellation !== "stop") step.cancellation = why;
+    this.changed.add(step);
+  }
+
+  /** @returns a function that throws a stop which has come since this call, for code that no step would tell of it */
+  watchForStop(): () => void {
+    const isExempt = this.isStopped || currentScope.getStore()?.isCleanUp === true;
+    return () => {
+      if (this.isStopped && !isExempt) throw this.failures.watch(new Cancelled(this.#stopReason));
+    };
+  }
+
+  /** Lets the function go on by one record. @param isForced also past steps that it has missed @returns false if there is none */
+  deliverNext(isForced = false): boolean {
+    if (this.#refused.length > 0 && !this.#isClosed) return this.#rejectRefused();
+    // A stop that finds no step would reach no branch of the function.
+    const recorded = this.open.size === 0 ? undefined : this.#ready.at(-1);
+    if (recorded === undefined || (!isForced && this.#isEarly(recorded))) return false;
+    this.#ready.pop();
+    // A page can end between a stop and the repair that has discarded it.
+    if (this.history.steps.get(recorded.name) !== recorded) return true;
+    const step = this.open.get(recorded.name);
+    if (step !== undefined) this.#deliver(step, recorded);
+    else if (STOPS.has(recorded.name) && !this.#isClosed) this.#stop(recorded);
+    return true;
+  }
+
+  /** Ends an open step of a fork with a made-up result. */
+  assume(step: Step, result: unknown): void {
+    this.#forget(step);
+    if (step.cancellation === undefined) step.resolve(trusted(result));
+    else this.#rejectCancelled(step);
+  }
+
+  resultOf({ spec }: Step, recorded: RecordedStep): never {
+    const { output } = recorded;
+    return trusted(spec.resultOf?.(recorded) ?? (output && parseTrusted(String(output), "result")));
+  }
+
+  /** Whether added steps must end first: otherwise this record would overtake those that follow them. */
+  #isEarly({ name, number, isAdded }: RecordedStep): boolean {
+    if (isAdded === true || this.#isClosed) return false;
+    return (this.unplaced.size > 0 || STOPS.has(name)) && this.trail.isBehind(number);
+  }
+
+  #notice(names: Iterable<string>): void {
+    for (const name of names) {
+      const recorded = this.history.steps.get(name);
+      const step = this.open.get(name);
+      if (step !== undefined) this.#match(step, recorded);
+      else if (STOPS.has(name) && recorded !== undefined) this.#makeReady(recorded);
+      else this.trail.expect(name);
+    }
+  }
+
+  /** @param earlier an open step with the name of a new one */
+  #replace(earlier: Step | undefined): void {
+    if (earlier === undefined || earlier.name === this.#fork?.hidden) return;
+    const { kind, name } = earlier.spec;
+    if (VALUE_KINDS.has(kind) || (isWait(kind) && earlier.cancellation !== undefined)) return;
+    if (isWait(kind) && earlier.loss !== undefined) return this.cancel(earlier, "replaced");
+    const advice = isWait(kind)
+      ? 'await one promise in both places, or replace Promise.race by ctx.race("name", { first: () => …, second: () => … }), which cancels its losers'
+      : `give each its own name, such as \`${name} \${item.id}\``;
+    this.#refuse(`two steps named ${name} run at the same time; ${advice}`);
+  }
+
+  #open(step: Step): Step {
+    step.cause = this.#delivered;
+    this.#newest = step;
     this.#steps.set(step.promise, step);
     this.open.set(step.name, step);
     if (step.isWork) this.#workCount += 1;
     this.#match(step, this.history.steps.get(step.name));
-    this.onStep();
-    return step.promise;
-  }
-
-  /** Cancels the loser of a race, if it is a step. @returns that step */
-  drop(promise: Promise<unknown>): Step | undefined {
-    const step = this.#steps.get(promise);
-    if (step !== undefined && this.open.get(step.name) === step) this.#cancel(step, "race");
+    this.#moved();
     return step;
   }
 
-  /** Resolves when no step or call is open. Waits are abandoned then, and only compensations can follow. */
-  close(): Promise<void> {
-    this.#closing = deferred();
-    this.onStep();
-    return this.#closing.promise;
+  #moved(): void {
+    this.#version += 1;
+    if (this.#delivered !== undefined && !this.#isClosed) this.#delivered.isBypassed = false;
+    this.onChange();
   }
 
-  /** Lets the function go on by one record. @returns false if there is none */
-  deliverNext(): boolean {
-    if (this.#closing !== undefined && !this.#isClosed && this.#workCount === 0) {
-      this.#isClosed = true;
-      this.open.clear();
-      this.changed.clear();
-      this.#closing.resolve();
-      return true;
-    }
-    // A stop that finds no step would reach no branch of the function.
-    const recorded = this.open.size === 0 ? undefined : this.#ready.pop();
-    if (recorded === undefined) return false;
-    const step = this.open.get(recorded.name);
-    if (step !== undefined || recorded.name === STOP) this.last = recorded;
-    if (step !== undefined) this.#deliver(step, recorded);
-    else if (recorded.name === STOP && !this.#isClosed)
-      for (const one of this.open.values()) this.#cancel(one, "stop");
-    return true;
+  #forget(step: Step): void {
+    this.#version += 1;
+    this.open.delete(step.name);
+    this.changed.delete(step);
+    this.unplaced.delete(step);
+    if (step.isWork) this.#workCount -= 1;
   }
 
   #deliver(step: Step, recorded: RecordedStep): void {
-    this.open.delete(step.name);
-    this.changed.delete(step);
-    if (step.isWork) this.#workCount -= 1;
-    const { state, output } = recorded;
-    const isDone = state === "succeeded" || state === "skipped";
-    const { resultOf, undo } = step.spec;
-    const result = isDone
-      ? resultFrom(resultOf ? resultOf(recorded) : output && parseTrusted(String(output), "result"))
-      : undefined;
-    // The function may change its own copy.
-    if (state === "succeeded" && undo !== undefined)
-      this.undoable.push({
-        step,
-        result: resultFrom(structuredClone(result)),
-        number: recorded.number,
-      });
-    if (isDone && step.cancellation !== "stop") return step.resolve(resultFrom(result));
-    const error = this.#errorOf(step, recorded);
-    watchRejections(error, this.unhandled);
-    step.reject(error);
+    const { state, number, isAdded = false } = recorded;
+    const { cancellation } = step;
+    this.#forget(step);
+    if (!isAdded) [this.#after, this.#delivered] = [number, step];
+    step.isBypassed = this.#newest?.after !== step.after || this.#ending !== undefined;
+    // A stopped run passes over added steps.
+    const isDone =
+      state === "succeeded" || state === "skipped" || (isAdded && state === "cancelled");
+    if (isDone && (cancellation === undefined || (cancellation === "race" && step.loss !== "lost")))
+      return step.resolve(this.resultOf(step, recorded));
+    const { fallback } = step.spec;
+    if (cancellation === undefined && fallback && recorded.error?.code === "signal_timed_out")
+      return step.resolve(trusted(fallback.value));
+    if (cancellation === undefined) return step.reject(this.failures.of(step, recorded));
+    this.failures.noteCancelled(recorded);
+    this.#rejectCancelled(step);
   }
 
-  #errorOf(step: Step, recorded: RecordedStep): Error {
-    const error = new StepFailed(
-      step.name,
-      recorded.error ?? wireError("cancelled", "It was cancelled."),
-    );
-    if (step.cancellation === undefined) {
-      this.failed.push({ step, error });
-      return error;
+  #rejectCancelled(step: Step): void {
+    if (step.cancellation === "replaced") return void this.#replaced.push(step);
+    const lost = `Step ${step.name} has lost its race. To use a branch afterwards, pass { keep: ["its key"] } to ctx.race.`;
+    const reason = step.cancellation === "stop" ? this.#stopReason : lost;
+    step.reject(this.failures.watch(new Cancelled(reason)));
+  }
+
+  #rejectRefused(): true {
+    const steps = this.#refused.splice(0);
+    this.#refusalCount += 1;
+    if (this.#refusalCount < REFUSALS_MAX) for (const step of steps) this.#rejectCancelled(step);
+    else if (this.isStopped) this.end({ kind: "returned", value: undefined });
+    return true;
+  }
+
+  #stop({ name, number, error }: RecordedStep): void {
+    if (this.isStopped && name !== HALT) return;
+    [this.#after, this.#delivered, this.#refusalCount] = [number, undefined, 0];
+    this.#version += 1;
+    this.#stopReason ??= error?.message ?? "Another branch of the function has failed.";
+    this.#isStrict ||= name === HALT;
+    for (const step of this.open.values()) {
+      if (step.cleanUp === "declared") continue;
+      const isReaction = this.history.steps.get(step.cause?.name ?? "")?.state === "failed";
+      if (name === UNWIND && isReaction && !this.#isStrict && step.isWork && !step.cancellation)
+        step.cleanUp = "presumed";
+      this.cancel(step, "stop");
     }
-    if (recorded.kind === "workflow" && LEFTOVER_CODES.has(error.code)) this.leftover ??= error;
-    const stop = this.history.steps.get(STOP)?.error?.message;
-    return new Cancelled(
-      step.cancellation === "stop" ? stop : `Step ${step.name} has lost its race.`,
-    );
+    for (const step of this.#replaced.splice(0))
+      step.reject(this.failures.watch(new Cancelled(this.#stopReason)));
   }
 
   #match(step: Step, recorded: RecordedStep | undefined): void {
     const { kind, target = "" } = step.spec;
+    if (recorded === undefined || recorded.isAdded === true) this.unplaced.add(step);
+    else this.unplaced.delete(step);
+    if (recorded !== undefined) step.attached = undefined;
     if (
       recorded !== undefined &&
       (recorded.kind !== kind || (recorded.target !== target && kind !== "failure"))
     ) {
       const was = `${recorded.kind} ${recorded.target}`.trim();
-      this.mismatch ??= `Step ${step.name} is recorded as "${was}", but the code makes it "${`${kind} ${target}`.trim()}".`;
-    } else if (recorded !== undefined && isFinal(recorded)) this.#makeReady(recorded);
-    else this.changed.add(step);
-  }
-
-  #cancel(step: Step, why: "stop" | "race"): void {
-    if (step.cancellation !== "stop") step.cancellation = why;
-    this.changed.add(step);
+      this.reject(
+        `Step ${step.name} is recorded as "${was}", but the code makes it "${`${kind} ${target}`.trim()}".`,
+      );
+    } else if (recorded === undefined || !isFinal(recorded)) this.changed.add(step);
+    else if (step.name !== this.#fork?.hidden) this.#makeReady(recorded);
   }
 
   #makeReady(recorded: RecordedStep): void {
     let [low, high] = [0, this.#ready.length];
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if ((this.#ready[middle]?.number ?? 0) > recorded.number) low = middle + 1;
+      if (rankOf(this.#ready[middle] ?? recorded) > rankOf(recorded)) low = middle + 1;
       else high = middle;
     }
     this.#ready.splice(low, 0, recorded);
   }
 
   #refuse(message: string): never {
-    const error = new BatonError("invalid_argument", message);
-    this.fault ??= error;
-    throw error;
+    throw this.failures.misuse(new BatonError("invalid_argument", message));
   }
 }
 
-function numbered(name: string, count: number): string {
-  return count === 1 ? name : `${name}~${count}`;
-}
-
-/** The function states the type of a result; it is trusted, not checked. */
-function resultFrom(value: unknown): never {
-  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- See above.
-  return value as never;
+function rankOf({ number, isAdded }: RecordedStep): number {
+  return isAdded === true ? number - 2 ** 30 : number;
 }

@@ -1,19 +1,15 @@
 /** One attempt of a step whose code runs in the worker. */
-import { AsyncLocalStorage } from "node:async_hooks";
-
 import type { NewStepRecord } from "../gen/baton/v1/function.ts";
 import type { TaskLog } from "../jobs/context.ts";
-import { TimedOut } from "../jobs/control-errors.ts";
+import { controlOf, TimedOut } from "../jobs/control-errors.ts";
 import type { RetryPolicy } from "../jobs/retry-policy.ts";
 import type { Ending } from "../worker/attempt.ts";
 import { classifyOutcome } from "../worker/classify-outcome.ts";
 import { returned, threw, type Settlement } from "../worker/execute.ts";
-import { wireError } from "../worker/job-error.ts";
-import type { Step, StepCode } from "./step.ts";
+import { ownCodeOf, wireError } from "../worker/job-error.ts";
+import type { LateResults } from "./late-results.ts";
+import { currentScope, type Step, type StepCode } from "./step.ts";
 import type { StepContext } from "./workflow-context.ts";
-
-/** The step whose code is running, also after its awaits. */
-export const currentStep = new AsyncLocalStorage<Step>();
 
 /** Longer delays overflow Node's timers. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
@@ -21,6 +17,9 @@ const TIMER_MS_MAX = 2 ** 31 - 1;
 export interface AttemptFacts extends Pick<StepContext, "attempt" | "idempotencyKey"> {
   /** Before this attempt. */
   readonly failures: number;
+  /** An earlier attempt may have had the effect. */
+  readonly isInDoubt: boolean;
+  readonly late: LateResults;
   readonly log: TaskLog;
   readonly resultBytesMax: number;
   /** Called once. @param record absent: the attempt was aborted, and counts for nothing */
@@ -36,6 +35,7 @@ export class StepAttempt {
   readonly #facts: AttemptFacts;
   #controller: AbortController | undefined;
   #timer: NodeJS.Timeout | undefined;
+  #result: Promise<unknown> | undefined;
   #isOver = false;
 
   constructor(step: Step, code: StepCode, facts: AttemptFacts) {
@@ -56,15 +56,17 @@ export class StepAttempt {
         return controller().signal;
       },
     };
-    void currentStep
-      .run(this.#step, async () => run(context))
-      .then(returned, threw)
-      .then((settlement) => this.#settle(settlement));
+    const step = this.#step;
+    this.#result = step.context.runInAsyncScope(() =>
+      currentScope.run({ step }, async () => run(context)),
+    );
+    void this.#result.then(returned, threw).then((settlement) => this.#settle(settlement));
   }
 
   /** Asks the code to stop. If it succeeds all the same, its result counts. */
   abort(reason: unknown): void {
     (this.#controller ??= new AbortController()).abort(reason);
+    this.#keepResult();
   }
 
   record(fields: Parameters<Step["record"]>[0], request?: Buffer): NewStepRecord {
@@ -76,15 +78,31 @@ export class StepAttempt {
     if (settlement.kind === "threw" && this.#controller?.signal.aborted === true)
       return this.#end(undefined);
     const { resultBytesMax } = this.#facts;
-    this.#end(
-      classifyOutcome(settlement, {
-        task: "",
-        knownTasks: [],
-        stopReason: undefined,
-        resultBytesMax,
-        isExact: true,
-      }),
-    );
+    const facts = {
+      task: "",
+      knownTasks: [],
+      stopReason: undefined,
+      resultBytesMax,
+      isExact: true,
+    };
+    const ending = classifyOutcome(settlement, facts);
+    if (settlement.kind !== "threw") {
+      if (ending.kind !== "succeeded") this.#keepResult();
+      return this.#end(ending);
+    }
+    const code = ownCodeOf(settlement.error);
+    if (ending.kind === "retry" && code !== undefined)
+      return this.#end({
+        ...ending,
+        error: wireError(code, ending.error.message, ending.error.stack),
+      });
+    this.#end(ending, this.#facts.isInDoubt || controlOf(settlement.error)?.kind !== "fatal");
+  }
+
+  /** For the compensation, if no record gets it. */
+  #keepResult(): void {
+    const { late, idempotencyKey } = this.#facts;
+    if (this.#result && this.#step.spec.undo) late.add(idempotencyKey, this.#result);
   }
 
   /** The code may go on, but nothing waits for it. */
@@ -94,14 +112,15 @@ export class StepAttempt {
     this.abort(new TimedOut("timed_out", message));
   }
 
-  #end(ending: Ending | undefined): void {
+  /** @param isInDoubt if the step fails by it */
+  #end(ending: Ending | undefined, isInDoubt = true): void {
     if (this.#isOver) return;
     this.#isOver = true;
     clearTimeout(this.#timer);
-    this.#facts.onEnd(ending && this.#recordOf(ending));
+    this.#facts.onEnd(ending && this.#recordOf(ending, isInDoubt));
   }
 
-  #recordOf(ending: Ending): NewStepRecord {
+  #recordOf(ending: Ending, isInDoubt: boolean): NewStepRecord {
     if (ending.kind === "succeeded")
       return this.record({ state: "succeeded", output: ending.result });
     const wait = (forMs: number): Buffer => Buffer.from(JSON.stringify({ wait: { forMs } }));
@@ -109,7 +128,7 @@ export class StepAttempt {
     const { error } = ending;
     const failures = this.#facts.failures + 1;
     if (ending.kind !== "retry" || failures >= this.#code.maxAttempts)
-      return this.record({ state: "failed", error });
+      return this.record({ state: "failed", error, isInDoubt: isInDoubt || undefined });
     return this.record(
       { state: "waiting", error },
       wait(ending.delayMs ?? backoffMs(this.#code.retry ?? {}, failures)),

@@ -9,14 +9,21 @@ export class StepFailed extends Error {
 
   /** The name of the step. */
   readonly step: string;
-  /** The `code` of a `Fatal`, the class name of another error, or one of Baton's codes, such as `signal_timed_out`. */
+  /**
+   * The `code` of a `Fatal`; of another error its own `name`, else its `code`, else its class name; or one of Baton's codes, such as
+   * `signal_timed_out`.
+   */
   readonly code: string;
+  /** The `code` of the original error as text, whatever its name. */
+  readonly causeCode: string | undefined;
 
   constructor(step: string, { code, message, stack }: JobError) {
     super(`Step ${step} failed: ${message}`);
     this.name = "StepFailed";
     this.step = step;
-    this.code = code;
+    // See `toWireError`.
+    this.causeCode = /\n {2}code: (.*)$/.exec(stack.split("\ncaused by: ")[0] ?? "")?.[1];
+    this.code = code === "Error" ? (this.causeCode ?? code) : code;
     if (stack !== "") this.stack = `${this.name}: ${this.message}\ncaused by: ${stack}`;
   }
 }

@@ -1,4 +1,6 @@
 /** One step of a running function, from its creation until its result is delivered. */
+import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
+
 import { StepRecord, type NewStepRecord, type ReturnedSignal } from "../gen/baton/v1/function.ts";
 import type { RetryPolicy } from "../jobs/retry-policy.ts";
 import type { StepContext } from "./workflow-context.ts";
@@ -9,14 +11,23 @@ export interface StepSpec {
   readonly kind: string;
   readonly target?: string | undefined;
   /** Either code that runs here, or what the server is asked for. */
-  readonly work: StepCode | Pick<NewStepRecord, "request" | "fillsSecrets">;
-  /** Makes the step that undoes this one. */
-  readonly undo?: ((result: never) => Omit<StepSpec, "name">) | undefined;
+  readonly work: StepCode | StepRequest;
+  readonly undo?: Undo | undefined;
   readonly compensates?: string | undefined;
+  /** It repeats the step that it compensates, under that step's key. */
+  readonly isRecovery?: boolean | undefined;
   readonly returned?: ReturnedSignal[] | undefined;
+  /** Of a wait: how long it can take. */
+  readonly forMs?: number | undefined;
+  /** Of a wait that continues an earlier one. */
+  readonly dueMs?: number | undefined;
+  /** Of a signal: its result at its timeout, in place of a failure. */
+  readonly fallback?: { readonly value: unknown } | undefined;
   /** @default the recorded output */
   readonly resultOf?: ((record: StepRecord) => unknown) | undefined;
 }
+
+export type StepRequest = Pick<NewStepRecord, "request" | "fillsSecrets">;
 
 export interface StepCode {
   readonly run: (step: StepContext) => unknown;
@@ -26,6 +37,41 @@ export interface StepCode {
   readonly timeoutMs: number;
 }
 
+export type Undo =
+  | {
+      /** What the code gets: the result of the step, or its idempotency key. */
+      readonly by: "result" | "key";
+      readonly run: (given: never, step: StepContext) => unknown;
+      readonly policy: Omit<StepCode, "run">;
+    }
+  | {
+      readonly by: "call";
+      readonly input: (result: never) => unknown;
+      readonly call: (input: unknown) => Omit<StepSpec, "name">;
+    };
+
+/** Code of the SDK that only gives a value. */
+export function instantly(run: StepCode["run"]): StepCode {
+  return { run, maxAttempts: 1, timeoutMs: 0 };
+}
+
+/** A branch of a race that was given as a function. */
+export interface Branch {
+  readonly steps: Step[];
+  isLost: boolean;
+}
+
+/** Where in a function code runs, also after its awaits. */
+export interface Scope {
+  /** Inside the code of this step. */
+  readonly step?: Step;
+  /** Inside `ctx.cleanup`. */
+  readonly isCleanUp?: boolean | undefined;
+  readonly branches?: readonly Branch[];
+}
+
+export const currentScope = new AsyncLocalStorage<Scope>();
+
 /** Notices whether the function awaits it, so that a forgotten step cannot fail silently. */
 export class StepPromise extends Promise<never> {
   static override get [Symbol.species](): PromiseConstructor {
@@ -33,10 +79,10 @@ export class StepPromise extends Promise<never> {
   }
 
   /** Private, so that JSON sees no member, and refuses a promise that was not awaited. */
-  #isObserved = false;
+  #observerCount = 0;
 
-  get isObserved(): boolean {
-    return this.#isObserved;
+  get observerCount(): number {
+    return this.#observerCount;
   }
 
   /** A step can fail before the function awaits it. */
@@ -49,13 +95,22 @@ export class StepPromise extends Promise<never> {
     onResult?: ((result: never) => Result | PromiseLike<Result>) | null,
     onError?: ((error: unknown) => Other | PromiseLike<Other>) | null,
   ): Promise<Result | Other> {
-    this.#isObserved = true;
+    this.#observerCount += 1;
     return super.then(onResult, onError);
   }
 }
 
 const EMPTY = StepRecord.fromPartial({});
 const ignore = (): void => undefined;
+
+export function isWait(kind: string): boolean {
+  return kind === "sleep" || kind === "signal" || kind === "approval";
+}
+
+/** Whether steps of this kind can have effects. */
+export function isAction(kind: string): boolean {
+  return kind === "step" || kind === "task" || kind === "workflow";
+}
 
 export class Step {
   readonly spec: StepSpec;
@@ -65,10 +120,32 @@ export class Step {
   readonly after: number;
   /** Of the type that the function states for the result. */
   readonly promise: StepPromise;
+  /** The async context in which it was created. Its code and its compensation run in it. */
+  readonly context = new AsyncResource("BatonStep", { requireManualDestroy: true });
   resolve: (result: never) => void = ignore;
   reject: (error: unknown) => void = ignore;
-  /** Why it must not go on: its run was stopped, or it has lost a race. */
-  cancellation: "stop" | "race" | undefined;
+  /** Why it must not go on: its run was stopped, it has lost a race, or a later wait of its name has replaced it. */
+  cancellation: "stop" | "race" | "replaced" | undefined;
+  /** `declared`: inside `ctx.cleanup`. `undeclared`: created after a stop. `presumed`: a stop has found it reacting to a failure. */
+  cleanUp: "declared" | "undeclared" | "presumed" | undefined;
+  /** `lost`: nothing can use its result. `maybe`: it belongs to a loser of a race, which the function can still await. */
+  loss: "lost" | "maybe" | undefined;
+  /** See `StepRecord`. */
+  isAdded = false;
+  /** It was added to the past of a stopped run, and does not run. */
+  isPassedOver = false;
+  /** The step whose end has made the function create it. */
+  cause: Step | undefined;
+  /** The function went on while it was open, and created no step when it ended. */
+  isBypassed = false;
+  /** Of a signal: the wait before it, until it is known whether the function has read that one. */
+  previous: Step | undefined;
+  /** Of a wait that has lost a race: the one that continues it in a later race. */
+  successor: Step | undefined;
+  /** Of a signal: a race has put it back into the buffer. */
+  isReturned = false;
+  /** Sent with its first record. */
+  attached: Partial<NewStepRecord> | undefined;
 
   constructor(spec: StepSpec, name: string, after: number) {
     this.spec = spec;
@@ -80,26 +157,35 @@ export class Step {
     this.promise.silence();
   }
 
-  /** Whether the end of the function waits for it. Sleeps, signals and approvals are abandoned. */
+  /** Whether a function that has returned waits for it. Other sleeps, signals and approvals are abandoned. */
   get isWork(): boolean {
-    const { kind } = this.spec;
-    return kind !== "sleep" && kind !== "signal" && kind !== "approval";
+    return !isWait(this.spec.kind) || this.cleanUp === "declared";
   }
 
   record(fields: Partial<StepRecord>, rest: Partial<NewStepRecord> = {}): NewStepRecord {
     const { name, after, spec } = this;
-    const { kind, target = "", compensates = "", undo } = spec;
+    const { kind, target = "", compensates = "", undo, dueMs } = spec;
     const record = {
       ...EMPTY,
-      name,
-      after,
-      kind,
-      target,
-      compensates,
+      ...{ name, after, kind, target, compensates, dueMs },
       isUndoable: undo !== undefined,
+      isAdded: this.isAdded || undefined,
+      isCleanUp: this.cleanUp !== undefined || undefined,
       ...fields,
     };
     const returned = fields.state === "succeeded" ? (spec.returned ?? []) : [];
-    return { record, fillsSecrets: false, returned, ...rest };
+    return { record, fillsSecrets: false, returned, ...this.attached, ...rest };
   }
+}
+
+export function markerRecord(name: string, after: number, value: boolean): NewStepRecord {
+  const output = Buffer.from(String(value));
+  const record = { ...EMPTY, name, after, kind: "step", state: "succeeded", output };
+  return { record, fillsSecrets: false, returned: [] };
+}
+
+/** The function states the type of a result; it is trusted, not checked. */
+export function trusted(value: unknown): never {
+  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- See above.
+  return value as never;
 }

@@ -3,15 +3,18 @@ import type { JsonOf } from "../base/json-type.ts";
 import type { TaskLog } from "../jobs/context.ts";
 import type { RetryPolicy } from "../jobs/retry-policy.ts";
 import type { Task } from "../jobs/task.ts";
+import type { OutboxTransaction } from "../outbox/transaction.ts";
 import type { Duration, Durations } from "../time/duration.ts";
 import type { Workflow } from "../workflows/typed-workflow.ts";
 import type { Approvers, StepJobOptions } from "../workflows/workflow-definition.ts";
+import type { TransactionSource } from "./step-transaction.ts";
 
 /**
- * Each method but `log` is a step: its result is recorded under its name, and the function gets that result whenever it is replayed.
+ * Each method but `cleanup` and `patched` is a step: its result is recorded under its name, and the function gets that result whenever it is replayed.
  * A name that is used again is numbered: `charge`, `charge~2`. Steps that run at the same time need different names.
  *
- * A step rejects with `StepFailed`, or with `Cancelled` if it had not ended when the run was cancelled or timed out.
+ * A step rejects with `StepFailed`, or with `Cancelled` if it had not ended when the run was stopped: by a cancel, its timeout,
+ * or a throw of the function.
  */
 export interface WorkflowContext<Input = never> {
   /** `generation` counts from 1, and grows with `continueAsNew` and restarts. */
@@ -26,14 +29,32 @@ export interface WorkflowContext<Input = never> {
     options?: FunctionStepOptions<JsonOf<NoInfer<Result>>, UndoInput>,
   ) => Promise<JsonOf<Result>>;
 
+  /**
+   * A step whose writes commit together with its result in your PostgreSQL, so they happen once. It needs `baton outbox install`.
+   *
+   * @param database a pool of pg, or a client of Kysely, Drizzle, Knex, Postgres.js, TypeORM or Prisma
+   */
+  readonly transaction: <Tx extends OutboxTransaction, Result>(
+    name: string,
+    database: TransactionSource<Tx>,
+    run: (tx: Tx, step: StepContext) => Result | Promise<Result>,
+    options?: FunctionTransactionOptions<JsonOf<NoInfer<Result>>, NoInfer<Tx>>,
+  ) => Promise<JsonOf<Result>>;
+
   /** Runs a task as a job, or a workflow as a child run. A string is the name of a task. */
   readonly call: CallStep;
 
   /** Waits without a worker. @param until a duration, milliseconds, or an instant */
   readonly sleep: (name: string, until: Duration | number | Date) => Promise<void>;
 
-  /** The payload of the next signal of this name, also of one that was sent earlier. A timeout fails the step with `signal_timed_out`. */
-  readonly waitFor: <Payload = unknown>(signal: string, options?: StepTimeout) => Promise<Payload>;
+  /** The payload of the next signal of this name, also of one that was sent earlier. Without `onTimeout`, a timeout fails the step with `signal_timed_out`. */
+  readonly waitFor: {
+    <Payload = unknown, Fallback = null>(
+      signal: string,
+      options: FunctionWaitOptions<Fallback | Payload>,
+    ): Promise<Payload | Fallback>;
+    <Payload = unknown>(signal: string, options?: StepTimeout): Promise<Payload>;
+  };
 
   /** Waits for a person's decision. A rejection fails the step with `rejected`, and a timeout with `signal_timed_out`. */
   readonly approval: (
@@ -42,14 +63,26 @@ export interface WorkflowContext<Input = never> {
   ) => Promise<{ readonly by: string; readonly comment: string }>;
 
   /**
-   * Records which branch settles first, and cancels the other branches that are steps. It rejects if the winner does.
+   * Records which branch settles first, and cancels the other branches that are steps or functions. It rejects if the winner does.
+   * Losers that have taken effect are compensated when the function ends.
    *
    * @example const { winner } = await ctx.race("reply", { paid: ctx.waitFor("paid"), late: ctx.sleep("deadline", "3d") });
    */
-  readonly race: <Branches extends Readonly<Record<string, Promise<unknown>>>>(
+  readonly race: <Branches extends Readonly<Record<string, RaceBranch>>>(
     name: string,
     branches: Branches,
+    options?: RaceOptions<keyof Branches>,
   ) => Promise<RaceResult<Branches>>;
+
+  /**
+   * Runs steps that a stop neither cancels nor refuses, for `catch` and `finally`. A stop that comes meanwhile is thrown afterwards.
+   *
+   * @example finally { await ctx.cleanup(() => ctx.step("unlock", unlock)); }
+   */
+  readonly cleanup: <Result>(run: () => Promise<Result>) => Promise<Result>;
+
+  /** False for a run that older code has taken past this point, and true for all others. A run keeps its answer. */
+  readonly patched: (name: string) => boolean;
 
   /** The time by the database's clock. */
   readonly now: (name?: string) => Promise<Date>;
@@ -58,14 +91,37 @@ export interface WorkflowContext<Input = never> {
   readonly uuid: (name?: string) => Promise<string>;
 
   /**
-   * Starts the function again with this input and an empty history, in the same run. Buffered signals stay. It never resolves, so
+   * Starts the function again with this input and an empty history, in the same run. Unread signals stay. It never resolves, so
    * `finally` blocks do not run.
    */
   readonly continueAsNew: (input: Input) => Promise<never>;
 }
 
+export type RaceBranch = Promise<unknown> | (() => Promise<unknown>);
+
+export interface RaceOptions<Key> {
+  /** Branches that go on if they lose, so that they can be raced again or awaited. */
+  readonly keep?: readonly Key[] | undefined;
+}
+
+export interface FunctionWaitOptions<Fallback> extends StepTimeout {
+  /** The result at the timeout. */
+  readonly onTimeout: Fallback;
+}
+
+export interface FunctionTransactionOptions<Result, Tx> extends Omit<
+  FunctionStepOptions<Result>,
+  "compensate"
+> {
+  /** Runs once, in a transaction of its own. */
+  readonly compensate?: ((result: Result, tx: Tx, step: StepContext) => unknown) | undefined;
+}
+
 export type RaceResult<Branches> = {
-  [Key in keyof Branches]: { readonly winner: Key; readonly value: Awaited<Branches[Key]> };
+  [Key in keyof Branches]: {
+    readonly winner: Key;
+    readonly value: Awaited<Branches[Key] extends () => infer Value ? Value : Branches[Key]>;
+  };
 }[keyof Branches];
 
 /** What the code of a step gets. */
@@ -95,11 +151,12 @@ export interface FunctionStepOptions<Result, UndoInput = unknown>
 
 export interface Undoable<Result, UndoInput> {
   /**
-   * Undoes the step if it has succeeded and the run then fails, is cancelled or times out. Code runs as a step, with the step's retry
-   * options.
+   * Undoes the step if it loses a race, or its run fails, is cancelled or times out. Code runs as a step, with the step's retry
+   * options. `byKey` gets the step's idempotency key in place of its result, and also runs if the step only may have taken effect.
    */
   readonly compensate?:
     | ((result: Result, step: StepContext) => unknown)
+    | { readonly byKey: (key: string, step: StepContext) => unknown }
     | {
         readonly call: Task<UndoInput> | Workflow<UndoInput> | NamedWork;
         readonly input: (result: Result) => NoInfer<UndoInput>;

@@ -32,6 +32,14 @@ create index if not exists entry_due on baton_outbox.entry (namespace, (attempts
 create index if not exists entry_debounced on baton_outbox.entry (debounce_id, position)
   where debounce_id is not null;
 
+-- The results of ctx.transaction, by the idempotency keys of their steps.
+create table if not exists baton_outbox.step_result (
+  key        text        primary key,
+  created_at timestamptz not null default clock_timestamp(),
+  -- JSON, or empty for none. Null: a compensation has blocked the key.
+  result     text
+);
+
 create or replace function baton_outbox.enqueue(
   kind text, name text, input anycompatible default null::text, options jsonb default '{}', namespace text default 'default'
 ) returns uuid language plpgsql as $$

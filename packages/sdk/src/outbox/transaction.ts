@@ -67,7 +67,12 @@ export async function writeEntry(tx: unknown, entry: NewEntry): Promise<OutboxHa
   throw invalid("must be an open transaction, got a pool or a connection outside a transaction");
 }
 
-async function firstId(tx: unknown, text: string, values: string[]): Promise<string | undefined> {
+/** The column `id` of a statement's first row. Each parameter must appear once, and in order. */
+export async function firstId(
+  tx: unknown,
+  text: string,
+  values: string[],
+): Promise<string | undefined> {
   const result: unknown = await send(tx, text, values);
   const rows: unknown = Array.isArray(result) ? result : Reflect.get(Object(result), "rows");
   if (!Array.isArray(rows)) throw unknownLibrary();

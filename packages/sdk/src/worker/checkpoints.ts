@@ -7,6 +7,7 @@ import type {
   CheckpointAck,
   Checkpoints,
   NewStepRecord,
+  WakeUp,
 } from "../gen/baton/v1/function.ts";
 import { LeaseLost } from "../jobs/control-errors.ts";
 import type { Attempt } from "./attempt.ts";
@@ -23,6 +24,10 @@ export interface Activation {
   /** One at a time. @throws LeaseLost */
   readonly checkpoint: (revision: number, records: NewStepRecord[]) => Promise<CheckpointAck>;
   readonly isDraining: () => boolean;
+  /** These two are absent in a worker of an older copy of this package. */
+  readonly hasLease?: () => boolean;
+  /** After the job: the suspended function has gone on, and needs a new job. */
+  readonly wake?: (awaitedMs: number) => void;
 }
 
 /** The member of a handler's context. It is found even across two copies of this package. */
@@ -44,6 +49,11 @@ export class CheckpointOutbox {
   readonly #pending = new Map<string, Pending>();
   /** Not yet sent on this stream. */
   readonly #waiting = new Set<Pending>();
+  readonly #wakeUps: WakeUp[] = [];
+
+  wake(wakeUp: WakeUp): void {
+    this.#wakeUps.push(wakeUp);
+  }
 
   add(attempt: Attempt, revision: number, records: NewStepRecord[]): Promise<CheckpointAck> {
     if (attempt.phase !== "running") return Promise.reject(STALE);
@@ -74,7 +84,8 @@ export class CheckpointOutbox {
       this.#waiting.delete(pending);
       checkpoints.push(pending.checkpoint);
     }
-    return checkpoints.length === 0 ? undefined : { checkpoints };
+    const wakeUp = this.#wakeUps.pop();
+    return checkpoints.length === 0 && wakeUp === undefined ? undefined : { checkpoints, wakeUp };
   }
 
   acknowledge(acks: readonly CheckpointAck[]): void {

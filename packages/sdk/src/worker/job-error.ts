@@ -48,8 +48,16 @@ function textOf(read: () => unknown): string {
 
 function codeOf(thrown: unknown): string {
   if (thrown instanceof BatonError) return thrown.code;
-  if (thrown instanceof Error) return thrown.name || "Error";
-  return "Error";
+  if (!(thrown instanceof Error)) return "Error";
+  return (thrown.name === "Error" ? thrown.constructor.name : thrown.name) || "Error";
+}
+
+/** The `code` of an error whose name says nothing, such as those of Node and pg. */
+export function ownCodeOf(thrown: unknown): string | undefined {
+  if (!(thrown instanceof Error) || !("code" in thrown)) return undefined;
+  const { name, code } = thrown;
+  const isCode = typeof code === "number" || (typeof code === "string" && code !== "");
+  return isCode && /^error$/i.test(name) ? String(code) : undefined;
 }
 
 /** Errors that are told beside the thrown one. */

@@ -212,6 +212,12 @@ class StreamWorker implements Worker {
       logger: this.#settings.logger,
       registered: this.#registered,
       isDraining: () => this.#phase !== "running",
+      hasLease: () => !this.#lease.isOver(this.#environment.clock.now()),
+      wake: (ms) => {
+        const awaitedMs = Math.min(Math.ceil(ms), 2 ** 31 - 1);
+        this.#checkpoints.wake({ runId, jobId: attempt.job.jobId, awaitedMs });
+        this.#planFlush();
+      },
       checkpoint: (revision, records) => {
         this.#planFlush();
         return this.#checkpoints.add(attempt, revision, records);

@@ -106,6 +106,8 @@ export interface FunctionCheck {
   readonly mismatch: string | undefined;
   /** Steps without a record that it would start next. */
   readonly newSteps: readonly string[];
-  /** Recorded steps that the code has not reached by then. Beside a new step, one of them may have been renamed, and would run again. */
+  /** Recorded steps that the code has not reached by then. */
   readonly unusedSteps: readonly string[];
+  /** Changes with which the run would go on, and which may not be intended. Absent: none. */
+  readonly warnings?: readonly string[];
 }

@@ -67,7 +67,7 @@ describe("the run of a durable function", () => {
     await baton.client.runs.retry(id);
     await baton.client.runs.signal(id, { name: "go" });
     assert.equal(await endOf(id), "succeeded");
-    assert.deepEqual(effects, ["reserve 1", "charge 1", "release 1"]);
+    assert.deepEqual(effects, ["reserve 1", "charge 1", "release 0"]);
   });
 
   it("compensates a step and a call that succeed after the cancellation, and starts nothing further", async () => {
@@ -100,13 +100,14 @@ describe("the run of a durable function", () => {
     );
   });
 
-  it("ends without a worker if it has not begun, and on a second cancellation", async () => {
+  it("ends without a worker if it has not begun, and when it is forced", async () => {
     const { id, name, worker } = await start((ctx) => ctx.sleep("long", "1d"));
     await baton.suspendedAt(id, "long");
     await worker.drain();
     const fresh = await baton.client.runs.start(name);
 
-    for (const runId of [fresh.id, id, id]) await baton.client.runs.cancel(runId);
+    await baton.client.runs.cancel(fresh.id);
+    await baton.client.runs.cancel(id, { force: true });
 
     assert.deepEqual(
       [await endOf(fresh.id), await endOf(id)],
@@ -160,12 +161,12 @@ describe("the run of a durable function", () => {
     );
   });
 
-  it("finishes a compensation that a second cancellation has cut off, although nothing has recorded it", async () => {
+  it("finishes a compensation that a forced cancel has cut off", async () => {
     const effects: string[] = [];
     const { id } = await start(async (ctx) => {
       const compensate = async (_result: unknown, { signal }: StepContext) => {
         if (effects.push("refund") > 2) return;
-        await baton.client.runs.cancel(ctx.run.id);
+        await baton.client.runs.cancel(ctx.run.id, { force: true });
         await until(() => signal.aborted);
       };
       await ctx.step("charge", () => effects.push("charge"), { compensate });
@@ -251,15 +252,16 @@ describe("the run of a durable function", () => {
       await baton.client.runs.retry(childId);
       await endOf(childId);
       await baton.client.runs.retry(id);
-      await until(() => effects.includes("charge 0") && effects.length === 6);
-      assert.deepEqual(effects, [
+      // The signals come again, so the run may get further.
+      await until(() => effects.length >= 5);
+      assert.deepEqual(effects.slice(0, 5), [
         "reserve 0",
         "charge 0",
         "undo reserve 0",
         "undo charge 0",
         "reserve 1",
-        "charge 0",
       ]);
+      assert.equal(effects.lastIndexOf("charge 0"), 1);
     });
   }
 
@@ -324,14 +326,14 @@ describe("the run of a durable function", () => {
     assert.deepEqual([await endOf(id), effects], ["succeeded", ["second 0"]]);
   });
 
-  it("goes on after a deployment that adds, removes and reorders steps", async () => {
+  it("goes on after a deployment that adds and reorders steps", async () => {
     const { effects, step } = aWorld();
     const inOrder =
       (...names: string[]): Code =>
       async (ctx) => {
         for (const name of names) await (name === "go" ? ctx.waitFor(name) : step(ctx, name));
       };
-    const { id, name, worker } = await start(inOrder("a", "b", "c", "go"));
+    const { id, name, worker } = await start(inOrder("a", "c", "go"));
     await baton.suspendedAt(id, "signal:go");
     await worker.drain();
 
@@ -339,13 +341,15 @@ describe("the run of a durable function", () => {
     const checks = await Array.fromAsync(baton.client.workflows.check(made));
     await baton.client.runs.signal(id, { name: "go" });
 
-    assert.deepEqual(checks, [
-      { runId: id, mismatch: undefined, newSteps: ["new"], unusedSteps: ["a", "b", "signal:go"] },
-    ]);
-    assert.deepEqual(
-      [await endOf(id), effects],
-      ["succeeded", ["a 0", "b 0", "c 0", "new 0", "last 0"]],
-    );
+    const [{ warnings, ...check } = {}] = checks;
+    assert.deepEqual(check, {
+      runId: id,
+      mismatch: undefined,
+      newSteps: ["new"],
+      unusedSteps: ["a", "signal:go"],
+    });
+    assert.match(String(warnings), /The added step new will run/);
+    assert.deepEqual([await endOf(id), effects], ["succeeded", ["a 0", "c 0", "new 0", "last 0"]]);
   });
 
   const MISFITS: Record<string, [Code, RegExp]> = {
@@ -359,7 +363,7 @@ describe("the run of a durable function", () => {
     ],
     "fails without a step that must be compensated": [
       (ctx) => ctx.step("other", () => Promise.reject(new Fatal("no"))),
-      /Step charge must be compensated/,
+      /starts other and does not reach the recorded step charge/,
     ],
   };
   for (const [what, [code, reason]] of Object.entries(MISFITS)) {
@@ -379,14 +383,13 @@ describe("the run of a durable function", () => {
       assert.match(check?.mismatch ?? "", reason);
       await bad.worker.drain();
       await deploy(name, good);
-      await baton.client.runs.resume(id);
       assert.deepEqual([await endOf(id), effects], ["succeeded", ["charge 0"]]);
     });
   }
 
-  it("fails at the limit of its history", async () => {
+  it("compensates at the limit of its history, and refuses a retry", async () => {
     const { id } = await start(async (ctx) => {
-      await ctx.step("first", () => 1);
+      await ctx.step("first", () => 1, { compensate: () => 0 });
       await ctx.waitFor("go");
       await ctx.step("next", () => 2);
     });
@@ -399,5 +402,7 @@ describe("the run of a durable function", () => {
     await baton.client.runs.signal(id, { name: "go" });
 
     assert.equal(await endOf(id), "failed history_too_large");
+    assert.ok((await baton.steps(id)).includes("first.compensate succeeded"));
+    await assert.rejects(baton.client.runs.retry(id), /history of the run is full/);
   });
 });

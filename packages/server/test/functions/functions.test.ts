@@ -228,9 +228,9 @@ describe("a durable function", () => {
     });
 
     for (const [name, payload] of [
+      ["a", 0],
       ["b", 1],
       ["b", 2],
-      ["a", 0],
       ["go", 0],
     ] as const)
       await baton.client.runs.signal(run.id, { name, payload });

@@ -12,10 +12,12 @@ interface Finding extends FunctionCheck {
   readonly workflow: string;
 }
 
-const NAMES_SHOWN_MAX = 5;
+interface CheckFlags extends ClientFlags {
+  readonly failOnWarnings?: boolean;
+}
 
 /** @throws CliError invalid_file if the code does not fit a run */
-export async function checkFunctions(files: readonly string[], flags: ClientFlags): Promise<void> {
+export async function checkFunctions(files: readonly string[], flags: CheckFlags): Promise<void> {
   const functions = (await Promise.all(files.map(loadWorkflows)))
     .flat()
     .filter((one) => one.function !== undefined);
@@ -29,8 +31,7 @@ export async function checkFunctions(files: readonly string[], flags: ClientFlag
     for (const workflow of functions) {
       for await (const check of client.workflows.check(workflow)) {
         runCount += 1;
-        const mayRepeat = check.newSteps.length > 0 && check.unusedSteps.length > 0;
-        if (check.mismatch !== undefined || mayRepeat)
+        if (check.mismatch !== undefined || check.warnings !== undefined)
           findings.push({ workflow: workflow.name, ...check });
       }
     }
@@ -43,16 +44,18 @@ export async function checkFunctions(files: readonly string[], flags: ClientFlag
       "invalid_file",
       `The code does not fit ${length} of ${countText(runCount, "unfinished run")}.`,
     );
+  if (flags.failOnWarnings === true && findings.length > 0)
+    throw new CliError(
+      "invalid_file",
+      `There are warnings for ${findings.length} of ${countText(runCount, "unfinished run")}.`,
+    );
   if (!flags.json) await writeLine(`The code fits ${countText(runCount, "unfinished run")}.`);
 }
 
-function findingText({ workflow, runId, mismatch, newSteps, unusedSteps }: Finding): string {
+function findingText({ workflow, runId, mismatch, warnings = [] }: Finding): string {
   const run = `${printable(workflow)} ${runId}`;
   if (mismatch !== undefined) return `${paint("red", "mismatch:")} ${run}: ${printable(mismatch)}`;
-  const text = `it starts ${namesText(newSteps)} before it reaches the recorded ${namesText(unusedSteps)}. A renamed step runs again.`;
-  return `${paint("yellow", "warning:")} ${run}: ${printable(text)}`;
-}
-
-function namesText(names: readonly string[]): string {
-  return `${names.slice(0, NAMES_SHOWN_MAX).join(", ")}${names.length > NAMES_SHOWN_MAX ? ", …" : ""}`;
+  return warnings
+    .map((text) => `${paint("yellow", "warning:")} ${run}: ${printable(text)}`)
+    .join("\n");
 }

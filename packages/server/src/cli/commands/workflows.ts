@@ -144,7 +144,11 @@ function checkCommand(): Command {
       .description(
         "Replays durable functions over their unfinished runs, and fails if the code does not fit one. No step runs.",
       )
-      .argument("<files...>", "modules that export the functions"),
+      .argument("<files...>", "modules that export the functions")
+      .option(
+        "--fail-on-warnings",
+        "also fail for changes with which runs would go on, such as added steps",
+      ),
   ).action(async (files: readonly string[], flags: ClientFlags) => {
     const { checkFunctions } = await import("./check-functions.ts");
     await checkFunctions(files, flags);

@@ -6,7 +6,7 @@ import type { FinalState, JobError } from "../../engine/domain/job.ts";
 import type { TranslatedLater } from "./program.ts";
 import type { PlannedStep } from "./retry-plan.ts";
 import type { ApprovalRequest, Repair, RunState, StepState } from "./run-state.ts";
-import type { CheckedRecord } from "./functions/checked-record.ts";
+import type { CheckedRecord, WakeUp } from "./functions/checked-record.ts";
 
 /** Something that happened to a run. What belongs to an earlier execution of a step changes nothing. */
 export type Happening =
@@ -54,7 +54,11 @@ export type Happening =
   | { readonly kind: "handed"; readonly signal: string }
   | { readonly kind: "resumed" }
   /** The worker of a durable function has sent records. */
-  | { readonly kind: "checkpointed"; readonly records: readonly CheckedRecord[] }
+  | {
+      readonly kind: "checkpointed";
+      readonly records: readonly CheckedRecord[];
+      readonly wakeUp?: WakeUp;
+    }
   | {
       readonly kind: "cancelled";
       readonly reason: string | undefined;

@@ -2,6 +2,7 @@
 import { isUuid } from "../../base/job-id.ts";
 import { IN_NAMESPACE, itself, operation } from "../../base/operation.ts";
 import { withRetry } from "../../db/retry.ts";
+import type { WakeUp } from "../domain/functions/checked-record.ts";
 import {
   checkRecord,
   type Checkpoint,
@@ -12,6 +13,7 @@ import {
 import { recordPages } from "../store/function-record.ts";
 import { runFull } from "../store/run-read.ts";
 import { runNotFound } from "../transactions/change-runs.ts";
+import { wakeFunction } from "../transactions/write-checkpoints.ts";
 import type { WorkflowContext } from "./context.ts";
 
 export const FUNCTIONS = {
@@ -25,15 +27,23 @@ export const FUNCTIONS = {
     object: "none",
     payloads: "none",
     run: async (
-      { checkpoints, caller, namespaceId, runs }: WorkflowContext,
+      { checkpoints, caller, namespaceId, runs, db, announce }: WorkflowContext,
       sent: readonly Checkpoint<SentRecord>[],
-    ): Promise<readonly Promise<CheckpointAck>[]> =>
-      sent.map((checkpoint) => {
+      wakeUp?: WakeUp & { readonly runId: string },
+    ): Promise<readonly Promise<CheckpointAck>[]> => {
+      if (wakeUp !== undefined && isUuid(wakeUp.runId))
+        announce(
+          await withRetry(db, () =>
+            db.transaction((tx) => wakeFunction(tx, runs, { namespaceId, caller }, wakeUp)),
+          ),
+        );
+      return sent.map((checkpoint) => {
         const records = checkpoint.records.map((one) =>
           checkRecord(one, caller, runs.payloadBytesMax),
         );
         return checkpoints.write({ ...checkpoint, namespaceId, records });
-      }),
+      });
+    },
   }),
 
   /** A page of a function's history; empty for other runs. @param from the revision of the previous page @throws AppError run_not_found */

@@ -19,7 +19,7 @@ import {
   workflowVersionList,
   type WorkflowRow,
 } from "../store/workflow.ts";
-import { putWorkflow, storedBefore } from "../transactions/put-workflow.ts";
+import { probeMismatched, putWorkflow, storedBefore } from "../transactions/put-workflow.ts";
 import type { WorkflowContext } from "./context.ts";
 import { readDefinition, refuseWorkflow } from "./run-starts.ts";
 
@@ -67,6 +67,10 @@ export const WORKFLOWS = {
       const { workflow, isNew } = await withRetry(db, () =>
         putWorkflow(db, namespaceId, definition, options),
       );
+      if (definition.function !== undefined)
+        context.announce(
+          await withRetry(db, () => probeMismatched(db, namespaceId, definition.name)),
+        );
       return { ...workflowView(workflow), isNew };
     },
   }),

@@ -49,7 +49,9 @@ function sizeOf(runId: Statement): Statement {
                       where run_id = ${runId} order by revision desc, number desc limit 1) as last)`;
 }
 
-const isFull = sql`(size.count >= ${RECORDS_MAX}::integer or size.bytes >= ${HISTORY_BYTES_MAX}::bigint)`;
+/** A run that is ending has twice the room, for its compensations. */
+const ROOM = sql`(1 + run.is_ending::integer)`;
+const isFull = sql`(size.count >= ${RECORDS_MAX}::integer * ${ROOM} or size.bytes >= ${HISTORY_BYTES_MAX}::bigint * ${ROOM})`;
 
 /** @param sizes a relation with the `id`, `count` and `bytes` of the histories that are appended to */
 function insertRecords(histories: readonly NewRecords[], sizes: Statement): Statement {
@@ -231,6 +233,43 @@ export async function recordList(
     "function_record_list",
   );
   return rows.map(toRecord);
+}
+
+/** A whole history, with the outputs that the decider reads: those of markers, signals and values. */
+export async function recordListForDecider(db: Db, runId: string): Promise<readonly StepRecord[]> {
+  const rows = await db.query<RecordRow>(
+    sql`
+    select ${columns}, case when head ~ '"name":"[(]|"kind":"(signal|random|uuid)"' then output end as output
+      from baton.function_record
+     where run_id = ${runId}
+     order by revision, number`,
+    "function_record_list_for_decider",
+  );
+  return rows.map(toRecord);
+}
+
+/** The name under which a run pauses itself when the code does not fit its history. */
+export const SELF = "baton";
+
+export async function runIsMismatched(db: Db, id: string): Promise<boolean> {
+  return (
+    (await db.query(sql`select from baton.run where id = ${id} and paused_by = ${SELF}`)).length > 0
+  );
+}
+
+/** The others are found by their own timers. */
+const MISMATCHED_MAX = 10_000;
+
+export function runsMismatched(
+  db: Db,
+  namespaceId: number,
+  workflow: string,
+): Promise<readonly { readonly id: string }[]> {
+  return db.query(sql`
+    select id from baton.run
+     where namespace_id = ${namespaceId} and workflow = ${workflow} and paused_at is not null and paused_by = ${SELF}
+     order by id
+     limit ${MISMATCHED_MAX}`);
 }
 
 /** The approvals with approvers that a run and the runs below it have asked for. */

@@ -136,6 +136,7 @@ export function runsEndedWith(
   id: string,
   code: string,
   codeAbove: string,
+  limit = 1,
 ): Promise<readonly { readonly id: string }[]> {
   // The operators of json refuse a message with NUL.
   const has = (wanted: string): Statement =>
@@ -149,7 +150,7 @@ export function runsEndedWith(
        cross join lateral (
                select id, ${has(code)} from baton.run_finished where parent_id = below.id and (${has(code)} or ${has(codeAbove)}) offset 0) as child
     )
-    select id from below where is_found limit 1`);
+    select id from below where is_found limit ${limit}`);
 }
 
 /** What a run, live or finished, was started with. */

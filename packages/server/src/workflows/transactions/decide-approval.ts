@@ -39,7 +39,9 @@ export async function approvalLink(
   const { steps } = await programs.get(db, row.program_id);
   const { id, generation, state } = row;
   // The link of a function is for one request, which must have been made.
-  const [asked] = waitingApproval(state.function, step) ?? [];
+  // A retry can repeat the step that sends it while the decision holds. That link decides nothing.
+  const isDecided = state.function?.decisions?.some(({ name }) => name === step) === true;
+  const [asked] = waitingApproval(state.function, step) ?? (isDecided ? [0] : []);
   requireStep(
     asked ?? steps.findIndex((one) => one.name === step && approvalOf(one) !== undefined),
     step,

@@ -3,27 +3,43 @@ import { cutText, storableText } from "../../base/cut-text.ts";
 import { newJobId } from "../../base/job-id.ts";
 import { REASON_CHARACTERS_MAX } from "../../base/limits.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import { CHILD_COMPENSATION_FAILED, COMPENSATION_FAILED } from "../domain/decider/compensate.ts";
+import {
+  CHILD_COMPENSATION_FAILED,
+  COMPENSATION_FAILED,
+  hasOnlyDoubts,
+} from "../domain/decider/compensate.ts";
 import type { Happening } from "../domain/decision.ts";
-import { activate, isDue, takeHappening } from "../domain/functions/decide-function.ts";
+import {
+  activate,
+  isDue,
+  isRepair,
+  needsHistory,
+  takeHappening,
+} from "../domain/functions/decide-function.ts";
 import { FunctionDraft } from "../domain/functions/function-draft.ts";
-import { stepsOf } from "../domain/functions/history.ts";
+import { WAITS_MAX } from "../domain/functions/function-state.ts";
+import { resetsOf, stepsOf } from "../domain/functions/history.ts";
+import { account } from "../domain/functions/ledger.ts";
 import { copyState, readState } from "../domain/run-state.ts";
-import { recordDelete, recordList } from "../store/function-record.ts";
+import {
+  recordDelete,
+  recordListForDecider,
+  runIsMismatched,
+  SELF,
+} from "../store/function-record.ts";
 import { runCommandInsert } from "../store/run-command.ts";
 import { runDescendantsForget, runsEndedWith } from "../store/run-tree.ts";
-import { runInput, runPause, runRestart, type RunRow } from "../store/run.ts";
+import {
+  runEndRead,
+  runInput,
+  runPause,
+  runRestart,
+  runResume,
+  type RunRow,
+} from "../store/run.ts";
 import { timerDeleteTimeouts, timerDeleteWaits } from "../store/timer.ts";
 import { startChildren, startFollower } from "./child-runs.ts";
 import type { Children, DecidedRun, RunParts } from "./run-parts.ts";
-
-const REPAIRS: ReadonlySet<Happening["kind"]> = new Set([
-  "retried",
-  "continued",
-  "redriven",
-  "rerun",
-  "skipped",
-]);
 
 /** @throws RefusedChange, UnchangedRun */
 export async function decideFunctionRun(
@@ -32,12 +48,11 @@ export async function decideFunctionRun(
   { row, program }: Pick<DecidedRun, "row" | "program">,
   happenings: readonly Happening[],
 ): Promise<Omit<DecidedRun, "stateText">> {
-  const isRepair = happenings.some(({ kind }) => REPAIRS.has(kind));
-  const [leftover] = isRepair
-    ? await runsEndedWith(tx, row.id, COMPENSATION_FAILED, CHILD_COMPENSATION_FAILED)
-    : [];
+  const stored = happenings.some((one) => needsHistory(row.state.function, one))
+    ? await recordListForDecider(tx, row.id)
+    : undefined;
   const facts = {
-    leftoverChildId: leftover?.id,
+    leftoverChildId: happenings.some(isRepair) ? await leftoverChild(tx, row.id) : undefined,
     ...{ startedMs: row.started_ms, nowMs: row.now_ms, revision: row.revision + 1 },
     ...{
       isPaused: row.is_paused,
@@ -45,7 +60,9 @@ export async function decideFunctionRun(
       payloadBytesMax: parts.payloadBytesMax,
     },
     newId: () => newJobId(row.now_ms),
-    steps: stepsOf(isRepair ? await recordList(tx, row.id) : []),
+    ...{ id: row.id, generation: row.generation },
+    ...{ steps: stepsOf(stored ?? []), resets: resetsOf(stored ?? []) },
+    isMismatched: row.is_paused && (await runIsMismatched(tx, row.id)),
   };
   // A transaction that is rolled back to a savepoint decides about the same row again.
   const run = new FunctionDraft(program, facts, copyState(readState(row.state, program)));
@@ -60,12 +77,33 @@ export async function decideFunctionRun(
       row.generation + (input === undefined ? 0 : 1),
     );
   }
+  if (run.closing !== undefined) account(run, stored ?? (await recordListForDecider(tx, row.id)));
   await writeAtOnce(tx, row, run);
-  const { state, end, jobs, timers, stopped, records } = run;
+  const { state, end, jobs, timers, stopped, records, plan } = run;
   if (timers.length > 0) state.hasTimers = true;
-  if (end !== undefined) await startFollower(tx, parts, row, program, end, children);
+  if (end !== undefined && !run.isEndedAgain)
+    await startFollower(tx, parts, row, program, end, children);
   const decided = [{ jobs, timers, stopped, values: [], changes: [], awaited: [] }];
-  return { row, program, decided, children, records, state, end };
+  return { row, program, decided, children, records, state, end, plan };
+}
+
+/** A descendant with unfinished compensations. Steps in doubt do not count: a retry runs them again under their keys. */
+async function leftoverChild(tx: Transaction, id: string): Promise<string | undefined> {
+  const found = await runsEndedWith(
+    tx,
+    id,
+    COMPENSATION_FAILED,
+    CHILD_COMPENSATION_FAILED,
+    WAITS_MAX,
+  );
+  const ends =
+    found.length === 0
+      ? []
+      : await runEndRead(
+          tx,
+          found.map((child) => child.id),
+        );
+  return ends.find(({ notices }) => !hasOnlyDoubts(notices ?? {}, COMPENSATION_FAILED))?.id;
 }
 
 async function callWorkflows(
@@ -88,16 +126,21 @@ async function callWorkflows(
 async function writeAtOnce(
   tx: Transaction,
   { id }: RunRow,
-  { expired, pause, anew, end }: FunctionDraft,
+  { expired, pause, isResumed, anew, end }: FunctionDraft,
 ): Promise<void> {
   if (expired.length > 0 && end === undefined) await timerDeleteWaits(tx, id, expired);
   if (pause !== undefined) {
-    const paused = { by: "baton", reason: storableText(cutText(pause, REASON_CHARACTERS_MAX)) };
+    const paused = { by: SELF, reason: storableText(cutText(pause, REASON_CHARACTERS_MAX)) };
     await Promise.all([
       runPause(tx, id, paused),
       runCommandInsert(tx, [id], { kind: "paused", ...paused }),
     ]);
   }
+  if (isResumed)
+    await Promise.all([
+      runResume(tx, id),
+      runCommandInsert(tx, [id], { kind: "resumed", by: SELF }),
+    ]);
   if (anew === undefined) return;
   await Promise.all([
     recordDelete(tx, id),

@@ -2,8 +2,11 @@
 import { checkWorkName } from "../../base/names.ts";
 import { requirePrecondition, type Precondition } from "../../base/precondition.ts";
 import type { Database, Db } from "../../db/db.ts";
+import { NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
 import type { WorkflowDefinition } from "../domain/definition.ts";
 import { readDefinition } from "../domain/read-definition.ts";
+import { runsMismatched } from "../store/function-record.ts";
+import { resumeTimer, timerInsert } from "../store/timer.ts";
 import {
   workflowFind,
   workflowHad,
@@ -79,4 +82,15 @@ export async function storedBefore(
   if (!isReadable || checkWorkName("name", name) !== undefined) return undefined;
   const isKnown = await workflowHad(db, namespaceId, name, JSON.stringify(definition));
   return isKnown ? workflowFind(db, namespaceId, name) : undefined;
+}
+
+/** A worker has brought a function along: the runs that other code has paused check whether this one fits. */
+export async function probeMismatched(db: Db, namespaceId: number, name: string): Promise<Effects> {
+  const runs = await runsMismatched(db, namespaceId, name);
+  if (runs.length === 0) return NO_EFFECTS;
+  await timerInsert(
+    db,
+    runs.map(({ id }) => resumeTimer(id, "resumed")),
+  );
+  return { timerInMs: 0 };
 }

@@ -1,8 +1,11 @@
 /** Checkpoints that need a decision: they ask for something, or their run has changed since their worker last heard of it. */
+import type { Caller } from "../../base/scope.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import type { Effects } from "../../engine/transactions/effects.ts";
 import type { Happening } from "../domain/decision.ts";
-import { HISTORY_BYTES_MAX, isOvertaken, RECORDS_MAX } from "../domain/functions/history.ts";
+import type { WakeUp } from "../domain/functions/checked-record.ts";
+import { admitted } from "../domain/functions/checkpoint.ts";
+import { TOO_LARGE } from "../domain/functions/history.ts";
 import {
   checkpointLock,
   recordList,
@@ -12,11 +15,6 @@ import {
 import { runLock } from "../store/run.ts";
 import { advanceRuns } from "./advance-runs.ts";
 import type { RunParts } from "./run-parts.ts";
-
-const TOO_LARGE = {
-  code: "history_too_large",
-  message: `The history of a function can have at most ${RECORDS_MAX} records and ${HISTORY_BYTES_MAX} bytes. Use continueAsNew, or child workflows.`,
-};
 
 /** May be repeated when its answer was lost. @param checkpoints of different runs @returns those whose runs are held, too */
 export async function writeCheckpoints(
@@ -49,22 +47,30 @@ export async function writeCheckpoints(
   };
 }
 
+/** Does nothing unless the job is the latest of that run, and the caller may run its function. */
+export async function wakeFunction(
+  tx: Transaction,
+  parts: RunParts,
+  { namespaceId, caller }: { readonly namespaceId: number; readonly caller: Caller },
+  wakeUp: WakeUp & { readonly runId: string },
+): Promise<Effects> {
+  const rows = (await runLock(tx, [wakeUp.runId])).filter(
+    (row) =>
+      row.namespace_id === namespaceId &&
+      row.state.function?.jobId === wakeUp.jobId &&
+      caller.tasks?.has(`function:${row.workflow}`) !== false,
+  );
+  return advanceRuns(tx, parts, rows, () => [{ kind: "checkpointed", records: [], wakeUp }]);
+}
+
 async function happeningsOf(
   tx: Transaction,
   checkpoint: HeldCheckpoint,
   fence: FenceRow,
 ): Promise<readonly Happening[]> {
   const { runId, revision } = checkpoint;
-  const unknown = Map.groupBy(
-    revision === fence.revision ? [] : await recordList(tx, runId, revision),
-    ({ name }) => name,
-  );
-  const records = checkpoint.records.filter(({ record, request }) => {
-    if (unknown.get(record.name)?.some((other) => isOvertaken(record, other)) === true)
-      return false;
-    // The failed attempt of a step has happened, and must be counted.
-    return !fence.is_held || request === undefined || record.kind === "step";
-  });
+  const unknown = revision === fence.revision ? [] : await recordList(tx, runId, revision);
+  const records = admitted(checkpoint.records, unknown, fence.is_held);
   if (records.length === 0) return [];
   const checkpointed = { kind: "checkpointed", records } as const;
   return fence.is_full ? [checkpointed, { kind: "broken", error: TOO_LARGE }] : [checkpointed];

@@ -38,6 +38,24 @@ export interface StepRecord {
   compensates: string;
   /** Of a reset: it grows when the step must repeat its effect, and is part of the step's idempotency key. */
   round: number;
+  /** The step has no result, and may have had its effect. It holds for later records too, until the step succeeds. */
+  isInDoubt?:
+    | boolean
+    | undefined;
+  /** A deployment has added the step before recorded ones. Its end is delivered before all other records. */
+  isAdded?:
+    | boolean
+    | undefined;
+  /** A stop does not cancel it. */
+  isCleanUp?:
+    | boolean
+    | undefined;
+  /** Of a received signal: its place among the signals of the run. Set by the server. */
+  arrival?:
+    | number
+    | undefined;
+  /** When a wait ends or times out, in Unix time. From a worker, it replaces the time in the request. */
+  dueMs?: number | undefined;
 }
 
 export interface NewStepRecord {
@@ -50,18 +68,36 @@ export interface NewStepRecord {
     | undefined;
   /** References to secrets in the input of a task are filled in. Otherwise they are text. */
   fillsSecrets: boolean;
-  /** Of a race: signals that its losers have received. They go back to the front of the run's buffer. */
+  /** Signals that the function has received and not read, as by the losers of a race. They go back to the run's buffer. */
   returned: ReturnedSignal[];
+  /** For the handler of a task. At most 300 characters. */
+  idempotencyKey?:
+    | string
+    | undefined;
+  /** Shown with the run. */
+  warning?: string | undefined;
 }
 
 export interface ReturnedSignal {
   name: string;
   /** JSON. */
   payload: Buffer;
+  /** As in its record. Absent: it goes to the front. */
+  arrival?: number | undefined;
 }
 
 export interface Checkpoints {
   checkpoints: Checkpoint[];
+  wakeUp?: WakeUp | undefined;
+}
+
+/** A suspended function has gone on by itself, so it needs a new job. There is no acknowledgement. */
+export interface WakeUp {
+  runId: string;
+  /** The job that has suspended it. */
+  jobId: string;
+  /** How long it has awaited something that is no step. */
+  awaitedMs: number;
 }
 
 export interface Checkpoint {
@@ -107,6 +143,11 @@ function createBaseStepRecord(): StepRecord {
     isUndoable: false,
     compensates: "",
     round: 0,
+    isInDoubt: undefined,
+    isAdded: undefined,
+    isCleanUp: undefined,
+    arrival: undefined,
+    dueMs: undefined,
   };
 }
 
@@ -153,6 +194,21 @@ export const StepRecord: MessageFns<StepRecord> = {
     }
     if (message.round !== 0) {
       writer.uint32(112).int32(message.round);
+    }
+    if (message.isInDoubt !== undefined) {
+      writer.uint32(120).bool(message.isInDoubt);
+    }
+    if (message.isAdded !== undefined) {
+      writer.uint32(128).bool(message.isAdded);
+    }
+    if (message.isCleanUp !== undefined) {
+      writer.uint32(136).bool(message.isCleanUp);
+    }
+    if (message.arrival !== undefined) {
+      writer.uint32(144).int64(message.arrival);
+    }
+    if (message.dueMs !== undefined) {
+      writer.uint32(152).int64(message.dueMs);
     }
     return writer;
   },
@@ -282,6 +338,46 @@ export const StepRecord: MessageFns<StepRecord> = {
             message.round = reader.int32();
             continue;
           }
+          case 15: {
+            if (tag !== 120) {
+              break;
+            }
+
+            message.isInDoubt = reader.bool();
+            continue;
+          }
+          case 16: {
+            if (tag !== 128) {
+              break;
+            }
+
+            message.isAdded = reader.bool();
+            continue;
+          }
+          case 17: {
+            if (tag !== 136) {
+              break;
+            }
+
+            message.isCleanUp = reader.bool();
+            continue;
+          }
+          case 18: {
+            if (tag !== 144) {
+              break;
+            }
+
+            message.arrival = longToNumber(reader.int64());
+            continue;
+          }
+          case 19: {
+            if (tag !== 152) {
+              break;
+            }
+
+            message.dueMs = longToNumber(reader.int64());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -315,12 +411,24 @@ export const StepRecord: MessageFns<StepRecord> = {
     message.isUndoable = object.isUndoable ?? false;
     message.compensates = object.compensates ?? "";
     message.round = object.round ?? 0;
+    message.isInDoubt = object.isInDoubt ?? undefined;
+    message.isAdded = object.isAdded ?? undefined;
+    message.isCleanUp = object.isCleanUp ?? undefined;
+    message.arrival = object.arrival ?? undefined;
+    message.dueMs = object.dueMs ?? undefined;
     return message;
   },
 };
 
 function createBaseNewStepRecord(): NewStepRecord {
-  return { record: undefined, request: undefined, fillsSecrets: false, returned: [] };
+  return {
+    record: undefined,
+    request: undefined,
+    fillsSecrets: false,
+    returned: [],
+    idempotencyKey: undefined,
+    warning: undefined,
+  };
 }
 
 export const NewStepRecord: MessageFns<NewStepRecord> = {
@@ -336,6 +444,12 @@ export const NewStepRecord: MessageFns<NewStepRecord> = {
     }
     for (const v of message.returned) {
       ReturnedSignal.encode(v!, writer.uint32(34).fork()).join();
+    }
+    if (message.idempotencyKey !== undefined) {
+      writer.uint32(42).string(message.idempotencyKey);
+    }
+    if (message.warning !== undefined) {
+      writer.uint32(50).string(message.warning);
     }
     return writer;
   },
@@ -385,6 +499,22 @@ export const NewStepRecord: MessageFns<NewStepRecord> = {
             message.returned.push(ReturnedSignal.decode(reader, reader.uint32()));
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.idempotencyKey = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.warning = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -408,12 +538,14 @@ export const NewStepRecord: MessageFns<NewStepRecord> = {
     message.request = object.request ?? undefined;
     message.fillsSecrets = object.fillsSecrets ?? false;
     message.returned = object.returned?.map((e) => ReturnedSignal.fromPartial(e)) || [];
+    message.idempotencyKey = object.idempotencyKey ?? undefined;
+    message.warning = object.warning ?? undefined;
     return message;
   },
 };
 
 function createBaseReturnedSignal(): ReturnedSignal {
-  return { name: "", payload: Buffer.alloc(0) };
+  return { name: "", payload: Buffer.alloc(0), arrival: undefined };
 }
 
 export const ReturnedSignal: MessageFns<ReturnedSignal> = {
@@ -423,6 +555,9 @@ export const ReturnedSignal: MessageFns<ReturnedSignal> = {
     }
     if (message.payload.length !== 0) {
       writer.uint32(18).bytes(message.payload);
+    }
+    if (message.arrival !== undefined) {
+      writer.uint32(24).int64(message.arrival);
     }
     return writer;
   },
@@ -456,6 +591,14 @@ export const ReturnedSignal: MessageFns<ReturnedSignal> = {
             message.payload = Buffer.from(reader.bytes());
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.arrival = longToNumber(reader.int64());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -475,18 +618,22 @@ export const ReturnedSignal: MessageFns<ReturnedSignal> = {
     const message = createBaseReturnedSignal();
     message.name = object.name ?? "";
     message.payload = object.payload ?? Buffer.alloc(0);
+    message.arrival = object.arrival ?? undefined;
     return message;
   },
 };
 
 function createBaseCheckpoints(): Checkpoints {
-  return { checkpoints: [] };
+  return { checkpoints: [], wakeUp: undefined };
 }
 
 export const Checkpoints: MessageFns<Checkpoints> = {
   encode(message: Checkpoints, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     for (const v of message.checkpoints) {
       Checkpoint.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.wakeUp !== undefined) {
+      WakeUp.encode(message.wakeUp, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -512,6 +659,14 @@ export const Checkpoints: MessageFns<Checkpoints> = {
             message.checkpoints.push(Checkpoint.decode(reader, reader.uint32()));
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.wakeUp = WakeUp.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -530,6 +685,88 @@ export const Checkpoints: MessageFns<Checkpoints> = {
   fromPartial<I extends Exact<DeepPartial<Checkpoints>, I>>(object: I): Checkpoints {
     const message = createBaseCheckpoints();
     message.checkpoints = object.checkpoints?.map((e) => Checkpoint.fromPartial(e)) || [];
+    message.wakeUp = (object.wakeUp !== undefined && object.wakeUp !== null)
+      ? WakeUp.fromPartial(object.wakeUp)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseWakeUp(): WakeUp {
+  return { runId: "", jobId: "", awaitedMs: 0 };
+}
+
+export const WakeUp: MessageFns<WakeUp> = {
+  encode(message: WakeUp, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.runId !== "") {
+      writer.uint32(10).string(message.runId);
+    }
+    if (message.jobId !== "") {
+      writer.uint32(18).string(message.jobId);
+    }
+    if (message.awaitedMs !== 0) {
+      writer.uint32(24).int32(message.awaitedMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): WakeUp {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseWakeUp();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.runId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.jobId = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.awaitedMs = reader.int32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<WakeUp>, I>>(base?: I): WakeUp {
+    return WakeUp.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<WakeUp>, I>>(object: I): WakeUp {
+    const message = createBaseWakeUp();
+    message.runId = object.runId ?? "";
+    message.jobId = object.jobId ?? "";
+    message.awaitedMs = object.awaitedMs ?? 0;
     return message;
   },
 };

@@ -15,6 +15,9 @@ import {
 import { errorOf } from "./worker-message.ts";
 
 const NAME_CHARACTERS_MAX = 200;
+const KEY_CHARACTERS_MAX = 300;
+/** The end of the year 9999. */
+const DUE_MS_MAX = 253_402_300_799_999;
 /** Of the options around the input in a request. */
 const REQUEST_BYTES_MAX = 64 * 1024;
 
@@ -37,23 +40,23 @@ export function recordFromMessage(
       record: {
         ...head,
         state: "failed",
+        isInDoubt: !isRequest || undefined,
         error: { code, message: `${isRequest ? "input" : "result"}: ${json.message}` },
       },
     };
   }
-  if (isRequest)
-    return {
-      record: head,
-      request: json && exactJson(json.value, json.text),
-      fillsSecrets: message.fillsSecrets,
-    };
-  const returned = message.returned.map(({ name, payload }) => {
+  const returned = message.returned.map(({ name, payload, arrival }) => {
     const read = parseJsonText(payload, { bytesMax: payloadBytesMax });
     if (read.kind === "invalid")
       throw new AppError("invalid_argument", `returned.payload: ${read.message}`);
-    return { name, payload: exactJson(read.value, read.text) };
+    return { name, payload: exactJson(read.value, read.text), arrival };
   });
-  return { record: { ...head, output: json?.text }, returned };
+  const { fillsSecrets, idempotencyKey, warning } = message;
+  if (!isRequest) return { record: { ...head, output: json?.text }, returned, warning };
+  const problem = checkText("idempotency_key", idempotencyKey ?? "", KEY_CHARACTERS_MAX);
+  if (problem !== undefined) throw new AppError("invalid_argument", problem.message);
+  const request = json && exactJson(json.value, json.text);
+  return { record: head, request, fillsSecrets, idempotencyKey, returned, warning };
 }
 
 function headOf(record: wire.StepRecord | undefined): NewRecord {
@@ -75,6 +78,10 @@ function headOf(record: wire.StepRecord | undefined): NewRecord {
     error: error && errorOf(error),
     isUndoable: record.isUndoable || undefined,
     compensates: compensates || undefined,
+    isInDoubt: record.isInDoubt || undefined,
+    isAdded: record.isAdded || undefined,
+    isCleanUp: record.isCleanUp || undefined,
+    dueMs: record.dueMs && Math.min(Math.max(0, record.dueMs), DUE_MS_MAX),
   };
 }
 
@@ -92,7 +99,8 @@ function oneOf<Member extends string>(
 }
 
 export function recordMessage(record: StepRecord): wire.StepRecord {
-  const { number, atMs, name, kind, state, output, error } = record;
+  const { number, atMs, name, kind, state, output, error, isInDoubt, isAdded, arrival, dueMs } =
+    record;
   const {
     after = 0,
     target = "",
@@ -117,6 +125,7 @@ export function recordMessage(record: StepRecord): wire.StepRecord {
       compensates,
       round,
     },
+    ...{ isInDoubt, isAdded, arrival, dueMs },
     output: output === undefined ? undefined : Buffer.from(output),
     error: error && { code: error.code, message: error.message, stack: error.stack ?? "" },
   };

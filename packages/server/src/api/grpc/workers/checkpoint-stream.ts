@@ -37,7 +37,7 @@ export class CheckpointStream {
   }
 
   /** Resolves when there is room for the next message. @throws AppError invalid_argument */
-  async take(messages: readonly wire.Checkpoint[]): Promise<void> {
+  async take(messages: readonly wire.Checkpoint[], wakeUp: wire.WakeUp | undefined): Promise<void> {
     const { operations, connection, fail, payloadBytesMax } = this.#parts;
     const own: Checkpoint<SentRecord>[] = [];
     let bytes = 0;
@@ -72,7 +72,7 @@ export class CheckpointStream {
         RECORD_BYTES,
       );
     }
-    const answers = (await operations.checkpointWrite(own)).map((written) =>
+    const answers = (await operations.checkpointWrite(own, wakeUp)).map((written) =>
       written.then((ack) => this.#answer(ack), fail),
     );
     const answered: Promise<void> = Promise.all(answers).then(() => {

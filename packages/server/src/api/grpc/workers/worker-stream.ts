@@ -152,7 +152,10 @@ async function follow(following: Following): Promise<void> {
         break;
       }
       case "checkpoints":
-        await checkpoints.take(bounded("checkpoints", message.value.checkpoints));
+        await checkpoints.take(
+          bounded("checkpoints", message.value.checkpoints),
+          message.value.wakeUp,
+        );
         break;
       case "progress":
         connection.progress(bounded("reports", message.value.reports).map(progressFromMessage));

@@ -5,8 +5,24 @@ import type { NewRecord, RecordHead } from "./history.ts";
 export interface CheckedRecord {
   readonly record: NewRecord;
   readonly request?: Request | undefined;
-  /** Signals that the losers of a race have received. */
-  readonly returned?: readonly { readonly name: string; readonly payload: unknown }[] | undefined;
+  /** Signals that the function has not read. */
+  readonly returned?: readonly ReceivedSignal[] | undefined;
+  /** For the handler of a task. */
+  readonly idempotencyKey?: string | undefined;
+  readonly warning?: string | undefined;
+}
+
+export interface ReceivedSignal {
+  readonly name: string;
+  readonly payload: unknown;
+  /** Unix time, made unique within the run. Absent or 0: before all others. */
+  readonly arrival?: number | undefined;
+}
+
+/** See `WakeUp` in proto. */
+export interface WakeUp {
+  readonly jobId: string;
+  readonly awaitedMs: number;
 }
 
 /** What the server does for a step that waits. */

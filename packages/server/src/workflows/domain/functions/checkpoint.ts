@@ -11,7 +11,7 @@ import { readLoneStep } from "../read-definition.ts";
 import { jobOf } from "../step-job.ts";
 import { StepProblem } from "../step-problem.ts";
 import type { CheckedRecord, Request } from "./checked-record.ts";
-import type { StepRecord } from "./history.ts";
+import { isOvertaken, type StepRecord } from "./history.ts";
 
 export interface SentRecord extends Omit<CheckedRecord, "request"> {
   /** Of a record that waits: a step of a definition. */
@@ -38,8 +38,23 @@ export interface CheckpointAck extends AttemptRef, HistoryPage {
 }
 
 /** Whether a record only has to be appended: it needs no decision. */
-export function isPlain({ record: { state }, returned = [] }: CheckedRecord): boolean {
-  return state !== "waiting" && state !== "cancelled" && returned.length === 0;
+export function isPlain({ record: { state }, returned = [], warning }: CheckedRecord): boolean {
+  return state !== "waiting" && state !== "cancelled" && returned.length === 0 && !warning;
+}
+
+/** The records of a checkpoint that count. @param unknown those that its worker has not read @param isHeld no step may start */
+export function admitted(
+  records: readonly CheckedRecord[],
+  unknown: readonly StepRecord[],
+  isHeld: boolean,
+): readonly CheckedRecord[] {
+  const byName = Map.groupBy(unknown, ({ name }) => name);
+  return records.filter(({ record, request }) => {
+    if (byName.get(record.name)?.some((other) => isOvertaken(record, other)) === true) return false;
+    const isAnnounced = record.state === "running" && record.durationMs === undefined;
+    // The failed attempt of a step has happened, and must be counted.
+    return !isHeld || (!isAnnounced && (request === undefined || record.kind === "step"));
+  });
 }
 
 /** A request that is invalid, or that the worker has no right to, fails its step. */
@@ -48,14 +63,16 @@ export function checkRecord(
   caller: Caller,
   payloadBytesMax: number,
 ): CheckedRecord {
-  const { record, returned } = sent;
-  if (record.state !== "waiting") return { record, returned };
+  const { record, returned, idempotencyKey, warning } = sent;
+  if (record.state !== "waiting") return { record, returned, warning };
   try {
-    return { record, request: requestOf(sent, caller, payloadBytesMax) };
+    const request = requestOf(sent, caller, payloadBytesMax);
+    return { record, request, returned, idempotencyKey, warning };
   } catch (error) {
     if (!(error instanceof StepProblem)) throw error;
     return {
       record: { ...record, state: "failed", error: { code: error.code, message: error.message } },
+      returned,
     };
   }
 }

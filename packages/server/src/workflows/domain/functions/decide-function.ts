@@ -4,18 +4,40 @@
  * The function runs as a job, an activation, whenever its history has new records. It has at most one at a time. An activation that
  * ends reports the last revision that it has read, so records that arrive meanwhile start the next one.
  */
-import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
+import { readJson } from "../../../base/json/exact-json.ts";
 import { withoutReferences } from "../../../base/secret-text.ts";
 import { begin } from "../decider/begin.ts";
-import { RefusedChange, type Ended, type Happening } from "../decision.ts";
-import { abort, beginAgain, cancel, close, fail, stop } from "./endings.ts";
+import { RefusedChange, type Happening } from "../decision.ts";
+import { activationEnded, broken, wokenByWorker } from "./activation-end.ts";
+import { beginAgain, cancel, close, endAgain, restart, stop } from "./endings.ts";
 import type { FunctionDraft } from "./function-draft.ts";
-import { FUNCTION_STEP, waitsOf, type Activation } from "./function-state.ts";
-import { repair, retryForParent } from "./repairs.ts";
+import { FUNCTION_STEP, waitsOf, type FunctionState } from "./function-state.ts";
+import { repair, resolve, retryForParent } from "./repairs.ts";
 import { callEnded, checkpointed, signalled, timerDue } from "./waits.ts";
 
 /** Of the JSON around the output in the result of an activation. */
 const ENVELOPE_BYTES = 64;
+
+const REPAIRS: ReadonlySet<Happening["kind"]> = new Set([
+  "retried",
+  "continued",
+  "repeated",
+  "redriven",
+  "rerun",
+  "skipped",
+]);
+
+export function isRepair({ kind }: Happening): boolean {
+  return REPAIRS.has(kind);
+}
+
+export function needsHistory(own: FunctionState | undefined, happening: Happening): boolean {
+  if (isRepair(happening) || happening.kind === "resolved" || own?.undoing !== undefined)
+    return true;
+  return (
+    happening.kind === "ended" && happening.state === "dead" && happening.jobId === own?.job?.id
+  );
+}
 
 /** @throws RefusedChange, UnchangedRun */
 export function takeHappening(run: FunctionDraft, happening: Happening): void {
@@ -23,14 +45,16 @@ export function takeHappening(run: FunctionDraft, happening: Happening): void {
   if (state.isStarted !== true && !begin(run, happening)) return;
   switch (happening.kind) {
     case "started":
-    case "woken":
-    case "resumed":
     case "handed":
     case "undone":
-    case "repeated":
-    case "resolved":
       return;
+    case "woken":
+      return void (run.isProbing ||= (run.own.probe?.dueMs ?? 0) <= run.facts.nowMs + 1);
+    case "resumed":
+      run.own.probe = undefined;
+      return void (run.isProbing = true);
     case "checkpointed":
+      if (happening.wakeUp !== undefined) wokenByWorker(run, happening.wakeUp);
       return checkpointed(run, happening.records);
     case "ended":
       return happening.jobId !== undefined && happening.jobId === run.own.job?.id
@@ -41,14 +65,16 @@ export function takeHappening(run: FunctionDraft, happening: Happening): void {
     case "signalled":
       return signalled(run, happening);
     case "broken":
-      return fail(run, happening.error);
+      return broken(run, happening.error);
     case "cancelled":
       return cancel(run, happening);
     case "restarted":
-      cancel(run, { kind: "cancelled", reason: "The run was restarted.", isForced: true });
-      return void Object.assign(state, { isRestarting: true, signals: {}, signalIds: [] });
+      return restart(run);
     case "continued":
-      return retryForParent(run);
+    case "repeated":
+      return retryForParent(run, happening.kind === "repeated");
+    case "resolved":
+      return resolve(run, happening);
     case "retried":
     case "redriven":
     case "rerun":
@@ -65,11 +91,14 @@ export function isDue(run: FunctionDraft): boolean {
   if (state.isClosed === true || own.job !== undefined) return false;
   if (state.isForced === true && state.ending !== undefined) {
     if (waitsOf(own).length > 0) return false;
-    if (state.isRestarting === true) beginAgain(run, undefined);
+    if (state.isRestarting === true)
+      beginAgain(run, undefined, { isKept: own.restarted?.isKept ?? false });
+    else if (own.undoing !== undefined) endAgain(run);
     else close(run, { state: state.ending.state, output: undefined, error: state.ending.error });
   }
-  const isHeld =
-    facts.isWaiting || (facts.isPaused && state.ending === undefined) || run.pause !== undefined;
+  const isPaused = facts.isPaused && state.ending === undefined && !run.isResumed;
+  run.isProbing &&= isPaused && facts.isMismatched;
+  const isHeld = facts.isWaiting || (isPaused && !run.isProbing) || run.pause !== undefined;
   return (
     state.isStarted === true &&
     run.end === undefined &&
@@ -89,6 +118,7 @@ export function activate(run: FunctionDraft, input: string, generation: number):
     step: run.nextPlace(FUNCTION_STEP),
     revision: facts.revision,
     isFirst,
+    isProbe: run.isProbing || undefined,
   };
   Object.assign(own, { job, jobId: job.id, seenRevision: 0 });
   const told = {
@@ -96,6 +126,7 @@ export function activate(run: FunctionDraft, input: string, generation: number):
     generation,
     epoch: own.epoch,
     revision: isFirst ? facts.revision : undefined,
+    ...{ isProbe: job.isProbe, undo: own.undoing, lingerMs: own.lingerMs },
   };
   const spec = {
     ...action.job,
@@ -112,48 +143,4 @@ function timedOut(run: FunctionDraft): void {
   if ((run.state.timeoutAtMs ?? Infinity) > run.facts.nowMs + 1) return;
   const message = `The run took longer than ${run.program.timeoutMs} ms.`;
   stop(run, { state: "failed", error: { code: "run_timed_out", message } });
-}
-
-function activationEnded(
-  run: FunctionDraft,
-  job: Activation,
-  { state, attempt, result, error }: Ended,
-): void {
-  run.own.job = undefined;
-  if (job.isStopping !== true && state === "cancelled")
-    cancel(run, { kind: "cancelled", reason: "The job of its function was cancelled." });
-  else if (job.isStopping !== true && state === "succeeded")
-    return returned(run, readJson(result ?? "null"));
-  const { ending } = run.state;
-  // No code has run, so there is nothing to clean up.
-  if (ending !== undefined && job.isFirst && attempt === 0) return abort(run, ending);
-  if (job.isStopping === true || state !== "dead") return;
-  // Lost workers count against a job. A function that makes progress in between is not their cause.
-  const hasProgressed = run.facts.revision > job.revision + 1;
-  if (error?.code !== "lost_too_often" || !hasProgressed) fail(run, error);
-}
-
-/** @param result of an activation, see docs/protocol.md */
-function returned(run: FunctionDraft, result: unknown): void {
-  const { own, state } = run;
-  const { kind, revision, value = null } = isJsonObject(result) ? result : {};
-  if (kind === "held") return;
-  if (kind === "suspended" && typeof revision === "number" && revision < run.facts.revision) {
-    own.seenRevision = revision;
-    if (own.newsRevision > revision || waitsOf(own).length > 0) return;
-  } else if (kind === "mismatch" && typeof value === "string") {
-    // A run that is stopped ends although it is paused.
-    if (state.ending !== undefined) return fail(run, { code: "history_mismatch", message: value });
-    return void (run.pause = value);
-  } else if (state.ending !== undefined) {
-    return abort(run, state.ending);
-  } else if (kind === "returned") {
-    return close(run, { state: "succeeded", output: JSON.stringify(value), error: undefined });
-  } else if (kind === "continued") {
-    return beginAgain(run, JSON.stringify(value));
-  }
-  fail(run, {
-    code: "invalid_result",
-    message: "The function's job has ended without a valid result. See docs/protocol.md.",
-  });
 }

@@ -3,9 +3,10 @@ import type { JobError } from "../../../engine/domain/job.ts";
 import type { Happening, RunEnd } from "../decision.ts";
 import { unpackStep } from "../program.ts";
 import { startsAtMs, type Ending } from "../run-state.ts";
-import type { FunctionDraft } from "./function-draft.ts";
+import { setUnresolved } from "../unresolved.ts";
+import type { Closing, FunctionDraft } from "./function-draft.ts";
 import { CLEAN_UP_STEP, waitsOf } from "./function-state.ts";
-import { STOP } from "./history.ts";
+import { OUTPUT, SECOND_STOP, STOP } from "./history.ts";
 
 export function cancel(
   run: FunctionDraft,
@@ -13,12 +14,22 @@ export function cancel(
 ): void {
   const { state } = run;
   const error = { code: "run_cancelled", message: reason ?? "The run was cancelled." };
-  const isFinal = (isForced ?? state.isCancelled) === true || state.isClosed === true;
-  // Ancestors and limits cancel repeatedly. Only a caller's second cancellation forces the end.
-  if (isForced === undefined) state.isCancelled = true;
   delete state.isRestarting;
-  if (isFinal) abort(run, state.ending ?? { state: "cancelled", error });
-  else stop(run, { state: "cancelled", error });
+  if (isForced === true || state.isClosed === true || run.own.undoing !== undefined)
+    return abort(run, state.ending ?? { state: "cancelled", error });
+  // Ancestors and limits cancel repeatedly. Only a caller means it the second time.
+  if (isForced === undefined && state.ending !== undefined) stopAgain(run);
+  stop(run, { state: "cancelled", error });
+}
+
+export function restart(run: FunctionDraft): void {
+  const { state, own, facts } = run;
+  const isKept = state.ending === undefined && (state.isClosed ?? own.undoing) !== undefined;
+  own.restarted ??= { generation: facts.generation - 1, isKept };
+  run.generation = own.restarted.generation;
+  cancel(run, { kind: "cancelled", reason: "The run was restarted.", isForced: true });
+  Object.assign(state, { isRestarting: true, signals: {}, signalIds: [] });
+  own.arrivals = undefined;
 }
 
 /** Cancels what runs, and lets the function clean up. */
@@ -27,8 +38,27 @@ export function stop(run: FunctionDraft, ending: Ending): void {
   if (state.ending !== undefined) return;
   if (state.isForced === true || own.jobId === undefined) return abort(run, ending);
   state.ending = ending;
+  tellStop(run, ending);
+  stopWork(run, (step) => !isCleanUp(step));
+}
+
+export function tellStop(run: FunctionDraft, ending: Ending): void {
+  run.own.stop = ending;
   run.tell({ name: STOP, kind: "stop", state: "succeeded", error: ending.error });
-  stopWork(run, (step) => unpackStep(step).step !== CLEAN_UP_STEP);
+}
+
+/** Ends a function that has swallowed its stop, and those that it has called. Clean-up and compensations go on. */
+export function stopAgain(run: FunctionDraft): void {
+  const { state, own } = run;
+  if (state.isForced === true) return;
+  if (state.isCancelledAgain !== true)
+    run.tell({ name: SECOND_STOP, kind: "stop", state: "succeeded" });
+  state.isCancelledAgain = true;
+  for (const [step] of waitsOf(own)) if (!isCleanUp(step)) run.cancelWait(step);
+}
+
+function isCleanUp(step: number): boolean {
+  return unpackStep(step).step === CLEAN_UP_STEP;
 }
 
 /** Cancels everything. The run ends when its calls have, and no longer waits for the code of its steps. */
@@ -53,21 +83,44 @@ function stopWork(run: FunctionDraft, isStopped: (step: number) => boolean): voi
   run.stopped.push(job.step);
 }
 
-export function close(run: FunctionDraft, end: RunEnd): void {
+/** @param isUnsettled the worker knows of effects that the function does not want */
+export function close(run: FunctionDraft, end: RunEnd, isUnsettled = false): void {
+  const { own, state } = run;
+  const isKept = end.state === "succeeded";
+  if (!isKept || isUnsettled || own.isRepaired || state.unresolvedCount) run.closing = { isKept };
   abandonWaits(run);
-  run.state.isClosed = true;
+  state.isClosed = true;
   run.end = end;
 }
 
-/** Discards the history. @param input JSON text; absent for a restart */
-export function beginAgain(run: FunctionDraft, input: string | undefined): void {
+/** Ends a run that was reopened for an unresolved step. */
+export function endAgain(run: FunctionDraft): void {
+  const { own, state, facts } = run;
+  const { state: outcome = "failed", error } = own.ended ?? {};
+  if (outcome === "succeeded") delete state.ending;
+  own.undoing = undefined;
+  run.isEndedAgain = true;
+  close(run, { state: outcome, output: facts.steps.get(OUTPUT)?.output, error }, true);
+}
+
+/** Discards the history. @param input JSON text; absent for a restart @param closing absent: nothing is left in it */
+export function beginAgain(run: FunctionDraft, input: string | undefined, closing?: Closing): void {
+  const { own } = run;
   abandonWaits(run);
   revive(run);
-  run.records.length = 0;
+  const discarded = run.records.splice(0);
+  run.closing = closing && { ...closing, discarded };
   run.timers.length = 0;
   run.anew = { input };
-  run.own.jobId = undefined;
-  run.own.continued = undefined;
+  for (const name of [
+    "jobId",
+    "continued",
+    "continuedJobs",
+    "decisions",
+    "isRepaired",
+    "restarted",
+  ] as const)
+    own[name] = undefined;
 }
 
 /** Lets a run go on that has ended, with its whole time before it. */
@@ -78,10 +131,13 @@ export function revive(run: FunctionDraft): void {
     "isClosed",
     "isForced",
     "isCancelled",
+    "isCancelledAgain",
     "isRestarting",
     "timeoutAtMs",
   ] as const)
     delete state[name];
+  Object.assign(own, { stop: undefined, ended: undefined, undoing: undefined, isRepaired: true });
+  setUnresolved(state, own.carried ?? []);
   own.epoch += 1;
   own.seenRevision = 0;
   // A delayed run that was cancelled before its start waits for it again.

@@ -2,22 +2,39 @@
 import type { JobError } from "../../../engine/domain/job.ts";
 import type { RunEnd, RunFacts, StartedJob, StartedRun, StartedTimer } from "../decision.ts";
 import { EXECUTIONS_MAX, packStep, type Program } from "../program.ts";
+import type { PlannedStep } from "../retry-plan.ts";
 import type { RunState } from "../run-state.ts";
 import type { FunctionState } from "./function-state.ts";
-import type { NewRecord, RecordedStep } from "./history.ts";
+import type { NewRecord, RecordedStep, StepRecord } from "./history.ts";
 
 export interface FunctionFacts extends Pick<
   RunFacts,
-  "startedMs" | "nowMs" | "isPaused" | "isWaiting" | "payloadBytesMax"
+  "id" | "startedMs" | "nowMs" | "isPaused" | "isWaiting" | "payloadBytesMax"
 > {
   /** The one that this decision writes. */
   readonly revision: number;
   readonly newId: () => string;
-  /** Read only for repairs. */
+  readonly generation: number;
+  /** The run has paused itself, because the code did not fit its history. */
+  readonly isMismatched: boolean;
+  /** These two are read only where `needsHistory` says so. */
   readonly steps: ReadonlyMap<string, RecordedStep>;
-  /** The same: a child run that has ended with unfinished compensations. */
+  readonly resets: ReadonlyMap<string, StepRecord>;
+  /** Read only for repairs: a child run that has ended with unfinished compensations. */
   readonly leftoverChildId: string | undefined;
 }
+
+export interface Closing {
+  /** The function has succeeded. */
+  readonly isKept: boolean;
+  /** The last records of a history that is discarded. */
+  readonly discarded?: readonly NewRecord[];
+  /** Waits whose signals belong to the next generation. */
+  readonly unread?: readonly string[];
+}
+
+/** Further calls keep their idempotency keys too, but not the ids of their jobs. */
+const CONTINUED_JOBS_MAX = 2_000;
 
 export class FunctionDraft {
   readonly program: Program;
@@ -34,6 +51,16 @@ export class FunctionDraft {
   /** Places whose timers are of no use any more. */
   readonly expired: number[] = [];
   end: RunEnd | undefined;
+  /** The run had ended so before, and was only reopened for an unresolved step. */
+  isEndedAgain = false;
+  /** Effects may be left, so the caller must let `account` read the history. */
+  closing: Closing | undefined;
+  /** That of the history. A restart has counted the next one already. */
+  generation: number;
+  readonly plan: PlannedStep[] = [];
+  /** A worker checks whether its code fits. */
+  isProbing = false;
+  isResumed = false;
   /** The reason for which the run pauses itself. */
   pause: string | undefined;
   /** The history is discarded. With `input`, JSON text, the next generation begins; a restart has begun it already. */
@@ -45,6 +72,29 @@ export class FunctionDraft {
     this.facts = facts;
     this.state = state;
     this.own = state.function ??= { epoch: 0, newsRevision: 1, seenRevision: 0, waits: {} };
+    this.generation = this.own.restarted?.generation ?? facts.generation;
+  }
+
+  keyOf(name: string, round = 0): string {
+    return `${this.facts.id}:${this.generation}:${round}:${name}`;
+  }
+
+  /** Lets the next call of a step go on with this job or child run. */
+  keepWork(name: string, kind: string, workId: string): void {
+    const { own } = this;
+    if (kind === "workflow") (own.continued ??= []).push([name, workId]);
+    else if ((own.continuedJobs ??= []).length < CONTINUED_JOBS_MAX)
+      own.continuedJobs.push([name, workId]);
+  }
+
+  earlierWork(name: string, kind: string): string | undefined {
+    const kept = kind === "workflow" ? this.own.continued : this.own.continuedJobs;
+    return kept?.findLast(([one]) => one === name)?.[1];
+  }
+
+  forgetWork(name: string): void {
+    this.own.continued &&= this.own.continued.filter(([one]) => one !== name);
+    this.own.continuedJobs &&= this.own.continuedJobs.filter(([one]) => one !== name);
   }
 
   /** A new place for a job, a timer or a child run. An endless function reuses numbers, so events are also checked by id or time. */
@@ -70,7 +120,9 @@ export class FunctionDraft {
     if (wait === undefined) return;
     const { name, kind, attempts, dueMs = 0 } = wait;
     delete this.own.waits[step];
-    if (dueMs > this.facts.nowMs) this.expired.push(step);
+    const unwritten = this.timers.findIndex((timer) => timer.step === step);
+    if (unwritten >= 0) this.timers.splice(unwritten, 1);
+    else if (dueMs > this.facts.nowMs) this.expired.push(step);
     this.tell({ name, kind, attempts, ...how });
   }
 

@@ -1,4 +1,6 @@
 /** What the run of a durable function keeps in its state. Finished steps are only in its history. */
+import type { JobError } from "../../../engine/domain/job.ts";
+import type { UnresolvedStep } from "../unresolved.ts";
 import type { RecordHead } from "./history.ts";
 
 /** The step that shows the job of the function itself. No step of a function can have this name. */
@@ -24,8 +26,45 @@ export interface FunctionState {
   seenRevision: number;
   /** By their place, see `packStep`. */
   waits: Record<number, Wait>;
-  /** Child runs that a repair continues when the function calls them again, as pairs of step name and run id. */
+  /** Child runs that go on when the function calls them again, as pairs of step name and run id. */
   continued?: (readonly [name: string, runId: string])[] | undefined;
+  /** The same for jobs. */
+  continuedJobs?: (readonly [name: string, jobId: string])[] | undefined;
+  /** Decisions that hold when a retry makes the same request again. */
+  decisions?: KeptDecision[] | undefined;
+  /** Of the buffered signals, by name. See `ReceivedSignal`. */
+  arrivals?: Record<string, number[]> | undefined;
+  lastArrival?: number | undefined;
+  /** The stop that the history tells of. */
+  stop?: Outcome | undefined;
+  /** How the run has ended, apart from its unresolved steps. */
+  ended?: Outcome | undefined;
+  /** Unresolved steps whose records are discarded. */
+  carried?: UnresolvedStep[] | undefined;
+  /** The run was reopened only to undo this step. */
+  undoing?: string | undefined;
+  /** While a restart waits for calls to end: what the history is that it discards. */
+  restarted?: { readonly generation: number; readonly isKept: boolean } | undefined;
+  /** Its history has resets. */
+  isRepaired?: boolean | undefined;
+  /** Its parent has given it another input since its steps ran. */
+  isOutdated?: boolean | undefined;
+  /** While it is paused for a mismatch: when a worker next checks its code, and the interval before that. */
+  probe?: { readonly dueMs: number; readonly intervalMs: number } | undefined;
+  /** How long the function may await something that is no step before it is suspended. */
+  lingerMs?: number | undefined;
+}
+
+interface Outcome {
+  readonly state: "succeeded" | "failed" | "cancelled";
+  readonly error?: JobError | undefined;
+}
+
+interface KeptDecision {
+  readonly name: string;
+  /** Of its title, details and approvers. */
+  readonly hash: string;
+  readonly decision: NonNullable<RecordHead["decision"]>;
 }
 
 export interface Activation {
@@ -35,13 +74,23 @@ export interface Activation {
   readonly revision: number;
   /** The history was empty then. */
   readonly isFirst: boolean;
+  /** It only checks whether the code fits the history. */
+  readonly isProbe?: boolean | undefined;
   /** The run has cancelled the job, and disregards its outcome. */
   isStopping?: boolean;
 }
 
 export interface Wait extends Pick<
   RecordHead,
-  "name" | "kind" | "target" | "attempts" | "dueMs" | "approvers" | "title" | "details"
+  | "name"
+  | "kind"
+  | "isUndoable"
+  | "target"
+  | "attempts"
+  | "dueMs"
+  | "approvers"
+  | "title"
+  | "details"
 > {
   readonly sinceMs: number;
   /** Its job or child run. */

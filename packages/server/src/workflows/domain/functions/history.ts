@@ -5,6 +5,10 @@ import type { Approvers } from "../program.ts";
 /** The limits of one history. A function that needs more continues as new. */
 export const RECORDS_MAX = 50_000;
 export const HISTORY_BYTES_MAX = 64 * 1024 * 1024;
+export const TOO_LARGE = {
+  code: "history_too_large",
+  message: `The history of a function can have at most ${RECORDS_MAX} records and ${HISTORY_BYTES_MAX} bytes. Use continueAsNew, or child workflows.`,
+};
 
 /** The kinds that workers record. */
 export const WORKER_KINDS = [
@@ -26,8 +30,29 @@ export const WORKER_STATES = ["running", "waiting", "succeeded", "failed", "canc
 /** `due`: the next attempt may start. `reset`: a repair has discarded the earlier records of the step. */
 export type RecordState = (typeof WORKER_STATES)[number] | "due" | "skipped" | "reset";
 
-/** The name of the record that tells a function of its cancellation or timeout. */
+/** Markers are the records that are no steps. See docs/protocol.md. */
 export const STOP = "(stop)";
+export const SECOND_STOP = "(stop)~2";
+export const UNWIND = "(unwind)";
+export const FAILURE = "(failure)";
+export const OUTPUT = "(output)";
+/** A repair discards these. The others tell which code a run follows. */
+export const MARKERS_OF_ENDS: ReadonlySet<string> = new Set([
+  STOP,
+  SECOND_STOP,
+  UNWIND,
+  "(halt)",
+  FAILURE,
+  OUTPUT,
+]);
+
+export function isMarker(name: string): boolean {
+  return name.startsWith("(");
+}
+
+export function compensationOf(name: string): string {
+  return `${name}.compensate`;
+}
 
 /** A record without its output. Absent fields keep the values of the step's earlier records. See `StepRecord` in proto. */
 export interface RecordHead {
@@ -42,6 +67,12 @@ export interface RecordHead {
   readonly isUndoable?: boolean | undefined;
   readonly compensates?: string | undefined;
   readonly round?: number | undefined;
+  readonly isInDoubt?: boolean | undefined;
+  readonly isAdded?: boolean | undefined;
+  readonly isCleanUp?: boolean | undefined;
+  readonly arrival?: number | undefined;
+  /** Of a skipped compensation: the effect of its step stays. */
+  readonly isDismissed?: boolean | undefined;
   /** Its job or child run. */
   readonly workId?: string | undefined;
   readonly dueMs?: number | undefined;
@@ -77,20 +108,40 @@ export function isFinal({ state }: Pick<RecordHead, "state">): boolean {
   );
 }
 
+export function isDone({ state }: Pick<RecordHead, "state">): boolean {
+  return state === "succeeded" || state === "skipped";
+}
+
+/** Whether a step may have had its effect, although it has not succeeded. */
+export function isInDoubt(step: RecordHead): boolean {
+  const { state, attempts = 0 } = step;
+  return state !== "succeeded" && (step.isInDoubt ?? (attempts > 0 && state !== "failed"));
+}
+
+/** The latest reset of each step. */
+export function resetsOf(records: readonly StepRecord[]): ReadonlyMap<string, StepRecord> {
+  return new Map(records.flatMap((one) => (one.state === "reset" ? [[one.name, one]] : [])));
+}
+
 /** The steps by name, in the order of their first records. The first final record of a step counts. */
 export function stepsOf(records: readonly StepRecord[]): ReadonlyMap<string, RecordedStep> {
   const steps = new Map<string, RecordedStep>();
-  const rounds = new Map<string, number | undefined>();
+  const resets = new Map<string, StepRecord>();
   for (const record of records) {
     const { name, atMs, durationMs = 0, error } = record;
     const before = steps.get(name);
     if (record.state === "reset") {
       steps.delete(name);
-      rounds.set(name, record.round);
+      resets.set(name, record);
     } else if (before === undefined) {
-      steps.set(name, { ...record, startedMs: atMs - durationMs, round: rounds.get(name) });
+      const { round, isInDoubt: wasInDoubt } = resets.get(name) ?? {};
+      const doubt = wasInDoubt && { isInDoubt: true };
+      steps.set(name, { ...record, ...doubt, startedMs: atMs - durationMs, round });
     } else if (!isFinal(before)) {
-      steps.set(name, { ...before, ...record, ...(isFinal(record) && { error }) });
+      const given = Object.fromEntries(
+        Object.entries(record).filter(([, one]) => one !== undefined),
+      );
+      steps.set(name, { ...before, ...given, ...(isFinal(record) && { error }) });
     }
   }
   return steps;

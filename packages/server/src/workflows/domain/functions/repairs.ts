@@ -1,15 +1,29 @@
-/** Retry, rerun and skip for durable functions: which steps they discard. The section "Commands" of docs/functions.md has the rules. */
+/** What operators do to the steps of a durable function. The section "Commands" of docs/function-reference.md has the rules. */
 import { AppError } from "../../../base/errors.ts";
-import { RefusedChange, UnchangedRun } from "../decision.ts";
+import { RefusedChange, UnchangedRun, type Happening } from "../decision.ts";
 import type { Repair } from "../run-state.ts";
-import { abort, revive } from "./endings.ts";
+import { setUnresolved } from "../unresolved.ts";
+import { abort, endAgain, revive, stop, tellStop } from "./endings.ts";
 import type { FunctionDraft } from "./function-draft.ts";
-import { waitsOf } from "./function-state.ts";
-import { isFinal, STOP, type RecordedStep } from "./history.ts";
+import { FUNCTION_NAME, waitsOf } from "./function-state.ts";
+import {
+  compensationOf,
+  FAILURE,
+  isDone,
+  isFinal,
+  isMarker,
+  STOP,
+  TOO_LARGE,
+  type RecordedStep,
+} from "./history.ts";
+import { reset, resetSteps } from "./reset-steps.ts";
+
+/** Only a deployment cures these, and then a retry has nothing to repeat. */
+const CODES_OF_BUGS = /^(Type|Reference|Range|Syntax)Error$|^(function_stalled|invalid_argument)$/;
 
 /** @throws RefusedChange, UnchangedRun; AppError step_not_found */
 export function repair(run: FunctionDraft, command: Repair): void {
-  const { state, facts } = run;
+  const { state } = run;
   const named = namedStep(run, command);
   if (command.kind === "skipped" && named !== undefined && isDone(named)) throw new UnchangedRun();
   if (state.isClosed !== true) return repairLive(run, command, named);
@@ -21,43 +35,121 @@ export function repair(run: FunctionDraft, command: Repair): void {
     if (command.kind === "retried") throw new UnchangedRun();
     throw new RefusedChange("The run has succeeded. Rerun the step instead.");
   }
-  const steps = [...facts.steps.values()].toSorted((a, b) => a.number - b.number);
+  const steps = inOrder(run);
   const isUndone = steps.some(({ compensates }) => compensates !== undefined);
   if (command.kind === "redriven" && (isUndone || state.ending?.state === "cancelled"))
     throw new RefusedChange(
       `The run ${isUndone ? "has undone its steps" : "was cancelled"}. Retry it instead.`,
     );
-  // A new child would repeat what that one has not undone.
-  if (facts.leftoverChildId !== undefined && !hasLeftovers(steps))
+  const { ending } = state;
+  const leftovers = leftoversOf(run, steps);
+  if (leftovers.length === 0) requireRepairable(run);
+  revive(run);
+  if (leftovers.length > 0) finishCompensations(run, leftovers, command, named);
+  else resetSteps(run, steps, command.kind === "rerun" ? named : undefined);
+  if (command.kind === "retried") requireProgress(run, steps, ending?.error?.code);
+  if (command.kind !== "skipped" || named === undefined) return;
+  const { name, kind, target, after, compensates, isUndoable } = named;
+  if (!run.records.some((record) => record.name === name)) reset(run, named, false);
+  run.tell({ name, kind, target, after, compensates, isUndoable, state: "skipped" });
+}
+
+/** Retries a run for its parent. One that cannot go on ends again as it did. @param isAll it has another input */
+export function retryForParent(run: FunctionDraft, isAll: boolean): void {
+  const { isClosed, ending } = run.state;
+  run.own.isOutdated ||= isAll;
+  if (isClosed !== true && isAll) {
+    const message = "Its parent has given the run another input while it ran. Retry the parent.";
+    return stop(run, { state: "failed", error: { code: "change_refused", message } });
+  }
+  if (isClosed !== true || (ending === undefined && !isAll)) return;
+  const steps = inOrder(run);
+  const { signals } = run.state;
+  try {
+    const leftovers = leftoversOf(run, steps);
+    if (leftovers.length === 0) requireRepairable(run);
+    revive(run);
+    if (leftovers.length > 0) finishCompensations(run, leftovers, { kind: "retried" }, undefined);
+    else resetSteps(run, steps, undefined);
+  } catch (error) {
+    if (!(error instanceof RefusedChange)) throw error;
+    [run.records.length, run.state.signals] = [0, signals];
+    abort(
+      run,
+      ending ?? { state: "failed", error: { code: "change_refused", message: error.message } },
+    );
+  }
+}
+
+/** Undoes or dismisses an unresolved step. @throws RefusedChange; AppError step_not_found */
+export function resolve(
+  run: FunctionDraft,
+  { name, action }: Extract<Happening, { readonly kind: "resolved" }>,
+): void {
+  const { state, own, facts } = run;
+  const listed = state.unresolved?.find(({ step }) => step === name);
+  if (listed === undefined)
+    throw new AppError(
+      "step_not_found",
+      `The run has no unresolved step ${JSON.stringify(name)}.`,
+      { name },
+    );
+  if (own.undoing !== undefined)
+    throw new RefusedChange(`The run is undoing ${own.undoing}. Wait for its end.`);
+  if (action === "undo" && !listed.canUndo)
+    throw new RefusedChange(
+      `The records of ${name} were discarded. Undo it by hand, and dismiss it.`,
+    );
+  for (const step of facts.steps.values())
+    if (step.compensates === name && !isDone(step)) reset(run, step, false);
+  if (action === "undo") {
+    // A worker that does not know `undo` must not go on with the function.
+    if (state.ending !== undefined && !facts.steps.has(STOP) && !facts.steps.has(FAILURE))
+      tellStop(run, state.ending);
+    delete state.isClosed;
+    delete state.isForced;
+    return void Object.assign(own, { undoing: name, epoch: own.epoch + 1, seenRevision: 0 });
+  }
+  if (own.carried?.some(({ step }) => step === name) === true) {
+    own.carried = own.carried.filter(({ step }) => step !== name);
+    setUnresolved(state, own.carried);
+  } else {
+    const dismissal = { kind: "step", state: "skipped", isDismissed: true } as const;
+    run.append({ ...dismissal, name: compensationOf(name), compensates: name });
+  }
+  if (state.isClosed === true) endAgain(run);
+}
+
+function inOrder({ facts }: FunctionDraft): readonly RecordedStep[] {
+  return [...facts.steps.values()].toSorted((a, b) => a.number - b.number);
+}
+
+function requireRepairable({ facts, state, own }: FunctionDraft): void {
+  if (facts.leftoverChildId !== undefined)
     throw new RefusedChange(
       `The child run ${facts.leftoverChildId} has unfinished compensations. Retry that run or skip them first.`,
     );
-  revive(run);
-  if (hasLeftovers(steps)) finishCompensations(run, steps, command, named);
-  else resetSteps(run, steps, command.kind === "rerun" ? named : undefined);
-  if (command.kind !== "skipped" || named === undefined) return;
-  const { name, kind, target, after, compensates, round } = named;
-  run.append({ name, kind, state: "reset", round });
-  run.tell({ name, kind, target, after, compensates, state: "skipped" });
+  if ((own.stop ?? state.ending)?.error?.code === TOO_LARGE.code)
+    throw new RefusedChange("The history of the run is full. Restart it instead.");
 }
 
-/** Retries a run for its parent. One that cannot go on ends again as it did. */
-export function retryForParent(run: FunctionDraft): void {
-  const { isClosed, ending } = run.state;
-  if (isClosed !== true || ending === undefined) return;
-  try {
-    repair(run, { kind: "retried" });
-  } catch (error) {
-    if (!(error instanceof RefusedChange)) throw error;
-    abort(run, ending);
-  }
+/** Refuses a retry that would only replay a caught failure, and the throw that has followed it. */
+function requireProgress(run: FunctionDraft, steps: readonly RecordedStep[], code = ""): void {
+  const { steps: byName } = run.facts;
+  const failed = steps.findLast(({ state, compensates }) => state === "failed" && !compensates);
+  const hasThrown = byName.has(FAILURE) && !byName.has(STOP) && !CODES_OF_BUGS.test(code);
+  if (run.plan.length > 0 || failed === undefined || !hasThrown) return;
+  throw new RefusedChange(
+    `A retry would repeat nothing: the function has caught the failure of ${failed.name}, and thrown an error without it as its cause. Use rerun with that step, or with ${FUNCTION_NAME} if the code has changed.`,
+  );
 }
 
 function namedStep({ facts }: FunctionDraft, command: Repair): RecordedStep | undefined {
   if (command.kind !== "rerun" && command.kind !== "skipped") return undefined;
   const { name = "" } = command;
+  if (name === FUNCTION_NAME && command.kind === "rerun") return undefined;
   const step = facts.steps.get(name);
-  if (step !== undefined && step.kind !== "stop" && step.kind !== "failure") return step;
+  if (step !== undefined && !isMarker(name)) return step;
   throw new AppError("step_not_found", `The run has recorded no step ${JSON.stringify(name)}.`, {
     name,
   });
@@ -71,28 +163,24 @@ function repairLive(run: FunctionDraft, command: Repair, named: RecordedStep | u
   const [step] = waitsOf(run.own).find(([, { name }]) => name === named.name) ?? [];
   if (step === undefined) return run.tell({ name: named.name, kind: named.kind, state: "skipped" });
   run.stopped.push(step);
-  run.settle(step, { state: "skipped" });
+  run.settle(step, { state: "skipped", isInDoubt: named.kind === "task" || undefined });
 }
 
-function isDone({ state }: RecordedStep): boolean {
-  return state === "succeeded" || state === "skipped";
-}
-
-/** Whether compensation has begun and is not complete. */
-function hasLeftovers(steps: readonly RecordedStep[]): boolean {
-  // The first compensation can have had its effect without a record.
-  if (steps.every(({ kind }) => kind !== "failure")) return false;
-  const undone = new Set(steps.filter(isDone).map(({ compensates }) => compensates));
-  return steps.some(
-    ({ name, state, isUndoable }) =>
-      state === "succeeded" && isUndoable === true && !undone.has(name),
-  );
+/** The names of the steps whose compensations are due or have begun, and are not complete. */
+function leftoversOf({ facts }: FunctionDraft, steps: readonly RecordedStep[]): readonly string[] {
+  return steps.flatMap((step) => {
+    const { name, state, isUndoable, compensates } = step;
+    if (compensates !== undefined)
+      return name === compensationOf(compensates) && !isDone(step) ? compensates : [];
+    const isDue = state === "succeeded" && isUndoable === true && facts.steps.has(FAILURE);
+    return isDue && !facts.steps.has(compensationOf(name)) ? name : [];
+  });
 }
 
 /** The function fails again as it did, and runs only the compensations that are left. */
 function finishCompensations(
   run: FunctionDraft,
-  steps: readonly RecordedStep[],
+  leftovers: readonly string[],
   command: Repair,
   named: RecordedStep | undefined,
 ): void {
@@ -103,85 +191,16 @@ function finishCompensations(
     throw new RefusedChange(
       "The run's compensations are not complete. Retry it, or skip those that fail.",
     );
-  for (const step of steps)
+  const { steps, resets } = run.facts;
+  for (const step of steps.values())
     if (step.compensates !== undefined && !isDone(step)) reset(run, step, false);
-  const { error } = run.facts.steps.get(STOP) ?? {};
-  if (error !== undefined)
-    run.state.ending = { state: error.code === "run_cancelled" ? "cancelled" : "failed", error };
-}
-
-/** @param steps by the numbers of their last records */
-function resetSteps(
-  run: FunctionDraft,
-  steps: readonly RecordedStep[],
-  rerun: RecordedStep | undefined,
-): void {
-  const byName = run.facts.steps;
-  const repeated = new Set(steps.flatMap(({ compensates }) => byName.get(compensates ?? "") ?? []));
-  if (rerun !== undefined) repeated.add(rerun);
-  const repeatedFrom = steps.find((step) => repeated.has(step))?.number ?? Infinity;
-  const stoppedAt = byName.get(STOP)?.number ?? Infinity;
-  const cause = byName.get(steps.find(({ kind }) => kind === "failure")?.target ?? "");
-  const reactedTo = new Set(steps.map(({ after }) => after));
-  const discarded = new Set<number>();
-  for (const step of steps) {
-    const { number, after = 0, kind, state } = step;
-    // Promise.all hides the failures that follow its first one.
-    const isHiddenFailure =
-      state === "failed" && number > (cause?.number ?? stoppedAt) && !reactedTo.has(number);
-    const isUnfinished =
-      step === cause || isHiddenFailure || step.isAborted === true || !isFinal(step);
-    const isFollower = after >= repeatedFrom;
-    const isReaction = after >= stoppedAt || discarded.has(after);
-    const isMarker = kind === "stop" || kind === "failure" || step.compensates !== undefined;
-    if (!isUnfinished && !isFollower && !isReaction && !isMarker && !repeated.has(step)) continue;
-    discarded.add(number);
-    // A step that has failed may have had its effect all the same, so it keeps its idempotency key.
-    reset(
-      run,
-      step,
-      step === rerun || (isDone(step) && (repeated.has(step) || isFollower || isMarker)),
-      isFollower,
-    );
+  for (const step of leftovers) {
+    const name = compensationOf(step);
+    const idempotencyKey = run.keyOf(name, resets.get(name)?.round);
+    run.plan.push({ step, action: "compensate", idempotencyKey, isNewKey: false });
   }
-  requireSameNumbers(steps, discarded);
-}
-
-/**
- * Concurrent branches can use one name in turn. If a repair delays an earlier one of those steps, a later one that is kept would get
- * its number and run again, and its result would go to the other branch.
- */
-function requireSameNumbers(steps: readonly RecordedStep[], discarded: ReadonlySet<number>): void {
-  const numbered = steps.map((step) => {
-    const [, base = step.name, count = 1] = /^(.*)~(\d+)$/.exec(step.name) ?? [];
-    return { step, base, count: Number(count) };
-  });
-  for (const [base, alike] of Map.groupBy(numbered, (one) => one.base)) {
-    const keptMax = alike.reduce(
-      (most, { step, count }) => (discarded.has(step.number) ? most : Math.max(most, count)),
-      0,
-    );
-    if (
-      alike.some(
-        ({ step, count }) =>
-          count < keptMax && discarded.has(step.number) && discarded.has(step.after ?? 0),
-      )
-    )
-      throw new RefusedChange(
-        `Concurrent branches have steps named ${base}, which this would mix up. Restart the run instead.`,
-      );
-  }
-}
-
-/** @param isNewRound the step must repeat its effect @param isOutdated its input may change */
-function reset(
-  run: FunctionDraft,
-  step: RecordedStep,
-  isNewRound: boolean,
-  isOutdated = false,
-): void {
-  const { name, kind, workId, round = 0 } = step;
-  run.tell({ name, kind, state: "reset", round: isNewRound ? round + 1 : round });
-  if (kind === "workflow" && workId !== undefined && !isDone(step) && !isNewRound && !isOutdated)
-    (run.own.continued ??= []).push([name, workId]);
+  const { error } = steps.get(STOP) ?? {};
+  if (error === undefined) return;
+  run.state.ending = { state: error.code === "run_cancelled" ? "cancelled" : "failed", error };
+  run.own.stop = run.state.ending;
 }

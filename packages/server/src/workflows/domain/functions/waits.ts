@@ -1,9 +1,12 @@
 /** What a durable function waits for on the server: calls, timers, signals and approvals. */
+import { hash } from "node:crypto";
+
 import { approvedStep } from "../approval-link.ts";
 import { readDecision, requireApprover } from "../approvers.ts";
-import { buffer, bufferOf, handed, isDuplicate, rejectionOf, remember } from "../decider/wait.ts";
+import { isDuplicate, rejectionOf, remember } from "../decider/wait.ts";
 import { RefusedChange, type Ended, type Happening } from "../decision.ts";
 import { unpackStep } from "../program.ts";
+import { warn } from "../unresolved.ts";
 import type { CheckedRecord, Request } from "./checked-record.ts";
 import type { FunctionDraft } from "./function-draft.ts";
 import {
@@ -13,14 +16,16 @@ import {
   WAITS_MAX,
   waitsOf,
 } from "./function-state.ts";
-import type { NewRecord } from "./history.ts";
+import { compensationOf, type RecordedStep, type RecordHead } from "./history.ts";
+import { arrivalsOf, giveBack, handSignal, keepSignal, nextArrival } from "./signals.ts";
 
 type Signalled = Extract<Happening, { readonly kind: "signalled" }>;
 
 /** Applies the records of a checkpoint. */
 export function checkpointed(run: FunctionDraft, records: readonly CheckedRecord[]): void {
   const places = new Map(waitsOf(run.own).map(([step, { name }]) => [name, step]));
-  for (const { record, request, returned = [] } of records) {
+  for (const checked of records) {
+    const { record, request, returned = [], warning } = checked;
     const place = places.get(record.name);
     if (place !== undefined) {
       if (record.state === "cancelled") run.cancelWait(place);
@@ -30,40 +35,69 @@ export function checkpointed(run: FunctionDraft, records: readonly CheckedRecord
       const message = `A function can wait for at most ${WAITS_MAX} steps at a time.`;
       run.append({ ...record, state: "failed", error: { code: "resource_exhausted", message } });
     } else if (run.own.job?.isStopping !== true) {
-      places.set(record.name, openWait(run, record, request));
-    }
-    for (const { name, payload } of returned.toReversed()) giveBack(run, name, payload);
+      places.set(record.name, openWait(run, checked, request));
+    } else if (record.kind !== "step") continue;
+    for (const signal of returned.toReversed()) giveBack(run, signal);
+    if (warning !== undefined) warn(run.state, warning);
   }
+  endReadyWaits(run);
 }
 
 /** @returns its place */
-function openWait(run: FunctionDraft, record: NewRecord, request: Request): number {
+function openWait(
+  run: FunctionDraft,
+  { record, idempotencyKey }: CheckedRecord,
+  request: Request,
+): number {
   const { own, state, facts } = run;
-  const { name, kind, attempts } = record;
+  const { name, kind, attempts, isUndoable, compensates } = record;
   const { job, delayMs, run: child, forMs, untilMs, ...shown } = request;
-  const isCleanUp = state.ending !== undefined || record.compensates !== undefined;
+  const isCleanUp = state.ending !== undefined || compensates !== undefined || record.isCleanUp;
   const step = run.nextPlace(isCleanUp ? CLEAN_UP_STEP : FUNCTION_STEP);
-  const dueMs = forMs === undefined ? untilMs : facts.nowMs + forMs;
-  const workId = job === undefined ? undefined : facts.newId();
-  own.waits[step] = { name, kind, attempts, dueMs, workId, sinceMs: facts.nowMs, ...shown };
+  const dueMs = record.dueMs ?? (forMs === undefined ? untilMs : facts.nowMs + forMs);
+  const isRecovery = compensates !== undefined && name !== compensationOf(compensates);
+  const earlierId = run.earlierWork(isRecovery ? compensates : name, kind);
+  const workId = job === undefined ? undefined : (earlierId ?? facts.newId());
+  run.forgetWork(name);
+  own.waits[step] = {
+    name,
+    kind,
+    attempts,
+    isUndoable,
+    dueMs,
+    workId,
+    sinceMs: facts.nowMs,
+    ...shown,
+  };
   run.append({ ...record, ...shown, dueMs, workId });
-  if (job !== undefined) run.jobs.push({ id: workId, step, branch: undefined, job, delayMs });
+  if (job !== undefined) {
+    const isAgain = earlierId !== undefined;
+    run.jobs.push({ id: workId, isAgain, idempotencyKey, step, branch: undefined, job, delayMs });
+  }
   if (child !== undefined) {
-    const [, childId] = own.continued?.find(([one]) => one === name) ?? [];
-    own.continued &&= own.continued.filter(([one]) => one !== name);
     const earlier =
-      childId === undefined
+      earlierId === undefined
         ? undefined
-        : ({ childId, order: "continued", isRequired: true } as const);
+        : ({ childId: earlierId, order: "repeated", isRequired: true } as const);
     run.runs.push({ ...child, step, branch: undefined, earlier });
   }
-  const buffered = kind === "signal" ? handed(run, shown.target ?? "") : undefined;
-  if (buffered !== undefined)
-    run.settle(step, { state: "succeeded", output: JSON.stringify(buffered.payload) });
+  const kept = kind === "approval" ? own.decisions?.find((one) => one.name === name) : undefined;
+  if (kept !== undefined && kept.hash === hashOf(shown)) settleApproval(run, step, kept.decision);
   else if (dueMs !== undefined && dueMs > facts.nowMs)
     run.timers.push({ step, what: "wait", dueMs });
-  else waitOver(run, step);
   return step;
+}
+
+/** Ends the waits that have a buffered signal or are overdue, in the order in which those came: that decides races. */
+function endReadyWaits(run: FunctionDraft): void {
+  const { nowMs } = run.facts;
+  const ready = waitsOf(run.own).flatMap(([step, { kind, target = "", dueMs = Infinity }]) => {
+    const [arrival] = kind === "signal" ? arrivalsOf(run, target) : [];
+    if (arrival !== undefined) return { atMs: arrival, end: () => handSignal(run, step, target) };
+    const atMs = dueMs < nowMs ? dueMs : Number.MAX_SAFE_INTEGER;
+    return dueMs <= nowMs ? { atMs, end: () => waitOver(run, step) } : [];
+  });
+  for (const { end } of ready.toSorted((a, b) => a.atMs - b.atMs)) end();
 }
 
 /** Timers that are overdue together come in any order, so earlier ones go first: they decide races. */
@@ -88,12 +122,14 @@ function waitOver(run: FunctionDraft, step: number): void {
 
 export function callEnded(
   run: FunctionDraft,
-  { step, state, jobId, childId, result, error }: Ended,
+  { step, state, jobId, childId, result, error, isInDoubt }: Ended,
 ): void {
-  const { workId } = run.own.waits[step] ?? {};
+  const { workId, name = "", isUndoable } = run.own.waits[step] ?? {};
   // A child that cannot start has no id.
   if (workId !== undefined && workId !== (jobId ?? childId)) return;
+  if (isInDoubt && isUndoable && jobId !== undefined) run.keepWork(name, "task", jobId);
   run.settle(step, {
+    isInDoubt: (jobId !== undefined && isInDoubt) || undefined,
     state: state === "dead" ? "failed" : state,
     output: result,
     error,
@@ -109,11 +145,11 @@ export function signalled(run: FunctionDraft, happening: Signalled): void {
   remember(run, id);
   if (approved !== undefined) return decided(run, approved, happening);
   const step = waitingFor(run, signal);
-  if (step === undefined) return error === undefined ? buffer(run, signal, payload) : undefined;
+  if (step === undefined) return error === undefined ? keepSignal(run, signal, payload) : undefined;
   run.settle(
     step,
     error === undefined
-      ? { state: "succeeded", output: JSON.stringify(payload) }
+      ? { state: "succeeded", output: JSON.stringify(payload), arrival: nextArrival(run) }
       : { state: "failed", error },
   );
 }
@@ -133,7 +169,28 @@ function decided(
     );
   requireApprover(name, wait.approvers, by);
   if (error !== undefined) return run.settle(step, { state: "failed", error });
-  const decision = { ...readDecision(payload), by: by?.name ?? "" };
+  settleApproval(run, step, { ...readDecision(payload), by: by?.name ?? "" });
+}
+
+/** Lets the decision of a discarded approval hold for the same request. */
+export function keepDecision({ own }: FunctionDraft, step: RecordedStep): void {
+  const { name, decision } = step;
+  if (decision !== undefined) (own.decisions ??= []).push({ name, hash: hashOf(step), decision });
+}
+
+function hashOf({
+  title,
+  details,
+  approvers,
+}: Pick<RecordHead, "title" | "details" | "approvers">): string {
+  return hash("sha256", JSON.stringify([title, details, approvers]), "base64");
+}
+
+function settleApproval(
+  run: FunctionDraft,
+  step: number,
+  decision: NonNullable<RecordHead["decision"]>,
+): void {
   const { isApproved, comment } = decision;
   const output = JSON.stringify({ by: decision.by, comment });
   run.settle(
@@ -146,13 +203,4 @@ function decided(
 
 function waitingFor({ own }: FunctionDraft, signal: string): number | undefined {
   return waitsOf(own).find(([, { kind, target }]) => kind === "signal" && target === signal)?.[0];
-}
-
-/** It was accepted once, so the limits of the buffer do not apply. */
-function giveBack(run: FunctionDraft, signal: string, payload: unknown): void {
-  const step = waitingFor(run, signal);
-  if (step !== undefined)
-    return run.settle(step, { state: "succeeded", output: JSON.stringify(payload) });
-  const { state } = run;
-  state.signals = { ...state.signals, [signal]: [payload, ...bufferOf(state, signal)] };
 }

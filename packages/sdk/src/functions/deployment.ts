@@ -1,0 +1,108 @@
+/** Decides whether changed code may go on with a run. The section "Deployments" of docs/function-reference.md has the rules. */
+import { messageOf } from "../worker/job-error.ts";
+import { isFinal, type RecordedStep } from "./history.ts";
+import { anything, lookAhead, type Outlook } from "./look-ahead.ts";
+import type { Replay } from "./replay.ts";
+import { isAction, isWait, type Step } from "./step.ts";
+
+export type Verdict =
+  | { readonly kind: "mismatch"; readonly reason: string }
+  | {
+      readonly kind: "fits";
+      /** Steps that must end before the code reaches recorded ones. */
+      readonly added: ReadonlySet<string>;
+      /** The code gets there even if they do not run. */
+      readonly canSkip: boolean;
+      readonly removed: readonly string[];
+    };
+
+const PATCH = 'Keep the old path for such runs with if (ctx.patched("name")).';
+
+/** For a replay that has missed recorded steps. @param isStopped added steps need not run */
+export async function reviewCode(replay: Replay, isStopped: boolean): Promise<Verdict> {
+  const withResult = async (result: unknown): Promise<Verdict> => {
+    const canSkip = result === undefined;
+    const isHarmless = (step: Step): boolean =>
+      isWait(step.spec.kind) ? isStopped && canSkip : !mayBeRenumbered(replay, step);
+    const assumed = (fork: Replay): readonly Step[] => blockers(fork).filter(isHarmless);
+    return verdictOf(await lookAhead(replay, { assumed, result }), canSkip);
+  };
+  const plain = await withResult(undefined);
+  return plain.kind === "fits" || replay.unplaced.size === 0 ? plain : withResult(anything());
+}
+
+/** Whether a step may be a recorded one, with a new step of the same name before it. */
+function mayBeRenumbered({ history }: Replay, { spec }: Step): boolean {
+  const first = history.steps.get(spec.name);
+  return first !== undefined && first.isAdded !== true;
+}
+
+/** The new steps that stand where missed ones began; after a reordering, all in the run's past. */
+function blockers({ trail, unplaced, history }: Replay): readonly Step[] {
+  const places = new Set([...trail.missed()].map(({ after }) => after));
+  const past = [...unplaced].filter(({ after }) => places.size > 0 && after <= history.reactedTo);
+  const inPlace = past.filter(({ after }) => places.has(after));
+  return inPlace.length > 0 ? inPlace : past;
+}
+
+function verdictOf({ fork, assumed }: Outlook, canSkip: boolean): Verdict {
+  const missed = [...fork.trail.missed()];
+  const reason = fork.mismatch ?? objectionTo(fork, missed, assumed);
+  if (reason !== undefined) return { kind: "mismatch", reason };
+  const added = new Set(assumed.map(({ name }) => name));
+  return { kind: "fits", added, canSkip, removed: missed.map(({ name }) => name) };
+}
+
+function objectionTo(
+  fork: Replay,
+  missed: readonly RecordedStep[],
+  assumed: readonly Step[],
+): string | undefined {
+  const [blocker] = blockers(fork);
+  const added = [...assumed, blocker].find((step) => step && isAction(step.spec.kind));
+  const worked = missed.find(({ kind, isAdded }) => isAction(kind) && isAdded !== true);
+  if (added !== undefined && worked !== undefined)
+    return `The code starts ${added.name} and does not reach the recorded step ${worked.name}, so it may repeat that work. If it is the same step, declare renamed: ${JSON.stringify({ [worked.name]: added.name })}. ${PATCH}`;
+  const passed = passedSteps(fork, missed);
+  const { name } = missed.find((step) => !passed.has(step)) ?? {};
+  const { kind, value } = fork.ending ?? {};
+  if (name !== undefined) {
+    if (kind === "threw")
+      return `The code throws before the recorded step ${name}: ${messageOf(value)}`;
+    const instead = blocker
+      ? `waits for ${blocker.name} before`
+      : kind
+        ? "returns before"
+        : "skips";
+    return `The code ${instead} the recorded step ${name}. ${PATCH} To drop the step, declare removed: ${JSON.stringify([name])}.`;
+  }
+  const undoable = missed.find((step) => step.isUndoable && step.state === "succeeded");
+  return (
+    undoable &&
+    `Step ${undoable.name} may have to be compensated, but the code no longer has it. ${PATCH}`
+  );
+}
+
+/** The missed steps that have ended, and beyond which the code has come: it has reached one that began with or after them. */
+function passedSteps(
+  { history, trail }: Replay,
+  missed: readonly RecordedStep[],
+): Set<RecordedStep> {
+  const reached = [...history.steps.values()].filter(
+    ({ name, isAdded }) => trail.hasReached(name) && isAdded !== true,
+  );
+  const places = new Set(reached.map(({ after }) => after));
+  const passed = new Set<RecordedStep>();
+  for (const step of [...missed.toReversed(), ...missed]) {
+    const isPassed = step.isAdded === true || places.has(step.number) || places.has(step.after);
+    if (!isPassed || !isFinal(step)) continue;
+    passed.add(step);
+    if (step.isAdded !== true) places.add(step.after).add(step.number);
+  }
+  return passed;
+}
+
+/** Whether an error is one that code throws by mistake, as on a result of an older shape. */
+export function isBug(error: unknown): boolean {
+  return [TypeError, ReferenceError, RangeError, SyntaxError].some((one) => error instanceof one);
+}

@@ -1,0 +1,105 @@
+/** What follows the code of a function: its compensations, and the result of its job. */
+import { controlOf, Fatal } from "../jobs/control-errors.ts";
+import { messageOf, toWireError } from "../worker/job-error.ts";
+import { compensate, type Undoing } from "./compensation.ts";
+import { LEFTOVER_CODES, stepsBehind } from "./failures.ts";
+import { FAILURE, HALT, STOP } from "./history.ts";
+import { endsWithout } from "./look-ahead.ts";
+import type { Replay } from "./replay.ts";
+import { StepFailed } from "./step-failed.ts";
+import { instantly, type Step } from "./step.ts";
+import { unreadWaits } from "./unread-signals.ts";
+import { isStopError, STRICT_ADVICE } from "./unwinding.ts";
+
+/** The result of the job that has run a function, see docs/protocol.md; or the error of that job. */
+export type FunctionEnd =
+  | {
+      readonly kind: "returned" | "continued";
+      readonly value: unknown;
+      readonly isUnsettled?: true | undefined;
+      readonly unread?: readonly string[];
+      readonly warning?: string | undefined;
+    }
+  | { readonly kind: "mismatch"; readonly value: string }
+  | { readonly kind: "stopped"; readonly warning?: string | undefined }
+  | { readonly kind: "failed"; readonly error: Fatal };
+
+/** Undoes the losers of races. */
+export async function succeed(
+  undoing: Undoing,
+  kind: "returned" | "continued",
+  value: unknown,
+): Promise<FunctionEnd> {
+  const { replay } = undoing;
+  const { history, undoable } = replay;
+  const open = new Set(replay.open.values());
+  replay.close();
+  const signals = kind === "continued" ? await unreadWaits(replay, open) : undefined;
+  const losers: Step[] = [];
+  for (const step of undoable)
+    if (step.loss && (await isAbandoned(replay, step))) losers.push(step);
+  if (losers.length > 0) await compensate(undoing, losers);
+  const isUnsettled = losers.length > 0 || undoable.some(({ name }) => history.isInDoubt(name));
+  return { kind, isUnsettled: isUnsettled || undefined, ...signals, value };
+}
+
+async function isAbandoned(replay: Replay, step: Step): Promise<boolean> {
+  const isOnlyRaced = step.cancellation !== undefined && step.promise.observerCount <= 1;
+  return step.loss === "lost" || isOnlyRaced || endsWithout(replay, step);
+}
+
+export interface Failure {
+  /** Absent: the function was stopped, and has returned. */
+  readonly thrown?: { readonly error: unknown } | undefined;
+  /** The step after which the function ended. */
+  readonly last: Step | undefined;
+  /** It knew of a stop by then. */
+  readonly wasStopped: boolean;
+  readonly isStrict: boolean;
+}
+
+/** Undoes all steps. */
+export async function fail(undoing: Undoing, failure: Failure): Promise<FunctionEnd> {
+  const { replay } = undoing;
+  const { steps } = replay.history;
+  const { thrown, last, wasStopped } = failure;
+  const { leftover } = replay.failures;
+  const stop = steps.get(STOP);
+  const isStopped = stop !== undefined && (thrown === undefined || isStopError(thrown.error));
+  const error = isStopped && !leftover ? undefined : fatalOf(leftover ?? thrown?.error);
+  const causes = stepsBehind(thrown?.error);
+  const target = causes[0] ?? (last && steps.get(last.name)?.state === "failed" ? last.name : "");
+  const summary = { causes, error: error ? { code: error.code, message: error.message } : null };
+  replay.close();
+  await replay
+    .begin({ name: FAILURE, kind: "failure", target, work: instantly(() => summary) })
+    // Under a small limit for results, the record comes back as failed.
+    .catch(() => undefined);
+  const problem = await compensate(undoing, replay.undoable);
+  if (problem !== undefined) {
+    const message = `${messageOf(problem)} The run ended because: ${(error ?? stop?.error)?.message}`;
+    const options = { code: "compensation_failed", cause: problem };
+    return { kind: "failed", error: new Fatal(message, options) };
+  }
+  if (error !== undefined) return { kind: "failed", error };
+  const hasSwallowed = steps.has(HALT) || (wasStopped && thrown === undefined);
+  const advice = failure.isStrict ? "" : ` ${STRICT_ADVICE}`;
+  return {
+    kind: "stopped",
+    warning: hasSwallowed ? `The function swallowed the stop.${advice}` : undefined,
+  };
+}
+
+/** A replay would throw the same again, so the job gets no further attempt. */
+function fatalOf(thrown: unknown): Fatal {
+  const control = controlOf(thrown);
+  const { code, message, stack } = toWireError(
+    thrown,
+    control?.kind === "fatal" ? control.code : undefined,
+  );
+  const own = thrown instanceof StepFailed ? thrown.code : code;
+  return Object.assign(
+    new Fatal(message, { code: LEFTOVER_CODES.has(own) ? "child_compensation_failed" : own }),
+    { stack },
+  );
+}

@@ -1,0 +1,105 @@
+/** `ctx.race`: records the winner, and sees to the losers. */
+import type { Replay } from "./replay.ts";
+import { currentScope, instantly, isWait, type Branch, type Step } from "./step.ts";
+import { signalOf } from "./unread-signals.ts";
+import type { RaceBranch } from "./workflow-context.ts";
+
+interface Runner {
+  readonly key: string;
+  readonly promise: Promise<unknown>;
+  /** It is this step. */
+  readonly step?: Step | undefined;
+  /** It is a function. With neither, it is a promise whose steps are not known. */
+  readonly branch?: Branch;
+}
+
+export async function race(
+  replay: Replay,
+  name: string,
+  branches: readonly (readonly [string, RaceBranch])[],
+  keep: readonly unknown[],
+): Promise<{ readonly winner: string; readonly value: unknown }> {
+  const { history, trail, delivered: origin } = replay;
+  const throwIfStopped = replay.watchForStop();
+  const runners = branches.map(([key, given]) => enter(replay, key, given));
+  // Of steps that have ended before the race, the earliest wins.
+  const endOf = ({ step }: Runner): number =>
+    (step && !replay.open.has(step.name) && history.steps.get(step.name)?.number) || 2 ** 31;
+  const first = await Promise.race(
+    runners
+      .toSorted((a, b) => endOf(a) - endOf(b))
+      .map(({ key, promise }) => settled(promise).then(() => key)),
+  );
+  const recorded = history.steps.get(trail.nameOf(name));
+  const expected = runners.find(({ key }) => JSON.stringify(key) === String(recorded?.output));
+  const signals = runners
+    .filter(({ key }) => key !== (expected?.key ?? first) && !keep.includes(key))
+    .flatMap((loser) => drop(replay, loser, origin))
+    .filter(({ spec }) => spec.kind === "signal");
+  // A signal can reach a loser before its cancellation does. The next wait must get it.
+  await Promise.all(signals.map(({ promise }) => settled(promise)));
+  if (recorded === undefined) throwIfStopped();
+  const returned = signals.flatMap((step) => signalOf(replay, step));
+  const work = instantly(() => first);
+  for (const step of signals) step.isReturned = true;
+  const winner: string = await replay.create({ name, kind: "race", work, returned }).promise;
+  const { promise } = runners.find(({ key }) => key === winner) ?? {};
+  if (promise !== undefined) return { winner, value: await promise };
+  replay.reject(`Race ${name} was won by ${winner}, but the code no longer has that branch.`);
+  return new Promise<never>(() => undefined);
+}
+
+function enter(replay: Replay, key: string, given: RaceBranch): Runner {
+  if (typeof given === "function") {
+    const branch: Branch = { steps: [], isLost: false };
+    const outer = currentScope.getStore();
+    const scope = { ...outer, branches: [...(outer?.branches ?? []), branch] };
+    return { key, branch, promise: currentScope.run(scope, async () => given()) };
+  }
+  const original = replay.stepOf(given);
+  if (original === undefined) return { key, promise: given };
+  let step = original.successor ?? original;
+  const { state, dueMs = step.spec.dueMs } = replay.history.steps.get(step.name) ?? {};
+  const isTimer = step.spec.kind === "sleep" && step.cancellation === "race";
+  // A wait that has lost an earlier race goes on, until the same instant.
+  if (step.isReturned || (isTimer && state !== "succeeded"))
+    step = original.successor = replay.create({ ...step.spec, dueMs });
+  return { key, step, promise: step.promise };
+}
+
+/** @param origin the step after which the race began @returns the steps that it has cancelled */
+function drop(replay: Replay, { step, branch, promise }: Runner, origin: Step | undefined): Step[] {
+  if (step !== undefined) {
+    step.loss = "maybe";
+    replay.cancel(step, "race");
+    return [step];
+  }
+  if (branch !== undefined) {
+    branch.isLost = true;
+    for (const one of branch.steps) {
+      one.loss = "lost";
+      replay.cancel(one, "race");
+    }
+    return branch.steps.filter(({ name }) => replay.open.has(name));
+  }
+  for (const one of replay.open.values())
+    if (isWait(one.spec.kind) && stepsSince(origin, one).length > 0) one.loss ??= "maybe";
+  void settled(promise).then(() => {
+    for (const one of stepsSince(origin, replay.delivered)) one.loss ??= "maybe";
+  });
+  return [];
+}
+
+/** A step and its causes, back to the origin; none if it does not stem from that. */
+function stepsSince(origin: Step | undefined, last: Step | undefined): readonly Step[] {
+  const steps: Step[] = [];
+  for (let step = last; step !== origin; step = step.cause) {
+    if (step === undefined) return [];
+    steps.push(step);
+  }
+  return steps;
+}
+
+function settled(promise: Promise<unknown>): Promise<unknown> {
+  return promise.then(undefined, () => undefined);
+}

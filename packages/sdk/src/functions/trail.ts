@@ -1,0 +1,126 @@
+/** How far a replay has come in its history: the names that it has given, the markers that it has set, and what it has not reached. */
+import { isMarker, type History, type RecordedStep } from "./history.ts";
+
+/** What a function declares about its earlier versions. A name that ends with `*` is a prefix. */
+export interface Changes {
+  /** New names by old names. */
+  readonly renamed: Readonly<Record<string, string>>;
+  readonly removed: readonly string[];
+}
+
+export class Trail {
+  readonly #history: History;
+  readonly #renamed: readonly (readonly [string, string])[];
+  readonly #removed: readonly string[];
+  readonly #counts = new Map<string, number>();
+  readonly #reached = new Set<string>();
+  /** Candidates for `missed`, in the order of their first records. */
+  readonly #ahead = new Set<string>();
+  readonly #markers: Map<string, boolean>;
+  #unsent: (readonly [name: string, value: boolean])[] = [];
+
+  /** @param original of a replay that is repeated */
+  constructor(history: History, { renamed, removed }: Changes, original?: Trail) {
+    this.#history = history;
+    this.#renamed = Object.entries(renamed);
+    this.#removed = removed;
+    this.#markers = new Map(original === undefined ? [] : original.#markers);
+  }
+
+  /** Recorded steps that the function has not created. */
+  get unused(): readonly RecordedStep[] {
+    return [...this.#history.steps.values()].filter(
+      ({ name, compensates }) => !this.#reached.has(name) && !isMarker(name) && compensates === "",
+    );
+  }
+
+  /** Those of them that unchanged code would reach, the earliest first. */
+  *missed(): Generator<RecordedStep, undefined> {
+    for (const name of this.#ahead) {
+      const step = this.#history.steps.get(name);
+      const isRemoved =
+        this.marker(`(removed) ${name}`) ??
+        this.#removed.some((pattern) => restOf(name.replace(/~\d+$/, ""), pattern) !== undefined);
+      if (step?.compensates === "" && !isRemoved && this.#history.isCertain(step)) yield step;
+      else this.#ahead.delete(name);
+    }
+  }
+
+  /** Whether a missed step began before this record. */
+  isBehind(number = Infinity): boolean {
+    return this.#ahead.size > 0 && (this.missed().next().value?.firstNumber ?? Infinity) < number;
+  }
+
+  hasReached(name: string): boolean {
+    return this.#reached.has(name);
+  }
+
+  /** Tells of a step in the history. */
+  expect(name: string): void {
+    if (!this.#reached.has(name) && !isMarker(name)) this.#ahead.add(name);
+  }
+
+  /** The recorded name of the next step that the code calls so; with -1, of the one before. */
+  nameOf(given: string, offset = 0): string {
+    const count = (this.#counts.get(given) ?? 0) + 1 + offset;
+    const name = this.#formerName(given) ?? given;
+    return count === 1 ? name : `${name}~${count}`;
+  }
+
+  /** @param name from `nameOf` */
+  reach(given: string, name: string): void {
+    this.#counts.set(given, (this.#counts.get(given) ?? 0) + 1);
+    this.#reached.add(name);
+    this.#ahead.delete(name);
+  }
+
+  /** For a run that no other code has begun. Any other may have used an old name in a key, even without a record. */
+  useNewNames(): void {
+    for (const [, name] of this.#renamed) this.mark(`(renamed) ${name}`);
+  }
+
+  /** Accepts that the code no longer has a step. */
+  retire(name: string): void {
+    this.mark(`(removed) ${name}`);
+  }
+
+  /** @param after the latest delivered record */
+  isPatched(name: string, after: number): boolean {
+    const wasHere = (): boolean =>
+      this.unused.some((step) => step.after >= after) ||
+      [...this.#history.resets.values()].some((one) => one.isInDoubt && !this.hasReached(one.name));
+    return this.marker(`(patch) ${name}`) ?? this.mark(`(patch) ${name}`, !wasHere());
+  }
+
+  marker(name: string): boolean | undefined {
+    const recorded = this.#history.steps.get(name);
+    return recorded === undefined ? this.#markers.get(name) : String(recorded.output) !== "false";
+  }
+
+  mark(name: string, value = true): boolean {
+    if (this.marker(name) === undefined) this.#unsent.push([name, value]);
+    this.#markers.set(name, value);
+    return value;
+  }
+
+  /** Markers that must be committed before any further step starts. */
+  takeMarkers(): readonly (readonly [name: string, value: boolean])[] {
+    return this.#unsent.splice(0);
+  }
+
+  #formerName(given: string): string | undefined {
+    for (const [old, name] of this.#renamed) {
+      const rest = restOf(given, name);
+      if (rest === undefined || this.marker(`(renamed) ${name}`) === true) continue;
+      const { steps, resets } = this.#history;
+      if (!steps.has(given) && !resets.has(given)) return old.replace(/\*$/, () => rest);
+    }
+    return undefined;
+  }
+}
+
+/** What follows the pattern in a name that matches it. */
+function restOf(name: string, pattern: string): string | undefined {
+  if (!pattern.endsWith("*")) return name === pattern ? "" : undefined;
+  return name.startsWith(pattern.slice(0, -1)) ? name.slice(pattern.length - 1) : undefined;
+}

@@ -1,0 +1,50 @@
+/** Finds signals that a wait has received and the function has not read, so that they go back to the run's buffer. */
+import type { ReturnedSignal } from "../gen/baton/v1/function.ts";
+import { endsWithout, lookAhead } from "./look-ahead.ts";
+import type { Replay } from "./replay.ts";
+import { isAction, type Step } from "./step.ts";
+
+const ADVICE = 'Race for it with ctx.race("name", { key: () => ctx.waitFor(…) }).';
+
+export function signalOf({ history }: Replay, { name, isReturned }: Step): ReturnedSignal[] {
+  const { target = "", output: payload, arrival } = history.steps.get(name) ?? {};
+  return payload === undefined || isReturned ? [] : [{ name: target, payload, arrival }];
+}
+
+/** Gives a new wait the signal of the one before it, which has ended, if the function has come here without that signal. */
+export async function passOnSignal(replay: Replay, step: Step, previous: Step): Promise<void> {
+  const returned = signalOf(replay, previous);
+  if (returned.length === 0) return;
+  if (previous.cancellation !== undefined) return void (step.attached = { returned });
+  if (!previous.isBypassed || previous.promise.observerCount === 0) return;
+  const { fork } = await lookAhead(replay, { hidden: previous.name });
+  const warning = `The function had left a wait for ${step.spec.name} behind, so the next wait got its signal too. ${ADVICE}`;
+  if (fork.trail.hasReached(step.name)) step.attached = { returned, warning };
+}
+
+/** For `continueAsNew`: the waits whose signals, also those that are still to come, belong to the next generation. */
+export async function unreadWaits(
+  replay: Replay,
+  open: ReadonlySet<Step>,
+): Promise<{ readonly unread: readonly string[]; readonly warning: string | undefined }> {
+  const { steps } = replay.history;
+  const unread: string[] = [];
+  let warning: string | undefined;
+  for (const latest of replay.listeners.values()) {
+    const step = latest.previous ?? latest;
+    const { number = 0, output } = steps.get(step.name) ?? {};
+    if (step.isReturned) continue;
+    if (open.has(step) || step.cancellation !== undefined || step.promise.observerCount === 0) {
+      unread.push(step.name);
+    } else if (output !== undefined && step.isBypassed && (await endsWithout(replay, step))) {
+      // The code of a later step can have read the payload from a variable.
+      const mayBeRead =
+        step.loss === undefined &&
+        [...steps.values()].some(({ kind, after }) => isAction(kind) && after > number);
+      if (!mayBeRead) unread.push(step.name);
+      else
+        warning = `The function received ${step.spec.name} in the background, and continued as new without a visible reaction. The signal counts as read. ${ADVICE}`;
+    }
+  }
+  return { unread, warning };
+}

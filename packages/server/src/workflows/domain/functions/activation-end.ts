@@ -1,0 +1,126 @@
+/** What follows when the job that runs a durable function has ended. docs/protocol.md lists its results. */
+import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
+import type { JobError } from "../../../engine/domain/job.ts";
+import type { Ended } from "../decision.ts";
+import { warn } from "../unresolved.ts";
+import type { WakeUp } from "./checked-record.ts";
+import { abort, beginAgain, cancel, close, endAgain, fail, stop, stopAgain } from "./endings.ts";
+import type { FunctionDraft } from "./function-draft.ts";
+import { waitsOf, type Activation } from "./function-state.ts";
+import { FAILURE, TOO_LARGE } from "./history.ts";
+
+/** A worker that connects checks at once. These find a fitting one after a rollout in which others were still connected. */
+const PROBE_MS = { min: 1_000, max: 600_000 };
+/** As long as a worker lets a function await something that is no step. */
+const LINGER_MS_MAX = 60_000;
+const BLOCKED = {
+  code: "event_loop_blocked",
+  message:
+    "A step blocked the event loop for longer than its worker's lease. Move that work into a task with the option isolate, and run it with ctx.call.",
+};
+
+export function activationEnded(
+  run: FunctionDraft,
+  job: Activation,
+  { state, attempt, result, error }: Ended,
+): void {
+  run.own.job = undefined;
+  if (job.isStopping !== true && state === "cancelled")
+    cancel(run, { kind: "cancelled", reason: "The job of its function was cancelled." });
+  else if (job.isStopping !== true && job.isProbe === true)
+    return probed(run, readJson(result ?? "null"));
+  else if (job.isStopping !== true && state === "succeeded")
+    return returned(run, readJson(result ?? "null"));
+  const { ending } = run.state;
+  // No code has run, so there is nothing to clean up.
+  if (ending !== undefined && job.isFirst && attempt === 0) return abort(run, ending);
+  if (job.isStopping === true || state !== "dead") return;
+  const hasFailed = run.facts.steps.has(FAILURE);
+  const isBlocked = error?.code === BLOCKED.code;
+  // Lost workers count against a job. A function that makes progress in between is not their cause.
+  const hasProgressed = run.facts.revision > job.revision + 1;
+  if (hasProgressed && (error?.code === "lost_too_often" || (isBlocked && hasFailed))) return;
+  if (hasFailed) return fail(run, error);
+  const end = run.facts.steps.size === 0 ? fail : failAfterCleanUp;
+  end(run, isBlocked ? BLOCKED : error);
+}
+
+export function broken(run: FunctionDraft, error: JobError): void {
+  if (error.code === TOO_LARGE.code) failAfterCleanUp(run, error);
+  else fail(run, error);
+}
+
+/** For a failure that the function does not know of. It gets one chance to clean up. */
+function failAfterCleanUp(run: FunctionDraft, error: JobError | undefined): void {
+  if (run.state.ending !== undefined || run.own.undoing !== undefined) return fail(run, error);
+  stop(run, { state: "failed", error });
+  stopAgain(run);
+}
+
+/** A suspended function has gone on by itself. Its next jobs wait for that. */
+export function wokenByWorker(run: FunctionDraft, { awaitedMs }: WakeUp): void {
+  const { own, state, facts } = run;
+  const message = `The function awaits something that is no step beside a wait. Move it into a step: await ctx.step("name", () => …).`;
+  if (awaitedMs > LINGER_MS_MAX)
+    return failAfterCleanUp(run, { code: "function_stalled", message });
+  own.lingerMs = Math.min(LINGER_MS_MAX, 2 * Math.max(0, awaitedMs) + 100);
+  own.newsRevision = facts.revision;
+  warn(state, message);
+}
+
+function probed(run: FunctionDraft, result: unknown): void {
+  if (!run.facts.isMismatched) return;
+  if (isJsonObject(result) && result["kind"] === "fits") run.isResumed = true;
+  else planProbe(run);
+}
+
+function planProbe({ own, facts, timers }: FunctionDraft): void {
+  const intervalMs = Math.min(PROBE_MS.max, 2 * (own.probe?.intervalMs ?? PROBE_MS.min / 2));
+  own.probe = { intervalMs, dueMs: facts.nowMs + intervalMs };
+  timers.push({ step: 0, what: "wake", dueMs: own.probe.dueMs });
+}
+
+function returned(run: FunctionDraft, given: unknown): void {
+  const { own, state } = run;
+  const result = isJsonObject(given) ? given : {};
+  const { kind, revision, value = null, warning, unread } = result;
+  const isUnsettled = result["isUnsettled"] === true;
+  if (typeof warning === "string") warn(state, warning);
+  if (kind === "held") return;
+  if (kind === "suspended" && typeof revision === "number" && revision < run.facts.revision) {
+    [own.seenRevision, own.probe] = [revision, undefined];
+    if (own.newsRevision > revision) return;
+    const waits = waitsOf(own);
+    // A worker that does not know the second stop would go on for ever.
+    const isDeaf = state.isCancelledAgain === true && result["isUnwinding"] !== true;
+    if (isDeaf && state.ending && waits.every(([, { name }]) => !name.endsWith(".compensate")))
+      return abort(run, state.ending);
+    if (waits.length > 0) return;
+  } else if (own.undoing !== undefined) {
+    return endAgain(run);
+  } else if (kind === "mismatch" && typeof value === "string") {
+    // A run that is stopped ends although it is paused.
+    if (state.ending !== undefined) return fail(run, { code: "history_mismatch", message: value });
+    run.pause = value;
+    return planProbe(run);
+  } else if (state.ending !== undefined) {
+    const { error } = state.ending;
+    const told = error &&
+      typeof warning === "string" && {
+        ...error,
+        message: `${error.message} ${warning.slice(0, 500)}`,
+      };
+    return abort(run, { ...state.ending, error: told || error });
+  } else if (kind === "returned") {
+    const output = JSON.stringify(value);
+    return close(run, { state: "succeeded", output, error: undefined }, isUnsettled);
+  } else if (kind === "continued") {
+    const closing = { isKept: true, unread: Array.isArray(unread) ? unread.map(String) : [] };
+    const isClean = !isUnsettled && own.isRepaired !== true && closing.unread.length === 0;
+    return beginAgain(run, JSON.stringify(value), isClean ? undefined : closing);
+  }
+  failAfterCleanUp(run, {
+    code: "invalid_result",
+    message: "The function's job has ended without a valid result. See docs/protocol.md.",
+  });
+}

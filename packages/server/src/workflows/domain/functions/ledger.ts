@@ -1,0 +1,108 @@
+/**
+ * Accounts for the effects of a durable function when its run ends or its history is discarded. It needs only the records, so it also
+ * holds when no worker could clean up.
+ */
+import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
+import { COMPENSATION_FAILED } from "../decider/compensate.ts";
+import type { RunEnd } from "../decision.ts";
+import { setUnresolved, unresolvedText, warn, type UnresolvedStep } from "../unresolved.ts";
+import type { FunctionDraft } from "./function-draft.ts";
+import {
+  compensationOf,
+  FAILURE,
+  isDone,
+  isInDoubt,
+  OUTPUT,
+  resetsOf,
+  stepsOf,
+  type RecordedStep,
+  type StepRecord,
+} from "./history.ts";
+import { returnSignals } from "./signals.ts";
+
+/** Completes a decision that has set `closing`. @param stored the history before it */
+export function account(run: FunctionDraft, stored: readonly StepRecord[]): void {
+  const { state, own, facts, closing, end } = run;
+  if (closing === undefined) return;
+  const added = (closing.discarded ?? run.records).map((record, index) => ({
+    ...record,
+    ...{ number: stored.length + index + 1, atMs: facts.nowMs },
+  }));
+  const records = [...stored, ...added];
+  const steps = stepsOf(records);
+  const unresolved = unresolvedIn(run, records, steps, closing.isKept);
+  if (end === undefined) {
+    const earlier = unresolved.map((one) => {
+      return { ...one, step: `${one.step} (generation ${run.generation})`, canUndo: false };
+    });
+    setUnresolved(state, [...(own.carried ?? []), ...earlier]);
+    if (
+      state.unresolvedCount !== undefined &&
+      state.unresolvedCount > (state.unresolved?.length ?? 0)
+    )
+      warn(state, "More steps of earlier generations are unresolved than the run can list.");
+    own.carried = state.unresolved;
+    return returnSignals(
+      run,
+      (closing.unread ?? []).flatMap((name) => steps.get(name) ?? []),
+    );
+  }
+  setUnresolved(state, [...unresolved, ...(own.carried ?? [])]);
+  const { state: outcome, error } = causeOf(run, end, steps.get(FAILURE));
+  own.ended = { state: outcome, error: error && { code: error.code, message: error.message } };
+  if (state.unresolvedCount === undefined)
+    return void (run.end = { ...end, state: outcome, error });
+  if (end.state === "succeeded") {
+    // The run gives up its output when an operator reopens it.
+    if (!steps.has(OUTPUT))
+      run.append({ name: OUTPUT, kind: "step", state: "succeeded", output: end.output });
+    return;
+  }
+  const isKnown = end.error?.code === COMPENSATION_FAILED;
+  const message = `${unresolvedText(state)} ${isKnown ? "" : "The run ended because: "}${end.error?.message}`;
+  run.end = { ...end, error: { ...end.error, code: COMPENSATION_FAILED, message } };
+}
+
+/** How the run would have ended without failed compensations. */
+function causeOf(
+  { own }: FunctionDraft,
+  end: RunEnd,
+  failure: RecordedStep | undefined,
+): Omit<RunEnd, "output"> {
+  const summary = readJson(failure?.output ?? "null");
+  if (end.error?.code !== COMPENSATION_FAILED || !isJsonObject(summary)) return end;
+  const { code, message } = isJsonObject(summary["error"]) ? summary["error"] : {};
+  if (typeof code === "string" && typeof message === "string")
+    return { state: "failed", error: { code, message } };
+  return own.stop === undefined ? end : { state: own.stop.state, error: own.stop.error };
+}
+
+/** @param isKept the function has succeeded, and wants the effects of the steps that have */
+function unresolvedIn(
+  run: FunctionDraft,
+  records: readonly StepRecord[],
+  steps: ReadonlyMap<string, RecordedStep>,
+  isKept: boolean,
+): UnresolvedStep[] {
+  // A retry has discarded them, and the function has not come back to them.
+  const unreached = [...resetsOf(records).values()].filter(({ name }) => !steps.has(name));
+  return [...steps.values(), ...unreached].flatMap((step): UnresolvedStep[] => {
+    const { name, state, isUndoable, round } = step;
+    const undo = steps.get(compensationOf(name));
+    if (isUndoable !== true || (undo === undefined ? isKept && isDone(step) : isDone(undo)))
+      return [];
+    const recovery = steps.get(`${name}.recover`);
+    if (state !== "succeeded" && !isInDoubt(step)) return [];
+    const hasResult = state === "succeeded" || recovery?.state === "succeeded";
+    const reason = hasResult ? "not_compensated" : "in_doubt";
+    return [
+      {
+        step: name,
+        reason: undo?.state === "failed" ? "compensation_failed" : reason,
+        idempotencyKey: run.keyOf(name, round),
+        message: (undo?.error ?? recovery?.error ?? step.error)?.message,
+        canUndo: state !== "reset" || (undo ?? recovery) !== undefined,
+      },
+    ];
+  });
+}

@@ -1,0 +1,72 @@
+/** The buffer of a function's signals. Each keeps its place in the order of arrival, also when it comes back unread. */
+import { readJson } from "../../../base/json/exact-json.ts";
+import { buffer, bufferOf, handed } from "../decider/wait.ts";
+import type { ReceivedSignal } from "./checked-record.ts";
+import type { FunctionDraft } from "./function-draft.ts";
+import type { RecordedStep } from "./history.ts";
+
+export function nextArrival({ own, facts }: FunctionDraft): number {
+  return (own.lastArrival = Math.max(facts.nowMs, (own.lastArrival ?? 0) + 1));
+}
+
+/** Of the buffered signals of a name. Servers of schema 0121 buffer and take signals without them. */
+export function arrivalsOf({ own, state }: FunctionDraft, name: string): number[] {
+  const known = Object.hasOwn(own.arrivals ?? {}, name) ? (own.arrivals?.[name] ?? []) : [];
+  const payloads = bufferOf(state, name);
+  return known.length === payloads.length ? known : payloads.map(() => 0);
+}
+
+function setArrivals({ own }: FunctionDraft, name: string, arrivals: number[]): void {
+  own.arrivals = { ...own.arrivals, [name]: arrivals };
+  if (arrivals.length === 0) delete own.arrivals[name];
+}
+
+/** @throws RefusedChange */
+export function keepSignal(run: FunctionDraft, name: string, payload: unknown): void {
+  setArrivals(run, name, [...arrivalsOf(run, name), nextArrival(run)]);
+  buffer(run, name, payload);
+}
+
+/** Ends a wait with the first buffered signal of its name. */
+export function handSignal(run: FunctionDraft, step: number, name: string): void {
+  const [arrival, ...rest] = arrivalsOf(run, name);
+  const signal = handed(run, name);
+  if (signal === undefined) return;
+  setArrivals(run, name, rest);
+  run.settle(step, { state: "succeeded", output: JSON.stringify(signal.payload), arrival });
+}
+
+/** It was accepted once, so the limits of the buffer do not apply. */
+export function giveBack(run: FunctionDraft, { name, payload, arrival = 0 }: ReceivedSignal): void {
+  const { state } = run;
+  const arrivals = arrivalsOf(run, name);
+  if (arrival > 0 && arrivals.includes(arrival)) return;
+  const index = arrivals.filter((other) => other > 0 && other < arrival).length;
+  state.signals = { ...state.signals, [name]: bufferOf(state, name).toSpliced(index, 0, payload) };
+  setArrivals(run, name, arrivals.toSpliced(index, 0, arrival));
+}
+
+/** Gives back what these steps have received. @param steps in the order of their ends */
+export function returnSignals(run: FunctionDraft, steps: readonly RecordedStep[]): void {
+  for (const { kind, target: name = "", output, arrival } of steps.toReversed())
+    if (kind === "signal" && output !== undefined)
+      giveBack(run, { name, payload: readJson(output), arrival });
+}
+
+/**
+ * The waits whose signals a race has already given back, where arrivals cannot tell. The record of a race follows the last of its
+ * branches, which all began together, and of which the first has won.
+ */
+export function unnumberedLosers(
+  run: FunctionDraft,
+  steps: readonly RecordedStep[],
+): Set<RecordedStep> {
+  const received = steps.filter(({ kind, state }) => kind === "signal" && state === "succeeded");
+  if (received.every(({ arrival, target = "" }) => arrival && arrivalsOf(run, target)[0] !== 0))
+    return new Set();
+  const decidedAt = new Set(steps.flatMap(({ kind, after }) => (kind === "race" ? after : [])));
+  const losers = [...Map.groupBy(steps, ({ after }) => after).values()].flatMap((branches) =>
+    branches.slice(1, branches.findLastIndex(({ number }) => decidedAt.has(number)) + 1),
+  );
+  return new Set(losers);
+}

@@ -1,0 +1,282 @@
+/** The laws of functions where they need a real server, worker and PostgreSQL. */
+import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
+import { describe, it } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
+
+import { Fatal, OUTBOX_SQL, task, workflow, type WorkflowContext } from "@baton/sdk";
+import { Kysely, PostgresDialect } from "kysely";
+import type pg from "pg";
+
+import { until } from "../until.ts";
+import { TestedBaton } from "./a-baton.ts";
+
+describe("a durable function on a server", () => {
+  const baton = new TestedBaton();
+  const start = async (
+    code: (ctx: WorkflowContext) => Promise<unknown>,
+    name: string = randomUUID(),
+  ) => {
+    const made = workflow({ name, run: (_input, ctx) => code(ctx) });
+    const worker = await baton.worker({ workflows: [made] });
+    return { made, worker, id: (await baton.client.runs.start(made, null)).id };
+  };
+  const endOf = async (id: string) => {
+    const { state, error, unresolved = [] } = await baton.client.runs.wait(id);
+    return [state, error?.code, ...unresolved.map(({ step, reason }) => `${step} ${reason}`)];
+  };
+  const lose = () => Promise.reject(new Error("the response was lost"));
+
+  it("keeps keys, jobs, ids, signals and decisions in a retry, as its dry run says", async () => {
+    const seen: string[] = [];
+    const pay = task({
+      name: "pay",
+      run: (id: string, ctx) => seen.push(`${ctx.idempotencyKey} ${ctx.fence.jobId} ${id}`),
+    });
+    await baton.worker({ tasks: [pay] });
+    const { id } = await start(async (ctx) => {
+      await ctx.step("reserve", () => 1, { compensate: () => 0 });
+      await ctx.call("pay", pay, await ctx.uuid());
+      const approved = ctx.approval("review");
+      await ctx.step("link", () => baton.client.runs.approvalLink(ctx.run.id, "review"));
+      const received = [(await approved).comment, await ctx.waitFor("paid")];
+      return ctx.step("ship", () => (seen.length > 1 ? received : lose()), { maxAttempts: 1 });
+    });
+    await baton.suspendedAt(id, "review");
+    await baton.client.runs.signal(id, { name: "paid", payload: 5 });
+    await baton.client.runs.approve(id, "review", { comment: "fine" });
+    await endOf(id);
+
+    const plan = await baton.client.runs.planRetry(id);
+    await baton.client.runs.retry(id);
+
+    assert.deepEqual((await baton.client.runs.wait(id)).output, ["fine", 5]);
+    assert.deepEqual(seen, [seen[0], seen[0]]);
+    assert.equal(seen[0]?.split(" ")[0], plan.steps[2]?.idempotencyKey);
+    assert.equal(
+      plan.steps
+        .map(({ step, action, isNewKey }) => `${action} ${step}${isNewKey ? " anew" : ""}`)
+        .join(),
+      "run reserve anew,redeliver uuid,run pay,run link,redeliver review,redeliver signal:paid,run ship",
+    );
+  });
+
+  it("names what a forced cancel leaves, for an operator to undo or dismiss", async () => {
+    const undone: string[] = [];
+    const { id } = await start(async (ctx) => {
+      for (const name of ["a", "b"])
+        await ctx.step(name, () => name, { compensate: (own) => undone.push(own) });
+      await ctx.sleep("long", "1d").finally(() => ctx.step("last", () => undone.push("last")));
+    });
+    await baton.suspendedAt(id, "long");
+
+    await baton.client.runs.cancel(id, { force: true });
+    assert.deepEqual(await endOf(id), [
+      "cancelled",
+      "compensation_failed",
+      "a not_compensated",
+      "b not_compensated",
+    ]);
+    await baton.client.runs.undo(id, "a");
+    await endOf(id);
+    await baton.client.runs.dismiss(id, "b");
+
+    assert.deepEqual([await endOf(id), undone], [["cancelled", "run_cancelled"], ["a"]]);
+  });
+
+  it("keeps its output when a step in doubt is undone after its success", async () => {
+    const calls: string[] = [];
+    const { id } = await start((ctx) =>
+      ctx
+        .step("charge", () => calls.push("charge") > 1 || lose(), {
+          maxAttempts: 1,
+          compensate: () => calls.push("refund"),
+        })
+        .catch(() => "invoice"),
+    );
+    assert.deepEqual(await endOf(id), ["succeeded", undefined, "charge in_doubt"]);
+
+    await baton.client.runs.undo(id, "charge");
+
+    assert.deepEqual(
+      [await endOf(id), calls],
+      [
+        ["succeeded", undefined],
+        ["charge", "charge", "refund"],
+      ],
+    );
+    assert.equal((await baton.client.runs.get(id)).output, "invoice");
+  });
+
+  it("names what a restart leaves", async () => {
+    const { id } = await start(async (ctx) => {
+      await ctx.step("charge", () => 1, { compensate: () => 0 });
+      if (ctx.run.generation === 1) await ctx.sleep("long", "1d");
+    });
+    await baton.suspendedAt(id, "long");
+
+    await baton.client.runs.restart(id);
+
+    assert.deepEqual(await endOf(id), [
+      "succeeded",
+      undefined,
+      "charge (generation 1) not_compensated",
+    ]);
+  });
+
+  it("compensates when its own result cannot be stored, and when a compensation's input throws", async () => {
+    const { id } = await start(async (ctx) => {
+      await ctx.step("reserve", () => 1, { compensate: () => 0 });
+      await ctx.step("charge", () => "{", { compensate: { call: "pay", input: JSON.parse } });
+      return 5n;
+    });
+    assert.deepEqual(await endOf(id), [
+      "failed",
+      "compensation_failed",
+      "charge compensation_failed",
+    ]);
+
+    await baton.client.runs.skip(id, "charge.compensate");
+
+    assert.deepEqual(await endOf(id), ["failed", "invalid_result"]);
+  });
+
+  it("retries a child that has a step in doubt under that step's key, with the child's new input", async () => {
+    const seen: [number, string][] = [];
+    let count = 0;
+    const child = workflow({
+      name: "doubting child",
+      run: (n: number, ctx) =>
+        ctx.step("charge", (step) => seen.push([n, step.idempotencyKey]) > 1 || lose(), {
+          maxAttempts: 1,
+          compensate: () => 0,
+        }),
+    });
+    await baton.worker({ workflows: [child] });
+    const { id } = await start(async (ctx) =>
+      ctx.call(
+        "child",
+        child,
+        await ctx.step("reserve", () => (count += 1), { compensate: () => 0 }),
+      ),
+    );
+    await endOf(id);
+
+    await baton.client.runs.retry(id);
+
+    assert.deepEqual(await endOf(id), ["succeeded", undefined]);
+    assert.deepEqual(
+      seen,
+      [1, 2].map((n) => [n, seen[0]?.[1]]),
+    );
+  });
+
+  it("refuses a retry that would repeat nothing, and names rerun", async () => {
+    const { id } = await start(async (ctx) => {
+      await ctx.step("charge", lose, { maxAttempts: 1 }).catch(() => ctx.step("notify", () => 1));
+      throw new Fatal("no payment");
+    });
+    await endOf(id);
+
+    await assert.rejects(baton.client.runs.retry(id), /repeat nothing.*charge.*rerun/);
+  });
+
+  it("compensates after two cancels without a worker", async () => {
+    const { id, made, worker } = await start(async (ctx) => {
+      await ctx.step("charge", () => 1, { compensate: () => 0 });
+      await ctx.sleep("long", "1d").finally(() => ctx.step("unlock", () => 1));
+    });
+    await baton.suspendedAt(id, "long");
+    await worker.drain();
+
+    await Promise.all([baton.client.runs.cancel(id), baton.client.runs.cancel(id)]);
+    await baton.worker({ workflows: [made] });
+
+    assert.deepEqual(await endOf(id), ["cancelled", "run_cancelled"]);
+    assert.deepEqual((await baton.steps(id)).slice(2), [
+      "unlock succeeded",
+      "charge.compensate succeeded",
+    ]);
+  });
+
+  it("ends a child that swallows its stop at the parent's second cancel", async () => {
+    const child = workflow({
+      name: "stubborn",
+      async run(_input, ctx) {
+        for (;;) await ctx.sleep("poll", "1m").catch(() => 0);
+      },
+    });
+    await baton.worker({ workflows: [child] });
+    const { id } = await start((ctx) => ctx.call("child", child, null));
+    await baton.suspendedAt(id, "child");
+    const childId = (await baton.client.runs.get(id)).steps[1]?.childId ?? "";
+    await baton.suspendedAt(childId, "poll");
+    await baton.client.runs.cancel(id);
+    await baton.suspendedAt(childId, "poll~2");
+
+    await baton.client.runs.cancel(id);
+
+    assert.deepEqual(await endOf(id), ["cancelled", "run_cancelled"]);
+    assert.match(
+      (await baton.client.runs.get(childId)).error?.message ?? "",
+      /swallowed.*strict: true/,
+    );
+  });
+
+  it("goes on after an await that is no step, while another branch waits", async () => {
+    const { id } = await start((ctx) =>
+      Promise.all([ctx.waitFor("go"), delay(200).then(() => ctx.step("send", () => 1))]),
+    );
+    await until(async () => (await baton.steps(id)).includes("send succeeded"));
+
+    await baton.client.runs.signal(id, { name: "go", payload: 0 });
+
+    assert.deepEqual((await baton.client.runs.wait(id)).output, [0, 1]);
+  });
+
+  it("writes once in a transaction, although its commit is not acknowledged or its code throws", async () => {
+    const { pool } = baton;
+    await pool.query(`${OUTBOX_SQL} create table books (n serial, entry text)`);
+    const db = new Kysely<{ books: { entry: string } }>({ dialect: new PostgresDialect({ pool }) });
+    let commitCount = 0;
+    const flaky = async (work: (tx: typeof db) => Promise<unknown>) => {
+      await db.transaction().execute(work);
+      if ((commitCount += 1) % 2 === 1) await lose();
+    };
+    const book = async (tx: typeof db, entry: string) => (
+      await tx.insertInto("books").values({ entry }).execute(),
+      entry
+    );
+    const retry = { baseMs: 1 };
+    const { id } = await start(async (ctx) => {
+      await ctx.transaction("a", flaky, (tx) => book(tx, "a'$1"), {
+        retry,
+        compensate: (entry, tx) => book(tx, `undo ${entry}`),
+      });
+      await ctx.transaction("b", db, (tx) => book(tx, "b"));
+      await ctx.transaction(
+        "c",
+        pool,
+        async (tx, { attempt }) => {
+          await (tx satisfies pg.PoolClient).query("insert into books (entry) values ($1)", [
+            `c${attempt}`,
+          ]);
+          if (attempt === 1) await lose();
+        },
+        { retry },
+      );
+      await ctx.transaction("d", db, (tx) => book(tx, "d").then(lose), {
+        maxAttempts: 1,
+        compensate: (_result, tx) => book(tx, "undo d"),
+      });
+    });
+
+    assert.deepEqual(await endOf(id), ["failed", "Error"]);
+
+    const { rows } = await pool.query("select entry from books order by n");
+    assert.deepEqual(
+      rows.map(({ entry }) => entry),
+      ["a'$1", "b", "c2", "undo a'$1"],
+    );
+  });
+});
