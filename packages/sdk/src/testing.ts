@@ -1,4 +1,4 @@
-/** `@baton/sdk/testing`: what tests of one's own tasks need. See docs/testing.md. */
+/** `@baton/sdk/testing`: what tests of one's own tasks and durable functions need. See docs/testing.md. */
 import { randomUUID } from "node:crypto";
 
 import { BatonError } from "./base/errors.ts";
@@ -10,6 +10,8 @@ import type { LogLevel } from "./jobs/views.ts";
 import { AttemptContext } from "./worker/attempt-context.ts";
 import { Attempt, type StopReason } from "./worker/attempt.ts";
 
+export { testFunction } from "./functions/testing/test-function.ts";
+export type { TestFunctionOptions, TestRun, TestStep } from "./functions/testing/test-run.ts";
 export type { StopReason } from "./worker/attempt.ts";
 
 /** The job that the handler sees in `ctx.job`; `id` and `attempt` are its fence, too. */

@@ -1,0 +1,112 @@
+/** The server's side of docs/protocol.md for one run, in memory and on a clock that only tests move. */
+import { StepRecord, type CheckpointAck, type NewStepRecord } from "../../gen/baton/v1/function.ts";
+import { parseTrusted } from "../../jobs/from-wire.ts";
+import { wireError } from "../../worker/job-error.ts";
+import { History, isFinal, SECOND_STOP, STOP } from "../history.ts";
+
+interface Request {
+  readonly input?: unknown;
+  readonly wait?: { readonly forMs?: number; readonly until?: string };
+  readonly approval?: { readonly timeoutMs?: number };
+}
+
+/** Runs a task or a workflow. @returns the fields of its final record */
+export type Callee = (target: string, input: unknown, key: string) => Promise<Partial<StepRecord>>;
+
+export class MemoryHistory {
+  nowMs: number;
+  history = new History();
+  #records: StepRecord[] = [];
+  #signals: { name: string; payload: Buffer; arrival?: number | undefined }[] = [];
+  #signalCount = 0;
+  readonly #call: Callee;
+
+  constructor(nowMs: number, call: Callee) {
+    this.nowMs = nowMs;
+    this.#call = call;
+  }
+
+  get revision(): number {
+    return this.#records.length;
+  }
+
+  get waits(): readonly StepRecord[] {
+    return [...this.history.steps.values()].filter(({ state }) => state === "waiting");
+  }
+
+  get nextDueMs(): number {
+    return Math.min(...this.waits.map((wait) => this.#dueOf(wait)));
+  }
+
+  async checkpoint(known: number, sent: readonly NewStepRecord[]): Promise<CheckpointAck> {
+    await Promise.all(sent.map((one) => this.#take(one)));
+    this.endReadyWaits();
+    const flags = { isStale: false, isHeld: false, hasMore: false };
+    const records = this.#records.slice(known);
+    return { jobId: "", attempt: 1, ...flags, revision: this.revision, records };
+  }
+
+  append(fields: Partial<StepRecord> & Pick<StepRecord, "name">): void {
+    if (isFinal(this.history.steps.get(fields.name))) return;
+    const record = StepRecord.fromPartial({
+      ...fields,
+      number: this.revision + 1,
+      atMs: this.nowMs,
+    });
+    this.#records.push(record);
+    this.history.add(record);
+  }
+
+  signal(name: string, payload: Buffer): void {
+    this.#signals.push({ name, payload, arrival: (this.#signalCount += 1) });
+    this.endReadyWaits();
+  }
+
+  stop(code: string, message: string): void {
+    const name = this.history.steps.has(STOP) ? SECOND_STOP : STOP;
+    this.append({ name, kind: "stop", state: "succeeded", error: wireError(code, message) });
+  }
+
+  /** @param unread waits whose signals stay */
+  beginAgain(unread: readonly string[]): void {
+    for (const step of unread) {
+      const { target: name = "", output: payload, arrival } = this.history.steps.get(step) ?? {};
+      if (payload !== undefined) this.#signals.push({ name, payload, arrival });
+    }
+    [this.#records, this.history] = [[], new History()];
+  }
+
+  endReadyWaits(): void {
+    const signals = this.#signals.toSorted((a, b) => (a.arrival ?? 0) - (b.arrival ?? 0));
+    this.#signals = signals.filter(({ name, payload: output, arrival }) => {
+      const wait = this.waits.find(({ kind, target }) => kind === "signal" && target === name);
+      if (wait !== undefined) this.append({ ...wait, state: "succeeded", output, arrival });
+      return wait === undefined;
+    });
+    for (const wait of this.waits.filter((one) => this.#dueOf(one) <= this.nowMs)) {
+      const { name, kind, attempts } = wait;
+      const error = wireError("signal_timed_out", `Timed out waiting for ${name}.`);
+      if (kind === "step") this.append({ name, kind, attempts, state: "due" });
+      else if (kind === "sleep") this.append({ name, kind, state: "succeeded" });
+      else this.append({ name, kind, state: "failed", error });
+    }
+  }
+
+  #dueOf({ number }: StepRecord): number {
+    return this.#records[number - 1]?.dueMs ?? Infinity;
+  }
+
+  async #take({ record, request, returned, idempotencyKey = "" }: NewStepRecord): Promise<void> {
+    this.#signals.push(...returned);
+    if (record === undefined) return;
+    if (request === undefined) return this.append(record);
+    const { input = null, wait, approval } = parseTrusted<Request>(request, "request");
+    // The backoff after a failed attempt takes no time.
+    const forMs = record.error === undefined ? (wait?.forMs ?? approval?.timeoutMs) : 0;
+    const untilMs = wait?.until === undefined ? undefined : Date.parse(wait.until);
+    const dueMs = record.dueMs ?? (forMs === undefined ? untilMs : this.nowMs + forMs);
+    this.append({ ...record, dueMs });
+    if (record.kind === "task" || record.kind === "workflow")
+      this.append({ ...record, ...(await this.#call(record.target, input, idempotencyKey)) });
+  }
+}

@@ -1,0 +1,332 @@
+/** Runs a durable function in memory with the runtime of workers, and replays it from its start after every result. */
+import { randomUUID } from "node:crypto";
+import { inspect } from "node:util";
+
+import { BatonError } from "../../base/errors.ts";
+import { jsonText } from "../../base/json-text.ts";
+import type { JsonOf } from "../../base/json-type.ts";
+import { checkOptionNames, optionNames } from "../../base/option-names.ts";
+import { shown } from "../../base/shown.ts";
+import type { StepRecord } from "../../gen/baton/v1/function.ts";
+import { controlOf } from "../../jobs/control-errors.ts";
+import { parseTrusted } from "../../jobs/from-wire.ts";
+import { DURATION_EXAMPLES, readDuration, type Duration } from "../../time/duration.ts";
+import { messageOf, toWireError, wireError } from "../../worker/job-error.ts";
+import { WORKFLOW, type Workflow } from "../../workflows/typed-workflow.ts";
+import { Course } from "../course.ts";
+import { Execution, type ActivationEnd } from "../execution.ts";
+import { bodyOf, codeOf, type DurableFunction } from "../function-task.ts";
+import { isFinal, isMarker, STOP } from "../history.ts";
+import { LateResults } from "../late-results.ts";
+import { trusted, type Step, type StepSpec } from "../step.ts";
+import { MemoryHistory } from "./memory-history.ts";
+import type { TestFunctionOptions, TestRun, TestStep } from "./test-run.ts";
+
+const OPTION_NAMES = optionNames<TestFunctionOptions>({ calls: true, steps: true, now: true });
+/** The default of servers. */
+const RESULT_BYTES_MAX = 1024 * 1024;
+/** Without a wait between them. */
+const REPLAYS_MAX = 2_000;
+const WHOLE = { depth: null, maxArrayLength: null, maxStringLength: null };
+const quiet = (): void => undefined;
+const log = { debug: quiet, info: quiet, warn: quiet, error: quiet };
+
+/**
+ * Starts a durable function without a server, and resolves when it has ended or only waits.
+ *
+ * @example
+ * const run = await testFunction(order, { id: "A1" }, { calls: { ship: () => "parcel-1" } });
+ * await run.skipTime("3d");
+ * assert.equal(await run.result(), "parcel-1");
+ * @throws BatonError invalid_argument: the function is not deterministic, or calls something that has no mock
+ */
+export async function testFunction<Input, Output>(
+  workflow: Workflow<Input, Output>,
+  input: NoInfer<Input>,
+  options: TestFunctionOptions = {},
+): Promise<TestRun<JsonOf<Output>>> {
+  checkOptionNames(options, OPTION_NAMES);
+  const run = new MemoryRun(workflow, jsonText("input", input ?? null), options);
+  await run.skipTime(0);
+  return run;
+}
+
+class MemoryRun implements TestRun<never> {
+  readonly id = randomUUID();
+  state: TestRun["state"] = "running";
+  error: TestRun["error"];
+  unresolved: readonly string[] = [];
+  readonly #options: TestFunctionOptions;
+  readonly #server: MemoryHistory;
+  readonly #late = new LateResults();
+  readonly #timeoutMs: number;
+  /** What earlier replays of this code have asked for, by step. */
+  readonly #seen = new Map<string, string>();
+  #code: DurableFunction;
+  #isOriginal = true;
+  #generation = 1;
+  /** JSON text: the input, and at the end the output. */
+  #value: string;
+  #timeoutAtMs: number;
+  #fault: BatonError | undefined;
+  #commands: Promise<unknown> = Promise.resolve();
+
+  constructor(workflow: Workflow, input: string, options: TestFunctionOptions) {
+    const nowMs = options.now?.getTime() ?? Date.now();
+    [this.#code, this.#value, this.#options] = [functionOf(workflow), input, options];
+    this.#server = new MemoryHistory(nowMs, (...call) => this.#call(...call));
+    this.#timeoutMs = workflow.timeoutMs ?? Infinity;
+    this.#timeoutAtMs = nowMs + this.#timeoutMs;
+  }
+
+  get steps(): readonly TestStep[] {
+    return [...this.#server.history.steps.values()].flatMap(({ name, state, output }) =>
+      isMarker(name)
+        ? []
+        : { name, state, ...(output && { output: parseTrusted(output, "result") }) },
+    );
+  }
+
+  async result(): Promise<never> {
+    await this.#commands;
+    if (this.state === "succeeded") return parseTrusted<never>(this.#value, "result");
+    const waits = this.#server.waits.map(({ name }) => name).join(", ");
+    const { code, message } = this.error ?? {
+      code: "running",
+      message: `The run still waits for ${waits}.`,
+    };
+    throw Object.assign(new Error(message), { code });
+  }
+
+  signal(name: string, payload: unknown = null): Promise<void> {
+    return this.#command(() =>
+      this.#server.signal(name, Buffer.from(jsonText("payload", payload))),
+    );
+  }
+
+  approve(step: string, comment = ""): Promise<void> {
+    const output = Buffer.from(JSON.stringify({ by: "test", comment }));
+    return this.#decide(step, { state: "succeeded", output });
+  }
+
+  reject(step: string, comment = ""): Promise<void> {
+    const error = wireError("rejected", `It was rejected${comment === "" ? "." : `: ${comment}`}`);
+    return this.#decide(step, { state: "failed", error });
+  }
+
+  cancel(): Promise<void> {
+    return this.#command(() => this.#server.stop("run_cancelled", "The run was cancelled."));
+  }
+
+  deploy(workflow: Workflow): Promise<void> {
+    return this.#command(() => {
+      [this.#code, this.#isOriginal] = [functionOf(workflow), false];
+      this.#seen.clear();
+    });
+  }
+
+  async skipTime(duration: Duration | number): Promise<void> {
+    const ms = typeof duration === "string" ? readDuration(duration) : duration;
+    if (ms === undefined || !Number.isFinite(ms) || ms < 0)
+      throw invalid(
+        `skipTime needs a duration such as ${DURATION_EXAMPLES}, or milliseconds, got ${shown(duration)}`,
+      );
+    const server = this.#server;
+    const untilMs = server.nowMs + ms;
+    while (this.#isLive) {
+      await this.#command(() => {
+        server.nowMs = Math.min(untilMs, server.nextDueMs, this.#timeoutAtMs);
+        server.endReadyWaits();
+        if (server.nowMs < this.#timeoutAtMs) return;
+        this.#timeoutAtMs = Infinity;
+        server.stop("run_timed_out", `The run took longer than ${this.#timeoutMs} ms.`);
+      });
+      if (server.nowMs >= untilMs) return;
+    }
+  }
+
+  get #isLive(): boolean {
+    return this.state === "running" || this.state === "paused";
+  }
+
+  #decide(name: string, end: Partial<StepRecord>): Promise<void> {
+    return this.#command(() => {
+      if (!this.#server.waits.some((wait) => wait.name === name && wait.kind === "approval"))
+        throw invalid(`Step ${name} is not awaiting approval.`);
+      this.#server.append({ ...end, name, kind: "approval" });
+    });
+  }
+
+  /** A command acts at once, also while a step runs. */
+  async #command(act: () => void): Promise<void> {
+    if (!this.#isLive)
+      throw invalid(
+        `The run has already ended as ${this.state}. ${this.error?.message ?? ""}`.trim(),
+      );
+    act();
+    await (this.#commands = this.#commands.then(() => this.#settle()));
+  }
+
+  async #settle(): Promise<void> {
+    for (let count = 0; this.#isLive; count += 1) {
+      if (count === REPLAYS_MAX)
+        throw invalid(`The function has run ${REPLAYS_MAX} steps without a wait.`);
+      [this.state, this.error] = ["running", undefined];
+      let end = await this.#replay();
+      // Once more, to compare.
+      if (end.kind !== "held" && end.kind !== "mismatch") end = await this.#replay();
+      if (end.kind === "suspended") return;
+      if (end.kind !== "mismatch") this.#take(end);
+      else if (this.#isOriginal) throw nondeterministic(end.value);
+      else {
+        const error = { code: "history_mismatch", message: end.value };
+        if (this.#server.history.steps.has(STOP)) return this.#end("failed", error);
+        return void Object.assign(this, { state: "paused", error });
+      }
+    }
+  }
+
+  #take(end: ActivationEnd): void {
+    const server = this.#server;
+    const stop = server.history.steps.get(STOP)?.error;
+    if (end.kind === "failed") return this.#end("failed", end.error);
+    if (end.kind === "stopped")
+      return this.#end(stop?.code === "run_cancelled" ? "cancelled" : "failed", stop);
+    if (end.kind !== "returned" && end.kind !== "continued") return;
+    try {
+      this.#value = jsonText("result", end.value ?? null);
+    } catch (error) {
+      return server.stop("invalid_result", messageOf(error));
+    }
+    this.#end("succeeded", undefined);
+    if (end.kind === "returned") return;
+    server.beginAgain(end.unread ?? []);
+    this.#seen.clear();
+    this.#generation += 1;
+    [this.state, this.#timeoutAtMs] = ["running", server.nowMs + this.#timeoutMs];
+  }
+
+  #end(state: TestRun["state"], error: TestRun["error"]): void {
+    const { history, waits } = this.#server;
+    for (const { name, kind } of waits) this.#server.append({ name, kind, state: "cancelled" });
+    const left = [...history.steps.values()].filter((step) => {
+      const undo = history.steps.get(`${step.name}.compensate`);
+      if (undo !== undefined) return undo.state !== "succeeded";
+      const isUnwanted = step.state === "succeeded" && state !== "succeeded";
+      return step.isUndoable && (isUnwanted || history.isInDoubt(step.name));
+    });
+    this.unresolved = [...this.unresolved, ...left.map(({ name }) => name)];
+    const code = this.unresolved.length > 0 ? "compensation_failed" : undefined;
+    [this.state, this.error] = [
+      state,
+      error && { code: code ?? error.code, message: error.message },
+    ];
+  }
+
+  /** Goes on until a further step has ended. */
+  async #replay(): Promise<ActivationEnd> {
+    const [{ id }, generation, late] = [this, this.#generation, this.#late];
+    const body = bodyOf(this.#code, { id, generation, input: parseTrusted(this.#value, "input") });
+    const options = {
+      late,
+      isOriginal: this.#isOriginal,
+      keyPrefix: `${id}:${generation}`,
+      patienceMs: 0,
+    };
+    const course = new Course(body, options);
+    const { replay } = course;
+    const [create, begin] = [replay.create.bind(replay), replay.begin.bind(replay)];
+    replay.create = (spec) => this.#compare(create(this.#mocked(spec)));
+    replay.begin = (spec) => begin(this.#mocked(spec));
+    let hasResult = false;
+    const execution: Execution = new Execution(
+      {
+        ...{ runId: id, worker: this, registered: undefined, resultBytesMax: RESULT_BYTES_MAX },
+        ...{ log, logger: log, late, lingerMs: 0, signal: new AbortController().signal },
+        isDraining: () => this.#fault !== undefined || (hasResult && execution.isIdle),
+        checkpoint: async (revision, records) => {
+          const ack = await this.#server.checkpoint(revision, records);
+          hasResult ||= records.length > 0 && ack.records.some(isFinal);
+          for (const { name, isAdded } of this.#isOriginal ? ack.records : [])
+            if (isAdded === true || name.startsWith("(removed)"))
+              this.#fault ??= nondeterministic(`Replays differ in the step ${name}.`);
+          return ack;
+        },
+      },
+      course,
+    );
+    const end = await execution.activate(this.#server.revision === 0 ? 0 : undefined);
+    if (end.kind === "returned" || end.kind === "continued")
+      this.#requireSame("its result", inspect(end.value, WHOLE));
+    if (this.#fault !== undefined) throw this.#fault;
+    return end;
+  }
+
+  #mocked(spec: StepSpec): StepSpec {
+    const run = mockOf(this.#options.steps, spec.name);
+    return run !== undefined && "run" in spec.work
+      ? { ...spec, work: { ...spec.work, run } }
+      : spec;
+  }
+
+  #compare(step: Step): Step {
+    const { work } = step.spec;
+    if (!("run" in work)) this.#requireSame(`the step ${step.name}`, String(work.request));
+    return step;
+  }
+
+  #requireSame(what: string, text: string): void {
+    const earlier = this.#seen.get(what) ?? text;
+    this.#seen.set(what, text);
+    if (earlier !== text)
+      this.#fault ??= nondeterministic(
+        `Replays differ in ${what}: ${earlier.slice(0, 200)}, and then ${text.slice(0, 200)}.`,
+      );
+  }
+
+  async #call(
+    target: string,
+    input: unknown,
+    idempotencyKey: string,
+  ): Promise<Partial<StepRecord>> {
+    const mock = mockOf(this.#options.calls, target);
+    if (mock === undefined)
+      throw invalid(
+        `The function calls ${target}, which has no mock. Pass { calls: { ${JSON.stringify(target)}: (input) => … } }.`,
+      );
+    try {
+      const result = await mock(trusted(input), { idempotencyKey });
+      const output = result === undefined ? undefined : Buffer.from(jsonText("result", result));
+      return { state: "succeeded", output };
+    } catch (thrown) {
+      const control = controlOf(thrown);
+      const code = control?.kind === "fatal" ? control.code : undefined;
+      // Only tasks have keys. A child run accounts for its own steps.
+      const isInDoubt = code === undefined && idempotencyKey !== "";
+      return { state: "failed", error: toWireError(thrown, code), isInDoubt };
+    }
+  }
+}
+
+function mockOf<Mock>(
+  mocks: Readonly<Record<string, Mock>> | undefined,
+  name: string,
+): Mock | undefined {
+  return mocks !== undefined && Object.hasOwn(mocks, name) ? mocks[name] : undefined;
+}
+
+function functionOf(workflow: Workflow): DurableFunction {
+  const code = codeOf(workflow?.[WORKFLOW]?.function?.task);
+  if (code !== undefined) return code;
+  throw invalid(`testFunction needs a workflow with run(input, ctx), got ${shown(workflow)}`);
+}
+
+function nondeterministic(difference: string): BatonError {
+  return invalid(
+    `The function is not deterministic. Move clocks, random numbers and I/O into steps. ${difference}`,
+  );
+}
+
+function invalid(message: string): BatonError {
+  return new BatonError("invalid_argument", message);
+}

@@ -1,0 +1,45 @@
+/** What tests of a durable function give and get. See docs/testing.md. */
+import type { Duration } from "../../time/duration.ts";
+import type { Workflow } from "../../workflows/typed-workflow.ts";
+import type { StepContext } from "../workflow-context.ts";
+
+export interface TestFunctionOptions {
+  /** Mocks of tasks and workflows, by their names. One that throws fails its call, without further attempts. */
+  readonly calls?:
+    | Readonly<Record<string, (input: never, call: { readonly idempotencyKey: string }) => unknown>>
+    | undefined;
+  /** Mocks of the code of steps and transactions, by their names, such as `charge` or `charge.compensate`. */
+  readonly steps?: Readonly<Record<string, (step: StepContext) => unknown>> | undefined;
+  /** When the run starts. @default the current time */
+  readonly now?: Date | undefined;
+}
+
+export interface TestStep {
+  readonly name: string;
+  /** `waiting`, `succeeded`, `failed` or `cancelled`. */
+  readonly state: string;
+  readonly output?: unknown;
+}
+
+/** Each command resolves when the function has ended or only waits, and rejects if the function is not deterministic. */
+export interface TestRun<Output = unknown> {
+  readonly id: string;
+  /** `paused`: the code of `deploy` does not fit the history. */
+  readonly state: "running" | "paused" | "succeeded" | "failed" | "cancelled";
+  /** Why it has failed, was cancelled or is paused. */
+  readonly error: { readonly code: string; readonly message: string } | undefined;
+  /** Of the current generation, in the order of their starts. */
+  readonly steps: readonly TestStep[];
+  /** The names of its unresolved steps, once it has ended. */
+  readonly unresolved: readonly string[];
+  /** @throws Error with the run's `code` unless it has succeeded; for one that waits, the message says for what */
+  result(): Promise<Output>;
+  signal(name: string, payload?: unknown): Promise<void>;
+  approve(step: string, comment?: string): Promise<void>;
+  reject(step: string, comment?: string): Promise<void>;
+  cancel(): Promise<void>;
+  /** Moves the clock from each sleep or timeout to the next. @param duration a number is milliseconds */
+  skipTime(duration: Duration | number): Promise<void>;
+  /** Goes on with other code. */
+  deploy(workflow: Workflow): Promise<void>;
+}
