@@ -1,0 +1,105 @@
+/**
+ * The judge of effects: a bank's books, audited against the laws of docs/function-reference.md. It imports nothing, and knows of a run
+ * only what callers see. Like a payment provider, the bank applies a key once, and never after its refund.
+ */
+
+/** `scope` is the id of a run and its generation. */
+export type Entry =
+  | Charge
+  | { readonly kind: "refund"; readonly key: string }
+  /** `start`: the code of a payment without a compensation begins. */
+  | { readonly kind: "start" | "lock" | "unlock"; readonly id: string; readonly scope: string }
+  /** From here until a retry, the strict function of the run knows that it is stopped. */
+  | { readonly kind: "stopped"; readonly scope: string }
+  | { readonly kind: "retried" };
+
+interface Charge {
+  readonly kind: "charge";
+  readonly id: string;
+  readonly key: string;
+  readonly scope: string;
+  readonly isUndoable: boolean;
+}
+
+/** The output of a function: what it has told its customer. */
+export interface Beliefs {
+  readonly paid: string[];
+  readonly unpaid: string[];
+  /** By name. The signals of each name are sent as 1, 2, 3 and so on. */
+  readonly read: Record<string, unknown[]>;
+}
+
+export interface EndedOrder {
+  readonly id: string;
+  readonly generation: number;
+  readonly state: string;
+  readonly errorCode: string | undefined;
+  readonly beliefs: Beliefs | undefined;
+  readonly unresolvedKeys: readonly (string | undefined)[];
+  /** No code could clean up, as after a forced cancel. */
+  readonly isCutShort: boolean;
+}
+
+/** @param runs a run and its children, when all have ended @returns violations, as `law: details` */
+export function audit(entries: readonly Entry[], runs: readonly EndedOrder[]): string[] {
+  const faults: string[] = [];
+  const charged = new Map<string, Charge>();
+  const refunded = new Set<string>();
+  const locked = new Map<string, string>();
+  const stopped = new Set<string>();
+  for (const entry of entries) {
+    switch (entry.kind) {
+      case "charge":
+        if (charged.has(entry.key) || refunded.has(entry.key)) break;
+        if (charged.values().some(({ id }) => id === entry.id))
+          faults.push(`charged twice: ${entry.id}, again under ${entry.key}`);
+        charged.set(entry.key, entry);
+        break;
+      case "refund":
+        refunded.add(entry.key);
+        charged.delete(entry.key);
+        break;
+      case "lock":
+        locked.set(entry.id, entry.scope);
+        break;
+      case "unlock":
+        locked.delete(entry.id);
+        break;
+      case "start":
+        if (stopped.has(entry.scope)) faults.push(`started after a stop: ${entry.id}`);
+        break;
+      case "stopped":
+        stopped.add(entry.scope);
+        break;
+      case "retried":
+        stopped.clear();
+        locked.clear();
+        break;
+    }
+  }
+  return [...faults, ...runs.flatMap((run) => [...runFaults(run, [...charged.values()], locked)])];
+}
+
+function* runFaults(
+  run: EndedOrder,
+  charges: readonly Charge[],
+  locked: ReadonlyMap<string, string>,
+): Generator<string> {
+  const { paid = [], unpaid = [], read = {} } = run.beliefs ?? {};
+  const own = `${run.id} ${run.generation}`;
+  const hasFailed = run.state !== "succeeded";
+  for (const { id, key, scope, isUndoable } of charges) {
+    const isUnwanted = hasFailed ? scope === own : unpaid.includes(id);
+    if (isUndoable && isUnwanted && !run.unresolvedKeys.includes(key))
+      yield `effect not accounted for: ${id} under ${key}`;
+  }
+  for (const id of paid)
+    if (!charges.some((one) => one.id === id)) yield `succeeded without its effect: ${id}`;
+  if (hasFailed && run.unresolvedKeys.length > 0 && run.errorCode !== "compensation_failed")
+    yield `unresolved steps not reported: ${run.errorCode}`;
+  for (const [name, payloads] of Object.entries(read))
+    if (payloads.some((payload, index) => payload !== index + 1))
+      yield `signal lost or repeated: ${name} was read as ${payloads.join()}`;
+  for (const [id, scope] of locked)
+    if (hasFailed && !run.isCutShort && scope === own) yield `finally skipped: ${id}`;
+}

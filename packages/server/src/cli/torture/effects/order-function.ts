@@ -1,0 +1,200 @@
+/** The code of a generated durable function. */
+import { Fatal, type StepContext, type WorkflowContext } from "@baton/sdk";
+
+import type { Beliefs, Entry } from "./bank.ts";
+import type { Block, Form, OrderPlan, Payment, Statement } from "./order-plan.ts";
+
+/** What steps can do to the world. */
+export interface Teller {
+  book(entry: Entry): void;
+  hasOutage(): boolean;
+  /** Network latency. @param isLong beyond `LATE_MS` */
+  delay(isLong?: boolean): Promise<void>;
+}
+
+export interface OrderInput {
+  /** Identifies the books, for a run and its children. */
+  readonly order: string;
+  readonly plan: OrderPlan;
+  /** Of earlier generations. */
+  readonly beliefs?: Beliefs;
+}
+
+export interface Transfer {
+  readonly order: string;
+  /** The run and its generation. */
+  readonly scope: string;
+  readonly payment: Payment;
+  /** Of a refund: the key of its charge. */
+  readonly of?: string;
+}
+
+export const TRANSFER_TASK = "bank-transfer";
+export const LATE_MS = 200;
+const SLEEP_MS = 300;
+
+export function orderName(isStrict: boolean): string {
+  return isStrict ? "strict-order" : "order";
+}
+
+/** A charge or a refund, as the code of a step or as the handler of `TRANSFER_TASK`. */
+export async function transfer(
+  teller: Teller,
+  { scope, payment: { id, fault, undo }, of }: Transfer,
+  { idempotencyKey: key, signal }: Pick<StepContext, "idempotencyKey" | "signal">,
+): Promise<{ readonly key: string }> {
+  const has = (one: Payment["fault"]): boolean => fault === one && teller.hasOutage();
+  if (undo === "none") teller.book({ kind: "start", id, scope });
+  await teller.delay(of === undefined && has("late"));
+  if (has(of === undefined ? "declined" : "refund_fails")) throw new Fatal("refused by the bank");
+  if (of !== undefined) teller.book({ kind: "refund", key: of });
+  else teller.book({ kind: "charge", id, key, scope, isUndoable: undo !== "none" });
+  await teller.delay();
+  if (fault === "none") signal.throwIfAborted();
+  if (of === undefined && has("lost")) throw new Error("the response was lost");
+  return { key, ...(of === undefined && has("unstorable") && { cents: 5n }) };
+}
+
+interface Place extends OrderInput {
+  readonly ctx: WorkflowContext<OrderInput>;
+  readonly teller: Teller;
+  readonly beliefs: Beliefs;
+  readonly scope: string;
+  /** The name of the signals of this branch. */
+  readonly channel: string;
+}
+
+export async function runOrder(
+  input: OrderInput,
+  ctx: WorkflowContext<OrderInput>,
+  teller: Teller,
+): Promise<Beliefs> {
+  const { generations } = input.plan;
+  const { id, generation } = ctx.run;
+  const beliefs = structuredClone(input.beliefs) ?? { paid: [], unpaid: [], read: {} };
+  const place = { ...input, ctx, teller, beliefs, scope: `${id} ${generation}`, channel: "main" };
+  await runBlock(place, generations[generation - 1] ?? []);
+  if (generation < generations.length) return ctx.continueAsNew({ ...input, beliefs });
+  // A signal that was lost shows as a gap.
+  if ("main" in beliefs.read) await runStatement(place, { kind: "signal", id: "last" });
+  return structuredClone(beliefs);
+}
+
+async function runBlock(place: Place, block: Block): Promise<void> {
+  for (const one of block) {
+    if (one.kind === "return") return;
+    await runStatement(place, one);
+  }
+}
+
+async function runStatement(place: Place, one: Statement): Promise<unknown> {
+  const { ctx, teller, beliefs, channel, scope, order, plan } = place;
+  const { id } = one;
+  switch (one.kind) {
+    case "pay":
+      return pay(place, one).then(
+        () => beliefs.paid.push(id),
+        (error: unknown) => {
+          beliefs.unpaid.push(id);
+          throw error;
+        },
+      );
+    case "sleep":
+      return ctx.sleep(id, SLEEP_MS);
+    case "signal":
+      return readOf(place).push(await ctx.waitFor(channel));
+    case "approval":
+      return ctx.approval(id);
+    case "bids":
+      return takeBids(place, id);
+    case "race":
+      return race(place, one);
+    case "all":
+    case "settled": {
+      const branches = one.branches.map((block, index) =>
+        runBlock({ ...place, channel: `${id}-${index}` }, block),
+      );
+      return one.kind === "all" ? Promise.all(branches) : Promise.allSettled(branches);
+    }
+    case "catch":
+      return runBlock(place, one.body).catch(() => undefined);
+    case "lock":
+      try {
+        await ctx.step(`lock ${id}`, () => teller.book({ kind: "lock", id, scope }));
+        return await runBlock(place, one.body);
+      } finally {
+        await ctx.cleanup(async () => {
+          await ctx.sleep(`settle ${id}`, 10);
+          await ctx.step(`unlock ${id}`, () => teller.book({ kind: "unlock", id, scope }));
+        });
+      }
+    case "child": {
+      const own = { isStrict: plan.isStrict, generations: [one.body] };
+      return ctx.call(id, { workflow: orderName(plan.isStrict) }, { order, plan: own });
+    }
+    case "note":
+      return (await ctx.step(id, () => ({ text: "note" }))).text.length;
+    case "patch":
+      return ctx.patched(id) && ctx.sleep(id, SLEEP_MS);
+    case "check":
+      return ctx.step(id, () => Promise.reject(new Fatal("the added check fails")));
+    case "return":
+      return undefined;
+  }
+}
+
+function readOf({ beliefs, channel }: Place): unknown[] {
+  return (beliefs.read[channel] ??= []);
+}
+
+function pay({ ctx, teller, order, scope }: Place, payment: Payment): Promise<unknown> {
+  type Receipt = { readonly key: string };
+  const charge = { order, scope, payment };
+  const refund = (of: string, step: StepContext): unknown =>
+    transfer(teller, { ...charge, of }, step);
+  const undo = {
+    none: {},
+    result: { compensate: ({ key }: Receipt, step: StepContext) => refund(key, step) },
+    key: { compensate: { byKey: refund } },
+    call: {
+      compensate: { call: TRANSFER_TASK, input: ({ key }: Receipt) => ({ ...charge, of: key }) },
+    },
+  }[payment.undo];
+  const options = { ...undo, maxAttempts: 2, retry: { baseMs: 50, jitter: "none" } } as const;
+  if (payment.via === "call")
+    return ctx.call<Receipt>(payment.name, TRANSFER_TASK, charge, options);
+  return ctx.step<Receipt>(payment.name, (step) => transfer(teller, charge, step), {
+    ...options,
+    timeoutMs: payment.fault === "late" ? LATE_MS : 0,
+  });
+}
+
+async function race(place: Place, one: Extract<Statement, { kind: "race" }>): Promise<void> {
+  const { ctx, beliefs, channel } = place;
+  const read = one.pay === undefined ? readOf(place) : [];
+  const start = (): Promise<unknown> => (one.pay ? pay(place, one.pay) : ctx.waitFor(channel));
+  const forms: Record<Form, () => Promise<unknown> | typeof start> = {
+    bare: start,
+    helper: async () => start(),
+    // oxlint-disable-next-line unicorn/no-thenable -- A table that nothing awaits.
+    then: () => start().then((value) => value),
+    function: () => start,
+  };
+  const { winner, value } = await ctx.race(one.id, {
+    first: forms[one.form](),
+    late: ctx.sleep(`${one.id} deadline`, one.pay ? 20 : SLEEP_MS),
+  });
+  if (one.pay) (winner === "first" ? beliefs.paid : beliefs.unpaid).push(one.pay.id);
+  else if (winner === "first") read.push(value);
+}
+
+async function takeBids(place: Place, id: string): Promise<void> {
+  const { ctx, channel } = place;
+  const read = readOf(place);
+  const close = ctx.sleep(`${id} close`, SLEEP_MS);
+  for (;;) {
+    const { winner, value } = await ctx.race(id, { bid: ctx.waitFor(channel), close });
+    if (winner === "close") return;
+    read.push(value);
+  }
+}

@@ -1,0 +1,160 @@
+/** One generated story: a function, and the commands, kills and deployments that hit it. The bank audits each of its ends. */
+import { audit } from "../../src/cli/torture/effects/bank.ts";
+import * as plans from "../../src/cli/torture/effects/order-plan.ts";
+import { approvalSignal } from "../../src/workflows/domain/approval-link.ts";
+import { RefusedChange } from "../../src/workflows/domain/decision.ts";
+import type { MemoryRun } from "./memory-server.ts";
+import { MemorySite } from "./memory-site.ts";
+
+const TURNS_MAX = 20_000;
+const RETRIES_MAX = 4;
+
+export class Story {
+  readonly site: MemorySite;
+  readonly faults: string[] = [];
+  /** What has happened, for reports and for the coverage of the generator. */
+  readonly events: string[] = [];
+  readonly #draw: plans.Draw;
+  readonly #plan: plans.OrderPlan;
+  readonly #sent = new Map<string, number>();
+  #isEdited = false;
+  #isHarmful = false;
+  #isEnding = false;
+
+  constructor(draw: plans.Draw) {
+    this.#draw = draw;
+    this.#plan = plans.generatePlan(draw);
+    this.site = new MemorySite(this.#plan, draw);
+  }
+
+  async play(): Promise<this> {
+    const { site } = this;
+    using _time = site.ownTime();
+    await this.#runToEnd(this.#draw(4));
+    for (let count = 0; count < RETRIES_MAX && this.faults.length === 0; count += 1) {
+      site.hasOutage &&= count === 0 && this.#draw(4) === 3;
+      if (this.#draw(3) === 2) await this.#undo();
+      if (site.root.end?.state === "succeeded" || this.faults.length > 0) break;
+      site.entries.push({ kind: "retried" });
+      if (!this.#command(site.root, { kind: "retried" })) break;
+      this.#isEnding = false;
+      await this.#runToEnd(count === 0 ? this.#draw(2) : 0);
+    }
+    site.deploy();
+    return this;
+  }
+
+  async #undo(): Promise<void> {
+    const { root, hasOutage } = this.site;
+    const { step: name } = root.state.unresolved?.find(({ canUndo }) => canUndo) ?? {};
+    const hadSucceeded = root.end?.state === "succeeded";
+    if (name === undefined || !this.#command(root, { kind: "resolved", action: "undo", name }))
+      return;
+    await this.#runToEnd(0);
+    if (!hasOutage && root.state.unresolved?.some(({ step }) => step === name))
+      this.faults.push(`undo had no effect: ${name}`);
+    if (hadSucceeded !== (root.end?.state === "succeeded"))
+      this.faults.push("undo changed the end");
+  }
+
+  async #runToEnd(incidentCount: number): Promise<void> {
+    const { site, faults } = this;
+    const moments = Array.from({ length: incidentCount }, () =>
+      this.#draw(40 * (1 + this.#draw(6))),
+    );
+    for (let turn = 0; site.delayedCount > 0 || site.runs.some(({ end }) => !end); turn += 1) {
+      if (turn === TURNS_MAX) return void faults.push(`stuck: ${site.root.pause}`);
+      if (moments.includes(turn) && site.root.end === undefined) this.#incident();
+      if (turn % 16 === 15) site.runs.forEach((run) => this.#answer(run));
+      const { pause } = site.runs.find((run) => run.pause !== undefined) ?? {};
+      if (pause !== undefined && this.#isHarmful) this.#rollBack("paused");
+      else if (pause !== undefined && !this.events.includes("paused"))
+        return void faults.push(`paused without a cause: ${pause}`);
+      await site.turn();
+    }
+    if (this.#isHarmful && !this.#isEnding) faults.push("deployment rewrote the past");
+    site.root.isCutShort ||= this.#isHarmful;
+    if (this.#isHarmful) this.#rollBack("rolled back");
+    this.events.push(`${site.root.end?.state}`);
+    faults.push(...audit(site.entries, site.runs.map(endedOrder)));
+  }
+
+  #rollBack(event: string): void {
+    this.events.push(event);
+    this.#isHarmful = false;
+    this.site.deploy(this.#plan);
+  }
+
+  #incident(): void {
+    const { site } = this;
+    const kind = plans.oneOf(this.#draw, [
+      "kill",
+      "kill",
+      "cancel",
+      "cancel",
+      "edit",
+      "edit",
+      "force",
+    ]);
+    this.events.push(kind);
+    if (kind === "kill") return site.deploy();
+    if (kind === "edit") return this.#edit();
+    this.#isEnding = true;
+    for (let count = this.#draw(2); count >= 0; count -= 1)
+      site.root.tell({ kind: "cancelled", reason: "no", isForced: kind === "force" || undefined });
+  }
+
+  /** Harmful edits hit a payment at the top level whose success is recorded. */
+  #edit(): void {
+    const { site } = this;
+    const { records, generation } = site.root;
+    if (this.#isEdited) return;
+    this.#isEdited = true;
+    const recorded = (this.#plan.generations[generation - 1] ?? []).filter(
+      ({ kind, id }) =>
+        kind === "pay" && records.findLast(({ name }) => name === id)?.state === "succeeded",
+    );
+    const { id } = recorded[this.#draw(recorded.length + 1)] ?? {};
+    this.#isEnding ||= records.some(({ name }) => name === "(failure)" || name === "(unwind)");
+    this.#isHarmful = id !== undefined && !this.events.includes("retried");
+    const edit = plans.oneOf<plans.Edit>(
+      this.#draw,
+      this.#isHarmful ? plans.HARMFUL_EDITS : plans.HARMLESS_EDITS,
+    );
+    this.events.push(edit);
+    site.deploy(plans.edited(this.#plan, edit, id ?? `s${1 + this.#draw(5)}`));
+  }
+
+  #answer(run: MemoryRun): void {
+    const waits = Object.values(run.state.function?.waits ?? {});
+    const { kind, name = "", target = "main" } = waits[this.#draw(waits.length + 1)] ?? {};
+    const key = `${run.id} ${kind === "approval" ? name : target}`;
+    const count = (this.#sent.get(key) ?? 0) + 1;
+    const isEarly = kind === undefined && count <= 2 && this.#draw(4) === 3;
+    if (run.end !== undefined || (kind !== "signal" && kind !== "approval" && !isEarly)) return;
+    this.#sent.set(key, count);
+    if (kind !== "approval") return run.tell({ kind: "signalled", signal: target, payload: count });
+    if (count > 1) this.faults.push(`approval lost: ${name}`);
+    run.tell({ kind: "signalled", signal: approvalSignal(name), payload: { isApproved: true } });
+  }
+
+  #command(run: MemoryRun, happening: Parameters<MemoryRun["decide"]>[0]): boolean {
+    try {
+      run.decide(happening);
+    } catch (error) {
+      if (!(error instanceof RefusedChange)) throw error;
+      this.events.push(`refused: ${error.message}`);
+      return false;
+    }
+    this.events.push(happening.kind);
+    return true;
+  }
+}
+
+function endedOrder({ id, generation, end, state, isCutShort }: MemoryRun) {
+  return {
+    ...{ id, generation, isCutShort, state: end?.state ?? "", errorCode: end?.error?.code },
+    beliefs: JSON.parse(end?.output ?? "null") ?? undefined,
+    unresolvedKeys: (state.unresolved ?? []).map(({ idempotencyKey }) => idempotencyKey),
+  };
+}

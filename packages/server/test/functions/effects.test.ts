@@ -1,0 +1,36 @@
+/** The laws of docs/function-reference.md, over generated stories. See "Judge of effects" in test/README.md. */
+import assert from "node:assert/strict";
+import { after, describe, it } from "node:test";
+
+import fc from "fast-check";
+
+import { randomOf } from "../../src/cli/torture/random.ts";
+import { SEED, sized } from "../seed.ts";
+import { Story } from "./effect-story.ts";
+
+const CASES = Number(process.env["BATON_TEST_CASES"] || sized({ usual: 500, full: 5_000 }));
+const events = new Set<string>();
+
+// A hook at the top gives this file a process of its own, whose clocks the stories replace.
+after(() => events.clear());
+
+describe("generated functions under commands, kills and deployments", () => {
+  it("keep the bank's books right", { timeout: 120_000 + 100 * CASES }, async () => {
+    // The first draws make the function, and shrink. The seed gives all later ones.
+    const draws = fc.array(fc.noBias(fc.nat(839)), { minLength: 60, maxLength: 60 });
+    const property = fc.asyncProperty(draws, fc.noShrink(fc.nat()), async (first, seed) => {
+      const [rest, random] = [first.toReversed(), randomOf(seed)];
+      const draw = (count: number) => (rest.pop() ?? Math.floor(random() * count)) % count;
+
+      const { faults, events: own, site } = await new Story(draw).play();
+
+      for (const event of own) events.add(event);
+      if (faults.length > 0) throw new Error(JSON.stringify({ faults, own, plan: site.plan }));
+    });
+
+    await fc.assert(property, { seed: SEED, numRuns: CASES, includeErrorInReport: true });
+
+    const wanted = ["succeeded", "failed", "cancelled", "retried", "resolved", "paused", "kill"];
+    assert.deepEqual(new Set(wanted).difference(events), new Set());
+  });
+});

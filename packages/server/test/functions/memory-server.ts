@@ -1,0 +1,141 @@
+/** The real decider of functions and the real messages of checkpoints, with memory in place of PostgreSQL. */
+import assert from "node:assert/strict";
+
+import type * as wire from "@baton/sdk/contract";
+
+import { recordFromMessage, recordMessage } from "../../src/api/grpc/workers/checkpoint-message.ts";
+import type { Caller } from "../../src/base/scope.ts";
+import { compileWorkflow } from "../../src/workflows/domain/compile-workflow.ts";
+import type * as decision from "../../src/workflows/domain/decision.ts";
+import { admitted, checkRecord } from "../../src/workflows/domain/functions/checkpoint.ts";
+import * as decider from "../../src/workflows/domain/functions/decide-function.ts";
+import { FunctionDraft } from "../../src/workflows/domain/functions/function-draft.ts";
+import * as history from "../../src/workflows/domain/functions/history.ts";
+import { account } from "../../src/workflows/domain/functions/ledger.ts";
+import { copyState, initialState } from "../../src/workflows/domain/run-state.ts";
+
+export const BYTES_MAX = 1024 * 1024;
+const WORKER: Caller = { name: "w", permissions: new Set(["jobs:submit", "runs:start"]) };
+const compiled = compileWorkflow({ name: "f", steps: {}, function: { task: "function:f" } });
+assert(compiled.kind === "program");
+const { program } = compiled;
+
+export interface World {
+  readonly nowMs: number;
+  readonly runs: MemoryRun[];
+  newId(): string;
+  /** Does something after a random delay, and not before `dueMs`. */
+  later(act: () => void, dueMs?: number): void;
+  /** @returns cancels it */
+  startJob(run: MemoryRun, job: decision.StartedJob): () => void;
+}
+
+export class MemoryRun {
+  readonly id: string;
+  input: string;
+  state = initialState(program);
+  records: (history.StepRecord & { revision: number })[] = [];
+  revision = 0;
+  generation = 1;
+  pause: string | undefined;
+  end: decision.RunEnd | undefined;
+  isCutShort = false;
+  #onEnd: ((end: decision.RunEnd) => void) | undefined;
+  readonly #world: World;
+  readonly #stops = new Map<number, () => void>();
+
+  constructor(world: World, input: string) {
+    this.#world = world;
+    this.id = world.newId();
+    this.input = input;
+    world.runs.push(this);
+  }
+
+  tell(happening: decision.Happening): void {
+    if (this.end === undefined) this.decide(happening);
+  }
+
+  /** Reopens a run that has ended. */
+  decide(happening: decision.Happening): FunctionDraft {
+    const world = this.#world;
+    const read = decider.needsHistory(this.state.function, happening) ? this.records : [];
+    const facts = {
+      ...{ id: this.id, generation: this.generation, revision: this.revision + 1 },
+      ...{ startedMs: 0, nowMs: world.nowMs, payloadBytesMax: BYTES_MAX, isWaiting: false },
+      ...{ isPaused: this.pause !== undefined, isMismatched: this.pause !== undefined },
+      newId: () => world.newId(),
+      ...{ steps: history.stepsOf(read), resets: history.resetsOf(read) },
+      leftoverChildId: undefined,
+    };
+    const run = new FunctionDraft(program, facts, copyState(this.state));
+    decider.takeHappening(run, happening);
+    for (const child of run.runs) this.#startChild(run, child);
+    const isDue = decider.isDue(run);
+    account(run, this.records);
+    if (run.anew !== undefined) {
+      [this.records, this.input] = [[], run.anew.input ?? this.input];
+      this.generation += 1;
+    }
+    if (isDue) decider.activate(run, this.input, this.generation);
+    if (happening.kind === "cancelled" && happening.isForced === true) this.isCutShort = true;
+    this.#write(run);
+    return run;
+  }
+
+  checkpoint(jobId: string, known: number, sent: wire.NewStepRecord[], isCancelled: boolean) {
+    if (this.end !== undefined || this.state.function?.job?.id !== jobId) return undefined;
+    const isHeld = isCancelled || (this.pause !== undefined && this.state.ending === undefined);
+    const unknown = () => this.records.filter(({ revision }) => revision > known);
+    const checked = sent.map((one) =>
+      checkRecord(recordFromMessage(one, BYTES_MAX), WORKER, BYTES_MAX),
+    );
+    const records = admitted(checked, unknown(), isHeld);
+    if (records.length > 0) this.decide({ kind: "checkpointed", records });
+    const flags = { isHeld, isStale: false, hasMore: false };
+    const page = { revision: this.revision, records: unknown().map(recordMessage) };
+    return { jobId, attempt: 0, ...flags, ...page };
+  }
+
+  #write(run: FunctionDraft): void {
+    const world = this.#world;
+    const revision = (this.revision += 1);
+    [this.state, this.end] = [run.state, run.end];
+    this.pause = run.isResumed || run.end ? undefined : (run.pause ?? this.pause);
+    for (const record of run.records) {
+      const stored = { ...record, revision, number: this.records.length + 1, atMs: world.nowMs };
+      this.records.push(JSON.parse(JSON.stringify(stored)));
+    }
+    for (const job of run.jobs) this.#stops.set(job.step, world.startJob(this, job));
+    for (const { step, what, dueMs } of run.timers) {
+      const due =
+        what === "wake" ? { kind: "woken" as const } : { kind: "due" as const, step, what };
+      world.later(() => this.tell(due), dueMs);
+    }
+    for (const step of run.stopped) this.#stops.get(step)?.();
+    if (run.end !== undefined) this.#onEnd?.(run.end);
+  }
+
+  #startChild(run: FunctionDraft, { step, input, earlier }: decision.StartedRun): void {
+    const world = this.#world;
+    const old = world.runs.find(
+      ({ id }) => earlier && "childId" in earlier && id === earlier.childId,
+    );
+    const child = old ?? new MemoryRun(world, input);
+    Object.assign(run.own.waits[step] ?? {}, { workId: child.id });
+    child.#onEnd = ({ state, output: result, error }) => {
+      const how = { state: state === "failed" ? ("dead" as const) : state, result, error };
+      child.#onEnd = undefined;
+      world.later(() => this.tell({ kind: "ended", step, childId: child.id, ...how }));
+    };
+    this.#stops.set(step, () => {
+      const isForced = this.state.isForced ?? (this.state.isCancelledAgain ? undefined : false);
+      const { epoch } = child.state.function ?? {};
+      world.later(() => {
+        if (child.state.function?.epoch === epoch)
+          child.tell({ kind: "cancelled", reason: undefined, isForced });
+      });
+    });
+    if (child.end?.state === "succeeded") child.#onEnd(child.end);
+    else child.decide({ kind: old === undefined ? "started" : "continued" });
+  }
+}

@@ -1,0 +1,156 @@
+/** Workers of the real SDK around a `MemoryRun`, on a simulated clock. Draws decide the order of all events. */
+import { setImmediate as nextTurn } from "node:timers/promises";
+
+import { Cancelled, Fatal, LeaseLost, workflow, type HandlerContext } from "@baton/sdk";
+
+import { ACTIVATION, type Activation } from "../../../sdk/src/worker/checkpoints.ts";
+import { extrasOf } from "../../../sdk/src/workflows/workflow-builder.ts";
+import type { Entry } from "../../src/cli/torture/effects/bank.ts";
+import * as order from "../../src/cli/torture/effects/order-function.ts";
+import type { Draw, OrderPlan } from "../../src/cli/torture/effects/order-plan.ts";
+import type { Ended, StartedJob } from "../../src/workflows/domain/decision.ts";
+import { BYTES_MAX, MemoryRun, type World } from "./memory-server.ts";
+
+const TURN_MS = 10;
+const quiet = () => undefined;
+const log = { debug: quiet, info: quiet, warn: quiet, error: quiet };
+
+export class MemorySite implements World {
+  readonly runs: MemoryRun[] = [];
+  readonly entries: Entry[] = [];
+  readonly root: MemoryRun;
+  nowMs = 0;
+  hasOutage = true;
+  /** Requests to the bank that are on their way. */
+  delayedCount = 0;
+  plan: OrderPlan;
+  readonly #draw: Draw;
+  #idCount = 0;
+  #agenda: { readonly act: () => void; readonly dueMs: number }[] = [];
+  #worker;
+
+  constructor(plan: OrderPlan, draw: Draw) {
+    this.plan = plan;
+    this.#draw = draw;
+    this.#worker = this.#newWorker();
+    this.root = new MemoryRun(this, JSON.stringify({ order: "" }));
+    this.root.decide({ kind: "started" });
+  }
+
+  /** Replaces the clocks of the process until it is disposed. */
+  ownTime(): Disposable {
+    const real = { setTimeout, clearTimeout };
+    Object.assign(globalThis, {
+      setTimeout: (act: (value: unknown) => void, ms: number, value: unknown) => {
+        const timer = { act: () => act(value), dueMs: this.nowMs + ms, unref: () => timer };
+        this.#agenda.push(timer);
+        return timer;
+      },
+      clearTimeout: (timer?: object) => Object.assign(timer ?? {}, { act: quiet, dueMs: 0 }),
+    });
+    performance.now = () => this.nowMs;
+    return {
+      [Symbol.dispose]: () => {
+        Object.assign(globalThis, real);
+        Reflect.deleteProperty(performance, "now");
+      },
+    };
+  }
+
+  newId(): string {
+    return `id${(this.#idCount += 1)}`;
+  }
+
+  later(act: () => void, dueMs = this.nowMs): void {
+    this.#agenda.push({ act, dueMs: dueMs + TURN_MS * this.#draw(3) ** 2 });
+  }
+
+  async turn(): Promise<void> {
+    this.nowMs += TURN_MS;
+    const due = this.#agenda.filter(({ dueMs }) => dueMs <= this.nowMs);
+    this.#agenda = this.#agenda.filter(({ dueMs }) => dueMs > this.nowMs);
+    for (const one of due) one.act();
+    await nextTurn();
+  }
+
+  /** Kills the worker, and starts one with this code. */
+  deploy(plan = this.plan): void {
+    const old = this.#worker;
+    old.isAlive = false;
+    this.plan = plan;
+    this.#worker = this.#newWorker();
+    for (const lose of old.attempts) this.later(lose);
+  }
+
+  startJob(run: MemoryRun, job: StartedJob): () => void {
+    const controller = new AbortController();
+    const { signal } = controller;
+    let attempt = 0;
+    const end = (how: Pick<Ended, "state" | "result" | "error" | "isInDoubt">) =>
+      run.tell({ kind: "ended", step: job.step, jobId: job.id, attempt, ...how });
+    const start = () => {
+      if (signal.aborted) return end({ state: "cancelled", isInDoubt: attempt > 0 });
+      const worker = this.#worker;
+      const report = (how: Parameters<typeof end>[0]) =>
+        this.later(() => worker.isAlive && worker.attempts.delete(start) && end(how));
+      attempt += 1;
+      worker.attempts.add(start);
+      void this.#handle(run, job, attempt, signal)
+        .then((result) => report({ state: "succeeded", result: JSON.stringify(result) }))
+        .catch((error: Fatal) =>
+          report({
+            state: signal.aborted ? "cancelled" : "dead",
+            error: { code: error.code ?? "Error", message: error.message },
+            isInDoubt: attempt > 1 || !(error instanceof Fatal),
+          }),
+        );
+    };
+    this.later(start);
+    return () => controller.abort(new Cancelled());
+  }
+
+  async #handle(run: MemoryRun, started: StartedJob, attempt: number, signal: AbortSignal) {
+    const worker = this.#worker;
+    const { id = "", job, idempotencyKey = id } = started;
+    const input = JSON.parse(job.input);
+    if (job.task === order.TRANSFER_TASK)
+      return order.transfer(worker.teller, input, { idempotencyKey, signal });
+    if (this.plan.isStrict && run.state.ending !== undefined)
+      this.entries.push({ kind: "stopped", scope: `${run.id} ${run.generation}` });
+    const activation: Activation = {
+      ...{ runId: run.id, worker, logger: log, registered: undefined, resultBytesMax: BYTES_MAX },
+      ...{ isDraining: () => false, hasLease: () => worker.isAlive, wake: quiet },
+      checkpoint: async (revision, records) => {
+        await worker.teller.delay();
+        if (this.#draw(10) === 9) run.checkpoint(id, revision, records, signal.aborted);
+        const ack = run.checkpoint(id, revision, records, signal.aborted);
+        await worker.teller.delay();
+        return ack ?? Promise.reject(new LeaseLost("stale"));
+      },
+    };
+    const context = { job: { attempt }, signal, log, [ACTIVATION]: activation };
+    return worker.task?.run(input as never, context as unknown as HandlerContext);
+  }
+
+  #newWorker() {
+    const { plan } = this;
+    const life = { isAlive: true, attempts: new Set<() => void>() };
+    const teller: order.Teller = {
+      book: (entry) => void (life.isAlive && this.entries.push(entry)),
+      hasOutage: () => this.hasOutage,
+      delay: (isLong) =>
+        new Promise((resolve) => {
+          this.delayedCount += 1;
+          const arrive = () => ((this.delayedCount -= 1), life.isAlive && resolve());
+          this.later(arrive, this.nowMs + (isLong ? 3 * order.LATE_MS : 0));
+        }),
+    };
+    const made = workflow({
+      name: "f",
+      ...{ strict: plan.isStrict, renamed: plan.renamed },
+      run: (input: order.OrderInput, ctx) =>
+        order.runOrder(ctx.run.id === this.root.id ? { ...input, plan } : input, ctx, teller),
+    });
+    return Object.assign(life, { teller, task: extrasOf(made).function?.task });
+  }
+}
