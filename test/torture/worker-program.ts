@@ -5,6 +5,10 @@
 import { createWorker } from "@baton/sdk";
 
 import { onParentExit } from "../../packages/server/src/cli/run/parent.ts";
+import {
+  orderFunction,
+  transferTask,
+} from "../../packages/server/src/cli/torture/effects/bank-files.ts";
 import { JournalWriter } from "../../packages/server/src/cli/torture/journal.ts";
 import { loadTask } from "../../packages/server/src/cli/torture/load-task.ts";
 import { modelTask } from "../../packages/server/src/cli/torture/model-task.ts";
@@ -18,7 +22,8 @@ const worker = createWorker({
   name: input.name,
   slots: input.slots,
   ...(input.leaseMs !== undefined && { leaseMs: input.leaseMs }),
-  tasks: [loadTask(journal), modelTask(journal, input.journals)],
+  tasks: [loadTask(journal), modelTask(journal, input.journals), transferTask(input.journals)],
+  workflows: [false, true].map((isStrict) => orderFunction(input.journals, isStrict)),
   logger: {
     debug: (message, fields) => tell("debug", message, fields),
     info: (message, fields) => tell("info", message, fields),

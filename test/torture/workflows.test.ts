@@ -1,6 +1,7 @@
 /**
  * Two servers and two workers run workflows while one process after the other is killed. Generated workflows must do what the
- * reference interpreter does. Beside them run the shapes with timers, limits and `onFailure`, which the generator does not make.
+ * reference interpreter does, and generated functions must keep the bank's books right.
+ * Beside them run the shapes with timers, limits and `onFailure`, which the generator does not make.
  *
  * BATON_TORTURE_RUNS  generated runs (default 80, or 300 at full size)
  */
@@ -15,6 +16,7 @@ import { aClient, aSite } from "../a-site.ts";
 import { aServer } from "../server-process.ts";
 import { aStage } from "../stage.ts";
 import { until } from "../until.ts";
+import { driveOrders } from "../../packages/server/src/cli/torture/effects/order-runs.ts";
 import { Failures } from "../../packages/server/src/cli/torture/failures.ts";
 import { JournalReader } from "../../packages/server/src/cli/torture/journal.ts";
 import { driveModelRuns } from "../../packages/server/src/cli/torture/model-runs.ts";
@@ -68,17 +70,18 @@ test("workflows do what the reference does while their servers and workers are k
       await worker.connected();
     }
   };
-  const [model] = await Promise.all([
-    driveModelRuns({
-      client,
-      failures,
-      directory: journals,
-      seed: TORTURE_SEED,
-      tag: "model",
-      concurrency: RUNS_AT_ONCE,
-      hasMore: (number) => number < RUNS,
-      signal: AbortSignal.timeout(END_MS_MAX),
-    }).finally(() => over.abort()),
+  const driving = {
+    ...{ client, failures, directory: journals, seed: TORTURE_SEED, tag: "model" },
+    concurrency: RUNS_AT_ONCE,
+    hasMore: (number: number) => number < RUNS,
+    signal: AbortSignal.timeout(END_MS_MAX),
+  };
+  const [[model, orders]] = await Promise.all([
+    Promise.all([
+      driveModelRuns(driving),
+      // Their signals and cancels can come too late.
+      driveOrders({ ...driving, failures: new Failures(), concurrency: RUNS_AT_ONCE / 2 }),
+    ]).finally(() => over.abort()),
     kill(),
   ]);
   await shapes.stop();
@@ -88,7 +91,7 @@ test("workflows do what the reference does while their servers and workers are k
     `seed ${TORTURE_SEED}: ${killCount} servers killed, ${model.runCount} generated runs, ${model.roundCount} ends compared, ` +
       `${model.abandonedCount} runs abandoned, ${shapes.accepted.length} shapes; failed calls: ${JSON.stringify(failed)}`,
   );
-  assert.deepEqual(model.violations, []);
+  assert.deepEqual([...model.violations, ...orders.violations], []);
   assert.deepEqual(
     Object.keys(failed).filter((code) => !EXPECTED.has(code)),
     [],

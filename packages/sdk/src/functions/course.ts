@@ -107,7 +107,7 @@ export class Course {
     else return this.#reviewedVersion === replay.version ? undefined : this.#reviewCode();
     if (this.#options.undo !== undefined) return isAdrift(replay) ? undefined : this.#undoOne();
     if (ending === undefined && replay.history.steps.has(FAILURE) && !isAdrift(replay))
-      return void replay.reject(HAS_FAILED);
+      return replay.reject(HAS_FAILED);
     return (ending && this.#conclude(ending)) ?? this.#reviewSteps();
   }
 
@@ -127,12 +127,12 @@ export class Course {
     const hasFailed = steps.has(FAILURE);
     if (kind !== "threw" && this.#hasSucceeded())
       return hasFailed
-        ? void replay.reject(HAS_FAILED)
+        ? replay.reject(HAS_FAILED)
         : this.#close(succeed(this.#undoing, kind, value));
     if (kind !== "threw" && replay.hasWork && !hasFailed) return undefined;
     const error = kind === "threw" ? value : replay.failures.hidden;
     if (this.#mayStemFromDeployment(error))
-      return void replay.reject(
+      return replay.reject(
         `The code throws outside of its steps, perhaps on a result that older code has recorded. Deploy a fix, or cancel the run to compensate it: ${messageOf(error)}`,
       );
     if (replay.open.size > 0 && !hasFailed)

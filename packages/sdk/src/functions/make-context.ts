@@ -144,7 +144,8 @@ export function makeContext(
       const forMs = "forMs" in wait ? wait.forMs : Date.parse(wait.until) - Date.now();
       return create(name, { kind: "sleep", forMs, work: asking({ wait }) });
     },
-    waitFor: (signal: string, options: Partial<FunctionWaitOptions<unknown>> = {}) => {
+    waitFor: (signal: string, given?: Partial<FunctionWaitOptions<unknown>>) => {
+      const options = given ?? {};
       const { timeoutMs: forMs, onTimeout } = readOptions(options, WAIT_OPTIONS);
       const fallback = "onTimeout" in options ? { value: onTimeout } : undefined;
       if (fallback !== undefined && forMs === undefined)
@@ -198,7 +199,7 @@ function branchesOf(
     entries.some(([, branch]) => !(branch instanceof Promise) && typeof branch !== "function")
   )
     refuse(`race ${name} needs an object of promises or functions by name, got ${shown(branches)}`);
-  if (!Array.isArray(keep) || keep.some((key) => !Object.hasOwn(branches, key)))
+  if (!Array.isArray(keep) || keep.some((key) => !Object.hasOwn(branches, String(key))))
     refuse(`keep of race ${name} must list keys of its branches, got ${shown(keep)}`);
   return entries;
 }

@@ -137,7 +137,7 @@ export class Replay {
     this.#moved();
   }
 
-  reject(mismatch: string): void {
+  reject(mismatch: string): undefined {
     this.#mismatch ??= mismatch;
   }
 

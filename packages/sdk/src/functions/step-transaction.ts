@@ -122,7 +122,9 @@ function has(target: unknown, method: string): boolean {
 }
 
 function call(target: unknown, method: string, ...given: unknown[]): unknown {
-  return Reflect.apply(Reflect.get(Object(target), method), target, given);
+  const code: unknown = Reflect.get(Object(target), method);
+  if (typeof code !== "function") throw misuse(`expected a method ${method} of its database`);
+  return Reflect.apply(code, target, given);
 }
 
 function misuse(problem: string): Fatal {

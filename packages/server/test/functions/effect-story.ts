@@ -29,7 +29,8 @@ export class Story {
 
   async play(): Promise<this> {
     const { site } = this;
-    using _time = site.ownTime();
+    using stack = new DisposableStack();
+    stack.use(site.ownTime());
     await this.#runToEnd(this.#draw(4));
     for (let count = 0; count < RETRIES_MAX && this.faults.length === 0; count += 1) {
       site.hasOutage &&= count === 0 && this.#draw(4) === 3;

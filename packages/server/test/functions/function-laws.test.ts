@@ -22,7 +22,7 @@ describe("a durable function on a server", () => {
     return { made, worker, id: (await baton.client.runs.start(made, null)).id };
   };
   const endOf = async (id: string) => {
-    const { state, error, unresolved = [] } = await baton.client.runs.wait(id);
+    const { state, error, unresolved } = await baton.client.runs.wait(id);
     return [state, error?.code, ...unresolved.map(({ step, reason }) => `${step} ${reason}`)];
   };
   const lose = () => Promise.reject(new Error("the response was lost"));
@@ -66,7 +66,7 @@ describe("a durable function on a server", () => {
     const { id } = await start(async (ctx) => {
       for (const name of ["a", "b"])
         await ctx.step(name, () => name, { compensate: (own) => undone.push(own) });
-      await ctx.sleep("long", "1d").finally(() => ctx.step("last", () => undone.push("last")));
+      await ctx.sleep("long", "1d").catch(() => ctx.step("last", () => undone.push("last")));
     });
     await baton.suspendedAt(id, "long");
 
@@ -184,7 +184,11 @@ describe("a durable function on a server", () => {
   it("compensates after two cancels without a worker", async () => {
     const { id, made, worker } = await start(async (ctx) => {
       await ctx.step("charge", () => 1, { compensate: () => 0 });
-      await ctx.sleep("long", "1d").finally(() => ctx.step("unlock", () => 1));
+      try {
+        await ctx.sleep("long", "1d");
+      } finally {
+        await ctx.step("unlock", () => 1);
+      }
     });
     await baton.suspendedAt(id, "long");
     await worker.drain();

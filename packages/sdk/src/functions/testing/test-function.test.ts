@@ -63,10 +63,14 @@ describe("testFunction", () => {
 });
 
 describe("a stop", () => {
-  const hold = (ctx: Ctx, n: number) =>
-    ctx
-      .sleep(`hold ${n}`, "9d")
-      .finally(async () => [await ctx.sleep(`wait ${n}`, n), await act(ctx, `unlock ${n}`)]);
+  const hold = async (ctx: Ctx, n: number) => {
+    try {
+      await ctx.sleep(`hold ${n}`, "9d");
+    } finally {
+      await ctx.sleep(`wait ${n}`, n);
+      await act(ctx, `unlock ${n}`);
+    }
+  };
   const STOPS: Record<string, (run: TestRun) => Promise<unknown>> = {
     "two cancels": (run) => Promise.all([run.cancel(), run.cancel()]),
     "the timeout": (run) => run.skipTime("1d"),
@@ -245,9 +249,9 @@ describe("the code of a function", () => {
 
     const run = await start((ctx) =>
       Promise.all(
-        errors.map((error, n) =>
+        errors.map((thrown, n) =>
           ctx
-            .step(`${n}`, () => Promise.reject(error))
+            .step(`${n}`, () => Promise.reject(thrown))
             .catch(({ code, causeCode }: StepFailed) => `${code} ${causeCode}`),
         ),
       ),

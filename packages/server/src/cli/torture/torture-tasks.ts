@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 
 import { task } from "@baton/sdk";
 
+import { orderFunction, transferTask } from "./effects/bank-files.ts";
 import { JournalWriter } from "./journal.ts";
 import { LIMITED_TASK, PAUSED_TASK, PERMITS, TICK_TASK } from "./load-job.ts";
 import { loadTask } from "./load-task.ts";
@@ -19,3 +20,6 @@ export const limited = loadTask(journal, {
 export const model = modelTask(journal, directory);
 export const tick = task({ name: TICK_TASK, run: () => undefined });
 export const paused = loadTask(journal, { name: PAUSED_TASK, queue: PAUSED_TASK });
+export const transfer = transferTask(directory);
+export const order = orderFunction(directory, false);
+export const strictOrder = orderFunction(directory, true);

@@ -9,6 +9,7 @@ import type { Client } from "@baton/sdk";
 import { BAD_ITEMS, plantBadItems } from "./bad-items.ts";
 import { usageError } from "../failure.ts";
 import { countText } from "../output/count-text.ts";
+import { driveOrders } from "./effects/order-runs.ts";
 import { planFaults, possibleFaults, type Faults, type Victims } from "./faults.ts";
 import { handlerTimes, withoutHaltedTime, type Halt } from "./handler-times.ts";
 import { checkHistory } from "./history.ts";
@@ -97,7 +98,7 @@ export async function torture(options: TortureOptions): Promise<Verdict> {
   others.start();
   let isHurting = true;
   const stuck = new AbortController();
-  const generated = driveModelRuns({
+  const driving = {
     client,
     failures: runs.failures,
     directory: journals.directory,
@@ -106,7 +107,9 @@ export async function torture(options: TortureOptions): Promise<Verdict> {
     concurrency: Math.min(Math.ceil(ratePerSecond / 10), GENERATED_RUNS_AT_ONCE_MAX),
     hasMore: () => isHurting,
     signal: stuck.signal,
-  });
+  };
+  const generated = driveModelRuns(driving);
+  const functions = driveOrders({ ...driving, concurrency: Math.ceil(driving.concurrency / 2) });
   let faultCount: number;
   try {
     faultCount = await hurt(faults, options);
@@ -114,7 +117,7 @@ export async function torture(options: TortureOptions): Promise<Verdict> {
     isHurting = false;
     setTimeout(() => stuck.abort(), QUIET_MS_MAX).unref();
     say("waiting until every call is answered");
-    await Promise.all([load.stop(), others.stop(), runs.stop(), generated]);
+    await Promise.all([load.stop(), others.stop(), runs.stop(), generated, functions]);
   }
   say("waiting until everything has ended");
   await untilQuiet(client, tag, say, async () => {
@@ -135,7 +138,7 @@ export async function torture(options: TortureOptions): Promise<Verdict> {
   const journal = withoutHaltedTime(journals.read(), halts, LEASE_MS);
   say("reading the runs");
   const recordedRuns = await runs.recorded(journal);
-  const model = await generated;
+  const [model, orders] = await Promise.all([generated, functions]);
   say("checking the history");
   const acknowledged = [...load.acknowledged, ...others.acknowledged];
   const ofRuns = new Set(
@@ -165,12 +168,13 @@ export async function torture(options: TortureOptions): Promise<Verdict> {
       ...pauseFaults(times, ofPausable, others.pauses),
       ...runFaults(recordedRuns, runs.accepted, journal),
       ...model.violations,
+      ...orders.violations,
       ...ofBadItems.flat(),
       ...ledgers.flatMap((ticks, index) => tickFaults(`tick ${index}`, ticks, TICK_MS)),
     ],
     acceptedCount: new Set(acknowledged.map(({ jobId }) => jobId)).size,
     attemptCount: attempts.length,
-    runCount: recordedRuns.runs.length + model.runCount,
+    runCount: recordedRuns.runs.length + model.runCount + orders.runCount,
     tickCount: ledgers.flat().length,
     faultCount,
     failures: load.failures,

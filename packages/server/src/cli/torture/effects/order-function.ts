@@ -34,7 +34,7 @@ export const LATE_MS = 200;
 const SLEEP_MS = 300;
 
 export function orderName(isStrict: boolean): string {
-  return isStrict ? "strict-order" : "order";
+  return isStrict ? "bank-strict-order" : "bank-order";
 }
 
 /** A charge or a refund, as the code of a step or as the handler of `TRANSFER_TASK`. */
