@@ -188,7 +188,10 @@ export class Course {
     if (verdict.kind === "mismatch")
       return this.#options.undo === undefined ? replay.reject(verdict.reason) : this.#undoOne();
     for (const name of verdict.removed) replay.trail.retire(name);
-    [this.#reviewedVersion, this.#added] = [version, verdict.added];
+    const isBlocked = [...replay.unplaced].some(({ name }) => verdict.added.has(name));
+    // After a reordering, later records lead to the missed steps.
+    if (!isBlocked && replay.deliverNext(true)) return nextTurn();
+    [this.#reviewedVersion, this.#added] = [version, isBlocked ? verdict.added : undefined];
     for (const step of replay.unplaced) {
       step.isAdded = verdict.added.has(step.name);
       step.isPassedOver = step.isAdded && verdict.canSkip && this.isEnding && !step.cleanUp;

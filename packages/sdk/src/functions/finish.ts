@@ -40,7 +40,12 @@ export async function succeed(
     if (step.loss && (await isAbandoned(replay, step))) losers.push(step);
   if (losers.length > 0) await compensate(undoing, losers);
   const isUnsettled = losers.length > 0 || undoable.some(({ name }) => history.isInDoubt(name));
-  return { kind, isUnsettled: isUnsettled || undefined, ...signals, value };
+  const kept = undoable.find((step) => step.isInPlainRace && step.isBypassed);
+  const warning =
+    kept && history.steps.get(kept.name)?.state === "succeeded" && (await endsWithout(replay, kept))
+      ? `Step ${kept.name} has lost a Promise.race, and its effect stays. Use ctx.race, which undoes its losers.`
+      : signals?.warning;
+  return { kind, isUnsettled: isUnsettled || undefined, ...signals, warning, value };
 }
 
 async function isAbandoned(replay: Replay, step: Step): Promise<boolean> {

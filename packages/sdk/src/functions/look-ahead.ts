@@ -52,9 +52,9 @@ export async function lookAhead(replay: Replay, question: Question): Promise<Out
 }
 
 /** Whether the function would have ended in the same way if this step had never ended. */
-export async function endsWithout(replay: Replay, { name }: Step): Promise<boolean> {
+export async function endsWithout(replay: Replay, { name, isBypassed }: Step): Promise<boolean> {
   const { fork } = await lookAhead(replay, { hidden: name });
-  return isDeepStrictEqual(fork.ending, replay.ending);
+  return isDeepStrictEqual(fork.ending, replay.ending) && !(isBypassed && fork.trail.isBehind());
 }
 
 /** Whether a function awaits something that is no step, and nothing else. */

@@ -32,21 +32,46 @@ export async function race(
   );
   const recorded = history.steps.get(trail.nameOf(name));
   const expected = runners.find(({ key }) => JSON.stringify(key) === String(recorded?.output));
-  const signals = runners
+  const losers = runners
     .filter(({ key }) => key !== (expected?.key ?? first) && !keep.includes(key))
     .flatMap((loser) => drop(replay, loser, origin))
-    .filter(({ spec }) => spec.kind === "signal");
+    .filter(({ spec }) => spec.kind === "signal" || spec.kind === "approval");
   // A signal can reach a loser before its cancellation does. The next wait must get it.
-  await Promise.all(signals.map(({ promise }) => settled(promise)));
+  await Promise.all(losers.map(({ promise }) => settled(promise)));
   if (recorded === undefined) throwIfStopped();
-  const returned = signals.flatMap((step) => signalOf(replay, step));
-  const work = instantly(() => first);
-  for (const step of signals) step.isReturned = true;
-  const winner: string = await replay.create({ name, kind: "race", work, returned }).promise;
+  const winner = await record(replay, name, first, losers).catch((error: unknown) => {
+    // The race has itself been cancelled, so nothing reads its signals.
+    for (const step of [...losers, ...runners.flatMap((one) => one.step ?? [])])
+      if (step.spec.kind === "signal" && !replay.open.has(step.name))
+        Object.assign(step, { isReturned: false, cancellation: "race" });
+    throw error;
+  });
   const { promise } = runners.find(({ key }) => key === winner) ?? {};
   if (promise !== undefined) return { winner, value: await promise };
   replay.reject(`Race ${name} was won by ${winner}, but the code no longer has that branch.`);
   return new Promise<never>(() => undefined);
+}
+
+async function record(
+  replay: Replay,
+  name: string,
+  first: string,
+  losers: readonly Step[],
+): Promise<string> {
+  const signals = losers.filter(({ spec }) => spec.kind === "signal");
+  const returned = signals.flatMap((step) => signalOf(replay, step));
+  for (const step of signals) step.isReturned = true;
+  const step = replay.create({ name, kind: "race", work: instantly(() => first), returned });
+  // A later request may be about something else, so the decision cannot pass to it.
+  const approved = losers.find(
+    (one) =>
+      one.spec.kind === "approval" && replay.history.steps.get(one.name)?.state === "succeeded",
+  );
+  if (approved !== undefined)
+    step.attached = {
+      warning: `${approved.name} was approved just after it had lost the race ${name}.`,
+    };
+  return step.promise;
 }
 
 function enter(replay: Replay, key: string, given: RaceBranch): Runner {
@@ -93,9 +118,9 @@ function drop(replay: Replay, { step, branch, promise }: Runner, origin: Step | 
 /** A step and its causes, back to the origin; none if it does not stem from that. */
 function stepsSince(origin: Step | undefined, last: Step | undefined): readonly Step[] {
   const steps: Step[] = [];
-  for (let step = last; step !== origin; step = step.cause) {
-    if (step === undefined) return [];
-    steps.push(step);
+  for (let link = last?.lineage; link !== origin?.lineage; link = link.cause) {
+    if (link === undefined) return [];
+    if (link.step !== undefined) steps.push(link.step);
   }
   return steps;
 }

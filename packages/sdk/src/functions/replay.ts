@@ -164,7 +164,7 @@ export class Replay {
       this.#refuse(
         `the code of step ${outer.name} creates the step ${spec.name}; use ctx only outside of steps`,
       );
-    const step = new Step(spec, this.trail.nameOf(spec.name), this.#after);
+    const step = new Step(spec, this.trail.nameOf(spec.name), this.#after, this.#delivered);
     if (this.#isClosed || (this.#ending?.kind === "continued" && !isCleanUp)) return step;
     if (this.isStopped || isCleanUp) step.cleanUp = isCleanUp ? "declared" : "undeclared";
     if (step.cleanUp === "undeclared" && this.#isStrict) step.cancellation = "stop";
@@ -260,15 +260,16 @@ export class Replay {
     if (earlier === undefined || earlier.name === this.#fork?.hidden) return;
     const { kind, name } = earlier.spec;
     if (VALUE_KINDS.has(kind) || (isWait(kind) && earlier.cancellation !== undefined)) return;
-    if (isWait(kind) && earlier.loss !== undefined) return this.cancel(earlier, "replaced");
+    const hasLost =
+      earlier.loss !== undefined || (earlier.isInPlainRace && earlier.after !== this.#after);
+    if (isWait(kind) && hasLost) return this.cancel(earlier, "replaced");
     const advice = isWait(kind)
-      ? 'await one promise in both places, or replace Promise.race by ctx.race("name", { first: () => …, second: () => … }), which cancels its losers'
+      ? 'await one promise in both places, or use ctx.race("name", { first: () => …, second: () => … }), which cancels its losers'
       : `give each its own name, such as \`${name} \${item.id}\``;
     this.#refuse(`two steps named ${name} run at the same time; ${advice}`);
   }
 
   #open(step: Step): Step {
-    step.cause = this.#delivered;
     this.#newest = step;
     this.#steps.set(step.promise, step);
     this.open.set(step.name, step);
@@ -334,7 +335,7 @@ export class Replay {
     this.#isStrict ||= name === HALT;
     for (const step of this.open.values()) {
       if (step.cleanUp === "declared") continue;
-      const isReaction = this.history.steps.get(step.cause?.name ?? "")?.state === "failed";
+      const isReaction = this.history.steps.get(step.lineage.cause?.name ?? "")?.state === "failed";
       if (name === UNWIND && isReaction && !this.#isStrict && step.isWork && !step.cancellation)
         step.cleanUp = "presumed";
       this.cancel(step, "stop");

@@ -3,6 +3,7 @@ import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
 
 import { StepRecord, type NewStepRecord, type ReturnedSignal } from "../gen/baton/v1/function.ts";
 import type { RetryPolicy } from "../jobs/retry-policy.ts";
+import { StepPromise } from "./step-promise.ts";
 import type { StepContext } from "./workflow-context.ts";
 
 export interface StepSpec {
@@ -72,34 +73,6 @@ export interface Scope {
 
 export const currentScope = new AsyncLocalStorage<Scope>();
 
-/** Notices whether the function awaits it, so that a forgotten step cannot fail silently. */
-export class StepPromise extends Promise<never> {
-  static override get [Symbol.species](): PromiseConstructor {
-    return Promise;
-  }
-
-  /** Private, so that JSON sees no member, and refuses a promise that was not awaited. */
-  #observerCount = 0;
-
-  get observerCount(): number {
-    return this.#observerCount;
-  }
-
-  /** A step can fail before the function awaits it. */
-  silence(): void {
-    void super.then(undefined, ignore);
-  }
-
-  // oxlint-disable-next-line unicorn/no-thenable -- It is a promise.
-  override then<Result = never, Other = never>(
-    onResult?: ((result: never) => Result | PromiseLike<Result>) | null,
-    onError?: ((error: unknown) => Other | PromiseLike<Other>) | null,
-  ): Promise<Result | Other> {
-    this.#observerCount += 1;
-    return super.then(onResult, onError);
-  }
-}
-
 const EMPTY = StepRecord.fromPartial({});
 const ignore = (): void => undefined;
 
@@ -110,6 +83,14 @@ export function isWait(kind: string): boolean {
 /** Whether steps of this kind can have effects. */
 export function isAction(kind: string): boolean {
   return kind === "step" || kind === "task" || kind === "workflow";
+}
+
+/** A step, and the one whose end has made the function create it. */
+export interface Lineage {
+  readonly name: string;
+  readonly cause: Lineage | undefined;
+  /** Only a wait, or one with a compensation: the inputs of all others must not stay in memory. */
+  readonly step: Step | undefined;
 }
 
 export class Step {
@@ -134,8 +115,9 @@ export class Step {
   isAdded = false;
   /** It was added to the past of a stopped run, and does not run. */
   isPassedOver = false;
-  /** The step whose end has made the function create it. */
-  cause: Step | undefined;
+  readonly lineage: Lineage;
+  /** It is a branch of `Promise.race` or `Promise.any`, whose losers go on. */
+  isInPlainRace = false;
   /** The function went on while it was open, and created no step when it ended. */
   isBypassed = false;
   /** Of a signal: the wait before it, until it is known whether the function has read that one. */
@@ -147,7 +129,7 @@ export class Step {
   /** Sent with its first record. */
   attached: Partial<NewStepRecord> | undefined;
 
-  constructor(spec: StepSpec, name: string, after: number) {
+  constructor(spec: StepSpec, name: string, after: number, cause?: Step) {
     this.spec = spec;
     this.name = name;
     this.after = after;
@@ -155,6 +137,9 @@ export class Step {
       [this.resolve, this.reject] = [resolve, reject];
     });
     this.promise.silence();
+    const canBeLost = isWait(spec.kind) || spec.undo !== undefined;
+    this.lineage = { name, cause: cause?.lineage, step: canBeLost ? this : undefined };
+    if (canBeLost) this.promise.onRace(() => (this.isInPlainRace = true));
   }
 
   /** Whether a function that has returned waits for it. Other sleeps, signals and approvals are abandoned. */

@@ -19,7 +19,8 @@ export async function passOnSignal(replay: Replay, step: Step, previous: Step): 
   if (!previous.isBypassed || previous.promise.observerCount === 0) return;
   const { fork } = await lookAhead(replay, { hidden: previous.name });
   const warning = `The function had left a wait for ${step.spec.name} behind, so the next wait got its signal too. ${ADVICE}`;
-  if (fork.trail.hasReached(step.name)) step.attached = { returned, warning };
+  if (fork.trail.hasReached(step.name) && !fork.trail.isBehind())
+    step.attached = { returned, warning };
 }
 
 /** For `continueAsNew`: the waits whose signals, also those that are still to come, belong to the next generation. */
@@ -40,6 +41,7 @@ export async function unreadWaits(
       // The code of a later step can have read the payload from a variable.
       const mayBeRead =
         step.loss === undefined &&
+        !step.isInPlainRace &&
         [...steps.values()].some(({ kind, after }) => isAction(kind) && after > number);
       if (!mayBeRead) unread.push(step.name);
       else

@@ -108,6 +108,23 @@ describe("a durable function on a server", () => {
     assert.equal((await baton.client.runs.get(id)).output, "invoice");
   });
 
+  for (const [command, round] of [
+    ["dismiss", 0],
+    ["skip", 1],
+  ] as const)
+    it(`retries a step in doubt in round ${round} after a ${command}`, async () => {
+      const { id } = await start((ctx) =>
+        ctx.step("charge", lose, { maxAttempts: 1, compensate: () => 0 }),
+      );
+      await endOf(id);
+
+      await baton.client.runs[command](id, command === "skip" ? "charge.compensate" : "charge");
+
+      assert.deepEqual(await endOf(id), ["failed", "Error"]);
+      const [planned] = (await baton.client.runs.planRetry(id)).steps;
+      assert.equal(planned?.idempotencyKey, `${id}:1:${round}:charge`);
+    });
+
   it("names what a restart leaves", async () => {
     const { id } = await start(async (ctx) => {
       await ctx.step("charge", () => 1, { compensate: () => 0 });

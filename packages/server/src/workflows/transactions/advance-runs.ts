@@ -17,6 +17,7 @@ import * as store from "../store/run.ts";
 import { resumeTimer, timerInsert } from "../store/timer.ts";
 import { startFollower } from "./child-runs.ts";
 import { behindEarlierRuns } from "./debounce-runs.ts";
+import { breakFunction } from "./decide-function-run.ts";
 import { batchBudget, breakSteps, decideRun } from "./decide-run.ts";
 import { programOf } from "./programs.ts";
 import type { Children, DecidedRun, RunParts, RunStart } from "./run-parts.ts";
@@ -189,16 +190,13 @@ export async function breakRuns(
   for (const row of rows) {
     const program = programOf(programs, row.program_id);
     const isSaga = program.steps.some(({ compensates }) => compensates !== undefined);
-    const saga = isSaga ? await breakSteps(tx, parts, { row, program }, error) : undefined;
+    const breakOwn = program.isFunction === true ? breakFunction : isSaga ? breakSteps : undefined;
+    const saga = await breakOwn?.(tx, parts, { row, program }, error);
     const end = saga?.end ?? failed;
     const state = {
       ...(saga?.state ?? breakOff(readState(row.state, program), error)),
       hasTimers: true,
     };
-    if (program.isFunction === true) {
-      state.isClosed = true;
-      state.function &&= { ...state.function, job: undefined, waits: {} };
-    }
     const stopped =
       state.journal === undefined && state.function === undefined
         ? Object.entries(state.open).map(([step, execution]) =>

@@ -3,6 +3,7 @@ import { cutText, storableText } from "../../base/cut-text.ts";
 import { newJobId } from "../../base/job-id.ts";
 import { REASON_CHARACTERS_MAX } from "../../base/limits.ts";
 import type { Transaction } from "../../db/transaction.ts";
+import type { JobError } from "../../engine/domain/job.ts";
 import {
   CHILD_COMPENSATION_FAILED,
   COMPENSATION_FAILED,
@@ -16,11 +17,12 @@ import {
   needsHistory,
   takeHappening,
 } from "../domain/functions/decide-function.ts";
-import { FunctionDraft } from "../domain/functions/function-draft.ts";
+import { close } from "../domain/functions/endings.ts";
+import { FunctionDraft, type FunctionFacts } from "../domain/functions/function-draft.ts";
 import { WAITS_MAX } from "../domain/functions/function-state.ts";
 import { resetsOf, stepsOf } from "../domain/functions/history.ts";
 import { account } from "../domain/functions/ledger.ts";
-import { copyState, readState } from "../domain/run-state.ts";
+import { breakOff, copyState, readState } from "../domain/run-state.ts";
 import {
   recordDelete,
   recordListForDecider,
@@ -51,21 +53,15 @@ export async function decideFunctionRun(
   const stored = happenings.some((one) => needsHistory(row.state.function, one))
     ? await recordListForDecider(tx, row.id)
     : undefined;
-  const facts = {
-    leftoverChildId: happenings.some(isRepair) ? await leftoverChild(tx, row.id) : undefined,
-    ...{ startedMs: row.started_ms, nowMs: row.now_ms, revision: row.revision + 1 },
-    ...{
-      isPaused: row.is_paused,
-      isWaiting: row.is_waiting,
-      payloadBytesMax: parts.payloadBytesMax,
+  const run = draftOf(
+    parts,
+    { row, program },
+    {
+      ...{ steps: stepsOf(stored ?? []), resets: resetsOf(stored ?? []) },
+      leftoverChildId: happenings.some(isRepair) ? await leftoverChild(tx, row.id) : undefined,
+      isMismatched: row.is_paused && (await runIsMismatched(tx, row.id)),
     },
-    newId: () => newJobId(row.now_ms),
-    ...{ id: row.id, generation: row.generation },
-    ...{ steps: stepsOf(stored ?? []), resets: resetsOf(stored ?? []) },
-    isMismatched: row.is_paused && (await runIsMismatched(tx, row.id)),
-  };
-  // A transaction that is rolled back to a savepoint decides about the same row again.
-  const run = new FunctionDraft(program, facts, copyState(readState(row.state, program)));
+  );
   const children: Children = { started: [], adopted: [], timers: [] };
   for (const happening of happenings) takeHappening(run, happening);
   if (run.runs.length > 0) await callWorkflows(tx, parts, row, run, children);
@@ -85,6 +81,47 @@ export async function decideFunctionRun(
     await startFollower(tx, parts, row, program, end, children);
   const decided = [{ jobs, timers, stopped, values: [], changes: [], awaited: [] }];
   return { row, program, decided, children, records, state, end, plan };
+}
+
+/** The state and the end of a function's run that ends without a decision. */
+export async function breakFunction(
+  tx: Transaction,
+  parts: RunParts,
+  locked: Pick<DecidedRun, "row" | "program">,
+  error: JobError,
+): Promise<Pick<DecidedRun, "state" | "end">> {
+  const unread = {
+    steps: stepsOf([]),
+    resets: resetsOf([]),
+    leftoverChildId: undefined,
+    isMismatched: false,
+  };
+  const run = draftOf(parts, locked, unread);
+  Object.assign(run.own, { job: undefined, waits: {}, undoing: undefined });
+  close(run, { state: "failed", output: undefined, error });
+  account(run, await recordListForDecider(tx, locked.row.id));
+  return { state: breakOff(run.state, error), end: run.end };
+}
+
+function draftOf(
+  { payloadBytesMax }: RunParts,
+  { row, program }: Pick<DecidedRun, "row" | "program">,
+  read: Pick<FunctionFacts, "steps" | "resets" | "leftoverChildId" | "isMismatched">,
+): FunctionDraft {
+  const facts = {
+    id: row.id,
+    generation: row.generation,
+    revision: row.revision + 1,
+    startedMs: row.started_ms,
+    nowMs: row.now_ms,
+    isPaused: row.is_paused,
+    isWaiting: row.is_waiting,
+    payloadBytesMax,
+    newId: () => newJobId(row.now_ms),
+    ...read,
+  };
+  // A transaction that is rolled back to a savepoint decides about the same row again.
+  return new FunctionDraft(program, facts, copyState(readState(row.state, program)));
 }
 
 /** A descendant with unfinished compensations. Steps in doubt do not count: a retry runs them again under their keys. */

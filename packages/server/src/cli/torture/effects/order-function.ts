@@ -107,6 +107,11 @@ async function runStatement(place: Place, one: Statement): Promise<unknown> {
       return ctx.approval(id);
     case "bids":
       return takeBids(place, id);
+    case "poll": {
+      const read = readOf(place);
+      const payload = await Promise.race([ctx.waitFor(channel), ctx.sleep(id, SLEEP_MS)]);
+      return payload !== undefined && read.push(payload);
+    }
     case "race":
       return race(place, one);
     case "all":
@@ -179,6 +184,10 @@ async function race(place: Place, one: Extract<Statement, { kind: "race" }>): Pr
     // oxlint-disable-next-line unicorn/no-thenable -- A table that nothing awaits.
     then: () => start().then((value) => value),
     function: () => start,
+    nested: () => async () => {
+      const branches = { first: start(), never: ctx.sleep(`${one.id} never`, "1d") };
+      return (await ctx.race(`${one.id} inner`, branches)).value;
+    },
   };
   const { winner, value } = await ctx.race(one.id, {
     first: forms[one.form](),

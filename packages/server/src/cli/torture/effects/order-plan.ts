@@ -14,12 +14,12 @@ export interface Payment {
   readonly fault: "none" | "declined" | "lost" | "unstorable" | "late" | "refund_fails";
 }
 
-const FORMS = ["bare", "helper", "then", "function"] as const;
+const FORMS = ["bare", "helper", "then", "function", "nested"] as const;
 export type Form = (typeof FORMS)[number];
 
 export type Statement =
   | Payment
-  | { readonly kind: "sleep" | "signal" | "approval" | "bids"; readonly id: string }
+  | { readonly kind: "sleep" | "signal" | "approval" | "bids" | "poll"; readonly id: string }
   /** Against a timer. Without a payment, it races for a signal. */
   | { readonly kind: "race"; readonly id: string; readonly form: Form; readonly pay?: Payment }
   | { readonly kind: "all" | "settled"; readonly id: string; readonly branches: readonly Block[] }
@@ -57,7 +57,8 @@ export function generatePlan(draw: Draw): OrderPlan {
     const id = nextId();
     const shape = draw(depth > 2 ? 7 : 10);
     if (shape < 4) return payment(id);
-    if (shape === 4) return { kind: oneOf(draw, ["sleep", "signal", "approval", "bids"]), id };
+    if (shape === 4)
+      return { kind: oneOf(draw, ["sleep", "signal", "approval", "bids", "poll"]), id };
     if (shape === 5) return { kind: "race", id, form: oneOf(draw, FORMS) };
     if (shape === 6) return { kind: "race", id, form: oneOf(draw, FORMS), pay: payment(nextId()) };
     if (shape > 7) return { kind: oneOf(draw, ["lock", "catch", "child"]), id, body: block(depth) };

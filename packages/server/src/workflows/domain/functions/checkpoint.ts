@@ -63,7 +63,11 @@ export function checkRecord(
   caller: Caller,
   payloadBytesMax: number,
 ): CheckedRecord {
-  const { record, returned, idempotencyKey, warning } = sent;
+  const { returned = [], idempotencyKey, warning } = sent;
+  const record =
+    returned.length === 0
+      ? sent.record
+      : { ...sent.record, returned: returned.map(({ arrival = 0 }) => arrival) };
   if (record.state !== "waiting") return { record, returned, warning };
   try {
     const request = requestOf(sent, caller, payloadBytesMax);

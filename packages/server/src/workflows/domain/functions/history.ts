@@ -71,6 +71,8 @@ export interface RecordHead {
   readonly isAdded?: boolean | undefined;
   readonly isCleanUp?: boolean | undefined;
   readonly arrival?: number | undefined;
+  /** The arrivals of the signals that went back to the buffer with it. */
+  readonly returned?: readonly number[] | undefined;
   /** Of a skipped compensation: the effect of its step stays. */
   readonly isDismissed?: boolean | undefined;
   /** Its job or child run. */
@@ -115,7 +117,8 @@ export function isDone({ state }: Pick<RecordHead, "state">): boolean {
 /** Whether a step may have had its effect, although it has not succeeded. */
 export function isInDoubt(step: RecordHead): boolean {
   const { state, attempts = 0 } = step;
-  return state !== "succeeded" && (step.isInDoubt ?? (attempts > 0 && state !== "failed"));
+  const isCutOff = (attempts > 0 && state !== "failed") || state === "waiting";
+  return state !== "succeeded" && (step.isInDoubt ?? isCutOff);
 }
 
 /** The latest reset of each step. */

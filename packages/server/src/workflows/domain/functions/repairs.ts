@@ -1,6 +1,6 @@
 /** What operators do to the steps of a durable function. The section "Commands" of docs/function-reference.md has the rules. */
 import { AppError } from "../../../base/errors.ts";
-import { RefusedChange, UnchangedRun, type Happening } from "../decision.ts";
+import { RefusedChange, UnchangedRun } from "../decision.ts";
 import type { Repair } from "../run-state.ts";
 import { setUnresolved } from "../unresolved.ts";
 import { abort, endAgain, revive, stop, tellStop } from "./endings.ts";
@@ -24,6 +24,8 @@ const CODES_OF_BUGS = /^(Type|Reference|Range|Syntax)Error$|^(function_stalled|i
 /** @throws RefusedChange, UnchangedRun; AppError step_not_found */
 export function repair(run: FunctionDraft, command: Repair): void {
   const { state } = run;
+  const undone = command.kind === "skipped" ? undoneByHand(run, command.name) : undefined;
+  if (undone !== undefined) return resolve(run, { name: undone, action: "skip" });
   const named = namedStep(run, command);
   if (command.kind === "skipped" && named !== undefined && isDone(named)) throw new UnchangedRun();
   if (state.isClosed !== true) return repairLive(run, command, named);
@@ -84,7 +86,7 @@ export function retryForParent(run: FunctionDraft, isAll: boolean): void {
 /** Undoes or dismisses an unresolved step. @throws RefusedChange; AppError step_not_found */
 export function resolve(
   run: FunctionDraft,
-  { name, action }: Extract<Happening, { readonly kind: "resolved" }>,
+  { name, action }: { readonly name: string; readonly action: "undo" | "dismiss" | "skip" },
 ): void {
   const { state, own, facts } = run;
   const listed = state.unresolved?.find(({ step }) => step === name);
@@ -114,10 +116,20 @@ export function resolve(
     own.carried = own.carried.filter(({ step }) => step !== name);
     setUnresolved(state, own.carried);
   } else {
-    const dismissal = { kind: "step", state: "skipped", isDismissed: true } as const;
+    const dismissal = {
+      kind: "step",
+      state: "skipped",
+      isDismissed: action === "dismiss",
+    } as const;
     run.append({ ...dismissal, name: compensationOf(name), compensates: name });
   }
   if (state.isClosed === true) endAgain(run);
+}
+
+/** The unresolved step whose compensation has this name, unless the run must go on with further compensations. */
+function undoneByHand({ state, facts }: FunctionDraft, name = ""): string | undefined {
+  if (facts.steps.has(name) && facts.steps.has(FAILURE)) return undefined;
+  return state.unresolved?.find(({ step }) => compensationOf(step) === name)?.step;
 }
 
 function inOrder({ facts }: FunctionDraft): readonly RecordedStep[] {

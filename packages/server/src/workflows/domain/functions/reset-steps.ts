@@ -16,7 +16,7 @@ import {
   UNWIND,
   type RecordedStep,
 } from "./history.ts";
-import { returnSignals, unnumberedLosers } from "./signals.ts";
+import { restoreSignals } from "./signals.ts";
 import { keepDecision } from "./waits.ts";
 
 /** @param steps by the numbers of their last records @param rerun it and its followers repeat their effects @throws RefusedChange */
@@ -39,7 +39,6 @@ export function resetSteps(
     steps,
     (step) => undone.has(step) || step === rerun || (step.after ?? 0) >= repeatedFrom,
   );
-  const losers = unnumberedLosers(run, steps);
   const beforeUndone = new Set([...undone].map(({ after }) => after));
   run.own.isOutdated = undefined;
   if (rerun !== undefined) run.own.decisions = undefined;
@@ -71,10 +70,7 @@ export function resetSteps(
     if (earlier && isDone({ state }) && !isDismissed && !run.facts.steps.has(compensates))
       reset(run, earlier, true);
   }
-  returnSignals(
-    run,
-    discarded.filter((step) => step !== rerun && !losers.has(step)),
-  );
+  restoreSignals(run, steps, new Set(discarded), rerun);
   if (JSON.stringify(run.state).length > RUN_STATE_CHARACTERS_MAX * 0.9)
     throw new RefusedChange(
       "The run has received more signals than it can buffer again. Restart it, and send them again.",

@@ -54,13 +54,46 @@ export function returnSignals(run: FunctionDraft, steps: readonly RecordedStep[]
 }
 
 /**
+ * For a repair: afterwards each signal is either with a wait that is kept, or in the buffer.
+ *
+ * @param steps all, in the order of their ends @param rerun waits for another signal
+ */
+export function restoreSignals(
+  run: FunctionDraft,
+  steps: readonly RecordedStep[],
+  discarded: ReadonlySet<RecordedStep>,
+  rerun: RecordedStep | undefined,
+): void {
+  const losers = unnumberedLosers(run, steps);
+  const held = new Map<number | undefined, string>();
+  for (const { arrival, target = "", returned = [] } of steps.filter(
+    (one) => !discarded.has(one),
+  )) {
+    for (const one of returned) held.delete(one);
+    if (arrival) held.set(arrival, target);
+  }
+  returnSignals(
+    run,
+    [...discarded].filter((step) => step !== rerun && !losers.has(step)),
+  );
+  for (const name of new Set(held.values())) {
+    const arrivals = arrivalsOf(run, name);
+    const payloads = bufferOf(run.state, name).filter((_, index) => !held.has(arrivals[index]));
+    if (payloads.length === arrivals.length) continue;
+    run.state.signals = { ...run.state.signals, [name]: payloads };
+    setArrivals(
+      run,
+      name,
+      arrivals.filter((one) => !held.has(one)),
+    );
+  }
+}
+
+/**
  * The waits whose signals a race has already given back, where arrivals cannot tell. The record of a race follows the last of its
  * branches, which all began together, and of which the first has won.
  */
-export function unnumberedLosers(
-  run: FunctionDraft,
-  steps: readonly RecordedStep[],
-): Set<RecordedStep> {
+function unnumberedLosers(run: FunctionDraft, steps: readonly RecordedStep[]): Set<RecordedStep> {
   const received = steps.filter(({ kind, state }) => kind === "signal" && state === "succeeded");
   if (received.every(({ arrival, target = "" }) => arrival && arrivalsOf(run, target)[0] !== 0))
     return new Set();

@@ -1,0 +1,41 @@
+/** The promise of a step, which notices how the function uses it. */
+
+/** Notices whether the function awaits it, so that a forgotten step cannot fail silently. */
+export class StepPromise extends Promise<never> {
+  static override get [Symbol.species](): PromiseConstructor {
+    return Promise;
+  }
+
+  /** Private, so that JSON sees no member, and refuses a promise that was not awaited. */
+  #observerCount = 0;
+
+  get observerCount(): number {
+    return this.#observerCount;
+  }
+
+  /** A step can fail before the function awaits it. */
+  silence(): void {
+    void super.then(undefined, () => undefined);
+  }
+
+  /**
+   * Calls back when `Promise.race` or `Promise.any` takes it. They read its `constructor`, and only the stack tells them from an
+   * `await`. Without stack traces this hint is missing, and a wait that is left behind is reported in place of being replaced.
+   */
+  onRace(notice: () => void): void {
+    const get = (): unknown => {
+      if (/\.(race|any) \(<anonymous>\)/.test(String(new Error().stack))) notice();
+      return StepPromise;
+    };
+    void Object.defineProperty(this, "constructor", { get });
+  }
+
+  // oxlint-disable-next-line unicorn/no-thenable -- It is a promise.
+  override then<Result = never, Other = never>(
+    onResult?: ((result: never) => Result | PromiseLike<Result>) | null,
+    onError?: ((error: unknown) => Other | PromiseLike<Other>) | null,
+  ): Promise<Result | Other> {
+    this.#observerCount += 1;
+    return super.then(onResult, onError);
+  }
+}
