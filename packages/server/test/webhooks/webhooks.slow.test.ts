@@ -305,7 +305,7 @@ describe("a webhook", () => {
         ["missing", "%00", `/webhooks/missing/${name}`].map((other) => post(other, valid)),
       )),
     ];
-    const large = await post(name, { ...valid, body: Buffer.alloc(2 * 1024 * 1024) });
+    const large = await post(name, { ...valid, body: Buffer.alloc(1024 * 1024 + 1) });
 
     assert.equal(new Set(answers.map((one) => JSON.stringify({ ...one, instance: "" }))).size, 1);
     assert.equal(short(large), "413 payload_too_large");

@@ -12,15 +12,20 @@ import { factsOf } from "./enter.ts";
 
 /** May do nothing but what the link allows. */
 const APPROVER: Caller = { ...LOCAL_ADMINISTRATOR, name: "approval link", permissions: new Set() };
+const FORM = "application/x-www-form-urlencoded";
 const FORM_BYTES_MAX = 16 * 1024;
 
 export function approvalPage(app: HttpApp, entrance: Entrance): void {
   app.removeAllContentTypeParsers();
   app.addContentTypeParser(
-    "application/x-www-form-urlencoded",
+    FORM,
     { parseAs: "string", bodyLimit: FORM_BYTES_MAX },
     (_request, body, done) => done(null, String(body)),
   );
+  app.addContentTypeParser("*", ({ headers }, _body, done) => {
+    const message = `expected a form with content-type ${FORM}, such as decision=approve, got ${headers["content-type"] ?? "none"}`;
+    done(new AppError("unsupported_media_type", message));
+  });
   const params = Type.Object({ token: Type.String() });
 
   const options = { schema: { hide: true, params } };

@@ -182,7 +182,9 @@ export function createHttpApp(options: HttpAppOptions): FastifyInstance {
   addPart(app, (scope) => healthDoor(scope, options.entrance));
   addPart(app, dashboard);
   addPart(app, (scope) => approvalPage(scope, options.entrance));
-  addPart(app, (scope) => webhookReceiver(scope, options.entrance));
+  addPart(app, (scope) =>
+    webhookReceiver(scope, options.entrance, options.payloadBytesMax ?? PAYLOAD_BYTES_MAX_DEFAULT),
+  );
   addPart(app, (scope) => compat?.ownRoutes(scope, { ...options, longRequests }), "/api");
   addPart(app, (scope) => sessionRoutes(scope, options.entrance, options), "/api/v1");
   addPart(app, (scope) => {

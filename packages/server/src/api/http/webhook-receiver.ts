@@ -10,7 +10,7 @@ import { memberOf } from "./json-body.ts";
 
 const SENDER: Caller = { name: "webhook sender", permissions: new Set() };
 
-export function webhookReceiver(app: HttpApp, entrance: Entrance): void {
+export function webhookReceiver(app: HttpApp, entrance: Entrance, bodyLimit: number): void {
   app.removeAllContentTypeParsers();
   app.addContentTypeParser("*", { parseAs: "buffer" }, (_request, body, done) => done(null, body));
 
@@ -32,7 +32,7 @@ export function webhookReceiver(app: HttpApp, entrance: Entrance): void {
   });
 
   const params = Type.Object({ namespace: Type.String(), name: Type.String() });
-  app.post("/webhooks/:namespace/:name", { schema: { hide: true, params } }, (request) =>
+  app.post("/webhooks/:namespace/:name", { bodyLimit, schema: { hide: true, params } }, (request) =>
     receive(request, Buffer.isBuffer(request.body) ? request.body : Buffer.alloc(0)),
   );
 }
