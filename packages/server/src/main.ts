@@ -67,6 +67,7 @@ import { startMetrics } from "./telemetry/start-metrics.ts";
 import { startTracing } from "./telemetry/tracing.ts";
 import { watchCalls } from "./telemetry/watch-calls.ts";
 import { webhookModule } from "./webhooks/module.ts";
+import { passTime, type PassedTime } from "./workflows/dispatch/pass-time.ts";
 import { workflowModule, type WorkflowOptions } from "./workflows/module.ts";
 
 /** What is under way when a stop begins may take so long. */
@@ -91,6 +92,8 @@ export interface RunningServer {
   openPrivateDoor(): Promise<SystemWork>;
   /** Of a throw-away database. See {@link App.skipTime}. */
   skipTime(ms: number): Promise<void>;
+  /** The same, with a stop at each wait of a run. */
+  passTime(time: PassedTime): Promise<void>;
   /** Reads the roles of a policy file, instead of those that were read before. @throws AppError invalid_config: they stay */
   reloadRoles(file: string | undefined): Promise<void>;
   /** Reads renewed certificates at once, instead of within seconds. */
@@ -363,6 +366,7 @@ export async function startServer({
         return { address: door.address, queue: SYSTEM_QUEUE, tasks: [...SYSTEM_TASKS] };
       },
       skipTime: (ms) => engine.skipTime(ms),
+      passTime: (time) => passTime(db, engine.skipTime, time),
       reloadRoles: async (file) => {
         fileRoles = await readRoles(file);
       },

@@ -6,7 +6,7 @@ import os from "node:os";
 import path from "node:path";
 import { describe, it, type TestContext } from "node:test";
 
-import { createClient, task } from "@baton/sdk";
+import { createClient, task, workflow } from "@baton/sdk";
 
 import { until } from "../../../test/until.ts";
 import { standIns, startBaton } from "./testing.ts";
@@ -43,6 +43,39 @@ describe("startBaton", () => {
 
     assert.deepEqual([state, output, charged], ["succeeded", { paid: 1 }, [5]]);
     assert.ok(performance.now() - startedAtMs < 60_000);
+  });
+
+  it("passes the sleeps of functions and graphs in sequence, and no more than it is told", async () => {
+    const sent: string[] = [];
+    const drip = workflow({
+      name: "drip",
+      async run(_input, ctx) {
+        for (const day of [1, 2, 3]) {
+          await ctx.sleep("pause", "1d");
+          await ctx.step("mail", () => sent.push(`${day} function`));
+        }
+      },
+    });
+    const steps = {
+      a: { wait: { forMs: 86_400_000 } },
+      b: { needs: "a", task: "mail", input: "1 graph" },
+      c: { needs: "b", wait: { forMs: 86_400_000 } },
+      d: { needs: "c", task: "mail", input: "2 graph" },
+      e: { needs: "d", wait: { forMs: 86_400_000 } },
+      f: { needs: "e", task: "mail", input: "3 graph" },
+    };
+    const tasks = standIns({ mail: (text) => sent.push(text) });
+    await using baton = await startBaton({ tasks, workflows: [drip] });
+    await baton.client.runs.start(drip, null);
+    await baton.client.runs.start({ definition: { name: "graph", steps } });
+
+    await baton.skipTime("2d12h");
+    assert.deepEqual(sent.splice(0).sort(), ["1 function", "1 graph", "2 function", "2 graph"]);
+    await baton.skipTime("12h");
+
+    assert.deepEqual(sent.sort(), ["3 function", "3 graph"]);
+    assert.equal((await baton.client.runs.count()).counts?.succeeded, 2);
+    await assert.rejects(baton.skipTime("soon"), /such as 90s/);
   });
 
   it("leaves nothing behind when it is stopped", async (t) => {

@@ -6,17 +6,18 @@
 import { fork, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import path from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 
 import {
   createClient,
   createWorker,
   task,
   type Client,
+  type Duration,
   type Task,
   type Worker,
   type WorkerOptions,
 } from "@baton/sdk";
+import { DURATION_EXAMPLES, readDuration } from "@baton/sdk/time";
 
 import { compileCacheDirectory } from "./cli/run/compile-cache.ts";
 import { supportedNode } from "./cli/run/supported-node.ts";
@@ -40,11 +41,12 @@ export interface TestBaton extends AsyncDisposable {
   /** Of HTTP, for example `http://127.0.0.1:41234`. */
   readonly url: string;
   /**
-   * Moves time forward for everything that waits: steps of workflows, delayed jobs, schedules. It first lets the durable functions
-   * of `workflows` run until they wait. Call it while no other job runs.
-   *
-   * @param ms at least 0
+   * Moves time forward for everything that waits: steps of workflows, delayed jobs, schedules. It stops at each wait of a
+   * run and lets the runs work, so `skipTime("4d")` passes three sleeps of one day and the steps between them. A run that stays
+   * busy for 5 seconds is not awaited.
    */
+  skipTime(duration: Duration): Promise<void>;
+  /** @param ms at least 0 */
   skipTime(ms: number): Promise<void>;
   /** Aborts running handlers, stops everything and removes the data. `await using` does it by itself. */
   stop(): Promise<void>;
@@ -80,10 +82,7 @@ export async function startBaton(options: StartBatonOptions = {}): Promise<TestB
       await worker.start();
     }
     const url = `http://127.0.0.1:${httpPort}`;
-    const skipTime = async (ms: number): Promise<void> => {
-      if (hasFunctions(options)) await suspended(client);
-      await skip(server, ms);
-    };
+    const skipTime = (time: Duration | number) => skip(server, time, hasFunctions(options));
     return { client, address, url, skipTime, stop, [Symbol.asyncDispose]: stop };
   } catch (error) {
     await stop();
@@ -112,23 +111,6 @@ function workerOf(options: StartBatonOptions, address: string): Worker | undefin
 
 function hasFunctions({ workflows = [] }: StartBatonOptions): boolean {
   return workflows.some((one) => one.function !== undefined);
-}
-
-/** A function that runs longer is taken to wait for the test. */
-const SUSPEND_MS_MAX = 5_000;
-
-/** A sleep counts from when its function reaches it, which may be after some calls. */
-async function suspended(client: Client): Promise<void> {
-  const untilMs = performance.now() + SUSPEND_MS_MAX;
-  const hasLiveJob = async (): Promise<boolean> => {
-    const jobs = client.jobs({ states: ["queued", "running"] });
-    return (await jobs[Symbol.asyncIterator]().next()).done !== true;
-  };
-  // Twice in a row: a parent and its child wake each other through timers, with no job in between.
-  for (let quietCount = 0; quietCount < 2 && performance.now() < untilMs;) {
-    await sleep(20);
-    quietCount = (await hasLiveJob()) ? 0 : quietCount + 1;
-  }
 }
 
 /** In a session of its own, so that neither Ctrl-C nor the end of a process group keeps it from cleaning up. */
@@ -160,12 +142,19 @@ async function portsOf(server: ChildProcess): Promise<Ports> {
   return Promise.race([ports, exit]);
 }
 
-async function skip(server: ChildProcess, skipMs: number): Promise<void> {
-  if (!Number.isSafeInteger(skipMs) || skipMs < 0) {
-    throw new RangeError(`ms must be a whole number from 0 on, got ${skipMs}`);
+async function skip(
+  server: ChildProcess,
+  time: Duration | number,
+  awaitsAllJobs: boolean,
+): Promise<void> {
+  const ms = typeof time === "string" ? readDuration(time) : time;
+  if (ms === undefined || !Number.isSafeInteger(ms) || ms < 0) {
+    throw new RangeError(
+      `ms must be a whole number from 0 on, or a duration such as ${DURATION_EXAMPLES}, got ${time}`,
+    );
   }
   const skipped = once(server, "message");
-  server.send({ skipMs });
+  server.send({ ms, awaitsAllJobs });
   await skipped;
 }
 

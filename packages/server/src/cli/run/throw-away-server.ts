@@ -47,8 +47,8 @@ async function serve(dataDirectory: string): Promise<void> {
     const systemWorker = isWithoutSystemWorker
       ? undefined
       : startSystemWorker(server, createLogger("silent"));
-    process.on("message", ({ skipMs }: { readonly skipMs: number }) => {
-      void server.skipTime(skipMs).then(() => process.send?.({ skippedMs: skipMs }));
+    process.on("message", (time: Parameters<typeof server.passTime>[0]) => {
+      void server.passTime(time).then(() => process.send?.({ skippedMs: time.ms }));
     });
     process.send?.({ httpPort: server.httpPort, grpcPort: server.grpcPort });
     await lifetime.stopRequested;
