@@ -17,6 +17,7 @@ export function cliText(
   operands: readonly string[] = [],
 ): string {
   const flags = Object.entries(filter).flatMap(([name, value]) => {
+    if (name === "hasUnresolved" && value === "true") return "--unresolved";
     const flag =
       name === "errorCode"
         ? "error"

@@ -88,6 +88,42 @@ describe("runs in the dashboard", { skip: whyNoBrowser() }, () => {
     );
   });
 
+  it("forces a cancel, resolves what is left, and shows a retry before it acts", async (test) => {
+    const booking = { task: "echo", compensate: { task: "echo" } };
+    const go = { needs: ["hotel", "flight"], approval: {} };
+    const id = await start({ hotel: booking, flight: booking, go }, null, "trip");
+    const page = await visit(test, `/ui/runs/${id}`);
+    const click = (name: string) => page.getByRole("button", { name, exact: true }).click();
+    await page.getByRole("list", { name: "Waits for a decision" }).waitFor();
+
+    await click("Cancel");
+    await page.getByLabel("Also stop compensations").check();
+    await click("Cancel with force");
+    await heading(page, "trip", "cancelled");
+    await page.goto(`${baton.url}/ui/runs`);
+    await click("unresolved");
+    await page.getByText("1 run in all").waitFor();
+    await page
+      .getByRole("row", { name: /2 unresolved/ })
+      .getByRole("link")
+      .click();
+    await page.getByRole("heading", { name: "Unresolved steps" }).waitFor();
+    assert.deepEqual((await new AxeBuilder({ page }).analyze()).violations, []);
+    await click("Dismiss flight");
+    await click("Dismiss the step");
+    await click("Undo hotel");
+    await click("Undo the step");
+    await page.getByText("Asked to undo step hotel").waitFor();
+    assert.equal((await baton.client.runs.wait(id)).unresolvedCount, 0);
+
+    await click("Retry failed steps");
+    await page.getByRole("row", { name: /hotel.*new key/ }).waitFor();
+    assert.equal((await baton.client.runs.get(id)).state, "cancelled");
+    await click("Retry the run");
+    await heading(page, "trip", "running");
+    await baton.client.runs.cancel(id);
+  });
+
   it("shows a failed step in all three views, and runs it again with another input", async (test) => {
     const id = await start({
       check: { task: "echo" },

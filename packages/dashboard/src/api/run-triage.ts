@@ -4,6 +4,7 @@ import { queryOptions } from "@tanstack/react-query";
 import type { RunsQuestion } from "../bulk-question.ts";
 import type {
   ApprovalList,
+  RetryPlan,
   RunChanges,
   RunCounts,
   RunHistory,
@@ -29,6 +30,16 @@ export const runHistory = (id: string) =>
     queryFn: async ({ signal }) =>
       parse<RunHistory>(await call("GET", `runs/${encodeURIComponent(id)}/history`, { signal })),
     refetchInterval: SLOW_POLL_MS,
+  });
+
+/** Read anew for each dialog. */
+export const retryPlan = (id: string) =>
+  queryOptions({
+    queryKey: ["retry plan", id],
+    queryFn: async ({ signal }) =>
+      parse<RetryPlan>(await call("GET", `runs/${encodeURIComponent(id)}/retry-plan`, { signal })),
+    staleTime: Infinity,
+    gcTime: 0,
   });
 
 export const approvals = (limit: number) =>

@@ -20,6 +20,9 @@ const WATCH_MS = 1_500;
 /** A run that is over changes only when someone lets it go on. */
 const OVER_MS = 20_000;
 
+/** A graph has no more steps, so only the runs of functions have pages. */
+export const PAGE_STEPS = 10_000;
+
 /** Runs of a filter, newest first, page by page. */
 export const runPages = (filter: RunFilter, limit = PAGE_ROWS) =>
   pagesOf<RunPage>(["runs", filter, limit], "runs", { ...filter, limit });
@@ -32,8 +35,13 @@ export interface RunDetails {
   readonly variables: string;
 }
 
-async function readRun(id: string, signal: AbortSignal): Promise<RunDetails> {
-  const text = await call("GET", `runs/${encodeURIComponent(id)}`, { signal });
+async function readRun(
+  id: string,
+  signal: AbortSignal,
+  stepOffset = -PAGE_STEPS,
+): Promise<RunDetails> {
+  const query = { stepOffset, stepLimit: PAGE_STEPS };
+  const text = await call("GET", `runs/${encodeURIComponent(id)}`, { query, signal });
   const raw = rawMembers(text);
   return {
     run: parse<Run>(text),
@@ -43,10 +51,11 @@ async function readRun(id: string, signal: AbortSignal): Promise<RunDetails> {
   };
 }
 
-export const run = (id: string) =>
+/** @param stepOffset absent: its latest steps */
+export const run = (id: string, stepOffset?: number) =>
   queryOptions({
-    queryKey: ["run", id],
-    queryFn: ({ queryKey, signal }) => measured(queryKey, () => readRun(id, signal)),
+    queryKey: ["run", id, stepOffset],
+    queryFn: ({ queryKey, signal }) => measured(queryKey, () => readRun(id, signal, stepOffset)),
     // A run with thousands of steps is read less often.
     refetchInterval: (query) =>
       Math.max(query.state.data?.run.state === "running" ? WATCH_MS : OVER_MS, costMs(query)),
@@ -91,7 +100,7 @@ export const stepStates = ({ id, state, finishedAt }: RunEntry) =>
   queryOptions({
     queryKey: ["step states", id, state, finishedAt],
     queryFn: async ({ signal }) => {
-      const { steps } = parse<Run>(await call("GET", `runs/${encodeURIComponent(id)}`, { signal }));
+      const { steps } = (await readRun(id, signal, 0)).run;
       return steps.map((step) => [step.name, shownState(step)] as const);
     },
     staleTime: finishedAt === null ? 0 : Infinity,
@@ -130,11 +139,15 @@ export async function startRun(
 
 /** What people do to a run. `input` and `payload` are JSON text. */
 export type RunChange =
-  | { readonly kind: "pause" | "cancel"; readonly reason: string | undefined }
+  | {
+      readonly kind: "pause" | "cancel";
+      readonly reason: string | undefined;
+      readonly force?: true | undefined;
+    }
   | { readonly kind: "resume" | "retry" }
   | { readonly kind: "restart"; readonly input: string | undefined }
   | { readonly kind: "rerun"; readonly step: string; readonly input: string | undefined }
-  | { readonly kind: "skip"; readonly step: string }
+  | { readonly kind: "skip" | "undo" | "dismiss"; readonly step: string }
   | {
       readonly kind: "signal";
       readonly name: string;
@@ -150,7 +163,7 @@ export function changeRun(id: string, change: RunChange): Promise<string> {
   switch (change.kind) {
     case "pause":
     case "cancel":
-      return post(change.kind, JSON.stringify({ reason: change.reason }));
+      return post(change.kind, JSON.stringify({ reason: change.reason, force: change.force }));
     case "resume":
     case "retry":
       return post(change.kind);
@@ -159,7 +172,9 @@ export function changeRun(id: string, change: RunChange): Promise<string> {
     case "rerun":
       return post(`steps/${encodeURIComponent(change.step)}/rerun`, inputBody(change.input));
     case "skip":
-      return post(`steps/${encodeURIComponent(change.step)}/skip`);
+    case "undo":
+    case "dismiss":
+      return post(`steps/${encodeURIComponent(change.step)}/${change.kind}`);
     case "signal":
       return post(
         `signals/${encodeURIComponent(change.name)}`,

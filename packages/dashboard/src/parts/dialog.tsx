@@ -70,6 +70,8 @@ interface ReasonDialogProps {
   readonly isDanger?: boolean;
   readonly onClose: () => void;
   readonly onConfirm: (reason: string | undefined) => void;
+  /** Further fields. */
+  readonly children?: ReactNode;
 }
 
 /** Asks before something that others will notice, and lets them know why. */
@@ -87,6 +89,7 @@ export function ReasonDialog(props: ReasonDialogProps) {
       <p className={styles.consequence}>{consequence}</p>
       <form onSubmit={confirm} className={styles.form}>
         <Field label="Reason (optional)" value={text} onChange={setText} />
+        {props.children}
         <div className={styles.buttons}>
           <Button onClick={onClose}>Back</Button>
           <Button type="submit" look={isDanger ? "danger" : "main"}>

@@ -9,6 +9,7 @@ const FILTER_NAMES = [
   "correlationId",
   "parentId",
   "errorCode",
+  "hasUnresolved",
   "createdAfter",
 ] as const;
 
@@ -26,6 +27,8 @@ export interface RunView {
   readonly only?: string;
   /** Only steps whose name or task contains this. */
   readonly find?: string;
+  /** The number of steps before the page. Default: the latest steps. */
+  readonly skip?: string;
 }
 
 /** Reads the filter from what stands in an address; anything else is left out. */
@@ -35,7 +38,10 @@ export function runFilterOf(search: Readonly<Record<string, unknown>>): RunFilte
 
 export function runViewOf(search: Readonly<Record<string, unknown>>): RunView {
   const view = RUN_VIEWS.find((name) => name === search["view"]);
-  return { ...(view !== undefined && { view }), ...textsOf(search, ["step", "only", "find"]) };
+  return {
+    ...(view !== undefined && { view }),
+    ...textsOf(search, ["step", "only", "find", "skip"]),
+  };
 }
 
 export function textsOf<Name extends string>(

@@ -15,6 +15,7 @@ const FILTER_WORDS: Readonly<Record<string, string>> = {
   createdBefore: "created before",
   jobId: "jobs",
   correlationId: "correlation id",
+  hasUnresolved: "has unresolved steps",
   parentId: "started by",
   finishedAfter: "finished after",
   finishedBefore: "finished before",

@@ -1,17 +1,18 @@
 import { Link } from "@tanstack/react-router";
 import { Ban, Pause, Pencil, Play, RotateCcw, RotateCw } from "lucide-react";
 import { useState } from "react";
-import type { RunDetails } from "../../api/runs.ts";
+import type { RunChange, RunDetails } from "../../api/runs.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button, buttonClass, Guarded } from "../../parts/button.tsx";
-import { ReasonDialog } from "../../parts/dialog.tsx";
+import { Choices, ReasonDialog } from "../../parts/dialog.tsx";
 import { Fault } from "../../parts/note.tsx";
 import { useChangeRun } from "../../run/use-change-run.ts";
 import { ChangeDialog } from "../errors/change-dialog.tsx";
+import { RetryDialog } from "./retry-dialog.tsx";
 
 /** What can be done to a run as a whole. */
 export function RunActions({ details: { run, input } }: { readonly details: RunDetails }) {
-  const [asked, setAsked] = useState<"pause" | "cancel" | "restart">();
+  const [asked, setAsked] = useState<"pause" | "cancel" | "restart" | "retry">();
   const { mutate, isPending, error } = useChangeRun(run.id);
   const close = () => setAsked(undefined);
   const name = visibleText(run.workflow);
@@ -22,7 +23,7 @@ export function RunActions({ details: { run, input } }: { readonly details: RunD
         <Button
           needs="runs:change"
           look="main"
-          onClick={() => mutate({ kind: "retry" })}
+          onClick={() => setAsked("retry")}
           disabled={isPending}
         >
           <RotateCw size={16} aria-hidden="true" />
@@ -83,15 +84,9 @@ export function RunActions({ details: { run, input } }: { readonly details: RunD
           onConfirm={(reason) => mutate({ kind: "pause", reason })}
         />
       )}
-      {asked === "cancel" && (
-        <ReasonDialog
-          title={`Cancel this run of ${name}?`}
-          consequence="Its running steps are cancelled. Then its finally steps run, if it has any; cancel again to stop these, too."
-          action="Cancel the run"
-          isDanger
-          onClose={close}
-          onConfirm={(reason) => mutate({ kind: "cancel", reason })}
-        />
+      {asked === "cancel" && <CancelDialog name={name} onClose={close} onConfirm={mutate} />}
+      {asked === "retry" && (
+        <RetryDialog run={run} onClose={close} onConfirm={() => mutate({ kind: "retry" })} />
       )}
       {asked === "restart" && (
         <ChangeDialog
@@ -106,5 +101,36 @@ export function RunActions({ details: { run, input } }: { readonly details: RunD
       )}
       {error !== null && <Fault error={error} title="That did not work" />}
     </>
+  );
+}
+
+interface CancelDialogProps {
+  readonly name: string;
+  readonly onClose: () => void;
+  readonly onConfirm: (change: RunChange) => void;
+}
+
+function CancelDialog({ name, onClose, onConfirm }: CancelDialogProps) {
+  const [chosen, setChosen] = useState<readonly string[]>([]);
+  const force = chosen.length > 0 || undefined;
+  const after = force
+    ? "Steps that are not undone become unresolved."
+    : "Then its compensations and finally steps run, if it has any.";
+  return (
+    <ReasonDialog
+      title={`Cancel this run of ${name}?`}
+      consequence={`Its running steps are cancelled. ${after}`}
+      action={force ? "Cancel with force" : "Cancel the run"}
+      isDanger
+      onClose={onClose}
+      onConfirm={(reason) => onConfirm({ kind: "cancel", reason, force })}
+    >
+      <Choices
+        label="Force"
+        names={["Also stop compensations and finally steps"]}
+        chosen={chosen}
+        onChange={setChosen}
+      />
+    </ReasonDialog>
   );
 }

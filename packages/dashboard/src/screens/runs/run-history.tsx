@@ -46,7 +46,7 @@ function authorOf({ kind, by }: Entry): string {
 /** Who paused, repaired and approved a run, and what had failed. Nothing when none of that has happened. */
 export function History({ run }: { readonly run: Run }) {
   const { data, refetch } = useQuery(runHistory(run.id));
-  useEffect(() => void refetch(), [run.state, refetch]);
+  useEffect(() => void refetch(), [run.state, run.unresolvedCount, refetch]);
   if (data === undefined || data.items.length === 0) return null;
   return (
     <Section

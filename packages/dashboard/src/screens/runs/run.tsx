@@ -25,7 +25,9 @@ import { Decisions } from "./run-decisions.tsx";
 import { History } from "./run-history.tsx";
 import { RunPanel } from "./run-panel.tsx";
 import { Timeline } from "./run-timeline.tsx";
+import { Unresolved } from "./run-unresolved.tsx";
 import { StepFilter, useShownSteps } from "./step-filter.tsx";
+import { StepPages } from "./step-pages.tsx";
 import { StepTable } from "./step-table.tsx";
 import facts from "../jobs/job.module.css";
 import styles from "./run.module.css";
@@ -35,7 +37,9 @@ const StepGraph = lazy(async () => ({ default: (await import("./step-graph.tsx")
 /** One run: three views of its steps, and everything about the selected one. */
 export function RunScreen() {
   const { id } = useParams({ from: "/runs/$id" });
-  const { data, error } = useQuery(runQuery(id));
+  const { skip = "" } = useSearch({ from: "/runs/$id" });
+  const offset = /^\d{1,9}$/.test(skip) ? Number(skip) : undefined;
+  const { data, error } = useQuery(runQuery(id, offset));
   if (isGone(error)) return <Gone id={id} />;
   if (data === undefined) return <Unread title="Run" error={error} />;
   const { run } = data;
@@ -48,9 +52,14 @@ export function RunScreen() {
     >
       <Facts run={run} />
       <Trouble run={run} />
+      {run.warnings.map((text) => (
+        <Note key={text} look="warning" title={visibleText(text)} />
+      ))}
       {run.parentId !== null && <ParentNote runId={run.id} />}
       <Decisions run={run} />
       <RunHolds run={run} />
+      <StepPages run={run} offset={offset} />
+      <Unresolved run={run} />
       <Views details={data} />
     </Page>
   );
@@ -127,7 +136,7 @@ function Trouble({ run }: { readonly run: Run }) {
   const failures = steps.filter(({ state, kind }) => state === "failed" && kind !== "group");
   // A function can have handled earlier failures.
   const failed =
-    failures[0]?.name === "(function)"
+    failures[0]?.name === "(function)" || steps.length < run.stepCount
       ? (failures.find(({ name }) => error.message.startsWith(`Step ${name} failed`)) ??
         failures[0])
       : failures[0];

@@ -78,6 +78,9 @@ function Details({ run }: { readonly run: RunEntry }) {
   return (
     <>
       <ShortId id={run.id} />
+      {run.unresolvedCount > 0 && (
+        <strong className={styles.paused}>{run.unresolvedCount} unresolved</strong>
+      )}
       {run.correlationId !== null && <strong>{visibleText(run.correlationId)}</strong>}
       {tags.map((tag) => (
         <Link key={tag} to="/runs" search={{ tag }} className={`${styles.tag} ${table.above}`}>

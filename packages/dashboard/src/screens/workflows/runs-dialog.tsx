@@ -33,10 +33,14 @@ const WORDS = {
 } as const;
 
 /** The filter of the API, without the runs that come, or fail again, after now. */
-function frozen({ kind, runs: { state, createdAfter, ...others } }: RunsQuestion): object {
+function frozen({
+  kind,
+  runs: { state, createdAfter, hasUnresolved, ...others },
+}: RunsQuestion): object {
   const nowMs = serverNow();
   return {
     ...others,
+    hasUnresolved: hasUnresolved && hasUnresolved === "true",
     states: state && [state],
     createdAfter: createdAfter && instantOf(createdAfter, nowMs),
     [kind === "retry" ? "finishedBefore" : "createdBefore"]: new Date(nowMs).toISOString(),

@@ -1,6 +1,6 @@
 import { keepPreviousData, useInfiniteQuery, useQuery } from "@tanstack/react-query";
 import { Link, useNavigate, useSearch } from "@tanstack/react-router";
-import { X } from "lucide-react";
+import { TriangleAlert, X } from "lucide-react";
 
 import { runCounts } from "../../api/run-triage.ts";
 import { runPages } from "../../api/runs.ts";
@@ -64,7 +64,7 @@ function FilterBar({ filter }: { readonly filter: RunFilter }) {
     filter.workflow ?? "",
     ...(found?.workflows.map(({ workflow }) => workflow) ?? []),
   ]);
-  const { createdAfter, parentId } = filter;
+  const { createdAfter, parentId, hasUnresolved } = filter;
   return (
     <div className={styles.filters}>
       <div className={styles.line}>
@@ -99,6 +99,21 @@ function FilterBar({ filter }: { readonly filter: RunFilter }) {
             )}
           </button>
         ))}
+        <button
+          type="button"
+          className={styles.chip}
+          aria-pressed={hasUnresolved === "true"}
+          onClick={() =>
+            change(
+              hasUnresolved === "true"
+                ? without("hasUnresolved")
+                : { ...filter, hasUnresolved: "true" },
+            )
+          }
+        >
+          <TriangleAlert size={14} aria-hidden="true" />
+          unresolved
+        </button>
         {PARTS.map(([name, words]) => {
           const value = filter[name];
           if (value === undefined) return null;
