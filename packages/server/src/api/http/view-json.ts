@@ -56,19 +56,42 @@ export function viewJson<Schema extends TSchema>(schema: Schema, view: View<Sche
 
 function write(node: SchemaNode, value: unknown): string {
   const schema = node[REFERS_TO] ?? node;
-  const { properties, required, items } = schema;
+  const { properties, items } = schema;
   if (value === undefined || value === null) return JSON.stringify(schema.default ?? null);
   if (typeof value === "string" && schema[IS_JSON_TEXT]) return value;
   if (items && Array.isArray(value))
     return `[${value.map((item) => write(items, item)).join(",")}]`;
   if (properties === undefined || typeof value !== "object") return JSON.stringify(value);
   const members: string[] = [];
-  for (const [name, property] of Object.entries(properties)) {
+  for (const { name, key, property, absent } of membersOf(schema)) {
     const member: unknown = Reflect.get(value, name);
-    if (member !== undefined || required?.includes(name))
-      members.push(`"${name}":${write(property, member)}`);
+    const text = member === undefined ? absent : key + write(property, member);
+    if (text !== undefined) members.push(text);
   }
   return `{${members.join(",")}}`;
+}
+
+interface Member {
+  readonly name: string;
+  readonly key: string;
+  readonly property: SchemaNode;
+  /** What is written when the view lacks it. */
+  readonly absent: string | undefined;
+}
+
+/** Prepared once: a run can have 50,000 steps, which lack most of their members. */
+const MEMBERS = new WeakMap<SchemaNode, readonly Member[]>();
+
+function membersOf(schema: SchemaNode): readonly Member[] {
+  const known = MEMBERS.get(schema);
+  if (known !== undefined) return known;
+  const members = Object.entries(schema.properties ?? {}).map(([name, property]) => {
+    const key = `"${name}":`;
+    const absent = schema.required?.includes(name) ? key + write(property, undefined) : undefined;
+    return { name, key, property, absent };
+  });
+  MEMBERS.set(schema, members);
+  return members;
 }
 
 /** A validated body as the server takes it: null means absent. Not for payloads, where null is a value. */

@@ -19,7 +19,7 @@ import { acceptJson, memberOf } from "../http/json-body.ts";
 import type { RouteOptions } from "../http/routes.ts";
 import { compileShape } from "../http/shape.ts";
 import { sendEvents, type ServerSentEvent } from "../http/sse.ts";
-import { viewJson, viewOf } from "../http/view-json.ts";
+import { textOf, viewOf } from "../http/view-json.ts";
 import { runTargetOf } from "../run-target.ts";
 import { debounceOf, JobBody } from "./jobs/job-body.ts";
 import { parseOptionalInstant } from "./instant.ts";
@@ -29,6 +29,7 @@ import { eventStream, problemEvent } from "./jobs/job-events.ts";
 import { traceOf } from "./jobs/job-submit.ts";
 import { refusals } from "./refusals.ts";
 import { closed, paging, routesOf } from "./route.ts";
+import { runJson } from "./run-json.ts";
 
 const Started = Type.Object({
   runId: Type.String({ format: "uuid" }),
@@ -181,8 +182,11 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     summary: "One run with its steps",
     query: stepRange,
     isQueryOpen: true,
-    response: { 200: viewOf(Run), ...refusals(400, 404) },
-    handler: ({ params, query, operations }) => operations.runGet(params.id, query),
+    response: { 200: textOf(Run), ...refusals(400, 404) },
+    handler: async ({ params, query, operations }, reply) => {
+      const text = await runJson(await operations.runGet(params.id, query));
+      return reply.type("application/json").send(text);
+    },
   });
 
   route("GET /runs/:id/events", {
@@ -424,7 +428,7 @@ async function* runEvents(
   let result: IteratorResult<RunView> = { done: false, value: first };
   try {
     while (result.done !== true) {
-      yield { event: "run", data: viewJson(Run, result.value) };
+      yield { event: "run", data: await runJson(result.value) };
       result = await rest.next();
     }
   } finally {

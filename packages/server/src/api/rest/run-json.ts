@@ -1,0 +1,22 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
+
+import { resource } from "../../base/schema.ts";
+import { Run } from "../../workflows/domain/run-schemas.ts";
+import type { RunView } from "../../workflows/domain/run-view.ts";
+import { viewJson } from "../http/view-json.ts";
+
+/** Few turns, so that one run is written before the next ones are read. */
+const STEPS_PER_TURN = 5_000;
+
+const { steps: Steps, ...others } = Run.properties;
+const WithoutSteps = resource(others);
+
+/** The JSON text of a run. It lets other calls in between: 50,000 steps take a second. */
+export async function runJson(run: RunView): Promise<string> {
+  const parts: string[] = [];
+  for (let first = 0; first < run.steps.length; first += STEPS_PER_TURN) {
+    if (first > 0) await nextTurn();
+    parts.push(viewJson(Steps, run.steps.slice(first, first + STEPS_PER_TURN)).slice(1, -1));
+  }
+  return `${viewJson(WithoutSteps, run).slice(0, -1)},"steps":[${parts.join(",")}]}`;
+}
