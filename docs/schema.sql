@@ -863,6 +863,7 @@ create table baton.run_command (
   step integer,
   reason text,
   input text,
+  ended_at timestamp with time zone,
   constraint run_command_pkey PRIMARY KEY (run_id, number)
 );
 

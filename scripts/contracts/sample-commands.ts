@@ -132,10 +132,18 @@ runs approve $REFUND second --reject
 ~ runs watch $REFUND
 runs status $REFUND
 runs history $REFUND
+runs retry $REFUND --dry-run
 runs retry $REFUND
 runs cancel $REFUND
 ~ runs watch $REFUND
 runs restart $REFUND
+SAGA=runId runs start saga.json
+~ runs watch $SAGA
+runs status $SAGA
+runs list --unresolved
+runs undo $SAGA book
+~ runs watch $SAGA
+runs dismiss $SAGA book
 import conductor --dir conductor --to $ORIGIN
 
 logs $DONE
@@ -204,6 +212,13 @@ export function sampleFiles(webhookUrl: string): Readonly<Record<string, string 
         first: { approval: {} },
         second: { approval: {} },
         third: { needs: "second", pass: 1 },
+      },
+    },
+    "saga.json": {
+      name: "saga",
+      steps: {
+        book: { task: "copy", input: 1, compensate: { task: "fail", input: 1 } },
+        end: { needs: "book", end: { state: "failed", reason: "sold out" } },
       },
     },
     "invalid.json": { name: "invalid", steps: { pay: { needs: "unknown", task: "copy" } } },

@@ -6,3 +6,6 @@ create table baton.run_unresolved (
 );
 
 alter type baton.event_kind add value 'run_unresolved';
+
+-- Of an undo or a dismissal that revives a run: when it had ended.
+alter table baton.run_command add column ended_at timestamptz;

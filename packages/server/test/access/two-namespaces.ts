@@ -28,7 +28,9 @@ export interface BusyTenant extends Tenant {
   /** Of its error. */
   readonly fingerprint: string;
   readonly bulkChangeId: string;
-  readonly runIds: Readonly<Record<"waiting" | "paused" | "failed" | "approving", string>>;
+  readonly runIds: Readonly<
+    Record<"waiting" | "paused" | "failed" | "approving" | "unresolved", string>
+  >;
   /** Of an execution of Conductor whose first task is a WAIT with a line of log. */
   readonly executionId: string;
   /** Of the run that waits for approval. */
@@ -113,6 +115,7 @@ async function aBusyTenant(engine: App, namespace: string, hookUrl: string): Pro
     paused: await aRun(operations, "paused"),
     failed: await aRun(operations, "failed"),
     approving: await aRun(operations, "approving"),
+    unresolved: await aRun(operations, "unresolved"),
   };
   return {
     ...{ namespace, operations, workerId: worker.instance, queuedId, runningId, deadId },
@@ -142,6 +145,15 @@ export async function haveWorkflow(operations: Operations): Promise<void> {
   await operations.workflowPut({ name: "w", description: SECRET, steps });
 }
 
+/** The input of its compensation cannot be computed, so it needs no worker. */
+const UNRESOLVED = {
+  name: "unresolved",
+  steps: {
+    book: { pass: 1, compensate: { task: "t", input: "${book.output / input}" } },
+    end: { needs: "book", end: { state: "failed", reason: SECRET } },
+  },
+};
+
 /** Starts a run that is in this state at once. @returns its id */
 export async function aRun(
   operations: Operations,
@@ -152,6 +164,7 @@ export async function aRun(
     waiting: { workflow: "w" },
     paused: { workflow: "w" },
     failed: { definition: { name: "failing", steps: { end } } },
+    unresolved: { definition: UNRESOLVED },
     approving: {
       definition: {
         name: "approving",
@@ -163,6 +176,8 @@ export async function aRun(
     which === "approving" ? marker("approvalRequest") : marked("runInput"),
   );
   const { runId } = await operations.runStart({ ...targets[which], input, correlationId: SECRET });
+  if (which === "unresolved")
+    await until(async () => (await operations.runGet(runId)).state === "failed");
   if (which === "paused") await operations.runPause(runId, SECRET);
   return runId;
 }

@@ -55,6 +55,15 @@ describe("approvals", () => {
   const untilState = (runId: string, name: string, state: string) =>
     until(async () => (await stepOf(runId, name))?.state === state);
 
+  it("tells a caller who posts JSON to a link that it takes a form", async () => {
+    const { statusCode, body } = await post("/approvals/any", {
+      "content-type": "application/json",
+    });
+
+    assert.equal(statusCode, 415);
+    assert.match(body, /x-www-form-urlencoded, such as decision=approve, got application\/json/);
+  });
+
   it("stores no link, wherever it passes, and delivers it to later steps and children", async () => {
     const child = { name: "mailer", steps: { mail: job("${input}") } };
     await bench.operations.workflowPut(child);

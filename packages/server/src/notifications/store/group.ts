@@ -258,3 +258,21 @@ export async function endedItems(
     return { id, correlationId: row?.correlation_id ?? undefined, error: row?.error ?? undefined };
   });
 }
+
+/** Those ends of runs that repeat an earlier one, because the run was revived only to resolve a step. @returns their indexes */
+export async function repeatedEnds(
+  db: Db,
+  ends: readonly { readonly id?: string | undefined; readonly at: Date }[],
+): Promise<readonly number[]> {
+  const rows = await db.query<{ readonly index: number }>(sql`
+    select place::integer - 1 as index
+      from unnest(${ends.map(({ id }) => id ?? null)}::uuid[], ${ends.map(({ at }) => at)}::timestamptz[])
+             with ordinality as told(id, at, place)
+     where (select ended_at is not null
+              from baton.run_command as command
+             where run_id = told.id and date_trunc('milliseconds', command.at) <= told.at
+               and (ended_at < told.at or kind in ('retried', 'restarted', 'rerun', 'redriven', 'skipped'))
+             order by number desc
+             limit 1)`);
+  return rows.map(({ index }) => index);
+}

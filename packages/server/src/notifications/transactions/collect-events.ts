@@ -33,6 +33,7 @@ import { taskSuccessPut } from "../store/expectation.ts";
 import {
   groupRecover,
   laneAwaited,
+  repeatedEnds,
   scheduleNames,
   startingSchedules,
   type GroupAddition,
@@ -76,7 +77,7 @@ export async function collectEvents(db: Database): Promise<Date | undefined> {
       tx,
       events,
       async (part, some) => {
-        const found = await factsOf(part, some, rules);
+        const found = await withoutRepeats(part, await factsOf(part, some, rules));
         await noteSuccesses(part, found);
         return withNotify(part, rules, found);
       },
@@ -197,6 +198,14 @@ async function factsOf(
       })),
     ];
   });
+}
+
+/** A callback must not hear twice that an order has succeeded. */
+async function withoutRepeats(tx: Db, facts: readonly Fact[]): Promise<readonly Fact[]> {
+  const ends = facts.filter(({ event }) => isRunEvent(event) && event !== "run_unresolved");
+  if (ends.length === 0) return facts;
+  const repeated = new Set((await repeatedEnds(tx, ends)).map((index) => ends[index]));
+  return facts.filter((fact) => !repeated.has(fact));
 }
 
 function eventOf(kind: string): Fact["event"] | undefined {

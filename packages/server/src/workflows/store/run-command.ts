@@ -16,6 +16,8 @@ export interface NewRunCommand {
   readonly reason?: string | undefined;
   /** JSON text. */
   readonly input?: string | undefined;
+  /** When the run had ended, if it is revived only to end in the same way. */
+  readonly endedAt?: Date | undefined;
 }
 
 const INPUT_CHARACTERS_MAX = 16_384;
@@ -23,12 +25,12 @@ const INPUT_CHARACTERS_MAX = 16_384;
 export async function runCommandInsert(
   tx: Db,
   runIds: readonly string[],
-  { kind, by, step, reason, input }: NewRunCommand,
+  { kind, by, step, reason, input, endedAt }: NewRunCommand,
 ): Promise<void> {
   const kept = input !== undefined && input.length > INPUT_CHARACTERS_MAX ? "" : input;
   await tx.query(sql`
-    insert into baton.run_command (run_id, kind, by, step, reason, input)
-    select run_id, ${kind}, ${by ?? null}, ${step ?? null}, ${reason ?? null}, ${kept ?? null}
+    insert into baton.run_command (run_id, kind, by, step, reason, input, ended_at)
+    select run_id, ${kind}, ${by ?? null}, ${step ?? null}, ${reason ?? null}, ${kept ?? null}, ${endedAt ?? null}
       from unnest(${uuidArray(runIds)}::uuid[]) as run_id`);
 }
 

@@ -231,13 +231,15 @@ export function resolveStep(
   const { name, action } = resolved;
   return database
     .transaction(async (tx) => {
+      let endedAt: Date | undefined;
       const row = await lockRun(tx, namespaceId, runId, async () => {
+        endedAt = (await runFull(tx, namespaceId, runId))?.finished_at ?? undefined;
         await store.runReopen(tx, namespaceId, runId);
       });
       if (row.state.unresolvedCount === undefined)
         throw new AppError("step_not_found", `Run ${runId} has no unresolved steps.`, { name });
       const kind = action === "undo" ? "undone" : "dismissed";
-      await runCommandInsert(tx, [runId], { kind, by, reason: storableText(name) });
+      await runCommandInsert(tx, [runId], { kind, by, reason: storableText(name), endedAt });
       return advanceRuns(tx, parts, [row], () => [resolved]);
     })
     .catch((error: unknown) => unlessRefused(error, runId));

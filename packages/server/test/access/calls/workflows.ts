@@ -285,6 +285,27 @@ export const WORKFLOW_CASES = {
     ],
     renew: another("failed"),
   },
+  runRetryPlan: {
+    shows: [
+      rest("GET /api/v1/runs/{id}/retry-plan", inRun("failed")),
+      rpc(RunServiceService.planRetry, ofRun("failed", {})),
+    ].map((call) => ({ ...call, sign: () => "stepCount" })),
+    renew: another("failed"),
+  },
+  runUndo: {
+    changes: [
+      rest("POST /api/v1/runs/{id}/steps/{step}/undo", { ...inRun("unresolved"), step: "book" }),
+      rpc(RunServiceService.undo, ofRun("unresolved", { step: "book" })),
+    ],
+    renew: another("unresolved"),
+  },
+  runDismiss: {
+    changes: [
+      rest("POST /api/v1/runs/{id}/steps/{step}/dismiss", { ...inRun("unresolved"), step: "book" }),
+      rpc(RunServiceService.dismiss, ofRun("unresolved", { step: "book" })),
+    ],
+    renew: another("unresolved"),
+  },
   runRerun: {
     changes: [
       rest("POST /api/v1/runs/{id}/steps/{step}/rerun", { ...inRun("failed"), step: "end" }),
