@@ -145,12 +145,12 @@ export async function haveWorkflow(operations: Operations): Promise<void> {
   await operations.workflowPut({ name: "w", description: SECRET, steps });
 }
 
-/** The input of its compensation cannot be computed, so it needs no worker. */
+/** Its step is unresolved after a forced cancel. */
 const UNRESOLVED = {
   name: "unresolved",
   steps: {
-    book: { pass: 1, compensate: { task: "t", input: "${book.output / input}" } },
-    end: { needs: "book", end: { state: "failed", reason: SECRET } },
+    book: { pass: 1, compensate: { task: "t", queue: "undo" } },
+    wait: { needs: "book", wait: { signal: "go" } },
   },
 };
 
@@ -176,8 +176,7 @@ export async function aRun(
     which === "approving" ? marker("approvalRequest") : marked("runInput"),
   );
   const { runId } = await operations.runStart({ ...targets[which], input, correlationId: SECRET });
-  if (which === "unresolved")
-    await until(async () => (await operations.runGet(runId)).state === "failed");
+  if (which === "unresolved") await operations.runCancel(runId, SECRET, true);
   if (which === "paused") await operations.runPause(runId, SECRET);
   return runId;
 }

@@ -174,3 +174,28 @@ for (const [kind, target] of Object.entries(WORKFLOWS)) {
     });
   });
 }
+
+describe("the retry of a Conductor execution", () => {
+  const baton = new TestedBaton();
+
+  it("has no plan, and works after its dry run", async () => {
+    const { runs } = baton.client;
+    const workflowDef = {
+      name: "one",
+      tasks: [{ name: "a", taskReferenceName: "a", type: "WAIT" }],
+    };
+    const response = await fetch(`http://127.0.0.1:${baton.server.httpPort}/api/workflow`, {
+      method: "POST",
+      headers: { "content-type": "application/json" },
+      body: JSON.stringify({ name: "one", workflowDef }),
+    });
+    const id = await response.text();
+    await runs.cancel(id, { force: true });
+
+    assert.deepEqual(await runs.planRetry(id), { steps: [], stepCount: 0, isKnown: false });
+
+    assert.equal((await runs.get(id)).state, "cancelled");
+    await runs.retry(id);
+    assert.equal((await runs.get(id)).state, "running");
+  });
+});

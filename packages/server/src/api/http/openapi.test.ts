@@ -268,6 +268,11 @@ function fullOperations(): Operations {
     workflowList: async () => ({ items: [aWorkflowView()], nextCursor: "c" }),
     workflowGet: async () => aWorkflowDetails(),
     runList: async () => ({ items: [aRunView()] }),
+    runRetryPlan: async () => ({
+      steps: [{ step: "a", action: "run", isNewKey: false }],
+      stepCount: 1,
+      isKnown: true,
+    }),
     runGet: async () => aRunView(),
     runCount: async () => ({
       counts: NO_RUNS,
@@ -502,7 +507,9 @@ describe("the OpenAPI document", () => {
     );
     assert.ok(withQuery.length >= 11);
 
-    for (const [path] of withQuery) {
+    // Releases in which these had no query ignored every parameter.
+    const open = new Set(["/api/v1/runs/x", "/api/v1/runs/x/events"]);
+    for (const [path] of withQuery.filter(([one]) => !open.has(one))) {
       const response = await app.inject(`${path}?zzz=1${path.endsWith("/search") ? "&q=1" : ""}`);
 
       assert.match(

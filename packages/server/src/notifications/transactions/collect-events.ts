@@ -3,6 +3,7 @@
  * place is locked and moves in the same transaction: each event is counted once, whichever server reads it.
  */
 import { storableText } from "../../base/cut-text.ts";
+import { isUuid } from "../../base/job-id.ts";
 import {
   NOTIFICATION_GROUP_MS_DEFAULT,
   NOTIFICATION_JOBS_MAX,
@@ -202,7 +203,9 @@ async function factsOf(
 
 /** A callback must not hear twice that an order has succeeded. */
 async function withoutRepeats(tx: Db, facts: readonly Fact[]): Promise<readonly Fact[]> {
-  const ends = facts.filter(({ event }) => isRunEvent(event) && event !== "run_unresolved");
+  const ends = facts.filter(
+    ({ event, id = "" }) => isRunEvent(event) && event !== "run_unresolved" && isUuid(id),
+  );
   if (ends.length === 0) return facts;
   const repeated = new Set((await repeatedEnds(tx, ends)).map((index) => ends[index]));
   return facts.filter((fact) => !repeated.has(fact));

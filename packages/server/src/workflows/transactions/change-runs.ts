@@ -236,8 +236,12 @@ export function resolveStep(
         endedAt = (await runFull(tx, namespaceId, runId))?.finished_at ?? undefined;
         await store.runReopen(tx, namespaceId, runId);
       });
-      if (row.state.unresolvedCount === undefined)
-        throw new AppError("step_not_found", `Run ${runId} has no unresolved steps.`, { name });
+      if (row.state.unresolved?.some(({ step }) => step === name) !== true)
+        throw new AppError(
+          "step_not_found",
+          `Run ${runId} lists no unresolved step ${JSON.stringify(name)}.`,
+          { name },
+        );
       const kind = action === "undo" ? "undone" : "dismissed";
       await runCommandInsert(tx, [runId], { kind, by, reason: storableText(name), endedAt });
       return advanceRuns(tx, parts, [row], () => [resolved]);
