@@ -27,6 +27,8 @@ export interface CourseOptions extends Pick<Undoing, "late"> {
 }
 
 const HAS_FAILED = "The run has failed and begun its compensations, but the code no longer fails.";
+const UNSTEADY =
+  "Two replays of the code have taken different paths. Move clocks, random numbers and I/O into steps.";
 
 export class Course {
   readonly replay: Replay;
@@ -191,7 +193,9 @@ export class Course {
     const isBlocked = [...replay.unplaced].some(({ name }) => verdict.added.has(name));
     // After a reordering, later records lead to the missed steps.
     if (!isBlocked && replay.deliverNext(true)) return nextTurn();
-    [this.#reviewedVersion, this.#added] = [version, isBlocked ? verdict.added : undefined];
+    if (!isBlocked && replay.trail.isBehind())
+      return (await this.wait(this.#options.patienceMs)) || replay.reject(UNSTEADY);
+    [this.#reviewedVersion, this.#added] = [version, verdict.added];
     for (const step of replay.unplaced) {
       step.isAdded = verdict.added.has(step.name);
       step.isPassedOver = step.isAdded && verdict.canSkip && this.isEnding && !step.cleanUp;

@@ -20,11 +20,15 @@ export class StepPromise extends Promise<never> {
 
   /**
    * Calls back when `Promise.race` or `Promise.any` takes it. They read its `constructor`, and only the stack tells them from an
-   * `await`. Without stack traces this hint is missing, and a wait that is left behind is reported in place of being replaced.
+   * `await`. With stacks of another format, a wait that is left behind is reported in place of being replaced.
    */
   onRace(notice: () => void): void {
     const get = (): unknown => {
-      if (/\.(race|any) \(<anonymous>\)/.test(String(new Error().stack))) notice();
+      const { stackTraceLimit } = Error;
+      Reflect.set(Error, "stackTraceLimit", 3);
+      const { stack } = new Error();
+      Reflect.set(Error, "stackTraceLimit", stackTraceLimit);
+      if (/\.(race|any) \(<anonymous>\)/.test(String(stack))) notice();
       return StepPromise;
     };
     void Object.defineProperty(this, "constructor", { get });

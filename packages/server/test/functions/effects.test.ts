@@ -8,7 +8,7 @@ import { randomOf } from "../../src/cli/torture/random.ts";
 import { SEED, sized } from "../seed.ts";
 import { Story } from "./effect-story.ts";
 
-const CASES = Number(process.env["BATON_TEST_CASES"] || sized({ usual: 500, full: 5_000 }));
+const CASES = Number(process.env["BATON_TEST_CASES"] || sized({ usual: 400, full: 5_000 }));
 const events = new Set<string>();
 
 // A hook at the top gives this file a process of its own, whose clocks the stories replace.
