@@ -157,6 +157,26 @@ describe("a step that was skipped ahead of its turn", () => {
   });
 });
 
+describe("a child run whose `finally` was stopped by force", () => {
+  it("begins again when a retry resets its step", () => {
+    const job = (id: string) => ({ task: "t", input: { id } });
+    const child = { name: "y", steps: { b: job("b") }, finally: { c: job("c") } };
+    const steps = {
+      a: { ...job("a"), compensate: job("undo a") },
+      child: { needs: "a", workflow: "y", definition: child },
+    };
+    const definition = { name: "x", steps };
+    const world = new DeciderWorld(definition, null);
+    for (const id of ["a", "b"])
+      world.play(endOf({ input: JSON.stringify({ id }), isCancelled: false }, false));
+    for (const kind of ["force", "retry", "retry"] as const) {
+      world.play({ kind });
+      finish(world, definition);
+    }
+    assert.equal(world.look().end?.state, "succeeded");
+  });
+});
+
 describe("a generated workflow", () => {
   it("starts the jobs that the reference starts, and ends as it does, whatever is done to it", () => {
     check((shape, choose, note) => {

@@ -29,7 +29,8 @@ export function advanceRun(run: RunDraft): boolean {
   if (deferred !== undefined && !isEnding(run) && !waitsForFork(run, deferred))
     return applyDeferred(run);
   if (run.runningSteps().length > 0 || !isOver(run, TOP)) return false;
-  if (state.isClosing === true && !isOver(run, FINALLY)) return false;
+  // A repeat does not wait for the steps in `finally` that a forced cancel has cut off.
+  if (state.isClosing === true && state.repeat === undefined && !isOver(run, FINALLY)) return false;
   if (state.isRestarting === true) {
     beginAgain(run);
   } else if (!willSucceed(run) && compensateNext(run)) {

@@ -68,6 +68,7 @@ export function repeat(run: RunDraft): void {
   if (state.isClosed !== true)
     cancel(run, { kind: "cancelled", reason: "The parent run repeats this run.", isForced: false });
   state.repeat = "due";
+  run.touchAll();
   retryCompensations(run);
 }
 
