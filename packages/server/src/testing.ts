@@ -45,9 +45,9 @@ export interface TestBaton extends AsyncDisposable {
    * run and lets the runs work, so `skipTime("4d")` passes three sleeps of one day and the steps between them. A run that stays
    * busy for 5 seconds is not awaited.
    */
-  skipTime(duration: Duration): Promise<void>;
-  /** @param ms at least 0 */
   skipTime(ms: number): Promise<void>;
+  /** The same with a duration, such as `"4d"`. */
+  skipTime(time: Duration | number): Promise<void>;
   /** Aborts running handlers, stops everything and removes the data. `await using` does it by itself. */
   stop(): Promise<void>;
 }

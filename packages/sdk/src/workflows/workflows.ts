@@ -195,10 +195,8 @@ export interface Runs extends RunTriage {
     inputs: readonly Input[],
     options?: StartRunsOptions<Input>,
   ): Promise<readonly RunHandle<Output>[]>;
-  /** One run with some of its steps. @throws BatonError run_not_found */
-  get<Output = unknown>(id: string, range: StepRange): Promise<Run<Output>>;
   /** One run with its steps. @throws BatonError run_not_found */
-  get<Output = unknown>(id: string): Promise<Run<Output>>;
+  get<Output = unknown>(id: string, range?: StepRange): Promise<Run<Output>>;
   /** All that match, or the first `limit` of them, newest first. */
   list(
     filter?: RunFilter,
@@ -207,7 +205,11 @@ export interface Runs extends RunTriage {
   /** The run now and after each change; ends after its end, or quietly when the signal aborts. @throws BatonError run_not_found */
   watch<Output = unknown>(
     id: string,
-    options?: StepRange & { readonly signal?: AbortSignal | undefined },
+    options?: {
+      readonly signal?: AbortSignal | undefined;
+      readonly stepLimit?: StepRange["stepLimit"];
+      readonly stepOffset?: StepRange["stepOffset"];
+    },
   ): AsyncIterable<Run<Output>>;
   /** Log lines of all steps, in the order in which they arrived. @throws BatonError run_not_found */
   logs(id: string): AsyncIterable<RunLogLine>;
@@ -226,9 +228,9 @@ export interface Runs extends RunTriage {
    *
    * @throws BatonError run_not_found, run_finished
    */
-  cancel(id: string, options: CancelRunOptions): Promise<void>;
-  /** The same without force. */
   cancel(id: string, reason?: string): Promise<void>;
+  /** The same, optionally with force. */
+  cancel(id: string, options?: string | CancelRunOptions): Promise<void>;
   /** Tells a run something that a step waits for, now or later. @throws BatonError run_not_found, run_finished */
   signal(id: string, signal: RunSignal): Promise<void>;
   /**
