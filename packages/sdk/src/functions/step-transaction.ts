@@ -12,17 +12,19 @@ interface Attempt {
 
 type Work<Tx> = (tx: Tx) => Promise<unknown>;
 
-/** What starts transactions of the type `Tx`. */
+/** What starts transactions of the type `Tx`. The compiler infers it from the last overload of each library. */
 export type TransactionSource<Tx extends OutboxTransaction> =
   /** Your own function, as for another isolation level. */
   | ((work: Work<Tx>) => PromiseLike<unknown>)
   /** Prisma */
   | { $transaction(work: Work<Tx>): unknown }
   /** Postgres.js */
-  | { begin(work: Work<Tx>): unknown }
+  | { begin(options: string, work: Work<Tx>): unknown }
   /** Kysely */
   | { transaction(): { execute(work: Work<Tx>): unknown } }
-  /** Drizzle, Knex, TypeORM */
+  /** TypeORM */
+  | { transaction(isolation: "SERIALIZABLE", work: Work<Tx>): unknown }
+  /** Drizzle, Knex */
   | { transaction(work: Work<Tx>): unknown }
   /** A pool of pg. The second signature lets the compiler find the first. */
   | { connect(): Promise<Tx>; connect(callback: never): void };

@@ -4,7 +4,7 @@ import * as plans from "../../src/cli/torture/effects/order-plan.ts";
 import { approvalSignal } from "../../src/workflows/domain/approval-link.ts";
 import { RefusedChange } from "../../src/workflows/domain/decision.ts";
 import type { MemoryRun } from "./memory-server.ts";
-import { MemorySite } from "./memory-site.ts";
+import { MemorySite, type Sdks } from "./memory-site.ts";
 
 const TURNS_MAX = 20_000;
 const RETRIES_MAX = 4;
@@ -17,14 +17,16 @@ export class Story {
   readonly #draw: plans.Draw;
   readonly #plan: plans.OrderPlan;
   readonly #sent = new Map<string, number>();
-  #isEdited = false;
+  #isEdited: boolean;
   #isHarmful = false;
   #isEnding = false;
 
-  constructor(draw: plans.Draw) {
+  constructor(draw: plans.Draw, plan = plans.generatePlan(draw), sdks?: Sdks) {
     this.#draw = draw;
-    this.#plan = plans.generatePlan(draw);
-    this.site = new MemorySite(this.#plan, draw);
+    // Another SDK is change enough.
+    this.#isEdited = sdks !== undefined;
+    this.#plan = plan;
+    this.site = new MemorySite(plan, draw, sdks);
   }
 
   async play(): Promise<this> {
@@ -74,6 +76,11 @@ export class Story {
       await site.turn();
     }
     if (this.#isHarmful && !this.#isEnding) faults.push("deployment rewrote the past");
+    if (
+      !this.#isHarmful &&
+      site.runs.some(({ end }) => /recorded step|no longer/.test(end?.error?.message ?? ""))
+    )
+      faults.push("mismatch without a cause");
     site.root.isCutShort ||= this.#isHarmful;
     if (this.#isHarmful) this.#rollBack("rolled back");
     this.events.push(`${site.root.end?.state}`);
@@ -109,7 +116,7 @@ export class Story {
   #edit(): void {
     const { site } = this;
     const { records, generation } = site.root;
-    if (this.#isEdited) return;
+    if (this.#isEdited) return site.deploy();
     this.#isEdited = true;
     const recorded = (this.#plan.generations[generation - 1] ?? []).filter(
       ({ kind, id }) =>

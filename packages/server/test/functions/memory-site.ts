@@ -1,7 +1,15 @@
 /** Workers of the real SDK around a `MemoryRun`, on a simulated clock. Draws decide the order of all events. */
 import { setImmediate as nextTurn } from "node:timers/promises";
 
-import { Cancelled, Fatal, LeaseLost, workflow, type HandlerContext } from "@baton/sdk";
+import {
+  Cancelled,
+  Fatal,
+  LeaseLost,
+  workflow,
+  type HandlerContext,
+  type PlainFunctionOptions,
+  type Workflow,
+} from "@baton/sdk";
 
 import { ACTIVATION, type Activation } from "../../../sdk/src/worker/checkpoints.ts";
 import { extrasOf } from "../../../sdk/src/workflows/workflow-builder.ts";
@@ -15,6 +23,9 @@ const TURN_MS = 10;
 const quiet = () => undefined;
 const log = { debug: quiet, info: quiet, warn: quiet, error: quiet };
 
+type Define = (options: PlainFunctionOptions<order.OrderInput, unknown>) => Workflow;
+export type Sdks = readonly [Define, Define];
+
 export class MemorySite implements World {
   readonly runs: MemoryRun[] = [];
   readonly entries: Entry[] = [];
@@ -25,14 +36,17 @@ export class MemorySite implements World {
   delayedCount = 0;
   plan: OrderPlan;
   readonly #draw: Draw;
+  readonly #define: Sdks[1];
   #idCount = 0;
   #agenda: { readonly act: () => void; readonly dueMs: number }[] = [];
   #worker;
 
-  constructor(plan: OrderPlan, draw: Draw) {
+  /** @param sdks `workflow` of the first worker, and of all later ones */
+  constructor(plan: OrderPlan, draw: Draw, sdks: Sdks = [workflow, workflow]) {
     this.plan = plan;
     this.#draw = draw;
-    this.#worker = this.#newWorker();
+    this.#define = sdks[1];
+    this.#worker = this.#newWorker(sdks[0]);
     this.root = new MemoryRun(this, JSON.stringify({ order: "" }));
     this.root.decide({ kind: "started" });
   }
@@ -78,7 +92,7 @@ export class MemorySite implements World {
     const old = this.#worker;
     old.isAlive = false;
     this.plan = plan;
-    this.#worker = this.#newWorker();
+    this.#worker = this.#newWorker(this.#define);
     for (const lose of old.attempts) this.later(lose);
   }
 
@@ -132,7 +146,7 @@ export class MemorySite implements World {
     return worker.task?.run(input as never, context as unknown as HandlerContext);
   }
 
-  #newWorker() {
+  #newWorker(define: Sdks[0]) {
     const { plan } = this;
     const life = { isAlive: true, attempts: new Set<() => void>() };
     const teller: order.Teller = {
@@ -145,7 +159,7 @@ export class MemorySite implements World {
           this.later(arrive, this.nowMs + (isLong ? 3 * order.LATE_MS : 0));
         }),
     };
-    const made = workflow({
+    const made = define({
       name: "f",
       ...{ strict: plan.isStrict, renamed: plan.renamed },
       run: (input: order.OrderInput, ctx) =>

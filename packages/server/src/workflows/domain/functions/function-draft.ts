@@ -34,7 +34,7 @@ export interface Closing {
 }
 
 /** Further calls keep their idempotency keys too, but not the ids of their jobs. */
-const CONTINUED_JOBS_MAX = 2_000;
+const CONTINUED_JOBS_MAX = 1_000;
 
 export class FunctionDraft {
   readonly program: Program;
@@ -80,16 +80,22 @@ export class FunctionDraft {
   }
 
   /** Lets the next call of a step go on with this job or child run. */
-  keepWork(name: string, kind: string, workId: string): void {
+  keepWork({ name, kind, workId, key }: Pick<NewRecord, "name" | "kind" | "workId" | "key">): void {
     const { own } = this;
+    if (workId === undefined) return;
     if (kind === "workflow") (own.continued ??= []).push([name, workId]);
+    else if (key === undefined) (own.continuedJobs ??= []).push([name, workId]);
     else if ((own.continuedJobs ??= []).length < CONTINUED_JOBS_MAX)
-      own.continuedJobs.push([name, workId]);
+      own.continuedJobs.push([name, workId, key]);
   }
 
-  earlierWork(name: string, kind: string): string | undefined {
+  earlierWork(
+    name: string,
+    kind: string,
+  ): { readonly id: string; readonly key: string | undefined } | undefined {
     const kept = kind === "workflow" ? this.own.continued : this.own.continuedJobs;
-    return kept?.findLast(([one]) => one === name)?.[1];
+    const [, id, key] = kept?.findLast(([one]) => one === name) ?? [];
+    return id === undefined ? undefined : { id, key };
   }
 
   forgetWork(name: string): void {

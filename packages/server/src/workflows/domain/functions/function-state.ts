@@ -28,8 +28,8 @@ export interface FunctionState {
   waits: Record<number, Wait>;
   /** Child runs that go on when the function calls them again, as pairs of step name and run id. */
   continued?: (readonly [name: string, runId: string])[] | undefined;
-  /** The same for jobs. */
-  continuedJobs?: (readonly [name: string, jobId: string])[] | undefined;
+  /** The same for jobs, with their idempotency keys. */
+  continuedJobs?: (readonly [name: string, jobId: string, key?: string])[] | undefined;
   /** Decisions that hold when a retry makes the same request again. */
   decisions?: KeptDecision[] | undefined;
   /** Of the buffered signals, by name. See `ReceivedSignal`. */
@@ -85,6 +85,7 @@ export interface Wait extends Pick<
   | "name"
   | "kind"
   | "isUndoable"
+  | "key"
   | "target"
   | "attempts"
   | "dueMs"

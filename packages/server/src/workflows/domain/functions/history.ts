@@ -75,6 +75,8 @@ export interface RecordHead {
   readonly returned?: readonly number[] | undefined;
   /** Of a skipped compensation: the effect of its step stays. */
   readonly isDismissed?: boolean | undefined;
+  /** That of its job. Absent: the id of the job, as with workers that send none. */
+  readonly key?: string | undefined;
   /** Its job or child run. */
   readonly workId?: string | undefined;
   readonly dueMs?: number | undefined;
@@ -119,6 +121,11 @@ export function isInDoubt(step: RecordHead): boolean {
   const { state, attempts = 0 } = step;
   const isCutOff = (attempts > 0 && state !== "failed") || state === "waiting";
   return state !== "succeeded" && (step.isInDoubt ?? isCutOff);
+}
+
+/** The idempotency key that the handler of a called task has got. */
+export function jobKeyOf({ kind, key, workId }: RecordHead): string | undefined {
+  return kind === "task" ? (key ?? workId) : undefined;
 }
 
 /** The latest reset of each step. */

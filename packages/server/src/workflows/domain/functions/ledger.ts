@@ -12,6 +12,7 @@ import {
   FAILURE,
   isDone,
   isInDoubt,
+  jobKeyOf,
   OUTPUT,
   resetsOf,
   stepsOf,
@@ -99,7 +100,7 @@ function unresolvedIn(
       {
         step: name,
         reason: undo?.state === "failed" ? "compensation_failed" : reason,
-        idempotencyKey: run.keyOf(name, round),
+        idempotencyKey: jobKeyOf(step) ?? run.keyOf(name, round),
         message: (undo?.error ?? recovery?.error ?? step.error)?.message,
         canUndo: state !== "reset" || (undo ?? recovery) !== undefined,
       },

@@ -175,6 +175,7 @@ function repairLive(run: FunctionDraft, command: Repair, named: RecordedStep | u
   const [step] = waitsOf(run.own).find(([, { name }]) => name === named.name) ?? [];
   if (step === undefined) return run.tell({ name: named.name, kind: named.kind, state: "skipped" });
   run.stopped.push(step);
+  if (named.isUndoable === true) run.keepWork(named);
   run.settle(step, { state: "skipped", isInDoubt: named.kind === "task" || undefined });
 }
 

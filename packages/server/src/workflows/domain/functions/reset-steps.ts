@@ -11,6 +11,7 @@ import {
   isFinal,
   isInDoubt,
   isMarker,
+  jobKeyOf,
   MARKERS_OF_ENDS,
   STOP,
   UNWIND,
@@ -61,7 +62,9 @@ export function resetSteps(
     const round = (step.round ?? 0) + (isNewKey ? 1 : 0);
     run.plan.push({
       ...{ step: step.name, action: isKept && !hasKey ? "redeliver" : "run", isNewKey },
-      idempotencyKey: hasKey ? run.keyOf(step.name, round) : undefined,
+      idempotencyKey: hasKey
+        ? ((isNewKey ? undefined : jobKeyOf(step)) ?? run.keyOf(step.name, round))
+        : undefined,
     });
   }
   // They were undone before the function came back to them.
@@ -128,7 +131,7 @@ function isValue({ kind }: Pick<RecordedStep, "kind">): boolean {
 function carryDoubt(run: FunctionDraft, step: RecordedStep): void {
   const { name, round = 0, isUndoable, error } = step;
   if (isUndoable !== true || !isInDoubt(step) || run.facts.steps.has(compensationOf(name))) return;
-  const idempotencyKey = run.keyOf(name, round);
+  const idempotencyKey = jobKeyOf(step) ?? run.keyOf(name, round);
   const left = { step: `${name} (${idempotencyKey})`, idempotencyKey, message: error?.message };
   setUnresolved(run.state, [
     ...(run.own.carried ?? []),
@@ -169,18 +172,14 @@ export function reset(
   step: Omit<RecordedStep, "startedMs">,
   isNewKey: boolean,
 ): void {
-  const { name, kind, state, workId, isUndoable, compensates, round = 0 } = step;
+  const { name, kind, state, isUndoable, compensates, round = 0 } = step;
   const isAction = ["step", "task", "workflow"].includes(kind) && !compensates && !isMarker(name);
   const hasEffect = isAction && !isNewKey && (state === "succeeded" || isInDoubt(step));
   run.tell({
     ...{ name, kind, state: "reset", round: isNewKey ? round + 1 : round },
-    ...(hasEffect && { isInDoubt: true, isUndoable }),
+    ...(hasEffect && { isInDoubt: true, isUndoable, key: jobKeyOf(step) }),
     ...(isValue(step) && !isNewKey && { output: step.output }),
   });
   if (isNewKey) run.forgetWork(name);
-  else if (
-    workId !== undefined &&
-    (compensates === undefined || name === compensationOf(compensates))
-  )
-    run.keepWork(name, kind, workId);
+  else if (compensates === undefined || name === compensationOf(compensates)) run.keepWork(step);
 }

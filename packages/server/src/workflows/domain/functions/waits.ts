@@ -56,7 +56,10 @@ function openWait(
   const step = run.nextPlace(isCleanUp ? CLEAN_UP_STEP : FUNCTION_STEP);
   const dueMs = record.dueMs ?? (forMs === undefined ? untilMs : facts.nowMs + forMs);
   const isRecovery = compensates !== undefined && name !== compensationOf(compensates);
-  const earlierId = run.earlierWork(isRecovery ? compensates : name, kind);
+  const { id: earlierId, key } = run.earlierWork(isRecovery ? compensates : name, kind) ?? {
+    id: undefined,
+    key: idempotencyKey,
+  };
   const workId = job === undefined ? undefined : (earlierId ?? facts.newId());
   run.forgetWork(name);
   own.waits[step] = {
@@ -64,15 +67,24 @@ function openWait(
     kind,
     attempts,
     isUndoable,
+    key: isUndoable ? key : undefined,
     dueMs,
     workId,
     sinceMs: facts.nowMs,
     ...shown,
   };
-  run.append({ ...record, ...shown, dueMs, workId });
+  run.append({ ...record, ...shown, dueMs, workId, key });
   if (job !== undefined) {
     const isAgain = earlierId !== undefined;
-    run.jobs.push({ id: workId, isAgain, idempotencyKey, step, branch: undefined, job, delayMs });
+    run.jobs.push({
+      id: workId,
+      isAgain,
+      idempotencyKey: key,
+      step,
+      branch: undefined,
+      job,
+      delayMs,
+    });
   }
   if (child !== undefined) {
     const earlier =
@@ -124,10 +136,11 @@ export function callEnded(
   run: FunctionDraft,
   { step, state, jobId, childId, result, error, isInDoubt }: Ended,
 ): void {
-  const { workId, name = "", isUndoable } = run.own.waits[step] ?? {};
+  const wait = run.own.waits[step];
+  const { workId } = wait ?? {};
   // A child that cannot start has no id.
   if (workId !== undefined && workId !== (jobId ?? childId)) return;
-  if (isInDoubt && isUndoable && jobId !== undefined) run.keepWork(name, "task", jobId);
+  if (isInDoubt && wait?.isUndoable && jobId !== undefined) run.keepWork(wait);
   run.settle(step, {
     isInDoubt: (jobId !== undefined && isInDoubt) || undefined,
     state: state === "dead" ? "failed" : state,
