@@ -213,12 +213,13 @@ export class Execution {
     const { history, changed } = this.replay;
     const { log, resultBytesMax, late, signal } = this.host;
     const { attempts = 0, failures = 0, state } = history.steps.get(step.name) ?? {};
-    const attempt = new StepAttempt(step, code, {
+    const attempt: StepAttempt = new StepAttempt(step, code, {
       ...{ failures, isInDoubt, log, resultBytesMax, late },
       attempt: state === "running" ? attempts : attempts + 1,
       idempotencyKey: this.#keyOf(step),
       onEnd: (record) => {
         this.#running.delete(step);
+        if (!this.#hasLease()) attempt.keepResult();
         if (record === undefined || step.cancellation !== undefined) changed.add(step);
         if (record?.request !== undefined) this.#requests.set(step, record);
         else if (record !== undefined) this.#outbox.push(record);

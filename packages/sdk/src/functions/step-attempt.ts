@@ -66,7 +66,7 @@ export class StepAttempt {
   /** Asks the code to stop. If it succeeds all the same, its result counts. */
   abort(reason: unknown): void {
     (this.#controller ??= new AbortController()).abort(reason);
-    this.#keepResult();
+    this.keepResult();
   }
 
   record(fields: Parameters<Step["record"]>[0], request?: Buffer): NewStepRecord {
@@ -87,7 +87,7 @@ export class StepAttempt {
     };
     const ending = classifyOutcome(settlement, facts);
     if (settlement.kind !== "threw") {
-      if (ending.kind !== "succeeded") this.#keepResult();
+      if (ending.kind !== "succeeded") this.keepResult();
       return this.#end(ending);
     }
     const code = ownCodeOf(settlement.error);
@@ -100,7 +100,7 @@ export class StepAttempt {
   }
 
   /** For the compensation, if no record gets it. */
-  #keepResult(): void {
+  keepResult(): void {
     const { late, idempotencyKey } = this.#facts;
     if (this.#result && this.#step.spec.undo) late.add(idempotencyKey, this.#result);
   }
