@@ -93,7 +93,8 @@ export class FunctionDraft {
     name: string,
     kind: string,
   ): { readonly id: string; readonly key: string | undefined } | undefined {
-    const kept = kind === "workflow" ? this.own.continued : this.own.continuedJobs;
+    const { continued, continuedJobs } = this.own;
+    const kept = kind === "workflow" ? continued : kind === "task" ? continuedJobs : undefined;
     const [, id, key] = kept?.findLast(([one]) => one === name) ?? [];
     return id === undefined ? undefined : { id, key };
   }

@@ -94,6 +94,8 @@ export interface Wait extends Pick<
   | "details"
 > {
   readonly sinceMs: number;
+  /** It continues an earlier job or child run. */
+  readonly isAgain?: boolean | undefined;
   /** Its job or child run. */
   workId?: string | undefined;
 }

@@ -60,7 +60,7 @@ function openWait(
     id: undefined,
     key: idempotencyKey,
   };
-  const workId = job === undefined ? undefined : (earlierId ?? facts.newId());
+  const workId = earlierId ?? (job === undefined ? undefined : facts.newId());
   run.forgetWork(name);
   own.waits[step] = {
     name,
@@ -70,6 +70,7 @@ function openWait(
     key: isUndoable ? key : undefined,
     dueMs,
     workId,
+    isAgain: earlierId !== undefined || undefined,
     sinceMs: facts.nowMs,
     ...shown,
   };
@@ -138,8 +139,8 @@ export function callEnded(
 ): void {
   const wait = run.own.waits[step];
   const { workId } = wait ?? {};
-  // A child that cannot start has no id.
-  if (workId !== undefined && workId !== (jobId ?? childId)) return;
+  // A child that cannot start has no id, and a job gets a new one if its earlier attempt has not stopped yet.
+  if (workId !== undefined && wait?.isAgain !== true && workId !== (jobId ?? childId)) return;
   if (isInDoubt && wait?.isUndoable && jobId !== undefined) run.keepWork(wait);
   run.settle(step, {
     isInDoubt: (jobId !== undefined && isInDoubt) || undefined,
