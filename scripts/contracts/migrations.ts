@@ -15,11 +15,11 @@ export function migrationSurface(root: string): Surface {
   return surface;
 }
 
-/** Finds new migrations that are not above all recorded ones, or that share the hundred of a release. */
+/** Finds new migrations that are not above all recorded and released ones. */
 export function misnumberedMigrations(recorded: Surface, now: Surface): readonly string[] {
   const least = Math.max(
     ...recorded.items.keys().map((name) => Number.parseInt(name, 10) + 1),
-    ...RELEASES.map(({ lastMigration }) => (Math.floor(lastMigration / 100) + 1) * 100),
+    ...RELEASES.map(({ lastMigration }) => lastMigration + 1),
   );
   return [...now.items.keys()]
     .filter((name) => !recorded.items.has(name) && Number.parseInt(name, 10) < least)
