@@ -31,7 +31,7 @@ import {
 import type { DialectFacts } from "./dialect.ts";
 import type { Program } from "./program.ts";
 import { breakOff, copyState, type RunState } from "./run-state.ts";
-import { setUnresolved } from "./unresolved.ts";
+import { setUnresolved } from "./repairs/unresolved.ts";
 
 /** Happenings that are not commands. */
 const EVENTS: ReadonlySet<Happening["kind"]> = new Set([

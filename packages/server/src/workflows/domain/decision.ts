@@ -4,7 +4,7 @@ import type { Caller } from "../../base/scope.ts";
 import type { JobTarget } from "../../engine/domain/job-target.ts";
 import type { FinalState, JobError } from "../../engine/domain/job.ts";
 import type { TranslatedLater } from "./program.ts";
-import type { PlannedStep } from "./retry-plan.ts";
+import type { PlannedStep } from "./repairs/retry-plan.ts";
 import type { ApprovalRequest, Repair, RunState, StepState } from "./run-state.ts";
 import type { CheckedRecord, WakeUp } from "./functions/checked-record.ts";
 

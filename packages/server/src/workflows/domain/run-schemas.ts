@@ -3,9 +3,9 @@ import { Type } from "typebox";
 
 import { instant, jsonText, optional, refTo, resource, withDefault } from "../../base/schema.ts";
 import { JobError } from "../../engine/domain/views/job-view.ts";
-import { RETRY_ACTIONS } from "./retry-plan.ts";
+import { RETRY_ACTIONS } from "./repairs/retry-plan.ts";
 import { STEP_STATES } from "./run-state.ts";
-import { UNRESOLVED_REASONS } from "./unresolved.ts";
+import { UNRESOLVED_REASONS } from "./repairs/unresolved.ts";
 
 export const RUN_STATES = ["running", "succeeded", "failed", "cancelled"] as const;
 

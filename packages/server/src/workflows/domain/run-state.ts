@@ -3,7 +3,7 @@ import { readJson } from "../../base/json/exact-json.ts";
 import type { JobError } from "../../engine/domain/job.ts";
 import { unpackStep, type Program } from "./program.ts";
 import type { FunctionState } from "./functions/function-state.ts";
-import type { RunNotices, UnresolvedStep } from "./unresolved.ts";
+import type { RunNotices, UnresolvedStep } from "./repairs/unresolved.ts";
 
 export const STEP_STATES = [
   "pending",

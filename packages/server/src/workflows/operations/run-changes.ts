@@ -13,7 +13,7 @@ import { withRequestId } from "../../engine/transactions/request-ids.ts";
 import { approvedStep } from "../domain/approval-link.ts";
 import { decisionText } from "../domain/approvers.ts";
 import type { RetryPlanView } from "../domain/run-view.ts";
-import { unresolvedText } from "../domain/unresolved.ts";
+import { unresolvedText } from "../domain/repairs/unresolved.ts";
 import { stepNumber } from "../domain/view-steps.ts";
 import { runRemove } from "../store/run-remove.ts";
 import {

@@ -6,7 +6,7 @@ import { sql, type Statement } from "../../db/sql.ts";
 import type { JobError } from "../../engine/domain/job.ts";
 import type { StepChange } from "../domain/decision.ts";
 import type { RunState } from "../domain/run-state.ts";
-import type { RunNotices } from "../domain/unresolved.ts";
+import type { RunNotices } from "../domain/repairs/unresolved.ts";
 import { deleteResolved, unresolvedCounts, unresolvedPut } from "./run-unresolved.ts";
 
 /** What a decision about a run needs. Instants are milliseconds since 1970. */

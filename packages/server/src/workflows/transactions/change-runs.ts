@@ -31,7 +31,7 @@ import {
   writeState,
   type Repair,
 } from "../domain/run-state.ts";
-import { setUnresolved } from "../domain/unresolved.ts";
+import { setUnresolved } from "../domain/repairs/unresolved.ts";
 import { runDescendantsForget, runsEndedWith } from "../store/run-tree.ts";
 import * as store from "../store/run.ts";
 import { timerDeleteTimeouts } from "../store/timer.ts";

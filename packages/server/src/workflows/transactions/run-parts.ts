@@ -10,7 +10,7 @@ import type { JobOwners, OwnedJob } from "../../engine/transactions/job-owner.ts
 import type { Decided, RunEnd } from "../domain/decision.ts";
 import type { Translations } from "../domain/dialect.ts";
 import type { Program } from "../domain/program.ts";
-import type { PlannedStep } from "../domain/retry-plan.ts";
+import type { PlannedStep } from "../domain/repairs/retry-plan.ts";
 import type { Inherited, RunDelay, RunState } from "../domain/run-state.ts";
 import type { JournalChanges } from "../store/run-entry.ts";
 import type { NewRun, RunLimit, RunRow } from "../store/run.ts";

@@ -4,7 +4,7 @@ import type { RunEnd } from "../decision.ts";
 import { FINALLY } from "../program-graph.ts";
 import { TOP } from "../run-state.ts";
 import { StepProblem } from "../step-problem.ts";
-import { unresolvedText } from "../unresolved.ts";
+import { unresolvedText } from "../repairs/unresolved.ts";
 import { applyDeferred, beginAgain, waitsForFork } from "./commands.ts";
 import {
   compensateNext,

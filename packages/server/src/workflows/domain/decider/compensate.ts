@@ -8,7 +8,7 @@ import type { Ended } from "../decision.ts";
 import type { JobAction, RunAction } from "../program.ts";
 import type { RunState, UndoLog } from "../run-state.ts";
 import { StepProblem } from "../step-problem.ts";
-import type { RunNotices } from "../unresolved.ts";
+import type { RunNotices } from "../repairs/unresolved.ts";
 import { errorOf } from "./attempts.ts";
 import { doubtChild } from "./doubts.ts";
 import { compensationKey, keyOf, placeOf, renew } from "./keys.ts";

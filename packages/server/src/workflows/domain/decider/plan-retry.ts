@@ -1,5 +1,5 @@
 /** Says what a retry does, by comparing the run before and after it. */
-import type { PlannedStep } from "../retry-plan.ts";
+import type { PlannedStep } from "../repairs/retry-plan.ts";
 import { StepStates } from "../run-state.ts";
 import { hasLeftovers } from "./compensate.ts";
 import { compensationKey, keyOf, nameOf, placeOf } from "./keys.ts";

@@ -2,7 +2,7 @@
 import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
 import type { JobError } from "../../../engine/domain/job.ts";
 import type { Ended } from "../decision.ts";
-import { warn } from "../unresolved.ts";
+import { warn } from "../repairs/unresolved.ts";
 import type { WakeUp } from "./checked-record.ts";
 import { abort, beginAgain, cancel, close, endAgain, fail, stop, stopAgain } from "./endings.ts";
 import type { FunctionDraft } from "./function-draft.ts";

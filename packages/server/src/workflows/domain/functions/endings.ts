@@ -3,7 +3,7 @@ import type { JobError } from "../../../engine/domain/job.ts";
 import type { Happening, RunEnd } from "../decision.ts";
 import { unpackStep } from "../program.ts";
 import { startsAtMs, type Ending } from "../run-state.ts";
-import { setUnresolved } from "../unresolved.ts";
+import { setUnresolved } from "../repairs/unresolved.ts";
 import type { Closing, FunctionDraft } from "./function-draft.ts";
 import { CLEAN_UP_STEP, waitsOf } from "./function-state.ts";
 import { OUTPUT, SECOND_STOP, STOP } from "./history.ts";

@@ -2,7 +2,7 @@
 import type { JobError } from "../../../engine/domain/job.ts";
 import type { RunEnd, RunFacts, StartedJob, StartedRun, StartedTimer } from "../decision.ts";
 import { EXECUTIONS_MAX, packStep, type Program } from "../program.ts";
-import type { PlannedStep } from "../retry-plan.ts";
+import type { PlannedStep } from "../repairs/retry-plan.ts";
 import type { RunState } from "../run-state.ts";
 import type { FunctionState } from "./function-state.ts";
 import type { NewRecord, RecordedStep, StepRecord } from "./history.ts";

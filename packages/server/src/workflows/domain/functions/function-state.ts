@@ -1,6 +1,6 @@
 /** What the run of a durable function keeps in its state. Finished steps are only in its history. */
 import type { JobError } from "../../../engine/domain/job.ts";
-import type { UnresolvedStep } from "../unresolved.ts";
+import type { UnresolvedStep } from "../repairs/unresolved.ts";
 import type { RecordHead } from "./history.ts";
 
 /** The step that shows the job of the function itself. No step of a function can have this name. */

@@ -5,7 +5,7 @@
 import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
 import { COMPENSATION_FAILED } from "../decider/compensate.ts";
 import type { RunEnd } from "../decision.ts";
-import { setUnresolved, unresolvedText, warn, type UnresolvedStep } from "../unresolved.ts";
+import { setUnresolved, unresolvedText, warn, type UnresolvedStep } from "../repairs/unresolved.ts";
 import type { FunctionDraft } from "./function-draft.ts";
 import {
   compensationOf,

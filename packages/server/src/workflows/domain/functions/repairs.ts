@@ -2,7 +2,7 @@
 import { AppError } from "../../../base/errors.ts";
 import { RefusedChange, UnchangedRun } from "../decision.ts";
 import type { Repair } from "../run-state.ts";
-import { setUnresolved } from "../unresolved.ts";
+import { setUnresolved } from "../repairs/unresolved.ts";
 import { abort, endAgain, revive, stop, tellStop } from "./endings.ts";
 import type { FunctionDraft } from "./function-draft.ts";
 import { FUNCTION_NAME, waitsOf } from "./function-state.ts";

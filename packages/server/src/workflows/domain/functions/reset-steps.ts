@@ -2,7 +2,7 @@
 import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
 import { RUN_STATE_CHARACTERS_MAX } from "../../../base/limits.ts";
 import { RefusedChange } from "../decision.ts";
-import { setUnresolved } from "../unresolved.ts";
+import { setUnresolved } from "../repairs/unresolved.ts";
 import type { FunctionDraft } from "./function-draft.ts";
 import {
   compensationOf,

@@ -6,7 +6,7 @@ import { readDecision, requireApprover } from "../approvers.ts";
 import { isDuplicate, rejectionOf, remember } from "../decider/wait.ts";
 import { RefusedChange, type Ended, type Happening } from "../decision.ts";
 import { unpackStep } from "../program.ts";
-import { warn } from "../unresolved.ts";
+import { warn } from "../repairs/unresolved.ts";
 import type { CheckedRecord, Request } from "./checked-record.ts";
 import type { FunctionDraft } from "./function-draft.ts";
 import {

@@ -1,5 +1,5 @@
 /** What a run says about effects that it could not account for. docs/function-reference.md has the laws. */
-import { cutText, storableText } from "../../base/cut-text.ts";
+import { cutText, storableText } from "../../../base/cut-text.ts";
 
 export const UNRESOLVED_REASONS = [
   /** The step began and has no result, so it may have had its effect. */
