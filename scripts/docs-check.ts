@@ -5,6 +5,7 @@
 import { globSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 
+import { compileCacheDirectory } from "../packages/server/src/cli/run/compile-cache.ts";
 import { codeBlockProblems } from "./docs/code-blocks.ts";
 import { errorPageProblems } from "./docs/error-pages.ts";
 import { stalePartProblems } from "./docs/generated-parts.ts";
@@ -12,6 +13,9 @@ import { brokenLinks } from "./docs/links.ts";
 import { readMarkdown } from "./docs/markdown.ts";
 
 const ERRORS_FILE = "docs/errors.md";
+
+// Each example is a process, which would otherwise compile the SDK again.
+process.env["NODE_COMPILE_CACHE"] ??= compileCacheDirectory();
 
 const root = dirname(import.meta.dirname);
 const files = globSync("**/*.md", {
