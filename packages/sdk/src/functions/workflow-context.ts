@@ -49,11 +49,11 @@ export interface WorkflowContext<Input = never> {
 
   /** The payload of the next signal of this name, also of one that was sent earlier. Without `onTimeout`, a timeout fails the step with `signal_timed_out`. */
   readonly waitFor: {
+    <Payload = unknown>(signal: string, options?: StepTimeout): Promise<Payload>;
     <Payload = unknown, Fallback = null>(
       signal: string,
       options: FunctionWaitOptions<Fallback | Payload>,
     ): Promise<Payload | Fallback>;
-    <Payload = unknown>(signal: string, options?: StepTimeout): Promise<Payload>;
   };
 
   /** Waits for a person's decision. A rejection fails the step with `rejected`, and a timeout with `signal_timed_out`. */
