@@ -144,7 +144,7 @@ export class Execution {
     const { changed, history, trail, after } = this.replay;
     const markers = trail.takeMarkers();
     for (const [name, value] of markers) this.#outbox.push(markerRecord(name, after, value));
-    if (markers.length > 0) return false;
+    if (markers.length > 0 || changed.size + this.#requests.size === 0) return false;
     const sending = new Set(this.#outbox.map(({ record }) => record?.name));
     const local: (readonly [Step, StepCode])[] = [];
     for (const step of changed) {
@@ -214,7 +214,11 @@ export class Execution {
     const { log, resultBytesMax, late, signal } = this.host;
     const { attempts = 0, failures = 0, state } = history.steps.get(step.name) ?? {};
     const attempt: StepAttempt = new StepAttempt(step, code, {
-      ...{ failures, isInDoubt, log, resultBytesMax, late },
+      failures,
+      isInDoubt,
+      log,
+      resultBytesMax,
+      late,
       attempt: state === "running" ? attempts : attempts + 1,
       idempotencyKey: this.#keyOf(step),
       onEnd: (record) => {

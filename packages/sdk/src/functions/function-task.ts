@@ -65,7 +65,7 @@ export function functionTask(code: DurableFunction, settings: Omit<TaskSettings,
       });
     const { runId, worker } = activation;
     const { signal, log, job } = context;
-    const host = { ...activation, signal, log, late, lingerMs: told.lingerMs ?? 0 };
+    const host = { signal, log, late, lingerMs: told.lingerMs ?? 0, ...activation };
     const cache = kept.get(worker) ?? new KeptExecutions();
     kept.set(worker, cache);
     await activation.registered;
@@ -106,7 +106,7 @@ function newExecution(
   const { runId: id, late, lingerMs } = host;
   const body = bodyOf(code, { id, generation, input }, () => execution.host.log);
   const options = { late, undo, isOriginal, keyPrefix: `${id}:${generation}` };
-  const course = new Course(body, { ...options, patienceMs: PATIENCE_MS + lingerMs });
+  const course = new Course(body, { patienceMs: PATIENCE_MS + lingerMs, ...options });
   const execution: Execution = new Execution(host, course);
   return execution;
 }
@@ -125,7 +125,7 @@ export function checkRun(
 }
 
 export function bodyOf(
-  { name, schema, run, ...rules }: DurableFunction,
+  { name, schema, run, isStrict, renamed, removed }: DurableFunction,
   { id, generation, input }: RunStart,
   logOf?: () => TaskLog,
 ): FunctionBody {
@@ -133,7 +133,9 @@ export function bodyOf(
   const text = JSON.stringify(input ?? null);
   const unused = [input];
   return {
-    ...rules,
+    isStrict,
+    renamed,
+    removed,
     async run(replay) {
       const own = unused.length > 0 ? unused.pop() : parseTrusted(text, "input");
       const validation = schema === undefined ? undefined : await validate(schema, own);

@@ -44,7 +44,7 @@ export class History {
   readonly #repaired = { from: Infinity, to: 0 };
 
   add(record: StepRecord): void {
-    const { name, state } = record;
+    const { name, state, number, atMs, kind, durationMs, output, error, round, arrival } = record;
     const before = this.steps.get(name);
     this.bytes += RECORD_BYTES + (record.output?.length ?? 0) + (record.error?.stack.length ?? 0);
     if (state !== "reset" && isFinal(before)) return;
@@ -59,8 +59,22 @@ export class History {
     }
     const { target, after, isUndoable, compensates, isAdded, dueMs } = before ?? record;
     this.steps.set(name, {
-      ...record,
-      ...{ target, after, isUndoable, compensates, isAdded, dueMs },
+      name,
+      state,
+      number,
+      atMs,
+      kind,
+      durationMs,
+      output,
+      error,
+      round,
+      arrival,
+      target,
+      after,
+      isUndoable,
+      compensates,
+      isAdded,
+      dueMs,
       firstNumber: before?.firstNumber ?? record.number,
       attempts: Math.max(record.attempts, before?.attempts ?? 0),
       isInDoubt: record.isInDoubt ?? before?.isInDoubt,

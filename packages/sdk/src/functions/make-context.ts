@@ -96,9 +96,11 @@ export function makeContext(
   logOf: (() => TaskLog) | undefined,
 ): WorkflowContext<unknown> {
   const create = (name: string, spec: Unnamed): Promise<never> =>
-    replay.create({ ...spec, name: checkedName(name) }).promise;
-  const step = (name: string, run: StepCode["run"], options: StepOptions = {}): Promise<never> => {
+    replay.create({ name: checkedName(name), ...spec }).promise;
+  const step = (name: string, run: StepCode["run"], options?: StepOptions): Promise<never> => {
     requireFunction(`step ${name}`, run);
+    if (options === undefined)
+      return create(name, { kind: "step", work: { run, ...CODE_DEFAULTS } });
     const { compensate, ...rest } = readOptions(options, STEP_OPTIONS);
     const policy = policyOf(rest);
     return create(name, {

@@ -51,7 +51,9 @@ export class StepAttempt {
       this.#timer = setTimeout(() => this.#timeOut(), timeoutMs).unref();
     const controller = (): AbortController => (this.#controller ??= new AbortController());
     const context: StepContext = {
-      ...{ attempt, idempotencyKey, log },
+      attempt,
+      idempotencyKey,
+      log,
       get signal() {
         return controller().signal;
       },

@@ -73,7 +73,6 @@ export interface Scope {
 
 export const currentScope = new AsyncLocalStorage<Scope>();
 
-const EMPTY = StepRecord.fromPartial({});
 const ignore = (): void => undefined;
 
 export function isWait(kind: string): boolean {
@@ -148,24 +147,37 @@ export class Step {
   }
 
   record(fields: Partial<StepRecord>, rest: Partial<NewStepRecord> = {}): NewStepRecord {
+    const { state = "", attempts = 0, durationMs = 0, output, error, isInDoubt } = fields;
     const { name, after, spec } = this;
     const { kind, target = "", compensates = "", undo, dueMs } = spec;
-    const record = {
-      ...EMPTY,
-      ...{ name, after, kind, target, compensates, dueMs },
+    const record: StepRecord = {
+      number: 0,
+      atMs: 0,
+      round: 0,
+      name,
+      after,
+      kind,
+      target,
+      compensates,
+      dueMs,
+      state,
+      attempts,
+      durationMs,
+      output,
+      error,
+      isInDoubt,
       isUndoable: undo !== undefined,
       isAdded: this.isAdded || undefined,
       isCleanUp: this.cleanUp !== undefined || undefined,
-      ...fields,
     };
-    const returned = fields.state === "succeeded" ? (spec.returned ?? []) : [];
+    const returned = state === "succeeded" ? (spec.returned ?? []) : [];
     return { record, fillsSecrets: false, returned, ...this.attached, ...rest };
   }
 }
 
 export function markerRecord(name: string, after: number, value: boolean): NewStepRecord {
   const output = Buffer.from(String(value));
-  const record = { ...EMPTY, name, after, kind: "step", state: "succeeded", output };
+  const record = StepRecord.fromPartial({ name, after, kind: "step", state: "succeeded", output });
   return { record, fillsSecrets: false, returned: [] };
 }
 

@@ -208,7 +208,9 @@ class StreamWorker implements Worker {
     const { runId } = attempt.job;
     if (runId === undefined) return undefined;
     return {
-      ...{ runId, worker: this, resultBytesMax: this.#attempts.resultBytesMax },
+      runId,
+      worker: this,
+      resultBytesMax: this.#attempts.resultBytesMax,
       logger: this.#settings.logger,
       registered: this.#registered,
       isDraining: () => this.#phase !== "running",

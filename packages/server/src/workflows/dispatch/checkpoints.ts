@@ -97,9 +97,9 @@ export class Checkpoints {
       if (row === undefined) add(this.#others, call);
       else {
         const stored = records.map(({ record }, index) => ({
-          ...record,
           number: row.count + index + 1,
           atMs: row.at_ms,
+          ...record,
         }));
         call.resolve({
           jobId,

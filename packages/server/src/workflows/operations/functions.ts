@@ -41,7 +41,7 @@ export const FUNCTIONS = {
         const records = checkpoint.records.map((one) =>
           checkRecord(one, caller, runs.payloadBytesMax),
         );
-        return checkpoints.write({ ...checkpoint, namespaceId, records });
+        return checkpoints.write({ namespaceId, ...checkpoint, records });
       });
     },
   }),

@@ -123,7 +123,8 @@ export function checkpointAppend(
   checkpoints: readonly HeldCheckpoint[],
 ): Promise<readonly { readonly id: string; readonly count: number; readonly at_ms: number }[]> {
   const histories = checkpoints.map(({ runId, revision, records }) => ({
-    ...{ runId, revision: revision + 1 },
+    runId,
+    revision: revision + 1,
     records: records.map(({ record }) => record),
   }));
   return db.query(

@@ -126,7 +126,9 @@ export function activate(run: FunctionDraft, input: string, generation: number):
     generation,
     epoch: own.epoch,
     revision: isFirst ? facts.revision : undefined,
-    ...{ isProbe: job.isProbe, undo: own.undoing, lingerMs: own.lingerMs },
+    isProbe: job.isProbe,
+    undo: own.undoing,
+    lingerMs: own.lingerMs,
   };
   const spec = {
     ...action.job,
