@@ -69,11 +69,9 @@ function objectionTo(
   if (name !== undefined) {
     if (kind === "threw")
       return `The code throws before the recorded step ${name}: ${messageOf(value)}`;
-    const instead = blocker
-      ? `waits for ${blocker.name} before`
-      : kind
-        ? "returns before"
-        : "skips";
+    if (blocker !== undefined)
+      return `The code waits for ${blocker.name} before the recorded step ${name}. ${PATCH}`;
+    const instead = kind === undefined ? "skips" : "returns before";
     return `The code ${instead} the recorded step ${name}. ${PATCH} To drop the step, declare removed: ${JSON.stringify([name])}.`;
   }
   const undoable = missed.find((step) => step.isUndoable && step.state === "succeeded");

@@ -27,7 +27,7 @@ export class LateResults {
       result = { value: await attempt };
     });
     if (ends.length > 0)
-      await within(RECOVERY_MS, (done) => void Promise.allSettled(ends).then(done));
+      await within(RECOVERY_MS, (resolve) => void Promise.allSettled(ends).then(resolve));
     return result;
   }
 }

@@ -152,6 +152,8 @@ export function makeContext(
       const fallback = "onTimeout" in options ? { value: onTimeout } : undefined;
       if (fallback !== undefined && forMs === undefined)
         refuse(`onTimeout of the wait for ${signal} needs a timeout`);
+      if (typeof onTimeout === "function")
+        refuse(`onTimeout of the wait for ${signal} must be a value such as null, got a function`);
       const work = asking({ wait: { signal: checkedName(signal), forMs } });
       const spec = { name: `signal:${signal}`, kind: "signal", target: signal };
       return replay.create({ ...spec, forMs, fallback, work }).promise;

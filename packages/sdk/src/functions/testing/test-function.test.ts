@@ -3,7 +3,10 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { describe, it } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 
-import { Fatal, workflow, type StepFailed, type WorkflowContext } from "../../index.ts";
+import { Fatal } from "../../jobs/control-errors.ts";
+import { workflow } from "../../workflows/workflow-builder.ts";
+import type { StepFailed } from "../step-failed.ts";
+import type { WorkflowContext } from "../workflow-context.ts";
 import { testFunction, type TestRun } from "../../testing.ts";
 
 type Ctx = WorkflowContext<unknown>;
