@@ -74,7 +74,7 @@ function unknownText(name: string, known: readonly string[]): string {
 }
 
 /** At most one letter is added, missing, replaced, or swapped with the next. */
-function isOneEditApart(one: string, other: string): boolean {
+export function isOneEditApart(one: string, other: string): boolean {
   let at = 0;
   while (at < one.length && one[at] === other[at]) at += 1;
   const [a, b] = [one.slice(at), other.slice(at)];

@@ -58,6 +58,12 @@ describe("testFunction", () => {
     it(`rejects a ${what} that differs between replays`, () =>
       assert.rejects(start(code), /not deterministic/));
 
+  it("names a misspelt mock", () =>
+    assert.rejects(
+      testFunction(define(charge), null, { steps: { chrage: () => 1 } }),
+      /charge has no mock/,
+    ));
+
   it("names a call that has no mock", () =>
     assert.rejects(
       start((ctx) => ctx.call("a", "ship").catch(() => 0)),

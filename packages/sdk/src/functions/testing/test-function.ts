@@ -5,7 +5,7 @@ import { inspect } from "node:util";
 import { BatonError } from "../../base/errors.ts";
 import { jsonText } from "../../base/json-text.ts";
 import type { JsonOf } from "../../base/json-type.ts";
-import { checkOptionNames, optionNames } from "../../base/option-names.ts";
+import { checkOptionNames, isOneEditApart, optionNames } from "../../base/option-names.ts";
 import { shown } from "../../base/shown.ts";
 import type { StepRecord } from "../../gen/baton/v1/function.ts";
 import { controlOf } from "../../jobs/control-errors.ts";
@@ -264,6 +264,14 @@ class MemoryRun implements TestRun<never> {
 
   #mocked(spec: StepSpec): StepSpec {
     const run = mockOf(this.#options.steps, spec.name);
+    // Names that differ at their ends are those of items, as `mail a` and `mail b`.
+    const isMeant = (name: string): boolean =>
+      name.at(-1) === spec.name.at(-1) && !/\d/.test(name) && isOneEditApart(name, spec.name);
+    const misspelt = Object.keys(this.#options.steps ?? {}).find(isMeant);
+    if (run === undefined && "run" in spec.work && misspelt !== undefined)
+      this.#fault ??= invalid(
+        `The step ${spec.name} has no mock, but ${misspelt} has. Correct that name, or mock both.`,
+      );
     return run !== undefined && "run" in spec.work
       ? { ...spec, work: { ...spec.work, run } }
       : spec;
