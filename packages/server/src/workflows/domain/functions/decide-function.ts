@@ -69,7 +69,7 @@ export function takeHappening(run: FunctionDraft, happening: Happening): void {
     case "cancelled":
       return cancel(run, happening);
     case "restarted":
-      return restart(run);
+      return restart(run, happening.isLatest);
     case "continued":
     case "repeated":
       return retryForParent(run, happening.kind === "repeated");

@@ -22,9 +22,11 @@ export function cancel(
   stop(run, { state: "cancelled", error });
 }
 
-export function restart(run: FunctionDraft): void {
+/** @param isLatest the run had ended, and its state is new but for the part of its function */
+export function restart(run: FunctionDraft, isLatest = false): void {
   const { state, own, facts } = run;
-  const isKept = state.ending === undefined && (state.isClosed ?? own.undoing) !== undefined;
+  const hasEnded = isLatest || (state.isClosed ?? own.undoing) !== undefined;
+  const isKept = hasEnded && ((own.ended ?? state.ending)?.state ?? "succeeded") === "succeeded";
   own.restarted ??= { generation: facts.generation - 1, isKept };
   run.generation = own.restarted.generation;
   cancel(run, { kind: "cancelled", reason: "The run was restarted.", isForced: true });
