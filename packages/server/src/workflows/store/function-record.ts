@@ -57,8 +57,9 @@ const isFull = sql`(size.count >= ${RECORDS_MAX}::integer * ${ROOM} or size.byte
 function insertRecords(histories: readonly NewRecords[], sizes: Statement): Statement {
   const rows = histories.flatMap(({ runId, revision, records }) => {
     let bytes = 0;
-    return records.map(({ output, ...rest }, index) => {
-      const head = JSON.stringify(rest);
+    return records.map((record, index) => {
+      const { output } = record;
+      const head = JSON.stringify({ ...record, output: undefined });
       bytes += Buffer.byteLength(head) + Buffer.byteLength(output ?? "");
       return { runId, revision, ordinal: index + 1, bytes, head, output };
     });

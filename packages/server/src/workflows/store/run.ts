@@ -7,7 +7,6 @@ import type { JobError } from "../../engine/domain/job.ts";
 import type { StepChange } from "../domain/decision.ts";
 import type { RunState } from "../domain/run-state.ts";
 import type { RunNotices } from "../domain/repairs/unresolved.ts";
-import { deleteResolved, unresolvedCounts, unresolvedPut } from "./run-unresolved.ts";
 
 /** What a decision about a run needs. Instants are milliseconds since 1970. */
 export interface RunRow {
@@ -206,11 +205,9 @@ export async function runAdvance(
   history: readonly HistoryEntry[],
 ): Promise<void> {
   const ids = uuidArray(runs.map((run) => run.id));
-  const unresolved = unresolvedCounts(runs);
-  if (unresolved.size > 0) await unresolvedPut(tx, unresolved);
   await tx.query(
     sql`
-    with resolved as (${deleteResolved(runs, unresolved)}), advanced as (
+    with advanced as (
       update baton.run
          set revision = run.revision + 1, state = new.state::json, is_ending = new.is_ending = 1
         from unnest(
@@ -235,11 +232,9 @@ export interface EndedRun extends AdvancedRun {
 /** Moves locked runs to the finished ones. */
 export async function runFinish(tx: Db, runs: readonly EndedRun[]): Promise<void> {
   const ids = uuidArray(runs.map((run) => run.id));
-  const unresolved = unresolvedCounts(runs);
-  if (unresolved.size > 0) await unresolvedPut(tx, unresolved);
   await tx.query(
     sql`
-    with resolved as (${deleteResolved(runs, unresolved)}), gone as (
+    with gone as (
       delete from baton.run where id = any(${ids}::uuid[]) returning *
     )
     insert into baton.run_finished

@@ -14,6 +14,7 @@ import {
   signalWaitInsert,
   type SignalWait,
 } from "../store/run-tree.ts";
+import { unresolvedPut } from "../store/run-unresolved.ts";
 import { runValueSave } from "../store/run-value.ts";
 import * as store from "../store/run.ts";
 import {
@@ -78,6 +79,10 @@ export async function writeRuns(
       return isNew ? [{ kind: "run_started", row }, ...ends] : ends;
     }),
   );
+  const unresolved = runs
+    .filter(({ row, state }) => (row.state.unresolvedCount ?? state.unresolvedCount) !== undefined)
+    .map(({ row, state }) => [row.id, state.unresolvedCount ?? 0] as const);
+  if (unresolved.length > 0) await unresolvedPut(tx, new Map(unresolved));
   const [inserted] = await Promise.all([
     jobs.length === 0 ? NO_EFFECTS : parts.insertJobs(tx, jobs),
     isNew || live.length === 0
