@@ -4,7 +4,7 @@ import type { FunctionCheck } from "../workflows/workflow-views.ts";
 import type { Course } from "./course.ts";
 import { isBug } from "./deployment.ts";
 import { FAILURE } from "./history.ts";
-import { anything, lookAhead, STRAY_MS } from "./look-ahead.ts";
+import { lookToEnd, STRAY_MS } from "./look-ahead.ts";
 import type { Replay } from "./replay.ts";
 
 /** @param course has the history, and has not started @returns why a worker would pause the run */
@@ -40,8 +40,7 @@ async function warningsOf(replay: Replay): Promise<readonly string[]> {
     warnings.push(
       `The code no longer has the recorded step ${name.slice("(removed) ".length)}. Declare it as removed or renamed.`,
     );
-  const question = { assumed: ({ open }: Replay) => [...open.values()], result: anything() };
-  const { ending } = (await lookAhead(replay, question)).fork;
+  const { ending } = (await lookToEnd(replay)).fork;
   // A made-up result has every property, so a recorded one lacks it.
   if (isBug(ending?.value) && /of (undefined|null)\b/.test(messageOf(ending?.value)))
     warnings.push(`The code may throw when the run goes on: ${messageOf(ending?.value)}`);

@@ -6,7 +6,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 
 import { messageOf } from "../worker/job-error.ts";
 import { compensate, type Undoing } from "./compensation.ts";
-import { isBug, reviewCode } from "./deployment.ts";
+import { isBug, reviewCode, reviewRetry } from "./deployment.ts";
 import { fail, succeed, type Failure, type FunctionEnd } from "./finish.ts";
 import { FAILURE, HALT, SECOND_STOP, STOP, UNWIND } from "./history.ts";
 import { isAdrift, within } from "./look-ahead.ts";
@@ -110,7 +110,7 @@ export class Course {
     if (this.#options.undo !== undefined) return isAdrift(replay) ? undefined : this.#undoOne();
     if (ending === undefined && replay.history.steps.has(FAILURE) && !isAdrift(replay))
       return replay.reject(HAS_FAILED);
-    return (ending && this.#conclude(ending)) ?? this.#reviewSteps();
+    return (ending && this.#conclude(ending)) ?? this.#reviewRetry() ?? this.#reviewSteps();
   }
 
   get #undoing(): Undoing {
@@ -201,6 +201,15 @@ export class Course {
       step.isPassedOver = step.isAdded && verdict.canSkip && this.isEnding && !step.cleanUp;
     }
     return undefined;
+  }
+
+  #reviewRetry(): Promise<unknown> | undefined {
+    const { replay } = this;
+    if (replay.history.resets.size === 0 || this.#options.isOriginal || this.isEnding)
+      return undefined;
+    if (this.#reviewedVersion === replay.version) return undefined;
+    this.#reviewedVersion = replay.version;
+    return reviewRetry(replay).then((reason) => reason && replay.reject(reason));
   }
 
   #reviewSteps(): Promise<unknown> | undefined {

@@ -1,7 +1,7 @@
 /** Decides whether changed code may go on with a run. The section "Deployments" of docs/function-reference.md has the rules. */
 import { messageOf } from "../worker/job-error.ts";
 import { isFinal, type RecordedStep } from "./history.ts";
-import { anything, lookAhead, type Outlook } from "./look-ahead.ts";
+import { anything, lookAhead, lookToEnd, type Outlook } from "./look-ahead.ts";
 import type { Replay } from "./replay.ts";
 import { isAction, isWait, type Step } from "./step.ts";
 
@@ -61,8 +61,7 @@ function objectionTo(
   const [blocker] = blockers(fork);
   const added = [...assumed, blocker].find((step) => step && isAction(step.spec.kind));
   const worked = missed.find(({ kind, isAdded }) => isAction(kind) && isAdded !== true);
-  if (added !== undefined && worked !== undefined)
-    return `The code starts ${added.name} and does not reach the recorded step ${worked.name}, so it may repeat that work. If it is the same step, declare renamed: ${JSON.stringify({ [worked.name]: added.name })}. ${PATCH}`;
+  if (added !== undefined && worked !== undefined) return mayRepeat(added.name, worked.name);
   const passed = passedSteps(fork, missed);
   const { name } = missed.find((step) => !passed.has(step)) ?? {};
   const { kind, value } = fork.ending ?? {};
@@ -98,6 +97,28 @@ function passedSteps(
     if (step.isAdded !== true) places.add(step.after).add(step.number);
   }
   return passed;
+}
+
+function mayRepeat(added: string, worked: string): string {
+  return `The code starts ${added} and does not reach the recorded step ${worked}, so it may repeat that work. If it is the same step, declare renamed: ${JSON.stringify({ [worked]: added })}. ${PATCH}`;
+}
+
+/** After a retry: objects to a new step in the place of one whose effect may stay, unless the code comes back to that one. */
+export async function reviewRetry(replay: Replay): Promise<string | undefined> {
+  const { history, trail } = replay;
+  const added = new Map<string, string>();
+  for (const { name, spec, lineage } of replay.unplaced) {
+    const { name: place = "(start)" } = lineage.cause ?? {};
+    const isAsBefore = (history.steps.get(place)?.state ?? "succeeded") === "succeeded";
+    if (isAsBefore && isAction(spec.kind) && !history.resets.has(name)) added.set(place, name);
+  }
+  const missing = [...(added.size > 0 ? history.resets.values() : [])].filter(
+    ({ name, target }) => added.has(target) && !trail.hasReached(name) && !trail.isRemoved(name),
+  );
+  if (missing.length === 0) return undefined;
+  const { fork } = await lookToEnd(replay);
+  const lost = missing.find(({ name }) => !fork.trail.hasReached(name));
+  return lost && mayRepeat(added.get(lost.target) ?? "", lost.name);
 }
 
 /** Whether an error is one that code throws by mistake, as on a result of an older shape. */

@@ -51,6 +51,11 @@ export async function lookAhead(replay: Replay, question: Question): Promise<Out
   return { fork, assumed };
 }
 
+/** What the function does if all its further steps succeed. */
+export function lookToEnd(replay: Replay): Promise<Outlook> {
+  return lookAhead(replay, { assumed: ({ open }) => [...open.values()], result: anything() });
+}
+
 /** Whether the function would have ended in the same way if this step had never ended. */
 export async function endsWithout(replay: Replay, { name, isBypassed }: Step): Promise<boolean> {
   const { fork } = await lookAhead(replay, { hidden: name });

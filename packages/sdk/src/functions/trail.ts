@@ -38,10 +38,8 @@ export class Trail {
   *missed(): Generator<RecordedStep, undefined> {
     for (const name of this.#ahead) {
       const step = this.#history.steps.get(name);
-      const isRemoved =
-        this.marker(`(removed) ${name}`) ??
-        this.#removed.some((pattern) => restOf(name.replace(/~\d+$/, ""), pattern) !== undefined);
-      if (step?.compensates === "" && !isRemoved && this.#history.isCertain(step)) yield step;
+      if (step?.compensates === "" && !this.isRemoved(name) && this.#history.isCertain(step))
+        yield step;
       else this.#ahead.delete(name);
     }
   }
@@ -49,6 +47,13 @@ export class Trail {
   /** Whether a missed step began before this record. */
   isBehind(number = Infinity): boolean {
     return this.#ahead.size > 0 && (this.missed().next().value?.firstNumber ?? Infinity) < number;
+  }
+
+  isRemoved(name: string): boolean {
+    return (
+      this.marker(`(removed) ${name}`) ??
+      this.#removed.some((pattern) => restOf(name.replace(/~\d+$/, ""), pattern) !== undefined)
+    );
   }
 
   hasReached(name: string): boolean {

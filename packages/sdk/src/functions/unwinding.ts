@@ -1,6 +1,6 @@
 /** Tells clean-up from a swallowed stop, in a function that is not strict and so declares neither. */
 import { Cancelled } from "../jobs/control-errors.ts";
-import { anything, lookAhead } from "./look-ahead.ts";
+import { lookToEnd } from "./look-ahead.ts";
 import type { Replay } from "./replay.ts";
 import { isWait, type Step } from "./step.ts";
 import { causesOf } from "./unhandled-failures.ts";
@@ -17,8 +17,7 @@ export function isStopError(thrown: unknown): boolean {
 
 /** @returns the steps that a stopped function runs on its way out; undefined if it is not on its way out */
 export async function cleanUpOf(replay: Replay): Promise<readonly Step[] | undefined> {
-  const question = { assumed: ({ open }: Replay) => [...open.values()], result: anything() };
-  const { fork, assumed } = await lookAhead(replay, question);
+  const { fork, assumed } = await lookToEnd(replay);
   const { kind, value } = fork.ending ?? {};
   const waits = assumed.filter(
     ({ cleanUp, spec }) => cleanUp === "undeclared" && isWait(spec.kind),

@@ -78,6 +78,8 @@ export class Story {
     if (this.#isHarmful && !this.#isEnding) faults.push("deployment rewrote the past");
     if (
       !this.#isHarmful &&
+      // An undo ends the run again with its earlier error.
+      this.events.at(-1) !== "resolved" &&
       site.runs.some(({ end }) => /recorded step|no longer/.test(end?.error?.message ?? ""))
     )
       faults.push("mismatch without a cause");

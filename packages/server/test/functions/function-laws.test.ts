@@ -188,6 +188,27 @@ describe("a durable function on a server", () => {
     );
   });
 
+  it("pauses a retry whose code has renamed a step that was not undone", async () => {
+    const keys = new Set<string>();
+    const version = (name: string) => async (_input: unknown, ctx: WorkflowContext) => {
+      await ctx.step("reserve", () => 1, { compensate: () => 0 });
+      await ctx.step(name, ({ idempotencyKey }) => keys.add(idempotencyKey).size);
+      if (name === "charge") throw new Fatal("a bug");
+    };
+    const { id, made, worker } = await start((ctx) => version("charge")(null, ctx));
+    await endOf(id);
+    await worker.drain();
+    const fixed = { name: made.name, run: version("pay") };
+    const second = await baton.worker({ workflows: [workflow(fixed)] });
+
+    await baton.client.runs.retry(id);
+    await until(async () => keys.size > 1 || (await baton.client.runs.get(id)).pause !== undefined);
+    await second.drain();
+    await baton.worker({ workflows: [workflow({ ...fixed, renamed: { charge: "pay" } })] });
+
+    assert.deepEqual([await endOf(id), keys.size], [["succeeded", undefined], 1]);
+  });
+
   it("refuses a retry that would repeat nothing, and names rerun", async () => {
     const { id } = await start(async (ctx) => {
       await ctx.step("charge", lose, { maxAttempts: 1 }).catch(() => ctx.step("notify", () => 1));

@@ -40,6 +40,7 @@ export function resetSteps(
     steps,
     (step) => undone.has(step) || step === rerun || (step.after ?? 0) >= repeatedFrom,
   );
+  const places = placesOf(steps);
   const beforeUndone = new Set([...undone].map(({ after }) => after));
   run.own.isOutdated = undefined;
   if (rerun !== undefined) run.own.decisions = undefined;
@@ -51,7 +52,7 @@ export function resetSteps(
     const isSpent = isValue(step) && beforeUndone.has(step.number);
     const isNewKey = isRerun || undone.has(step) || (isUndo && isDone(step)) || isSpent;
     if (isRerun && !undone.has(step)) carryDoubt(run, step);
-    reset(run, step, isNewKey);
+    reset(run, step, isNewKey, places.get(step.after ?? 0));
     if (isUndo || isMarker(step.name) || step.kind === "race") continue;
     const isDecided = step.decision !== undefined && !isRerun && !causesOf(run).has(step.name);
     if (step.decision)
@@ -115,6 +116,16 @@ function discardedSteps(
   return steps.filter(({ number }) => numbers.has(number));
 }
 
+/** By number, the names of the successes after which a retry is expected to go on as before. Timers and races can end otherwise. */
+function placesOf(steps: readonly RecordedStep[]): ReadonlyMap<number, string> {
+  const places = new Map([[0, "(start)"]]);
+  for (const { name, number, kind, state } of steps) {
+    if (MARKERS_OF_ENDS.has(name)) break;
+    if (state === "succeeded" && kind !== "race" && kind !== "sleep") places.set(number, name);
+  }
+  return places;
+}
+
 /** The steps whose failures have ended the function. */
 function causesOf({ facts }: FunctionDraft): ReadonlySet<string> {
   const { target = "", output = "null" } = facts.steps.get(FAILURE) ?? {};
@@ -166,18 +177,19 @@ function requireSameNumbers(steps: readonly RecordedStep[], discarded: ReadonlyS
   }
 }
 
-/** @param isNewKey the step must repeat its effect */
+/** @param isNewKey the step must repeat its effect @param place the step that it has followed */
 export function reset(
   run: FunctionDraft,
   step: Omit<RecordedStep, "startedMs">,
   isNewKey: boolean,
+  place?: string,
 ): void {
   const { name, kind, state, isUndoable, compensates, round = 0 } = step;
   const isAction = ["step", "task", "workflow"].includes(kind) && !compensates && !isMarker(name);
   const hasEffect = isAction && !isNewKey && (state === "succeeded" || isInDoubt(step));
   run.tell({
     ...{ name, kind, state: "reset", round: isNewKey ? round + 1 : round },
-    ...(hasEffect && { isInDoubt: true, isUndoable, key: jobKeyOf(step) }),
+    ...(hasEffect && { isInDoubt: true, isUndoable, key: jobKeyOf(step), target: place }),
     ...(isValue(step) && !isNewKey && { output: step.output }),
   });
   if (isNewKey) run.forgetWork(name);
