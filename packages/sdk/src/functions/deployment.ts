@@ -39,7 +39,9 @@ function mayBeRenumbered({ history }: Replay, { spec }: Step): boolean {
 
 /** The new steps that stand where missed ones began; after a reordering, all in the run's past. */
 function blockers({ trail, unplaced, history }: Replay): readonly Step[] {
-  const places = new Set([...trail.missed()].map(({ after }) => after));
+  const places = new Set(
+    [...trail.missed()].flatMap(({ after, isAdded }) => (isAdded ? [] : after)),
+  );
   const past = [...unplaced].filter(({ after }) => places.size > 0 && after <= history.reactedTo);
   const inPlace = past.filter(({ after }) => places.has(after));
   return inPlace.length > 0 ? inPlace : past;

@@ -61,7 +61,13 @@ async function record(
   const signals = losers.filter(({ spec }) => spec.kind === "signal");
   const returned = signals.flatMap((step) => signalOf(replay, step));
   for (const step of signals) step.isReturned = true;
-  const step = replay.create({ name, kind: "race", work: instantly(() => first), returned });
+  const step = replay.create({
+    name,
+    kind: "race",
+    work: instantly(() => first),
+    winner: first,
+    returned,
+  });
   // A later request may be about something else, so the decision cannot pass to it.
   const approved = losers.find(
     (one) =>

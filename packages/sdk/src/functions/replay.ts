@@ -230,7 +230,7 @@ export class Replay {
   /** Ends an open step of a fork with a made-up result. */
   assume(step: Step, result: unknown): void {
     this.#forget(step);
-    if (step.cancellation === undefined) step.resolve(trusted(result));
+    if (step.cancellation === undefined) step.resolve(trusted(step.spec.winner ?? result));
     else this.#rejectCancelled(step);
   }
 
@@ -242,7 +242,9 @@ export class Replay {
   /** Whether added steps must end first: otherwise this record would overtake those that follow them. */
   #isEarly({ name, number, isAdded }: RecordedStep): boolean {
     if (isAdded === true || this.#isClosed) return false;
-    return (this.unplaced.size > 0 || STOPS.has(name)) && this.trail.isBehind(number);
+    // A step that a stop has cancelled can have its first record after that.
+    if (STOPS.has(name)) return [...this.trail.missed()].some(({ after }) => after < number);
+    return this.unplaced.size > 0 && this.trail.isBehind(number);
   }
 
   #notice(names: Iterable<string>): void {

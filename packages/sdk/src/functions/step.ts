@@ -18,6 +18,8 @@ export interface StepSpec {
   /** It repeats the step that it compensates, under that step's key. */
   readonly isRecovery?: boolean | undefined;
   readonly returned?: ReturnedSignal[] | undefined;
+  /** Of a race. */
+  readonly winner?: string | undefined;
   /** Of a wait: how long it can take. */
   readonly forMs?: number | undefined;
   /** Of a wait that continues an earlier one. */
