@@ -244,7 +244,8 @@ export class Replay {
     if (isAdded === true || this.#isClosed) return false;
     // A step that a stop has cancelled can have its first record after that.
     if (STOPS.has(name)) return [...this.trail.missed()].some(({ after }) => after < number);
-    return this.unplaced.size > 0 && this.trail.isBehind(number);
+    const [first] = this.unplaced.size > 0 ? this.trail.missed() : [];
+    return first !== undefined && (first.firstNumber < number || first.after === this.#after);
   }
 
   #notice(names: Iterable<string>): void {

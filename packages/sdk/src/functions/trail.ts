@@ -44,9 +44,8 @@ export class Trail {
     }
   }
 
-  /** Whether a missed step began before this record. */
-  isBehind(number = Infinity): boolean {
-    return this.#ahead.size > 0 && (this.missed().next().value?.firstNumber ?? Infinity) < number;
+  isBehind(): boolean {
+    return this.#ahead.size > 0 && this.missed().next().done !== true;
   }
 
   isRemoved(name: string): boolean {
