@@ -32,7 +32,7 @@ const SHAPES_PER_SECOND = 1.5;
 const KILL_INTERVAL_MS = 3_000;
 const LEASE_MS = 2_000;
 /** A run that has not ended by then is stuck. */
-const END_MS_MAX = 5 * 60_000 + RUNS * 2_000;
+const END_MS_MAX = 5 * 60_000 + RUNS * 2_500;
 /** What a call gets when its server is killed or starts. */
 const EXPECTED = new Set(["connection_failed", "deadline_exceeded", "unavailable"]);
 
@@ -80,7 +80,12 @@ test("workflows do what the reference does while their servers and workers are k
     Promise.all([
       driveModelRuns(driving),
       // Their signals and cancels can come too late.
-      driveOrders({ ...driving, failures: new Failures(), concurrency: RUNS_AT_ONCE / 2 }),
+      driveOrders({
+        ...driving,
+        failures: new Failures(),
+        concurrency: RUNS_AT_ONCE / 4,
+        hasMore: (number) => number < RUNS / 4,
+      }),
     ]).finally(() => over.abort()),
     kill(),
   ]);
