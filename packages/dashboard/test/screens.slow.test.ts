@@ -792,7 +792,7 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
         "/ui/secrets": "No secrets yet",
         "/ui/channels": "No channels yet",
       };
-      const tolerated = /status of 400|status of 404.*runs\/gone$/;
+      const tolerated = /status of 400|status of 404.*runs\/gone\?/;
       const viewport = { width, height: 900 };
       const options = { colorScheme, viewport, tolerated };
       const page = await aVisit(test, chromium, `${baton.url}/ui/`, options);
