@@ -4,6 +4,7 @@
  */
 // A reader that the codecs recognise, for servers that decode more strictly than `decode(bytes)` does.
 export { TextReader } from "./base/text-reader.ts";
+export { encoderOf } from "./base/encoder.ts";
 // The wording of refused values, for what a server's commands check themselves.
 export { issueText } from "./base/issue-text.ts";
 // Servers redact secrets by the same rules as workers.

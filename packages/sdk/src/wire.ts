@@ -2,6 +2,7 @@
 export * from "./gen/baton/v1/access.ts";
 export * from "./gen/baton/v1/admin.ts";
 export * from "./gen/baton/v1/bulk_change.ts";
+export * from "./gen/baton/v1/call.ts";
 export * from "./gen/baton/v1/channel.ts";
 export * from "./gen/baton/v1/function.ts";
 export * from "./gen/baton/v1/hold.ts";

@@ -1,4 +1,4 @@
-/** A gRPC proxy that loses, delays or doubles unary calls, as a network does. */
+/** A gRPC proxy that loses, delays or doubles unary calls and messages of multiplexed calls, as a network does. */
 import { once } from "node:events";
 import http2 from "node:http2";
 import type { AddressInfo } from "node:net";
@@ -14,14 +14,22 @@ export const FAULTS = [
 ] as const;
 export type Fault = (typeof FAULTS)[number] | "none";
 
+/** An empty gRPC message, and one with only `is_last`. */
+const FRAME_BYTES = 5;
+const LAST_FRAME_BYTES = 7;
+
 export async function aLossyProxy(cleanup: { after(work: () => unknown): void }, target: string) {
   const upstream = http2.connect(`http://${target}`).on("error", () => undefined);
   /** What happens to the next calls, in order. */
   const faults: Fault[] = [];
   const stragglers: (() => Promise<unknown>)[] = [];
 
-  const relay = async (stream: http2.ServerHttp2Stream, headers: http2.IncomingHttpHeaders) => {
-    const request = await buffer(stream.iterator({ destroyOnReturn: false }));
+  const relay = async (
+    stream: http2.ServerHttp2Stream,
+    headers: http2.IncomingHttpHeaders,
+    message?: Buffer,
+  ) => {
+    const request = message ?? (await buffer(stream.iterator({ destroyOnReturn: false })));
     const forward = async () => {
       const call = upstream.request(headers).end(request);
       let trailers: http2.IncomingHttpHeaders | undefined;
@@ -40,16 +48,27 @@ export async function aLossyProxy(cleanup: { after(work: () => unknown): void },
     if (fault !== "none" && fault !== "double") return stream.destroy(new Error("lost"));
     const { head, body, trailers } = await forward();
     if (stream.destroyed) return undefined;
+    if (message !== undefined) return stream.write(body.subarray(FRAME_BYTES, -LAST_FRAME_BYTES));
     if (trailers === undefined) return stream.respond(head, { endStream: true });
     stream.respond(head, { waitForTrailers: true });
     return stream.on("wantTrailers", () => stream.sendTrailers(trailers)).end(body);
   };
 
   const server = http2.createServer().on("stream", (stream, headers) => {
-    void relay(
-      stream.on("error", () => undefined),
-      headers,
-    );
+    stream.on("error", () => undefined);
+    if (headers[":path"]?.endsWith("/Multiplex") !== true) return void relay(stream, headers);
+    // Each message gets a stream of its own, whose first and last response are left out.
+    stream.respond({ "content-type": "application/grpc" });
+    stream.write(Buffer.alloc(FRAME_BYTES));
+    let rest = Buffer.alloc(0);
+    stream.on("data", (chunk: Buffer) => {
+      rest = Buffer.concat([rest, chunk]);
+      while (rest.length >= FRAME_BYTES && rest.length >= FRAME_BYTES + rest.readUInt32BE(1)) {
+        const message = rest.subarray(0, FRAME_BYTES + rest.readUInt32BE(1));
+        rest = rest.subarray(message.length);
+        void relay(stream, headers, message);
+      }
+    });
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   cleanup.after(() => {

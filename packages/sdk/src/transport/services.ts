@@ -6,6 +6,7 @@ import * as wire from "../wire.ts";
 import type { ParseJson } from "../jobs/from-wire.ts";
 import type { JobHandle } from "../jobs/job-handle.ts";
 import type { Connection } from "./connection.ts";
+import { Multiplexer } from "./multiplexer.ts";
 import { OpenCalls } from "./open-calls.ts";
 import { SERVER_SWITCH, ServerSwitch } from "./several-servers.ts";
 import type { CallTarget, UnaryMethod } from "./unary.ts";
@@ -75,11 +76,16 @@ export function openServices(connection: Connection, parseJson?: ParseJson): Ser
     [SERVER_SWITCH]: serverSwitch,
   });
   const calls = new OpenCalls();
+  const multiplexer = new Multiplexer(raw);
+  const stubs = stubsOf(raw);
+  const jobs = { ...stubs.jobs, submit: multiplexer.submit };
+  const runs = { ...stubs.runs, start: multiplexer.start };
   const close = (): void => {
     calls.close();
+    multiplexer.close();
     raw.close();
   };
-  return { ...stubsOf(raw), connection, parseJson, calls, serverSwitch, raw, close };
+  return { ...stubs, jobs, runs, connection, parseJson, calls, serverSwitch, raw, close };
 }
 
 /** A client is only a channel: it can call the methods of any service. */

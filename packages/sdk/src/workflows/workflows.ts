@@ -45,7 +45,6 @@ import type {
   WorkflowView,
 } from "./workflow-views.ts";
 import { checkRuns } from "./check-runs.ts";
-import { sharedStarts } from "./shared-starts.ts";
 
 export interface Workflows {
   /**
@@ -356,7 +355,6 @@ export function makeWorkflows(calls: Calls): Workflows {
 
 export function makeRuns({ services, ask, once, explainWait }: Calls, limits: CallLimits): Runs {
   const { runs, workflows, parseJson } = services;
-  const startShared = sharedStarts(services);
   const watch = async function* <Output>(
     runId: string,
     { signal, ...range }: StepRange & { readonly signal?: AbortSignal | undefined } = {},
@@ -439,7 +437,7 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
     const request = await startRequest(workflow, input, options);
     checkMessage(request);
     const submission = {
-      method: startShared,
+      method: runs.start,
       request,
       items: [request],
       recover: runs.recover,

@@ -26,7 +26,7 @@ for (let value = 0; value < 16; value += 1) {
 export function uuidArray(ids: readonly string[]): Buffer {
   const digits = Buffer.from(ids.join(""), "latin1");
   if (digits.length !== ids.length * UUID_CHARACTERS) throw new TypeError("expected UUIDs");
-  const bytes = Buffer.alloc(HEAD_BYTES + ids.length * 20);
+  const bytes = Buffer.allocUnsafe(HEAD_BYTES + ids.length * 20).fill(0);
   bigEndian(head(OID.uuid, ids.length), HEAD_BYTES / 4).copy(bytes);
   let at = HEAD_BYTES;
   let all = 0;
@@ -94,11 +94,13 @@ export function textArray(values: readonly (string | undefined)[]): Buffer {
 
 /** The words that begin an array, and room for so many more an element. */
 function head(type: number, count: number, wordsPerElement = 0): Int32Array {
-  const words = new Int32Array(HEAD_BYTES / 4 + count * wordsPerElement);
+  // From Node's pool, which is aligned: memory of its own costs more than filling a small array.
+  const bytes = Buffer.allocUnsafe(HEAD_BYTES + 4 * count * wordsPerElement);
+  const words = new Int32Array(bytes.buffer, bytes.byteOffset, bytes.length / 4);
   words.set([1, 1, type, count, 1]);
   return words;
 }
 
 function bigEndian(words: Int32Array, count: number): Buffer {
-  return Buffer.from(words.buffer, 0, count * 4).swap32();
+  return Buffer.from(words.buffer, words.byteOffset, count * 4).swap32();
 }

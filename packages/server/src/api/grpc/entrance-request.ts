@@ -6,10 +6,14 @@ import type { EntranceRequest } from "../../app/entrance.ts";
 export interface IncomingCall {
   readonly metadata: Metadata;
   getPeer(): string;
+  /** Of a multiplexed call: what its stream's headers say, and its own request id. */
+  readonly entering?: EntranceRequest;
+  readonly requestId?: string | undefined;
 }
 
 /** Where a call wants to go, and who calls. */
 export function requestOf(call: IncomingCall): EntranceRequest {
+  if (call.entering !== undefined) return call.entering;
   const peer = call.getPeer();
   const text = (name: string): string | undefined => call.metadata.get(name)[0]?.toString();
   return {
@@ -26,6 +30,7 @@ export function requestOf(call: IncomingCall): EntranceRequest {
 
 /** The id by which the caller of a submit or a run start can recover a lost answer. */
 export function requestIdOf(call: IncomingCall): string | undefined {
+  if (call.entering !== undefined) return call.requestId;
   return call.metadata.get("baton-request-id")[0]?.toString();
 }
 

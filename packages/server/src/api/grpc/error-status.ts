@@ -47,6 +47,15 @@ export function errorStatus(error: unknown, path: string, logger: Logger): Error
   return { code: rpc, details: message, metadata };
 }
 
+/** A failure as fields of a message, for a call that shares its stream with others. */
+export function errorFields({ code, details, metadata }: ErrorStatus): {
+  readonly status: number;
+  readonly message: string;
+  readonly error: string;
+} {
+  return { status: code, message: details, error: String(metadata.get(ERROR_TRAILER)[0]) };
+}
+
 /** The error as the caller may see it: an AppError that is not about this server's inside, else `internal`. */
 export function publicError(error: unknown, path: string, logger: Logger): AppError {
   if (error instanceof AppError && ERRORS[error.code].rpc !== Rpc.INTERNAL) return error;

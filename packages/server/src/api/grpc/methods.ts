@@ -32,9 +32,13 @@ export interface MethodContext {
   readonly logger: Logger;
   /** Streams without an end of their own; the server's shutdown ends them. */
   readonly openStreams: Set<AbortController>;
+  /** The handlers of unary methods by path, for multiplexed calls. */
+  readonly unaries: Map<string, (request: Buffer, call: IncomingCall, reply: Reply) => void>;
   readonly calls: CallTally;
   readonly watch?: WatchCall | undefined;
 }
+
+export type Reply = (error: ErrorStatus | null, response?: Buffer) => void;
 
 /** Told of the start of a call, before its caller is known. @returns what is told of its end */
 export type WatchCall = (path: string, call: IncomingCall) => ((end: CallEnd) => void) | undefined;
@@ -64,15 +68,15 @@ export function unary<Request, Response>(
 ): Method {
   const { path } = definition;
   // Not in the asynchronous function: what that has had in its hands, it may keep until it ends.
-  const start = (call: UnaryCall<Request>, operations: Operations) =>
-    handle(messageOf(call.request.take(), path), operations, call);
-  const answer = async (call: UnaryCall<Request>, callback: sendUnaryData<Buffer>) => {
+  const start = (request: Received<Request>, call: IncomingCall, operations: Operations) =>
+    handle(messageOf(request.take(), path), operations, call);
+  const answer = async (request: Received<Request>, call: IncomingCall, callback: Reply) => {
     const startMs = performance.now();
     const onEnd = context.watch?.(path, call);
     let operations: Operations | undefined;
     try {
       operations = await context.entrance.enter(requestOf(call));
-      callback(null, encode(definition, await start(call, operations)));
+      callback(null, encode(definition, await start(request, call, operations)));
       context.calls.count(path, OK, performance.now() - startMs);
       onEnd?.({ status: OK, operations });
     } catch (error) {
@@ -82,9 +86,14 @@ export function unary<Request, Response>(
     }
   };
   return (server) => {
+    context.unaries.set(
+      path,
+      (bytes, call, reply) => void answer(new Received(decode(bytes)), call, reply),
+    );
     server.register<Received<Request>, Buffer>(
       path,
-      (call: UnaryCall<Request>, callback: sendUnaryData<Buffer>) => void answer(call, callback),
+      (call: UnaryCall<Request>, callback: sendUnaryData<Buffer>) =>
+        void answer(call.request, call, callback),
       asIs,
       (bytes) => new Received(decode(bytes)),
       "unary",

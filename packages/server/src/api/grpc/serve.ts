@@ -1,5 +1,5 @@
 /** Serves a generated service. Handlers return views: the generated `fromPartial` drops what a message lacks and fills in its defaults. */
-import type { TextReader } from "@baton/sdk/contract";
+import { encoderOf, type TextReader } from "@baton/sdk/contract";
 import type { Operations } from "../../app/operations.ts";
 import { type Codec, decodeMessage } from "./decode.ts";
 import type { IncomingCall } from "./entrance-request.ts";
@@ -55,10 +55,10 @@ export function serve<Of extends Service, Custom extends keyof Of["methods"] = n
     ([key, { name, requestType, responseType }]) => {
       const handle: unknown = Reflect.get(handlers, key);
       if (typeof handle !== "function") return [];
+      const encode = encoderOf(responseType);
       const definition = {
         path: `/${service.fullName}/${name}`,
-        responseSerialize: (fields: unknown) =>
-          Buffer.from(responseType.encode(toMessage(responseType, fields ?? {})).finish()),
+        responseSerialize: (fields: unknown) => encode(toMessage(responseType, fields ?? {})),
       };
       return unary(
         context,

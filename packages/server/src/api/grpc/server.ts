@@ -26,6 +26,7 @@ import { bulkChangeMethods } from "./jobs/bulk-changes.ts";
 import { jobMethods } from "./jobs/jobs.ts";
 import { limitMethods } from "./limits.ts";
 import type { Method, MethodContext, WatchCall } from "./methods.ts";
+import { multiplexMethods } from "./multiplex.ts";
 import { namespaceMethods } from "./namespaces.ts";
 import { queueMethods } from "./queues.ts";
 import { addReflection } from "./reflection.ts";
@@ -102,7 +103,14 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
   });
   allowCancellations(server);
   const { calls = new CallTally(), watch } = options;
-  const context: MethodContext = { entrance, logger, openStreams: new Set(), calls, watch };
+  const context: MethodContext = {
+    entrance,
+    logger,
+    openStreams: new Set(),
+    unaries: new Map(),
+    calls,
+    watch,
+  };
   for (const method of allMethods(options, context)) method(server);
   const health = addHealth(server, [...SERVICE_NAMES, ...(options.compat?.grpcServices ?? [])]);
   addReflection(server);
@@ -170,6 +178,7 @@ function allMethods(options: GrpcServerOptions, context: MethodContext): readonl
   const payloadBytesMax = options.payloadBytesMax ?? PAYLOAD_BYTES_MAX_DEFAULT;
   return [
     jobMethods(context, payloadBytesMax),
+    multiplexMethods(context),
     bulkChangeMethods(context),
     queueMethods(context),
     taskMethods(context),

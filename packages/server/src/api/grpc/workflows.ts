@@ -21,7 +21,7 @@ import { readEach } from "../read-each.ts";
 import { runTargetOf } from "../run-target.ts";
 import { decodeMessage } from "./decode.ts";
 import { requestIdOf } from "./entrance-request.ts";
-import { ERROR_TRAILER, errorStatus } from "./error-status.ts";
+import { errorFields, errorStatus } from "./error-status.ts";
 import { type Method, type MethodContext, serverStream } from "./methods.ts";
 import { fromMessage, presentText } from "./present.ts";
 import { serve } from "./serve.ts";
@@ -73,16 +73,9 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
           try {
             return { run: await operations.runStart(runRequest(run, payloadBytesMax), requestId) };
           } catch (error) {
-            const { code, details, metadata } = errorStatus(
-              error,
-              RunServiceService.startEach.path,
-              context.logger,
+            return errorFields(
+              errorStatus(error, RunServiceService.startEach.path, context.logger),
             );
-            return {
-              status: code,
-              message: details,
-              error: String(metadata.get(ERROR_TRAILER)[0]),
-            };
           }
         });
         return { answers: await Promise.all(answers) };

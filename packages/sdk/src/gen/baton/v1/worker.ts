@@ -35,6 +35,11 @@ export interface WorkerMessage {
     | { $case: "drain"; value: Drain }
     | { $case: "checkpoints"; value: Checkpoints }
     | undefined;
+  /**
+   * With automatic prefetch: how many jobs of durable functions the worker takes beyond its slots, because others only wait for a
+   * checkpoint. 0 to 1,000. Absent: unchanged.
+   */
+  lentSlots?: number | undefined;
 }
 
 export interface ServerMessage {
@@ -93,11 +98,21 @@ export interface Hello {
    * 0 means an older worker, whose connections the server numbers as they arrive.
    */
   connection: number;
+  /** The server may lease jobs in advance. It keeps them, and sends each when a slot is free. */
+  automaticPrefetch?: AutomaticPrefetch | undefined;
 }
 
 export interface Hello_LabelsEntry {
   key: string;
   value: string;
+}
+
+export interface AutomaticPrefetch {
+  /**
+   * Attempts that the worker has abandoned with the outcome `lost`, which is not yet acknowledged. Any other attempt that is not
+   * in Hello.held counts as never started.
+   */
+  lost: AttemptRef[];
 }
 
 /** What the server knows of a task. Absent values are the server's defaults. */
@@ -221,6 +236,8 @@ export interface OutcomesAck {
   sequence: number;
   /** Not taken: the lease was another's or the attempt had ended otherwise. */
   stale: AttemptRef[];
+  /** Only with automatic prefetch: it also acknowledges this many messages right before `sequence`. */
+  earlierCount?: number | undefined;
 }
 
 export interface ProgressReports {
@@ -322,7 +339,7 @@ export interface Worker_LabelsEntry {
 }
 
 function createBaseWorkerMessage(): WorkerMessage {
-  return { message: undefined };
+  return { message: undefined, lentSlots: undefined };
 }
 
 export const WorkerMessage: MessageFns<WorkerMessage> = {
@@ -349,6 +366,9 @@ export const WorkerMessage: MessageFns<WorkerMessage> = {
       case "checkpoints":
         Checkpoints.encode(message.message.value, writer.uint32(58).fork()).join();
         break;
+    }
+    if (message.lentSlots !== undefined) {
+      writer.uint32(64).int32(message.lentSlots);
     }
     return writer;
   },
@@ -422,6 +442,14 @@ export const WorkerMessage: MessageFns<WorkerMessage> = {
             message.message = { $case: "checkpoints", value: Checkpoints.decode(reader, reader.uint32()) };
             continue;
           }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.lentSlots = reader.int32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -483,6 +511,7 @@ export const WorkerMessage: MessageFns<WorkerMessage> = {
         break;
       }
     }
+    message.lentSlots = object.lentSlots ?? undefined;
     return message;
   },
 };
@@ -831,6 +860,7 @@ function createBaseHello(): Hello {
     leaseMs: 0,
     held: [],
     connection: 0,
+    automaticPrefetch: undefined,
   };
 }
 
@@ -874,6 +904,9 @@ export const Hello: MessageFns<Hello> = {
     }
     if (message.connection !== 0) {
       writer.uint32(104).int32(message.connection);
+    }
+    if (message.automaticPrefetch !== undefined) {
+      AutomaticPrefetch.encode(message.automaticPrefetch, writer.uint32(114).fork()).join();
     }
     return writer;
   },
@@ -998,6 +1031,14 @@ export const Hello: MessageFns<Hello> = {
             message.connection = reader.int32();
             continue;
           }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.automaticPrefetch = AutomaticPrefetch.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1036,6 +1077,9 @@ export const Hello: MessageFns<Hello> = {
     message.leaseMs = object.leaseMs ?? 0;
     message.held = object.held?.map((e) => HeldAttempt.fromPartial(e)) || [];
     message.connection = object.connection ?? 0;
+    message.automaticPrefetch = (object.automaticPrefetch !== undefined && object.automaticPrefetch !== null)
+      ? AutomaticPrefetch.fromPartial(object.automaticPrefetch)
+      : undefined;
     return message;
   },
 };
@@ -1103,6 +1147,61 @@ export const Hello_LabelsEntry: MessageFns<Hello_LabelsEntry> = {
     const message = createBaseHello_LabelsEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? "";
+    return message;
+  },
+};
+
+function createBaseAutomaticPrefetch(): AutomaticPrefetch {
+  return { lost: [] };
+}
+
+export const AutomaticPrefetch: MessageFns<AutomaticPrefetch> = {
+  encode(message: AutomaticPrefetch, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.lost) {
+      AttemptRef.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AutomaticPrefetch {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAutomaticPrefetch();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.lost.push(AttemptRef.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<AutomaticPrefetch>, I>>(base?: I): AutomaticPrefetch {
+    return AutomaticPrefetch.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AutomaticPrefetch>, I>>(object: I): AutomaticPrefetch {
+    const message = createBaseAutomaticPrefetch();
+    message.lost = object.lost?.map((e) => AttemptRef.fromPartial(e)) || [];
     return message;
   },
 };
@@ -2145,7 +2244,7 @@ export const Outcome: MessageFns<Outcome> = {
 };
 
 function createBaseOutcomesAck(): OutcomesAck {
-  return { sequence: 0, stale: [] };
+  return { sequence: 0, stale: [], earlierCount: undefined };
 }
 
 export const OutcomesAck: MessageFns<OutcomesAck> = {
@@ -2155,6 +2254,9 @@ export const OutcomesAck: MessageFns<OutcomesAck> = {
     }
     for (const v of message.stale) {
       AttemptRef.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message.earlierCount !== undefined) {
+      writer.uint32(24).int32(message.earlierCount);
     }
     return writer;
   },
@@ -2188,6 +2290,14 @@ export const OutcomesAck: MessageFns<OutcomesAck> = {
             message.stale.push(AttemptRef.decode(reader, reader.uint32()));
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.earlierCount = reader.int32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2207,6 +2317,7 @@ export const OutcomesAck: MessageFns<OutcomesAck> = {
     const message = createBaseOutcomesAck();
     message.sequence = object.sequence ?? 0;
     message.stale = object.stale?.map((e) => AttemptRef.fromPartial(e)) || [];
+    message.earlierCount = object.earlierCount ?? undefined;
     return message;
   },
 };

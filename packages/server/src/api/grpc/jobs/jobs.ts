@@ -2,6 +2,7 @@
 import {
   type CancelRequest,
   type CancelResponse,
+  encoderOf,
   JobServiceDefinition,
   JobServiceService,
   JobSpec,
@@ -9,6 +10,7 @@ import {
   type RedriveResponse,
   SubmitManyRequest,
   type SubmitManyResponse,
+  SubmitResponse,
   WatchRequest,
   type WatchResponse,
 } from "@baton/sdk/contract";
@@ -33,9 +35,10 @@ import { submitStream } from "./submit-stream.ts";
 /** @param payloadBytesMax largest input of a job, in bytes */
 export function jobMethods(context: MethodContext, payloadBytesMax: number): readonly Method[] {
   const service = JobServiceService;
+  const submit = { ...service.submit, responseSerialize: encoderOf(SubmitResponse) };
   const custom = {
     // Messages are translated before anything waits, so that they are garbage while it does.
-    submit: unary(context, service.submit, decodeMessage(JobSpec), (message, operations, call) =>
+    submit: unary(context, submit, decodeMessage(JobSpec), (message, operations, call) =>
       submitOne(operations, jobSpecFromMessage(message, payloadBytesMax), requestIdOf(call)),
     ),
     submitMany: unary(

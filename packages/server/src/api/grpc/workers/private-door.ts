@@ -33,7 +33,13 @@ export async function openPrivateDoor(options: WorkerStreamOptions): Promise<Pri
     "grpc.max_receive_message_length": MESSAGE_BYTES_MAX,
     "grpc.max_send_message_length": -1,
   });
-  const context = { entrance, logger, openStreams: new Set<never>(), calls: new CallTally() };
+  const context = {
+    entrance,
+    logger,
+    openStreams: new Set<never>(),
+    unaries: new Map<string, never>(),
+    calls: new CallTally(),
+  };
   const methods = workerMethods(context, workerStream({ ...options, entrance }));
   for (const method of Object.values(methods)) method(server);
   const directory = await mkdtemp(path.join(await socketFolder(), "baton-"));

@@ -1,7 +1,8 @@
 /** baton.v1.WorkerService: the list of workers here, the worker stream given by the dispatcher's side. */
 import type { handleBidiStreamingCall } from "@grpc/grpc-js";
 import {
-  type ServerMessage,
+  encoderOf,
+  ServerMessage,
   WorkerMessage,
   WorkerServiceDefinition,
   WorkerServiceService,
@@ -17,12 +18,12 @@ export function workerMethods(
   context: MethodContext,
   workerConnect: WorkerConnect,
 ): readonly Method[] {
-  const { path, responseSerialize } = WorkerServiceService.connect;
+  const { path } = WorkerServiceService.connect;
   const connect: Method = (server) => {
     server.register<Decoded<WorkerMessage>, ServerMessage>(
       path,
       workerConnect,
-      responseSerialize,
+      encoderOf(ServerMessage),
       decodeMessage(WorkerMessage),
       "bidi",
     );

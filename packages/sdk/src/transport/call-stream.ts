@@ -1,0 +1,108 @@
+/** One stream of CallService.Multiplex, from the server's first message to the result of its last call. */
+import {
+  Metadata,
+  status as Rpc,
+  type Client,
+  type ClientDuplexStream,
+  type ServiceError,
+} from "@grpc/grpc-js";
+
+import { encoderOf } from "../base/encoder.ts";
+import {
+  CallServiceService,
+  CallBatch,
+  type CallResults,
+  type MultiplexedCall,
+} from "../gen/baton/v1/call.ts";
+
+export interface StreamedCall {
+  readonly message: MultiplexedCall;
+  readonly bytes: number;
+  /** Only the first time counts. */
+  settle(error: ServiceError | null, response?: Buffer): void;
+  /** Makes it a unary call: no server has executed it. */
+  sendAlone(): void;
+}
+
+export interface CallStreamEvents {
+  readonly onReady: () => void;
+  /** It takes no more calls. Comes before the calls that it has are settled. */
+  readonly onEnd: (status: Rpc) => void;
+}
+
+/** Below the defaults at which proxies cut a stream: 1 MB in nginx, 15 s in Envoy. New streams also spread over a proxy's servers. */
+const STREAM_BYTES_MAX = 512 * 1024;
+const STREAM_MS_MAX = 5_000;
+
+export class CallStream {
+  readonly openedAtMs = performance.now();
+  /** The server has answered. Until then nothing is sent, so a stream that cannot be opened leaves no call in doubt. */
+  isReady = false;
+  peer = "";
+  readonly #stream: ClientDuplexStream<CallBatch, CallResults>;
+  readonly #open = new Map<number, StreamedCall>();
+  #sentBytes = 0;
+  #isClosed = false;
+
+  constructor(client: Client, metadata: Metadata, { onReady, onEnd }: CallStreamEvents) {
+    const { path, responseDeserialize } = CallServiceService.multiplex;
+    const stream = client.makeBidiStreamRequest(
+      path,
+      encoderOf(CallBatch),
+      responseDeserialize,
+      metadata,
+    );
+    const fail = (error: ServiceError): void => {
+      onEnd(error.code);
+      // Whatever status a proxy has chosen, the server may have executed these calls.
+      for (const call of this.#open.values()) call.settle(rpcError(Rpc.UNKNOWN, error.details));
+    };
+    stream.on("error", fail).on("end", () => fail(rpcError(Rpc.OK, "the stream was closed")));
+    stream.on("data", ({ results, isLast }: CallResults) => {
+      for (const { id, response, status, message, error } of results)
+        this.#open.get(id)?.settle(response ? null : rpcError(status, message, error), response);
+      if (isLast) {
+        onEnd(Rpc.OK);
+        for (const call of this.#open.values()) call.sendAlone();
+      } else if (!this.isReady) {
+        this.isReady = true;
+        this.peer = stream.getPeer();
+        onReady();
+      }
+    });
+    this.#stream = stream;
+  }
+
+  get isUsedUp(): boolean {
+    return (
+      this.#sentBytes >= STREAM_BYTES_MAX || performance.now() - this.openedAtMs >= STREAM_MS_MAX
+    );
+  }
+
+  send(calls: readonly StreamedCall[]): void {
+    for (const call of calls) {
+      this.#open.set(call.message.id, call);
+      this.#sentBytes += call.bytes;
+    }
+    this.#stream.write({ calls: calls.map(({ message }) => message) });
+  }
+
+  /** Nothing waits for the result of this call any more. */
+  forget({ message }: StreamedCall): void {
+    this.#open.delete(message.id);
+    if (this.#isClosed) this.close();
+  }
+
+  /** Ends the stream after its last call, without waiting for a server that may be unreachable. */
+  close(): void {
+    this.#isClosed = true;
+    if (this.#open.size === 0) this.#stream.cancel();
+  }
+}
+
+/** As grpc-js reports the failure of a unary call. */
+export function rpcError(code: number, details: string, trailer = ""): ServiceError {
+  const metadata = new Metadata();
+  if (trailer !== "") metadata.set("baton-error", trailer);
+  return Object.assign(new Error(details), { code, details, metadata });
+}

@@ -1,0 +1,221 @@
+/**
+ * Sends submits and starts on a stream that stays open while they keep coming: the overhead of a gRPC call is most of their cost.
+ * Calls of one turn of the event loop share a message. Each keeps its own request id, deadline, result and error, so retries and the
+ * recovery of lost responses work as for unary calls, which are also the fallback for servers and proxies without the stream.
+ */
+// Not the globals, which users' tests replace by fake timers.
+import { clearTimeout, setImmediate, setTimeout } from "node:timers";
+
+import { status as Rpc, type Client, type Metadata } from "@grpc/grpc-js";
+
+import { encoderOf } from "../base/encoder.ts";
+import { TextReader } from "../base/text-reader.ts";
+import { JobServiceService, JobSpec, SubmitResponse } from "../gen/baton/v1/job.ts";
+import { RunServiceService, StartRunRequest, StartRunResponse } from "../gen/baton/v1/workflow.ts";
+import { CallStream, rpcError, type StreamedCall } from "./call-stream.ts";
+import { isServerUnavailable } from "./rpc-error.ts";
+import { REQUEST_ID, type UnaryMethod } from "./unary.ts";
+
+/** An unused stream is closed after this time. It keeps the process alive. */
+const IDLE_MS = 300;
+/** A proxy that buffers requests never lets a stream open. */
+const OPEN_MS_MAX = 1_000;
+/** How long calls stay unary after a failure, and where the stream is not supported. */
+const FAILED_REST_MS = 1_000;
+const UNSUPPORTED_REST_MS = 60_000;
+/** A larger request goes alone, and a message ends with the call that reaches it. */
+const MESSAGE_BYTES = 64 * 1024;
+/** Around a request in its message. It also keeps a message below the server's 1,000 calls. */
+const CALL_BYTES = 72;
+/** Further calls wait here, where the server would refuse them. */
+const SENT_CALLS_MAX = 5_000;
+
+interface Call extends StreamedCall {
+  readonly metadata: Metadata;
+  stream: CallStream | undefined;
+}
+
+export class Multiplexer {
+  readonly #client: Client;
+  readonly #waiting = new Set<Call>();
+  #stream: CallStream | undefined;
+  /** The header of that stream. */
+  #authorization: unknown;
+  #timer: NodeJS.Timeout | undefined;
+  #lastId = 0;
+  #sentCount = 0;
+  #calledAtMs = Number.NEGATIVE_INFINITY;
+  #restsUntilMs = 0;
+  #isFlushPlanned = false;
+
+  constructor(client: Client) {
+    this.#client = client;
+  }
+
+  readonly submit: UnaryMethod<JobSpec, SubmitResponse> = this.#method(
+    "submit",
+    JobServiceService.submit.path,
+    encoderOf(JobSpec),
+    SubmitResponse,
+  );
+
+  readonly start: UnaryMethod<StartRunRequest, StartRunResponse> = this.#method(
+    "start",
+    RunServiceService.start.path,
+    encoderOf(StartRunRequest),
+    StartRunResponse,
+  );
+
+  #method<Request, Response>(
+    $case: "submit" | "start",
+    path: string,
+    encode: (request: Request) => Buffer,
+    responseType: { decode(reader: TextReader): Response },
+  ): UnaryMethod<Request, Response> {
+    const decode = (bytes: Buffer): Response => responseType.decode(new TextReader(bytes));
+    return (request, metadata, options, callback) => {
+      const value = encode(request);
+      let alone: ReturnType<UnaryMethod<Request, Response>> | undefined;
+      let timer: NodeJS.Timeout | undefined;
+      let peer = "";
+      const leave = (): void => {
+        clearTimeout(timer);
+        peer = call.stream?.peer ?? peer;
+        this.#remove(call);
+      };
+      this.#lastId = (this.#lastId + 1) % 2 ** 30;
+      const requestId = metadata.get(REQUEST_ID)[0]?.toString();
+      const call: Call = {
+        message: { id: this.#lastId, requestId, request: { $case, value } },
+        bytes: value.length + CALL_BYTES,
+        metadata,
+        stream: undefined,
+        settle: (error, response = NO_BYTES) => {
+          // The next call may go to another server.
+          const isFailing = isServerUnavailable(error) && call.stream === this.#stream;
+          leave();
+          if (isFailing) this.#rest(FAILED_REST_MS);
+          callback(error, decode(response));
+        },
+        sendAlone: () => {
+          leave();
+          alone = this.#client.makeUnaryRequest(
+            path,
+            () => value,
+            decode,
+            request,
+            metadata,
+            options,
+            (error, response = decode(NO_BYTES)) => callback(error, response),
+          );
+        },
+      };
+      if (this.#add(call)) {
+        const expire = (): void =>
+          call.settle(rpcError(Rpc.DEADLINE_EXCEEDED, "Deadline exceeded"));
+        timer = setTimeout(expire, Math.max(1, Number(options.deadline) - Date.now()));
+      } else call.sendAlone();
+      return {
+        cancel: () =>
+          alone ? alone.cancel() : call.settle(rpcError(Rpc.CANCELLED, "Cancelled on client")),
+        getPeer: () => alone?.getPeer() ?? peer,
+      };
+    };
+  }
+
+  /** Ends the current stream after its last call. */
+  close(): void {
+    clearTimeout(this.#timer);
+    this.#stream?.close();
+    this.#stream = undefined;
+  }
+
+  /** @returns false for a call that should go alone */
+  #add(call: Call): boolean {
+    const nowMs = performance.now();
+    const isFirst = nowMs - this.#calledAtMs > IDLE_MS && this.#waiting.size === 0;
+    this.#calledAtMs = nowMs;
+    if (isFirst || nowMs < this.#restsUntilMs || call.bytes > MESSAGE_BYTES) return false;
+    this.#waiting.add(call);
+    this.#planFlush();
+    return true;
+  }
+
+  #remove(call: Call): void {
+    if (call.stream === undefined) return void this.#waiting.delete(call);
+    call.stream.forget(call);
+    call.stream = undefined;
+    this.#sentCount -= 1;
+    if (this.#waiting.size > 0) this.#planFlush();
+  }
+
+  #planFlush(): void {
+    if (this.#isFlushPlanned) return;
+    this.#isFlushPlanned = true;
+    setImmediate(() => {
+      this.#isFlushPlanned = false;
+      this.#flush();
+    });
+  }
+
+  #flush(): void {
+    for (const first of this.#waiting) {
+      if (this.#sentCount >= SENT_CALLS_MAX) return;
+      if (this.#stream?.isUsedUp === true) this.close();
+      const stream = (this.#stream ??= this.#open(first.metadata));
+      if (!stream.isReady) return;
+      const calls = this.#take(stream);
+      // The token has changed, and may do so for every call.
+      if (calls.length === 0) return this.#rest(FAILED_REST_MS);
+      stream.send(calls);
+      this.#timer?.refresh();
+    }
+  }
+
+  /** The calls of the next message. */
+  #take(stream: CallStream): readonly Call[] {
+    const calls: Call[] = [];
+    let bytes = 0;
+    for (const call of this.#waiting) {
+      if (bytes >= MESSAGE_BYTES || authorizationOf(call.metadata) !== this.#authorization) break;
+      this.#waiting.delete(call);
+      call.stream = stream;
+      bytes += call.bytes;
+      calls.push(call);
+    }
+    this.#sentCount += calls.length;
+    return calls;
+  }
+
+  #open(ofCall: Metadata): CallStream {
+    const metadata = ofCall.clone();
+    metadata.remove(REQUEST_ID);
+    this.#authorization = authorizationOf(metadata);
+    const stream: CallStream = new CallStream(this.#client, metadata, {
+      onReady: () => {
+        if (this.#stream !== stream) return;
+        clearTimeout(this.#timer);
+        this.#timer = setTimeout(() => this.close(), IDLE_MS);
+        this.#flush();
+      },
+      onEnd: (status) => {
+        if (this.#stream !== stream) return;
+        this.#rest(status === Rpc.UNIMPLEMENTED ? UNSUPPORTED_REST_MS : FAILED_REST_MS);
+      },
+    });
+    this.#timer = setTimeout(() => this.#rest(UNSUPPORTED_REST_MS), OPEN_MS_MAX);
+    return stream;
+  }
+
+  #rest(forMs: number): void {
+    this.close();
+    this.#restsUntilMs = performance.now() + forMs;
+    for (const call of this.#waiting) call.sendAlone();
+  }
+}
+
+const NO_BYTES = Buffer.alloc(0);
+
+function authorizationOf(metadata: Metadata): unknown {
+  return metadata.get("authorization")[0];
+}

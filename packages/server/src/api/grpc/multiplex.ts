@@ -1,0 +1,122 @@
+/** baton.v1.CallService: passes the calls of a stream to the handlers of their unary methods. */
+import {
+  CallBatch,
+  type CallResult,
+  CallResults,
+  CallServiceService,
+  encoderOf,
+  JobServiceService,
+  type MultiplexedCall,
+  RunServiceService,
+} from "@baton/sdk/contract";
+import type { ServerDuplexStream } from "@grpc/grpc-js";
+
+import { AppError } from "../../base/errors.ts";
+import { type Decoded, decodeMessage } from "./decode.ts";
+import { type IncomingCall, requestOf } from "./entrance-request.ts";
+import { errorFields, errorStatus } from "./error-status.ts";
+import { messageOf, type Method, type MethodContext, type Reply } from "./methods.ts";
+
+type Stream = ServerDuplexStream<Decoded<CallBatch>, CallResults>;
+
+const PATH = CallServiceService.multiplex.path;
+const PATHS = { submit: JobServiceService.submit.path, start: RunServiceService.start.path };
+
+const BATCH_CALLS_MAX = 1_000;
+/** With this many calls whose results are not sent, a stream is not read. */
+const OPEN_CALLS_MAX = 10_000;
+/** A stream is not authenticated, only its calls are. So none stays open for good. */
+const STREAM_MS_MAX = 60_000;
+
+export function multiplexMethods(context: MethodContext): readonly Method[] {
+  const open = (stream: Stream): void => new CallStream(context, stream).start();
+  return [
+    (server) =>
+      server.register(PATH, open, encoderOf(CallResults), decodeMessage(CallBatch), "bidi"),
+  ];
+}
+
+class CallStream {
+  readonly #context: MethodContext;
+  readonly #stream: Stream;
+  /** No further call is executed. */
+  readonly #closing = new AbortController();
+  #results: CallResult[] = [];
+  #openCount = 0;
+
+  constructor(context: MethodContext, stream: Stream) {
+    this.#context = context;
+    this.#stream = stream;
+  }
+
+  start(): void {
+    const stream = this.#stream;
+    const { openStreams, logger } = this.#context;
+    const close = (): void => this.#closing.abort();
+    const timer = setTimeout(close, STREAM_MS_MAX).unref();
+    openStreams.add(this.#closing);
+    this.#closing.signal.addEventListener("abort", () => {
+      clearTimeout(timer);
+      openStreams.delete(this.#closing);
+      this.#endWhenDone();
+    });
+    const { metadata } = stream;
+    const entering = requestOf(stream);
+    const getPeer = (): string => stream.getPeer();
+    stream.on("end", close).on("cancelled", close);
+    stream.on("data", (batch: Decoded<CallBatch>) => {
+      if (this.#closing.signal.aborted) return;
+      try {
+        for (const call of callsOf(batch))
+          this.#execute(call, { metadata, getPeer, entering, requestId: call.requestId });
+        if (this.#openCount >= OPEN_CALLS_MAX) stream.pause();
+      } catch (error) {
+        stream.emit("error", errorStatus(error, PATH, logger));
+        close();
+      }
+    });
+    stream.write({ results: [], isLast: false });
+  }
+
+  #execute({ id, request }: MultiplexedCall, call: IncomingCall): void {
+    const { unaries, logger } = this.#context;
+    const reply: Reply = (error, response) => {
+      const result =
+        error === null
+          ? { id, response, status: 0, message: "", error: "" }
+          : { id, ...errorFields(error) };
+      // After the promise callbacks of the same commit.
+      if (this.#results.push(result) === 1) process.nextTick(() => this.#flush());
+    };
+    this.#openCount += 1;
+    const handle = request && unaries.get(PATHS[request.$case]);
+    if (request !== undefined && handle !== undefined) return handle(request.value, call, reply);
+    const error = new AppError("invalid_argument", "A call needs the field submit or start.");
+    reply(errorStatus(error, PATH, logger));
+  }
+
+  #flush(): void {
+    const results = this.#results;
+    this.#results = [];
+    if (!this.#stream.writable) return;
+    this.#stream.write({ results, isLast: false }, () => {
+      this.#openCount -= results.length;
+      if (this.#openCount < OPEN_CALLS_MAX) this.#stream.resume();
+      this.#endWhenDone();
+    });
+  }
+
+  #endWhenDone(): void {
+    if (this.#openCount > 0 || !this.#closing.signal.aborted || !this.#stream.writable) return;
+    this.#stream.write({ results: [], isLast: true });
+    this.#stream.end();
+  }
+}
+
+/** @throws AppError invalid_argument */
+function callsOf(batch: Decoded<CallBatch>): readonly MultiplexedCall[] {
+  const { calls } = messageOf(batch, PATH);
+  if (calls.length <= BATCH_CALLS_MAX) return calls;
+  const message = `calls must have at most ${BATCH_CALLS_MAX} items, got ${calls.length}`;
+  throw new AppError("invalid_argument", message, { field: "calls" });
+}

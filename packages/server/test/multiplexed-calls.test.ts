@@ -1,0 +1,257 @@
+/** Submits and starts of one client share a stream, and behave as unary calls do. */
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { once } from "node:events";
+import http2 from "node:http2";
+import type { AddressInfo } from "node:net";
+import { describe, it, type TestContext } from "node:test";
+import { promisify } from "node:util";
+
+import { BatonError, createClient, type Client, type ClientOptions } from "@baton/sdk";
+import { CallBatch, CallResults, CallServiceClient, JobSpec } from "@baton/sdk/contract";
+import { credentials, Metadata } from "@grpc/grpc-js";
+import fc from "fast-check";
+
+import { aLossyProxy, FAULTS } from "./a-lossy-proxy.ts";
+import { TestedBaton } from "./functions/a-baton.ts";
+import { SEED } from "./seed.ts";
+import { until } from "./until.ts";
+
+const ADMIN_KEY = "an-administrator-key-of-sufficient-length";
+const quiet = () => undefined;
+const logger = { debug: quiet, info: quiet, warn: quiet, error: quiet };
+const inputSchema = { type: "integer" };
+const numbers = (count: number) => Array.from({ length: count }, (_, n) => n);
+const idOrCode = (call: Promise<{ id: string }>) =>
+  call.then(
+    ({ id }) => id,
+    (error: unknown) => (error instanceof BatonError ? error.code : String(error)),
+  );
+
+const METHODS = {
+  task: {
+    put: (client: Client, name: string) => client.tasks.put({ name, inputSchema }),
+    call: (client: Client, name: string, input: unknown, options = {}) =>
+      client.enqueue(name, input, options),
+    stored: (client: Client, task: string) =>
+      Array.fromAsync(client.jobs({ task }, { includePayloads: true })),
+  },
+  workflow: {
+    put: (client: Client, name: string) =>
+      client.workflows.put({ name, inputSchema, steps: { one: { pass: "${input}" } } }),
+    call: (client: Client, name: string, input: unknown, options = {}) =>
+      client.runs.start(name, input, options),
+    stored: (client: Client, workflow: string) =>
+      Array.fromAsync(client.runs.list({ workflow }), ({ id }) => client.runs.get(id)),
+  },
+};
+
+describe("multiplexed calls", () => {
+  const baton = new TestedBaton({ BATON_ACCESS: "on", BATON_ADMIN_KEY: ADMIN_KEY });
+  const aClient = (t: TestContext, options: ClientOptions = {}) => {
+    const client = createClient({
+      address: baton.server.address,
+      apiKey: ADMIN_KEY,
+      logger,
+      ...options,
+    });
+    t.after(() => client.close());
+    return client;
+  };
+  /** Passes all calls on, except streams if `onStream` takes them. */
+  const aProxy = async (
+    t: TestContext,
+    onStream?: (stream: http2.ServerHttp2Stream) => unknown,
+  ) => {
+    const upstream = http2.connect(`http://${baton.server.address}`);
+    const paths: unknown[] = [];
+    const proxy = http2.createServer().on("stream", (stream, headers) => {
+      stream.on("error", quiet);
+      paths.push(headers[":path"]?.split("/").at(-1));
+      if (paths.at(-1) === "Multiplex" && onStream) return void onStream(stream.resume());
+      const call = stream.pipe(upstream.request(headers).on("error", quiet));
+      call.on(
+        "response",
+        (head) => stream.destroyed || stream.respond(head, { waitForTrailers: true }),
+      );
+      stream.on("wantTrailers", () => stream.sendTrailers({ "grpc-status": "0" }));
+      return void call.pipe(stream);
+    });
+    await once(proxy.listen(0, "127.0.0.1"), "listening");
+    t.after(() => void [upstream.destroy(), proxy.close()]);
+    const address = `127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+    return { address, count: (name: string) => paths.filter((path) => path === name).length };
+  };
+  const open = (stream: http2.ServerHttp2Stream) => {
+    stream.respond({ "content-type": "application/grpc" }, { waitForTrailers: true });
+    stream.write(Buffer.alloc(5));
+    return stream;
+  };
+
+  for (const [noun, { put, call, stored }] of Object.entries(METHODS)) {
+    it(`of a ${noun} each get their own result or error, exactly once, whatever the network loses`, async (t) => {
+      const proxy = await aLossyProxy(t, baton.server.address);
+      const direct = aClient(t);
+      const calls = fc.array(fc.constantFrom("plain", "keyed", "invalid", "unknown"), {
+        minLength: 5,
+        maxLength: 12,
+      });
+      const faults = fc.array(fc.constantFrom(...FAULTS, "none"), { minLength: 2, maxLength: 4 });
+      for (const [round, [kinds, lost]] of fc
+        .sample(fc.tuple(calls, faults), { seed: SEED, numRuns: 8 })
+        .entries()) {
+        const name = `${noun}-${round}`;
+        const client = aClient(t, { address: proxy.address });
+        await put(direct, name);
+        proxy.faults.push(...lost);
+
+        const answers = await Promise.all(
+          kinds.map((kind, n) =>
+            idOrCode(
+              call(
+                client,
+                kind === "unknown" ? "unknown" : name,
+                kind === "invalid" ? "text" : n,
+                kind === "keyed" ? { idempotencyKey: `${name} ${n}` } : {},
+              ),
+            ),
+          ),
+        );
+
+        await proxy.settle();
+        const inputs = new Map((await stored(direct, name)).map(({ id, input }) => [id, input]));
+        const wanted = kinds.map(
+          (kind, n) =>
+            ({ plain: n, keyed: n, invalid: "invalid_input", unknown: `${noun}_not_found` })[kind],
+        );
+        assert.deepEqual(
+          answers.map((answer) => inputs.get(answer) ?? answer),
+          wanted,
+          `seed ${SEED}: ${lost.join()}`,
+        );
+        assert.equal(inputs.size, wanted.filter((one) => typeof one === "number").length);
+      }
+    });
+  }
+
+  it("move to a new stream before a proxy's limit of 1 MB", async (t) => {
+    const proxy = await aProxy(t);
+    const client = aClient(t, { address: proxy.address });
+    await client.tasks.put({ name: "large" });
+
+    const jobs = await Promise.all(
+      numbers(100).map(() => client.enqueue("large", "x".repeat(12_000))),
+    );
+
+    assert.equal(new Set(jobs.map(({ id }) => id)).size, 100);
+    assert.deepEqual([proxy.count("Submit"), proxy.count("Multiplex")], [1, 3]);
+  });
+
+  const OBSTACLES: Record<string, (stream: http2.ServerHttp2Stream) => unknown> = {
+    "a server without the stream": (stream) =>
+      stream.respond(
+        { "content-type": "application/grpc", "grpc-status": "12" },
+        { endStream: true },
+      ),
+    "a proxy that buffers requests": quiet,
+    "a server that ends the stream unread": (stream) =>
+      open(stream).once("data", () => stream.write(Buffer.from([0, 0, 0, 0, 2, 16, 1]))),
+    "a proxy that ends the stream with a status of its own": (stream) =>
+      open(stream)
+        .once("data", () => stream.end())
+        .on("wantTrailers", () => stream.sendTrailers({ "grpc-status": "7" })),
+  };
+  for (const [name, onStream] of Object.entries(OBSTACLES)) {
+    it(`become unary for ${name}`, async (t) => {
+      const proxy = await aProxy(t, onStream);
+      const client = aClient(t, { address: proxy.address });
+      await client.tasks.put({ name });
+
+      await Promise.all(numbers(5).map((n) => client.enqueue(name, n)));
+
+      assert.deepEqual(
+        [proxy.count("Submit"), (await METHODS.task.stored(client, name)).length],
+        [5, 5],
+      );
+    });
+  }
+
+  it("end at their deadline, and when the client is closed", async (t) => {
+    const { address } = await aProxy(t, open);
+    await aClient(t).tasks.put({ name: "unanswered" });
+    const [hasty, closed] = [aClient(t, { address, timeoutMs: 300 }), aClient(t, { address })];
+    const [late, ended] = [hasty, closed].map((client) =>
+      numbers(2)
+        .map(() => idOrCode(client.enqueue("unanswered")))
+        .at(-1),
+    );
+
+    assert.equal(await late, "deadline_exceeded");
+    closed.close();
+    assert.equal(await ended, "connection_failed");
+  });
+
+  it("are each authorized and audited under the token that they were made with", async (t) => {
+    const admin = aClient(t);
+    for (const name of ["own", "other"]) await admin.tasks.put({ name });
+    const { key } = await admin.keys.create({
+      name: "narrow",
+      roles: ["submitter"],
+      tasks: ["own"],
+    });
+    const tokens = [key, key, key, key, ADMIN_KEY, "wrong"];
+    const client = aClient(t, { token: () => tokens.shift() ?? "" });
+
+    const answers = await Promise.all(
+      ["own", "own", "other", "own", "other", "own"].map((name) => idOrCode(client.enqueue(name))),
+    );
+
+    assert.deepEqual(
+      answers.map((answer) => (answer.length === 36 ? "ok" : answer)),
+      ["ok", "ok", "permission_denied", "ok", "ok", "unauthenticated"],
+    );
+    await until(async () => (await admin.audit.list({ caller: "narrow" })).items.length === 4);
+  });
+
+  it("fail alone when they are malformed, and stay in the namespace of their stream", async (t) => {
+    await aClient(t, { namespace: "apart" }).tasks.put({ name: "apart" });
+    const raw = new CallServiceClient(baton.server.address, credentials.createInsecure());
+    t.after(() => raw.close());
+    const stream = raw.multiplex(
+      Metadata.fromHttp2Headers({ authorization: ADMIN_KEY, "baton-namespace": "apart" }),
+    );
+    const good = Buffer.from(JobSpec.encode(JobSpec.fromPartial({ task: "apart" })).finish());
+
+    stream.end(
+      CallBatch.fromPartial({
+        calls: [
+          { id: 1, request: { $case: "submit", value: Buffer.from([255]) } },
+          { id: 2 },
+          { id: 3, request: { $case: "submit", value: good } },
+        ],
+      }),
+    );
+
+    const messages = await Array.fromAsync<CallResults>(stream);
+    const statuses = messages.flatMap(({ results }) =>
+      results.map(({ id, status }) => [id, status]),
+    );
+    assert.deepEqual(Object.fromEntries(statuses), { 1: 3, 2: 3, 3: 0 });
+    assert.equal(messages.at(-1)?.isLast, true);
+  });
+
+  it("let a program end that never closes its client", async (t) => {
+    await aClient(t).tasks.put({ name: "unclosed" });
+    const program = `const client = (await import("@baton/sdk")).createClient();
+      console.log((await Promise.all([1, 2, 3].map((n) => client.enqueue("unclosed", n)))).length + "");`;
+    const env = { BATON_ADDRESS: baton.server.address, BATON_API_KEY: ADMIN_KEY };
+
+    const { stdout } = await promisify(execFile)(
+      process.execPath,
+      ["--conditions=source", "--input-type=module", "-e", program],
+      { env, cwd: import.meta.dirname, timeout: 50_000 },
+    );
+
+    assert.equal(stdout, "3\n");
+  });
+});
