@@ -258,7 +258,8 @@ export class Execution {
     const { replay } = this;
     const begun: Step[] = [];
     for (let records = takeBatch(this.#outbox), hasMore = true; hasMore; records = []) {
-      const ack = await this.host.checkpoint(replay.history.revision, records);
+      const isIdle = this.#running.size + this.#announced.size === 0;
+      const ack = await this.host.checkpoint(replay.history.revision, records, isIdle);
       replay.add(ack.records);
       replay.history.revision = ack.revision;
       this.#isHeld ||= ack.isHeld;

@@ -38,6 +38,9 @@ export class Attempt {
   phase: AttemptPhase = "ready";
   /** By the worker's clock. */
   startedAt = 0;
+  /** When it began to wait for its slots, which a function does after each checkpoint. */
+  readyAt = 0;
+  hasSlots = false;
   /** The first reason to stop; later ones change nothing, except that a lost lease ends the attempt. */
   stopReason: StopReason | undefined;
   /** Takes the grace timer back. */

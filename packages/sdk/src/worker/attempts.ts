@@ -27,6 +27,7 @@ import { runIsolated } from "./isolate/run-isolated.ts";
 import { messageOf, wireError } from "./job-error.ts";
 import type { WorkerSettings } from "./options.ts";
 import type { Outbox } from "./outbox.ts";
+import { Slots } from "./slots.ts";
 import type { WorkerFigures } from "./worker-figures.ts";
 
 export interface AttemptsOptions {
@@ -43,10 +44,9 @@ export interface AttemptsOptions {
 }
 
 export class Attempts {
+  readonly slots: Slots;
   readonly #options: AttemptsOptions;
   readonly #byJob = new Map<string, Attempt>();
-  /** In the order in which they came, which is the order in which the server counts them as started. */
-  readonly #ready = new Set<Attempt>();
   readonly #knownTasks: readonly string[];
   readonly #blocks = new BlockWatch(() => {
     this.#noteBlock();
@@ -55,15 +55,23 @@ export class Attempts {
   #runningCount = 0;
   /** Handlers in this process that have not ended, abandoned ones included. */
   #handlerCount = 0;
-  /** Slots that are taken by what runs, and by what waits. */
-  #runningSlots = 0;
-  #readySlots = 0;
   #isTaking = true;
   #resultBytesMax = RESULT_BYTES_MAX_DEFAULT;
 
   constructor(options: AttemptsOptions) {
     this.#options = options;
     this.#knownTasks = [...options.settings.tasks.keys()];
+    const { settings, clock, outbox, hasLease } = options;
+    this.slots = new Slots({
+      settings,
+      clock,
+      mayStart: () =>
+        hasLease() &&
+        outbox.count < OUTCOMES_WAITING_MAX &&
+        outbox.bytes < OUTCOME_BYTES_WAITING_MAX,
+      start: (attempt) => this.#start(attempt),
+      giveBack: (attempt) => this.#report(attempt, GIVEN_BACK),
+    });
   }
 
   get runningCount(): number {
@@ -77,7 +85,7 @@ export class Attempts {
 
   /** Whether anything waits or runs. */
   get isBusy(): boolean {
-    return this.#runningCount > 0 || this.#ready.size > 0;
+    return this.#runningCount > 0 || this.slots.hasReady;
   }
 
   /** What to present to a new server: everything that is claimed, outcomes on their way included. */
@@ -92,6 +100,11 @@ export class Attempts {
       }));
   }
 
+  /** Those that were given up with the lease, until that is acknowledged. */
+  lost(): AttemptRef[] {
+    return [...this.#byJob.values()].filter(({ phase }) => phase === "lost").map(({ job }) => job);
+  }
+
   get resultBytesMax(): number {
     return this.#resultBytesMax;
   }
@@ -102,7 +115,7 @@ export class Attempts {
 
   /** Takes jobs in. One that is held already, or older than what is held, is ignored. */
   accept(jobs: readonly LeasedJob[]): void {
-    const { slots, prefetch, connection } = this.#options.settings;
+    const { connection } = this.#options.settings;
     for (const job of jobs) {
       const known = this.#byJob.get(job.jobId);
       if (known !== undefined && known.job.attempt >= job.attempt) continue;
@@ -110,27 +123,14 @@ export class Attempts {
         this.#abandon(known, `attempt ${job.attempt} of the job has arrived`);
       const attempt = new Attempt(job, connection.namespace);
       this.#byJob.set(job.jobId, attempt);
-      const taken = this.#runningSlots + this.#readySlots;
-      const isRoom = taken + slotsOf(attempt) <= slots + prefetch;
-      if (this.#isTaking && isRoom) this.#wait(attempt);
-      else this.#report(attempt, GIVEN_BACK);
+      if (!this.#isTaking || !this.slots.add(attempt)) this.#report(attempt, GIVEN_BACK);
     }
     this.pump();
   }
 
   /** Starts what there is room for: free slots, and an outbox that is not full. Without a lease nothing. */
   pump(): void {
-    const { settings, outbox, hasLease } = this.#options;
-    // One walk: looking for the first anew costs a step for each that left from the head before.
-    for (const next of this.#ready) {
-      // For each: the handler before may have blocked the process past the lease.
-      if (!hasLease()) return;
-      // The others wait behind it: the server counts on this order.
-      if (this.#runningSlots + slotsOf(next) > settings.slots && this.#runningCount > 0) return;
-      if (outbox.count >= OUTCOMES_WAITING_MAX || outbox.bytes >= OUTCOME_BYTES_WAITING_MAX) return;
-      this.#waitNoMore(next);
-      this.#start(next);
-    }
+    this.slots.fill();
   }
 
   /** What the server asks to stop. */
@@ -187,8 +187,7 @@ export class Attempts {
   fence(): number {
     this.#noteBlock();
     const running = [...this.#byJob.values()].filter(({ phase }) => phase === "running");
-    for (const attempt of this.#ready) this.#byJob.delete(attempt.job.jobId);
-    this.#clearReady();
+    for (const attempt of this.slots.clear()) this.#byJob.delete(attempt.job.jobId);
     for (const attempt of running) {
       attempt.stop("lease_lost", LEASE_LOST_MESSAGE);
       this.#freeSlots(attempt);
@@ -202,8 +201,7 @@ export class Attempts {
   /** Takes nothing any more; what waits for a slot goes back to its queue at once, without counting as a failure. */
   giveBack(): void {
     this.#isTaking = false;
-    for (const attempt of this.#ready) this.#report(attempt, GIVEN_BACK);
-    this.#clearReady();
+    for (const attempt of this.slots.clear()) this.#report(attempt, GIVEN_BACK);
   }
 
   /** Asks every handler to stop, because the worker does. */
@@ -220,23 +218,9 @@ export class Attempts {
     }
   }
 
-  #wait(attempt: Attempt): void {
-    this.#ready.add(attempt);
-    this.#readySlots += slotsOf(attempt);
-  }
-
-  #waitNoMore(attempt: Attempt): void {
-    if (this.#ready.delete(attempt)) this.#readySlots -= slotsOf(attempt);
-  }
-
-  #clearReady(): void {
-    this.#ready.clear();
-    this.#readySlots = 0;
-  }
-
   #freeSlots(attempt: Attempt): void {
     this.#runningCount -= 1;
-    this.#runningSlots -= slotsOf(attempt);
+    this.slots.release(attempt);
   }
 
   #start(attempt: Attempt): void {
@@ -244,7 +228,6 @@ export class Attempts {
     attempt.phase = "running";
     attempt.startedAt = clock.now();
     this.#runningCount += 1;
-    this.#runningSlots += slotsOf(attempt);
     this.#blocks.start();
     const file = settings.isolatedFiles.get(attempt.job.task);
     if (file === undefined) this.#handlerCount += 1;
@@ -324,7 +307,7 @@ export class Attempts {
 
   #stop(attempt: Attempt, reason: StopReason, graceMs: number, message: string): void {
     if (attempt.phase === "ready") {
-      this.#waitNoMore(attempt);
+      this.slots.release(attempt);
       this.#report(attempt, endingOfStop(reason, message));
     } else if (attempt.phase === "running" && attempt.stopReason === undefined) {
       attempt.cancelGrace = this.#options.clock.after(graceMs, () => {
@@ -359,7 +342,7 @@ export class Attempts {
     const { jobId, attempt: number, task } = attempt.job;
     const fields = { jobId, attempt: number, task, message };
     this.#options.settings.logger.warn("this worker no longer owns an attempt", fields);
-    this.#waitNoMore(attempt);
+    this.slots.release(attempt);
     if (attempt.phase === "running") this.#freeSlots(attempt);
     attempt.stop("lease_lost", message);
     attempt.end("over");
@@ -405,11 +388,6 @@ function thrownBy(settlement: Settlement): Thrown | undefined {
 function withoutSecrets(ending: Ending, redactor: Redactor): Ending {
   if ("loss" in ending) return { ...ending, loss: redactor.message(ending.loss) };
   return "error" in ending ? { ...ending, error: redactor.error(ending.error) } : ending;
-}
-
-/** Servers of older versions say nothing of slots. */
-function slotsOf({ job }: Attempt): number {
-  return Math.max(1, job.slots);
 }
 
 /** Back to the queue at once: not a failure, and not a loss, of which a job survives only few. */

@@ -21,8 +21,12 @@ export interface Activation {
   /** Resolves when the server has the worker's workflows, which the function may call. */
   readonly registered: Promise<void> | undefined;
   readonly resultBytesMax: number;
-  /** One at a time. @throws LeaseLost */
-  readonly checkpoint: (revision: number, records: NewStepRecord[]) => Promise<CheckpointAck>;
+  /** One at a time. @param isIdle no step runs or must start, so another function may have the slot meanwhile @throws LeaseLost */
+  readonly checkpoint: (
+    revision: number,
+    records: NewStepRecord[],
+    isIdle?: boolean,
+  ) => Promise<CheckpointAck>;
   readonly isDraining: () => boolean;
   /** These two are absent in a worker of an older copy of this package. */
   readonly hasLease?: () => boolean;

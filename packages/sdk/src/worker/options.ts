@@ -41,10 +41,9 @@ export interface WorkerOptions extends ConnectionOptions, Durations<"lease"> {
   readonly slots?: number | undefined;
   /**
    * Jobs to hold ready beyond the slots, 0 to 10,000. They start without a round trip to the server, but wait behind
-   * this worker's running ones even when another worker is idle. Worth it for jobs of a few milliseconds: set it to
-   * `slots`, or more.
+   * this worker's running ones even when another worker is idle. With 0, a job is leased only for a free slot.
    *
-   * @default 0
+   * @default automatic: the server leases ahead while handlers are short, and takes back what does not start within 60 ms
    */
   readonly prefetch?: number | undefined;
   /** For people, at most 128 characters. @default host name and process id */
@@ -107,6 +106,7 @@ export interface WorkerSettings {
   /** Changed by `Worker.setSlots`. */
   slots: number;
   readonly prefetch: number;
+  readonly isPrefetchAutomatic: boolean;
   readonly name: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly leaseMs: number;
@@ -197,6 +197,7 @@ export function resolveWorkerOptions(given: WorkerOptions | FunctionWorkerOption
     queues,
     slots,
     prefetch,
+    isPrefetchAutomatic: options.prefetch === undefined,
     name,
     labels,
     leaseMs,

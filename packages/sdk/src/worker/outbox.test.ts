@@ -56,9 +56,9 @@ describe("Outbox", () => {
     assert.equal(outbox.count, 1);
   });
 
-  it("has at most 16 messages without acknowledgement, and gathers the rest", () => {
+  it("has at most 48 messages without acknowledgement, and gathers the rest", () => {
     const outbox = new Outbox();
-    for (let n = 0; n < 20; n += 1) {
+    for (let n = 0; n < 52; n += 1) {
       outbox.add(anOutcome(n));
       outbox.take();
     }
@@ -67,7 +67,7 @@ describe("Outbox", () => {
     outbox.acknowledge(7);
 
     const next = outbox.take();
-    assert.deepEqual([next?.sequence, next?.outcomes.length], [17, 4]);
+    assert.deepEqual([next?.sequence, next?.outcomes.length], [49, 4]);
   });
 
   it("ignores an acknowledgement of a message that it did not send", () => {

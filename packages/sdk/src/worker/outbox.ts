@@ -73,10 +73,14 @@ export class Outbox {
     return { sequence: this.#sequence, outcomes };
   }
 
-  /** Forgets a message and returns what was in it; nothing when the sequence is not one of this stream's. */
-  acknowledge(sequence: number): readonly Outcome[] {
-    const outcomes = this.#sent.get(sequence) ?? [];
-    this.#sent.delete(sequence);
+  /** Forgets a message and some before it, and returns what was in them; nothing for a sequence that is not one of this stream's. */
+  acknowledge(sequence: number, earlierCount = 0): readonly Outcome[] {
+    const outcomes: Outcome[] = [];
+    for (const [sent, own] of this.#sent) {
+      if (sent > sequence || sent < sequence - earlierCount) continue;
+      outcomes.push(...own);
+      this.#sent.delete(sent);
+    }
     const before = this.#bytes;
     for (const outcome of outcomes) this.#forget(outcome);
     this.#sentBytes -= before - this.#bytes;

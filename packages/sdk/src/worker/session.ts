@@ -1,6 +1,7 @@
 /** One stream to one server: from Hello to its end. It knows the protocol's order and beat, and nothing of jobs. */
 import type { ClientDuplexStream } from "@grpc/grpc-js";
 
+import { encoderOf } from "../base/encoder.ts";
 import { BatonError } from "../base/errors.ts";
 import {
   CLOSE_TIMEOUT_MS,
@@ -21,7 +22,7 @@ import {
   type OutcomesAck,
   type StopAttempt,
   type Welcome,
-  type WorkerMessage,
+  WorkerMessage,
 } from "../gen/baton/v1/worker.ts";
 import type { Connection } from "../transport/connection.ts";
 import { AVOIDED_SERVER } from "../transport/several-servers.ts";
@@ -99,10 +100,10 @@ export class Session {
       "grpc.use_local_subchannel_pool": 1,
       [AVOIDED_SERVER]: avoidedServer,
     });
-    const { path, requestSerialize } = WorkerServiceService.connect;
+    const { path } = WorkerServiceService.connect;
     this.#call = this.#client.makeBidiStreamRequest(
       path,
-      requestSerialize,
+      encoderOf(WorkerMessage),
       readServerMessage,
       connection.metadata(),
     );
@@ -132,8 +133,8 @@ export class Session {
   }
 
   /** Sends one message; nothing is sent on a stream that has ended or is being closed. */
-  write(message: NonNullable<WorkerMessage["message"]>): void {
-    if (!this.#isEnded && !this.#isClosing) this.#call.write({ message });
+  write(message: NonNullable<WorkerMessage["message"]>, lentSlots?: number): void {
+    if (!this.#isEnded && !this.#isClosing) this.#call.write({ message, lentSlots });
   }
 
   /**

@@ -220,9 +220,13 @@ class StreamWorker implements Worker {
         this.#checkpoints.wake({ runId, jobId: attempt.job.jobId, awaitedMs });
         this.#planFlush();
       },
-      checkpoint: (revision, records) => {
+      checkpoint: async (revision, records, isIdle) => {
         this.#planFlush();
-        return this.#checkpoints.add(attempt, revision, records);
+        const ack = this.#checkpoints.add(attempt, revision, records);
+        const { slots } = this.#attempts;
+        if (isIdle !== true || !slots.lends(attempt)) return ack;
+        // A function that is held starts nothing, and goes on in a new job.
+        return (await slots.lendUntil(attempt, ack)) ? ack : { ...(await ack), isHeld: true };
       },
     };
   }
@@ -268,6 +272,7 @@ class StreamWorker implements Worker {
       queues: [...settings.queues],
       slots: settings.slots,
       prefetch: settings.prefetch,
+      automaticPrefetch: settings.isPrefetchAutomatic ? { lost: this.#attempts.lost() } : undefined,
       labels: labelsOf(settings),
       host: hostname().slice(0, 128),
       pid: process.pid,
@@ -320,7 +325,7 @@ class StreamWorker implements Worker {
   }
 
   #onAck(ack: OutcomesAck): void {
-    const outcomes = this.#outbox.acknowledge(ack.sequence);
+    const outcomes = this.#outbox.acknowledge(ack.sequence, ack.earlierCount);
     this.#attempts.acknowledge(outcomes, ack.stale);
     if (this.#outbox.hasWaiting) this.#planFlush();
     this.#checkDone();
@@ -411,7 +416,7 @@ class StreamWorker implements Worker {
     while (this.#session?.isWritable === true) {
       const message = this.#nextMessage(now);
       if (message === undefined) break;
-      this.#session.write(message);
+      this.#session.write(message, this.#attempts.slots.offer());
     }
     this.#planProgress(now);
   }

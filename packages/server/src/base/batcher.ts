@@ -1,5 +1,5 @@
 /**
- * Natural batching: what arrives while a statement is under way forms the next one. There is no timer: a lone item is
+ * Natural batching: what arrives while a statement is under way forms the next one. A lone item is
  * written at once, and the busier the system, the larger the batches.
  */
 import type { BatchMeasure } from "./batch-measure.ts";
@@ -39,6 +39,7 @@ export class Batcher<Item> {
   #pendingBytes = 0;
   #writes = 0;
   #isScheduled = false;
+  #linger: NodeJS.Timeout | undefined;
   #idle: (() => void)[] = [];
 
   constructor(options: BatcherOptions<Item>) {
@@ -65,9 +66,10 @@ export class Batcher<Item> {
    *
    * @param rows that it makes, at least 1
    * @param bytes of its payloads, or about as many
+   * @param lingerMs how long it may wait for further items, when these are known to follow
    * @throws AppError resource_exhausted
    */
-  add(item: Item, rows: number, bytes = 0): void {
+  add(item: Item, rows: number, bytes = 0, lingerMs = 0): void {
     const { pendingRowsMax, pendingBytesMax, what } = this.#options;
     if (this.#pendingRows + rows > pendingRowsMax || this.#pendingBytes + bytes > pendingBytesMax) {
       throw new AppError(
@@ -79,6 +81,13 @@ export class Batcher<Item> {
     this.#pending.push({ item, rows, bytes });
     this.#pendingRows += rows;
     this.#pendingBytes += bytes;
+    if (lingerMs === 0) this.#hurry();
+    else if (this.#pending.length === 1) this.#linger = setTimeout(() => this.#hurry(), lingerMs);
+  }
+
+  #hurry(): void {
+    clearTimeout(this.#linger);
+    this.#linger = undefined;
     this.#schedule();
   }
 
@@ -100,7 +109,7 @@ export class Batcher<Item> {
   }
 
   #writeNext(): void {
-    if (this.#writes >= this.#options.writesMax) return;
+    if (this.#linger !== undefined || this.#writes >= this.#options.writesMax) return;
     const pendingRows = this.#pendingRows;
     const batch = this.#take();
     const rows = pendingRows - this.#pendingRows;

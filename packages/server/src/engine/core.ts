@@ -25,6 +25,7 @@ import { Placement } from "./dispatch/submit/place.ts";
 import { SubmitCheck } from "./dispatch/submit/submit-check.ts";
 import { Submissions } from "./dispatch/submit/submit.ts";
 import { Watchers } from "./dispatch/watchers.ts";
+import { Prefetcher } from "./dispatch/workers/prefetcher.ts";
 import { WorkerDoor } from "./dispatch/workers/worker-door.ts";
 import { Workers } from "./dispatch/workers/workers.ts";
 import type { SchedulingPolicy } from "./domain/scheduling-policy.ts";
@@ -124,6 +125,7 @@ export function wireDispatch(core: Core) {
   const placement = new Placement(workers);
   const submissions = new Submissions({ ...core, check, workers, placement, announce });
   const leaser = new Leaser({ ...core, lanes, workers, announce });
+  const prefetcher = new Prefetcher({ ...core, workers, announce });
   const outcomes = new Outcomes({ ...core, lanes, workers, announce, random: Math.random });
   const stops = new Stops({ ...core, lanes, workers, outcomes });
   const reports = new Reports({ ...core, announce });
@@ -132,7 +134,7 @@ export function wireDispatch(core: Core) {
   const dueService = new DueService({}, (error, loop) => logFailure(core.logger, error, loop));
   const serverId = (): number => lease.id;
   const notifier = new Notifier({ db, serverId, hasOthers, onError });
-  announcer.connect({ leaser, stops, dueService, watchers, otherServers: notifier });
+  announcer.connect({ leaser, prefetcher, stops, dueService, watchers, otherServers: notifier });
   const parts = {
     lanes,
     announcer,
@@ -141,6 +143,7 @@ export function wireDispatch(core: Core) {
     check,
     submissions,
     leaser,
+    prefetcher,
     outcomes,
     stops,
     reports,

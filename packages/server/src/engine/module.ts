@@ -134,6 +134,7 @@ async function stopDispatch(dispatch: Dispatch): Promise<void> {
   await leaser.stop();
   await watchers.stop();
   await Promise.all([submissions.idle(), outcomes.idle(), reports.idle()]);
+  await dispatch.prefetcher.idle();
   stops.stop();
   notifier.close();
 }

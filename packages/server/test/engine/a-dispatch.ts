@@ -13,6 +13,7 @@ import { Placement } from "../../src/engine/dispatch/submit/place.ts";
 import { SubmitCheck } from "../../src/engine/dispatch/submit/submit-check.ts";
 import { Submissions } from "../../src/engine/dispatch/submit/submit.ts";
 import type { WorkerSessionOptions } from "../../src/engine/dispatch/workers/worker-session.ts";
+import { Prefetcher } from "../../src/engine/dispatch/workers/prefetcher.ts";
 import { Workers } from "../../src/engine/dispatch/workers/workers.ts";
 import type { AttemptRef } from "../../src/engine/domain/job.ts";
 import type { TaskDefinition } from "../../src/engine/domain/views/task-view.ts";
@@ -43,6 +44,7 @@ export interface JoinOptions extends Partial<WorkerSessionOptions> {
 export interface Dispatch {
   readonly lanes: Lanes;
   readonly workers: Workers;
+  readonly prefetcher: Prefetcher;
   readonly outcomes: Outcomes;
   readonly stops: Stops;
   readonly leaser: Leaser;
@@ -91,7 +93,9 @@ export async function aDispatch(
     now,
     onError,
   });
+  const prefetcher = new Prefetcher({ db, owners, workers, announce, now, onError });
   announcer.connect({
+    prefetcher,
     // Tells of queued lanes and leases nothing from them: that is for the test to ask for.
     leaser: {
       wakeLanes: (queued) => told.queued.push(...queued),
@@ -118,6 +122,7 @@ export async function aDispatch(
   return {
     lanes,
     workers,
+    prefetcher,
     outcomes,
     stops,
     leaser,

@@ -56,7 +56,7 @@ export function createCommand(): Command {
     )
     .option(
       "--prefetch <n>",
-      `jobs to fetch in advance, in addition to the slots, 0 to ${SLOTS_MAX} (default: 0)`,
+      `jobs to fetch in advance, in addition to the slots, 0 to ${SLOTS_MAX} (default: automatic)`,
       parseInteger(0, SLOTS_MAX),
     )
     .option("--name <name>", "name shown in lists (default: host and process id)")

@@ -10,6 +10,7 @@ export interface Listeners {
   readonly leaser: { wakeLanes(lanes: Iterable<Lane>): void; pollHolds(): Promise<void> };
   /** Tells workers that are connected here to stop attempts. */
   readonly stops: { cancel(stop: StopNotice): boolean };
+  readonly prefetcher: { recallAll(): void };
   /** Handles jobs and schedules when they are due. */
   readonly dueService: { wake(dueInMs: number, only?: "timers"): void };
   readonly watchers: { hint(jobIds: readonly string[]): void; hintEvents(): void };
@@ -69,7 +70,7 @@ export class Announcer {
 
   /** @returns stops of workers that are not connected here */
   #announceHere(effects: Effects): readonly StopNotice[] {
-    const { leaser, dueService, watchers, stops } = this.#connected();
+    const { leaser, prefetcher, dueService, watchers, stops } = this.#connected();
     const { queuedLaneIds = NONE, requeuedLaneIds = NONE, dueInMs, changedJobIds } = effects;
     if (queuedLaneIds.length > 0)
       this.#withLanes(queuedLaneIds, (lanes) => leaser.wakeLanes(lanes));
@@ -79,6 +80,7 @@ export class Announcer {
         leaser.wakeLanes(lanes);
       });
     }
+    if (effects.isHoldChanged === true || effects.isLimitChanged === true) prefetcher.recallAll();
     if (effects.isHoldChanged === true) leaser.pollHolds().catch(this.#onError);
     if (dueInMs !== undefined) dueService.wake(dueInMs);
     if (effects.timerInMs !== undefined) dueService.wake(effects.timerInMs, "timers");

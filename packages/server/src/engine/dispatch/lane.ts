@@ -18,6 +18,8 @@ export class Lane {
   readonly slots: number;
   /** Whether it is for jobs with limits. */
   readonly isLimited: boolean;
+  /** Whether its jobs run a durable function, see docs/protocol.md. */
+  readonly isFunction: boolean;
   /** Those who count the lanes that have a backlog. */
   readonly counters = new Set<BacklogCounter>();
   readonly leaseStart = new LeaseStart();
@@ -36,6 +38,7 @@ export class Lane {
     this.wants = readWants(row.wants);
     this.slots = this.wants.slots ?? 1;
     this.isLimited = row.isLimited;
+    this.isFunction = row.task.startsWith("function:");
   }
 
   get isHeld(): boolean {

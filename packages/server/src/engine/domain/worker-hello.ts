@@ -23,6 +23,8 @@ export interface PresentedAttempt extends AttemptRef {
   readonly runningMs?: number | undefined;
   /** Its worker is too old to report `runningMs`. The age of the lease is used, or each reconnect would restart the timeout. */
   readonly isTimedFromLease?: boolean | undefined;
+  /** The worker has given it up, and will report that. */
+  readonly isLost?: boolean | undefined;
 }
 
 export interface WorkerHello {
@@ -35,6 +37,8 @@ export interface WorkerHello {
   readonly queues: readonly string[];
   readonly slots: number;
   readonly prefetch: number;
+  /** See dispatch/workers/prefetcher.ts. */
+  readonly isPrefetchAutomatic?: boolean | undefined;
   readonly labels: Readonly<Record<string, string>>;
   readonly host: string;
   readonly pid: number;

@@ -107,6 +107,16 @@ export function detached(silentMs: number): Statement {
   return sql`detached_at = baton.clock(), lease_ms = greatest(0, lease_ms - ${Math.round(silentMs)}::bigint)`;
 }
 
+/** Makes the worker's next connection wait for this transaction. @returns false when it has a newer one already */
+export async function workerLockConnection(
+  tx: Db,
+  { id, connection }: WorkerKey,
+): Promise<boolean> {
+  const rows = await tx.query(sql`
+    select from baton.worker where id = ${id} and connection = ${connection} for share`);
+  return rows.length > 0;
+}
+
 /** Books that a connection of a worker is gone. @param silentMs how long nothing was heard of it */
 export async function workerDetach(
   db: Db,
@@ -297,7 +307,9 @@ export async function workerList(db: Db, namespaceId: number): Promise<readonly 
                 when worker.connection > 1 and worker.connected_at > baton.clock() - interval '1 minute' then 'recovered'
                 else 'active' end as health,
            coalesce(worker.detached_at, server.renewed_at) as seen_at,
-           running.count as running_count, running.slots as busy_slots
+           running.count as running_count,
+           -- Prefetched jobs take none yet.
+           least(running.slots, worker.slots) as busy_slots
       from baton.worker
      cross join lateral (
              select count(*)::int as count, coalesce(sum(${slotsTaken}), 0)::int as slots

@@ -40,6 +40,7 @@ const LATEST_MS = Date.parse("9999-12-31T23:59:59.999Z");
 
 /** @throws AppError invalid_argument and those of task definitions */
 export function helloFromMessage(hello: Hello): WorkerHello {
+  const { lost = [] } = hello.automaticPrefetch ?? {};
   return {
     instance: hello.workerId,
     connection: hello.connection,
@@ -53,7 +54,8 @@ export function helloFromMessage(hello: Hello): WorkerHello {
     pid: hello.pid,
     sdk: hello.sdk,
     leaseMs: hello.leaseMs,
-    held: hello.held,
+    held: [...hello.held, ...lost.map((ref) => ({ ...ref, isLost: true }))],
+    ...(hello.automaticPrefetch && { isPrefetchAutomatic: true }),
   };
 }
 

@@ -1,5 +1,9 @@
 /** What goes down a worker's stream, and how much of it waits there for a worker that does not read. */
-import type { LeasedJob as LeasedJobMessage, ServerMessage } from "@baton/sdk/contract";
+import type {
+  LeasedJob as LeasedJobMessage,
+  OutcomesAck,
+  ServerMessage,
+} from "@baton/sdk/contract";
 import type { ServerDuplexStream } from "@grpc/grpc-js";
 
 import { JOBS_PER_MESSAGE_MAX, WORKER_UNSENT_BYTES_MAX } from "../../../base/limits.ts";
@@ -24,11 +28,14 @@ const ATTEMPT_BYTES = 192;
 export class WorkerStreamSink implements WorkerSink {
   readonly #call: Down;
   readonly #onRelief: () => void;
+  readonly #mergesAcks: boolean;
+  #ack: OutcomesAck | undefined;
   #unsentBytes = 0;
   #relief: PromiseWithResolvers<void> | undefined;
 
   /** @param onRelief called when it was full and is not any more */
-  constructor(call: Down, onRelief: () => void) {
+  constructor(call: Down, onRelief: () => void, mergesAcks = false) {
+    this.#mergesAcks = mergesAcks;
     this.#call = call;
     this.#onRelief = onRelief;
     // Nothing goes down a stream that is over, and nobody shall wait for it.
@@ -61,6 +68,26 @@ export class WorkerStreamSink implements WorkerSink {
       this.#unsentBytes -= bytes;
       if (wasFull && !this.isFull) this.#relieve();
     });
+  }
+
+  /** Consecutive messages of one commit get one acknowledgement, if the worker understands that. */
+  acknowledge(sequence: number, stale: readonly AttemptRef[]): void {
+    const ack = this.#ack;
+    if (ack?.sequence === sequence - 1 && stale.length === 0) {
+      this.#ack = { ...ack, sequence, earlierCount: (ack.earlierCount ?? 0) + 1 };
+      return;
+    }
+    this.sendAck();
+    this.#ack = { sequence, stale: [...stale] };
+    if (this.#mergesAcks) process.nextTick(() => this.sendAck());
+    else this.sendAck();
+  }
+
+  /** Sends the acknowledgement that waits for further ones. */
+  sendAck(): void {
+    const value = this.#ack;
+    this.#ack = undefined;
+    if (value !== undefined) this.send({ $case: "outcomesAck", value }, value.stale.length);
   }
 
   jobs(jobs: readonly JobDelivery[]): void {

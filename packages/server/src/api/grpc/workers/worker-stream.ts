@@ -67,7 +67,11 @@ async function serve(
   const hello = await firstMessage(messages);
   if (hello === undefined) return;
   let connection: WorkerConnection | undefined = undefined;
-  const sink = new WorkerStreamSink(call, () => connection?.relieved());
+  const sink = new WorkerStreamSink(
+    call,
+    () => connection?.relieved(),
+    hello.automaticPrefetch !== undefined,
+  );
   connection = await operations.workerConnect(
     helloFromMessage(hello),
     sink,
@@ -132,19 +136,15 @@ async function follow(following: Following): Promise<void> {
     await (sink.relief() ?? connection.room());
     const next = await messages.next();
     if (next.done === true) break;
-    const { message } = messageOf(next.value, PATH);
+    const { message, lentSlots } = messageOf(next.value, PATH);
+    if (lentSlots !== undefined) connection.lend(lentSlots);
     switch (message?.$case) {
       case "outcomes": {
         const { sequence } = message.value;
         const outcomes = bounded("outcomes", message.value.outcomes);
         const booked = connection
           .outcomes(outcomes.map((outcome) => outcomeFromMessage(outcome, bytesMaxOf(outcome))))
-          .then((stale) =>
-            sink.send(
-              { $case: "outcomesAck", value: { sequence, stale: [...stale] } },
-              stale.length,
-            ),
-          )
+          .then((stale) => sink.acknowledge(sequence, stale))
           .catch(fail)
           .finally(() => waiting.delete(booked));
         waiting.add(booked);
@@ -181,6 +181,7 @@ async function follow(following: Following): Promise<void> {
     }
   }
   await Promise.all(waiting);
+  sink.sendAck();
 }
 
 function bounded<Entry>(what: string, entries: readonly Entry[]): readonly Entry[] {

@@ -21,7 +21,12 @@ import type { Lane } from "../lane.ts";
 import type { Lanes } from "../lanes.ts";
 import type { WorkerGroup } from "../workers/worker-group.ts";
 import { toDelivery } from "../workers/worker-session.ts";
-import { reservedSlot, type ReservedSlot, type Workers } from "../workers/workers.ts";
+import {
+  reservedAhead,
+  reservedSlot,
+  type ReservedSlot,
+  type Workers,
+} from "../workers/workers.ts";
 import { SuspectLeaser } from "./suspect-leaser.ts";
 
 /** Behind a lease that the database refused. */
@@ -147,11 +152,13 @@ export class Leaser {
     const turn = group.nextLease(LEASE_LANES_MAX, LEASE_BATCH_MAX);
     if (turn === undefined) return false;
     const looked = this.#inTurn(turn.lanes);
-    const slots = turn.workers.map((session) => reservedSlot(session, turn.slots));
+    const slots = turn.workers
+      .map((session) => reservedSlot(session, turn.slots))
+      .concat(turn.ahead.map(reservedAhead));
     const wakeUps = looked.map((lane) => lane.wakeUps);
     const startMs = now();
     // A worker that polls stands for many clients, which cannot be kept apart.
-    const crashes = turn.workers.every((session) => session.isPolling) ? "any" : undefined;
+    const crashes = slots.every(({ session }) => session.isPolling) ? "any" : undefined;
     const among = this.#bad.others;
     const looks = looked.map((lane): LaneShare => ({
       laneId: lane.id,
@@ -182,7 +189,7 @@ export class Leaser {
     this.#notePlaces(looks, byLane, Math.max(0, searchMs));
     this.#deliver(rows, slots);
     // Reserved during this lease, when its slots seemed taken.
-    if (turn.workers.some((session) => session.isReserved)) this.#suspects.wake();
+    if (slots.some(({ session }) => session.isReserved)) this.#suspects.wake();
     // Whether the inputs of more would have been too much for one answer.
     const isCut = inputBytes(rows) >= BATCH_BYTES_MAX;
     if (rows.length < slots.length && !isCut) {

@@ -67,12 +67,12 @@ export class EndWriter {
    *
    * @returns the refused ones: no job ran under the fence, and another outcome is recorded
    */
-  async write(ends: readonly AttemptEnd[]): Promise<readonly AttemptRef[]> {
+  async write(ends: readonly AttemptEnd[], lingerMs = 0): Promise<readonly AttemptRef[]> {
     if (ends.length === 0) return NONE;
     const hasOwned = ends.some(isAttended);
     const stale = await Promise.all([
-      ...this.#add(this.#plain, hasOwned ? ends.filter((end) => !isAttended(end)) : ends),
-      ...this.#add(this.#owned, hasOwned ? ends.filter(isAttended) : []),
+      ...this.#add(this.#plain, hasOwned ? ends.filter((end) => !isAttended(end)) : ends, lingerMs),
+      ...this.#add(this.#owned, hasOwned ? ends.filter(isAttended) : [], lingerMs),
     ]);
     return stale.flat();
   }
@@ -114,12 +114,13 @@ export class EndWriter {
   #add(
     batcher: Batcher<EndCall>,
     ends: readonly AttemptEnd[],
+    lingerMs: number,
   ): readonly Promise<readonly AttemptRef[]>[] {
     const parts = ends.length === 1 ? [ends] : partsOf(ends, OUTCOME_BATCH_MAX, resultBytes);
     return parts.map((part) => {
       const bytes = part.reduce((sum, end) => sum + resultBytes(end), 0);
       return new Promise((resolve, reject) => {
-        batcher.add({ ends: part, resolve, reject }, part.length, bytes);
+        batcher.add({ ends: part, resolve, reject }, part.length, bytes, lingerMs);
       });
     });
   }

@@ -40,6 +40,9 @@ export interface OutcomesOptions extends EndWriterOptions {
   readonly spans?: JobSpans | undefined;
 }
 
+/** A worker with prefetched jobs reports its next outcomes within moments, and does not wait for the commit of these. */
+const LINGER_MS = 10;
+
 export class Outcomes {
   readonly #options: OutcomesOptions;
   readonly #writer: EndWriter;
@@ -85,7 +88,12 @@ export class Outcomes {
       ended.push(held);
       ends.push(this.#decide(held, outcome, held.lane.id));
     }
-    const stale = await this.#writer.write(ends).finally(() => session.ending.deleteAll(ended));
+    const isSaturated = (session.prefetched?.entries.length ?? 0) > 0;
+    const isQuiet =
+      isSaturated && ends.every((end) => end.outcome === "succeeded" && end.permits === undefined);
+    const stale = await this.#writer
+      .write(ends, isQuiet ? LINGER_MS : 0)
+      .finally(() => session.ending.deleteAll(ended));
     const { spans, now } = this.#options;
     ended.forEach((held, index) => {
       const end = spans === undefined ? undefined : ends[index];

@@ -59,7 +59,7 @@ export class Stops {
     if (session !== undefined && held !== undefined) {
       held.isCancelRequested = true;
       if (held.stop === undefined) this.#stop(session, held, "cancelled", message);
-    }
+    } else session?.recall();
     return session !== undefined;
   }
 

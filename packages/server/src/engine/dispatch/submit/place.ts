@@ -79,6 +79,10 @@ export class Placement {
         const leasedCount = deliveries.filter(Boolean).length;
         this.#workers.assignSeconds.observe((performance.now() - startMs) / 1_000, leasedCount);
         this.#workers.deliver(deliveries, slots);
+        jobs.forEach(({ lane, priority }, index) => {
+          if (states[index] !== "queued" || lane.isHeld) return;
+          for (const group of this.#workers.groupsOf(lane)) group.recallBelow(priority);
+        });
       },
       release: () => this.#workers.unreserve(slots),
     };

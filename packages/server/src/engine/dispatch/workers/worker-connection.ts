@@ -155,6 +155,12 @@ export class WorkerConnection {
     this.#parts.session.openSlots(by);
   }
 
+  /** It takes this many jobs of functions beyond its slots. */
+  lend(slots: number): void {
+    this.#parts.session.prefetched?.lend(slots);
+    this.#parts.session.wakePrefetcher?.();
+  }
+
   /** Makes a job that waits this worker's, without a delivery. @returns its attempt; undefined when it does not wait */
   take(jobId: string): Promise<number | undefined> {
     this.#heard();

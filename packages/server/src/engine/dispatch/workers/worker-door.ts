@@ -39,6 +39,8 @@ import { releaseWorker } from "../../transactions/sweep.ts";
 import type { Lanes } from "../lanes.ts";
 import type { Outcomes } from "../outcomes/outcomes.ts";
 import type { Reports } from "../outcomes/reports.ts";
+import { PrefetchBuffer } from "./prefetch-buffer.ts";
+import type { Prefetcher } from "./prefetcher.ts";
 import { WorkerConnection } from "./worker-connection.ts";
 import { WorkerSecrets } from "./worker-secrets.ts";
 import { WorkerSession, type WorkerSink } from "./worker-session.ts";
@@ -50,6 +52,7 @@ export interface WorkerDoorOptions {
   readonly leases: Database;
   readonly lanes: Lanes;
   readonly workers: Workers;
+  readonly prefetcher: Prefetcher;
   readonly outcomes: Outcomes;
   readonly reports: Reports;
   readonly serverId: () => number;
@@ -184,6 +187,7 @@ export class WorkerDoor {
       labels: hello.labels,
       slots: hello.slots,
       prefetch: hello.prefetch,
+      prefetched: hello.isPrefetchAutomatic === true ? new PrefetchBuffer(now) : undefined,
       leaseMs,
       isPolling: hello.isPolling,
       sink: secrets,
@@ -344,6 +348,7 @@ export class WorkerDoor {
       take: (jobId) => withRetry(db, () => takeJob(db, session.namespaceId, jobId, session.id)),
       onDrain: () => {
         session.isDraining = true;
+        session.recall();
         session.group?.recount();
         // For people only; the session decides.
         void withRetry(db, () => workerDrain(db, session.id)).catch(() => undefined);
@@ -354,6 +359,7 @@ export class WorkerDoor {
         workers.leave(session);
         const hasSeenAll = [...session.held.values()].every((held) => held.isAfterDrain);
         if (session.isDraining && inOrder && hasSeenAll) {
+          await this.#options.prefetcher.emptied(session);
           const released = await withPatientRetry(db, () => releaseWorker(db, owners, session.key));
           announce(released.effects);
         } else {

@@ -2,6 +2,7 @@
 import { URGENT_PRIORITY_MIN, type SchedulingPolicy } from "../../domain/scheduling-policy.ts";
 import { hasLabels, type Labels } from "../../domain/wants.ts";
 import type { BacklogCounter, Lane } from "../lane.ts";
+import { canPrefetch } from "./prefetch-buffer.ts";
 import type { SlotCounter, WorkerSession } from "./worker-session.ts";
 
 /** Candidates looked at for one job: enough to spread the load, independent of the number of workers. */
@@ -16,6 +17,8 @@ export interface LeaseTurn {
   readonly slots: number;
   /** For each job that can be leased the worker that has promised these slots. */
   readonly workers: readonly WorkerSession[];
+  /** The same for further jobs, which are prefetched. */
+  readonly ahead: readonly WorkerSession[];
 }
 
 /** A call that waits until its workers have got so far. */
@@ -37,6 +40,12 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
   readonly workers: WorkerSession[] = [];
   /** Whether a lease statement for it is under way. */
   isLeasing = false;
+  /** Workers that may have room for prefetched jobs. */
+  readonly #prefetching = new Set<WorkerSession>();
+  /** No prefetched job has a lower one. */
+  #prefetchedPriority = Number.POSITIVE_INFINITY;
+  /** The highest of the jobs that were queued since the last lease began. */
+  #queuedPriority = Number.NEGATIVE_INFINITY;
   #backlogCount = 0;
   #freeCount = 0;
   readonly #ended = new RecentCount(LATELY_MS);
@@ -98,7 +107,11 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
 
   /** Whether a lease for it may find jobs that can start. */
   get canLease(): boolean {
-    return this.#backlogCount > 0 && this.#freeCount > 0 && !this.#isStuck;
+    return (
+      this.#backlogCount > 0 &&
+      (this.#freeCount > 0 || this.#prefetching.size > 0) &&
+      !this.#isStuck
+    );
   }
 
   backlogChanged(by: 1 | -1): void {
@@ -129,6 +142,42 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
     this.#isStuck = false;
     if (this.#backlogCount > 0) this.#onFree(this);
     else this.#tellWaiters();
+  }
+
+  offerPrefetch(worker: WorkerSession): void {
+    if (worker.isClosed) return void this.#prefetching.delete(worker);
+    this.#prefetching.add(worker);
+    this.#isStuck = false;
+    if (this.#backlogCount > 0) this.#onFree(this);
+  }
+
+  /** Promises room for one prefetched job, at the worker that has the most of a few. */
+  reserveAhead(lane: Lane): WorkerSession | undefined {
+    if (this.#keeper !== undefined || !canPrefetch(lane)) return undefined;
+    let best: WorkerSession | undefined;
+    let bestRoom = 0;
+    let candidates = 0;
+    for (const worker of this.#prefetching) {
+      const room = worker.group === this ? worker.prefetchRoom(lane) : 0;
+      if (room > bestRoom) [best, bestRoom] = [worker, room];
+      if (room <= 0) this.#prefetching.delete(worker);
+      else if ((candidates += 1) === CANDIDATES_MAX) break;
+    }
+    best?.reserveAhead(1);
+    return best;
+  }
+
+  notePrefetched(priority: number): void {
+    this.#prefetchedPriority = Math.min(this.#prefetchedPriority, priority);
+    this.recallBelow(this.#queuedPriority);
+  }
+
+  /** A job was queued: prefetched ones must not overtake it. */
+  recallBelow(priority: number): void {
+    this.#queuedPriority = Math.max(this.#queuedPriority, priority);
+    if (priority <= this.#prefetchedPriority) return;
+    this.#prefetchedPriority = Number.POSITIVE_INFINITY;
+    for (const worker of this.workers) worker.recall();
   }
 
   ended(nowMs: number): void {
@@ -264,16 +313,31 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
       const lanes = this.lanesWithBacklog(lanesMax, slots);
       if (lanes.length === 0) continue;
       const workers = this.reserve(jobsMax, slots);
-      if (workers.length === 0) {
+      const ahead = this.#reserveAllAhead(lanes, jobsMax - workers.length);
+      if (workers.length + ahead.length === 0) {
         if (slots > 1) this.#keepSlots(slots);
         continue;
       }
       this.#nextSize = (index + 1) % this.#sizes.length;
       if (this.#keeper?.slots === slots) this.#keeper = undefined;
-      return { lanes, slots, workers };
+      this.#queuedPriority = Number.NEGATIVE_INFINITY;
+      return { lanes, slots, workers, ahead };
     }
     this.#isStuck = true;
     return undefined;
+  }
+
+  #reserveAllAhead(lanes: readonly Lane[], most: number): readonly WorkerSession[] {
+    // A lease takes jobs of any of these lanes, so the one with the least room counts.
+    const lane =
+      lanes.find((one) => !canPrefetch(one)) ?? lanes.find((one) => !one.isFunction) ?? lanes[0];
+    const workers: WorkerSession[] = [];
+    while (workers.length < most) {
+      const worker = lane && this.reserveAhead(lane);
+      if (worker === undefined) break;
+      workers.push(worker);
+    }
+    return workers;
   }
 
   #keepSlots(slots: number): void {

@@ -13,6 +13,8 @@ import type { HeldJob, LeasedJob } from "../../store/jobs/job-lease.ts";
 import { ownerOf } from "../../store/jobs/owner.ts";
 import type { WorkerKey } from "../../store/worker.ts";
 import type { Lane } from "../lane.ts";
+import type { PrefetchBuffer } from "./prefetch-buffer.ts";
+import { StartQueue } from "./start-queue.ts";
 import type { WorkerFigures } from "./worker-tally.ts";
 
 export const STOP_REASONS = [
@@ -102,6 +104,9 @@ export interface SlotCounter {
   /** An attempt is over. */
   ended(nowMs: number): void;
   recount(): void;
+  /** The worker may have room for prefetched jobs. */
+  offerPrefetch(worker: WorkerSession): void;
+  notePrefetched(priority: number): void;
 }
 
 export interface WorkerSessionOptions {
@@ -113,6 +118,8 @@ export interface WorkerSessionOptions {
   readonly labels?: Labels | undefined;
   readonly slots: number;
   readonly prefetch: number;
+  /** Absent: its prefetch is not automatic. */
+  readonly prefetched?: PrefetchBuffer<JobDelivery> | undefined;
   readonly leaseMs: number;
   /** It asks for jobs: it has as many free slots as it opens, see {@link WorkerSession.openSlots}. */
   readonly isPolling?: boolean | undefined;
@@ -138,6 +145,9 @@ export class WorkerSession {
   readonly suspects = new Set<HeldAttempt>();
   /** Attempts that are over but may still stand as running in the table. */
   readonly ending = new EndingAttempts();
+  readonly prefetched: PrefetchBuffer<JobDelivery> | undefined;
+  /** Has the prefetcher look at it. */
+  wakePrefetcher: (() => void) | undefined;
   group: SlotCounter | undefined;
   figures: WorkerFigures | undefined;
   isDraining = false;
@@ -180,6 +190,7 @@ export class WorkerSession {
     this.slots = options.slots;
     this.leaseMs = options.leaseMs;
     this.sink = options.sink;
+    this.prefetched = options.prefetched;
     this.accessEnded = options.accessEnded;
     this.#heardAtMs = options.nowMs;
     this.isPolling = options.isPolling ?? false;
@@ -253,13 +264,14 @@ export class WorkerSession {
       !this.isPaused &&
       !this.isLost &&
       !this.isClosed &&
-      !this.sink.isFull
+      !this.sink.isFull &&
+      (this.prefetched?.returningCount ?? 0) === 0
     );
   }
 
   /** Slots that are not free. */
   get loadCount(): number {
-    return this.#heldSlots + this.#reservedSlots;
+    return this.#heldSlots + this.#reservedSlots + (this.prefetched?.count ?? 0);
   }
 
   /** Slots of jobs that take one each. */
@@ -281,6 +293,52 @@ export class WorkerSession {
     this.#reservedSlots -= taken;
     if (taken > 1) this.#largeSlots -= taken;
     this.#freeChanged(taken);
+  }
+
+  /** How many more jobs of a lane can be leased ahead of its free slots. */
+  prefetchRoom(lane: Lane): number {
+    const { prefetched } = this;
+    if (prefetched === undefined || !this.takesJobs) return 0;
+    return this.#capacity + prefetched.lentTo(lane) + prefetched.window - this.loadCount;
+  }
+
+  /** Promises that room to one job of a statement under way, or takes the promise back. */
+  reserveAhead(by: 1 | -1): void {
+    if (this.prefetched !== undefined) this.prefetched.reservedCount += by;
+    this.#freeChanged(-by);
+    if (by < 0) this.wakePrefetcher?.();
+  }
+
+  /** Keeps a leased job until a slot is free. */
+  prefetch(job: JobDelivery): void {
+    this.prefetched?.add(job);
+    this.#freeChanged(-1);
+    this.group?.notePrefetched(job.priority);
+    this.wakePrefetcher?.();
+  }
+
+  /** Removes the prefetched jobs that find a slot now. */
+  takeStartable(nowMs: number): readonly JobDelivery[] {
+    const { prefetched } = this;
+    if (prefetched === undefined) return [];
+    const free = this.#capacity - this.#heldSlots - this.#reservedSlots;
+    const end = prefetched.entries.findIndex(
+      ({ job: { lane } }, index) => lane.isHeld || index >= free + prefetched.lentTo(lane),
+    );
+    const taken = prefetched.take(end < 0 ? Infinity : end);
+    this.#freeChanged(taken.length);
+    return taken.map(({ job, sinceMs }) =>
+      job.deadlineInMs === undefined
+        ? job
+        : { ...job, deadlineInMs: job.deadlineInMs - (nowMs - sinceMs) },
+    );
+  }
+
+  /** Has its prefetched jobs return to their queues. */
+  recall(): void {
+    if (this.prefetched === undefined || this.prefetched.count === 0) return;
+    this.prefetched.recall();
+    this.wakePrefetcher?.();
   }
 
   /** Books a job as held. The caller has delivered it, or the worker said that it has it. */
@@ -326,10 +384,11 @@ export class WorkerSession {
     return held?.attempt === attempt ? held : undefined;
   }
 
-  /** All attempts that it holds, or whose outcomes are being written. */
+  /** All attempts that it holds, that are prefetched, or whose outcomes are being written. */
   fences(): ReadonlySet<string> {
     const fences = new Set(this.ending.fences());
     for (const { jobId, attempt } of this.held.values()) fences.add(fenceOf(jobId, attempt));
+    for (const { job } of this.prefetched?.entries ?? []) fences.add(fenceOf(job.id, job.attempt));
     return fences;
   }
 
@@ -344,6 +403,8 @@ export class WorkerSession {
     if (this.isPolling) this.#capacity -= 1;
     else this.#freeChanged(slots);
     this.group?.ended(nowMs);
+    this.prefetched?.ended(nowMs - (held.startedAtMs ?? nowMs), nowMs);
+    this.wakePrefetcher?.();
     if (held.startedAtMs !== undefined) this.#startedSlots -= slots;
     return this.#startWaiting(nowMs);
   }
@@ -369,7 +430,10 @@ export class WorkerSession {
   }
 
   #freeChanged(by: number): void {
-    if (this.takesJobs) this.group?.freeChanged(by);
+    if (!this.takesJobs) return;
+    // Below zero with prefetched jobs.
+    const free = this.#capacity - this.loadCount;
+    this.group?.freeChanged(Math.max(0, free) - Math.max(0, free - by));
   }
 
   #start(held: HeldAttempt, startedAtMs: number): void {
@@ -413,65 +477,6 @@ export class EndingAttempts {
   fences(): ReadonlySet<string> {
     const attempts = [...this.#attempts, ...(this.#arrived ?? [])];
     return new Set(attempts.map(({ jobId, attempt }) => fenceOf(jobId, attempt)));
-  }
-}
-
-/** The queue is cleaned when it has at least this many more members than after the last cleaning. */
-const LEFT_MIN = 1_024;
-
-/**
- * Attempts in the order in which their worker starts them; any may end before. A `Set` would do, but finding its first member
- * costs a step for each member that was removed from its start since it last grew.
- */
-export class StartQueue<Member> {
-  readonly #stillWaits: (member: Member) => boolean;
-  #members: Member[] = [];
-  #head = 0;
-  #cleanAt = LEFT_MIN;
-
-  /** @param stillWaits false for members that ended before their start */
-  constructor(stillWaits: (member: Member) => boolean) {
-    this.#stillWaits = stillWaits;
-  }
-
-  push(member: Member): void {
-    this.#members.push(member);
-    if (this.#members.length < this.#cleanAt) return;
-    this.#clean();
-    this.#cleanAt = 2 * this.#members.length + LEFT_MIN;
-  }
-
-  /** The first member that still waits. */
-  first(): Member | undefined {
-    while (this.#head < this.#members.length) {
-      const member = this.#members[this.#head];
-      if (member !== undefined && this.#stillWaits(member)) return member;
-      this.#head += 1;
-      this.#tidy();
-    }
-    if (this.#head > 0) {
-      this.#members = [];
-      this.#head = 0;
-    }
-    return undefined;
-  }
-
-  /** Removes and returns the first member that still waits. */
-  shift(): Member | undefined {
-    const member = this.first();
-    if (member === undefined) return undefined;
-    this.#head += 1;
-    this.#tidy();
-    return member;
-  }
-
-  #tidy(): void {
-    if (this.#head > LEFT_MIN && 2 * this.#head > this.#members.length) this.#clean();
-  }
-
-  #clean(): void {
-    this.#members = this.#members.slice(this.#head).filter(this.#stillWaits);
-    this.#head = 0;
   }
 }
 

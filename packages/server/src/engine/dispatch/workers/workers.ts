@@ -18,6 +18,7 @@ import { workerHolding } from "../../store/worker.ts";
 import type { JobSpans } from "../job-spans.ts";
 import type { Lane } from "../lane.ts";
 import type { Lanes } from "../lanes.ts";
+import { canPrefetch } from "./prefetch-buffer.ts";
 import { WorkerGroup } from "./worker-group.ts";
 import {
   toAssignment,
@@ -45,11 +46,24 @@ export interface ReservedSlot {
   readonly reconcileCount: number;
   /** More than one for a job that takes several. */
   readonly slots: number;
+  /** Of the session's prefetch buffer, if the job goes there and not into a free slot. */
+  readonly recallCount?: number | undefined;
 }
 
 /** Books a promise that a worker has just given. */
 export function reservedSlot(session: WorkerSession, slots: number): ReservedSlot {
   return { session, reconcileCount: session.reconcileCount, slots };
+}
+
+/** The same for a job that is prefetched. */
+export function reservedAhead(session: WorkerSession): ReservedSlot {
+  const { reconcileCount, prefetched } = session;
+  return { session, reconcileCount, slots: 1, recallCount: prefetched?.recallCount };
+}
+
+function release({ session, slots, recallCount }: ReservedSlot): void {
+  if (recallCount === undefined) session.release(slots);
+  else session.reserveAhead(-1);
 }
 
 export class Workers {
@@ -73,6 +87,7 @@ export class Workers {
   #onFree: (group: WorkerGroup) => void = () => undefined;
   #onHeld: (held: HeldAttempt) => void = () => undefined;
   #onSuspects: (session: WorkerSession) => void = () => undefined;
+  #onPrefetch: (session: WorkerSession) => void = () => undefined;
 
   constructor(options: WorkersOptions) {
     this.#options = options;
@@ -92,6 +107,11 @@ export class Workers {
   /** Calls `listener` when a worker may have room for suspects, or may be reserved for no reason. */
   onSuspects(listener: (session: WorkerSession) => void): void {
     this.#onSuspects = listener;
+  }
+
+  /** Calls `listener` when a worker's prefetched jobs may start or must return, or when it may have room for more. */
+  onPrefetch(listener: (session: WorkerSession) => void): void {
+    this.#onPrefetch = listener;
   }
 
   /** Reads which workers are paused. Those get no jobs from now on, and the others do. */
@@ -205,6 +225,7 @@ export class Workers {
     this.#byId.set(session.id, session);
     this.#pause(session);
     this.tally.joined(session);
+    if (session.prefetched) session.wakePrefetcher = () => this.#onPrefetch(session);
     const group = this.#group(session, tasks, queues);
     session.group = group;
     this.#groupOf.set(session, group);
@@ -219,11 +240,14 @@ export class Workers {
       const runningMs = ref.runningMs ?? (ref.isTimedFromLease === true ? job.leasedAgoMs : 0);
       this.#hold(session, { ...job, runningMs });
     }
-    welcome(presented.filter((ref) => !own.has(fenceOf(ref.jobId, ref.attempt))));
+    welcome(
+      presented.filter((ref) => ref.isLost !== true && !own.has(fenceOf(ref.jobId, ref.attempt))),
+    );
     await this.#deliverMissing(session, jobs);
     // It may have brought suspects along from another connection.
     session.setReserved(session.suspects.size > 0);
     session.isReady = true;
+    session.wakePrefetcher?.();
     this.#onSuspects(session);
     // Now that it was welcomed it can be told to end.
     this.#pause(session);
@@ -241,6 +265,8 @@ export class Workers {
   leave(session: WorkerSession): void {
     if (session.isClosed) return;
     session.isClosed = true;
+    session.recall();
+    session.group?.offerPrefetch(session);
     this.tally.left(session);
     this.#reconcileAgain.delete(session);
     if (this.#byId.get(session.id) === session) this.#byId.delete(session.id);
@@ -262,6 +288,10 @@ export class Workers {
       session.reserve(lane.slots);
       return reservedSlot(session, lane.slots);
     }
+    for (const group of this.groupsOf(lane)) {
+      const session = group.backlogCount > 0 ? undefined : group.reserveAhead(lane);
+      if (session !== undefined) return reservedAhead(session);
+    }
     return undefined;
   }
 
@@ -278,26 +308,35 @@ export class Workers {
     slots.forEach((slot, index) => {
       if (slot === undefined) return;
       const { session } = slot;
-      session.release(slot.slots);
+      release(slot);
       const job = jobs[index];
       if (job === undefined) return;
       // A closed worker that polls gives the job back. The server that takes over could not know that no client has it.
-      const isGone = session.isClosed && !session.isPolling;
+      const isGone = session.isClosed && !session.isPolling && slot.recallCount === undefined;
       if (isGone || !session.isReady || slot.reconcileCount !== session.reconcileCount) {
         // The worker reconnected or was reconciled meanwhile: the table knows what it should have.
         this.reconcile(session.id);
         return;
       }
-      this.#hold(session, job);
+      if (slot.recallCount !== undefined) {
+        session.prefetch(job);
+        if (slot.recallCount !== session.prefetched?.recallCount) session.recall();
+        return;
+      }
       const delivered = bySession.get(session);
       if (delivered === undefined) bySession.set(session, [job]);
       else delivered.push(job);
     });
-    for (const [session, delivered] of bySession) {
-      this.#options.spans?.leased(delivered, session.name);
-      session.sink.jobs(delivered);
-      if (session.sink.isFull) session.group?.recount();
-    }
+    for (const [session, delivered] of bySession) this.send(session, delivered);
+  }
+
+  /** Gives a worker jobs that are leased to it. */
+  send(session: WorkerSession, jobs: readonly JobDelivery[]): void {
+    if (jobs.length === 0) return;
+    for (const job of jobs) this.#hold(session, job);
+    this.#options.spans?.leased(jobs, session.name);
+    session.sink.jobs(jobs);
+    if (session.sink.isFull) session.group?.recount();
   }
 
   /** Frees the slot of an attempt that is over, whose outcome is on its way into the table. */
@@ -312,7 +351,7 @@ export class Workers {
     const ids = new Set<number>();
     for (const slot of slots) {
       if (slot === undefined) continue;
-      slot.session.release(slot.slots);
+      release(slot);
       ids.add(slot.session.id);
     }
     for (const id of ids) this.reconcile(id);
@@ -336,6 +375,7 @@ export class Workers {
       .finally(() => {
         session.ending.endReading();
         session.isReady = !session.isClosed;
+        session.wakePrefetcher?.();
         session.group?.recount();
         this.#reconciling.delete(session);
         if (this.#reconcileAgain.delete(session)) this.reconcile(session.id);
@@ -391,20 +431,24 @@ export class Workers {
 
   /** Delivers what of this was never given to the worker, reading inputs in parts of bounded size. */
   async #deliverMissing(session: WorkerSession, jobs: readonly SizedAssignment[]): Promise<void> {
-    const ending = session.ending.fences();
-    const missing = jobs.filter(
-      ({ id: jobId, attempt }) =>
-        session.find(jobId, attempt) === undefined && !ending.has(fenceOf(jobId, attempt)),
-    );
+    const known = session.fences();
+    const missing = jobs.filter(({ id, attempt }) => !known.has(fenceOf(id, attempt)));
     for (const part of partsOf(missing, JOBS_PER_MESSAGE_MAX, (job) => job.inputBytes)) {
       const inputs = await this.#inputs(part);
       if (session.isClosed) return;
-      // One without an input has ended meanwhile.
-      const delivered = part.flatMap((job) => {
+      const delivered: JobDelivery[] = [];
+      for (const job of part) {
         const input = inputs.get(job.id);
-        return input === undefined ? [] : [{ ...job, input }];
-      });
-      for (const job of delivered) this.#hold(session, job);
+        // It has ended meanwhile.
+        if (input === undefined) continue;
+        if (session.prefetched && canPrefetch(job.lane) && job.crashCount < SUSPECT_CRASHES) {
+          session.prefetch({ ...job, input });
+          if (job.isCancelRequested) session.recall();
+        } else {
+          this.#hold(session, job);
+          delivered.push({ ...job, input });
+        }
+      }
       if (delivered.length > 0) session.sink.jobs(delivered);
     }
   }

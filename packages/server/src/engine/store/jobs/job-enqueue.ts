@@ -206,7 +206,7 @@ export function jobInsert(
       insert into baton.job
         (id, lane_id, state, is_in_line, priority, max_attempts, input,
          attempt, worker_id, leased_at,
-         run_at, start_by, finish_by, input_content_type, unique_key, tags, options,
+         run_at, start_by, leased_start_by, finish_by, input_content_type, unique_key, tags, options,
          run_id, step, branch, schedule_id, permits)
       select id, lane_id, state, state = 'queued', priority, max_attempts, input,
              coalesce((extra->>'attemptsBefore')::integer, 0) + case when state = 'running' then 1 else 0 end,
@@ -215,6 +215,7 @@ export function jobInsert(
              case when state = 'scheduled' then run_at end,
              case when state <> 'running'
                   then greatest(run_at, baton.clock()) + (extra->>'queueTimeoutMs')::bigint * interval '1 ms' end,
+             case when state = 'running' then baton.clock() + (extra->>'queueTimeoutMs')::bigint * interval '1 ms' end,
              baton.clock() + (extra->>'deadlineMs')::bigint * interval '1 ms',
              extra->>'inputContentType',
              extra->>'uniqueKey',

@@ -193,7 +193,8 @@ export async function jobLease(
     ),
     leased as (
       update baton.job
-         set state = 'running', attempt = job.attempt + 1, worker_id = ${workerId}, leased_at = baton.clock(), start_by = null
+         set state = 'running', attempt = job.attempt + 1, worker_id = ${workerId}, leased_at = baton.clock(), start_by = null,
+             leased_start_by = job.start_by
        -- By the row's own place: it is locked, so it stays there.
        ${matching} job.ctid = any(array(select place from assigned))
       returning ${jobColumns}, job.input, job.queue_position, job.worker_id

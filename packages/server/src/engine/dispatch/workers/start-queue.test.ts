@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 
 import fc from "fast-check";
 
-import { StartQueue } from "./worker-session.ts";
+import { StartQueue } from "./start-queue.ts";
 
 type Step =
   | { readonly kind: "push" }

@@ -1,0 +1,152 @@
+/** The slots of a worker: which attempts have them, and which get them next. */
+import { AsyncResource } from "node:async_hooks";
+
+import type { Attempt } from "./attempt.ts";
+import type { Clock } from "./clock.ts";
+import type { WorkerSettings } from "./options.ts";
+import { SLOT_WAIT_MS_MAX, SlotLending } from "./slot-lending.ts";
+
+export interface SlotsOptions {
+  readonly settings: WorkerSettings;
+  readonly clock: Clock;
+  /** Whether a handler may start now, if it finds its slots. */
+  readonly mayStart: () => boolean;
+  readonly start: (attempt: Attempt) => void;
+  readonly giveBack: (attempt: Attempt) => void;
+}
+
+export class Slots {
+  readonly #options: SlotsOptions;
+  /** In the order in which they came, which is the order in which the server counts them as started. */
+  readonly #ready = new Set<Attempt>();
+  /** Those of them that have started: functions that wait to get their slots back. */
+  readonly #resuming = new Map<Attempt, (hasSlot: boolean) => void>();
+  readonly #lending = new SlotLending();
+  /** A handler must not inherit the asynchronous context, such as the span, of the function whose slot it gets. */
+  readonly #fillApart = AsyncResource.bind(() => this.fill());
+  #takenSlots = 0;
+  #readySlots = 0;
+  /** From then on more jobs can arrive than there are slots. */
+  #hasLent = false;
+  #isWatching = false;
+
+  constructor(options: SlotsOptions) {
+    this.#options = options;
+  }
+
+  get hasReady(): boolean {
+    return this.#ready.size > 0;
+  }
+
+  /** What to tell the server: how many jobs of functions the worker takes beyond its slots. */
+  offer(): number | undefined {
+    const lent = this.#lending.lentSlots();
+    this.#hasLent ||= lent > 0;
+    return this.#hasLent ? lent : undefined;
+  }
+
+  /** Lets an attempt wait for its slots. @returns false when the worker has no room for it */
+  add(attempt: Attempt): boolean {
+    const { settings } = this.#options;
+    const wanted = this.#takenSlots + this.#readySlots + slotsOf(attempt);
+    if (!this.#hasLent && wanted > settings.slots + settings.prefetch) return false;
+    this.#wait(attempt);
+    return true;
+  }
+
+  /** It has no slots from now on, and waits for none. */
+  release(attempt: Attempt): void {
+    if (attempt.hasSlots) this.#takenSlots -= slotsOf(attempt);
+    else if (this.#ready.delete(attempt)) this.#readySlots -= slotsOf(attempt);
+    this.#resume(attempt, false);
+    attempt.hasSlots = false;
+  }
+
+  /** Removes the attempts that have not started. */
+  clear(): readonly Attempt[] {
+    const ready = [...this.#ready].filter(({ phase }) => phase === "ready");
+    for (const attempt of ready) this.release(attempt);
+    return ready;
+  }
+
+  /** Gives the free slots to those that wait. */
+  fill(): void {
+    const { settings, mayStart, start } = this.#options;
+    // One walk: looking for the first anew costs a step for each that left from the head before.
+    for (const next of this.#ready) {
+      // The others wait behind it: the server counts on this order.
+      if (this.#takenSlots + slotsOf(next) > settings.slots && this.#takenSlots > 0)
+        return this.#watchWaits();
+      // For each: the handler before may have blocked the process past the lease.
+      if (next.phase === "ready" && !mayStart()) return;
+      this.#resume(next, true);
+      this.release(next);
+      next.hasSlots = true;
+      this.#takenSlots += slotsOf(next);
+      if (next.phase === "ready") start(next);
+    }
+  }
+
+  /** Whether a function gives up its slot for a checkpoint. Middleware is user code that runs throughout its job. */
+  lends(attempt: Attempt): boolean {
+    const { isPrefetchAutomatic, runLayers } = this.#options.settings;
+    return (
+      isPrefetchAutomatic && runLayers.length === 0 && attempt.hasSlots && slotsOf(attempt) === 1
+    );
+  }
+
+  /** Frees the slot of a function until a checkpoint is acknowledged. @returns false when it has got none back in time */
+  async lendUntil(attempt: Attempt, acknowledged: Promise<unknown>): Promise<boolean> {
+    const { clock } = this.#options;
+    const nowMs = clock.now();
+    this.#lending.begin(nowMs - attempt.readyAt, nowMs);
+    this.release(attempt);
+    this.#fillApart();
+    try {
+      await acknowledged;
+    } finally {
+      this.#lending.end();
+    }
+    if (attempt.phase !== "running") return false;
+    this.#wait(attempt);
+    return new Promise((resolve) => {
+      this.#resuming.set(attempt, resolve);
+      this.#fillApart();
+    });
+  }
+
+  #wait(attempt: Attempt): void {
+    attempt.readyAt = this.#options.clock.now();
+    this.#ready.add(attempt);
+    this.#readySlots += slotsOf(attempt);
+  }
+
+  #resume(attempt: Attempt, hasSlot: boolean): void {
+    this.#resuming.get(attempt)?.(hasSlot);
+    this.#resuming.delete(attempt);
+  }
+
+  #watchWaits(): void {
+    if (this.#isWatching || !this.#hasLent) return;
+    const { clock, giveBack } = this.#options;
+    for (const attempt of this.#ready) {
+      const leftMs = attempt.readyAt + SLOT_WAIT_MS_MAX - clock.now();
+      if (leftMs > 0) {
+        this.#isWatching = true;
+        clock.after(leftMs, () => {
+          this.#isWatching = false;
+          this.fill();
+        });
+        return;
+      }
+      this.#lending.stop();
+      this.release(attempt);
+      if (attempt.phase === "ready") giveBack(attempt);
+    }
+  }
+}
+
+/** Servers of older versions say nothing of slots. */
+function slotsOf({ job }: Attempt): number {
+  return Math.max(1, job.slots);
+}

@@ -1,0 +1,58 @@
+/** The queue is cleaned when it has at least this many more members than after the last cleaning. */
+const LEFT_MIN = 1_024;
+
+/**
+ * Attempts in the order in which their worker starts them; any may end before. A `Set` would do, but finding its first member
+ * costs a step for each member that was removed from its start since it last grew.
+ */
+export class StartQueue<Member> {
+  readonly #stillWaits: (member: Member) => boolean;
+  #members: Member[] = [];
+  #head = 0;
+  #cleanAt = LEFT_MIN;
+
+  /** @param stillWaits false for members that ended before their start */
+  constructor(stillWaits: (member: Member) => boolean) {
+    this.#stillWaits = stillWaits;
+  }
+
+  push(member: Member): void {
+    this.#members.push(member);
+    if (this.#members.length < this.#cleanAt) return;
+    this.#clean();
+    this.#cleanAt = 2 * this.#members.length + LEFT_MIN;
+  }
+
+  /** The first member that still waits. */
+  first(): Member | undefined {
+    while (this.#head < this.#members.length) {
+      const member = this.#members[this.#head];
+      if (member !== undefined && this.#stillWaits(member)) return member;
+      this.#head += 1;
+      this.#tidy();
+    }
+    if (this.#head > 0) {
+      this.#members = [];
+      this.#head = 0;
+    }
+    return undefined;
+  }
+
+  /** Removes and returns the first member that still waits. */
+  shift(): Member | undefined {
+    const member = this.first();
+    if (member === undefined) return undefined;
+    this.#head += 1;
+    this.#tidy();
+    return member;
+  }
+
+  #tidy(): void {
+    if (this.#head > LEFT_MIN && 2 * this.#head > this.#members.length) this.#clean();
+  }
+
+  #clean(): void {
+    this.#members = this.#members.slice(this.#head).filter(this.#stillWaits);
+    this.#head = 0;
+  }
+}

@@ -1,0 +1,40 @@
+import type { Database } from "../../db/db.ts";
+import type { Owner } from "../domain/job.ts";
+import type { AttemptKey } from "../store/jobs/fence.ts";
+import { jobUnlease } from "../store/jobs/job-unlease.ts";
+import { workerLockConnection, type WorkerKey } from "../store/worker.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
+import { endIdleJobs } from "./end-jobs.ts";
+import { lockOwners, type JobOwners } from "./job-owner.ts";
+import { givePermitsBack } from "./permits.ts";
+
+/**
+ * Puts jobs that their worker has never seen back into their places, as if they had not been leased. Those that were cancelled
+ * meanwhile end. Changes nothing if the worker has a newer connection, whose server may have sent them.
+ *
+ * Must not be repeated: the next lease of a job has the same fence.
+ */
+export function undoLeases(
+  database: Database,
+  owners: JobOwners,
+  worker: WorkerKey,
+  jobs: readonly (AttemptKey & { readonly owner: Owner | undefined })[],
+): Promise<Effects> {
+  return database.transaction(async (tx) => {
+    if (!(await workerLockConnection(tx, worker))) return NO_EFFECTS;
+    await lockOwners(
+      tx,
+      owners,
+      jobs.map(({ owner }) => owner),
+    );
+    const rows = await jobUnlease(tx, worker.id, jobs);
+    const cancelledIds = rows.filter((row) => row.is_cancelled).map((row) => row.id);
+    const ended = await endIdleJobs(tx, owners, cancelledIds, "cancelled");
+    const queued = {
+      requeuedLaneIds: [...new Set(rows.map((row) => row.lane_id))],
+      changedJobIds: rows.map((row) => row.id),
+    };
+    // Of limits that were defined after the lease.
+    return mergeEffects([queued, ended.effects, await givePermitsBack(tx, rows)]);
+  });
+}
