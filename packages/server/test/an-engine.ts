@@ -65,7 +65,6 @@ export interface PlayedWorkerOptions {
   readonly labels?: Readonly<Record<string, string>>;
   readonly slots?: number;
   readonly prefetch?: number;
-  readonly isPrefetchAutomatic?: boolean;
   readonly instance?: string;
   /** Number of its connection. Default 1. */
   readonly connection?: number;
@@ -96,7 +95,6 @@ export async function aPlayedWorker(
       queues: options.queues ?? [],
       slots: options.slots ?? 10,
       prefetch: options.prefetch ?? 0,
-      isPrefetchAutomatic: options.isPrefetchAutomatic,
       labels: options.labels ?? {},
       host: "localhost",
       pid: 1,

@@ -18,7 +18,7 @@ import {
 export interface StreamedCall {
   readonly message: MultiplexedCall;
   readonly bytes: number;
-  /** Only the first time counts. */
+  /** Makes the stream forget it. */
   settle(error: ServiceError | null, response?: Buffer): void;
   /** Makes it a unary call: no server has executed it. */
   sendAlone(): void;
@@ -33,9 +33,10 @@ export interface CallStreamEvents {
 /** Below the defaults at which proxies cut a stream: 1 MB in nginx, 15 s in Envoy. New streams also spread over a proxy's servers. */
 const STREAM_BYTES_MAX = 512 * 1024;
 const STREAM_MS_MAX = 5_000;
+const END_MS_MAX = 1_000;
 
 export class CallStream {
-  readonly openedAtMs = performance.now();
+  readonly #openedAtMs = performance.now();
   /** The server has answered. Until then nothing is sent, so a stream that cannot be opened leaves no call in doubt. */
   isReady = false;
   peer = "";
@@ -75,7 +76,7 @@ export class CallStream {
 
   get isUsedUp(): boolean {
     return (
-      this.#sentBytes >= STREAM_BYTES_MAX || performance.now() - this.openedAtMs >= STREAM_MS_MAX
+      this.#sentBytes >= STREAM_BYTES_MAX || performance.now() - this.#openedAtMs >= STREAM_MS_MAX
     );
   }
 
@@ -93,10 +94,13 @@ export class CallStream {
     if (this.#isClosed) this.close();
   }
 
-  /** Ends the stream after its last call, without waiting for a server that may be unreachable. */
+  /** Ends the stream after its last call. */
   close(): void {
     this.#isClosed = true;
-    if (this.#open.size === 0) this.#stream.cancel();
+    if (this.#open.size > 0 || this.#stream.writableEnded) return;
+    // Proxies count a cancelled stream as an error, so only one whose server does not end it is cancelled.
+    this.#stream.end();
+    setTimeout(() => this.#stream.cancel(), this.isReady ? END_MS_MAX : 0).unref();
   }
 }
 

@@ -19,7 +19,7 @@ import { REQUEST_ID, type UnaryMethod } from "./unary.ts";
 /** An unused stream is closed after this time. It keeps the process alive. */
 const IDLE_MS = 300;
 /** A proxy that buffers requests never lets a stream open. */
-const OPEN_MS_MAX = 1_000;
+const OPEN_MS_MAX = 2_000;
 /** How long calls stay unary after a failure, and where the stream is not supported. */
 const FAILED_REST_MS = 1_000;
 const UNSUPPORTED_REST_MS = 60_000;
@@ -47,6 +47,8 @@ export class Multiplexer {
   #calledAtMs = Number.NEGATIVE_INFINITY;
   #restsUntilMs = 0;
   #isFlushPlanned = false;
+  /** The last stream did not open in time, so no call waits for the next one. */
+  #isSlowToOpen = false;
 
   constructor(client: Client) {
     this.#client = client;
@@ -163,7 +165,7 @@ export class Multiplexer {
       if (this.#sentCount >= SENT_CALLS_MAX) return;
       if (this.#stream?.isUsedUp === true) this.close();
       const stream = (this.#stream ??= this.#open(first.metadata));
-      if (!stream.isReady) return;
+      if (!stream.isReady) return this.#isSlowToOpen ? this.#sendAllAlone() : undefined;
       const calls = this.#take(stream);
       // The token has changed, and may do so for every call.
       if (calls.length === 0) return this.#rest(FAILED_REST_MS);
@@ -194,6 +196,7 @@ export class Multiplexer {
     const stream: CallStream = new CallStream(this.#client, metadata, {
       onReady: () => {
         if (this.#stream !== stream) return;
+        this.#isSlowToOpen = false;
         clearTimeout(this.#timer);
         this.#timer = setTimeout(() => this.close(), IDLE_MS);
         this.#flush();
@@ -203,13 +206,20 @@ export class Multiplexer {
         this.#rest(status === Rpc.UNIMPLEMENTED ? UNSUPPORTED_REST_MS : FAILED_REST_MS);
       },
     });
-    this.#timer = setTimeout(() => this.#rest(UNSUPPORTED_REST_MS), OPEN_MS_MAX);
+    this.#timer = setTimeout(() => {
+      this.#isSlowToOpen = true;
+      this.#rest(FAILED_REST_MS);
+    }, OPEN_MS_MAX);
     return stream;
   }
 
   #rest(forMs: number): void {
     this.close();
     this.#restsUntilMs = performance.now() + forMs;
+    this.#sendAllAlone();
+  }
+
+  #sendAllAlone(): void {
     for (const call of this.#waiting) call.sendAlone();
   }
 }

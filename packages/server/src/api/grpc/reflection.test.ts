@@ -11,6 +11,7 @@ import {
   AccessServiceService,
   BulkChangeServiceService,
   CalendarServiceService,
+  CallServiceService,
   ChannelServiceService,
   WebhookServiceService,
   JobServiceService,
@@ -36,6 +37,7 @@ import { OrchestratorService } from "../../gen/orchestrator/orchestrator.ts";
 
 const SERVICES = [
   ["baton.v1.JobService", JobServiceService],
+  ["baton.v1.CallService", CallServiceService],
   ["baton.v1.QueueService", QueueServiceService],
   ["baton.v1.TaskService", TaskServiceService],
   ["baton.v1.ScheduleService", ScheduleServiceService],

@@ -312,7 +312,8 @@ export function idempotencyClaim(
   claims: readonly IdempotencyClaim[],
   keepMs: number,
 ): Promise<readonly HeldKey[]> {
-  return tx.query<HeldKey>(sql`
+  return tx.query<HeldKey>(
+    sql`
     insert into baton.idempotency (namespace_id, key, fingerprint, unordered_fingerprint, job_id, expires_at)
     select ${namespaceId}::integer, claim.key, claim.fingerprint, claim.unordered || claim.job_id, claim.job_id,
            baton.clock() + ${keepMs}::bigint * interval '1 ms'
@@ -327,7 +328,9 @@ export function idempotencyClaim(
        set fingerprint = excluded.fingerprint, unordered_fingerprint = excluded.unordered_fingerprint,
            job_id = excluded.job_id, expires_at = excluded.expires_at
      where idempotency.expires_at <= baton.clock()
-    returning key, fingerprint, unordered_fingerprint, job_id`);
+    returning key, fingerprint, unordered_fingerprint, job_id`,
+    "job_idempotency_claim",
+  );
 }
 
 /** Who holds these keys. */
