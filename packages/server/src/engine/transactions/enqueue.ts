@@ -13,7 +13,10 @@ export async function enqueuePlain(
   const expected = jobs.map((job) => (job.workerId === undefined ? "queued" : "running"));
   const isPlain = jobs.every((job) => job.extra === undefined);
   const more = isPlain ? undefined : oneMoreOf(jobs);
-  if (isPlain || more !== undefined) {
+  const [[first], [receipt]] = [jobs, receipts];
+  if (isPlain && jobs.length === 1 && first !== undefined && receipt !== undefined) {
+    if (await store.jobInsertOne(db, first, receipt)) return expected;
+  } else if (isPlain || more !== undefined) {
     const leased = jobs.filter((job) => job.workerId !== undefined);
     const queued = jobs.filter((job) => job.workerId === undefined);
     if (await store.jobInsertPlain(db, leased, queued, more, receipts)) return expected;

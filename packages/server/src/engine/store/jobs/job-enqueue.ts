@@ -7,7 +7,7 @@ import type { JobState, Owner } from "../../domain/job.ts";
 import type { NewJobExtra } from "../../domain/new-job.ts";
 import { insertJobEvents } from "../event.ts";
 import { insertBatches } from "./lease-batch.ts";
-import { insertReceipts, type Receipt } from "./receipt.ts";
+import { insertReceiptOf, insertReceipts, type Receipt } from "./receipt.ts";
 
 /** A checked job on its way into the table. */
 export interface NewJob {
@@ -101,6 +101,33 @@ export async function jobInsertPlain(
        and not exists (select from held_lane)
     returning kind`,
     `job_insert_${more?.column ?? "plain"}${receipted.nameEnd}`,
+  );
+  return rows.length > 0;
+}
+
+/** The same for the job of a lone submit: PostgreSQL takes longer to set up the plan for a batch than to insert one row. */
+export async function jobInsertOne(db: Db, job: NewJob, receipt: Receipt): Promise<boolean> {
+  const isLeased = job.workerId !== undefined;
+  const state = isLeased ? "running" : "queued";
+  const lease = isLeased
+    ? sql`false, 1, ${job.workerId}, baton.clock() from baton.lane where id = ${job.laneId} and not is_held`
+    : sql`true, 0, null, null`;
+  const held = isLeased
+    ? sql`held as (insert into baton.lease_batch (worker_id, job_ids) select worker_id, array[id] from inserted),`
+    : sql``;
+  const rows = await db.query(
+    sql`
+    with inserted as (
+      insert into baton.job (id, lane_id, priority, max_attempts, input, state, is_in_line, attempt, worker_id, leased_at)
+      select ${job.id}, ${job.laneId}, ${job.priority}, ${job.maxAttempts}, ${job.input}, ${state}, ${lease}
+      returning id, lane_id, attempt, worker_id
+    ), ${held}
+    receipted as (${insertReceiptOf(sql`inserted`, receipt)})
+    insert into baton.event (sequence, kind, job_ids, lane_ids, attempts)
+    select baton.event_sequence(${state}), ${state}, array[id], array[lane_id], array[attempt]
+      from inserted
+    returning kind`,
+    `job_insert_one_${state}`,
   );
   return rows.length > 0;
 }

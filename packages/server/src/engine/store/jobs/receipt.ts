@@ -9,7 +9,7 @@
  * sends a request again.
  */
 import { NAMED_RECEIPT_KEPT_MS, RECEIPT_KEPT_MS, TOMBSTONE_KEPT_MS } from "../../../base/limits.ts";
-import { integerArray, uuidArray } from "../../../db/array-parameter.ts";
+import { bigintArray, integerArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { isDuplicateError } from "../../../db/errors.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
@@ -39,18 +39,31 @@ export function insertReceipts(receipts: readonly Receipt[]): Statement {
   return sql`
     insert into baton.receipt (namespace_id, request_id, ids, is_duplicates, expires_at)
     select namespace_id, request_id, ids, is_duplicates,
-           baton.clock() + interval '1 ms' * case when ${IS_HELD} then ${HELD_MS_MAX}::bigint
-                                                  when substr(request_id::text, 15, 1) = '8' then ${NAMED_RECEIPT_KEPT_MS}::bigint
-                                                  else ${RECEIPT_KEPT_MS}::bigint end
-      from (select namespace_id, request_id,
+           baton.clock() + interval '1 ms' * kept_ms
+      from (select namespace_id, request_id, kept_ms,
                    (${uuidArray(items.map(({ id }) => id))}::uuid[])[last - count + 1:last] as ids,
                    (${isDuplicates.includes(true) ? isDuplicates : null}::boolean[])[last - count + 1:last] as is_duplicates
               from unnest(
                      ${integerArray(receipts.map(({ namespaceId }) => namespaceId))}::integer[],
                      ${uuidArray(receipts.map(({ requestId }) => requestId))}::uuid[],
                      ${integerArray(receipts.map((receipt) => receipt.items.length))}::integer[],
-                     ${integerArray(lasts)}::integer[]
-                   ) as call(namespace_id, request_id, count, last)) as answer`;
+                     ${integerArray(lasts)}::integer[],
+                     ${bigintArray(receipts.map(keptMs))}::bigint[]
+                   ) as call(namespace_id, request_id, count, last, kept_ms)) as answer`;
+}
+
+/** The same for the receipt of one new job. @param job a relation with its `id` */
+export function insertReceiptOf(job: Statement, receipt: Receipt): Statement {
+  return sql`
+    insert into baton.receipt (namespace_id, request_id, ids, expires_at)
+    select ${receipt.namespaceId}, ${receipt.requestId}, array[id], baton.clock() + interval '1 ms' * ${keptMs(receipt)}
+      from ${job}`;
+}
+
+function keptMs({ requestId }: Receipt): number {
+  if (/^f{8}/i.test(requestId)) return HELD_MS_MAX;
+  const version = requestId[14];
+  return version === "8" ? NAMED_RECEIPT_KEPT_MS : RECEIPT_KEPT_MS;
 }
 
 /**
