@@ -13,6 +13,7 @@ import type { HeldJob, LeasedJob } from "../../store/jobs/job-lease.ts";
 import { ownerOf } from "../../store/jobs/owner.ts";
 import type { WorkerKey } from "../../store/worker.ts";
 import type { Lane } from "../lane.ts";
+import { EndingAttempts } from "./ending-attempts.ts";
 import type { PrefetchBuffer } from "./prefetch-buffer.ts";
 import { StartQueue } from "./start-queue.ts";
 import type { WorkerFigures } from "./worker-tally.ts";
@@ -445,40 +446,6 @@ export class WorkerSession {
 }
 
 const NO_ATTEMPTS: readonly HeldAttempt[] = [];
-
-/** Attempts of one worker whose outcomes are being written. Identified by their objects, which is cheap. */
-export class EndingAttempts {
-  readonly #attempts = new Set<AttemptRef>();
-  /** Written while the table was being read: the result may be older than they are. */
-  #arrived: Set<AttemptRef> | undefined;
-
-  add(attempt: AttemptRef): void {
-    this.#attempts.add(attempt);
-  }
-
-  /** Their outcomes are in the table. */
-  deleteAll(attempts: readonly AttemptRef[]): void {
-    for (const attempt of attempts) {
-      this.#attempts.delete(attempt);
-      this.#arrived?.add(attempt);
-    }
-  }
-
-  /** Call before the table is read: outcomes that are written meanwhile still count as being written. */
-  beginReading(): void {
-    this.#arrived = new Set();
-  }
-
-  endReading(): void {
-    this.#arrived = undefined;
-  }
-
-  /** Of all these attempts. */
-  fences(): ReadonlySet<string> {
-    const attempts = [...this.#attempts, ...(this.#arrived ?? [])];
-    return new Set(attempts.map(({ jobId, attempt }) => fenceOf(jobId, attempt)));
-  }
-}
 
 /** A leased row as a delivery. */
 export function toDelivery(row: LeasedJob, lane: Lane): JobDelivery {
