@@ -33,16 +33,29 @@ export async function submitOnce<Request, Response, Receipt>(
     return callUnary(target, method, request, { ...limits, repeat: "idempotent" });
   }
   const deadlineMs = performance.now() + limits.timeoutMs;
-  const left = (): CallLimits => ({ ...limits, timeoutMs: deadlineMs - performance.now() });
+  const { connectTimeoutMs, signal, waitsForRateLimit = false } = limits;
+  const leftMs = (): number => deadlineMs - performance.now();
   for (let failures = 1; ; failures += 1) {
     // The wall clock, which also counts the time for which the machine is suspended.
     const sentAtMs = Date.now();
     const requestId = newRequestId(sentAtMs);
     try {
-      return await callUnary(target, method, request, { ...left(), repeat: "once", requestId });
+      return await callUnary(target, method, request, {
+        timeoutMs: leftMs(),
+        connectTimeoutMs,
+        signal,
+        waitsForRateLimit,
+        repeat: "once",
+        requestId,
+      });
     } catch (error) {
       if (!(error instanceof BatonError) || error.details["mayHaveHappened"] !== true) throw error;
-      const options = { ...left(), repeat: "safe", waitsForRateLimit: true } as const;
+      const options = {
+        ...limits,
+        timeoutMs: leftMs(),
+        repeat: "safe",
+        waitsForRateLimit: true,
+      } as const;
       const receipt = await callUnary(target, recover, { requestId }, options).catch(() => {
         throw error;
       });
@@ -50,8 +63,8 @@ export async function submitOnce<Request, Response, Receipt>(
       if (response !== undefined) return response;
       const delayMs = repeatDelayMs(failures, Math.random());
       const mayHaveExpired = Math.abs(Date.now() - sentAtMs) > RECOVERY_MS_MAX;
-      if (mayHaveExpired || delayMs >= left().timeoutMs) throw error;
-      await pause(delayMs, limits.signal);
+      if (mayHaveExpired || delayMs >= leftMs()) throw error;
+      await pause(delayMs, signal);
     }
   }
 }
