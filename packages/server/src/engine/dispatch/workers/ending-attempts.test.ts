@@ -12,7 +12,8 @@ import { workerAttach } from "../../store/worker.ts";
 import { NO_OWNERS } from "../../transactions/job-owner.ts";
 import { Lanes } from "../lanes.ts";
 import { Outcomes } from "../outcomes/outcomes.ts";
-import { EndingAttempts, WorkerSession, type JobDelivery } from "./worker-session.ts";
+import { EndingAttempts } from "./ending-attempts.ts";
+import { WorkerSession, type JobDelivery } from "./worker-session.ts";
 import { Workers } from "./workers.ts";
 
 const REF = { jobId: "01968d34-5a3e-7000-8a2b-3c4d5e6f7a8b", attempt: 1 };
