@@ -61,7 +61,7 @@ export function parseArguments(args: readonly string[]): Settings {
       systemsOf,
     )
     .option("--engines <names>", `only these workflow engines: ${ENGINES.join(", ")}`, enginesOf)
-    .option("--restate <directory>", "where npm has installed Restate's server, SDK and clients")
+    .option("--restate <directory>", "where npm has installed Restate's server and SDK")
     .option(
       "--baseline <revision>",
       "measure this git revision of Baton in turn with the working tree; peers only with --systems",

@@ -11,9 +11,9 @@ const PAGE_BYTES = 4_096;
 /** CPU seconds by what used them. A system without a server of its own has no `server`. */
 export type CpuSeconds = Readonly<Record<string, number>>;
 
-interface Watched {
+export interface Watched {
   readonly site: Pick<Site, "pids">;
-  readonly load?: Program;
+  readonly load?: Pick<Program, "pid">;
   readonly crew?: { readonly program: Program };
 }
 

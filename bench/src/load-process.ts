@@ -2,7 +2,7 @@
  * A load generator: `load-process.ts <system or door> <target>`. Commands:
  *
  * - bulk {jobs, jobsPerCall, callsAtOnce, bytes, lanes, keys}: submits jobs in calls of many.
- * - singles {jobs, concurrency}: submits jobs one by one, so many calls at a time.
+ * - singles {jobs or seconds, concurrency, perSecond, sleepMs, slowEvery, slowMs}: submits jobs with one awaited call each.
  * - pace {perSecond, seconds}: submits at a steady rate, whatever the answers do.
  * - flood {jobsPerCall, callsAtOnce, backlog} until `calm`: keeps so many jobs unfinished; `ran {count}` tells it of progress.
  */
@@ -25,7 +25,7 @@ serve(async (command, numbers): Promise<Lists> => {
     case "bulk":
       return timed(() => bulk(numbers));
     case "singles":
-      return timed(() => singles(numbers));
+      return singles(numbers);
     case "pace":
       return pace(numbers);
     case "flood":
@@ -74,14 +74,23 @@ async function bulk(numbers: Numbers): Promise<void> {
   });
 }
 
-async function singles({ jobs = 0, concurrency = 1 }: Numbers): Promise<void> {
-  let next = 0;
-  await atOnce(concurrency, async () => {
-    while (next < jobs) {
-      next += 1;
-      await client.submit({});
-    }
-  });
+async function singles(numbers: Numbers): Promise<Lists> {
+  const { jobs = Infinity, seconds = Infinity, concurrency = 1, perSecond = 0 } = numbers;
+  const { sleepMs = 0, slowEvery = 0, slowMs = 0 } = numbers;
+  const calledUs: number[] = [];
+  const startUs = nowUs();
+  const lists = await timed(() =>
+    atOnce(concurrency, async () => {
+      while (calledUs.length < jobs && nowUs() - startUs < seconds * 1e6) {
+        const n = calledUs.push(nowUs()) - 1;
+        const isSlow = slowEvery > 0 && n % slowEvery === slowEvery / 2;
+        await client.submit(sleepMs === 0 ? { n } : { n, sleepMs: isSlow ? slowMs : sleepMs });
+        if (perSecond > 0)
+          await sleep(Math.max(0, (startUs + ((n + 1) * 1e6) / perSecond - nowUs()) / 1_000));
+      }
+    }),
+  );
+  return new Map([...lists, ["calledUs", Float64Array.from(calledUs)]]);
 }
 
 /**

@@ -1,6 +1,12 @@
 /** What a stretch of work cost: time, everybody's CPU, and how much of the machine the host gave to others meanwhile. */
-import { cpuSince, cpuUsed, machineTime, stolenSince, type CpuSeconds } from "./cpu.ts";
-import type { Stage } from "./parties.ts";
+import {
+  cpuSince,
+  cpuUsed,
+  machineTime,
+  stolenSince,
+  type CpuSeconds,
+  type Watched,
+} from "./cpu.ts";
 import { CPU_TIME, THROUGHPUT, type Turn } from "./scenario.ts";
 
 /** How fast jobs ran, and at what cost: the second depends less on what else the host does. */
@@ -13,7 +19,7 @@ export interface Speed {
 }
 
 /** Begins to measure. @returns what ends it, told how many jobs ran */
-export async function startMeter(stage: Stage): Promise<(jobs: number) => Promise<Speed>> {
+export async function startMeter(stage: Watched): Promise<(jobs: number) => Promise<Speed>> {
   const [cpuBefore, machineBefore] = await Promise.all([cpuUsed(stage), machineTime()]);
   const startMs = performance.now();
   return async (jobs) => {
@@ -27,6 +33,25 @@ export async function startMeter(stage: Stage): Promise<(jobs: number) => Promis
       stolenShare: await stolenSince(machineBefore),
     };
   };
+}
+
+/** Duration of a measurement that is bounded by time: a second for each 100,000 of `--jobs`. */
+export function rowSecondsOf({ options }: Turn): number {
+  return options.jobs / 100_000;
+}
+
+/** Runs growing batches for about `seconds` in all, which warms a system up. @returns the speed of the last one */
+export async function warmUpFor(
+  seconds: number,
+  run: (count: number) => Promise<Speed>,
+): Promise<Speed> {
+  const endMs = performance.now() + seconds * 1_000;
+  for (let count = 100; ;) {
+    const speed = await run(count);
+    const fitting = Math.ceil((speed.jobsPerSecond * (endMs - performance.now())) / 1_000);
+    if (fitting < count / 2) return speed;
+    count = Math.min(count * 4, fitting);
+  }
 }
 
 /** @param row what was measured, where that is not simply the system */
@@ -47,8 +72,8 @@ export function recordCpuParts(turn: Turn, cpuUs: CpuSeconds, row?: string): voi
 }
 
 /** One line for who waits. */
-export function shownSpeed({ jobsPerSecond, cpuUs, stolenShare }: Speed): string {
+export function shownSpeed({ jobsPerSecond, cpuUs, stolenShare }: Speed, item = "job"): string {
   const parts = Object.entries(cpuUs).map(([name, us]) => `${name} ${Math.round(us)}`);
   const stolen = `${Math.round(stolenShare * 100)} % of the machine stolen`;
-  return `${Math.round(jobsPerSecond)} jobs/s; CPU µs a job: ${parts.join(", ")}; ${stolen}`;
+  return `${Math.round(jobsPerSecond)} ${item}s/s; CPU µs a ${item}: ${parts.join(", ")}; ${stolen}`;
 }

@@ -76,10 +76,19 @@ export class Crew implements AsyncDisposable {
    *
    * @throws Error nothing moved for two minutes
    */
-  async finished(count: number): Promise<void> {
+  finished(count: number): Promise<void> {
+    return this.#until(count, () => this.#site.unfinished());
+  }
+
+  /** The same, but their handlers may still run. */
+  started(count: number): Promise<void> {
+    return this.#until(count, () => Promise.resolve(0));
+  }
+
+  async #until(count: number, countLeft: () => Promise<number>): Promise<void> {
     let last = { count: -1, left: -1, atMs: performance.now() };
     for (;;) {
-      const left = this.#ranCount < count ? -1 : await this.#site.unfinished();
+      const left = this.#ranCount < count ? -1 : await countLeft();
       if (left === 0) return;
       if (last.count !== this.#ranCount || last.left !== left) {
         last = { count: this.#ranCount, left, atMs: performance.now() };

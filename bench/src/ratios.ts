@@ -19,6 +19,8 @@ const COMPARISONS: readonly Comparison[] = [
       "one step, idempotency keys",
       "five steps",
       "five steps, default worker",
+      "response to a lone start, p50",
+      "call in a sequence, p50",
       "gap between steps, p50",
     ].map((figure): Comparison => ["workflows", figure, row, "Restate"]),
   ),

@@ -1,10 +1,12 @@
 /**
- * A worker: `worker-process.ts <system> <target>`. Its jobs do nothing. Tells its parent how many it has run. Commands:
+ * A worker: `worker-process.ts <system> <target>`. Its jobs do nothing, or sleep. Tells its parent how many it has run. Commands:
  *
- * - start {queues, tasks, failures}: begins; each job fails in its first so many attempts.
+ * - start {queues, tasks, slots, failures}: begins; each job fails in its first so many attempts.
  * - halt: stops running jobs, until the next start.
  * - watch {jobs}: from now on notes when each numbered job starts; `starts` tells it.
  */
+import { setTimeout as sleep } from "node:timers/promises";
+
 import { nowUs } from "./clock.ts";
 import { endWithParent, serve, type Lists } from "./messages.ts";
 import { systemOf } from "./systems/all.ts";
@@ -24,18 +26,19 @@ let startUs = new Float64Array(0);
 serve(async (command, numbers): Promise<Lists> => {
   switch (command) {
     case "start": {
-      const { queues = 1, tasks = 1, failures = 0 } = numbers;
+      const { queues = 1, tasks = 1, slots, failures = 0 } = numbers;
       worker = await system.openWorker(
         target,
-        ({ n }, attempt) => {
+        ({ n, sleepMs }, attempt) => {
           if (attempt <= failures) throw new Error("fails on purpose");
           // Only the first start counts.
           if (n !== undefined && startUs[n] === 0) startUs[n] = nowUs();
           ranCount += 1;
           // Only after a job: an idle worker is measured, and the harness must not wake it.
           telling ??= setTimeout(tell, TELL_MS);
+          return sleepMs === undefined ? undefined : sleep(sleepMs);
         },
-        { queues, tasks },
+        { queues, tasks, slots },
       );
       return new Map();
     }

@@ -1,8 +1,8 @@
 import type { Scenario } from "../scenario.ts";
 import { ACCESS } from "./access.ts";
-import { BULK_SUBMIT } from "./bulk-submit.ts";
 import { BURN_DOWN } from "./burn-down.ts";
 import { DASHBOARD } from "./dashboard.ts";
+import { DEFAULTS } from "./defaults.ts";
 import { END_TO_END } from "./end-to-end.ts";
 import { FIRST_SCREEN } from "./first-screen.ts";
 import { FUNCTIONS } from "./functions.ts";
@@ -21,16 +21,18 @@ import { PROFILE } from "./profile.ts";
 import { RETRY_STORM } from "./retry-storm.ts";
 import { SCHEDULES_SCENARIO } from "./schedules.ts";
 import { SEARCH } from "./search.ts";
-import { SINGLE_SUBMIT } from "./single-submit.ts";
 import { SIZING } from "./sizing.ts";
 import { START } from "./start.ts";
+import { BULK_SUBMIT, SINGLE_SUBMIT } from "./submit.ts";
 import { THREE_SERVERS } from "./three-servers.ts";
 import { WORKFLOW_BOUNDS } from "./workflow-bounds.ts";
 import { WORKFLOW_SCALING } from "./workflow-scaling.ts";
 import { WORKFLOW_SHAPES, WORKFLOWS } from "./workflows.ts";
 
-/** In the order in which they run: short ones first. */
+/** In the order in which they run: default settings first, long ones last. */
 export const SCENARIOS: readonly Scenario[] = [
+  DEFAULTS,
+  WORKFLOWS,
   END_TO_END,
   BURN_DOWN,
   LIMIT,
@@ -50,7 +52,6 @@ export const SCENARIOS: readonly Scenario[] = [
   SIZING,
   IDLE_WORKERS,
   SCHEDULES_SCENARIO,
-  WORKFLOWS,
   WORKFLOW_SHAPES,
   LARGE_WORKFLOWS,
   WORKFLOW_SCALING,

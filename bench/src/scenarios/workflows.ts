@@ -1,14 +1,12 @@
-import { cpuSince, cpuUsed } from "../cpu.ts";
 import type { Figure } from "../figures.ts";
 import type { Numbers } from "../messages.ts";
+import { warmUpFor, rowSecondsOf, shownSpeed, startMeter, type Speed } from "../meter.ts";
 import type { Scenario, Turn } from "../scenario.ts";
 import { percentile } from "../statistics.ts";
 import { BATON_SYSTEM } from "../systems/baton.ts";
 import { eachEngine, type EngineStage } from "../workflows/contenders.ts";
 
 const WAIT_MS = 3_000;
-/** 6,000 runs by default: enough for a few seconds. In less, a new process still compiles its code. */
-const RUNS_PER_JOB = 0.06;
 const ON_BATON = { systems: [BATON_SYSTEM], roundsDefault: 3 };
 
 const milliseconds = (name: string): Figure => ({ name, unit: "ms", isLessBetter: true });
@@ -18,7 +16,11 @@ export const WORKFLOWS: Scenario = {
   name: "workflows",
   summary: "runs a second, one call for each, and the gap between steps, beside Restate and DBOS",
   quickSystems: [BATON_SYSTEM],
-  run: (turn) => eachEngine(turn, (stage) => measureChains(turn, stage)),
+  run: (turn) =>
+    eachEngine(turn, async (stage) => {
+      await measureThroughput(turn, stage);
+      await measureDelays(turn, stage);
+    }),
 };
 
 export const WORKFLOW_SHAPES: Scenario = {
@@ -28,43 +30,51 @@ export const WORKFLOW_SHAPES: Scenario = {
   run: (turn) => eachEngine(turn, measureShapes),
 };
 
-async function measureChains(turn: Turn, stage: EngineStage): Promise<void> {
+/** Leaves the worker with its default settings. */
+async function measureThroughput(turn: Turn, stage: EngineStage): Promise<void> {
   const { contender, site, worker, record } = stage;
-  const { jobs, isQuick } = turn.options;
-  const runs = Math.ceil(jobs * RUNS_PER_JOB * contender.runsShare);
-  const measure = async (names: readonly string[], numbers: Numbers & { runs: number }) => {
-    const watched = { site, crew: { program: worker } };
-    const before = await cpuUsed(watched);
-    const [seconds = Number.NaN] = await ask(stage, "many", "seconds", numbers);
-    const cpuUs = Object.entries(await cpuSince(watched, before)).map(
-      ([part, used]) => [part, Math.round((used * 1e6) / numbers.runs)] as const,
-    );
-    const totalUs = cpuUs.reduce((sum, [, us]) => sum + us, 0);
+  const seconds = rowSecondsOf(turn);
+  const [pid] = await ask(stage, "producer", "pid", {});
+  const watched = { site, crew: { program: worker }, ...(pid !== undefined && { load: { pid } }) };
+  const speedOf = async (numbers: Numbers, runs: number): Promise<Speed> => {
+    const end = await startMeter(watched);
+    const [took = Number.NaN] = await ask(stage, "many", "seconds", { ...numbers, runs });
+    return { ...(await end(runs)), jobsPerSecond: runs / took };
+  };
+  const measure = async (names: readonly string[], numbers: Numbers, warmUpShare = 0.6) => {
+    const warm = await warmUpFor(seconds * warmUpShare, (runs) => speedOf(numbers, runs));
+    const speed = await speedOf(numbers, Math.ceil(warm.jobsPerSecond * seconds * 1.7));
+    const totalUs = Object.values(speed.cpuUs).reduce((sum, us) => sum + us, 0);
     for (const name of names) {
-      record({ name, unit: "runs/s" }, numbers.runs / seconds);
+      record({ name, unit: "runs/s" }, speed.jobsPerSecond);
       if (totalUs > 0)
         record({ name: `${name}, CPU`, unit: "µs a run", isLessBetter: true }, totalUs);
     }
-    const parts = cpuUs.map((part) => part.join(" ")).join(", ");
-    const rate = Math.round(numbers.runs / seconds);
-    turn.say(`${contender.row}, ${names[0]}: ${rate} runs/s; CPU µs a run: ${parts}`);
+    turn.say(`${contender.row}, ${names[0]}: ${shownSpeed(speed, "run")}`);
   };
 
   const untuned = "five steps, default worker";
-  await worker.ask("many", { steps: 2, runs: Math.ceil(runs / 2) });
-  await worker.ask("many", { steps: 2, runs: Math.ceil(runs / 4), isKeyed: 1 });
-  await measure(["one step"], { steps: 1, runs });
-  await measure(["one step, idempotency keys"], { steps: 1, runs, isKeyed: 1 });
   // Peers run with their defaults throughout.
-  await measure(["five steps", ...(contender.isBaton ? [] : [untuned])], { steps: 5, runs });
-  if (contender.isBaton) {
-    await worker.ask("untune");
-    await worker.ask("many", { steps: 5, runs: Math.ceil(runs / 20) });
-    await measure([untuned], { steps: 5, runs: Math.ceil(runs / 2) });
-  }
-  const gaps = await ask(stage, "gaps", "ms", { steps: 5, runs: isQuick ? 5 : 25, perSecond: 5 });
+  await measure(["five steps", ...(contender.isBaton ? [] : [untuned])], { steps: 5 }, 4);
+  await measure(["one step"], { steps: 1 });
+  await measure(["one step, idempotency keys"], { steps: 1, isKeyed: 1 });
+  if (!contender.isBaton) return;
+  await worker.ask("untune");
+  await measure([untuned], { steps: 5 });
+}
+
+async function measureDelays(turn: Turn, stage: EngineStage): Promise<void> {
+  const { contender, worker, record } = stage;
+  const scaled = (count: number): number => Math.ceil(count * rowSecondsOf(turn));
+  const lists = await worker.ask("gaps", { steps: 5, runs: scaled(20), perSecond: 10 });
+  const [responses = [], gaps = []] = [lists.get("responseMs"), lists.get("ms")];
+  record(milliseconds("response to a lone start, p50"), percentile(responses, 50));
   record(milliseconds("gap between steps, p50"), percentile(gaps, 50));
   record(milliseconds("gap between steps, p99"), percentile(gaps, 99));
+  if (contender.hasCalls !== true) return;
+  await worker.ask("many", { calls: 5, runs: scaled(40) });
+  const calls = await ask(stage, "gaps", "ms", { calls: scaled(60) + 1 });
+  record(milliseconds("call in a sequence, p50"), percentile(calls, 50));
 }
 
 async function measureShapes(stage: EngineStage): Promise<void> {

@@ -7,6 +7,8 @@ import type { Client, JobInput, System } from "./system.ts";
 const NOOP = "noop";
 /** Up to here an attempt is worth repeating at once. */
 const RETRY_AT_ONCE = { strategy: "fixed", baseMs: 0, jitter: "none" } as const;
+/** docs/performance.md: a worker for bulks of short jobs. */
+export const TUNED = { slots: 200, prefetch: 4_000 };
 
 export const BATON_SYSTEM: System = {
   name: "baton",
@@ -44,7 +46,7 @@ export const BATON_SYSTEM: System = {
 
   openClient: (address) => Promise.resolve(batonClient(address)),
 
-  async openWorker(address, handler, { queues = 1, tasks = 1 }) {
+  async openWorker(address, handler, { queues = 1, tasks = 1, slots }) {
     const worker = createWorker({
       address,
       tasks: Array.from({ length: tasks }, (_, index) =>
@@ -55,9 +57,7 @@ export const BATON_SYSTEM: System = {
         }),
       ),
       queues: Array.from({ length: queues }, (_, index) => queueName(index, queues)),
-      // docs/sdk.md: for jobs of a few milliseconds.
-      slots: 200,
-      prefetch: 4_000,
+      ...(slots === undefined ? TUNED : { slots }),
       // A failure on purpose is no news.
       onError: () => undefined,
     });

@@ -64,12 +64,12 @@ function bullmqRedis(appendFsync: AppendFsync, durability: string): System {
       };
     },
 
-    async openWorker(url, handler) {
+    async openWorker(url, handler, { slots = CONCURRENCY }) {
       const connection = new Redis(url, { maxRetriesPerRequest: null });
       const worker = new Worker<JobInput>(
         QUEUE,
         (job) => Promise.resolve(handler(job.data, job.attemptsStarted)),
-        { connection, concurrency: CONCURRENCY },
+        { connection, concurrency: slots },
       );
       worker.on("error", (error) => console.error(`BullMQ: ${error.message}`));
       await worker.waitUntilReady();

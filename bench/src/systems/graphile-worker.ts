@@ -10,6 +10,17 @@ const logger = new Logger(() => (level, message) => {
   if (level === "error") console.error(`Graphile Worker: ${message}`);
 });
 
+const TUNED = {
+  // docs/performance "Quick stats": 24 at a time on 25 connections, no delay.
+  concurrentJobs: 24,
+  maxPoolSize: 25,
+  // There it is 500; 2,000 made end to end 1.6 times as fast here (22 k instead of 14 k jobs/s), and 100 jobs at a
+  // time no faster than 24.
+  localQueue: { size: 2_000 },
+  completeJobBatchDelay: 0,
+  failJobBatchDelay: 0,
+};
+
 /**
  * Graphile Worker 0.18 with the settings of its own benchmark, which its page on performance shows as the fastest, and a
  * larger local queue.
@@ -53,20 +64,13 @@ export const GRAPHILE_WORKER: System = {
     };
   },
 
-  async openWorker(connectionString, handler) {
+  async openWorker(connectionString, handler, { slots }) {
     const runner = await run({
       preset: {
         worker: {
           connectionString,
           logger,
-          // docs/performance "Quick stats": 24 at a time on 25 connections, no delay.
-          concurrentJobs: 24,
-          maxPoolSize: 25,
-          // There it is 500; 2,000 made end to end 1.6 times as fast here (22 k instead of 14 k jobs/s), and 100 jobs at a
-          // time no faster than 24.
-          localQueue: { size: 2_000 },
-          completeJobBatchDelay: 0,
-          failJobBatchDelay: 0,
+          ...(slots === undefined ? TUNED : { concurrentJobs: slots }),
         },
       },
       noHandleSignals: true,

@@ -74,7 +74,7 @@ export const PG_BOSS: System = {
         Promise.resolve(
           jobs.map((job) => {
             try {
-              handler(job.data, job.retryCount + 1);
+              void handler(job.data, job.retryCount + 1);
               return { id: job.id, status: "completed" as const };
             } catch {
               return { id: job.id, status: "failed" as const };

@@ -6,6 +6,8 @@ export interface JobInput {
   readonly n?: number;
   /** What a limit counts it for. */
   readonly key?: number;
+  /** How long its handler takes. Only for the systems of the scenario `defaults`. */
+  readonly sleepMs?: number;
   /** Ballast. */
   readonly pad?: string;
   /** Number of queue and task, for systems that are given many of them. */
@@ -17,7 +19,7 @@ export interface JobInput {
  *
  * @param attempt from 1
  */
-export type Handler = (input: JobInput, attempt: number) => void;
+export type Handler = (input: JobInput, attempt: number) => Promise<void> | undefined;
 
 /** Submits jobs. Each call ends when the jobs are as durable as the system makes them. */
 export interface Client {
@@ -67,6 +69,8 @@ export interface WorkerOptions {
   /** Serve so many queues and tasks. @default 1 of each */
   readonly queues?: number;
   readonly tasks?: number;
+  /** Jobs at a time, with no other setting. Only for the systems of the scenario `defaults`. @default tuned for no-op jobs */
+  readonly slots?: number | undefined;
 }
 
 /** What systems run on. */

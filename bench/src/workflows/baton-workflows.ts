@@ -11,63 +11,70 @@ import {
   type WorkflowDefinition,
 } from "@baton/sdk";
 
+import { TUNED } from "../systems/baton.ts";
 import {
   runShape,
   type Durable,
   type Mark,
   type Shape,
   type ShapedRun,
+  type Start,
   type WorkflowEngine,
 } from "./workflow-engine.ts";
 
 const POLL_MS = 5;
-/** docs/sdk.md: for jobs of a few milliseconds. */
-const TUNED = { slots: 200, prefetch: 4_000 };
+const FUNCTION = "shaped";
+
+/** @param engine "graphs" or "functions" */
+export function batonStarter(address: string, engine: string): Start {
+  const client = createClient({ address });
+  return async (shape, run, idempotencyKey) => {
+    if (engine === "functions") {
+      await client.runs.start(FUNCTION, { shape, run }, { idempotencyKey });
+      return;
+    }
+    const items = shape.kind === "join" ? Array.from({ length: shape.branches }, () => 0) : [];
+    await client.runs.start(nameOf(shape), { run, items }, { idempotencyKey });
+  };
+}
 
 /** Baton's graphs, with the worker in this process. */
 export async function openGraphs(address: string, mark: Mark): Promise<WorkflowEngine> {
   const client = createClient({ address });
-  const noop = task({ name: "noop", run: ({ run }: { readonly run: number }) => mark(run) });
   return {
-    ...(await withWorker(client, { address, tasks: [noop] })),
+    ...(await withWorker(client, { address, tasks: [noopOf(mark)] })),
     prepare: async (shape) => void (await client.workflows.put(definitionOf(shape))),
-    start: async (shape, run, idempotencyKey) => {
-      const items = shape.kind === "join" ? Array.from({ length: shape.branches }, () => 0) : [];
-      await client.runs.start(nameOf(shape), { run, items }, { idempotencyKey });
-    },
   };
 }
 
 /** Baton's durable functions, with the worker in this process. */
 export async function openFunctions(address: string, mark: Mark): Promise<WorkflowEngine> {
   const client = createClient({ address });
+  const noop = noopOf(mark);
   const shaped = workflow({
-    name: "shaped",
+    name: FUNCTION,
     run: (input: ShapedRun, ctx) => {
       const durable: Durable = {
         step: (name, work) => ctx.step(name, work),
+        call: (name, run) => ctx.call(name, noop, { run }),
         all: (steps) => Promise.all(steps),
         sleep: (durationMs) => ctx.sleep("pause", durationMs),
       };
       return runShape(input, durable, mark);
     },
   });
-  return {
-    ...(await withWorker(client, { address, tasks: [], workflows: [shaped] })),
-    start: async (shape, run, idempotencyKey) => {
-      await client.runs.start(shaped, { shape, run }, { idempotencyKey });
-    },
-  };
+  return withWorker(client, { address, tasks: [noop], workflows: [shaped] });
 }
 
-async function withWorker(
-  client: Client,
-  options: WorkerOptions,
-): Promise<Omit<WorkflowEngine, "start">> {
+function noopOf(mark: Mark) {
+  return task({ name: "noop", run: ({ run }: { readonly run: number }) => mark(run) });
+}
+
+async function withWorker(client: Client, options: WorkerOptions): Promise<WorkflowEngine> {
   let worker = createWorker({ ...options, ...TUNED });
   await worker.start();
   return {
-    idle: () => untilRunsEnded(client),
+    isIdle: () => haveRunsEnded(client),
     untune: async () => {
       await worker.stop();
       worker = createWorker(options);
@@ -81,11 +88,12 @@ async function withWorker(
 }
 
 export async function untilRunsEnded(client: Client): Promise<void> {
-  for (;;) {
-    const running = await Array.fromAsync(client.runs.list({ states: ["running"] }, { limit: 1 }));
-    if (running.length === 0) return;
-    await sleep(POLL_MS);
-  }
+  while (!(await haveRunsEnded(client))) await sleep(POLL_MS);
+}
+
+async function haveRunsEnded(client: Client): Promise<boolean> {
+  const running = await Array.fromAsync(client.runs.list({ states: ["running"] }, { limit: 1 }));
+  return running.length === 0;
 }
 
 function nameOf(shape: Shape): string {
@@ -96,6 +104,7 @@ function definitionOf(shape: Shape): WorkflowDefinition {
   const noop = (step: number) => ({ task: "noop", input: { run: "${input.run}", step } });
   const name = nameOf(shape);
   switch (shape.kind) {
+    case "calls":
     case "chain": {
       const steps: Record<string, StepDefinition> = {};
       for (let step = 0; step < shape.steps; step += 1) {

@@ -25,6 +25,8 @@ interface Contender {
   readonly runsShare: number;
   /** Whether it is Baton, whose worker has settings to tune. */
   readonly isBaton: boolean;
+  /** Whether a function can call a task or a service. */
+  readonly hasCalls?: boolean;
   start(turn: Turn): Promise<EngineSite>;
 }
 
@@ -40,11 +42,12 @@ const BATON = {
 
 export const CONTENDERS: readonly Contender[] = [
   { ...BATON, name: "graphs", row: "Baton, graphs" },
-  { ...BATON, name: "functions", row: "Baton, functions" },
+  { ...BATON, name: "functions", row: "Baton, functions", hasCalls: true },
   {
     name: "restate",
     row: "Restate",
     durability: "own log, fsync",
+    hasCalls: true,
     runsShare: 1,
     isBaton: false,
     start: async ({ house, options: { restateDirectory = "" } }) => {
@@ -70,7 +73,7 @@ export const CONTENDERS: readonly Contender[] = [
 export interface EngineStage {
   readonly contender: Contender;
   readonly site: EngineSite;
-  /** The workflow process, which starts the runs and executes their steps. */
+  /** The workflow process, which executes the steps and has a producer process start the runs. */
   readonly worker: Program;
   readonly record: (figure: Figure, value: number) => void;
 }

@@ -29,7 +29,7 @@ export async function openDbos(systemDatabaseUrl: string, mark: Mark): Promise<W
       const result = handle.getResult().finally(() => running.delete(result));
       running.add(result);
     },
-    idle: async () => void (await Promise.all(running)),
+    isIdle: async () => (await Promise.all(running)).length === 0,
     close: () => DBOS.shutdown(),
   };
 }

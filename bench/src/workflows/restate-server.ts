@@ -19,12 +19,12 @@ const START_MS_MAX = 30_000;
 /** It has the executable; `restate-server` only wraps it in a second process. */
 const SERVER_PACKAGE = `restate-server-${process.platform}-${process.arch}`;
 
-/** Versions by package name. @returns `undefined` unless the server, the SDK and its clients are all installed */
+/** Versions by package name. @returns `undefined` unless the server and the SDK are installed */
 export async function restateVersions(
   directory: string,
 ): Promise<Record<string, string> | undefined> {
   const versions: Record<string, string> = {};
-  for (const name of [SERVER_PACKAGE, "restate-sdk", "restate-sdk-clients"]) {
+  for (const name of [SERVER_PACKAGE, "restate-sdk"]) {
     const text = await readFile(fileOf(directory, name, "package.json"), "utf8").catch(() => "");
     const version = /"version":\s*"([^"]+)"/.exec(text)?.[1];
     if (version === undefined) return undefined;

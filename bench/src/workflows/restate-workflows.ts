@@ -1,5 +1,6 @@
 /** Restate with its TypeScript SDK. It is no dependency, so the types here declare the little that is used of it. */
 import { once } from "node:events";
+import { Agent, request as httpRequest } from "node:http";
 import { createServer, type Http2ServerRequest, type Http2ServerResponse } from "node:http2";
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
@@ -11,18 +12,23 @@ import {
   type Durable,
   type Mark,
   type ShapedRun,
+  type Start,
   type WorkflowEngine,
 } from "./workflow-engine.ts";
 
 interface Context {
   run(name: string, work: () => Promise<void>): PromiseLike<unknown>;
+  serviceClient(service: { name: string }): { noop(run: number): PromiseLike<unknown> };
   sleep(durationMs: number): PromiseLike<unknown>;
 }
 
 interface Sdk {
   service(definition: {
     name: string;
-    handlers: { run: (context: Context, input: ShapedRun) => Promise<void> };
+    handlers: {
+      run: (context: Context, input: ShapedRun) => Promise<void>;
+      noop: (context: Context, run: number) => Promise<void>;
+    };
   }): object;
   createEndpointHandler(options: {
     services: object[];
@@ -30,49 +36,56 @@ interface Sdk {
   RestatePromise: Pick<Durable, "all">;
 }
 
-interface Clients {
-  connect(options: { url: string }): {
-    serviceSendClient(service: object): {
-      run(input: ShapedRun, options: object): Promise<unknown>;
-    };
-  };
-  rpc: { sendOpts(options: { idempotencyKey: string | undefined }): object };
+const SERVICE = "bench";
+
+/** Starts runs over a pool of HTTP connections. Restate's own client uses `fetch`, which is slower. */
+export function restateStarter(ingressUrl: string): Start {
+  const agent = new Agent({ keepAlive: true });
+  const { hostname, port } = new URL(ingressUrl);
+  const options = { agent, hostname, port, method: "POST", path: `/${SERVICE}/run/send` };
+  return (shape, run, key) =>
+    new Promise((done, fail) => {
+      const headers = {
+        "content-type": "application/json",
+        ...(key !== undefined && { "idempotency-key": key }),
+      };
+      const call = httpRequest({ ...options, headers }, (response) => {
+        const { statusCode = 0 } = response;
+        if (statusCode >= 300) fail(new Error(`Restate answered a start with ${statusCode}`));
+        response.resume().once("end", done);
+      });
+      call.once("error", fail).end(JSON.stringify({ shape, run }));
+    });
 }
 
 /** A service in this process, which Restate's server invokes over HTTP/2. */
 export async function openRestate(
-  [directory, ingressUrl, adminUrl]: RestateTarget,
+  [directory, , adminUrl]: RestateTarget,
   mark: Mark,
 ): Promise<WorkflowEngine> {
   // By default it logs lines for each invocation.
   process.env["RESTATE_LOGGING"] = "ERROR";
-  const load: {
-    (name: "@restatedev/restate-sdk"): Sdk;
-    (name: "@restatedev/restate-sdk-clients"): Clients;
-  } = createRequire(resolve(directory, "package.json"));
+  const load: (name: "@restatedev/restate-sdk") => Sdk = createRequire(
+    resolve(directory, "package.json"),
+  );
   const sdk = load("@restatedev/restate-sdk");
-  const clients = load("@restatedev/restate-sdk-clients");
   const run = (context: Context, input: ShapedRun): Promise<void> => {
     const durable: Durable = {
       step: (name, work) => context.run(name, work),
+      call: (_name, number) => context.serviceClient({ name: SERVICE }).noop(number),
       all: (steps) => sdk.RestatePromise.all(steps),
       sleep: (durationMs) => context.sleep(durationMs),
     };
     return runShape(input, durable, mark);
   };
-  const service = sdk.service({ name: "bench", handlers: { run } });
+  const noop = (_context: Context, number: number) => Promise.resolve(mark(number));
+  const service = sdk.service({ name: SERVICE, handlers: { run, noop } });
   const port = await freePort();
   const endpoint = createServer(sdk.createEndpointHandler({ services: [service] }));
   await once(endpoint.listen(port, "127.0.0.1"), "listening");
   await postAdmin(`${adminUrl}/deployments`, { uri: `http://127.0.0.1:${port}` });
-  const client = clients.connect({ url: ingressUrl }).serviceSendClient(service);
   return {
-    start: async (shape, number, idempotencyKey) => {
-      await client.run({ shape, run: number }, clients.rpc.sendOpts({ idempotencyKey }));
-    },
-    idle: async () => {
-      while ((await unfinishedCount(adminUrl)) > 0);
-    },
+    isIdle: async () => (await unfinishedCount(adminUrl)) === 0,
     close: () => Promise.resolve(void endpoint.close()),
   };
 }

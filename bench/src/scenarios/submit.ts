@@ -1,9 +1,9 @@
 import { BATON } from "../figures.ts";
-import { startLoad } from "../parties.ts";
+import { openStage, startLoad } from "../parties.ts";
 import type { Scenario, Turn } from "../scenario.ts";
 import { SYSTEMS } from "../systems/all.ts";
 import type { Door } from "../systems/baton-doors.ts";
-import { jobsOf } from "../throughput.ts";
+import { jobsOf, submit } from "../throughput.ts";
 
 const CONCURRENCIES = [1, 16, 256] as const;
 
@@ -13,6 +13,20 @@ const DOORS: readonly (readonly [Door, string])[] = [
   ["baton-grpc", `${BATON}, gRPC without the SDK`],
   ["baton-rest", `${BATON}, REST`],
 ];
+
+export const BULK_SUBMIT: Scenario = {
+  name: "bulk-submit",
+  summary: "many jobs a call, no worker",
+  systems: SYSTEMS,
+  async run(turn) {
+    await using stage = await openStage(turn);
+    const jobs = jobsOf(turn);
+    await submit(turn, stage, { jobs: Math.ceil(jobs / 5) });
+    await turn.house.checkpoint();
+    const seconds = await submit(turn, stage, { jobs });
+    turn.record({ name: "submitted", unit: "jobs/s" }, jobs / seconds);
+  },
+};
 
 export const SINGLE_SUBMIT: Scenario = {
   name: "single-submit",
