@@ -5,6 +5,7 @@ import type { Transaction } from "../src/db/transaction.ts";
 export function aroundQueries(tx: Transaction, queryOf: (on: Db) => Db["query"]): Transaction {
   return {
     query: queryOf(tx),
+    unawaited: (take) => ({ query: queryOf(tx.unawaited(take)) }),
     savepoint: (work) => tx.savepoint((part) => work(aroundQueries(part, queryOf))),
     onRollback: (undo) => tx.onRollback(undo),
     onCommit: (act) => tx.onCommit(act),

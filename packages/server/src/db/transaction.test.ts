@@ -42,6 +42,32 @@ describe("a transaction", () => {
     assert.equal((await noted()).includes(10), false);
   });
 
+  it("commits nothing when a statement fails that was not awaited", async () => {
+    const acts: string[] = [];
+
+    const transaction = db.transaction(async (tx) => {
+      tx.onCommit(() => acts.push("commit"));
+      tx.onRollback(() => acts.push("rollback"));
+      for (const number of [900, 900, 901]) await tx.unawaited().query(note(number));
+    });
+
+    await assert.rejects(transaction, { code: "23505" });
+    assert.deepEqual([acts, (await noted()).includes(900)], [["rollback"], false]);
+  });
+
+  it("fails only the part of a statement that was not awaited, and hands over rows before the commit acts", async () => {
+    const seen: unknown[] = [];
+
+    await db.transaction(async (tx) => {
+      const failing = tx.savepoint((part) => part.unawaited().query(sql`select 1 / 0`));
+      await assert.rejects(failing, /division by zero/);
+      tx.onCommit(() => seen.push("commit"));
+      await tx.unawaited((rows) => seen.push(...rows)).query(sql`select 1 as one`);
+    });
+
+    assert.deepEqual(seen, [{ one: 1 }, "commit"]);
+  });
+
   it("fails with the reason, not with what follows from it", async () => {
     const transaction = db.transaction(async (tx) => {
       await tx.query(sql`select 1 / 0`).catch(() => undefined);

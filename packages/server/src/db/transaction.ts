@@ -1,7 +1,7 @@
 /**
  * Transactions in few round trips. `begin` travels together with the first statement, and statements that are sent without
  * waiting for each other (`Promise.all`) travel together: PostgreSQL runs them in the order in which they were sent. So
- * a transaction that reads, decides and writes takes three round trips, `commit` included.
+ * a transaction that reads, decides and writes takes three round trips, `commit` included, or two if it does not await its writes.
  */
 import { errorCode } from "./error-code.ts";
 import { sql, type Db } from "./sql.ts";
@@ -9,6 +9,13 @@ import { sql, type Db } from "./sql.ts";
 export interface Transaction extends Db {
   /** Runs a part of the transaction, by statements on `part`. When it throws, only that part is rolled back. */
   savepoint<Result>(work: (part: Transaction) => Promise<Result>): Promise<Result>;
+  /**
+   * Sends statements without waiting for their answers, so that `commit` travels with them. Each resolves at once, with no rows. Its
+   * failure is thrown by the next awaited statement, or at the end of the transaction or part.
+   *
+   * @param take gets the real rows before the acts of `onCommit`. It must not throw
+   */
+  unawaited<Row extends object>(take?: (rows: readonly Row[]) => void): Db;
   /** Registers what to undo in this process if the transaction, or the part that this is, is rolled back. */
   onRollback(undo: () => void): void;
   /** Registers what to do in this process right after the commit. It must not throw. */
@@ -44,7 +51,7 @@ export async function inTransaction<Result>(
     result = await work(tx);
     await begun;
     tx.end();
-    const command = await connection.commit();
+    const [command] = await Promise.all([connection.commit(), ...tx.answers]);
     if (command !== "COMMIT") throw new Error("a statement of the transaction had failed");
   } catch (error) {
     tx.undo();
@@ -68,6 +75,8 @@ class Part implements Transaction {
   readonly #undos: (() => void)[] = [];
   readonly #acts: (() => void)[] = [];
   #isOver = false;
+  /** To the statements that were not awaited. */
+  readonly answers: Promise<void>[] = [];
 
   constructor(reasonFor: (error: unknown) => unknown, send: Db["query"]) {
     this.#reasonFor = reasonFor;
@@ -75,9 +84,24 @@ class Part implements Transaction {
   }
 
   async query<Row extends object>(...statement: Parameters<Db["query"]>): Promise<readonly Row[]> {
+    return this.#ask<Row>(...statement);
+  }
+
+  #ask<Row extends object>(...statement: Parameters<Db["query"]>): Promise<readonly Row[]> {
     // One of several statements failed, and who sent the others goes on: that must not write behind the rollback.
     if (this.#isOver) throw new Error("the transaction is over");
     return this.#send<Row>(...statement);
+  }
+
+  unawaited<Row extends object>(take?: (rows: readonly Row[]) => void): Db {
+    return {
+      query: async (statement, name) => {
+        const answer = this.#ask<Row>(statement, name).then(take);
+        answer.catch(() => undefined);
+        this.answers.push(answer);
+        return [];
+      },
+    };
   }
 
   async savepoint<Result>(work: (part: Transaction) => Promise<Result>): Promise<Result> {
@@ -86,7 +110,7 @@ class Part implements Transaction {
     const part = new Part(this.#reasonFor, (statement, name) => this.query(statement, name));
     try {
       const result = await work(part);
-      await set;
+      await Promise.all([set, ...part.answers]);
       part.end();
       this.#undos.push(() => part.undo());
       this.#acts.push(() => part.committed());
