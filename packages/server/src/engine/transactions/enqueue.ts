@@ -51,9 +51,12 @@ function hasOnlyPermits({ extra = {} }: NewJob): boolean {
 
 /** A job that is a step of a run and has nothing else beyond the plain but options, with that run. */
 function stepOf(job: NewJob): readonly [readonly [NewJob, store.RunOwner]] | undefined {
-  const { owner, options } = job.extra ?? {};
-  const memberCount = options === undefined ? 1 : 2;
-  if (owner?.kind !== "run" || Object.keys(job.extra ?? {}).length > memberCount) return undefined;
+  const { extra = {} } = job;
+  const { owner } = extra;
+  if (owner?.kind !== "run") return undefined;
+  let name: keyof typeof extra;
+  for (name in extra)
+    if (extra[name] !== undefined && name !== "owner" && name !== "options") return undefined;
   return [[job, owner]];
 }
 

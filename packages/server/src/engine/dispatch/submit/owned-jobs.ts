@@ -49,7 +49,7 @@ export class OwnedJobs {
     const queue = queueOf(spec, task);
     // Nobody is there to be told of a problem: such a job takes the permits that come closest.
     const limits = this.#lanes.limits.of(namespaceId, queue, spec.task).permitsOf(spec, queue);
-    return { ...job, queue, limits, wants: wantsText(spec, task) };
+    return { queue, limits, wants: wantsText(spec, task), ...job };
   }
 
   #laneOf({ namespaceId, queue, spec, limits, wants }: PlacedJob): Lane | undefined {

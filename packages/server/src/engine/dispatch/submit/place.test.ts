@@ -125,6 +125,16 @@ describe("jobs that are inserted in a transaction of another part", () => {
     assert.equal(await stateOf(undone.id), undefined);
   });
 
+  it("stay queued under a pause that this server has not heard of", async () => {
+    const job = aCheckedJob(lane);
+    await db.query(sql`update baton.lane set is_held = true where id = ${lane.id}`);
+
+    await db.transaction((tx) => dispatch.placement.insert(tx, [job]));
+
+    assert.deepEqual([lane.hasBacklog, worker.jobs.length, worker.session.freeCount], [true, 0, 2]);
+    assert.equal(await stateOf(job.id), "queued");
+  });
+
   it("reach their workers when the answer to the commit is lost", async () => {
     const job = aCheckedJob(lane);
     db.loseCommit(brokenConnection());

@@ -3,7 +3,7 @@
  * as leased to that slot's worker, so that it starts right after the commit; others are queued.
  */
 import type { Transaction } from "../../../db/transaction.ts";
-import type { NewJob } from "../../store/jobs/job-enqueue.ts";
+import { jobInsert, type InsertedJob, type NewJob } from "../../store/jobs/job-enqueue.ts";
 import { memberAdd } from "../../store/limits/limit-member.ts";
 import type { Effects } from "../../transactions/effects.ts";
 import { enqueuePlain } from "../../transactions/enqueue.ts";
@@ -41,6 +41,8 @@ export class Placement {
   async insert(tx: Transaction, jobs: readonly CheckedJob[]): Promise<Effects> {
     const placed = this.reserve(jobs);
     tx.onRollback(() => placed.release());
+    if (jobs.length <= UNAWAITED_JOBS_MAX && jobs.every(isForeseeable))
+      return insertUnawaited(tx, jobs, placed);
     const places = await findPlaces(tx, placed.rows);
     const states = await enqueuePlain(tx, placed.rows);
     await takePlaces(tx, placed.rows, states, places);
@@ -106,6 +108,34 @@ export class Placement {
     }
     return slots;
   }
+}
+
+/** For more jobs, the plain insert saves more than the round trip for its answer costs. */
+const UNAWAITED_JOBS_MAX = 8;
+
+/** Whether a job's state is known before its insert, unless a pause has just begun. */
+function isForeseeable(job: CheckedJob): boolean {
+  return !job.lane.isLimited && !job.lane.isHeld && !isDelayed(job);
+}
+
+async function insertUnawaited(
+  tx: Transaction,
+  jobs: readonly CheckedJob[],
+  placed: Placed,
+): Promise<Effects> {
+  const states = jobs.map((job): string => (job.workerId === undefined ? "queued" : "running"));
+  const effects = effectsOf(jobs, states);
+  const noteHeld = (held: readonly InsertedJob[]): void =>
+    jobs.forEach(({ id, lane, priority }, index) => {
+      if (!held.some((row) => row.id === id)) return;
+      states[index] = "queued";
+      // The end of the pause wakes the lanes that have a backlog.
+      lane.markBacklog();
+      lane.leaseStart.queued(priority);
+    });
+  await jobInsert(tx.unawaited(noteHeld), jobs, false);
+  tx.onCommit(() => placed.deliver(states));
+  return effects;
 }
 
 /** What the insert of jobs caused. @param states of each; undefined for one that was not inserted */
