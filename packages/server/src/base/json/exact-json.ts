@@ -35,6 +35,8 @@ export function exactJson(parsed: unknown, text: string): unknown {
 
 /** A reviver makes parsing several times slower, and few texts need one. */
 function hasExactNumber(text: string): boolean {
+  // `matchAll` copies its pattern, which costs more than parsing a short text.
+  if (text.search(SUSPECT_NUMBER) < 0) return false;
   for (const [, source = ""] of text.matchAll(SUSPECT_NUMBER)) {
     if (String(Number(source)) !== source) return true;
   }

@@ -342,13 +342,6 @@ export function initialState(
     Pick<RunState, "given" | "key" | "placeId"> & { readonly delay?: RunDelay | undefined } = {},
 ): RunState {
   return {
-    ...(traceParent !== undefined && { traceParent }),
-    ...(jobDefaults !== undefined && { jobDefaults }),
-    ...(rootId !== undefined && { rootId }),
-    ...(ownerId !== undefined && { ownerId }),
-    ...(delay !== undefined && { delay }),
-    ...(given !== undefined && { given }),
-    ...(key !== undefined && { key, placeId }),
     steps: LETTERS.pending.repeat(steps.length),
     executions: 0,
     open: {},
@@ -362,6 +355,14 @@ export function initialState(
     variables: { ...variables },
     signals: {},
     signalIds: [],
+    // Last: V8 is slow to add members behind a spread.
+    ...(traceParent !== undefined && { traceParent }),
+    ...(jobDefaults !== undefined && { jobDefaults }),
+    ...(rootId !== undefined && { rootId }),
+    ...(ownerId !== undefined && { ownerId }),
+    ...(delay !== undefined && { delay }),
+    ...(given !== undefined && { given }),
+    ...(key !== undefined && { key, placeId }),
   };
 }
 
@@ -431,11 +432,11 @@ export function writeState(state: RunState): string {
 
 /** @param kept what {@link writeState} made, parsed */
 export function readState(kept: Partial<RunState>, program: Program): RunState {
-  return { ...initialState(program), variables: {}, ...kept };
+  return Object.assign(initialState(program), { variables: {} }, kept);
 }
 
 /** `structuredClone` refuses exact numbers. */
-export function copyState(state: RunState): RunState {
+export function copyState<State extends Partial<RunState>>(state: State): State {
   return Object.assign({}, state, readJson(JSON.stringify(state)));
 }
 
