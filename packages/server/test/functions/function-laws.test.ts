@@ -219,6 +219,26 @@ describe("a durable function on a server", () => {
     await assert.rejects(baton.client.runs.retry(id), /repeat nothing.*charge.*rerun/);
   });
 
+  it("retries without repeating a step once the code is fixed", async () => {
+    const charge = (ctx: WorkflowContext) =>
+      ctx.step("charge", lose, { maxAttempts: 1 }).catch(() => ctx.step("notify", () => 1));
+    const { id, made, worker } = await start(async (ctx) => {
+      await charge(ctx);
+      throw new Fatal("no payment");
+    });
+    await endOf(id);
+    await worker.drain();
+    await baton.worker({
+      workflows: [workflow({ name: made.name, run: (_input, ctx) => charge(ctx) })],
+    });
+
+    await baton.client.runs.retry(id);
+
+    const { state, warnings } = await baton.client.runs.wait(id);
+    assert.equal(state, "succeeded");
+    assert.match(warnings.join(), /repeated no step.*charge.*rerun/);
+  });
+
   it("compensates after two cancels without a worker", async () => {
     const { id, made, worker } = await start(async (ctx) => {
       await ctx.step("charge", () => 1, { compensate: () => 0 });

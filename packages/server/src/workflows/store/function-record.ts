@@ -149,13 +149,15 @@ export interface FenceRow {
   /** Of the checkpoint in the list, from 0. */
   readonly index: number;
   readonly revision: number;
+  /** Of the records in its history. */
+  readonly count: number;
   readonly is_held: boolean;
   readonly is_full: boolean;
 }
 
 function fenceFacts(rows: Statement): Statement {
   return sql`
-    select told.place::integer - 1 as index, run.revision, ${isHeld} as is_held, ${isFull} as is_full
+    select told.place::integer - 1 as index, run.revision, size.count, ${isHeld} as is_held, ${isFull} as is_full
       from ${rows}`;
 }
 
@@ -179,7 +181,7 @@ export function checkpointLock(
 }
 
 /** A page ends with the revision that passes this size. */
-const PAGE_BYTES = 512 * 1024;
+export const PAGE_BYTES = 512 * 1024;
 
 export interface RecordRange {
   readonly runId: string;
@@ -257,6 +259,19 @@ export async function runIsMismatched(db: Db, id: string): Promise<boolean> {
   return (
     (await db.query(sql`select from baton.run where id = ${id} and paused_by = ${SELF}`)).length > 0
   );
+}
+
+/** Whether the worker that ran a function's finished job still serves, and no other one with that function has started since it did. */
+export async function isSameDeployment(db: Db, jobId: string): Promise<boolean> {
+  const rows = await db.query(sql`
+    select from baton.job_finished as job
+      join baton.lane on lane.id = job.lane_id
+     cross join lateral (
+             select id, is_draining, detached_at from baton.worker
+              where namespace_id = lane.namespace_id and gone_at is null and lane.task = any(tasks)
+              order by id desc limit 1) as newest
+     where job.id = ${jobId} and newest.id = job.worker_id and not newest.is_draining and newest.detached_at is null`);
+  return rows.length > 0;
 }
 
 /** The others are found by their own timers. */

@@ -24,6 +24,7 @@ import { resetsOf, stepsOf } from "../domain/functions/history.ts";
 import { account } from "../domain/functions/ledger.ts";
 import { breakOff, copyState, readState } from "../domain/run-state.ts";
 import {
+  isSameDeployment,
   recordDelete,
   recordListForDecider,
   runIsMismatched,
@@ -53,11 +54,16 @@ export async function decideFunctionRun(
   const stored = happenings.some((one) => needsHistory(row.state.function, one))
     ? await recordListForDecider(tx, row.id)
     : undefined;
+  const retriedJobId = happenings.some(({ kind }) => kind === "retried")
+    ? row.state.function?.jobId
+    : undefined;
   const run = draftOf(
     parts,
     { row, program },
     {
-      ...{ steps: stepsOf(stored ?? []), resets: resetsOf(stored ?? []) },
+      steps: stepsOf(stored ?? []),
+      resets: resetsOf(stored ?? []),
+      isSameCode: retriedJobId !== undefined && (await isSameDeployment(tx, retriedJobId)),
       leftoverChildId: happenings.some(isRepair) ? await leftoverChild(tx, row.id) : undefined,
       isMismatched: row.is_paused && (await runIsMismatched(tx, row.id)),
     },
@@ -106,7 +112,7 @@ export async function breakFunction(
 function draftOf(
   { payloadBytesMax }: RunParts,
   { row, program }: Pick<DecidedRun, "row" | "program">,
-  read: Pick<FunctionFacts, "steps" | "resets" | "leftoverChildId" | "isMismatched">,
+  read: Pick<FunctionFacts, "steps" | "resets" | "leftoverChildId" | "isMismatched" | "isSameCode">,
 ): FunctionDraft {
   const facts = {
     id: row.id,
@@ -121,7 +127,7 @@ function draftOf(
     ...read,
   };
   // A transaction that is rolled back to a savepoint decides about the same row again.
-  return new FunctionDraft(program, facts, copyState(readState(row.state, program)));
+  return new FunctionDraft(program, facts, readState(copyState(row.state), program));
 }
 
 /** A descendant with unfinished compensations. Steps in doubt do not count: a retry runs them again under their keys. */

@@ -22,6 +22,8 @@ export interface FunctionFacts extends Pick<
   readonly resets: ReadonlyMap<string, StepRecord>;
   /** Read only for repairs: a child run that has ended with unfinished compensations. */
   readonly leftoverChildId: string | undefined;
+  /** Read only for retries: no worker can have newer code than the one in which the function has ended. */
+  readonly isSameCode?: boolean;
 }
 
 export interface Closing {

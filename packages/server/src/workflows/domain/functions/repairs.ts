@@ -2,7 +2,7 @@
 import { AppError } from "../../../base/errors.ts";
 import { RefusedChange, UnchangedRun } from "../decision.ts";
 import type { Repair } from "../run-state.ts";
-import { setUnresolved } from "../repairs/unresolved.ts";
+import { setUnresolved, warn } from "../repairs/unresolved.ts";
 import { abort, endAgain, revive, stop, tellStop } from "./endings.ts";
 import type { FunctionDraft } from "./function-draft.ts";
 import { FUNCTION_NAME, waitsOf } from "./function-state.ts";
@@ -145,12 +145,17 @@ function requireRepairable({ facts, state, own }: FunctionDraft): void {
     throw new RefusedChange("The history of the run is full. Restart it instead.");
 }
 
-/** Refuses a retry that would only replay a caught failure, and the throw that has followed it. */
+/** Refuses a retry that would only replay a caught failure, and the throw that has followed it. Newer code may not throw. */
 function requireProgress(run: FunctionDraft, steps: readonly RecordedStep[], code = ""): void {
   const { steps: byName } = run.facts;
   const failed = steps.findLast(({ state, compensates }) => state === "failed" && !compensates);
   const hasThrown = byName.has(FAILURE) && !byName.has(STOP) && !CODES_OF_BUGS.test(code);
   if (run.plan.length > 0 || failed === undefined || !hasThrown) return;
+  if (run.facts.isSameCode !== true)
+    return warn(
+      run.state,
+      `A retry has repeated no step: the function had caught the failure of ${failed.name}. To repeat that step, use rerun.`,
+    );
   throw new RefusedChange(
     `A retry would repeat nothing: the function has caught the failure of ${failed.name}, and thrown an error without it as its cause. Use rerun with that step, or with ${FUNCTION_NAME} if the code has changed.`,
   );
