@@ -45,6 +45,7 @@ describe("concurrent starts of runs", () => {
   const entrances: Operations[][] = [];
   /** What happens to the next transactions that start runs or claim keys. */
   let faults: ("lose_commit" | "lose_answer" | "none")[] = [];
+  let beforeLoss: (() => Promise<unknown>) | undefined;
   let lostCount = 0;
   let deadlockCount = 0;
 
@@ -71,6 +72,7 @@ describe("concurrent starts of runs", () => {
         if (isConflictError(error)) deadlockCount += 1;
         throw error;
       });
+    if (fault !== undefined) await beforeLoss?.();
     lose("lose_answer");
     return result;
   };
@@ -118,6 +120,50 @@ describe("concurrent starts of runs", () => {
       [false, true, "idempotency_conflict"].flatMap((answer) => Array(20).fill(answer)),
     );
     assert.equal(new Set((await stored(mark)).map(({ transaction }) => transaction)).size, 1);
+  });
+
+  it("use the version that another server has just stored, with its schema", async () => {
+    const name = randomUUID();
+    const versions: unknown[] = [];
+
+    for (const [type, input] of [
+      ["number", "1"],
+      ["integer", "1"],
+      ["string", '"a"'],
+    ] as const) {
+      await on(1).workflowPut({ name, inputSchema: { type }, steps: { only: WORKFLOWS.waits } });
+      const { runId } = await on(0).runStart(
+        { ...request(name, type, input), workflow: name },
+        randomUUID(),
+      );
+      versions.push(
+        ...(await database.query(
+          sql`select workflow_version as n from baton.run where id = ${runId}`,
+        )),
+      );
+    }
+    await database.query(sql`delete from baton.workflow where name = ${name}`);
+
+    await assert.rejects(on(0).runStart({ workflow: name, input: '"a"' }), {
+      code: "workflow_not_found",
+    });
+    assert.deepEqual([versions, (await stored(name)).length], [[{ n: 1 }, { n: 2 }, { n: 3 }], 3]);
+  });
+
+  it("start one run when its answer is lost and a new version is stored meanwhile", async () => {
+    const name = randomUUID();
+    await on(1).workflowPut({ name, steps: { only: WORKFLOWS.waits } });
+    await on(0).runStart({ workflow: name, input: "1" });
+    faults = ["lose_answer"];
+    beforeLoss = () => on(1).workflowPut({ name, steps: { other: WORKFLOWS.waits } });
+
+    const { runId } = await on(0).runStart({ ...request(name, undefined), workflow: name });
+    beforeLoss = undefined;
+
+    assert.deepEqual(
+      (await stored(name)).map(({ id }) => id),
+      [runId],
+    );
   });
 
   it("start one run for each key, and tell each caller the truth", async () => {
@@ -204,6 +250,7 @@ describe("concurrent starts of runs", () => {
         start: { id: randomUUID(), namespaceId, ...program, ...given },
         keys: { idempotency, whenFull: "wait" },
         requestId: undefined,
+        isPresumed: false,
       };
     });
     const waiters = sql`

@@ -13,11 +13,7 @@ import { withRetry } from "../../db/retry.ts";
 import type { Effects } from "../../engine/transactions/effects.ts";
 import type { StartedRun } from "../domain/run-view.ts";
 import type { RunParts } from "../transactions/run-parts.ts";
-import {
-  startSingleRuns,
-  type KeyedRun,
-  type SingleStart,
-} from "../transactions/start-keyed-runs.ts";
+import { startSingleRuns, type SingleStart } from "../transactions/start-keyed-runs.ts";
 
 export interface RunStartsOptions {
   readonly db: Database;
@@ -27,7 +23,7 @@ export interface RunStartsOptions {
 }
 
 interface StartCall extends SingleStart {
-  readonly resolve: (started: StartedRun) => void;
+  readonly resolve: (started: StartedRun | undefined) => void;
   readonly reject: (error: unknown) => void;
 }
 
@@ -58,12 +54,13 @@ export class RunStarts {
    * Resolves when the run is durable.
    *
    * @param run for which `isBatchable` holds
+   * @returns undefined if its presumed version is not the latest: nothing has started
    * @throws AppError idempotency_conflict, resource_exhausted, unavailable
    */
-  add({ start, keys }: KeyedRun, requestId: string | undefined): Promise<StartedRun> {
+  add({ start, keys, requestId, isPresumed }: SingleStart): Promise<StartedRun | undefined> {
     const batcher = keys.idempotency === undefined ? this.#plain : this.#keyed;
     return new Promise((resolve, reject) => {
-      batcher.add({ start, keys, requestId, resolve, reject }, 1, start.input.length);
+      batcher.add({ start, keys, requestId, isPresumed, resolve, reject }, 1, start.input.length);
     });
   }
 
@@ -89,10 +86,11 @@ export class RunStarts {
       );
       return () => {
         announce(effects);
-        answers.forEach((answer, index) => {
-          if (answer instanceof AppError) calls[index]?.reject(answer);
-          else calls[index]?.resolve(answer);
-        });
+        for (const call of calls) {
+          const answer = answers.get(call);
+          if (answer instanceof AppError) call.reject(answer);
+          else call.resolve(answer);
+        }
       };
     });
   }

@@ -6,15 +6,23 @@ import { withRetry } from "../../db/retry.ts";
 import { workflowProgram, type WorkflowProgram } from "../store/workflow.ts";
 import type { Programs } from "../transactions/programs.ts";
 
+const REMEMBERED_MAX = 10_000;
+
 export class WorkflowLookup {
   readonly #db: Database;
   readonly #programs: Programs;
   /** Statements that were not sent yet: each caller sees what was committed before its call. */
   readonly #waiting = new Map<string, Promise<WorkflowProgram | undefined>>();
+  readonly #latest = new Map<string, WorkflowProgram | undefined>();
 
   constructor(db: Database, programs: Programs) {
     this.#programs = programs;
     this.#db = db;
+  }
+
+  /** The latest version when this server last looked. The transaction that starts a run must confirm it. */
+  recall(namespaceId: number, name: string): WorkflowProgram | undefined {
+    return this.#latest.get(`${namespaceId} ${name}`);
   }
 
   /** The latest version, or a certain one; undefined when there is none. */
@@ -32,6 +40,8 @@ export class WorkflowLookup {
         const found = await workflowProgram(this.#db, namespaceId, name, version);
         // Otherwise each run of a bulk would read a program that this server does not know yet.
         if (found !== undefined) await this.#programs.read(this.#db, [found.program_id]);
+        if (this.#latest.size >= REMEMBERED_MAX) this.#latest.clear();
+        if (version === undefined) this.#latest.set(`${namespaceId} ${name}`, found);
         return found;
       });
     });

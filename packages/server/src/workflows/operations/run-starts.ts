@@ -133,10 +133,11 @@ async function programOf(context: WorkflowContext, request: RunRequest): Promise
   return { programId, workflow: definition.name, workflowVersion: undefined };
 }
 
-/** Checks the runs of one call and finds their programs. They start later. */
+/** Checks the runs of one call and finds their programs. They start later. @param presumed the program of all of them */
 async function prepareRuns(
   context: WorkflowContext,
   requests: readonly { readonly spec: RunRequest; readonly index: number }[],
+  presumed?: RunProgram,
 ): Promise<{ readonly runs: readonly KeyedRun[]; readonly problems: readonly BadJob[] }> {
   const { db, namespaceId } = context;
   const problems: BadJob[] = [];
@@ -150,11 +151,14 @@ async function prepareRuns(
   const finding = requests.map(async ({ spec: request, index }) => {
     try {
       refuse(repeatedKey(keys, request, index) ?? checkRequest(request));
-      const program = await programOfCall(request);
+      const program = presumed ?? (await programOfCall(request));
       const subject = `A run of ${JSON.stringify(program.workflow)}`;
       context.untidy.tolerate(subject, untidyRunOptions(request));
-      const known = await withRetry(db, () => context.runs.programs.read(db, [program.programId]));
-      return [{ request, index, program, compiled: known.get(program.programId) }];
+      const { programs } = context.runs;
+      const compiled =
+        programs.recall(program.programId) ??
+        (await withRetry(db, () => programs.get(db, program.programId)));
+      return [{ request, index, program, compiled }];
     } catch (error) {
       return note(index, error);
     }
@@ -258,16 +262,39 @@ async function startRun(
   request: RunRequest,
   requestId: string | undefined,
 ): Promise<StartedRun> {
+  const quick = await startPresumed(context, request, requestId);
+  if (quick !== undefined) return quick;
   const {
     runs: [run],
     problems,
   } = await prepareRuns(context, [{ spec: request, index: 0 }]);
   if (run === undefined)
     throw problems[0]?.error ?? new Error("a run was neither prepared nor refused");
-  if (isBatchable(run)) return context.runStarts.add(run, requestId);
-  const [started] = await startKeyed(context, [run], requestId);
+  const [started] = isBatchable(run)
+    ? [await context.runStarts.add({ requestId, isPresumed: false, ...run })]
+    : await startKeyed(context, [run], requestId);
   if (started === undefined) throw new Error("a start answered nothing for one run");
   return started;
+}
+
+/** Saves the lookup of the latest version. @returns undefined if nothing has started: only a lookup can justify a refusal */
+async function startPresumed(
+  context: WorkflowContext,
+  request: RunRequest,
+  requestId: string | undefined,
+): Promise<StartedRun | undefined> {
+  if (
+    !("workflow" in request) ||
+    (request.version ?? request.limit ?? request.debounce) !== undefined
+  )
+    return undefined;
+  const { workflow } = request;
+  const latest = context.workflowLookup.recall(context.namespaceId, workflow);
+  if (latest === undefined) return undefined;
+  const program = { programId: latest.program_id, workflow, workflowVersion: latest.version };
+  const [run] = (await prepareRuns(context, [{ spec: request, index: 0 }], program)).runs;
+  if (run === undefined || !isBatchable(run)) return undefined;
+  return context.runStarts.add({ requestId, isPresumed: true, ...run });
 }
 
 async function startRuns(

@@ -1,4 +1,6 @@
 /** Statements about runs. A transaction that changes a run or its steps locks its row first. */
+import assert from "node:assert/strict";
+
 import { integerArray, textArray, uuidArray } from "../../db/array-parameter.ts";
 import { ms } from "../../db/clock.ts";
 import type { Db } from "../../db/db.ts";
@@ -381,28 +383,41 @@ export async function runsPresent(db: Db, ids: readonly string[]): Promise<Reado
   return new Set(rows.map(({ id }) => id));
 }
 
-/** The database's clock, and which of these workflows are paused, for runs that start. Locks as {@link isRunPaused} does. */
-export async function runStartFacts(
-  tx: Db,
-  namespaceIds: readonly number[],
-  workflows: readonly string[],
-): Promise<{ readonly nowMs: number; readonly isPaused: readonly boolean[] }> {
-  const [row] = await tx.query<{
-    readonly now_ms: number;
-    readonly is_paused: readonly boolean[];
-  }>(
+export interface StartFacts {
+  /** The database's clock. */
+  readonly now_ms: number;
+  readonly is_paused: boolean;
+  /** These two are of the workflow's latest version. */
+  readonly version: number | null;
+  readonly program_id: number | null;
+}
+
+type WorkflowRef = Pick<NewRun, "namespaceId" | "workflow">;
+export type StartFactsOf = (start: WorkflowRef) => StartFacts;
+
+/** What runs that start need to know of their workflows. Locks as {@link isRunPaused} does. */
+export async function runStartFacts(tx: Db, starts: readonly WorkflowRef[]): Promise<StartFactsOf> {
+  const keyOf = ({ namespaceId, workflow }: WorkflowRef): string => `${namespaceId} ${workflow}`;
+  const asked = [...new Map(starts.map((start) => [keyOf(start), start])).values()];
+  const rows = await tx.query<StartFacts>(
     sql`
-    select ${ms(sql`baton.clock()`)} as now_ms,
-           array(select exists (select from baton.pause
-                                 where pause.namespace_id = start.namespace_id and pause.kind = 'workflow'
-                                   and pause.name = start.workflow
-                                   for key share)
-                   from unnest(${integerArray(namespaceIds)}::integer[], ${textArray(workflows)}::text[])
-                          with ordinality as start(namespace_id, workflow, n)
-                  order by n) as is_paused`,
+    select ${ms(sql`baton.clock()`)} as now_ms, latest.version, latest.program_id,
+           exists (select from baton.pause
+                    where pause.namespace_id = start.namespace_id and pause.kind = 'workflow' and pause.name = start.workflow
+                      for key share) as is_paused
+      from unnest(
+             ${integerArray(asked.map((start) => start.namespaceId))}::integer[],
+             ${textArray(asked.map((start) => start.workflow))}::text[]
+           ) with ordinality as start(namespace_id, workflow, n)
+      left join lateral (
+             select version, program_id from baton.workflow
+              where namespace_id = start.namespace_id and name = start.workflow
+              order by version desc limit 1) as latest on true
+     order by n`,
     "run_start_facts",
   );
-  return { nowMs: row?.now_ms ?? Date.now(), isPaused: row?.is_paused ?? [] };
+  const found = new Map(asked.map((start, index) => [keyOf(start), rows[index]]));
+  return (start) => found.get(keyOf(start)) ?? assert.fail("the workflow was not asked for");
 }
 
 /** Begins a new generation of a live run, which keeps what is absent. @param given `input` is JSON text */

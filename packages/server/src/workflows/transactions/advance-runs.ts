@@ -23,37 +23,33 @@ import { programOf } from "./programs.ts";
 import type { Children, DecidedRun, RunParts, RunStart } from "./run-parts.ts";
 import { writeRuns } from "./write-runs.ts";
 
-/** Starts runs, and their first steps with them. */
+/** Starts runs, and their first steps with them. @param known if this transaction has read them */
 export async function startRuns(
   tx: Transaction,
   parts: RunParts,
   starts: readonly RunStart[],
+  known?: store.StartFactsOf,
 ): Promise<Effects> {
   if (starts.length === 0) return NO_EFFECTS;
-  const [programs, { nowMs, isPaused }] = await Promise.all([
+  const [programs, factsOf] = await Promise.all([
     parts.programs.read(
       tx,
       starts.map((start) => start.programId),
     ),
-    store.runStartFacts(
-      tx,
-      starts.map((start) => start.namespaceId),
-      starts.map((start) => start.workflow),
-    ),
+    known ?? store.runStartFacts(tx, starts),
   ]);
   const advanced: DecidedRun[] = [];
   const budget = batchBudget();
   const inserted: store.NewRun[] = [];
-  for (const [index, start] of starts.entries()) {
+  for (const start of starts) {
     const program = programOf(programs, start.programId);
-    const row = { ...newRow(start, program, nowMs), is_paused: isPaused[index] === true };
+    const row = newRow(start, program, factsOf(start));
     const run = await decideRun(tx, parts, { row, program }, [{ kind: "started" }], budget);
     advanced.push(run);
     inserted.push({ ...ROOT, ...start, depth: row.depth, state: run.stateText });
   }
-  const inserting = store.runInsert(tx, inserted);
-  const [effects] = await Promise.all([writeRuns(tx, parts, advanced, { isNew: true }), inserting]);
-  return effects;
+  await store.runInsert(tx.unawaited(), inserted);
+  return writeRuns(tx, parts, advanced, { isNew: true });
 }
 
 /** Of a run that no step of another one starts. */
@@ -219,7 +215,7 @@ export async function breakRuns(
   return writeRuns(tx, parts, broken, { isNew: false });
 }
 
-function newRow(start: RunStart, program: Program, nowMs: number): store.RunRow {
+function newRow(start: RunStart, program: Program, facts: store.StartFacts): store.RunRow {
   return {
     id: start.id,
     namespace_id: start.namespaceId,
@@ -232,7 +228,7 @@ function newRow(start: RunStart, program: Program, nowMs: number): store.RunRow 
     parent_step: null,
     parent_branch: null,
     depth: start.depth ?? 0,
-    is_paused: false,
+    is_paused: facts.is_paused,
     is_waiting: false,
     is_parent_told: false,
     workflow: start.workflow,
@@ -241,7 +237,7 @@ function newRow(start: RunStart, program: Program, nowMs: number): store.RunRow 
     limit_count: start.limit?.count ?? null,
     schedule_id: start.scheduleId ?? null,
     correlation_id: start.correlationId ?? null,
-    started_ms: nowMs,
-    now_ms: nowMs,
+    started_ms: facts.now_ms,
+    now_ms: facts.now_ms,
   };
 }

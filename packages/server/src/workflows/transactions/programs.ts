@@ -9,6 +9,10 @@ const REMEMBERED_MAX = 1_000;
 export class Programs {
   readonly #byId = new Map<number, Program>();
 
+  recall(id: number): Program | undefined {
+    return this.#byId.get(id);
+  }
+
   async get(db: Db, id: number): Promise<Program> {
     return programOf(await this.read(db, [id]), id);
   }

@@ -20,11 +20,12 @@ import { receiptInsert, type ReceiptItem } from "../../engine/store/jobs/receipt
 import { mergeEffects, type Effects } from "../../engine/transactions/effects.ts";
 import { RULES } from "../domain/program.ts";
 import type { StartedRun } from "../domain/run-view.ts";
-import { runOutcome, runsPresent } from "../store/run.ts";
+import { runOutcome, runsPresent, runStartFacts } from "../store/run.ts";
 import { programOfRun } from "../store/workflow.ts";
+import { startRuns } from "./advance-runs.ts";
 import { replaceDebouncedRuns } from "./debounce-runs.ts";
 import type { RunParts, RunStart } from "./run-parts.ts";
-import { startLimitedRuns } from "./start-limited-runs.ts";
+import { startLimitedRuns, type LimitedStart } from "./start-limited-runs.ts";
 
 export interface RunKeys {
   readonly idempotency:
@@ -54,6 +55,8 @@ export function isLimitedBulk(runs: readonly KeyedRun[]): boolean {
 /** A run that a call starts alone. */
 export interface SingleStart extends KeyedRun {
   readonly requestId: string | undefined;
+  /** Its version is only remembered as the latest. The first try that confirms it clears this, since that try may commit. */
+  isPresumed: boolean;
 }
 
 /** Whether a run can share a transaction with those of other calls: its keys need no decision about other runs' states. */
@@ -91,7 +94,7 @@ export function startKeyedRuns(
     }));
     const effects = mergeEffects([
       replaced.effects,
-      await startNew(tx, parts, delayed, started, isRepeat),
+      await startLimitedRuns(tx, parts, await newRuns(tx, delayed, started, isRepeat)),
     ]);
     const namespaceId = runs[0]?.start.namespaceId;
     if (requestId !== undefined && namespaceId !== undefined)
@@ -105,15 +108,29 @@ export function startKeyedRuns(
  *
  * @param runs for which {@link isBatchable} holds
  * @param isRepeat whether any of them was tried before
- * @returns the answer to each call, in order; an `idempotency_conflict` refuses only its own call
+ * @returns the answer to each call; an `idempotency_conflict` refuses only its own call. Calls whose presumed version
+ *   is outdated have none, and nothing is written for them
  */
 export function startSingleRuns(
   database: Database,
   parts: RunParts,
-  runs: readonly SingleStart[],
+  calls: readonly SingleStart[],
   isRepeat: boolean,
-): Promise<{ readonly answers: readonly StartAnswer[]; readonly effects: Effects }> {
+): Promise<{
+  readonly answers: ReadonlyMap<SingleStart, StartAnswer | undefined>;
+  readonly effects: Effects;
+}> {
   return database.transaction(async (tx) => {
+    const factsOf = await runStartFacts(
+      tx,
+      calls.map(({ start }) => start),
+    );
+    for (const call of calls) {
+      const { version, program_id: programId } = factsOf(call.start);
+      call.isPresumed &&=
+        version !== call.start.workflowVersion || programId !== call.start.programId;
+    }
+    const runs = calls.filter(({ isPresumed }) => !isPresumed);
     const answers = await claimKeys(tx, runs);
     const receipts = runs.flatMap(({ start: { namespaceId }, requestId }, index) => {
       const answer = answers[index];
@@ -121,11 +138,10 @@ export function startSingleRuns(
         ? []
         : [{ namespaceId, requestId, items: [itemOf(answer)] }];
     });
-    const [, effects] = await Promise.all([
-      receiptInsert(tx, receipts, isRepeat),
-      startNew(tx, parts, runs, answers, isRepeat),
-    ]);
-    return { answers, effects };
+    await receiptInsert(tx.unawaited(), receipts, isRepeat);
+    const starts = (await newRuns(tx, runs, answers, isRepeat)).map(({ start }) => start);
+    const effects = await startRuns(tx, parts, starts, factsOf);
+    return { answers: new Map(runs.map((run, index) => [run, answers[index]])), effects };
   });
 }
 
@@ -160,14 +176,13 @@ function itemOf({ runId, isDuplicate }: StartedRun): ReceiptItem {
   return { id: runId, isDuplicate };
 }
 
-/** Starts the runs that are neither duplicates nor refused. @param answers in the order of `runs` */
-async function startNew(
+/** The runs that are neither duplicates nor refused. @param answers in the order of `runs` */
+async function newRuns(
   tx: Transaction,
-  parts: RunParts,
   runs: readonly KeyedRun[],
   answers: readonly StartAnswer[],
   isRepeat: boolean,
-): Promise<Effects> {
+): Promise<readonly LimitedStart[]> {
   const ids = runs.map(({ start }) => start.id);
   // An earlier try may have been committed though its answer was lost.
   const present = isRepeat ? await runsPresent(tx, ids) : new Set<string>();
@@ -176,11 +191,7 @@ async function startNew(
     const answer = answers[index];
     return !(answer instanceof AppError) && answer?.runId === start.id && !present.has(start.id);
   });
-  return startLimitedRuns(
-    tx,
-    parts,
-    fresh.map(({ start, keys }) => ({ start, whenFull: keys.whenFull })),
-  );
+  return fresh.map(({ start, keys }) => ({ start, whenFull: keys.whenFull }));
 }
 
 /**
