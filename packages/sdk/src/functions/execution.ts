@@ -253,13 +253,26 @@ export class Execution {
     if (isPolling || this.replay.isStopped) await this.#exchange();
   }
 
+  #onlyCalls(records: readonly NewStepRecord[]): boolean {
+    if (!this.isIdle || this.#outbox.length + this.replay.changed.size > 0) return false;
+    return (
+      records.length > 0 &&
+      records.every(({ record }) => record?.kind === "task" && record.state === "waiting")
+    );
+  }
+
   /** Commits the first records of the outbox, and reads the history to its end. */
   async #exchange(): Promise<void> {
     const { replay } = this;
     const begun: Step[] = [];
     for (let records = takeBatch(this.#outbox), hasMore = true; hasMore; records = []) {
       const isIdle = this.#running.size + this.#announced.size === 0;
-      const ack = await this.host.checkpoint(replay.history.revision, records, isIdle);
+      const ack = await this.host.checkpoint(
+        replay.history.revision,
+        records,
+        isIdle,
+        this.#onlyCalls(records),
+      );
       replay.add(ack.records);
       replay.history.revision = ack.revision;
       this.#isHeld ||= ack.isHeld;

@@ -21,11 +21,18 @@ export interface Activation {
   /** Resolves when the server has the worker's workflows, which the function may call. */
   readonly registered: Promise<void> | undefined;
   readonly resultBytesMax: number;
-  /** One at a time. @param isIdle no step runs or must start, so another function may have the slot meanwhile @throws LeaseLost */
+  /**
+   * One at a time.
+   *
+   * @param isIdle no step runs or must start, so another function may have the slot meanwhile
+   * @param awaitsCall nothing can happen until one of these records' tasks ends
+   * @throws LeaseLost
+   */
   readonly checkpoint: (
     revision: number,
     records: NewStepRecord[],
     isIdle?: boolean,
+    awaitsCall?: boolean,
   ) => Promise<CheckpointAck>;
   readonly isDraining: () => boolean;
   /** These two are absent in a worker of an older copy of this package. */
@@ -59,14 +66,14 @@ export class CheckpointOutbox {
     this.#wakeUps.push(wakeUp);
   }
 
-  add(attempt: Attempt, revision: number, records: NewStepRecord[]): Promise<CheckpointAck> {
+  add(attempt: Attempt, content: Omit<Checkpoint, "jobId" | "attempt">): Promise<CheckpointAck> {
     if (attempt.phase !== "running") return Promise.reject(STALE);
     const { jobId, attempt: number } = attempt.job;
     this.#drop(this.#pending.get(jobId));
     const pending = {
-      ...deferred<CheckpointAck>(),
       attempt,
-      checkpoint: { jobId, attempt: number, revision, records },
+      checkpoint: { jobId, attempt: number, ...content },
+      ...deferred<CheckpointAck>(),
     };
     this.#pending.set(jobId, pending);
     this.#waiting.add(pending);

@@ -15,6 +15,10 @@ export class SlotLending {
   #committingCount = 0;
   #peak = { count: 0, atMs: 0 };
 
+  get committingCount(): number {
+    return this.#committingCount;
+  }
+
   /** A function has ended its turn, and waits for a checkpoint. */
   begin(turnMs: number, nowMs: number): void {
     const count = (this.#committingCount += 1);

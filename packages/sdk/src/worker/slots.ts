@@ -38,6 +38,12 @@ export class Slots {
     return this.#ready.size > 0;
   }
 
+  /** Whether a function may stay while it waits for a call, without keeping other jobs from starting. */
+  get isHalfFree(): boolean {
+    const used = this.#takenSlots + this.#readySlots + this.#lending.committingCount;
+    return 2 * used <= this.#options.settings.slots;
+  }
+
   /** What to tell the server: how many jobs of functions the worker takes beyond its slots. */
   offer(): number | undefined {
     const lent = this.#lending.lentSlots();

@@ -220,10 +220,11 @@ class StreamWorker implements Worker {
         this.#checkpoints.wake({ runId, jobId: attempt.job.jobId, awaitedMs });
         this.#planFlush();
       },
-      checkpoint: async (revision, records, isIdle) => {
+      checkpoint: async (revision, records, isIdle, onlyCalls) => {
         this.#planFlush();
-        const ack = this.#checkpoints.add(attempt, revision, records);
         const { slots } = this.#attempts;
+        const awaitsCall = (onlyCalls === true && slots.isHalfFree) || undefined;
+        const ack = this.#checkpoints.add(attempt, { revision, records, awaitsCall });
         if (isIdle !== true || !slots.lends(attempt)) return ack;
         // A function that is held starts nothing, and goes on in a new job.
         return (await slots.lendUntil(attempt, ack)) ? ack : { ...(await ack), isHeld: true };

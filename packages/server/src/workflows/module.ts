@@ -31,6 +31,7 @@ import { linkKey } from "./store/link-key.ts";
 import { runTreePrune } from "./store/run-tree.ts";
 import { runValuePrune } from "./store/run-value.ts";
 import { ApprovalLinks } from "./transactions/approval-links.ts";
+import { HistoryFeed } from "./transactions/history-feed.ts";
 import { Journals } from "./transactions/journals.ts";
 import { Programs } from "./transactions/programs.ts";
 import { ValueCache } from "./transactions/read-values.ts";
@@ -81,6 +82,7 @@ export async function workflowModule(
     programs: new Programs(),
     values: new ValueCache(),
     journals: new Journals(),
+    feed: new HistoryFeed(),
     knownTask: (namespaceId, name) => engine.lanes.task(namespaceId, name),
     readEnvironment,
     untidy: engine.untidy,

@@ -2,6 +2,7 @@ import { Untidy } from "../../src/engine/domain/untidy.ts";
 import { CONDUCTOR_TRANSLATIONS } from "../../src/compat/conductor/domain/dialect.ts";
 import { NO_EFFECTS } from "../../src/engine/transactions/effects.ts";
 import { ApprovalLinks } from "../../src/workflows/transactions/approval-links.ts";
+import { HistoryFeed } from "../../src/workflows/transactions/history-feed.ts";
 import { Journals } from "../../src/workflows/transactions/journals.ts";
 import { Programs } from "../../src/workflows/transactions/programs.ts";
 import { ValueCache } from "../../src/workflows/transactions/read-values.ts";
@@ -14,6 +15,7 @@ export const NO_PARTS: RunParts = {
   programs: new Programs(),
   values: new ValueCache(),
   journals: new Journals(),
+  feed: new HistoryFeed(),
   knownTask: () => undefined,
   readEnvironment: () => Promise.resolve([]),
   ...CONDUCTOR_TRANSLATIONS,

@@ -2,7 +2,7 @@
  * Commits the checkpoints of durable functions in batches, across runs and workers.
  *
  * Most hold only results of steps, and their run has not changed: one statement appends them. The others, and what that statement
- * leaves out, take a transaction and then read what their worker does not know yet.
+ * leaves out, take a transaction. What their worker does not know yet comes from the history feed, or else is read.
  */
 import { Batcher } from "../../base/batcher.ts";
 import { BATCH_BYTES_MAX, OUTCOME_BATCH_MAX } from "../../base/limits.ts";
@@ -16,9 +16,11 @@ import {
   checkpointAppend,
   checkpointFences,
   recordPages,
+  type FenceRow,
   type HeldCheckpoint,
 } from "../store/function-record.ts";
 import { failWaking } from "../transactions/fire-timers.ts";
+import type { Follower } from "../transactions/history-feed.ts";
 import type { RunParts } from "../transactions/run-parts.ts";
 import { writeCheckpoints } from "../transactions/write-checkpoints.ts";
 
@@ -35,8 +37,18 @@ interface Call {
   readonly reject: (error: unknown) => void;
 }
 
+interface Committed {
+  readonly fences: ReadonlyMap<HeldCheckpoint, FenceRow>;
+  /** Those whose requests may have been left out. */
+  readonly held: ReadonlySet<HeldCheckpoint>;
+  /** Not all of the new jobs went to workers at once. */
+  readonly hasQueued: boolean;
+}
+
 /** Each can read a page of its history. */
 const DECIDED_BATCH_MAX = 100;
+/** How long a function stays in its worker for the end of a call. Beside a longer call, suspending and resuming it costs little. */
+const CALL_WAIT_MS_MAX = 25;
 
 export class Checkpoints {
   readonly #options: CheckpointsOptions;
@@ -115,10 +127,48 @@ export class Checkpoints {
   }
 
   async #decide(all: readonly Call[]): Promise<void> {
-    const { db, onError } = this.#options;
+    const { feed } = this.#options.runs;
     const calls = firstOfEachRun(all, this.#others);
+    const writing = calls
+      .map(({ checkpoint }) => checkpoint)
+      .filter(({ records }) => records.length > 0);
+    const followers = new Map(writing.map((checkpoint) => [checkpoint, feed.follow(checkpoint)]));
+    try {
+      const { fences, held, hasQueued } = await this.#commit(writing);
+      const unanswered: Call[] = [];
+      for (const call of calls) {
+        const { checkpoint } = call;
+        const [fence, follower] = [fences.get(checkpoint), followers.get(checkpoint)];
+        if (follower !== undefined && fence?.revision === checkpoint.revision && !fence.is_held) {
+          followers.delete(checkpoint);
+          // A queued call may need the function's slot or permit, or end on another server.
+          const mayWait = checkpoint.awaitsCall === true && !hasQueued;
+          this.#answerFromFeed(call, follower, { count: fence.count, mayWait }).catch(call.reject);
+        } else unanswered.push(call);
+      }
+      if (unanswered.length > 0) await this.#read(unanswered, held);
+    } finally {
+      for (const follower of followers.values()) feed.leave(follower);
+    }
+  }
+
+  async #answerFromFeed(
+    call: Call,
+    follower: Follower,
+    { count, mayWait }: { readonly count: number; readonly mayWait: boolean },
+  ): Promise<void> {
+    const { jobId, attempt } = call.checkpoint;
+    if (mayWait) await follower.news(CALL_WAIT_MS_MAX);
+    this.#options.runs.feed.leave(follower);
+    const page = follower.page(count);
+    if (page !== undefined)
+      call.resolve({ jobId, attempt, isHeld: false, isStale: false, ...page });
+    else add(this.#others, { ...call, checkpoint: { ...call.checkpoint, records: [] } });
+  }
+
+  async #read(calls: readonly Call[], held: ReadonlySet<HeldCheckpoint>): Promise<void> {
+    const { db, onError } = this.#options;
     const checkpoints = calls.map(({ checkpoint }) => checkpoint);
-    const held = await this.#commit(checkpoints.filter(({ records }) => records.length > 0));
     const fences = await withEndlessRetry(db, () => checkpointFences(db, checkpoints), onError);
     const ranges = fences.map(({ index, revision: to }) => {
       const { runId = "", revision: from = 0 } = checkpoints[index] ?? {};
@@ -143,16 +193,21 @@ export class Checkpoints {
     }
   }
 
-  /** A checkpoint that fails alone fails its run. @returns those whose requests may have been left out */
-  async #commit(checkpoints: readonly HeldCheckpoint[]): Promise<ReadonlySet<HeldCheckpoint>> {
+  /** A checkpoint that fails alone fails its run. */
+  async #commit(checkpoints: readonly HeldCheckpoint[]): Promise<Committed> {
     const { db, runs, announce, onError } = this.#options;
+    const fences = new Map<HeldCheckpoint, FenceRow>();
+    let hasQueued = false;
     const held = await isolate(
       checkpoints,
       async (some) => {
         const write = () => db.transaction((tx) => writeCheckpoints(tx, runs, some));
         const written = await withEndlessRetry(db, write, onError);
         announce(written.effects);
-        return [...written.held];
+        const { queuedLaneIds = [], dueInMs } = written.effects;
+        hasQueued ||= queuedLaneIds.length > 0 || dueInMs !== undefined;
+        for (const [checkpoint, fence] of written.found) fences.set(checkpoint, fence);
+        return some.filter((checkpoint) => fences.get(checkpoint)?.is_held);
       },
       async (checkpoint, error) => {
         announce(
@@ -161,7 +216,7 @@ export class Checkpoints {
         return [checkpoint];
       },
     );
-    return new Set(held.flat());
+    return { fences, hasQueued, held: new Set(held.flat()) };
   }
 }
 

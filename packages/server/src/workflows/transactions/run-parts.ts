@@ -16,6 +16,7 @@ import type { JournalChanges } from "../store/run-entry.ts";
 import type { NewRun, RunLimit, RunRow } from "../store/run.ts";
 import type { NewTimer } from "../store/timer.ts";
 import type { ApprovalLinks } from "./approval-links.ts";
+import type { HistoryFeed } from "./history-feed.ts";
 import type { Journals } from "./journals.ts";
 import type { Programs } from "./programs.ts";
 import type { ValueCache } from "./read-values.ts";
@@ -33,6 +34,7 @@ export interface RunParts extends Translations {
   readonly programs: Programs;
   readonly values: ValueCache;
   readonly journals: Journals;
+  readonly feed: HistoryFeed;
   /** A task's definition, as far as this server knows it. */
   readonly knownTask: (namespaceId: number, name: string) => TaskDefinition | undefined;
   readonly readEnvironment: ReadEnvironment;

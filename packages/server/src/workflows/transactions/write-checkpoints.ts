@@ -16,12 +16,12 @@ import { runLock } from "../store/run.ts";
 import { advanceRuns } from "./advance-runs.ts";
 import type { RunParts } from "./run-parts.ts";
 
-/** May be repeated when its answer was lost. @param checkpoints of different runs @returns those whose runs are held, too */
+/** May be repeated when its answer was lost. @param checkpoints of different runs @returns the fences that held, as they were before */
 export async function writeCheckpoints(
   tx: Transaction,
   parts: RunParts,
   given: readonly HeldCheckpoint[],
-): Promise<{ readonly effects: Effects; readonly held: ReadonlySet<HeldCheckpoint> }> {
+): Promise<{ readonly effects: Effects; readonly found: ReadonlyMap<HeldCheckpoint, FenceRow> }> {
   // Jobs are locked in the order of their ids.
   const checkpoints = given.toSorted((a, b) => (a.jobId < b.jobId ? -1 : 1));
   const [rows, fences] = await Promise.all([
@@ -32,18 +32,18 @@ export async function writeCheckpoints(
     checkpointLock(tx, checkpoints),
   ]);
   const happenings = new Map<string, readonly Happening[]>();
-  const held = new Set<HeldCheckpoint>();
+  const found = new Map<HeldCheckpoint, FenceRow>();
   await Promise.all(
     fences.map(async (fence) => {
       const checkpoint = checkpoints[fence.index];
       if (checkpoint === undefined) return;
-      if (fence.is_held) held.add(checkpoint);
+      found.set(checkpoint, fence);
       happenings.set(checkpoint.runId, await happeningsOf(tx, checkpoint, fence));
     }),
   );
   return {
     effects: await advanceRuns(tx, parts, rows, ({ id }) => happenings.get(id) ?? []),
-    held,
+    found,
   };
 }
 

@@ -83,21 +83,23 @@ export async function writeRuns(
     .filter(({ row, state }) => (row.state.unresolvedCount ?? state.unresolvedCount) !== undefined)
     .map(({ row, state }) => [row.id, state.unresolvedCount ?? 0] as const);
   if (unresolved.length > 0) await unresolvedPut(tx, new Map(unresolved));
+  const unawaited = tx.unawaited();
   const [inserted] = await Promise.all([
     jobs.length === 0 ? NO_EFFECTS : parts.insertJobs(tx, jobs),
     isNew || live.length === 0
-      ? steps.length > 0 && store.runStepInsert(tx, steps)
-      : store.runAdvance(tx, live, steps),
-    ended.length === 0 ? undefined : store.runFinish(tx, ended),
-    values.length === 0 ? undefined : runValueSave(tx, values),
+      ? steps.length > 0 && store.runStepInsert(unawaited, steps)
+      : store.runAdvance(unawaited, live, steps),
+    ended.length === 0 ? undefined : store.runFinish(unawaited, ended),
+    values.length === 0 ? undefined : runValueSave(unawaited, values),
     journals.length === 0 ? undefined : entryWrite(tx, journals),
-    histories.length === 0 ? undefined : recordInsert(tx, histories),
-    children.length === 0 ? undefined : store.runInsert(tx, children),
-    timedIds.length === 0 ? undefined : timerDelete(tx, timedIds),
-    timers.length === 0 ? undefined : timerInsert(tx, timers),
-    waits.length === 0 ? undefined : signalWaitInsert(tx, waits),
-    events.length === 0 ? undefined : store.runEventInsert(tx, events),
+    histories.length === 0 ? undefined : recordInsert(unawaited, histories),
+    children.length === 0 ? undefined : store.runInsert(unawaited, children),
+    timedIds.length === 0 ? undefined : timerDelete(unawaited, timedIds),
+    timers.length === 0 ? undefined : timerInsert(unawaited, timers),
+    waits.length === 0 ? undefined : signalWaitInsert(unawaited, waits),
+    events.length === 0 ? undefined : store.runEventInsert(unawaited, events),
   ]);
+  tx.onCommit(() => parts.feed.publish(runs));
   const stopped = await stopWork(tx, parts, runs);
   const settled = await tellSchedules(tx, parts, endedRuns);
   const hasNext = await wakeWaiting(tx, endedRows);

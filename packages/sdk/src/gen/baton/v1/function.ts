@@ -107,6 +107,11 @@ export interface Checkpoint {
   revision: number;
   /** At most 1,000. None: only reads. */
   records: NewStepRecord[];
+  /**
+   * The function only waits for the calls in these records, and its worker can spare the slot. The server may delay the
+   * acknowledgement by up to 25 ms, to include the end of a call.
+   */
+  awaitsCall?: boolean | undefined;
 }
 
 export interface CheckpointAcks {
@@ -772,7 +777,7 @@ export const WakeUp: MessageFns<WakeUp> = {
 };
 
 function createBaseCheckpoint(): Checkpoint {
-  return { jobId: "", attempt: 0, revision: 0, records: [] };
+  return { jobId: "", attempt: 0, revision: 0, records: [], awaitsCall: undefined };
 }
 
 export const Checkpoint: MessageFns<Checkpoint> = {
@@ -788,6 +793,9 @@ export const Checkpoint: MessageFns<Checkpoint> = {
     }
     for (const v of message.records) {
       NewStepRecord.encode(v!, writer.uint32(34).fork()).join();
+    }
+    if (message.awaitsCall !== undefined) {
+      writer.uint32(40).bool(message.awaitsCall);
     }
     return writer;
   },
@@ -837,6 +845,14 @@ export const Checkpoint: MessageFns<Checkpoint> = {
             message.records.push(NewStepRecord.decode(reader, reader.uint32()));
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.awaitsCall = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -858,6 +874,7 @@ export const Checkpoint: MessageFns<Checkpoint> = {
     message.attempt = object.attempt ?? 0;
     message.revision = object.revision ?? 0;
     message.records = object.records?.map((e) => NewStepRecord.fromPartial(e)) || [];
+    message.awaitsCall = object.awaitsCall ?? undefined;
     return message;
   },
 };

@@ -37,7 +37,7 @@ export interface WorkerMessage {
     | undefined;
   /**
    * With automatic prefetch: how many jobs of durable functions the worker takes beyond its slots, because others only wait for a
-   * checkpoint. 0 to 1,000. Absent: unchanged.
+   * checkpoint. 0 to 1,000. It holds for 60 ms, or until the next value.
    */
   lentSlots?: number | undefined;
 }

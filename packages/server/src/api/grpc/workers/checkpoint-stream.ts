@@ -41,7 +41,7 @@ export class CheckpointStream {
     const { operations, connection, fail, payloadBytesMax } = this.#parts;
     const own: Checkpoint<SentRecord>[] = [];
     let bytes = 0;
-    for (const { jobId, attempt, revision, records } of messages) {
+    for (const { jobId, attempt, revision, records, awaitsCall } of messages) {
       if (records.length > RECORDS_PER_CHECKPOINT_MAX)
         throw new AppError(
           "invalid_argument",
@@ -65,6 +65,7 @@ export class CheckpointStream {
         jobId,
         attempt,
         revision,
+        awaitsCall,
         records: records.map((one) => recordFromMessage(one, payloadBytesMax)),
       });
       bytes += records.reduce(

@@ -24,6 +24,8 @@ export interface Checkpoint<Sent = CheckedRecord> extends AttemptRef {
   /** The worker knows the history up to this one. */
   readonly revision: number;
   readonly records: readonly Sent[];
+  /** The function only waits for calls, so the answer may wait for the end of one. */
+  readonly awaitsCall?: boolean | undefined;
 }
 
 export interface HistoryPage {

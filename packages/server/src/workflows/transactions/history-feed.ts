@@ -1,0 +1,93 @@
+/**
+ * Hands the records that this server commits to the checkpoints that wait for them, so that their answers need no read.
+ *
+ * It only saves time: a follower takes revisions without a gap, and gives up at anything but records for a function that goes on.
+ */
+import type { Checkpoint, HistoryPage } from "../domain/functions/checkpoint.ts";
+import type { NewRecord } from "../domain/functions/history.ts";
+import type { RunState } from "../domain/run-state.ts";
+import { PAGE_BYTES } from "../store/function-record.ts";
+import type { RunRow } from "../store/run.ts";
+
+/** A committed decision. */
+interface Revision {
+  /** Before the decision. */
+  readonly row: RunRow;
+  readonly state: RunState;
+  readonly records?: readonly NewRecord[];
+}
+
+export class HistoryFeed {
+  /** By run. */
+  readonly #followers = new Map<string, Follower>();
+
+  /** Follows a history from a checkpoint's revision, in place of any earlier follower. The caller must `leave`. */
+  follow(checkpoint: Checkpoint): Follower {
+    const follower = new Follower(checkpoint);
+    this.#followers.get(checkpoint.runId)?.giveUp();
+    this.#followers.set(checkpoint.runId, follower);
+    return follower;
+  }
+
+  leave(follower: Follower): void {
+    const { runId } = follower.checkpoint;
+    if (this.#followers.get(runId) === follower) this.#followers.delete(runId);
+  }
+
+  publish(revisions: readonly Revision[]): void {
+    if (this.#followers.size === 0) return;
+    for (const revision of revisions) this.#followers.get(revision.row.id)?.take(revision);
+  }
+}
+
+export class Follower {
+  readonly checkpoint: Checkpoint;
+  readonly #records: (NewRecord & { readonly atMs: number })[] = [];
+  #revision: number;
+  #characters = 0;
+  #hasGivenUp = false;
+  #wake: (() => void) | undefined;
+
+  constructor(checkpoint: Checkpoint) {
+    this.checkpoint = checkpoint;
+    this.#revision = checkpoint.revision;
+  }
+
+  take({ row, state, records = [] }: Revision): void {
+    const { job } = state.function ?? {};
+    const goesOn = job?.id === this.checkpoint.jobId && job.isStopping !== true && !row.is_paused;
+    if (!goesOn || row.revision !== this.#revision || this.#characters > PAGE_BYTES)
+      return this.giveUp();
+    this.#revision += 1;
+    for (const record of records) {
+      this.#records.push({ ...record, atMs: row.now_ms });
+      this.#characters += record.output?.length ?? 0;
+    }
+    this.#wake?.();
+  }
+
+  giveUp(): void {
+    this.#hasGivenUp = true;
+    this.#wake?.();
+  }
+
+  /** Waits for the next revision, unless the function has something to react to. */
+  async news(waitMsMax: number): Promise<void> {
+    if (this.#hasGivenUp || this.#records.some(({ state }) => state !== "waiting")) return;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const timer = setTimeout(resolve, waitMsMax);
+    this.#wake = resolve;
+    await promise;
+    clearTimeout(timer);
+  }
+
+  /** @param count of the records up to the checkpoint's revision @returns undefined if the history must be read */
+  page(count: number): HistoryPage | undefined {
+    if (this.#hasGivenUp) return undefined;
+    const records = this.#records.map((record, index) => ({
+      ...record,
+      number: count + index + 1,
+    }));
+    return { revision: this.#revision, records, hasMore: false };
+  }
+}
