@@ -15,8 +15,8 @@ import { until } from "../until.ts";
 const numbers = (count: number) => Array.from({ length: count }, (_, n) => n);
 
 /** @returns how many jobs were prefetched */
-function prefetchAlways(t: TestContext) {
-  t.mock.getter(PrefetchBuffer.prototype, "window", () => 4);
+function prefetchAlways(t: TestContext, window = 4) {
+  t.mock.getter(PrefetchBuffer.prototype, "window", () => window);
   t.mock.method(SlotLending.prototype, "lentSlots", () => 20);
   const { mock } = t.mock.method(PrefetchBuffer.prototype, "add");
   return () => mock.callCount();
@@ -26,7 +26,7 @@ describe("a default worker", () => {
   const baton = new TestedBaton();
 
   it("starts jobs exactly as a priority queue without prefetch does, each in its first attempt", async (t) => {
-    const prefetchedCount = prefetchAlways(t);
+    const prefetchedCount = prefetchAlways(t, 2);
     const { client } = baton;
     const actions = fc.array(
       fc.tuple(

@@ -146,6 +146,10 @@ const ONLY_GRPC: Exceptions = {
 
 const NOT_IN_SDK: Exceptions = {
   "a worker opens its own channel": ["workers.connect"],
+  "submits and starts share a stream, which needs no stub": [
+    "CallService.multiplex",
+    "runs.startEach",
+  ],
   "submitStream() sends batches by SubmitMany, whose answers can be recovered": [
     "jobs.submitStream",
   ],

@@ -54,8 +54,8 @@ describe("prefetched jobs", () => {
     const dispatch = await aDispatch(db, t, { now, onError: (error) => errors.push(error) });
     const queue = `queue-${(queueCount += 1)}`;
     const lane = await dispatch.lane(queue, {});
-    const submit = () =>
-      dispatch.submissions.submit(DEFAULT_SCOPE, [{ task: "noop", queue, input: "1", ...spec }]);
+    const submit = (own = spec) =>
+      dispatch.submissions.submit(DEFAULT_SCOPE, [{ task: "noop", queue, input: "1", ...own }]);
     await submit();
     await submit();
     const prefetched = new PrefetchBuffer<JobDelivery>(now);
@@ -71,7 +71,7 @@ describe("prefetched jobs", () => {
       return found.map(({ text }) => text);
     };
     assert.deepEqual([await rows(), worker.jobs.length], [LEASED, 1]);
-    return { ...worker, db, dispatch, clock, errors, queue, prefetched, submit, rows };
+    return { ...worker, db, dispatch, clock, errors, lane, queue, prefetched, submit, rows };
   }
   const LEASED = ["running 1", "running 1", "running 1"];
   const RETURNED = ["running 1", "queued 0", "queued 0"];
@@ -98,6 +98,27 @@ describe("prefetched jobs", () => {
     await submitted;
     assert.deepEqual(await rows(), [...RETURNED, "queued 0"]);
   });
+
+  it("return when a more urgent job is queued, and not for an equal one", async (t) => {
+    const { lane, submit, rows } = await aBusyWorker(t);
+    lane.markBacklog();
+
+    await submit();
+    assert.deepEqual(await rows(), [...LEASED, "queued 0"]);
+    await submit({ priority: 1 });
+
+    assert.deepEqual(await rows(), [...RETURNED, "queued 0", "queued 0"]);
+  });
+
+  for (const change of ["isHoldChanged", "isLimitChanged"]) {
+    it(`return when another server announces ${change}`, async (t) => {
+      const { dispatch, rows } = await aBusyWorker(t);
+
+      dispatch.announcer.hear({ [change]: true });
+
+      assert.deepEqual(await rows(), RETURNED);
+    });
+  }
 
   it("stay leased once the worker has connected to another server", async (t) => {
     const { dispatch, session, rows } = await aBusyWorker(t);
