@@ -363,6 +363,7 @@ export class Attempts {
       error: "error" in ending ? ending.error : undefined,
       delayMs: "delayMs" in ending ? ending.delayMs : undefined,
       closesLimits: "closesLimits" in ending && ending.closesLimits,
+      isUnstarted: ending === GIVEN_BACK || undefined,
       durationMs,
     });
     attempt.end("reported");

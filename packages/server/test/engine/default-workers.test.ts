@@ -111,6 +111,27 @@ describe("a default worker", () => {
     assert.deepEqual(await Promise.all(short.map((job) => job.result())), [1, 1, 1, 1]);
   });
 
+  it("returns jobs without an attempt that have reached it before it drains", async () => {
+    const gate = Promise.withResolvers<void>();
+    const attempts: number[] = [];
+    const held = task({
+      name: "held",
+      limits: [{ count: 3 }],
+      run: (_, { job }) => Promise.resolve(attempts.push(job.attempt)).then(() => gate.promise),
+    });
+    const worker = await baton.worker({ tasks: [held], slots: 1, prefetch: 2 });
+    const jobs = await baton.client.enqueueMany(held, numbers(3));
+    await until(() => attempts.length === 1);
+
+    void worker.drain();
+    await baton.worker({ tasks: [held] });
+
+    await until(() => attempts.length === 3);
+    gate.resolve();
+    await jobs.results();
+    assert.deepEqual(attempts, [1, 1, 1]);
+  });
+
   for (const [name, settings, options] of [
     ["with a limit", { limits: [{ count: 5 }] }, {}],
     ["that take two slots", { slots: 2 }, {}],

@@ -9,7 +9,7 @@ import { lockOwners, type JobOwners } from "./job-owner.ts";
 import { givePermitsBack } from "./permits.ts";
 
 /**
- * Puts jobs that their worker has never seen back into their places, as if they had not been leased. Those that were cancelled
+ * Puts jobs that no handler has seen back into their places, as if they had not been leased. Those that were cancelled
  * meanwhile end. Changes nothing if the worker has a newer connection, whose server may have sent them.
  *
  * Must not be repeated: the next lease of a job has the same fence.

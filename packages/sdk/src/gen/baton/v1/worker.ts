@@ -229,6 +229,8 @@ export interface Outcome {
   durationMs: number;
   /** snoozed: meanwhile no job starts that shares a key of a limit with this one. */
   closesLimits: boolean;
+  /** snoozed: the job is returned, and no handler has seen it. After Drain, its attempt number is then used again. */
+  isUnstarted?: boolean | undefined;
 }
 
 /** Says that the outcomes with this sequence are durable or refused. */
@@ -2103,6 +2105,7 @@ function createBaseOutcome(): Outcome {
     delayMs: undefined,
     durationMs: 0,
     closesLimits: false,
+    isUnstarted: undefined,
   };
 }
 
@@ -2131,6 +2134,9 @@ export const Outcome: MessageFns<Outcome> = {
     }
     if (message.closesLimits !== false) {
       writer.uint32(64).bool(message.closesLimits);
+    }
+    if (message.isUnstarted !== undefined) {
+      writer.uint32(72).bool(message.isUnstarted);
     }
     return writer;
   },
@@ -2212,6 +2218,14 @@ export const Outcome: MessageFns<Outcome> = {
             message.closesLimits = reader.bool();
             continue;
           }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.isUnstarted = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2239,6 +2253,7 @@ export const Outcome: MessageFns<Outcome> = {
     message.delayMs = object.delayMs ?? undefined;
     message.durationMs = object.durationMs ?? 0;
     message.closesLimits = object.closesLimits ?? false;
+    message.isUnstarted = object.isUnstarted ?? undefined;
     return message;
   },
 };

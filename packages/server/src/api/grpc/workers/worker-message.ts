@@ -93,6 +93,8 @@ export function outcomeFromMessage(
     };
     return { ...ref, kind: "failed", durationMs, error: problem };
   }
+  if (kind === "snoozed" && delayMs === 0 && message.isUnstarted === true)
+    return { ...ref, kind, durationMs, delayMs, isUnstarted: true };
   if (kind !== "succeeded" || message.result === undefined || isEmpty) {
     const closesLimits = message.closesLimits || undefined;
     return { ...ref, kind, durationMs, delayMs, error, closesLimits };

@@ -1,9 +1,15 @@
 /** Decides what follows from the outcomes of attempts. */
 import type { BatchMeasure } from "../../../base/batch-measure.ts";
+import { asUnavailable, isDatabaseTrouble } from "../../../db/errors.ts";
 import { withPatientRetry } from "../../../db/retry.ts";
 import type { JobOptions } from "../../domain/check-spec.ts";
 import { fenceOf, type AttemptRef } from "../../domain/job.ts";
-import { decideOutcome, type EndedAttempt, type ReportedOutcome } from "../../domain/outcome.ts";
+import {
+  decideOutcome,
+  GIVEN_BACK,
+  type EndedAttempt,
+  type ReportedOutcome,
+} from "../../domain/outcome.ts";
 import type { RetryPolicy } from "../../domain/retry.ts";
 import { BLOCKED, BLOCKED_TOGETHER } from "../../domain/suspects.ts";
 import { jobRunning } from "../../store/jobs/job-lease.ts";
@@ -11,6 +17,7 @@ import { ownerOf } from "../../store/jobs/owner.ts";
 import { attemptExplainLoss } from "../../store/jobs/suspect.ts";
 import type { StopNotice } from "../../transactions/effects.ts";
 import { endedAttempt, type AttemptEnd } from "../../transactions/end-jobs.ts";
+import { undoLeases } from "../../transactions/undo-leases.ts";
 import type { JobSpans } from "../job-spans.ts";
 import type { Lane } from "../lane.ts";
 import type { Lanes } from "../lanes.ts";
@@ -26,6 +33,8 @@ export interface AttemptOutcome extends AttemptRef, ReportedOutcome {
   readonly closesLimits?: boolean | undefined;
   /** Of snoozed ones: the limit of its task, by its name there, in which the job keeps its place meanwhile. */
   readonly keptLimit?: string | undefined;
+  /** Of snoozed ones: the worker returns a job that no handler has seen. */
+  readonly isUnstarted?: boolean | undefined;
   /** From the handler's start to its end; absent when it never started. */
   readonly durationMs?: number | undefined;
 }
@@ -72,6 +81,7 @@ export class Outcomes {
     const unknown: AttemptOutcome[] = [];
     const ended: HeldAttempt[] = [];
     const ends: AttemptEnd[] = [];
+    const unstarted: HeldAttempt[] = [];
     for (const outcome of outcomes) {
       const held = session.find(outcome.jobId, outcome.attempt);
       if (held === undefined) {
@@ -83,6 +93,11 @@ export class Outcomes {
         // Only the job's row says whether it has blocked a worker before.
         unknown.push(outcome);
         session.ending.deleteAll([held]);
+        continue;
+      }
+      // Any other worker could get the same fence again, and would ignore it as a duplicate.
+      if (outcome.isUnstarted === true && session.hasLastJob) {
+        unstarted.push(held);
         continue;
       }
       ended.push(held);
@@ -99,10 +114,27 @@ export class Outcomes {
       const end = spans === undefined ? undefined : ends[index];
       if (end !== undefined) spans?.ended(held, end.outcome, now() - nowMs);
     });
+    if (unstarted.length > 0) await this.#undo(session, unstarted);
     // Behind the others: what contradicts one of them is compared with the recorded outcome.
     const refused = await this.#reportUnknown(session, unknown);
     this.refusedCount += stale.length + refused.length;
     return refused.length === 0 ? stale : [...stale, ...refused];
+  }
+
+  /** @throws AppError unavailable when the commit is in doubt: that ends the stream, and the worker's next connection settles it */
+  async #undo(session: WorkerSession, attempts: readonly HeldAttempt[]): Promise<void> {
+    const { db, owners, announce } = this.#options;
+    const jobs = attempts.map(({ jobId, attempt, owner }) => ({ id: jobId, attempt, owner }));
+    try {
+      announce(await undoLeases(db, owners, session.key, jobs));
+    } catch (error) {
+      if (isDatabaseTrouble(error)) throw asUnavailable(error);
+      // This way isolates a bad job.
+      await this.#writer.write(
+        attempts.map((held) => this.#decide(held, { ...refOf(held), ...GIVEN_BACK }, held.lane.id)),
+      );
+    }
+    session.ending.deleteAll(attempts);
   }
 
   /** Ends an attempt in its worker's place. */

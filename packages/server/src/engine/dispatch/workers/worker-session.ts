@@ -252,6 +252,11 @@ export class WorkerSession {
     this.group?.recount();
   }
 
+  /** Whether no further job is sent to it, even by a statement under way. */
+  get hasLastJob(): boolean {
+    return this.isDraining && (this.prefetched !== undefined || this.#reservedSlots === 0);
+  }
+
   /** Whether it gets ordinary jobs. */
   get takesJobs(): boolean {
     return this.isAvailable && !this.#isReserved;

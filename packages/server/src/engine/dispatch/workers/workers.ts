@@ -318,7 +318,7 @@ export class Workers {
         this.reconcile(session.id);
         return;
       }
-      if (slot.recallCount !== undefined) {
+      if (slot.recallCount !== undefined || (session.isDraining && session.prefetched)) {
         session.prefetch(job);
         if (slot.recallCount !== session.prefetched?.recallCount) session.recall();
         return;
