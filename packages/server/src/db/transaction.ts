@@ -62,6 +62,18 @@ export async function inTransaction<Result>(
   return result;
 }
 
+/** The same transaction. Its statements are sent at once, and answer only if `check` succeeds. */
+export function readingAfter(tx: Transaction, check: Promise<void>): Transaction {
+  return {
+    query: async (statement, name) =>
+      (await Promise.all([tx.query<never>(statement, name), check]))[0],
+    savepoint: (work) => tx.savepoint((part) => work(readingAfter(part, check))),
+    unawaited: (take) => tx.unawaited(take),
+    onRollback: (undo) => tx.onRollback(undo),
+    onCommit: (act) => tx.onCommit(act),
+  };
+}
+
 /** Whether PostgreSQL refused a statement only because one before it in the transaction had failed. */
 function isAftermath(error: unknown): boolean {
   return errorCode(error) === "25P02";

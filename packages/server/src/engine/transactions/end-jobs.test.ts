@@ -10,8 +10,8 @@ import { inTransaction, type TransactionConnection } from "../../db/transaction.
 import { jobRequestCancel } from "../store/jobs/job-change.ts";
 import { jobSucceed } from "../store/jobs/job-finish.ts";
 import { jobGet } from "../store/jobs/job-read.ts";
-import { endAttempts } from "./end-jobs.ts";
-import { NO_OWNERS } from "./job-owner.ts";
+import { endAttempts, type AttemptEnd } from "./end-jobs.ts";
+import { NO_OWNERS, type Reaction } from "./job-owner.ts";
 
 it("a retry of a cancelled job is stale when the attempt succeeded before the job could be ended", async (t) => {
   const db = await aDatabase(t);
@@ -40,33 +40,56 @@ it("a retry of a cancelled job is stale when the attempt succeeded before the jo
   assert.equal((await jobGet(db, 1, id))?.state, "succeeded");
 });
 
-it("a job and its owner take three round trips together: locks, writes, commit", async (t) => {
+it("an owner writes without waiting for the end of its job", async (t) => {
   const db = await aDatabase(t);
   const owner = await aJobOwner(db);
   const extra = { owner: await owner.anOwner() };
   const { id } = await aRunningJob(db, await aLane(db), await aWorker(db), { extra });
   const trips = await aTripCounter(t, db);
 
-  await endAttempts(trips.db, { run: owner }, [
-    {
-      kind: "finish",
-      laneId: 1,
-      state: "succeeded",
-      outcome: "succeeded",
-      owner: extra.owner,
-      jobId: id,
-      attempt: 1,
-      result: "1",
-      durationMs: 1,
-      failureCount: 0,
-      lostCount: 0,
-      error: undefined,
-    },
-  ]);
+  await endAttempts(trips.db, { run: owner }, [success(id, 1, extra.owner)]);
 
   assert.equal((await owner.heardOf(id)).length, 1);
-  assert.deepEqual(trips.statements, [3, 1, 1]);
+  assert.deepEqual(trips.statements, [4, 1]);
 });
+
+it("an owner neither keeps nor reads anything for the outcome of another attempt", async (t) => {
+  const db = await aDatabase(t);
+  const owner = await aJobOwner(db);
+  const extra = { owner: await owner.anOwner() };
+  const { id } = await aRunningJob(db, await aLane(db), await aWorker(db), { extra });
+  let answerCount = 0;
+  const react: Reaction = async (tx, ended) => {
+    const effects = await owner.react(tx, ended);
+    answerCount += 1;
+    return effects;
+  };
+
+  const { unmatched } = await endAttempts(db, { run: { ...owner, react } }, [
+    success(id, 2, extra.owner),
+  ]);
+
+  assert.deepEqual(
+    [unmatched, await owner.heardOf(id), answerCount],
+    [[{ id, attempt: 2 }], [], 0],
+  );
+});
+
+function success(jobId: string, attempt: number, owner: AttemptEnd["owner"]): AttemptEnd {
+  const counts = { durationMs: 1, failureCount: 0, lostCount: 0 };
+  return {
+    kind: "finish",
+    laneId: 1,
+    state: "succeeded",
+    outcome: "succeeded",
+    owner,
+    jobId,
+    attempt,
+    result: "1",
+    error: undefined,
+    ...counts,
+  };
+}
 
 /** A database that counts, for each round trip of its transactions, the statements that travelled together. */
 async function aTripCounter(t: TestContext, db: Database) {

@@ -5,7 +5,7 @@
  */
 import type { Database, Db } from "../../db/db.ts";
 import { isDatabaseTrouble } from "../../db/errors.ts";
-import type { Transaction } from "../../db/transaction.ts";
+import { readingAfter, type Transaction } from "../../db/transaction.ts";
 import type { Permits } from "../domain/job-limit.ts";
 import { fenceOf, type AttemptRef, type Owner } from "../domain/job.ts";
 import type { EndedAttempt } from "../domain/outcome.ts";
@@ -191,7 +191,8 @@ async function endLimited(tx: Transaction, ends: readonly Finish[]): Promise<End
 }
 
 /**
- * Ends jobs that have an owner and no limits, in three round trips: locks and ends, what the owners write, and the commit.
+ * Ends jobs that have an owner and no limits, in two round trips: locks and ends, then what the owners write and the commit. The
+ * owners decide while PostgreSQL still ends the jobs.
  *
  * @throws when an owner fails, or when one of the attempts had ended: then {@link endAttended} does it in parts
  */
@@ -202,17 +203,21 @@ async function endOwnedAtOnce(
 ): Promise<EndedAttempts> {
   // Everyone locks jobs in the order of their ids.
   const inOrder = ends.toSorted((a, b) => (a.jobId < b.jobId ? -1 : 1));
-  const [reactions, unmatched] = await Promise.all([
-    lockToReact(tx, owners, ownersOf(ends)),
-    finish(tx, inOrder, "unlimited"),
-  ]);
-  if (unmatched.length > 0) throw new Error("not all of these attempts run");
+  const locking = lockToReact(tx, owners, ownersOf(ends));
+  const finishing = finish(tx, inOrder, "unlimited").then((unmatched) => {
+    if (unmatched.length > 0) throw new Error("not all of these attempts run");
+  });
+  finishing.catch(() => undefined);
+  // Owners cache what they read, so they must read nothing that a stale outcome has caused.
+  const guarded = readingAfter(tx, finishing);
+  const reactions = await locking;
   const effects: Effects[] = [{ endings: ends }];
   for (const [kind, jobs] of Map.groupBy(ends, ({ owner }) => owner.kind)) {
     const react = reactions.get(kind);
-    if (react !== undefined) effects.push(await react(tx, jobs));
+    if (react !== undefined) effects.push(await react(guarded, jobs));
   }
-  return { unmatched, effects: mergeEffects(effects) };
+  await finishing;
+  return { unmatched: [], effects: mergeEffects(effects) };
 }
 
 /**
