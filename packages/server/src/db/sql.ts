@@ -48,7 +48,8 @@ export function joined(parts: readonly Statement[], separator: Statement): State
  * lone surrogate. Those become U+FFFD, so take no user's value from it.
  */
 export function readableJson(document: Statement): Statement {
-  return sql`regexp_replace(${document}::text, '\\\\u(0000|d[89a-f]..)', '\\\\ufffd', 'gi')::json`;
+  return sql`(case when strpos(${document}::text, '\\u') = 0 then ${document}::json
+    else regexp_replace(${document}::text, '\\\\u(0000|d[89a-f]..)', '\\\\ufffd', 'gi')::json end)`;
 }
 
 /** Runs statements: the pool, or one transaction. */

@@ -178,10 +178,11 @@ export function aTroubledDatabase(db: Database): TroubledDatabase {
   let lostCommit: Error | undefined;
   const queryOf =
     (on: Db): Db["query"] =>
-    async (statement, name = "") => {
+    async (statement, prepared) => {
+      const name = prepared?.replaceAll(/_lone\d/g, "") ?? "";
       counts.set(name, (counts.get(name) ?? 0) + 1);
       fail(refusals, name);
-      const rows = await on.query<never>(statement, name === "" ? undefined : name);
+      const rows = await on.query<never>(statement, prepared);
       fail(losses, name);
       const hold = holds.get(name);
       if (holds.delete(name)) await new Promise<void>((resolve) => hold?.(resolve));

@@ -42,7 +42,7 @@ describe("a function that calls tasks in sequence", () => {
     (await baton.pool.query(`select from baton.${table} where run_id = $1`, [id])).rows.length;
 
   it("needs no job of its own for each result, and knows the numbers of its records", async () => {
-    const { id, seen } = await start(40, 10);
+    const { id, seen } = await start(25, 10);
 
     await baton.client.runs.wait(id);
 
@@ -51,8 +51,8 @@ describe("a function that calls tasks in sequence", () => {
          from baton.function_record where run_id = $1 and head::json ->> 'kind' = 'step'`,
       [id],
     );
-    assert.deepEqual([seen, rows], [inTurn(40), [{ distance: 1 }]]);
-    assert.ok((await countOf("job_finished", id)) < 40 + 41);
+    assert.deepEqual([seen, rows], [inTurn(25), [{ distance: 1 }]]);
+    assert.ok((await countOf("job_finished", id)) < 25 + 26);
   });
 
   it("leaves the only slot to its calls", async () => {

@@ -89,7 +89,8 @@ describe("bulks of runs with limits", () => {
       "b",
     );
 
-    const countOf = (wanted: string): number => statements.filter((name) => name === wanted).length;
+    const countOf = (wanted: string): number =>
+      statements.filter((name) => name?.replace(/_lone\d/, "") === wanted).length;
     assert.deepEqual([countOf("run_limited"), countOf("run_insert")], [1, 2]);
     for (const runId of runIds) {
       const job = await worker.job();

@@ -26,6 +26,16 @@ export async function enqueuePlain(
   return jobs.map((job, index) => byId.get(job.id) ?? expected[index] ?? "queued");
 }
 
+/** Inserts jobs without keys by exactly one statement. @returns as `jobInsert` */
+export function enqueueAtOnce(
+  db: Db,
+  jobs: readonly NewJob[],
+): Promise<readonly store.InsertedJob[]> {
+  const [first] = jobs;
+  const lone = jobs.length === 1 && first?.workerId !== undefined ? stepOf(first)?.[0] : undefined;
+  return lone === undefined ? store.jobInsert(db, jobs, false) : store.jobInsertStep(db, ...lone);
+}
+
 /** What all of these jobs have, when that is one thing beyond the plain. */
 function oneMoreOf(jobs: readonly NewJob[]): store.OneMore | undefined {
   if (jobs.every((job) => scheduleIdOf(job) !== undefined)) {

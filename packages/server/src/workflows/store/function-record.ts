@@ -1,6 +1,7 @@
 /** Statements about the histories of durable functions. Only a transaction that holds the run's lock appends to one. */
 import { jobIdBefore } from "../../base/job-id.ts";
-import { integerArray, textArray, uuidArray } from "../../db/array-parameter.ts";
+import { integerArray, uuidArray } from "../../db/array-parameter.ts";
+import { BatchColumns, nameFor } from "../../db/batch-columns.ts";
 import { ms } from "../../db/clock.ts";
 import type { Db } from "../../db/db.ts";
 import { readableJson, sql, type Statement } from "../../db/sql.ts";
@@ -13,7 +14,7 @@ import {
   type StepRecord,
 } from "../domain/functions/history.ts";
 import { ALL_RUNS } from "./run-tree.ts";
-import { isRunPaused } from "./run.ts";
+import { isRunPaused, withAdvanced, type AdvancedRun } from "./run.ts";
 
 export interface NewRecords {
   readonly runId: string;
@@ -64,25 +65,36 @@ function insertRecords(histories: readonly NewRecords[], sizes: Statement): Stat
       return { runId, revision, ordinal: index + 1, bytes, head, output };
     });
   });
+  const column = new BatchColumns(rows);
   return sql`
     insert into baton.function_record (run_id, revision, number, total_bytes, head, output)
     select run_id, revision, size.count + ordinal, size.bytes + new.bytes, head, output
-      from unnest(
-             ${uuidArray(rows.map((row) => row.runId))}::uuid[],
-             ${integerArray(rows.map((row) => row.revision))}::integer[],
-             ${integerArray(rows.map((row) => row.ordinal))}::integer[],
-             ${integerArray(rows.map((row) => row.bytes))}::integer[],
-             ${textArray(rows.map((row) => row.head))}::text[],
-             ${textArray(rows.map((row) => row.output))}::text[]
-           ) as new(run_id, revision, ordinal, bytes, head, output)
+      from (select ${column.uuid((row) => row.runId)} as run_id,
+                   ${column.integer((row) => row.revision)} as revision,
+                   ${column.integer((row) => row.ordinal)} as ordinal,
+                   ${column.integer((row) => row.bytes)} as bytes,
+                   ${column.text((row) => row.head)} as head,
+                   ${column.text((row) => row.output)} as output) as new
       join ${sizes} as size on size.id = new.run_id`;
 }
 
-/** Appends to the histories of different locked runs. */
-export async function recordInsert(tx: Db, histories: readonly NewRecords[]): Promise<void> {
-  const ids = uuidArray(histories.map(({ runId }) => runId));
-  const sizes = sql`(select id, count, bytes from unnest(${ids}::uuid[]) as run(id) cross join ${sizeOf(sql`run.id`)} as size)`;
-  await tx.query(insertRecords(histories, sizes), "function_record_insert");
+/** Appends to the histories of different locked runs, and writes the new states of these or others. */
+export async function recordInsert(
+  tx: Db,
+  histories: readonly NewRecords[],
+  advanced: readonly AdvancedRun[],
+): Promise<void> {
+  const ids = new BatchColumns(histories).uuid(({ runId }) => runId);
+  const sizes = sql`(select id, count, bytes from (select ${ids} as id) as run cross join ${sizeOf(sql`run.id`)} as size)`;
+  await tx.query(
+    sql`${withAdvanced(advanced)} ${insertRecords(histories, sizes)}`,
+    nameFor(
+      "function_record_insert",
+      advanced,
+      histories,
+      histories.flatMap(({ records }) => records),
+    ),
+  );
 }
 
 /**
@@ -93,12 +105,13 @@ function fenced(
   checkpoints: readonly HeldCheckpoint[],
   locks = { run: sql`offset 0`, job: sql`offset 0` },
 ): Statement {
-  return sql`unnest(${uuidArray(checkpoints.map(({ runId }) => runId))}::uuid[],
-                  ${uuidArray(checkpoints.map(({ jobId }) => jobId))}::uuid[],
-                  ${integerArray(checkpoints.map(({ attempt }) => attempt))}::integer[],
-                  ${integerArray(checkpoints.map(({ namespaceId }) => namespaceId))}::integer[],
-                  ${integerArray(checkpoints.map(({ revision }) => revision))}::integer[]
-           ) with ordinality as told(run_id, job_id, attempt, namespace_id, revision, place)
+  const column = new BatchColumns(checkpoints);
+  return sql`(select ${column.uuid(({ runId }) => runId)} as run_id,
+                   ${column.uuid(({ jobId }) => jobId)} as job_id,
+                   ${column.integer(({ attempt }) => attempt)} as attempt,
+                   ${column.integer(({ namespaceId }) => namespaceId)} as namespace_id,
+                   ${column.integer(({ revision }) => revision)} as revision,
+                   ${column.integer((_checkpoint, index) => index)} as index) as told
      cross join lateral (
              select id, namespace_id, revision, workflow, paused_at, is_ending from baton.run
               where id = told.run_id and ${readableJson(sql`state`)} #>> '{function,job,id}' = told.job_id::text
@@ -138,10 +151,13 @@ export function checkpointAppend(
       update baton.run set revision = revision + 1 where id = any(array(select id from free))
     ), appended as (
       ${insertRecords(histories, sql`free`)}
-      returning run_id, number, at
     )
-    select run_id as id, min(number) - 1 as count, ${ms(sql`min(at)`)} as at_ms from appended group by run_id`,
-    "checkpoint_append",
+    select id, count, ${ms(sql`baton.clock()`)} as at_ms from free`,
+    nameFor(
+      "checkpoint_append",
+      checkpoints,
+      histories.flatMap(({ records }) => records),
+    ),
   );
 }
 
@@ -157,7 +173,7 @@ export interface FenceRow {
 
 function fenceFacts(rows: Statement): Statement {
   return sql`
-    select told.place::integer - 1 as index, run.revision, size.count, ${isHeld} as is_held, ${isFull} as is_full
+    select told.index, run.revision, size.count, ${isHeld} as is_held, ${isFull} as is_full
       from ${rows}`;
 }
 
@@ -166,7 +182,7 @@ export function checkpointFences(
   db: Db,
   checkpoints: readonly HeldCheckpoint[],
 ): Promise<readonly FenceRow[]> {
-  return db.query(fenceFacts(fenced(checkpoints)), "checkpoint_fences");
+  return db.query(fenceFacts(fenced(checkpoints)), nameFor("checkpoint_fences", checkpoints));
 }
 
 /** The same, and locks their jobs in this order. Their runs are locked. */
@@ -176,7 +192,7 @@ export function checkpointLock(
 ): Promise<readonly FenceRow[]> {
   return tx.query(
     fenceFacts(fenced(checkpoints, { run: sql`offset 0`, job: sql`for no key update` })),
-    "checkpoint_lock",
+    nameFor("checkpoint_lock", checkpoints),
   );
 }
 

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 
 import { integerArray, textArray, uuidArray } from "../../db/array-parameter.ts";
+import { BatchColumns, nameFor } from "../../db/batch-columns.ts";
 import { ms } from "../../db/clock.ts";
 import type { Db } from "../../db/db.ts";
 import { sql, type Statement } from "../../db/sql.ts";
@@ -139,8 +140,9 @@ export interface RunLimit {
 }
 
 export async function runInsert(tx: Db, runs: readonly NewRun[]): Promise<void> {
-  const integers = (values: readonly (number | undefined)[]): Statement =>
-    sql`${textArray(values.map((value) => value?.toString()))}::text[]`;
+  const column = new BatchColumns(runs);
+  const optional = (valueOf: (run: NewRun) => number | undefined): Statement =>
+    column.text((run) => valueOf(run)?.toString());
   await tx.query(
     sql`
     insert into baton.run
@@ -149,27 +151,27 @@ export async function runInsert(tx: Db, runs: readonly NewRun[]): Promise<void> 
     select id, namespace_id, program_id, workflow, version::integer, state::json, input, parent_id::uuid,
            parent_step::integer, parent_branch::integer, depth, schedule_id::uuid, correlation_id, limit_key, limit_count::integer, is_waiting = 1,
            case when tags is not null then array(select json_array_elements_text(tags::json)) end
-      from unnest(
-             ${uuidArray(runs.map((run) => run.id))}::uuid[],
-             ${integerArray(runs.map((run) => run.namespaceId))}::integer[],
-             ${integerArray(runs.map((run) => run.programId))}::integer[],
-             ${textArray(runs.map((run) => run.workflow))}::text[],
-             ${integers(runs.map((run) => run.workflowVersion))},
-             ${textArray(runs.map((run) => run.state))}::text[],
-             ${textArray(runs.map((run) => run.input))}::text[],
-             ${textArray(runs.map((run) => run.parent?.id))}::text[],
-             ${integers(runs.map((run) => run.parent?.step))},
-             ${integers(runs.map((run) => run.parent?.branch))},
-             ${integerArray(runs.map((run) => run.depth))}::integer[],
-             ${textArray(runs.map((run) => run.scheduleId))}::text[],
-             ${textArray(runs.map((run) => run.correlationId))}::text[],
-             ${textArray(runs.map((run) => run.limit?.key))}::text[],
-             ${integers(runs.map((run) => run.limit?.count))},
-             ${integerArray(runs.map((run) => (run.isWaiting === true ? 1 : 0)))}::integer[],
-             ${textArray(runs.map((run) => run.tags && JSON.stringify(run.tags)))}::text[]
+      from (select
+             ${column.uuid((run) => run.id)},
+             ${column.integer((run) => run.namespaceId)},
+             ${column.integer((run) => run.programId)},
+             ${column.text((run) => run.workflow)},
+             ${optional((run) => run.workflowVersion)},
+             ${column.text((run) => run.state)},
+             ${column.text((run) => run.input)},
+             ${column.text((run) => run.parent?.id)},
+             ${optional((run) => run.parent?.step)},
+             ${optional((run) => run.parent?.branch)},
+             ${column.integer((run) => run.depth)},
+             ${column.text((run) => run.scheduleId)},
+             ${column.text((run) => run.correlationId)},
+             ${column.text((run) => run.limit?.key)},
+             ${optional((run) => run.limit?.count)},
+             ${column.integer((run) => (run.isWaiting === true ? 1 : 0))},
+             ${column.text((run) => run.tags && JSON.stringify(run.tags))}
            ) as new(id, namespace_id, program_id, workflow, version, state, input, parent_id, parent_step, parent_branch, depth,
                     schedule_id, correlation_id, limit_key, limit_count, is_waiting, tags)`,
-    "run_insert",
+    nameFor("run_insert", runs),
   );
 }
 
@@ -206,23 +208,27 @@ export async function runAdvance(
   runs: readonly AdvancedRun[],
   history: readonly HistoryEntry[],
 ): Promise<void> {
-  const ids = uuidArray(runs.map((run) => run.id));
   await tx.query(
-    sql`
+    sql`${withAdvanced(runs)} ${insertHistory(history)}`,
+    nameFor("run_advance", runs, history),
+  );
+}
+
+/** A `with` clause that writes the new states of locked runs. */
+export function withAdvanced(runs: readonly AdvancedRun[]): Statement {
+  const column = new BatchColumns(runs);
+  const byKey = column.isLone
+    ? sql``
+    : sql`and run.id = any(${uuidArray(runs.map((run) => run.id))}::uuid[])`;
+  return sql`
     with advanced as (
       update baton.run
          set revision = run.revision + 1, state = new.state::json, is_ending = new.is_ending = 1
-        from unnest(
-               ${ids}::uuid[],
-               ${textArray(runs.map((run) => run.state))}::text[],
-               ${integerArray(runs.map((run) => (run.isEnding === true ? 1 : 0)))}::integer[]
-             ) as new(id, state, is_ending)
-       where run.id = new.id
-         and run.id = any(${ids}::uuid[])
-    )
-    ${insertHistory(history)}`,
-    "run_advance",
-  );
+        from (select ${column.uuid((run) => run.id)} as id,
+                     ${column.text((run) => run.state)} as state,
+                     ${column.integer((run) => (run.isEnding === true ? 1 : 0))} as is_ending) as new
+       where run.id = new.id ${byKey}
+    )`;
 }
 
 export interface EndedRun extends AdvancedRun {
@@ -260,18 +266,16 @@ export async function runFinish(tx: Db, runs: readonly EndedRun[]): Promise<void
 
 /** Appends to the history of runs. */
 export async function runStepInsert(tx: Db, history: readonly HistoryEntry[]): Promise<void> {
-  await tx.query(insertHistory(history), "run_step_insert");
+  await tx.query(insertHistory(history), nameFor("run_step_insert", history));
 }
 
 function insertHistory(entries: readonly HistoryEntry[]): Statement {
+  const column = new BatchColumns(entries);
   return sql`
     insert into baton.run_step (run_id, revision, changes)
-    select run_id, revision, changes::json
-      from unnest(
-             ${uuidArray(entries.map((entry) => entry.runId))}::uuid[],
-             ${integerArray(entries.map((entry) => entry.revision))}::integer[],
-             ${textArray(entries.map((entry) => JSON.stringify(entry.changes)))}::text[]
-           ) as entry(run_id, revision, changes)`;
+    select ${column.uuid((entry) => entry.runId)},
+           ${column.integer((entry) => entry.revision)},
+           ${column.text((entry) => JSON.stringify(entry.changes))}::json`;
 }
 
 /** Live jobs of one step of each run. */

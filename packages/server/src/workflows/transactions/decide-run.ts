@@ -49,7 +49,7 @@ export async function decideRun(
   if (stateText.length > RUN_STATE_CHARACTERS_MAX) {
     throw new Error(`the state of a run must be at most ${RUN_STATE_CHARACTERS_MAX} characters`);
   }
-  return { stateText, ...decided };
+  return Object.assign(decided, { stateText });
 }
 
 /** @param budget is reduced by what the run spends */

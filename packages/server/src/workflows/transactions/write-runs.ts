@@ -37,7 +37,7 @@ export async function writeRuns(
   { isNew }: { readonly isNew: boolean },
 ): Promise<Effects> {
   const live = runs
-    .filter(({ end }) => end === undefined)
+    .filter(({ end }) => !isNew && end === undefined)
     .map(({ row, state, stateText, interpreted }) => ({
       id: row.id,
       state: stateText,
@@ -86,13 +86,13 @@ export async function writeRuns(
   const unawaited = tx.unawaited();
   const [inserted] = await Promise.all([
     jobs.length === 0 ? NO_EFFECTS : parts.insertJobs(tx, jobs),
-    isNew || live.length === 0
+    live.length === 0 || histories.length > 0
       ? steps.length > 0 && store.runStepInsert(unawaited, steps)
       : store.runAdvance(unawaited, live, steps),
     ended.length === 0 ? undefined : store.runFinish(unawaited, ended),
     values.length === 0 ? undefined : runValueSave(unawaited, values),
     journals.length === 0 ? undefined : entryWrite(tx, journals),
-    histories.length === 0 ? undefined : recordInsert(unawaited, histories),
+    histories.length === 0 ? undefined : recordInsert(unawaited, histories, live),
     children.length === 0 ? undefined : store.runInsert(unawaited, children),
     timedIds.length === 0 ? undefined : timerDelete(unawaited, timedIds),
     timers.length === 0 ? undefined : timerInsert(unawaited, timers),

@@ -126,13 +126,21 @@ describe("jobs that are inserted in a transaction of another part", () => {
   });
 
   it("stay queued under a pause that this server has not heard of", async () => {
-    const job = aCheckedJob(lane);
+    const step = ownedBy(
+      { kind: "run", id: randomUUID(), step: 1, branch: undefined },
+      aCheckedJob(lane),
+    );
     await db.query(sql`update baton.lane set is_held = true where id = ${lane.id}`);
 
-    await db.transaction((tx) => dispatch.placement.insert(tx, [job]));
+    for (const job of [step, aCheckedJob(lane)]) {
+      const { wakeUps } = lane;
+      lane.markEmpty(wakeUps);
+      await db.transaction((tx) => dispatch.placement.insert(tx, [job]));
 
-    assert.deepEqual([lane.hasBacklog, worker.jobs.length, worker.session.freeCount], [true, 0, 2]);
-    assert.equal(await stateOf(job.id), "queued");
+      assert.ok(lane.wakeUps > wakeUps);
+      await until(async () => worker.session.freeCount === 2);
+      assert.deepEqual([await stateOf(job.id), worker.jobs.length], ["queued", 0]);
+    }
   });
 
   it("reach their workers when the answer to the commit is lost", async () => {

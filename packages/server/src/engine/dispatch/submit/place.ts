@@ -3,10 +3,10 @@
  * as leased to that slot's worker, so that it starts right after the commit; others are queued.
  */
 import type { Transaction } from "../../../db/transaction.ts";
-import { jobInsert, type InsertedJob, type NewJob } from "../../store/jobs/job-enqueue.ts";
+import type { InsertedJob, NewJob } from "../../store/jobs/job-enqueue.ts";
 import { memberAdd } from "../../store/limits/limit-member.ts";
 import type { Effects } from "../../transactions/effects.ts";
-import { enqueuePlain } from "../../transactions/enqueue.ts";
+import { enqueueAtOnce, enqueuePlain } from "../../transactions/enqueue.ts";
 import { findPlaces, takePlaces } from "../../transactions/place-shared.ts";
 import type { JobDelivery } from "../workers/worker-session.ts";
 import type { ReservedSlot, Workers } from "../workers/workers.ts";
@@ -133,7 +133,7 @@ async function insertUnawaited(
       lane.markBacklog();
       lane.leaseStart.queued(priority);
     });
-  await jobInsert(tx.unawaited(noteHeld), jobs, false);
+  await enqueueAtOnce(tx.unawaited(noteHeld), jobs);
   tx.onCommit(() => placed.deliver(states));
   return effects;
 }

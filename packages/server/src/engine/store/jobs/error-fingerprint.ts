@@ -5,7 +5,7 @@ import { FINGERPRINT_PREFIX } from "../../domain/error-fingerprint.ts";
 
 /** The code or the message of an error; empty without one. */
 export function errorMember(error: Statement, name: "code" | "message"): Statement {
-  return sql`coalesce(case when strpos(${error}::text, '\\u') = 0 then ${error} else ${readableJson(error)} end ->> ${name}::text, '')`;
+  return sql`coalesce(${readableJson(error)} ->> ${name}::text, '')`;
 }
 
 /** Code and message, as searches see them. Not the stack, which has line numbers, and can have a payload. */

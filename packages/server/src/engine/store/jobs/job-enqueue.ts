@@ -132,6 +132,37 @@ export async function jobInsertOne(db: Db, job: NewJob, receipt: Receipt): Promi
   return rows.length > 0;
 }
 
+/** {@link jobInsert} for a lone step of a run that brings a worker, and has nothing else but options. */
+export function jobInsertStep(
+  db: Db,
+  job: NewJob,
+  owner: RunOwner,
+): Promise<readonly InsertedJob[]> {
+  const { options } = job.extra ?? {};
+  return db.query(
+    sql`
+    with inserted as (
+      insert into baton.job
+        (id, lane_id, priority, max_attempts, input, run_id, step, branch, options, is_in_line, state, attempt, worker_id, leased_at)
+      select ${job.id}, ${job.laneId}, ${job.priority}, ${job.maxAttempts}, ${job.input}, ${owner.id}, ${owner.step}, ${owner.branch ?? null},
+             ${options === undefined ? null : JSON.stringify(options)}, is_held,
+             case when is_held then 'queued'::baton.job_state else 'running' end, (not is_held)::integer,
+             case when not is_held then ${job.workerId}::bigint end, case when not is_held then baton.clock() end
+        from (select exists (select from baton.lane where id = ${job.laneId} and is_held) as is_held offset 0) as lane
+      returning id, lane_id, state, state::text::baton.event_kind as kind, attempt, worker_id
+    ),
+    held as (
+      insert into baton.lease_batch (worker_id, job_ids) select worker_id, array[id] from inserted where state = 'running'
+    ),
+    told as (
+      insert into baton.event (sequence, kind, job_ids, lane_ids, attempts)
+      select baton.event_sequence(kind), kind, array[id], array[lane_id], array[attempt] from inserted
+    )
+    select id, state from inserted where state = 'queued'`,
+    "job_insert_step",
+  );
+}
+
 /** One more member of a `with`, and the end of the name of a prepared statement that has it. */
 function withReceipts(
   receipts: readonly Receipt[],

@@ -2,7 +2,7 @@
  * Statements that end jobs and attempts. Only engine/transactions/end-jobs.ts may use them, so that no job ends without its owner.
  * Those about running jobs are fenced by (job id, attempt): what matches no running row changes nothing.
  */
-import { integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
+import { BatchColumns, nameFor } from "../../../db/batch-columns.ts";
 import { LOST_ATTEMPTS_MAX } from "../../../base/limits.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
@@ -82,14 +82,14 @@ export function jobSucceed(
   ownership: Ownership = "plain",
 ): Promise<readonly AttemptKey[]> {
   const { condition, returned, kept } = OWNERSHIP[ownership];
+  const column = new BatchColumns(attempts);
   return db.query<AttemptKey>(
     sql`
-    with ended as (
-      -- Several sets in one list advance together; unlike those of a FROM they are not stored first.
-      select unnest(${uuidArray(attempts.map((attempt) => attempt.jobId))}::uuid[]) as id,
-             unnest(${integerArray(attempts.map((attempt) => attempt.attempt))}::integer[]) as attempt,
-             unnest(${textArray(attempts.map((attempt) => attempt.result))}::text[]) as result,
-             unnest(${integerArray(attempts.map((attempt) => attempt.durationMs ?? 0))}::integer[]) as duration_ms
+    with ended as ${column.isLone ? sql`not materialized` : sql``} (
+      select ${column.uuid((attempt) => attempt.jobId)} as id,
+             ${column.integer((attempt) => attempt.attempt)} as attempt,
+             ${column.text((attempt) => attempt.result)} as result,
+             ${column.integer((attempt) => attempt.durationMs ?? 0)} as duration_ms
     ),
     gone as (
       delete from baton.job
@@ -117,7 +117,7 @@ export function jobSucceed(
     told as (${insertJobEvents(sql`gone`, "succeeded")}
     )
     ${unmatched}`,
-    ownership === "plain" ? "job_succeed" : `job_succeed_${ownership}`,
+    nameFor(ownership === "plain" ? "job_succeed" : `job_succeed_${ownership}`, attempts),
   );
 }
 
