@@ -13,9 +13,9 @@ export interface Transaction extends Db {
    * Sends statements without waiting for their answers, so that `commit` travels with them. Each resolves at once, with no rows. Its
    * failure is thrown by the next awaited statement, or at the end of the transaction or part.
    *
-   * @param take gets the real rows before the acts of `onCommit`. It must not throw
+   * @param take gets the real rows, whose type it declares, before the acts of `onCommit`. It must not throw
    */
-  unawaited<Row extends object>(take?: (rows: readonly Row[]) => void): Db;
+  unawaited(take?: (rows: readonly never[]) => void): Db;
   /** Registers what to undo in this process if the transaction, or the part that this is, is rolled back. */
   onRollback(undo: () => void): void;
   /** Registers what to do in this process right after the commit. It must not throw. */
@@ -105,10 +105,10 @@ class Part implements Transaction {
     return this.#send<Row>(...statement);
   }
 
-  unawaited<Row extends object>(take?: (rows: readonly Row[]) => void): Db {
+  unawaited(take?: (rows: readonly never[]) => void): Db {
     return {
       query: async (statement, name) => {
-        const answer = this.#ask<Row>(statement, name).then(take);
+        const answer = this.#ask<never>(statement, name).then(take);
         answer.catch(() => undefined);
         this.answers.push(answer);
         return [];

@@ -217,9 +217,6 @@ export async function runAdvance(
 /** A `with` clause that writes the new states of locked runs. */
 export function withAdvanced(runs: readonly AdvancedRun[]): Statement {
   const column = new BatchColumns(runs);
-  const byKey = column.isLone
-    ? sql``
-    : sql`and run.id = any(${uuidArray(runs.map((run) => run.id))}::uuid[])`;
   return sql`
     with advanced as (
       update baton.run
@@ -227,7 +224,8 @@ export function withAdvanced(runs: readonly AdvancedRun[]): Statement {
         from (select ${column.uuid((run) => run.id)} as id,
                      ${column.text((run) => run.state)} as state,
                      ${column.integer((run) => (run.isEnding === true ? 1 : 0))} as is_ending) as new
-       where run.id = new.id ${byKey}
+       where run.id = new.id
+         and run.id = any(${uuidArray(runs.map((run) => run.id))}::uuid[])
     )`;
 }
 
