@@ -87,12 +87,12 @@ function lease(
         changeKeys(
           tx,
           takingChanges(decision),
-          blocked.map(({ key }) => key),
+          blocked.map(({ key }) => key).filter((key) => keys.get(key)?.hasWaiting !== true),
         ),
         noteTimes(tx, decision),
         noteOvertaken(tx, decision),
+        moveLines(tx, started),
       ]);
-      await moveLines(tx, rows);
       const isEmptied = ready.length < most && started.length + blocked.length === ready.length;
       const inOrder = rows.toSorted(
         (a, b) => b.priority - a.priority || a.queue_position - b.queue_position,
@@ -289,7 +289,7 @@ export function openKeys(
 }
 
 /** Lines that keys share have gone as far as the last one of these. */
-async function moveLines(tx: Db, leased: readonly LeaseRow[]): Promise<void> {
+async function moveLines(tx: Db, leased: readonly store.ReadyJob[]): Promise<void> {
   const lines = new Map<number, number>();
   for (const { lane_id: laneId, queue_position: place } of leased) {
     lines.set(laneId, Math.max(place, lines.get(laneId) ?? 0));
@@ -435,7 +435,7 @@ function toKey(row: store.KeyRow, limit: ClockedLimit | undefined): PermitKey {
     count: limit?.count,
     rate: limit?.rate,
     inUse: row.in_use,
-    keptBy: row.kept_by,
+    keptBy: row.kept_by ?? undefined,
     hasWaiting: row.has_waiting,
     nextInMs: row.next_in_ms ?? undefined,
     closedForMs:

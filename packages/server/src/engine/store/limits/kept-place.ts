@@ -15,6 +15,9 @@ export function keepersOf(key: Statement): Statement {
              where kept.key = 'kept ' || ${key} and job.state <> 'running'`;
 }
 
+/** Whether any place is kept. Evaluated once, it saves most statements a search for each of their keys. "!" follows the space. */
+export const isAnyPlaceKept = sql`exists (select from baton.limit_member where key >= 'kept ' and key < 'kept!')`;
+
 /** Notes the places of jobs that this transaction has snoozed. @param jobs each with the name that a limit has in its task */
 export async function keptPlaceAdd(
   tx: Db,

@@ -21,12 +21,13 @@ import {
   type LeaseRow,
 } from "../jobs/job-lease.ts";
 import { insertBatches } from "../jobs/lease-batch.ts";
-import { keepersOf } from "./kept-place.ts";
+import { isAnyPlaceKept, keepersOf } from "./kept-place.ts";
 
 /** A job in line that may need permits. */
 export interface ReadyJob {
   readonly id: string;
   readonly lane_id: number;
+  readonly queue_position: number;
   readonly input_bytes: number;
   readonly permits: Permits | null;
 }
@@ -40,7 +41,7 @@ export function readyLock(
   return tx.query<ReadyJob>(
     sql`
     with ${openLane(shares)}
-    select ready.id, ready.lane_id, ready.input_bytes, ready.permits
+    select ready.id, ready.lane_id, ready.queue_position, ready.input_bytes, ready.permits
       from open_lane
      cross join lateral (
              select job.id, job.lane_id, job.priority, job.queue_position, job.permits, octet_length(job.input) as input_bytes
@@ -60,7 +61,7 @@ export interface KeyRow {
   readonly key: string;
   readonly limit_id: number;
   readonly in_use: number;
-  readonly kept_by: readonly string[];
+  readonly kept_by: readonly string[] | null;
   /** Whether jobs may wait for it. */
   readonly has_waiting: boolean;
   readonly next_in_ms: number | null;
@@ -94,7 +95,7 @@ export function limitKeyGet(tx: Db, keys: readonly string[]): Promise<readonly K
   return tx.query<KeyRow>(
     sql`
     select key, limit_id, in_use, has_waiting, is_held, larger, overtaken,
-           array(select job.id::text from ${keepersOf(sql`limit_key.key`)}) as kept_by,
+           case when ${isAnyPlaceKept} then array(select job.id::text from ${keepersOf(sql`limit_key.key`)}) end as kept_by,
            date_part('epoch', next_at - baton.clock()) * 1000 as next_in_ms,
            date_part('epoch', closed_until - baton.clock()) * 1000 as closed_for_ms
       from baton.limit_key
@@ -313,14 +314,16 @@ export async function waitingReturn(
       select unnest(${textArray(changes.map(({ key }) => key))}::text[]) as key,
              unnest(${integerArray(changes.map(({ wake }) => wake))}::integer[]) as wake
     ),
-    -- What a key has left. One without a limit, as that was deleted, lets all go on.
+    free as materialized (
+      select key, (select case when is_held then 0 else job_limit.count - in_use end
+                     from baton.job_limit
+                    where job_limit.id = limit_id) as permits
+        from baton.limit_key
+       where key = any(array(select key from change))
+    ),
+    -- A key without a limit, as that was deleted, lets all go on: least() ignores null.
     room as materialized (
-      select key,
-             least(wake, coalesce((select case when limit_key.is_held then 0 else job_limit.count - limit_key.in_use end
-                                   from baton.limit_key
-                                   join baton.job_limit on job_limit.id = limit_key.limit_id
-                                  where limit_key.key = change.key), wake)) as wake
-        from change
+      select change.key, least(change.wake, free.permits) as wake from change left join free on free.key = change.key
     ),
     returning_job as materialized (
       select next.id
@@ -356,7 +359,7 @@ export async function waitingReturn(
         from room
        cross join lateral (select job.id from ${keepersOf(sql`room.key`)} and job.waits_for = room.key
                               for update of job skip locked) as keeper
-       where room.wake > 0
+       where room.wake > 0 and ${isAnyPlaceKept}
     ),
     moved as (
       update baton.job
