@@ -16,7 +16,8 @@ export const IDLE: Scenario = {
   quickSystems: [BATON_SYSTEM],
   roundsDefault: 3,
   async run(turn) {
-    const [settleMs, watchMs] = turn.options.isQuick ? [500, 2_000] : [10_000, 30_000];
+    const { isQuick, minutes = 0.5 } = turn.options;
+    const [settleMs, watchMs] = isQuick ? [500, 2_000] : [10_000, minutes * 60_000];
     await using stage = await openStage(turn);
     // After work, not before: what a server begins when it is used must end too.
     await startCrew(stage);

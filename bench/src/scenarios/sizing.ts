@@ -53,9 +53,10 @@ export const SIZING: Scenario = {
 };
 
 function steady(perSecond: number): Load {
-  return async (_turn, stage) => {
-    await stage.load.ask("pace", { perSecond, seconds: STEADY_SECONDS });
-    return perSecond * STEADY_SECONDS;
+  return async ({ options: { minutes } }, stage) => {
+    const seconds = minutes === undefined ? STEADY_SECONDS : Math.ceil(minutes * 60);
+    await stage.load.ask("pace", { perSecond, seconds });
+    return perSecond * seconds;
   };
 }
 
