@@ -7,6 +7,8 @@ import { BATON_SYSTEM } from "../systems/baton.ts";
 import { eachEngine, type EngineStage } from "../workflows/contenders.ts";
 
 const WAIT_MS = 3_000;
+/** Runs a second that a batch is sized for at least: on a slow machine it would hardly exceed the calls in flight. */
+const RATE_MIN = 400;
 const ON_BATON = { systems: [BATON_SYSTEM], roundsDefault: 3 };
 
 const milliseconds = (name: string): Figure => ({ name, unit: "ms", isLessBetter: true });
@@ -43,7 +45,8 @@ async function measureThroughput(turn: Turn, stage: EngineStage): Promise<void> 
   };
   const measure = async (names: readonly string[], numbers: Numbers, warmUpShare = 0.6) => {
     const warm = await warmUpFor(seconds * warmUpShare, (runs) => speedOf(numbers, runs));
-    const speed = await speedOf(numbers, Math.ceil(warm.jobsPerSecond * seconds * 1.7));
+    const perSecond = Math.max(warm.jobsPerSecond, RATE_MIN * contender.runsShare);
+    const speed = await speedOf(numbers, Math.ceil(perSecond * seconds * 1.7));
     const totalUs = Object.values(speed.cpuUs).reduce((sum, us) => sum + us, 0);
     for (const name of names) {
       record({ name, unit: "runs/s" }, speed.jobsPerSecond);
