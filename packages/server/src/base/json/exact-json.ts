@@ -37,8 +37,6 @@ export function exactJson(parsed: unknown, text: string): unknown {
 function hasExactNumber(text: string): boolean {
   // `matchAll` copies its pattern, which costs more than parsing a short text.
   if (text.search(SUSPECT_NUMBER) < 0) return false;
-  // `matchAll` copies the expression, which takes longer than a short text does.
-  if (text.search(SUSPECT_NUMBER) === -1) return false;
   for (const [, source = ""] of text.matchAll(SUSPECT_NUMBER)) {
     if (String(Number(source)) !== source) return true;
   }

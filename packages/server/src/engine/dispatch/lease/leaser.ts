@@ -21,12 +21,8 @@ import type { Lane } from "../lane.ts";
 import type { Lanes } from "../lanes.ts";
 import type { WorkerGroup } from "../workers/worker-group.ts";
 import { toDelivery } from "../workers/worker-session.ts";
-import {
-  reservedAhead,
-  reservedSlot,
-  type ReservedSlot,
-  type Workers,
-} from "../workers/workers.ts";
+import { reservedAhead, reservedSlot, type ReservedSlot } from "../workers/reserved-slot.ts";
+import type { Workers } from "../workers/workers.ts";
 import { SuspectLeaser } from "./suspect-leaser.ts";
 
 /** Behind a lease that the database refused. */

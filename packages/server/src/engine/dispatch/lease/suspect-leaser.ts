@@ -12,7 +12,8 @@ import type { Lane } from "../lane.ts";
 import type { Lanes } from "../lanes.ts";
 import type { WorkerGroup } from "../workers/worker-group.ts";
 import type { WorkerSession } from "../workers/worker-session.ts";
-import { reservedSlot, type ReservedSlot, type Workers } from "../workers/workers.ts";
+import { reservedSlot, type ReservedSlot } from "../workers/reserved-slot.ts";
+import type { Workers } from "../workers/workers.ts";
 
 export interface SuspectLeaserOptions {
   readonly db: Database;

@@ -9,7 +9,8 @@ import type { Effects } from "../../transactions/effects.ts";
 import { enqueueAtOnce, enqueuePlain } from "../../transactions/enqueue.ts";
 import { findPlaces, takePlaces } from "../../transactions/place-shared.ts";
 import type { JobDelivery } from "../workers/worker-session.ts";
-import type { ReservedSlot, Workers } from "../workers/workers.ts";
+import type { ReservedSlot } from "../workers/reserved-slot.ts";
+import type { Workers } from "../workers/workers.ts";
 import { isDelayed, type CheckedJob } from "./submit-check.ts";
 
 /** Jobs on their way into the table, some with reserved slots. Exactly one of `deliver` and `release` must be called. */
