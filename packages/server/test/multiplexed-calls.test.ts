@@ -8,7 +8,7 @@ import { describe, it, type TestContext } from "node:test";
 import { promisify } from "node:util";
 
 import { BatonError, createClient, type Client, type ClientOptions } from "@baton/sdk";
-import { CallBatch, CallResults, CallServiceClient, JobSpec } from "@baton/sdk/contract";
+import { CallBatch, type CallResults, CallServiceClient, JobSpec } from "@baton/sdk/contract";
 import { credentials, Metadata } from "@grpc/grpc-js";
 import fc from "fast-check";
 
