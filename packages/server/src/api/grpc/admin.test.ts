@@ -259,7 +259,10 @@ describe("WorkerService", () => {
         workerConnect: (call) => {
           call.on("data", (decoded) => {
             const message = { message: { $case: "heartbeat", value: { sequence: 7 } } };
-            assert.deepEqual(decoded, { kind: "ok", message });
+            assert.deepEqual(decoded, {
+              kind: "ok",
+              message: { ...message, lentSlots: undefined },
+            });
             call.write({ message: { $case: "goodbye", value: { reason: "seen" } } });
             call.end();
           });
