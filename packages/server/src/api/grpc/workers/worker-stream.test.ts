@@ -154,9 +154,17 @@ describe("WorkerService.Connect", () => {
     send({ $case: "outcomes", value: { sequence: 8, outcomes: [] } });
 
     assert.deepEqual([String(job.input), job.attempt], ['{"a":1}', 1]);
-    assert.deepEqual(first, { sequence: 41, stale: [] });
-    assert.deepEqual(second, { sequence: 7, stale: [{ jobId: job.jobId, attempt: 2 }] });
-    assert.deepEqual((await next("outcomesAck")).value, { sequence: 8, stale: [] });
+    assert.deepEqual(first, { sequence: 41, stale: [], earlierCount: undefined });
+    assert.deepEqual(second, {
+      sequence: 7,
+      stale: [{ jobId: job.jobId, attempt: 2 }],
+      earlierCount: undefined,
+    });
+    assert.deepEqual((await next("outcomesAck")).value, {
+      sequence: 8,
+      stale: [],
+      earlierCount: undefined,
+    });
     assert.equal((await engine.operations.jobGet(job.jobId)).result, "2");
   });
 
