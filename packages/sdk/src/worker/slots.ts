@@ -122,18 +122,20 @@ export class Slots {
   }
 
   #wait(attempt: Attempt): void {
-    attempt.readyAt = this.#options.clock.now();
+    const { settings, clock } = this.#options;
+    if (settings.isPrefetchAutomatic) attempt.readyAt = clock.now();
     this.#ready.add(attempt);
     this.#readySlots += slotsOf(attempt);
   }
 
   #resume(attempt: Attempt, hasSlot: boolean): void {
+    if (this.#resuming.size === 0) return;
     this.#resuming.get(attempt)?.(hasSlot);
     this.#resuming.delete(attempt);
   }
 
   #watchWaits(): void {
-    if (this.#isWatching || !this.#hasLent) return;
+    if (this.#isWatching || !(this.#hasLent || this.#resuming.size > 0)) return;
     const { clock, giveBack } = this.#options;
     for (const attempt of this.#ready) {
       const leftMs = attempt.readyAt + SLOT_WAIT_MS_MAX - clock.now();
