@@ -134,15 +134,19 @@ describe("multiplexed calls", () => {
     });
   }
 
-  it("move to a new stream before a proxy's limit of 1 MB", async (t) => {
+  it("move to a new stream before a proxy's limit of 1 MB, and keep their order", async (t) => {
     const proxy = await aProxy(t);
     const client = aClient(t, { address: proxy.address });
     await client.tasks.put({ name: "large" });
+    await aClient(t).enqueue("large");
 
     const jobs = await Promise.all(
       numbers(100).map(() => client.enqueue("large", "x".repeat(12_000))),
     );
 
+    // Ids begin with the time of acceptance.
+    const times = jobs.slice(1).map(({ id }) => id.slice(0, 13));
+    assert.deepEqual(times, times.toSorted());
     assert.equal(new Set(jobs.map(({ id }) => id)).size, 100);
     assert.deepEqual([proxy.count("Submit"), proxy.count("Multiplex")], [1, 3]);
   });

@@ -34,6 +34,8 @@ export interface CallStreamEvents {
 const STREAM_BYTES_MAX = 512 * 1024;
 const STREAM_MS_MAX = 5_000;
 const END_MS_MAX = 1_000;
+/** Calls without a result for this time wait for something else, such as a lock, and must not hold up the next stream. */
+const STALL_MS = 1_000;
 
 export class CallStream {
   readonly #openedAtMs = performance.now();
@@ -42,6 +44,9 @@ export class CallStream {
   peer = "";
   readonly #stream: ClientDuplexStream<CallBatch, CallResults>;
   readonly #open = new Map<number, StreamedCall>();
+  #lastCalls: readonly StreamedCall[] | undefined;
+  /** When it last sent or received a message. */
+  #movedAtMs = 0;
   #sentBytes = 0;
   #isClosed = false;
 
@@ -60,6 +65,7 @@ export class CallStream {
     };
     stream.on("error", fail).on("end", () => fail(rpcError(Rpc.OK, "the stream was closed")));
     stream.on("data", ({ results, isLast }: CallResults) => {
+      this.#movedAtMs = performance.now();
       for (const { id, response, status, message, error } of results)
         this.#open.get(id)?.settle(response ? null : rpcError(status, message, error), response);
       if (isLast) {
@@ -80,7 +86,15 @@ export class CallStream {
     );
   }
 
+  /** Whether the server is still reading it, so that the calls of a new stream would overtake its own. */
+  get isBehind(): boolean {
+    const isUnanswered = this.#lastCalls?.every(({ message }) => this.#open.has(message.id));
+    return isUnanswered === true && performance.now() - this.#movedAtMs < STALL_MS;
+  }
+
   send(calls: readonly StreamedCall[]): void {
+    this.#lastCalls = calls;
+    this.#movedAtMs = performance.now();
     for (const call of calls) {
       this.#open.set(call.message.id, call);
       this.#sentBytes += call.bytes;

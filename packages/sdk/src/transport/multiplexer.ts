@@ -163,7 +163,10 @@ export class Multiplexer {
   #flush(): void {
     for (const first of this.#waiting) {
       if (this.#sentCount >= SENT_CALLS_MAX) return;
-      if (this.#stream?.isUsedUp === true) this.close();
+      if (this.#stream?.isUsedUp === true) {
+        if (this.#stream.isBehind) return;
+        this.close();
+      }
       const stream = (this.#stream ??= this.#open(first.metadata));
       if (!stream.isReady) return this.#isSlowToOpen ? this.#sendAllAlone() : undefined;
       const calls = this.#take(stream);
@@ -198,7 +201,7 @@ export class Multiplexer {
         if (this.#stream !== stream) return;
         this.#isSlowToOpen = false;
         clearTimeout(this.#timer);
-        this.#timer = setTimeout(() => this.close(), IDLE_MS);
+        this.#timer = setTimeout(() => this.#closeIfIdle(), IDLE_MS);
         this.#flush();
       },
       onEnd: (status) => {
@@ -211,6 +214,12 @@ export class Multiplexer {
       this.#rest(FAILED_REST_MS);
     }, OPEN_MS_MAX);
     return stream;
+  }
+
+  #closeIfIdle(): void {
+    if (this.#waiting.size === 0) return this.close();
+    this.#timer?.refresh();
+    this.#flush();
   }
 
   #rest(forMs: number): void {

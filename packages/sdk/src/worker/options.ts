@@ -197,7 +197,7 @@ export function resolveWorkerOptions(given: WorkerOptions | FunctionWorkerOption
     queues,
     slots,
     prefetch,
-    isPrefetchAutomatic: options.prefetch === undefined,
+    isPrefetchAutomatic: typeof options.prefetch !== "number",
     name,
     labels,
     leaseMs,

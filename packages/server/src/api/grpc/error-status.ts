@@ -19,7 +19,7 @@ export interface ErrorStatus {
 }
 
 /** Name of the trailer that carries the error as JSON: `{code, message, details, isRetryable}`. */
-export const ERROR_TRAILER = "baton-error";
+const ERROR_TRAILER = "baton-error";
 
 /**
  * Bytes of the trailer's value. With the message, names and the rest the trailers stay below 8,192 bytes, which is what
