@@ -159,6 +159,18 @@ describe("prefetched jobs", () => {
     );
   });
 
+  it("keep other jobs from their worker while they return, but not for long", async (t) => {
+    const { db, session, rows } = await aBusyWorker(t);
+    const held = db.holdAnswer("job_unlease");
+
+    session.recall();
+
+    await until(() => !session.takesJobs);
+    await until(() => session.takesJobs);
+    (await held)();
+    assert.deepEqual([await rows(), session.takesJobs], [RETURNED, true]);
+  });
+
   it("go to the worker when the database refuses their return", async (t) => {
     const { db, session, jobs, errors, rows } = await aBusyWorker(t);
     db.refuse("job_unlease", Object.assign(new Error("trapped"), { code: "P0001" }));

@@ -105,8 +105,7 @@ export class Prefetcher {
     const refs = jobs.map(({ id, attempt }) => ({ jobId: id, attempt }));
     for (const ref of refs) session.ending.add(ref);
     prefetched.isRecalled = false;
-    prefetched.returningCount += 1;
-    session.group?.recount();
+    const resume = holdBack(session, prefetched);
     try {
       announce(await undoLeases(db, owners, session.key, jobs));
     } catch (error) {
@@ -118,9 +117,26 @@ export class Prefetcher {
       throw error;
     } finally {
       session.ending.deleteAll(refs);
-      prefetched.returningCount -= 1;
-      session.group?.recount();
+      resume();
       if (session.isClosed) workers.reconcile(session.id);
     }
   }
+}
+
+/** A return can wait for the lock of one run, which must not idle the whole worker. */
+const HOLD_BACK_MS_MAX = 1_000;
+
+/** Gives a worker no jobs that would overtake returning ones. @returns ends that */
+function holdBack(session: WorkerSession, prefetched: Buffer): () => void {
+  let isHeld = true;
+  const resume = (): void => {
+    clearTimeout(timer);
+    if (isHeld) prefetched.returningCount -= 1;
+    isHeld = false;
+    session.group?.recount();
+  };
+  const timer = setTimeout(resume, HOLD_BACK_MS_MAX);
+  prefetched.returningCount += 1;
+  session.group?.recount();
+  return resume;
 }
