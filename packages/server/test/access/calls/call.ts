@@ -1,8 +1,10 @@
 /** A call of a route or a gRPC method that any caller can make about what a busy tenant has. */
 import type { EventEmitter } from "node:events";
 
+import { CallServiceService, type CallResults } from "@baton/sdk/contract";
 import { Metadata, status as Rpc, type ServiceError } from "@grpc/grpc-js";
 
+import { rpcError } from "../../../../sdk/src/transport/call-stream.ts";
 import type { OperationName } from "../../../src/app/operations.ts";
 import type { Permission } from "../../../src/base/scope.ts";
 import { present } from "../../engine/a-job.ts";
@@ -183,6 +185,36 @@ export function rpc<Request, Response>(
           (error, response) => resolve(grpcAnswer(error, response)),
         );
       }),
+  };
+}
+
+/** The same as a multiplexed call. */
+export function multiplexed<Request, Response>(
+  $case: "submit" | "start",
+  method: UnaryDefinition<Request, Response>,
+  request: Given<Request>,
+): Call {
+  const { path, requestSerialize, responseDeserialize } = CallServiceService.multiplex;
+  return {
+    ...rpc(method, request),
+    through: path,
+    ask: async (as, theirs, { client }) => {
+      const stream = client.makeBidiStreamRequest(
+        path,
+        requestSerialize,
+        responseDeserialize,
+        metadataOf(as),
+      );
+      stream.end({
+        calls: [{ id: 1, request: { $case, value: method.requestSerialize(request(theirs)) } }],
+      });
+      const [result] = (await Array.fromAsync<CallResults>(stream)).flatMap(
+        ({ results }) => results,
+      );
+      const { response, status, message, error } = present(result);
+      if (response !== undefined) return grpcAnswer(null, method.responseDeserialize(response));
+      return grpcAnswer(rpcError(status, `${status} ${Rpc[status]}: ${message}`, error), undefined);
+    },
   };
 }
 

@@ -34,6 +34,7 @@ import {
   grpcAnswer,
   metadataOf,
   nothing,
+  multiplexed,
   rest,
   rpc,
   watch,
@@ -118,6 +119,7 @@ export const JOB_CASES = {
       rpc(JobServiceService.submit, () => JOB),
       rpc(JobServiceService.submitMany, () => ({ jobs: [JOB] })),
       submitStream,
+      multiplexed("submit", JobServiceService.submit, () => JOB),
       rpc(MasterServiceService.submitJob, () => ({
         type: "t",
         payload: Buffer.from(markerJson("request")),

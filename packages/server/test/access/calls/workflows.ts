@@ -13,7 +13,18 @@ import {
 
 import { marker, markerJson } from "../markers.ts";
 import { approvalTokenOf, aRun, haveWorkflow, type BusyTenant } from "../two-namespaces.ts";
-import { again, events, named, refused, rest, rpc, watch, type Cases, type Renew } from "./call.ts";
+import {
+  again,
+  events,
+  named,
+  refused,
+  multiplexed,
+  rest,
+  rpc,
+  watch,
+  type Cases,
+  type Renew,
+} from "./call.ts";
 
 const inRun = (which: keyof BusyTenant["runIds"]) => ({
   param: ({ runIds }: BusyTenant) => runIds[which],
@@ -155,6 +166,9 @@ export const WORKFLOW_CASES = {
       rest("POST /api/v1/runs", { body: { workflow: "w", input: marker("request") } }),
       rest("POST /api/v1/runs", { body: { definition: { name: "x", steps: { a: { pass: 1 } } } } }),
       rpc(RunServiceService.start, () =>
+        StartRunRequest.fromPartial({ workflow: "w", input: markerJson("request") }),
+      ),
+      multiplexed("start", RunServiceService.start, () =>
         StartRunRequest.fromPartial({ workflow: "w", input: markerJson("request") }),
       ),
       rpc(RunServiceService.startEach, () => ({
