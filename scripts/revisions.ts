@@ -83,7 +83,7 @@ export function entryPointsOf(root: string): ReadonlyMap<string, string> {
   const entries = new Map<string, string>();
   for (const name of ["sdk", "tasks", "server"]) {
     for (const [path, { source }] of Object.entries(manifestOf(root, name).exports)) {
-      if (source === undefined) continue;
+      if (source === undefined || path === "./internal") continue;
       entries.set(`@baton/${name}${path.slice(1)}`, join(root, "packages", name, source));
     }
   }

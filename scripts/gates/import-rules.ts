@@ -71,7 +71,13 @@ export const IMPORT_RULES: readonly ImportRule[] = [
   {
     files: ["*/domain", "compat/*/domain"],
     only: ["base", "*/domain", "compat/*/domain"],
-    packages: ["node:{assert/strict,buffer,crypto,util}", "typebox", "zod", "cronstrue"],
+    packages: [
+      "node:{assert/strict,buffer,crypto,util}",
+      "@baton/sdk/{internal,time}",
+      "typebox",
+      "zod",
+      "cronstrue",
+    ],
     why: "decisions have no I/O",
   },
   {

@@ -1,0 +1,9 @@
+/** What Baton's other packages share with the SDK. It is no public API: they depend on the exact version. */
+export { JOB_OPTIONS, optionsAt, RUN_OPTIONS, type RowsAt } from "./jobs/option-table.ts";
+export {
+  pickOptions,
+  type Option,
+  type OptionTable,
+  type OptionValues,
+  type RowsWith,
+} from "./jobs/option.ts";
