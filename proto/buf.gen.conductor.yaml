@@ -1,7 +1,7 @@
 version: v2
 plugins:
   - local: protoc-gen-ts_proto
-    out: ../packages/server/src/gen
+    out: ../packages/server/src/compat/gen
     opt:
       - outputServices=grpc-js
       - importSuffix=.ts

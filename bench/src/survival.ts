@@ -14,13 +14,13 @@ import Table from "cli-table3";
 
 import { onFreePorts, usualPlan } from "../../packages/server/src/cli/cluster/cluster-plan.ts";
 import { startCluster, stopCluster } from "../../packages/server/src/cli/cluster/local-cluster.ts";
-import { JournalReader, type JournalEntry } from "../../packages/server/src/cli/torture/journal.ts";
-import { LOAD_TASK, type LoadInput } from "../../packages/server/src/cli/torture/load-job.ts";
+import { JournalReader, type JournalEntry } from "../../packages/server/src/torture/journal.ts";
+import { LOAD_TASK, type LoadInput } from "../../packages/server/src/torture/load-job.ts";
 import {
   openTortureSite,
   type TortureSite,
-} from "../../packages/server/src/cli/torture/torture-site.ts";
-import { torture } from "../../packages/server/src/cli/torture/torture.ts";
+} from "../../packages/server/src/torture/torture-site.ts";
+import { torture } from "../../packages/server/src/torture/torture.ts";
 import { percentile } from "./statistics.ts";
 
 const { values } = parseArgs({

@@ -7,7 +7,7 @@ import { basename, dirname, join } from "node:path";
 import { runTool } from "./run-tool.ts";
 
 const TEMPLATES = "proto/buf.gen*.yaml";
-const GENERATED = "packages/*/src/gen";
+const GENERATED = "packages/*/src/{gen,compat/gen}";
 
 /** Writes the generated code of a clone anew; files that no contract gives any more go away. */
 export async function writeGenerated(root: string): Promise<void> {

@@ -44,7 +44,7 @@ export const IMPORT_RULES: readonly ImportRule[] = [
   { files: ["app"], only: [...MODULES, "webhooks", "config", "app"], why: "it knows no API" },
   {
     files: ["api", "plugins", "kafka", "telemetry"],
-    never: ["compat", "gen/*/*.ts", "main.ts", "cli"],
+    never: ["compat", "main.ts", "cli"],
     why: "the server compiles without the compatibility APIs",
   },
   { files: ["api", "plugins", "telemetry"], never: ["kafka"], why: "main.ts connects them" },
@@ -59,7 +59,7 @@ export const IMPORT_RULES: readonly ImportRule[] = [
     files: ["cli"],
     only: [
       ...["cli", "main.ts", "base", "config", "telemetry/tracing.ts", "api/ports.ts"],
-      "plugins/start-plugins.ts",
+      ...["plugins/start-plugins.ts", "torture"],
       ...[
         "db/{check-database,db,errors,migrate,plain-pool}.ts",
         "db/embedded",
@@ -67,6 +67,20 @@ export const IMPORT_RULES: readonly ImportRule[] = [
       ],
     ],
     why: "it is a client of the SDK, which also starts servers and checks files",
+  },
+  {
+    files: ["torture"],
+    only: [
+      ...["torture", "base", "db/embedded", "workflows/domain/{definition,run-state}.ts"],
+      "cli/{cluster,output,failure.ts}",
+    ],
+    why: "it tests a local cluster from outside, and its models share no logic with the server",
+  },
+  {
+    files: ["**"],
+    except: ["torture", "cli/commands/torture.ts"],
+    never: ["torture"],
+    why: "only its command runs it",
   },
   {
     files: ["*/domain", "compat/*/domain"],

@@ -10,7 +10,7 @@ import { aDatabaseConnection, databaseUrl } from "../../packages/server/test/dat
 import { aClient } from "../a-site.ts";
 import { aServer, type ServerProcess } from "../server-process.ts";
 import { aStage, type Stage } from "../stage.ts";
-import { aTcpProxy, type TcpProxy } from "../../packages/server/src/cli/torture/tcp-proxy.ts";
+import { aTcpProxy, type TcpProxy } from "../../packages/server/src/torture/tcp-proxy.ts";
 import { onThisMachine, until, within } from "../until.ts";
 import { aTask, WireWorker } from "../wire-worker.ts";
 

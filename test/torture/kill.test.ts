@@ -11,7 +11,7 @@ import { test } from "node:test";
 import { TORTURE_SEED } from "../../packages/server/test/seed.ts";
 import { aStage } from "../stage.ts";
 import { onThisMachine } from "../until.ts";
-import { checkHistory, RULES } from "../../packages/server/src/cli/torture/history.ts";
+import { checkHistory, RULES } from "../../packages/server/src/torture/history.ts";
 import { ordealText } from "./ordeal-text.ts";
 import { playOrdeal } from "./ordeal.ts";
 

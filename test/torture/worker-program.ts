@@ -8,10 +8,10 @@ import { onParentExit } from "../../packages/server/src/cli/run/parent.ts";
 import {
   orderFunction,
   transferTask,
-} from "../../packages/server/src/cli/torture/effects/bank-files.ts";
-import { JournalWriter } from "../../packages/server/src/cli/torture/journal.ts";
-import { loadTask } from "../../packages/server/src/cli/torture/load-task.ts";
-import { modelTask } from "../../packages/server/src/cli/torture/model-task.ts";
+} from "../../packages/server/src/torture/effects/bank-files.ts";
+import { JournalWriter } from "../../packages/server/src/torture/journal.ts";
+import { loadTask } from "../../packages/server/src/torture/load-task.ts";
+import { modelTask } from "../../packages/server/src/torture/model-task.ts";
 import type { WorkerProgramInput } from "./worker-process.ts";
 
 const input: WorkerProgramInput = JSON.parse(process.argv[2] ?? "{}");

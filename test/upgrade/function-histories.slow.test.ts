@@ -4,8 +4,8 @@ import { it } from "node:test";
 
 import { workflow } from "@baton/sdk";
 
-import { generatePlan } from "../../packages/server/src/cli/torture/effects/order-plan.ts";
-import { randomOf } from "../../packages/server/src/cli/torture/random.ts";
+import { generatePlan } from "../../packages/server/src/torture/effects/order-plan.ts";
+import { randomOf } from "../../packages/server/src/torture/random.ts";
 import { Story } from "../../packages/server/test/functions/effect-story.ts";
 import type { Sdks } from "../../packages/server/test/functions/memory-site.ts";
 import { SEED, sized } from "../../packages/server/test/seed.ts";

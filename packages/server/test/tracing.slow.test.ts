@@ -11,7 +11,7 @@ import { trace } from "@opentelemetry/api";
 import { pino } from "pino";
 
 import { readConfig } from "../src/config/config.ts";
-import { OrchestratorService } from "../src/gen/orchestrator/orchestrator.ts";
+import { OrchestratorService } from "../src/compat/gen/orchestrator/orchestrator.ts";
 import { startServer } from "../src/main.ts";
 import { startTracing } from "../src/telemetry/tracing.ts";
 import { aDatabaseConnection, databaseUrl } from "./database.ts";

@@ -1,8 +1,8 @@
 /** The APIs of the systems that Baton replaces. */
 import type { CompatibilityApis } from "../api/compatibility.ts";
 import { takeJsonOfAnyForm } from "../api/http/json-body.ts";
-import { MasterServiceService } from "../gen/conductor/master.ts";
-import { OrchestratorService } from "../gen/orchestrator/orchestrator.ts";
+import { MasterServiceService } from "./gen/conductor/master.ts";
+import { OrchestratorService } from "./gen/orchestrator/orchestrator.ts";
 import { conductorDoor } from "./conductor/routes/http-conductor.ts";
 import { withDecisionLog } from "./decision-log.ts";
 import { clusterDoor } from "./master/http-cluster.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
 import { aDatabaseConnection } from "../../test/database.ts";
-import { aTcpProxy } from "../cli/torture/tcp-proxy.ts";
+import { aTcpProxy } from "../torture/tcp-proxy.ts";
 import { hostsOf } from "./connection-string.ts";
 import { openDatabase } from "./db.ts";
 import { withRetry } from "./retry.ts";

@@ -8,8 +8,8 @@ import path from "node:path";
 import { describe, it, type TestContext } from "node:test";
 import { Client, credentials, Metadata } from "@grpc/grpc-js";
 
-import { MasterServiceService as master } from "../../src/gen/conductor/master.ts";
-import { OrchestratorService } from "../../src/gen/orchestrator/orchestrator.ts";
+import { MasterServiceService as master } from "../../src/compat/gen/conductor/master.ts";
+import { OrchestratorService } from "../../src/compat/gen/orchestrator/orchestrator.ts";
 import { aDirectory } from "../a-directory.ts";
 import { startCli } from "../cli.ts";
 import { aDatabaseConnection, databaseUrl } from "../database.ts";

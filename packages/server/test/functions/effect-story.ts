@@ -1,6 +1,6 @@
 /** One generated story: a function, and the commands, kills and deployments that hit it. The bank audits each of its ends. */
-import { audit } from "../../src/cli/torture/effects/bank.ts";
-import * as plans from "../../src/cli/torture/effects/order-plan.ts";
+import { audit } from "../../src/torture/effects/bank.ts";
+import * as plans from "../../src/torture/effects/order-plan.ts";
 import { approvalSignal } from "../../src/workflows/domain/approval-link.ts";
 import { RefusedChange } from "../../src/workflows/domain/decision.ts";
 import type { MemoryRun } from "./memory-server.ts";

@@ -4,7 +4,7 @@ import { after, describe, it } from "node:test";
 
 import fc from "fast-check";
 
-import { randomOf } from "../../src/cli/torture/random.ts";
+import { randomOf } from "../../src/torture/random.ts";
 import { SEED, sized } from "../seed.ts";
 import { Story } from "./effect-story.ts";
 

@@ -13,9 +13,9 @@ import {
 
 import { ACTIVATION, type Activation } from "../../../sdk/src/worker/checkpoints.ts";
 import { extrasOf } from "../../../sdk/src/workflows/workflow-builder.ts";
-import type { Entry } from "../../src/cli/torture/effects/bank.ts";
-import * as order from "../../src/cli/torture/effects/order-function.ts";
-import type { Draw, OrderPlan } from "../../src/cli/torture/effects/order-plan.ts";
+import type { Entry } from "../../src/torture/effects/bank.ts";
+import * as order from "../../src/torture/effects/order-function.ts";
+import type { Draw, OrderPlan } from "../../src/torture/effects/order-plan.ts";
 import type { Ended, StartedJob } from "../../src/workflows/domain/decision.ts";
 import { BYTES_MAX, MemoryRun, type World } from "./memory-server.ts";
 

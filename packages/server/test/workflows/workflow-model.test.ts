@@ -8,9 +8,9 @@ import {
   generateWorkflow,
   MODEL_INPUT,
   type Choose,
-} from "../../src/cli/torture/model/generate-workflow.ts";
-import { ReferenceWorld } from "../../src/cli/torture/model/reference-world.ts";
-import type { Move, Sight } from "../../src/cli/torture/model/world.ts";
+} from "../../src/torture/model/generate-workflow.ts";
+import { ReferenceWorld } from "../../src/torture/model/reference-world.ts";
+import type { Move, Sight } from "../../src/torture/model/world.ts";
 import type { StepDefinition, WorkflowDefinition } from "../../src/workflows/domain/definition.ts";
 import { sized } from "../seed.ts";
 import { Bank, withBank } from "./bank.ts";

@@ -32,8 +32,8 @@ import { asBuffer, type GrpcBench, startGrpc } from "../../../test/grpc.ts";
 import {
   MasterServiceService,
   WorkerServiceService as MasterWorkerServiceService,
-} from "../../gen/conductor/master.ts";
-import { OrchestratorService } from "../../gen/orchestrator/orchestrator.ts";
+} from "../../compat/gen/conductor/master.ts";
+import { OrchestratorService } from "../../compat/gen/orchestrator/orchestrator.ts";
 
 const SERVICES = [
   ["baton.v1.JobService", JobServiceService],

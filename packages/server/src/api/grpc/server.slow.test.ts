@@ -27,7 +27,7 @@ import {
 import type { Operations } from "../../app/operations.ts";
 import { AppError } from "../../base/errors.ts";
 import { MESSAGE_BYTES_MAX } from "../../base/limits.ts";
-import { MasterServiceService } from "../../gen/conductor/master.ts";
+import { MasterServiceService } from "../../compat/gen/conductor/master.ts";
 
 const SERVICES = [
   JobServiceService,

@@ -6,9 +6,9 @@ import { usageError } from "../failure.ts";
 import { parseDuration, parseInteger } from "../input/option-values.ts";
 import { countText } from "../output/count-text.ts";
 import { note, writeLine } from "../output/output.ts";
-import { JournalReader } from "../torture/journal.ts";
-import { openTortureSite } from "../torture/torture-site.ts";
-import { torture } from "../torture/torture.ts";
+import { JournalReader } from "../../torture/journal.ts";
+import { openTortureSite } from "../../torture/torture-site.ts";
+import { torture } from "../../torture/torture.ts";
 
 interface Flags {
   readonly duration: number;

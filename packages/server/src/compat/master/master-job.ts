@@ -7,7 +7,7 @@ import { MAX_ATTEMPTS_MAX, TIMEOUT_MS_MAX } from "../../base/limits.ts";
 import type { JobSpec } from "../../engine/domain/job-spec.ts";
 import { isFinal, type JobState } from "../../engine/domain/job.ts";
 import type { JobView } from "../../engine/domain/views/job-view.ts";
-import type { Job, JobResult, SubmitJobRequest } from "../../gen/conductor/master.ts";
+import type { Job, JobResult, SubmitJobRequest } from "../gen/conductor/master.ts";
 
 const STATUS = {
   waiting: "pending",

@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { aJobView } from "../../../test/grpc.ts";
 import type { Operations } from "../../app/operations.ts";
 import { AppError } from "../../base/errors.ts";
-import { ListJobsResponse } from "../../gen/conductor/master.ts";
+import { ListJobsResponse } from "../gen/conductor/master.ts";
 import { createJobTotal, jobsAtOffset } from "./master-pages.ts";
 
 /** A list of so many jobs whose ids are their positions; it keeps what it was asked for. */

@@ -4,7 +4,7 @@ import type { Operations } from "../../app/operations.ts";
 import { AppError } from "../../base/errors.ts";
 import { LIST_LIMIT_MAX } from "../../base/limits.ts";
 import type { JobState } from "../../engine/domain/job.ts";
-import { Job } from "../../gen/conductor/master.ts";
+import { Job } from "../gen/conductor/master.ts";
 import { masterJobMessage, statesOf } from "./master-job.ts";
 
 /** Skipping reads what it skips, so a far offset costs the database as much as all pages before it. */

@@ -13,7 +13,7 @@ import {
   ListJobsRequest,
   MasterServiceService,
   SubmitJobRequest,
-} from "../../gen/conductor/master.ts";
+} from "../gen/conductor/master.ts";
 
 const AT = new Date("2026-11-22T10:00:00.000Z");
 function aRequest(different: Partial<SubmitJobRequest>): SubmitJobRequest {

@@ -27,7 +27,7 @@ import {
   RetryFromDLQRequest,
   type RetryFromDLQResponse,
   SubmitJobRequest,
-} from "../../gen/conductor/master.ts";
+} from "../gen/conductor/master.ts";
 import { masterJobMessage, statesOf } from "./master-job.ts";
 import { createJobTotal, jobsAtOffset } from "./master-pages.ts";
 import { submitter } from "./master-submit.ts";

@@ -8,7 +8,7 @@ import {
   MasterServiceService,
   type SubmitJobRequest,
   type SubmitJobResponse,
-} from "../../gen/conductor/master.ts";
+} from "../gen/conductor/master.ts";
 import { createCapacity, type Capacity } from "./master-capacity.ts";
 import { bytesInput, masterJobSpec } from "./master-job.ts";
 import { WORKER_TASKS } from "./master-worker.ts";

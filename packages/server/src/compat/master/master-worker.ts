@@ -2,7 +2,7 @@
 import { cutText } from "../../base/cut-text.ts";
 import { AppError } from "../../base/errors.ts";
 import type { WorkerState, WorkerView } from "../../engine/domain/views/worker-view.ts";
-import type { WorkerInfo } from "../../gen/conductor/master.ts";
+import type { WorkerInfo } from "../gen/conductor/master.ts";
 
 /** In place of the SDK of a worker that has registered with this service. Its name is the id that it gave. */
 export const PUSHED_WORKER_SDK = "proto.WorkerService";

@@ -15,7 +15,7 @@ import type { StopReason, WorkerSink } from "../../engine/dispatch/workers/worke
 import type { AttemptRef } from "../../engine/domain/job.ts";
 import { GIVEN_BACK } from "../../engine/domain/outcome.ts";
 import type { WorkerHello } from "../../engine/domain/worker-hello.ts";
-import { WorkerServiceService } from "../../gen/conductor/master.ts";
+import { WorkerServiceService } from "../gen/conductor/master.ts";
 import { jobTaskId } from "../conductor/domain/task-id.ts";
 import { masterJobMessage } from "./master-job.ts";
 import { PUSHED_WORKER_SDK } from "./master-worker.ts";

@@ -17,7 +17,7 @@ import {
   type AssignJobRequest,
   type Job,
   type WorkerCancelJobRequest,
-} from "../../gen/conductor/master.ts";
+} from "../gen/conductor/master.ts";
 
 const master = MasterServiceService;
 

@@ -21,7 +21,7 @@ import type {
   RegisterWorkerResponse,
   ReportResultRequest,
   ReportResultResponse,
-} from "../../gen/conductor/master.ts";
+} from "../gen/conductor/master.ts";
 import { WORKER_TASKS } from "./master-worker.ts";
 import { PulledJobs } from "./pulled-jobs.ts";
 import { PushedWorker, Registration } from "./pushed-worker.ts";

@@ -9,7 +9,7 @@ import { aDatabase } from "../../../test/database.ts";
 import { startGrpc, type GrpcBench } from "../../../test/grpc.ts";
 import { suiteCleanup } from "../../../test/suite.ts";
 import { until } from "../../../test/until.ts";
-import { OrchestratorService, type PullJobResponse } from "../../gen/orchestrator/orchestrator.ts";
+import { OrchestratorService, type PullJobResponse } from "../gen/orchestrator/orchestrator.ts";
 
 const service = OrchestratorService;
 

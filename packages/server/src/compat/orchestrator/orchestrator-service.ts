@@ -29,7 +29,7 @@ import {
   PullJobRequest,
   RegisterWorkerRequest,
   SubmitTaskRequest,
-} from "../../gen/orchestrator/orchestrator.ts";
+} from "../gen/orchestrator/orchestrator.ts";
 import { plainJobId, PulledJobs } from "../master/pulled-jobs.ts";
 import { jobOrUndefined, statusOf, submitOrchestratorJob } from "./http-orchestrator.ts";
 

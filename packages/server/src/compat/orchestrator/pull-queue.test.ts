@@ -9,7 +9,7 @@ import { until } from "../../../test/until.ts";
 import type { CompatibilityConfig } from "../../config/config.ts";
 import { sql } from "../../db/sql.ts";
 import type { TaskDefinition } from "../../engine/domain/views/task-view.ts";
-import { OrchestratorService as service } from "../../gen/orchestrator/orchestrator.ts";
+import { OrchestratorService as service } from "../gen/orchestrator/orchestrator.ts";
 
 async function aSite(t: TestContext, compatibility: CompatibilityConfig = {}) {
   const stops: (() => Promise<void>)[] = [];

@@ -17,8 +17,8 @@ import {
 } from "@baton/sdk/contract";
 
 import { writeFlowsOnce } from "../../../src/engine/dispatch/loops/flow-writer.ts";
-import { MasterServiceService } from "../../../src/gen/conductor/master.ts";
-import { OrchestratorService } from "../../../src/gen/orchestrator/orchestrator.ts";
+import { MasterServiceService } from "../../../src/compat/gen/conductor/master.ts";
+import { OrchestratorService } from "../../../src/compat/gen/orchestrator/orchestrator.ts";
 import { marker, markerJson } from "../markers.ts";
 import {
   aJob,

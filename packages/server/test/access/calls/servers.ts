@@ -1,7 +1,7 @@
 /** Calls of the operations on servers. */
 import { ServerServiceService } from "@baton/sdk/contract";
 
-import { MasterServiceService } from "../../../src/gen/conductor/master.ts";
+import { MasterServiceService } from "../../../src/compat/gen/conductor/master.ts";
 import { named, nothing, refused, rest, rpc, type Call, type Cases } from "./call.ts";
 
 /** The name of a second server, which can be drained and can take over. */

@@ -10,8 +10,8 @@ import {
 } from "@baton/sdk/contract";
 
 import { submitOrchestratorJob } from "../../../src/compat/orchestrator/http-orchestrator.ts";
-import { MasterServiceService } from "../../../src/gen/conductor/master.ts";
-import { OrchestratorService } from "../../../src/gen/orchestrator/orchestrator.ts";
+import { MasterServiceService } from "../../../src/compat/gen/conductor/master.ts";
+import { OrchestratorService } from "../../../src/compat/gen/orchestrator/orchestrator.ts";
 import { marker, markerJson } from "../markers.ts";
 import { aJob, aTakenJob } from "../two-namespaces.ts";
 import {

@@ -7,15 +7,15 @@ import {
   startEmbeddedPostgres,
   type EmbeddedPostgres,
   type EmbeddedPostgresOptions,
-} from "../../db/embedded/embedded.ts";
-import { damageRows } from "../../db/embedded/damage.ts";
-import { childrenOf, commandLine } from "../../db/embedded/postmaster.ts";
+} from "../db/embedded/embedded.ts";
+import { damageRows } from "../db/embedded/damage.ts";
+import { childrenOf, commandLine } from "../db/embedded/postmaster.ts";
 import {
   makeSynchronous,
   promote,
   REPLICATION_SETTINGS,
   startStandby,
-} from "../../db/embedded/standby.ts";
+} from "../db/embedded/standby.ts";
 import { aFakeClock, fakeTimeLibrary } from "./fake-clock.ts";
 import { aSmallDisk, canFailWrites, failWrites } from "./full-disk.ts";
 import { aTcpProxy, type TcpProxy } from "./tcp-proxy.ts";

@@ -6,8 +6,8 @@ import type {
   StepDefinition,
   StepDefinitions,
   WorkflowDefinition,
-} from "../../../workflows/domain/definition.ts";
-import type { StepState } from "../../../workflows/domain/run-state.ts";
+} from "../../workflows/domain/definition.ts";
+import type { StepState } from "../../workflows/domain/run-state.ts";
 import { Memory, type Place } from "./reference-memory.ts";
 import * as steps from "./reference-steps.ts";
 import { asText, fill, Invalid, isTrue, type Scope } from "./reference-values.ts";

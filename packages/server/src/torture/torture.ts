@@ -7,8 +7,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "@baton/sdk";
 
 import { BAD_ITEMS, plantBadItems } from "./bad-items.ts";
-import { usageError } from "../failure.ts";
-import { countText } from "../output/count-text.ts";
+import { usageError } from "../cli/failure.ts";
+import { countText } from "../cli/output/count-text.ts";
 import { driveOrders } from "./effects/order-runs.ts";
 import { planFaults, possibleFaults, type Faults, type Victims } from "./faults.ts";
 import { handlerTimes, withoutHaltedTime, type Halt } from "./handler-times.ts";

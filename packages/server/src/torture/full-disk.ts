@@ -3,7 +3,7 @@ import { execFile } from "node:child_process";
 import { chmod, mkdir, stat, statfs } from "node:fs/promises";
 import { promisify } from "node:util";
 
-import { childrenOf } from "../../db/embedded/postmaster.ts";
+import { childrenOf } from "../db/embedded/postmaster.ts";
 
 export interface SmallDisk {
   /** Leaves no space. @returns gives it back */

@@ -4,9 +4,9 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { pidInBackground, stopInBackground } from "../cluster/background-process.ts";
-import { addressOf, onFreePorts, usualPlan } from "../cluster/cluster-plan.ts";
-import { startCluster, stopCluster } from "../cluster/local-cluster.ts";
+import { pidInBackground, stopInBackground } from "../cli/cluster/background-process.ts";
+import { addressOf, onFreePorts, usualPlan } from "../cli/cluster/cluster-plan.ts";
+import { startCluster, stopCluster } from "../cli/cluster/local-cluster.ts";
 import { aDatabaseVictim, type DatabaseVictim } from "./database-victim.ts";
 import { aFakeClock, fakeTimeLibrary, type FakeClock } from "./fake-clock.ts";
 import type { Victims } from "./faults.ts";
