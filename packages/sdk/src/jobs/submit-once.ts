@@ -1,4 +1,4 @@
-/** Calls that create jobs or runs, repeated after a lost answer without creating them twice. See docs/grpc.md#lost-answers. */
+/** Calls that create jobs or runs, repeated after a lost answer without creating them twice. See docs/grpc.md#lost-responses. */
 import { randomUUID } from "node:crypto";
 
 import { BatonError } from "../base/errors.ts";
