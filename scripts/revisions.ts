@@ -78,7 +78,7 @@ export function commandOf(root: string): string {
   return join(root, "packages/server", source);
 }
 
-/** The source files of all that users can import from a tree, by specifier. */
+/** The source files of the public entry points of a tree, by specifier. */
 export function entryPointsOf(root: string): ReadonlyMap<string, string> {
   const entries = new Map<string, string>();
   for (const name of ["sdk", "tasks", "server"]) {

@@ -2,12 +2,8 @@
  * What the packages export, as the type checker sees it. Exported types are recorded once and referred to by name. All others
  * are written out where they are used, so they can be renamed and moved.
  */
-import assert from "node:assert/strict";
-import { join } from "node:path";
-
 import { isParameterDeclaration } from "typescript/unstable/ast/is";
 import {
-  API,
   NodeBuilderFlags,
   SignatureKind,
   SymbolFlags,
@@ -18,26 +14,17 @@ import {
 } from "typescript/unstable/sync";
 
 import { entryPointsOf } from "../revisions.ts";
+import { present, withChecker } from "../type-checker.ts";
 import { ALWAYS, REQUIRED, Surface } from "./surface.ts";
 
 /** The declarations of all entry points of a tree. */
 export function declarationSurface(root: string): Surface {
   const entries = entryPointsOf(root);
-  // Exists only for the compiler: the tree's options, with the entry points as the only roots.
-  const config = join(root, "tsconfig.contracts.json");
-  const text = JSON.stringify({ extends: "./tsconfig.json", include: [...entries.values()] });
-  const api = new API({
-    cwd: root,
-    fs: { readFile: (file) => (file === config ? text : undefined) },
-  });
-  try {
-    const { checker, program } = present(
-      api.updateSnapshot({ openProjects: [config] }).getProject(config),
-    );
+  return withChecker(root, [...entries.values()], (checker, moduleOf) => {
     const surface = new Surface();
     const exported = new Map<TypeSymbol, Surface>();
     for (const [specifier, file] of entries) {
-      const module = present(checker.getSymbolAtLocation(present(program.getSourceFile(file))));
+      const module = moduleOf(file);
       for (const name of checker.getExportsOfModule(module)) {
         const symbol = name.flags & SymbolFlags.Alias ? checker.getAliasedSymbol(name) : name;
         const item = surface.item(specifier).item(name.name);
@@ -50,9 +37,7 @@ export function declarationSurface(root: string): Surface {
     }
     new Declarations(checker, exported).describeAll();
     return surface;
-  } finally {
-    api.close();
-  }
+  });
 }
 
 /** Where a type is used. */
@@ -89,7 +74,7 @@ class Declarations {
     const item = present(this.#exported.get(symbol));
     const isType = (symbol.flags & SymbolFlags.Type) !== 0;
     const type = isType ? this.#checker.getDeclaredTypeOfSymbol(symbol) : this.#typeOf(symbol);
-    if (isDeclaredIn(symbol, "/gen/")) {
+    if (isDeclaredIn(symbol, "/gen/baton/")) {
       // `buf breaking` checks the types of generated members.
       item.add(...this.#properties(type).map(({ name }) => `.${name}`));
       return;
@@ -214,9 +199,4 @@ class Declarations {
 
 function isDeclaredIn({ declarations }: TypeSymbol, folder: string): boolean {
   return declarations.some(({ path }) => path.includes(folder));
-}
-
-function present<Value>(value: Value | undefined): Value {
-  assert(value !== undefined, "the compiler must know every entry point and its types");
-  return value;
 }

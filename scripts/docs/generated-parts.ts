@@ -1,11 +1,15 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
+import { JOB_OPTIONS, RUN_OPTIONS } from "../../packages/sdk/src/jobs/option-table.ts";
 import { commandOverview, commandReference, exitCodeTable } from "./command-reference.ts";
 import { fileSchemas } from "./file-schemas.ts";
 import { importTable } from "./import-table.ts";
+import { methodTable } from "./method-table.ts";
 import { metricsTable, workerMetricsTable } from "./metrics-table.ts";
+import { optionTable } from "./option-tables.ts";
 import { permissionTable } from "./permission-table.ts";
+import { routeTable } from "./route-table.ts";
 import { serviceTable } from "./service-table.ts";
 import { settingsTable } from "./settings-table.ts";
 import { stateDiagram } from "./state-diagram.ts";
@@ -42,6 +46,20 @@ const PARTS = [
     source: "app/operations.ts",
     make: permissionTable,
   },
+  {
+    file: "docs/options.md",
+    name: "job-options",
+    source: "option-table.ts",
+    make: () => optionTable(JOB_OPTIONS),
+  },
+  {
+    file: "docs/options.md",
+    name: "run-options",
+    source: "option-table.ts",
+    make: () => optionTable(RUN_OPTIONS),
+  },
+  { file: "docs/sdk.md", name: "methods", source: "client.ts", make: methodTable },
+  { file: "docs/rest.md", name: "routes", source: "api/rest", make: routeTable },
 ] as const;
 
 /** Writes the generated parts of the documents, and the JSON Schemas of files, anew. */

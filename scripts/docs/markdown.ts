@@ -97,3 +97,14 @@ function slugOf(heading: string): string {
     .trim()
     .replaceAll(/\s/g, "-");
 }
+
+/** A table with one cell of each row for each heading. */
+export function markdownTable(
+  head: readonly string[],
+  rows: readonly (readonly (string | undefined)[])[],
+): string {
+  const cell = (text = ""): string => text.replaceAll(/\s+/g, " ").replaceAll("|", "\\|").trim();
+  const line = (row: readonly (string | undefined)[]): string =>
+    `| ${head.map((_, index) => cell(row[index])).join(" | ")} |`;
+  return [line(head), `|${"---|".repeat(head.length)}`, ...rows.map(line)].join("\n");
+}

@@ -2,9 +2,7 @@
  * Prints the TypeScript types of the REST API's schemas, made from the OpenAPI document. Types only: the dashboard reads
  * answers with them and ships no line of this.
  */
-import assert from "node:assert/strict";
-
-import { createHttpApp } from "../../packages/server/src/api/http/http.ts";
+import { openApiDocument } from "./openapi-document.ts";
 
 /** The parts of JSON Schema that the document uses. */
 interface Schema {
@@ -19,13 +17,8 @@ interface Schema {
   readonly patternProperties?: Readonly<Record<string, Schema>>;
 }
 
-// Without operations and compatibility APIs: they load the code that `npm run gen` is about to write.
-const unused = (): never => assert.fail("no request is made");
-const app = createHttpApp({ entrance: { enter: unused, enterAs: unused }, version: "0.0.0" });
-await app.ready();
 const document: { readonly components: { readonly schemas: Readonly<Record<string, Schema>> } } =
-  JSON.parse(JSON.stringify(app.swagger()));
-await app.close();
+  JSON.parse(await openApiDocument());
 
 const types = Object.entries(document.components.schemas)
   .sort(([one], [other]) => one.localeCompare(other, "en"))

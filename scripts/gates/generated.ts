@@ -1,4 +1,4 @@
-/** The code in the `gen` folders of the packages, generated from proto/ and from the schemas of REST. */
+/** The code in the `gen` folders of the packages, generated from proto/, the schemas of REST and the option tables. */
 import { globSync, readFileSync } from "node:fs";
 import { cp, mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -8,6 +8,11 @@ import { runTool } from "./run-tool.ts";
 
 const TEMPLATES = "proto/buf.gen*.yaml";
 const GENERATED = "packages/*/src/{gen,compat/gen}";
+/** Generated files, and the scripts that print them. */
+const PRINTED = {
+  "packages/dashboard/src/gen/api.ts": "scripts/gates/api-types.ts",
+  "packages/sdk/src/gen/options.ts": "scripts/gates/option-types.ts",
+};
 
 /** Writes the generated code of a clone anew; files that no contract gives any more go away. */
 export async function writeGenerated(root: string): Promise<void> {
@@ -42,7 +47,7 @@ async function withFresh<Result>(
   try {
     await Promise.all([
       ...globSync(TEMPLATES, { cwd: root }).map((file) => generate(root, file, fresh)),
-      generateApiTypes(root, fresh),
+      ...Object.entries(PRINTED).map(([file, script]) => print(root, script, join(fresh, file))),
     ]);
     return await work(fresh);
   } finally {
@@ -62,17 +67,11 @@ async function generate(root: string, template: string, fresh: string): Promise<
   if (!isOk) throw new Error(`buf generate failed for ${template}:\n${output}`);
 }
 
-/** What the dashboard knows of REST. */
-async function generateApiTypes(root: string, fresh: string): Promise<void> {
-  const { isOk, output } = await runTool(root, [
-    "node",
-    "--conditions=source",
-    "scripts/gates/api-types.ts",
-  ]);
-  if (!isOk) throw new Error(`The types of the REST API could not be made:\n${output}`);
-  const folder = join(fresh, "packages/dashboard/src/gen");
-  await mkdir(folder, { recursive: true });
-  await writeFile(join(folder, "api.ts"), output);
+async function print(root: string, script: string, file: string): Promise<void> {
+  const { isOk, output } = await runTool(root, ["node", "--conditions=source", script]);
+  if (!isOk) throw new Error(`${script} failed:\n${output}`);
+  await mkdir(dirname(file), { recursive: true });
+  await writeFile(file, output);
 }
 
 function generatedFiles(root: string): ReadonlyMap<string, string> {

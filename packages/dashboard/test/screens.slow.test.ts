@@ -190,7 +190,7 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
     const page = await visit(test, `/ui/jobs/${id}`);
 
     await page.getByRole("link", { name: "Run a copy" }).click();
-    await page.getByText("time limit").waitFor();
+    await page.getByText("attempt timeout").waitFor();
     await page.getByRole("button", { name: "Run" }).click();
     await page.waitForURL(
       (url) => /jobs\/[0-9a-f-]{36}$/.test(url.pathname) && !url.pathname.endsWith(id),

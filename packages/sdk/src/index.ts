@@ -58,7 +58,7 @@ export {
 } from "./jobs/control-errors.ts";
 export type { FatalOptions, TimeoutReason } from "./jobs/control-errors.ts";
 export { createClient } from "./create-client.ts";
-export type { Debounce, EnqueueOptions } from "./jobs/enqueue-options.ts";
+export type { EnqueueOptions } from "./jobs/enqueue-options.ts";
 export { BatonError, JobFailedError } from "./base/errors.ts";
 export type { BatonErrorCode, ClientErrorCode, ServerErrorCode } from "./base/errors.ts";
 export type { BatchProgress, JobBatch } from "./jobs/job-batch.ts";
@@ -66,7 +66,7 @@ export type { JobHandle, ResultOptions } from "./jobs/job-handle.ts";
 export type { JobRequest } from "./jobs/job-spec.ts";
 export type { Duration, Durations } from "./time/duration.ts";
 export type { JsonOf } from "./base/json-type.ts";
-export type { RetryPolicy } from "./jobs/retry-policy.ts";
+export type { Debounce, RetryPolicy } from "./gen/options.ts";
 export { schedulesOf } from "./schedules/schedule-message.ts";
 export type { ScheduleRequest } from "./schedules/schedule-message.ts";
 export type {
@@ -103,7 +103,8 @@ export type {
   Pause,
   PauseOptions,
 } from "./jobs/holds.ts";
-export type { WorkerWants, WantedLabels } from "./jobs/wants.ts";
+export type { WantedLabels } from "./jobs/option.ts";
+export type { WorkerWants } from "./jobs/wants.ts";
 export type { SecretOptions, Secrets, SecretView } from "./jobs/secrets.ts";
 export type { InputIssue } from "./base/schema.ts";
 export type {

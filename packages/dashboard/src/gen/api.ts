@@ -388,62 +388,62 @@ export type JobBody = {
   readonly task: string;
   /** Any JSON, nested at most 200 deep. Absent: null. With inputContentType: base64. */
   readonly input?: unknown;
-  /** Type of the bytes in input. Absent: application/json. */
-  readonly inputContentType?: string | null;
-  /** Default: default. */
+  /** Queue of the job. Takes 1 to 128 letters, digits or _ - . : /. Default: default. */
   readonly queue?: string | null;
-  /** -100 to 100, higher first. Default: 0. */
+  /** Jobs with a higher priority start first. Takes -100 to 100. Default: 0. */
   readonly priority?: number | null;
-  /** From acceptance to the earliest start, 0 to 315360000000. Not together with runAt. Milliseconds. */
+  /** Delay until the earliest start. Takes 0 ms to 3650 d. */
   readonly delayMs?: number | null;
-  /** Earliest start: RFC 3339 with an offset. */
+  /** Earliest start. Not together with delayMs. Takes a time with an offset, such as 2026-11-22T14:00:00Z. */
   readonly runAt?: string | null;
-  /** Failed attempts until the job is dead, 1 to 1000. Default: 3. */
+  /** Failed attempts until the job is dead. Takes 1 to 1000. Default: 3. */
   readonly maxAttempts?: number | null;
   /** How long to wait before the next attempt. */
   readonly retry?: {
-    /** Default: exponential. */
+    /** After n failures, fixed waits base, linear base · n, and exponential base · 2^(n−1). Takes fixed, linear or exponential. Default: exponential. */
     readonly strategy?: "fixed" | "linear" | "exponential" | null;
-    /** First delay, 0 to 86400000. Default: 1000. Milliseconds. */
+    /** First delay between attempts. Takes 0 ms to 1 d. Default: 1 s. */
     readonly baseMs?: number | null;
-    /** Longest delay, baseMs to 2592000000. Default: 3600000. Milliseconds. */
+    /** Longest delay between attempts, unless the first is longer. Takes 0 ms to 30 d. Default: 1 h. */
     readonly maxMs?: number | null;
-    /** full (default): uniform between 0 and the delay. */
+    /** Full jitter picks a random delay between 0 and the computed one. Takes full or none. Default: full. */
     readonly jitter?: "full" | "none" | null;
   } | null;
-  /** Timeout of one attempt. 0 means no limit; at most 365 days. Default: 1 hour. Milliseconds. */
+  /** Timeout of one attempt; 0 means none. Takes 0 ms to 365 d. Default: 1 h. */
   readonly attemptTimeoutMs?: number | null;
-  /** Timeout from when the job is due until its first attempt starts. 0 means no limit; at most 365 days. Default: no limit. Milliseconds. */
+  /** Timeout from when the job is due until its first attempt starts; 0 means none. Takes 0 ms to 365 d. Default: 0. */
   readonly queueTimeoutMs?: number | null;
-  /** Deadline of the whole job, retries included. 0 means no limit; at most 365 days. Default: no limit. Milliseconds. */
+  /** Deadline of the whole job, retries included; 0 means none. Takes 0 ms to 365 d. Default: 0. */
   readonly deadlineMs?: number | null;
-  /** Longest time between two progress reports or heartbeats of the handler. 0 means no limit; at most 365 days. Default: no limit. Milliseconds. */
+  /** Timeout between two progress reports or heartbeats of the handler; 0 means none. Takes 0 ms to 365 d. Default: 0. */
   readonly heartbeatTimeoutMs?: number | null;
-  /** Grace period for a handler to stop after it is aborted. Default: 10000. Milliseconds. */
+  /** Grace period for a handler to stop after it is aborted. Takes 0 ms to 365 d. Default: 10 s. */
   readonly cancelGraceMs?: number | null;
-  /** Only workers with these labels run the job, at most 8. `>=2.1` is a minimum version. */
-  readonly requires?: Readonly<Record<string, string>> | null;
-  /** A new job goes to a worker with these labels that has a free slot, or else to another one. */
-  readonly prefers?: Readonly<Record<string, string>> | null;
-  /** Slots of its worker that a job takes while it runs, 1 to 10000. Default: 1. */
-  readonly slots?: number | null;
-  /** At most 16, each 1 to 128 characters. */
+  /** Tags to find the job by. Takes up to 16 tags of 1 to 128 characters. */
   readonly tags?: readonly (string)[] | null;
-  /** 1 to 255 characters. The same key with the same job returns the first one; with another job it is refused as idempotency_conflict. Kept for 24 hours by default. */
+  /** The same key with the same job returns the first one; with another job it is refused as idempotency_conflict. Kept for 24 hours by default. Takes 1 to 255 characters. */
   readonly idempotencyKey?: string | null;
-  /** 1 to 255 characters. At most one unfinished job holds it. */
+  /** At most one unfinished job holds this key. Takes 1 to 255 characters. */
   readonly uniqueKey?: string | null;
-  /** When another unfinished job holds uniqueKey. Default: return_existing. */
+  /** What happens when another unfinished job holds the unique key. Takes return_existing or reject. Default: return_existing. */
   readonly onConflict?: "return_existing" | "reject" | null;
-  /** Replaces the input and options of the job or run that still waits with this key, and postpones it. Not together with delayMs, runAt or uniqueKey. */
+  /** Calls with one key become one job or run, with the input and options of the last call. Not together with delayMs, runAt or uniqueKey. */
   readonly debounce?: {
-    /** 1 to 255 characters. Each task and workflow has its own keys. */
+    /** Debounce key. Each task and workflow has its own keys. Takes 1 to 255 characters. */
     readonly key: string;
-    /** From the last call to the start, 1 to 315360000000. Milliseconds. */
+    /** From the last call to the start. Takes 1 ms to 3650 d. */
     readonly delayMs: number;
-    /** Longest time from the first call to the start. Default: no limit. Milliseconds. */
+    /** Longest time from the first call to the start. Takes delayMs to 3650 d. */
     readonly maxDelayMs?: number | null;
   } | null;
+  /** Content type of an input that is bytes, not JSON. Takes 1 to 255 characters. */
+  readonly inputContentType?: string | null;
+  /** Only workers with these labels run the job; >=2.1 is a minimum version. Takes up to 8 labels. */
+  readonly requires?: Readonly<Record<string, string>> | null;
+  /** Workers with these labels get the job first, if they have a free slot. Takes up to 8 labels. */
+  readonly prefers?: Readonly<Record<string, string>> | null;
+  /** Slots of its worker that the job takes while it runs. Takes 1 to 10000. Default: 1. */
+  readonly slots?: number | null;
 };
 
 export type JobCounts = {
@@ -1097,41 +1097,41 @@ export type Schedule = {
     readonly task: string;
     /** Any JSON. */
     readonly input?: unknown;
-    /** Default: default. */
+    /** Queue of the job. Takes 1 to 128 letters, digits or _ - . : /. Default: default. */
     readonly queue?: string | null;
-    /** -100 to 100, higher first. Default: 0. */
+    /** Jobs with a higher priority start first. Takes -100 to 100. Default: 0. */
     readonly priority?: number | null;
-    /** Failed attempts until the job is dead, 1 to 1000. Default: 3. */
+    /** Failed attempts until the job is dead. Takes 1 to 1000. Default: 3. */
     readonly maxAttempts?: number | null;
     /** How long to wait before the next attempt. */
     readonly retry?: {
-      /** Default: exponential. */
+      /** After n failures, fixed waits base, linear base · n, and exponential base · 2^(n−1). Takes fixed, linear or exponential. Default: exponential. */
       readonly strategy?: "fixed" | "linear" | "exponential" | null;
-      /** First delay, 0 to 86400000. Default: 1000. Milliseconds. */
+      /** First delay between attempts. Takes 0 ms to 1 d. Default: 1 s. */
       readonly baseMs?: number | null;
-      /** Longest delay, baseMs to 2592000000. Default: 3600000. Milliseconds. */
+      /** Longest delay between attempts, unless the first is longer. Takes 0 ms to 30 d. Default: 1 h. */
       readonly maxMs?: number | null;
-      /** full (default): uniform between 0 and the delay. */
+      /** Full jitter picks a random delay between 0 and the computed one. Takes full or none. Default: full. */
       readonly jitter?: "full" | "none" | null;
     } | null;
-    /** Timeout of one attempt. 0 means no limit; at most 365 days. Default: 1 hour. Milliseconds. */
+    /** Timeout of one attempt; 0 means none. Takes 0 ms to 365 d. Default: 1 h. */
     readonly attemptTimeoutMs?: number | null;
-    /** Timeout from when the job is due until its first attempt starts. 0 means no limit; at most 365 days. Default: no limit. Milliseconds. */
+    /** Timeout from when the job is due until its first attempt starts; 0 means none. Takes 0 ms to 365 d. Default: 0. */
     readonly queueTimeoutMs?: number | null;
-    /** Deadline of the whole job, retries included. 0 means no limit; at most 365 days. Default: no limit. Milliseconds. */
+    /** Deadline of the whole job, retries included; 0 means none. Takes 0 ms to 365 d. Default: 0. */
     readonly deadlineMs?: number | null;
-    /** Longest time between two progress reports or heartbeats of the handler. 0 means no limit; at most 365 days. Default: no limit. Milliseconds. */
+    /** Timeout between two progress reports or heartbeats of the handler; 0 means none. Takes 0 ms to 365 d. Default: 0. */
     readonly heartbeatTimeoutMs?: number | null;
-    /** Grace period for a handler to stop after it is aborted. Default: 10000. Milliseconds. */
+    /** Grace period for a handler to stop after it is aborted. Takes 0 ms to 365 d. Default: 10 s. */
     readonly cancelGraceMs?: number | null;
-    /** Only workers with these labels run the job, at most 8. `>=2.1` is a minimum version. */
-    readonly requires?: Readonly<Record<string, string>> | null;
-    /** A new job goes to a worker with these labels that has a free slot, or else to another one. */
-    readonly prefers?: Readonly<Record<string, string>> | null;
-    /** Slots of its worker that a job takes while it runs, 1 to 10000. Default: 1. */
-    readonly slots?: number | null;
-    /** At most 16, each 1 to 128 characters. */
+    /** Tags to find the job by. Takes up to 16 tags of 1 to 128 characters. */
     readonly tags?: readonly (string)[] | null;
+    /** Only workers with these labels run the job; >=2.1 is a minimum version. Takes up to 8 labels. */
+    readonly requires?: Readonly<Record<string, string>> | null;
+    /** Workers with these labels get the job first, if they have a free slot. Takes up to 8 labels. */
+    readonly prefers?: Readonly<Record<string, string>> | null;
+    /** Slots of its worker that the job takes while it runs. Takes 1 to 10000. Default: 1. */
+    readonly slots?: number | null;
   };
 };
 
@@ -1200,41 +1200,41 @@ export type ScheduleBody = {
     readonly task: string;
     /** Any JSON, nested at most 200 deep. Absent: null. With inputContentType: base64. */
     readonly input?: unknown;
-    /** Default: default. */
+    /** Queue of the job. Takes 1 to 128 letters, digits or _ - . : /. Default: default. */
     readonly queue?: string | null;
-    /** -100 to 100, higher first. Default: 0. */
+    /** Jobs with a higher priority start first. Takes -100 to 100. Default: 0. */
     readonly priority?: number | null;
-    /** Failed attempts until the job is dead, 1 to 1000. Default: 3. */
+    /** Failed attempts until the job is dead. Takes 1 to 1000. Default: 3. */
     readonly maxAttempts?: number | null;
     /** How long to wait before the next attempt. */
     readonly retry?: {
-      /** Default: exponential. */
+      /** After n failures, fixed waits base, linear base · n, and exponential base · 2^(n−1). Takes fixed, linear or exponential. Default: exponential. */
       readonly strategy?: "fixed" | "linear" | "exponential" | null;
-      /** First delay, 0 to 86400000. Default: 1000. Milliseconds. */
+      /** First delay between attempts. Takes 0 ms to 1 d. Default: 1 s. */
       readonly baseMs?: number | null;
-      /** Longest delay, baseMs to 2592000000. Default: 3600000. Milliseconds. */
+      /** Longest delay between attempts, unless the first is longer. Takes 0 ms to 30 d. Default: 1 h. */
       readonly maxMs?: number | null;
-      /** full (default): uniform between 0 and the delay. */
+      /** Full jitter picks a random delay between 0 and the computed one. Takes full or none. Default: full. */
       readonly jitter?: "full" | "none" | null;
     } | null;
-    /** Timeout of one attempt. 0 means no limit; at most 365 days. Default: 1 hour. Milliseconds. */
+    /** Timeout of one attempt; 0 means none. Takes 0 ms to 365 d. Default: 1 h. */
     readonly attemptTimeoutMs?: number | null;
-    /** Timeout from when the job is due until its first attempt starts. 0 means no limit; at most 365 days. Default: no limit. Milliseconds. */
+    /** Timeout from when the job is due until its first attempt starts; 0 means none. Takes 0 ms to 365 d. Default: 0. */
     readonly queueTimeoutMs?: number | null;
-    /** Deadline of the whole job, retries included. 0 means no limit; at most 365 days. Default: no limit. Milliseconds. */
+    /** Deadline of the whole job, retries included; 0 means none. Takes 0 ms to 365 d. Default: 0. */
     readonly deadlineMs?: number | null;
-    /** Longest time between two progress reports or heartbeats of the handler. 0 means no limit; at most 365 days. Default: no limit. Milliseconds. */
+    /** Timeout between two progress reports or heartbeats of the handler; 0 means none. Takes 0 ms to 365 d. Default: 0. */
     readonly heartbeatTimeoutMs?: number | null;
-    /** Grace period for a handler to stop after it is aborted. Default: 10000. Milliseconds. */
+    /** Grace period for a handler to stop after it is aborted. Takes 0 ms to 365 d. Default: 10 s. */
     readonly cancelGraceMs?: number | null;
-    /** Only workers with these labels run the job, at most 8. `>=2.1` is a minimum version. */
-    readonly requires?: Readonly<Record<string, string>> | null;
-    /** A new job goes to a worker with these labels that has a free slot, or else to another one. */
-    readonly prefers?: Readonly<Record<string, string>> | null;
-    /** Slots of its worker that a job takes while it runs, 1 to 10000. Default: 1. */
-    readonly slots?: number | null;
-    /** At most 16, each 1 to 128 characters. */
+    /** Tags to find the job by. Takes up to 16 tags of 1 to 128 characters. */
     readonly tags?: readonly (string)[] | null;
+    /** Only workers with these labels run the job; >=2.1 is a minimum version. Takes up to 8 labels. */
+    readonly requires?: Readonly<Record<string, string>> | null;
+    /** Workers with these labels get the job first, if they have a free slot. Takes up to 8 labels. */
+    readonly prefers?: Readonly<Record<string, string>> | null;
+    /** Slots of its worker that the job takes while it runs. Takes 1 to 10000. Default: 1. */
+    readonly slots?: number | null;
   };
 };
 
@@ -1389,38 +1389,38 @@ export type Summary = {
 export type Task = {
   readonly name: string;
   readonly description: string | null;
-  /** Queue for jobs that do not set one. Default: default. */
+  /** Queue of the job. Takes 1 to 128 letters, digits or _ - . : /. Default: default. */
   readonly queue: string | null;
-  /** Failed attempts until the job is dead, 1 to 1000. Default: 3. */
+  /** Failed attempts until the job is dead. Takes 1 to 1000. Default: 3. */
   readonly maxAttempts: number | null;
   readonly retry: {
-    /** Default: exponential. */
+    /** After n failures, fixed waits base, linear base · n, and exponential base · 2^(n−1). Takes fixed, linear or exponential. Default: exponential. */
     readonly strategy: "fixed" | "linear" | "exponential" | null;
-    /** First delay, 0 to 86400000. Default: 1000. Milliseconds. */
+    /** First delay between attempts. Takes 0 ms to 1 d. Default: 1 s. */
     readonly baseMs: number | null;
-    /** Longest delay, baseMs to 2592000000. Default: 3600000. Milliseconds. */
+    /** Longest delay between attempts, unless the first is longer. Takes 0 ms to 30 d. Default: 1 h. */
     readonly maxMs: number | null;
-    /** full (default): uniform between 0 and the delay. */
+    /** Full jitter picks a random delay between 0 and the computed one. Takes full or none. Default: full. */
     readonly jitter: "full" | "none" | null;
   } | null;
-  /** Timeout of one attempt. 0 means no limit; at most 365 days. Default: 1 hour. Milliseconds. */
+  /** Timeout of one attempt; 0 means none. Takes 0 ms to 365 d. Default: 1 h. */
   readonly attemptTimeoutMs: number | null;
-  /** Timeout from when the job is due until its first attempt starts. 0 means no limit; at most 365 days. Default: no limit. Milliseconds. */
+  /** Timeout from when the job is due until its first attempt starts; 0 means none. Takes 0 ms to 365 d. Default: 0. */
   readonly queueTimeoutMs: number | null;
-  /** Deadline of the whole job, retries included. 0 means no limit; at most 365 days. Default: no limit. Milliseconds. */
+  /** Deadline of the whole job, retries included; 0 means none. Takes 0 ms to 365 d. Default: 0. */
   readonly deadlineMs: number | null;
-  /** Longest time between two progress reports or heartbeats of the handler. 0 means no limit; at most 365 days. Default: no limit. Milliseconds. */
+  /** Timeout between two progress reports or heartbeats of the handler; 0 means none. Takes 0 ms to 365 d. Default: 0. */
   readonly heartbeatTimeoutMs: number | null;
-  /** Grace period for a handler to stop after it is aborted. Default: 10000. Milliseconds. */
+  /** Grace period for a handler to stop after it is aborted. Takes 0 ms to 365 d. Default: 10 s. */
   readonly cancelGraceMs: number | null;
+  /** Only workers with these labels run the job; >=2.1 is a minimum version. Takes up to 8 labels. */
+  readonly requires: Readonly<Record<string, string>> | null;
+  /** Workers with these labels get the job first, if they have a free slot. Takes up to 8 labels. */
+  readonly prefers: Readonly<Record<string, string>> | null;
+  /** Slots of its worker that the job takes while it runs. Takes 1 to 10000. Default: 1. */
+  readonly slots: number | null;
   /** Channels to notify of dead jobs, or notification rules to apply. */
   readonly notify: readonly (string)[];
-  /** Only workers with these labels run the job, at most 8. `>=2.1` is a minimum version. */
-  readonly requires: Readonly<Record<string, string>> | null;
-  /** A new job goes to a worker with these labels that has a free slot, or else to another one. */
-  readonly prefers: Readonly<Record<string, string>> | null;
-  /** Slots of its worker that a job takes while it runs, 1 to 10000. Default: 1. */
-  readonly slots: number | null;
   /** Limits of its jobs. Their names must differ within the task. */
   readonly limits: readonly ({
     readonly name: string;

@@ -83,11 +83,15 @@ export function isOneEditApart(one: string, other: string): boolean {
 }
 
 /** `delay` beside `delayMs`. */
-type Alias<Name> = Name extends `${infer Stem}Ms` ? Stem : never;
+export type Alias<Name> = Name extends `${infer Stem}Ms` ? Stem : never;
 
-/** The names of an interface's members, all of them: a new member that is forgotten here does not compile. */
+/**
+ * The names of an interface's members, all of them: a new member that is forgotten here does not compile.
+ *
+ * @param names each with `true`, or with its row of an option table
+ */
 export function optionNames<Options>(
-  names: Readonly<Record<Exclude<keyof Options, Alias<keyof Options>>, true>>,
+  names: Readonly<Record<Exclude<keyof Options, Alias<keyof Options>>, true | object>>,
 ): string[] {
   return Object.keys(names);
 }

@@ -5,7 +5,9 @@ import { BatonError } from "../base/errors.ts";
 import { optionNames } from "../base/option-names.ts";
 import { isStandardSchema } from "../base/schema.ts";
 import { shown } from "../base/shown.ts";
-import type { TaskSettings } from "../jobs/task.ts";
+import type { OptionsAt } from "../jobs/enqueue-options.ts";
+import { optionsAt } from "../jobs/option-table.ts";
+import { pickOptions } from "../jobs/option.ts";
 import { readOptions } from "../time/time-options.ts";
 import type { WORKFLOW, Workflow } from "../workflows/typed-workflow.ts";
 import type { WorkflowDefinition } from "../workflows/workflow-definition.ts";
@@ -13,17 +15,14 @@ import { stableSchemaOf } from "../workflows/workflow-input.ts";
 import { checkRun, functionTask, type DurableFunction } from "./function-task.ts";
 import type { WorkflowContext } from "./workflow-context.ts";
 
-/** Those of `TaskSettings` apply to the jobs that run the function. */
+/** Job options apply to the jobs that run the function. Their cancel grace is 1 hour by default. */
 export interface FunctionSettings
   extends
     Pick<
       WorkflowDefinition,
       "name" | "description" | "timeout" | "timeoutMs" | "limit" | "notify" | "onFailure"
     >,
-    Pick<
-      TaskSettings,
-      "queue" | "requires" | "prefers" | "slots" | "cancelGrace" | "cancelGraceMs"
-    > {
+    OptionsAt<"function"> {
   /** After a stop, only steps inside `ctx.cleanup` start, and all others reject with `Cancelled`. Recommended. @default false */
   readonly strict?: boolean | undefined;
   /** New names of steps by their old names. Runs that began earlier keep the old names and keys. A final `*` in both matches any rest. */
@@ -54,18 +53,18 @@ export interface LooseFunctionOptions extends FunctionSettings {
   run(this: void, input: unknown, ctx: WorkflowContext<unknown>): unknown;
 }
 
+const JOB_ROWS = optionsAt("function");
+const DEFINITION_FIELDS = {
+  description: true,
+  timeoutMs: true,
+  limit: true,
+  notify: true,
+  onFailure: true,
+} as const;
 const OPTION_NAMES = optionNames<LooseFunctionOptions>({
-  ...{
-    name: true,
-    input: true,
-    run: true,
-    description: true,
-    timeoutMs: true,
-    limit: true,
-    notify: true,
-    onFailure: true,
-  },
-  ...{ queue: true, requires: true, prefers: true, slots: true, cancelGraceMs: true },
+  ...{ name: true, input: true, run: true },
+  ...DEFINITION_FIELDS,
+  ...JOB_ROWS,
   ...{ strict: true, renamed: true, removed: true },
 });
 
@@ -83,11 +82,6 @@ export function defineFunction(given: LooseFunctionOptions): {
   const {
     input: schema,
     run,
-    queue,
-    requires,
-    prefers,
-    slots,
-    cancelGraceMs = CANCEL_GRACE_MS,
     strict: isStrict = false,
     renamed = {},
     removed = [],
@@ -112,12 +106,13 @@ export function defineFunction(given: LooseFunctionOptions): {
       `renamed must be like { "old name": "new name" } or { "old *": "new *" }, with each name once, got ${shown(renamed)}`,
     );
   const code: DurableFunction = { name, schema, run, isStrict, renamed, removed };
-  const ofJobs = { queue, requires, prefers, slots, cancelGraceMs };
-  const task = functionTask(code, ofJobs);
+  const ofJobs = { cancelGraceMs: CANCEL_GRACE_MS, ...pickOptions(JOB_ROWS, settings) };
+  const task = functionTask(code, pickOptions(optionsAt("task"), ofJobs));
   // Runs can start before a worker has defined the task.
   const job = { task: task.name, ...ofJobs };
   const definition = {
-    ...settings,
+    name,
+    ...pickOptions(DEFINITION_FIELDS, settings),
     inputSchema: schema && stableSchemaOf(schema),
     steps: {},
     function: job,

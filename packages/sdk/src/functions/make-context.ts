@@ -8,6 +8,7 @@ import { optionNames } from "../base/option-names.ts";
 import { shown } from "../base/shown.ts";
 import type { TaskLog } from "../jobs/context.ts";
 import { readRetryPolicy } from "../jobs/enqueue-options.ts";
+import { JOB_OPTIONS, optionsAt } from "../jobs/option-table.ts";
 import { isTask, type Task } from "../jobs/task.ts";
 import { durationHint, DURATION_EXAMPLES, readDuration } from "../time/duration.ts";
 import { readOptions } from "../time/time-options.ts";
@@ -59,24 +60,9 @@ const STEP_OPTIONS = optionNames<FunctionStepOptions<never>>({
   compensate: true,
 });
 const CALL_OPTIONS = optionNames<FunctionCallOptions<never>>({
-  ...{
-    queue: true,
-    priority: true,
-    maxAttempts: true,
-    retry: true,
-    tags: true,
-    requires: true,
-    prefers: true,
-    slots: true,
-  },
-  ...{
-    attemptTimeoutMs: true,
-    queueTimeoutMs: true,
-    deadlineMs: true,
-    heartbeatTimeoutMs: true,
-    cancelGraceMs: true,
-  },
-  ...{ compensate: true, fillSecrets: true },
+  ...optionsAt("call"),
+  compensate: true,
+  fillSecrets: true,
 });
 const WAIT_OPTIONS = optionNames<FunctionWaitOptions<unknown>>({
   timeoutMs: true,
@@ -279,9 +265,9 @@ function policyOf({
       refuse(`${option} must be 0 to ${DELAY_MS_MAX} milliseconds, got ${shown(ms)}`);
   }
   const { strategy = "exponential", jitter = "full" } = retry ?? {};
-  if (!["fixed", "linear", "exponential"].includes(strategy))
+  if (!JOB_OPTIONS.retry.fields.strategy.choices.includes(strategy))
     refuse(`retry.strategy must be fixed, linear or exponential, got ${shown(strategy)}`);
-  if (!["full", "none"].includes(jitter))
+  if (!JOB_OPTIONS.retry.fields.jitter.choices.includes(jitter))
     refuse(`retry.jitter must be full or none, got ${shown(jitter)}`);
   return { maxAttempts, timeoutMs, retry };
 }

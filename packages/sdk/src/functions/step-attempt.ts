@@ -4,7 +4,7 @@ import type { NewStepRecord } from "../gen/baton/v1/function.ts";
 import type { JobError } from "../gen/baton/v1/job.ts";
 import type { TaskLog } from "../jobs/context.ts";
 import { controlOf, TimedOut } from "../jobs/control-errors.ts";
-import type { RetryPolicy } from "../jobs/retry-policy.ts";
+import type { RetryPolicy } from "../gen/options.ts";
 import type { Ending } from "../worker/attempt.ts";
 import { classifyOutcome } from "../worker/classify-outcome.ts";
 import { returned, threw, type Settlement } from "../worker/execute.ts";

@@ -2,7 +2,7 @@
 import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
 
 import { StepRecord, type NewStepRecord, type ReturnedSignal } from "../gen/baton/v1/function.ts";
-import type { RetryPolicy } from "../jobs/retry-policy.ts";
+import type { RetryPolicy } from "../gen/options.ts";
 import { StepPromise } from "./step-promise.ts";
 import type { StepContext } from "./workflow-context.ts";
 

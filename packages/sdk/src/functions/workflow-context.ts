@@ -1,7 +1,7 @@
 /** What a durable function gets as `ctx`. See docs/functions.md. */
 import type { JsonOf } from "../base/json-type.ts";
 import type { TaskLog } from "../jobs/context.ts";
-import type { RetryPolicy } from "../jobs/retry-policy.ts";
+import type { RetryPolicy } from "../gen/options.ts";
 import type { Task } from "../jobs/task.ts";
 import type { OutboxTransaction } from "../outbox/transaction.ts";
 import type { Duration, Durations } from "../time/duration.ts";

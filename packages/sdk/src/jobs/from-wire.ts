@@ -2,7 +2,8 @@
 import { BatonError } from "../base/errors.ts";
 import { toView } from "../base/view.ts";
 import type * as wire from "../wire.ts";
-import type { RetryPolicy } from "./retry-policy.ts";
+import type { RetryPolicy } from "../gen/options.ts";
+import { JOB_OPTIONS } from "./option-table.ts";
 import { toTaskLimit } from "./task-limit.ts";
 import type {
   Attempt,
@@ -67,12 +68,8 @@ const WORKER_STATES: readonly WorkerView["state"][] = [
   "detached",
   "gone",
 ];
-const STRATEGIES: readonly NonNullable<RetryPolicy["strategy"]>[] = [
-  "fixed",
-  "linear",
-  "exponential",
-];
-const JITTERS: readonly NonNullable<RetryPolicy["jitter"]>[] = ["full", "none"];
+const STRATEGIES = JOB_OPTIONS.retry.fields.strategy.choices;
+const JITTERS = JOB_OPTIONS.retry.fields.jitter.choices;
 
 /**
  * A job.
@@ -206,7 +203,7 @@ export function isJson(contentType: string | undefined): boolean {
 }
 
 /** "" is how proto3 says that a string is absent. */
-export function present(text: string): string | undefined {
+export function present(text: string | undefined): string | undefined {
   return text === "" ? undefined : text;
 }
 

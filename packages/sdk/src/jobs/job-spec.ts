@@ -4,8 +4,8 @@ import { jsonText } from "../base/json-text.ts";
 import { invalidInput, type Validation } from "../base/schema.ts";
 import { shown } from "../base/shown.ts";
 import { activeTraceParent } from "../base/tracing.ts";
-import type { JobSpec } from "../gen/baton/v1/job.ts";
-import type { TaskDefinition as WireTaskDefinition } from "../gen/baton/v1/worker.ts";
+import { JobSpec } from "../gen/baton/v1/job.ts";
+import { TaskDefinition as WireTaskDefinition } from "../gen/baton/v1/worker.ts";
 import { refuseTransactionIn } from "../outbox/misplaced.ts";
 import { checkMessage, checkText } from "../transport/check-message.ts";
 import { checkJobBytes } from "../transport/message-size.ts";
@@ -17,10 +17,12 @@ import {
   type ReadEnqueueOptions,
 } from "./enqueue-options.ts";
 import { isJson } from "./from-wire.ts";
+import { JOB_OPTIONS, optionsAt } from "./option-table.ts";
+import { pickOptions } from "./option.ts";
 import { toWireLimit } from "./task-limit.ts";
 import { isTask, stepsOf, type Task } from "./task.ts";
 import type { TaskDefinition } from "./views.ts";
-import { toWireWants } from "./wants.ts";
+import { toWireWants, withoutWants } from "./wants.ts";
 
 /** One job of a bulk or a stream. */
 export interface JobRequest {
@@ -53,24 +55,13 @@ export function toJobSpec(
   checkText("task", task, details);
   checkMessage(options, "", details);
   const spec: JobSpec = {
+    ...EMPTY_SPEC,
+    ...(request.options && pickOptions(SPEC_OPTIONS, options)),
     task,
     input: encodeInput(task, request.input, options.inputContentType, details),
-    inputContentType: options.inputContentType ?? "",
     queue: options.queue ?? (isTask(request.task) ? request.task.queue : undefined) ?? "",
-    priority: options.priority,
-    delayMs: options.delayMs,
-    runAt: options.runAt,
-    maxAttempts: options.maxAttempts,
     retry: toWireRetryPolicy(options.retry),
-    attemptTimeoutMs: options.attemptTimeoutMs,
-    queueTimeoutMs: options.queueTimeoutMs,
-    deadlineMs: options.deadlineMs,
-    heartbeatTimeoutMs: options.heartbeatTimeoutMs,
-    cancelGraceMs: options.cancelGraceMs,
-    tags: options.tags === undefined ? NO_TAGS : [...options.tags],
-    idempotencyKey: options.idempotencyKey ?? "",
-    uniqueKey: options.uniqueKey ?? "",
-    onConflict: options.onConflict ?? "",
+    tags: options.tags === undefined ? EMPTY_SPEC.tags : [...options.tags],
     debounce: toWireDebounce(options.debounce),
     traceParent: activeTraceParent() ?? "",
     wants: toWireWants(options),
@@ -91,7 +82,9 @@ export function toJobSpec(
 
 const NO_OPTIONS: ReadEnqueueOptions = {};
 /** Of messages that are only written. */
-const NO_TAGS: string[] = [];
+const EMPTY_SPEC = JobSpec.create();
+const SPEC_OPTIONS = withoutWants(JOB_OPTIONS);
+const TASK_OPTIONS = withoutWants(optionsAt("task"));
 
 function validated(
   spec: JobSpec,
@@ -107,25 +100,18 @@ function validated(
 export function toWireTaskDefinition(definition: Task | TaskDefinition): WireTaskDefinition {
   const { inputSchema } = definition;
   return {
+    ...WireTaskDefinition.create(),
+    ...pickOptions(TASK_OPTIONS, definition),
     name: definition.name,
     description: definition.description ?? "",
     queue: definition.queue ?? "",
-    maxAttempts: definition.maxAttempts,
     retry: toWireRetryPolicy(definition.retry),
-    attemptTimeoutMs: definition.attemptTimeoutMs,
-    queueTimeoutMs: definition.queueTimeoutMs,
-    deadlineMs: definition.deadlineMs,
-    heartbeatTimeoutMs: definition.heartbeatTimeoutMs,
-    cancelGraceMs: definition.cancelGraceMs,
-    inputSchema: inputSchema === undefined ? EMPTY : Buffer.from(JSON.stringify(inputSchema)),
-    updatedAt: undefined,
+    inputSchema: Buffer.from(JSON.stringify(inputSchema) ?? ""),
     wants: toWireWants(definition),
     limits: definition.limits?.map(toWireLimit) ?? [],
     notify: [...(definition.notify ?? [])],
   };
 }
-
-const EMPTY = Buffer.alloc(0);
 
 function taskName(task: Task | string): string {
   if (typeof task === "string") return task;

@@ -56,7 +56,6 @@ const DEBOUNCE = {
 
 /** A submit takes all of them. An absent one comes from the task, then from `default`. */
 export const JOB_OPTIONS = {
-  inputContentType: { ...KEY, about: "Content type of an input that is bytes, not JSON." },
   queue: { kind: "name", default: "default", places: EVERYWHERE, about: "Queue of the job." },
   priority: {
     kind: "integer",
@@ -136,6 +135,7 @@ export const JOB_OPTIONS = {
     excludes: ["delayMs", "runAt", "uniqueKey"],
     about: "Calls with one key become one job or run, with the input and options of the last call.",
   },
+  inputContentType: { ...KEY, about: "Content type of an input that is bytes, not JSON." },
   requires: {
     ...LABELS,
     places: EVERYWHERE,

@@ -70,7 +70,7 @@ interface ValueByKind {
 export function pickOptions<Table extends object, Values extends object>(
   table: Table,
   values: Values,
-): Partial<Pick<Values, keyof Table & keyof Values>> {
+): { [Name in keyof Table & keyof Values]?: Exclude<Values[Name], undefined> } {
   const picked = {};
   for (const name in table) {
     const value: unknown = Reflect.get(values, name);

@@ -18,33 +18,16 @@ import {
 import { readKnownOptions } from "../time/time-options.ts";
 import { checkLimit } from "./check-limit.ts";
 import type { HandlerContext, TaskContext } from "./context.ts";
-import { readRetryPolicy, type JobDurations } from "./enqueue-options.ts";
-import type { RetryPolicy } from "./retry-policy.ts";
+import { readRetryPolicy, type OptionsAt } from "./enqueue-options.ts";
+import { optionsAt } from "./option-table.ts";
 import type { TaskLimit } from "./task-limit.ts";
-import type { WorkerWants } from "./wants.ts";
 
-/** Everything of a task but its input and its code. */
-export interface TaskSettings extends WorkerWants, JobDurations {
+/** Everything of a task but its input and its code. Workers with the task take jobs from its `queue`. */
+export interface TaskSettings extends OptionsAt<"task"> {
   /** 1 to 128 characters without `*`, such as `send-mail`; what jobs are enqueued for. */
   readonly name: string;
   /** For people. */
   readonly description?: string | undefined;
-  /** Where its jobs go unless `enqueue` says otherwise; workers with the task take jobs from it. @default "default" */
-  readonly queue?: string | undefined;
-  /** Failed attempts until a job is dead, 1 to 1,000. @default 3 */
-  readonly maxAttempts?: number | undefined;
-  /** How long to wait between attempts. @default exponential from 1 s to 1 h with full jitter */
-  readonly retry?: RetryPolicy | undefined;
-  /** Time limit of one attempt; 0 means no limit. @default 1 hour */
-  readonly attemptTimeoutMs?: number | undefined;
-  /** Time limit from when the job is due until its first attempt starts. @default no limit */
-  readonly queueTimeoutMs?: number | undefined;
-  /** Time limit of the whole job, retries included. @default no limit */
-  readonly deadlineMs?: number | undefined;
-  /** Longest time between two calls of `ctx.progress` or `ctx.heartbeat`. @default no limit */
-  readonly heartbeatTimeoutMs?: number | undefined;
-  /** How long a handler may take to end after it was told to stop. @default 10 s */
-  readonly cancelGraceMs?: number | undefined;
   /** Channels that are told when its jobs are dead; or rules of notifications, which then hold for it, too. @default none */
   readonly notify?: readonly string[] | undefined;
   /** JSON Schema of the input. The server refuses jobs that do not fit it. @default what the validator of `input` says of itself */
@@ -200,17 +183,7 @@ const OPTION_NAMES = optionNames<LooseTaskOptions>({
   input: true,
   run: true,
   description: true,
-  queue: true,
-  maxAttempts: true,
-  retry: true,
-  attemptTimeoutMs: true,
-  queueTimeoutMs: true,
-  deadlineMs: true,
-  heartbeatTimeoutMs: true,
-  requires: true,
-  prefers: true,
-  slots: true,
-  cancelGraceMs: true,
+  ...optionsAt("task"),
   notify: true,
   inputSchema: true,
   limits: true,

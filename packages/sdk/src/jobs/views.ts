@@ -1,9 +1,9 @@
 /** What the client shows: plain objects. Instants are `Date`, payloads are parsed JSON, absent is `undefined`. */
+import type { JobOptions } from "../gen/options.ts";
+import type { RowsAt } from "./option-table.ts";
 import type { View } from "../base/view.ts";
 import type * as wire from "../wire.ts";
-import type { RetryPolicy } from "./retry-policy.ts";
 import type { TaskLimit } from "./task-limit.ts";
-import type { WorkerWants } from "./wants.ts";
 
 /** `succeeded`, `dead` and `cancelled` are final; a dead job can be redriven. */
 export type JobState =
@@ -134,18 +134,9 @@ export interface LogLine {
 export interface QueueView extends View<wire.Queue, "pauseReason"> {}
 
 /** What the server knows of a task. Absent values are the server's defaults. Durations are milliseconds. */
-export interface TaskDefinition extends WorkerWants {
+export interface TaskDefinition extends Pick<JobOptions, keyof RowsAt<"task">> {
   readonly name: string;
   readonly description?: string | undefined;
-  /** Where its jobs go that name no queue. */
-  readonly queue?: string | undefined;
-  readonly maxAttempts?: number | undefined;
-  readonly retry?: RetryPolicy | undefined;
-  readonly attemptTimeoutMs?: number | undefined;
-  readonly queueTimeoutMs?: number | undefined;
-  readonly deadlineMs?: number | undefined;
-  readonly heartbeatTimeoutMs?: number | undefined;
-  readonly cancelGraceMs?: number | undefined;
   /** Channels that are told when its jobs are dead, and rules that hold for it. */
   readonly notify?: readonly string[] | undefined;
   /** JSON Schema. */

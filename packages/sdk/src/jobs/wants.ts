@@ -1,23 +1,16 @@
 /** Which workers run a job, by their labels and slots. */
 import type { Wants } from "../gen/baton/v1/job.ts";
+import type { JobOptions } from "../gen/options.ts";
+import type { WantedLabels } from "./option.ts";
 
-/** Values of labels by name. `>=2.1` is a least version. */
-export type WantedLabels = Readonly<Record<string, string>>;
+export interface WorkerWants extends Pick<JobOptions, keyof Wants> {}
 
-export interface WorkerWants {
-  /**
-   * Only workers with these labels run the job, at most 8.
-   *
-   * @example { gpu: "true", version: ">=2.1" }
-   */
-  readonly requires?: WantedLabels | undefined;
-  /** Workers with these labels get the job first, when they have a free slot. */
-  readonly prefers?: WantedLabels | undefined;
-  /**
-   * Slots of its worker that the job takes while it runs, 1 to 10,000: more than one for a job that needs more memory or
-   * processors than others. @default 1
-   */
-  readonly slots?: number | undefined;
+/** The options that are fields of a message, and not of its `wants`. */
+export function withoutWants<Table extends Record<keyof Wants, object>>(
+  table: Table,
+): Omit<Table, keyof Wants> {
+  const { requires: _requires, prefers: _prefers, slots: _slots, ...fields } = table;
+  return fields;
 }
 
 export function toWireWants({ requires, prefers, slots }: WorkerWants): Wants | undefined {

@@ -10,10 +10,12 @@ import type {
   ScheduleSpec as WireSpec,
   Tick as WireTick,
 } from "../gen/baton/v1/schedule.ts";
-import { toRetryPolicy, type ParseJson } from "../jobs/from-wire.ts";
+import { present, type ParseJson } from "../jobs/from-wire.ts";
 import { toJobSpec } from "../jobs/job-spec.ts";
 import { isTask, stepsOf, type Task } from "../jobs/task.ts";
-import { toWants } from "../jobs/wants.ts";
+import { optionsAt } from "../jobs/option-table.ts";
+import { pickOptions } from "../jobs/option.ts";
+import { optionsOfSpec } from "../middleware/client-middleware.ts";
 import { readDurations } from "../time/time-options.ts";
 import { extrasOf, type Workflow } from "../workflows/workflow-builder.ts";
 import {
@@ -24,6 +26,8 @@ import {
 } from "./schedule-options.ts";
 import type { Calendar, PlannedTick, Schedule, Tick } from "./schedule-views.ts";
 
+const JOB_ROWS = optionsAt("schedule");
+
 /** A schedule with its task, for `client.schedules.put`. */
 export interface ScheduleRequest extends TaskSchedule {
   readonly name: string;
@@ -33,20 +37,7 @@ export interface ScheduleRequest extends TaskSchedule {
 /** @throws BatonError invalid_argument, invalid_input; what a rule means is the server's to check */
 export async function toWireSchedule({ task, ...given }: ScheduleRequest): Promise<WireSpec> {
   const schedule = readScheduleOptions(given);
-  const { queue, priority, maxAttempts, retry, tags, requires, prefers, slots } = schedule;
-  const { attemptTimeoutMs, queueTimeoutMs, deadlineMs, heartbeatTimeoutMs, cancelGraceMs } =
-    schedule;
-  const timeouts = {
-    attemptTimeoutMs,
-    queueTimeoutMs,
-    deadlineMs,
-    heartbeatTimeoutMs,
-    cancelGraceMs,
-  };
-  const options = {
-    ...{ queue, priority, maxAttempts, retry, tags, requires, prefers, slots },
-    ...timeouts,
-  };
+  const options = pickOptions(JOB_ROWS, schedule);
   const { input } = schedule;
   // What references become is known at each tick only, so that a validator would judge their text.
   const hasReferences = (JSON.stringify(input ?? null) ?? "").includes("${");
@@ -129,17 +120,8 @@ export function toSchedule(schedule: WireSchedule, parse: ParseJson = JSON.parse
     job: withoutAbsent({
       task: job?.task ?? "",
       input: parse(job?.input.toString("utf8") || "null"),
-      queue: present(job?.queue),
-      priority: job?.priority,
-      maxAttempts: job?.maxAttempts,
-      retry: job?.retry && toRetryPolicy(job.retry),
-      attemptTimeoutMs: job?.attemptTimeoutMs,
-      queueTimeoutMs: job?.queueTimeoutMs,
-      deadlineMs: job?.deadlineMs,
-      heartbeatTimeoutMs: job?.heartbeatTimeoutMs,
-      cancelGraceMs: job?.cancelGraceMs,
-      tags: job === undefined || job.tags.length === 0 ? undefined : job.tags,
-      ...toWants(job?.wants),
+      ...(job && pickOptions(JOB_ROWS, optionsOfSpec(job))),
+      tags: job?.tags.length ? job.tags : undefined,
     }),
     nextAt: schedule.nextAt,
     lastAt: schedule.lastAt,
@@ -232,10 +214,6 @@ export function schedulesOf(owner: Task | Workflow): readonly ScheduleRequest[] 
 
 function nameOf(task: Task | string): string {
   return isTask(task) ? task.name : task;
-}
-
-function present(text: string | undefined): string | undefined {
-  return text === "" ? undefined : text;
 }
 
 function withoutAbsent<Fields extends object>(fields: Fields): Fields {

@@ -1,7 +1,8 @@
 /** What a schedule is to its author: when it ticks, what it does when it is busy or late, and the job of each tick. */
 import { BatonError } from "../base/errors.ts";
 import { optionNames } from "../base/option-names.ts";
-import type { EnqueueOptions } from "../jobs/enqueue-options.ts";
+import type { OptionsAt } from "../jobs/enqueue-options.ts";
+import { optionsAt } from "../jobs/option-table.ts";
 import type { Duration, Durations } from "../time/duration.ts";
 import { readOptions } from "../time/time-options.ts";
 
@@ -65,18 +66,7 @@ export interface SchedulePolicy extends Durations<"catchUpWindow"> {
 }
 
 /** Options of the job of each tick. */
-export type ScheduledJobOptions = Omit<
-  EnqueueOptions,
-  | "delay"
-  | "delayMs"
-  | "runAt"
-  | "idempotencyKey"
-  | "uniqueKey"
-  | "onConflict"
-  | "inputContentType"
-  | "debounce"
-  | "tx"
->;
+export type ScheduledJobOptions = OptionsAt<"schedule">;
 
 /** A schedule of a task: rule, policy and job options side by side. */
 export interface TaskSchedule<Input = unknown>
@@ -119,21 +109,7 @@ const POLICY_NAMES = optionNames<SchedulePolicy>({
   pauseAfterFailures: true,
   notify: true,
 });
-const JOB_NAMES = optionNames<ScheduledJobOptions>({
-  queue: true,
-  priority: true,
-  maxAttempts: true,
-  retry: true,
-  attemptTimeoutMs: true,
-  queueTimeoutMs: true,
-  deadlineMs: true,
-  heartbeatTimeoutMs: true,
-  cancelGraceMs: true,
-  tags: true,
-  requires: true,
-  prefers: true,
-  slots: true,
-});
+const JOB_NAMES = Object.keys(optionsAt("schedule"));
 const COMMON_NAMES = ["name", "description", "input", ...RULE_NAMES, ...POLICY_NAMES];
 
 /** With durations as milliseconds. @throws BatonError invalid_argument: an unknown option */

@@ -1,8 +1,13 @@
 /** Schedules, ticks and calendars as the client gives them. */
 import type { View } from "../base/view.ts";
 import type * as wire from "../wire.ts";
-import type { RetryPolicy } from "../jobs/retry-policy.ts";
-import type { WantedLabels } from "../jobs/wants.ts";
+import type { JobOptions } from "../gen/options.ts";
+import type { RowsAt } from "../jobs/option-table.ts";
+
+interface ScheduledJob extends Pick<JobOptions, keyof RowsAt<"schedule">> {
+  readonly task: string;
+  readonly input: unknown;
+}
 
 export interface Schedule {
   readonly id: string;
@@ -42,23 +47,7 @@ export interface Schedule {
     readonly notify?: readonly string[] | undefined;
   };
   /** The job of each tick. */
-  readonly job: {
-    readonly task: string;
-    readonly input: unknown;
-    readonly queue?: string | undefined;
-    readonly priority?: number | undefined;
-    readonly maxAttempts?: number | undefined;
-    readonly retry?: RetryPolicy | undefined;
-    readonly attemptTimeoutMs?: number | undefined;
-    readonly queueTimeoutMs?: number | undefined;
-    readonly deadlineMs?: number | undefined;
-    readonly heartbeatTimeoutMs?: number | undefined;
-    readonly cancelGraceMs?: number | undefined;
-    readonly tags?: readonly string[] | undefined;
-    readonly requires?: WantedLabels | undefined;
-    readonly prefers?: WantedLabels | undefined;
-    readonly slots?: number | undefined;
-  };
+  readonly job: ScheduledJob;
   /** When the next tick runs. Absent: none will, or none while it is paused. */
   readonly nextAt: Date | undefined;
   /** Nominal time of the latest tick that ran, and of the latest one whose job succeeded. */

@@ -1,6 +1,8 @@
 /** Refuses what a message cannot carry, before it is sent. Ranges are the server's to check. */
 import { BatonError } from "../base/errors.ts";
 import { shown } from "../base/shown.ts";
+import { JOB_OPTIONS } from "../jobs/option-table.ts";
+import type { Option } from "../jobs/option.ts";
 
 type Details = Readonly<Record<string, unknown>>;
 
@@ -15,7 +17,8 @@ type Details = Readonly<Record<string, unknown>>;
  */
 export function checkMessage(message: object, place = "", details: Details = {}): void {
   for (const [name, value] of Object.entries(message)) {
-    if (value === undefined) continue;
+    // The names of labels are the caller's.
+    if (value === undefined || name === "wants") continue;
     const kind = isRunLimit(value) ? undefined : KIND_BY_NAME.get(name);
     if (kind !== undefined) checkKind(place, name, value, kind, details);
     else if (isMessage(value)) checkMessage(value, `${place}${name}.`, details);
@@ -24,52 +27,67 @@ export function checkMessage(message: object, place = "", details: Details = {})
 
 /** @throws BatonError invalid_argument: it is no text, or has a lone surrogate */
 export function checkText(field: string, value: unknown, details: Details = {}): void {
-  checkKind("", field, value, "text", details);
+  checkKind("", field, value, TEXT, details);
 }
 
 /** @throws BatonError invalid_argument */
 export function checkInt32(field: string, value: unknown): void {
-  checkKind("", field, value, "int32", {});
+  checkKind("", field, value, INT32, {});
 }
 
-const KINDS = ["int32", "int64", "text", "texts", "instant"] as const;
-type Kind = (typeof KINDS)[number];
+interface Kind {
+  readonly expected: string;
+  readonly accepts: (value: unknown) => boolean;
+}
 
-/** The fields of all requests, without maps, whose names are the caller's. */
-const NAMES: Readonly<Record<Kind, readonly string[]>> = {
-  int32: ["priority", "maxAttempts", "limit", "attempt"],
-  int64: [
-    ...["delayMs", "baseMs", "maxMs", "attemptTimeoutMs", "queueTimeoutMs", "deadlineMs"],
-    ...["heartbeatTimeoutMs", "cancelGraceMs", "afterSequence"],
-    ...["queuedMax", "runningMax", "submitsPerSecond"],
-  ],
-  text: [
-    ...["jobId", "task", "queue", "tag", "name", "description", "reason", "cursor", "errorCode"],
-    ...["idempotencyKey", "uniqueKey", "onConflict", "inputContentType", "strategy", "jitter"],
-  ],
-  texts: ["tags", "states", "queues", "jobIds", "tasks"],
-  instant: ["runAt", "createdAfter", "createdBefore", "finishedAfter", "finishedBefore"],
+const INT32: Kind = {
+  expected: "a 32-bit integer",
+  accepts: (value) => typeof value === "number" && value === value << 0,
+};
+const INT64: Kind = { expected: "an integer", accepts: Number.isSafeInteger };
+const TEXT: Kind = { expected: "a string", accepts: (value) => typeof value === "string" };
+const TEXTS: Kind = {
+  expected: "an array of strings",
+  accepts: (value) => Array.isArray(value) && value.every(TEXT.accepts),
+};
+const INSTANT: Kind = {
+  expected: "a valid Date",
+  accepts: (value) => value instanceof Date && !Number.isNaN(value.getTime()),
+};
+const OBJECT: Kind = {
+  expected: "an object",
+  accepts: (value) => typeof value === "object" && value !== null,
 };
 
-const EXPECTED: Readonly<Record<Kind, string>> = {
-  int32: "a 32-bit integer",
-  int64: "an integer",
-  text: "a string",
-  texts: "an array of strings",
-  instant: "a valid Date",
+export const OPTION_KINDS: Readonly<Record<Option["kind"], Kind>> = {
+  integer: INT64,
+  duration: INT64,
+  key: TEXT,
+  text: TEXT,
+  name: TEXT,
+  choice: TEXT,
+  instant: INSTANT,
+  tags: TEXTS,
+  labels: {
+    expected: "an object of strings",
+    accepts: (value) => OBJECT.accepts(value) && TEXTS.accepts(Object.values(value ?? {})),
+  },
+  group: OBJECT,
 };
 
-const CHECKS: Readonly<Record<Kind, (value: unknown) => boolean>> = {
-  int32: (value) => typeof value === "number" && value === value << 0,
-  int64: (value) => Number.isSafeInteger(value),
-  text: (value) => typeof value === "string",
-  texts: (value) => Array.isArray(value) && value.every((item) => typeof item === "string"),
-  instant: (value) => value instanceof Date && !Number.isNaN(value.getTime()),
-};
+const named = (kind: Kind, names: readonly string[]) => names.map((name) => [name, kind] as const);
 
-const KIND_BY_NAME: ReadonlyMap<string, Kind> = new Map(
-  KINDS.flatMap((kind) => NAMES[kind].map((name) => [name, kind] as const)),
-);
+/** The fields of all requests. */
+const KIND_BY_NAME: ReadonlyMap<string, Kind> = new Map([
+  ...Object.entries<Option>({ ...JOB_OPTIONS, ...JOB_OPTIONS.retry.fields })
+    .filter(([, { kind }]) => kind !== "group")
+    .map(([name, { kind }]) => [name, kind === "integer" ? INT32 : OPTION_KINDS[kind]] as const),
+  ...named(INT32, ["limit", "attempt"]),
+  ...named(INT64, ["afterSequence", "queuedMax", "runningMax", "submitsPerSecond"]),
+  ...named(TEXT, ["jobId", "task", "tag", "name", "description", "reason", "cursor", "errorCode"]),
+  ...named(TEXTS, ["states", "queues", "jobIds", "tasks"]),
+  ...named(INSTANT, ["createdAfter", "createdBefore", "finishedAfter", "finishedBefore"]),
+]);
 
 function checkKind(
   place: string,
@@ -78,11 +96,11 @@ function checkKind(
   kind: Kind,
   details: Details,
 ): void {
-  if (!CHECKS[kind](value)) {
+  if (!kind.accepts(value)) {
     const field = `${place}${name}`;
     throw new BatonError(
       "invalid_argument",
-      `${field} must be ${EXPECTED[kind]}, got ${shown(value)}`,
+      `${field} must be ${kind.expected}, got ${shown(value)}`,
       { ...details, field },
     );
   }

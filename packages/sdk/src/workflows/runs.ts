@@ -1,8 +1,6 @@
 /** What a client can do with runs. */
-import type { Debounce } from "../jobs/enqueue-options.ts";
-import type { WhenFull } from "../jobs/task-limit.ts";
+import type { RunOptions } from "../gen/options.ts";
 import type { InTransaction, OutboxHandle } from "../outbox/transaction.ts";
-import type { Durations } from "../time/duration.ts";
 import type { RunFilter } from "./run-filter.ts";
 import type { CancelRunOptions, RunHandle, WaitOptions } from "./run-handle.ts";
 import type { RunTriage } from "./run-triage.ts";
@@ -10,27 +8,7 @@ import type { Workflow } from "./workflow-builder.ts";
 import type { WorkflowDefinition } from "./workflow-definition.ts";
 import type { Run, RunLogLine, RunSummary, StepRange } from "./workflow-views.ts";
 
-export interface StartRunOptions extends Durations<"delay"> {
-  /** Of the workflow. @default the latest */
-  readonly version?: number | undefined;
-  /** An id of yours, such as that of an order, by which runs are found. */
-  readonly correlationId?: string | undefined;
-  readonly tags?: readonly string[] | undefined;
-  /** The same key with the same request gives the first run. */
-  readonly idempotencyKey?: string | undefined;
-  /** At most `count` runs with this key run at the same time. */
-  readonly limit?: { readonly key: string; readonly count: number } | undefined;
-  /** What happens beyond the limit; `drop` cancels the new run, `replace` the others. @default "wait" */
-  readonly whenFull?: WhenFull | undefined;
-  /**
-   * Time until the first steps and the timeout start, 0 to 10 years. The run exists at once, and counts for its limit. Not together
-   * with `runAt`.
-   */
-  readonly delayMs?: number | undefined;
-  /** When the first steps and the timeout start. */
-  readonly runAt?: Date | string | undefined;
-  /** Starts with one key become one run, with the last input. Not together with `delay` or `runAt`. */
-  readonly debounce?: Debounce | undefined;
+export interface StartRunOptions extends RunOptions {
   /** With a transaction, other overloads apply, which return no handle of a run. */
   readonly tx?: never;
 }

@@ -1,8 +1,6 @@
 /** A workflow as JSON or YAML says it. docs/workflow-reference.md explains each field. */
-import type { JobDurations } from "../jobs/enqueue-options.ts";
-import type { RetryPolicy } from "../jobs/retry-policy.ts";
+import type { OptionsAt } from "../jobs/enqueue-options.ts";
 import type { WhenFull } from "../jobs/task-limit.ts";
-import type { WorkerWants } from "../jobs/wants.ts";
 import type { Duration, Durations } from "../time/duration.ts";
 
 export interface WorkflowDefinition extends Durations<"timeout"> {
@@ -42,18 +40,7 @@ export interface WorkflowLimit {
 export type StepDefinitions = Readonly<Record<string, StepDefinition>>;
 
 /** Options of the job of a step. */
-export interface StepJobOptions extends WorkerWants, JobDurations {
-  readonly queue?: string | undefined;
-  readonly priority?: number | undefined;
-  readonly maxAttempts?: number | undefined;
-  readonly retry?: RetryPolicy | undefined;
-  readonly attemptTimeoutMs?: number | undefined;
-  readonly queueTimeoutMs?: number | undefined;
-  readonly deadlineMs?: number | undefined;
-  readonly heartbeatTimeoutMs?: number | undefined;
-  readonly cancelGraceMs?: number | undefined;
-  readonly tags?: readonly string[] | undefined;
-}
+export interface StepJobOptions extends OptionsAt<"call"> {}
 
 /** When and whether a step runs. */
 export interface StepOrder extends Durations<"delay"> {

@@ -2,17 +2,19 @@
 import { BatonError, hasItemCode } from "../base/errors.ts";
 import { jsonText } from "../base/json-text.ts";
 import { PAGE_RUNS } from "../base/limits.ts";
-import { checkOptionNames, optionNames, withoutUnknown } from "../base/option-names.ts";
+import { checkOptionNames, withoutUnknown } from "../base/option-names.ts";
 import { withTimeout } from "../base/timeout.ts";
 import { activeTraceParent } from "../base/tracing.ts";
-import type {
-  Run as WireRun,
+import {
   StartRunRequest,
-  StartRunResponse,
-  StartRunsResponse,
+  type Run as WireRun,
+  type StartRunResponse,
+  type StartRunsResponse,
 } from "../gen/baton/v1/workflow.ts";
 import { readEnqueueOptions, toWireDebounce } from "../jobs/enqueue-options.ts";
 import { readWaitOptions } from "../jobs/job-handle.ts";
+import { RUN_OPTIONS } from "../jobs/option-table.ts";
+import { pickOptions } from "../jobs/option.ts";
 import { submitOnce } from "../jobs/submit-once.ts";
 import { resumed } from "../jobs/watch.ts";
 import {
@@ -72,17 +74,7 @@ export interface Workflows {
   delete(name: string, version: number): Promise<void>;
 }
 
-const START_OPTION_NAMES = optionNames<Omit<StartRunOptions, "tx">>({
-  version: true,
-  correlationId: true,
-  tags: true,
-  idempotencyKey: true,
-  limit: true,
-  whenFull: true,
-  delayMs: true,
-  runAt: true,
-  debounce: true,
-});
+const START_OPTION_NAMES = Object.keys(RUN_OPTIONS);
 
 type StartedWorkflow = string | Workflow | { readonly definition: WorkflowDefinition };
 
@@ -94,17 +86,14 @@ export async function startRequest(
 ): Promise<StartRunRequest> {
   refuseTransaction("this call", given);
   const options = readOptions(given, START_OPTION_NAMES);
-  const { version, correlationId = "", tags = [], idempotencyKey = "" } = options;
+  const { tags = [] } = options;
   const { delayMs, runAt } = readEnqueueOptions({ delayMs: options.delayMs, runAt: options.runAt });
   const request = {
-    workflow: "",
-    definition: "",
+    ...StartRunRequest.create(),
+    ...pickOptions(RUN_OPTIONS, options),
     ...targetOf(workflow),
-    version,
     input: jsonText("input", input ?? null),
-    correlationId,
     tags: [...tags],
-    idempotencyKey,
     limit:
       options.limit instanceof Object
         ? withoutUnknown(options.limit, ["key", "count"])

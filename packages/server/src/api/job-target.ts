@@ -1,3 +1,5 @@
+import { JOB_OPTIONS, optionsAt, pickOptions } from "@baton/sdk/internal";
+
 import { AppError } from "../base/errors.ts";
 import type { JobSpec } from "../engine/domain/job-spec.ts";
 import type { JobTarget } from "../engine/domain/job-target.ts";
@@ -8,30 +10,11 @@ import type { JobTarget } from "../engine/domain/job-target.ts";
  * @throws AppError invalid_argument: it has an option that makes no sense for a job that runs again and again
  */
 export function jobTargetOf(spec: JobSpec): JobTarget {
-  const {
-    inputContentType,
-    delayMs,
-    runAt,
-    idempotencyKey,
-    uniqueKey,
-    onConflict,
-    debounce,
-    ...target
-  } = spec;
-  const single = {
-    inputContentType,
-    delayMs,
-    runAt,
-    idempotencyKey,
-    uniqueKey,
-    onConflict,
-    debounce,
-  };
-  for (const [name, value] of Object.entries(single)) {
-    if (value === undefined) continue;
+  for (const name in pickOptions(JOB_OPTIONS, spec)) {
+    if (name in optionsAt("schedule")) continue;
     throw new AppError("invalid_argument", `job.${name} must be absent in a schedule`, {
       field: `job.${name}`,
     });
   }
-  return target;
+  return spec;
 }

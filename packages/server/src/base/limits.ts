@@ -5,6 +5,8 @@
  */
 import assert from "node:assert/strict";
 
+import { JOB_OPTIONS, RUN_OPTIONS } from "@baton/sdk/internal";
+
 const SECOND_MS = 1_000;
 const MINUTE_MS = 60 * SECOND_MS;
 const HOUR_MS = 60 * MINUTE_MS;
@@ -76,32 +78,30 @@ export const READ_CONNECTIONS_MAX = 4;
 /** How long a call may wait for the database, the line before it included, until it gets `unavailable`. */
 export const DATABASE_WAIT_MS_MAX = 20 * SECOND_MS;
 
-export const PRIORITY_MIN = -100;
-export const PRIORITY_MAX = 100;
+export const PRIORITY_MIN = JOB_OPTIONS.priority.min;
+export const PRIORITY_MAX = JOB_OPTIONS.priority.max;
 /** Longest delay before a job's start. */
-export const DELAY_MS_MAX = 10 * 365 * DAY_MS;
-export const MAX_ATTEMPTS_MAX = 1_000;
-export const MAX_ATTEMPTS_DEFAULT = 3;
+export const DELAY_MS_MAX = JOB_OPTIONS.delayMs.max;
+export const MAX_ATTEMPTS_MAX = JOB_OPTIONS.maxAttempts.max;
+export const MAX_ATTEMPTS_DEFAULT = JOB_OPTIONS.maxAttempts.default;
 /** Attempts lost with their worker before the job is dead: a job that kills its worker must not do so for ever. */
 export const LOST_ATTEMPTS_MAX = 10;
 /** Attempts of one job, whatever their outcome: one that snoozes or is redriven without end is dead at the next one. */
 export const ATTEMPTS_MAX = 100_000;
-export const RETRY_BASE_MS_DEFAULT = SECOND_MS;
-export const RETRY_BASE_MS_MAX = DAY_MS;
-export const RETRY_MAX_MS_DEFAULT = HOUR_MS;
-export const RETRY_MAX_MS_MAX = 30 * DAY_MS;
+export const RETRY_BASE_MS_DEFAULT = JOB_OPTIONS.retry.fields.baseMs.default;
+export const RETRY_BASE_MS_MAX = JOB_OPTIONS.retry.fields.baseMs.max;
+export const RETRY_MAX_MS_DEFAULT = JOB_OPTIONS.retry.fields.maxMs.default;
+export const RETRY_MAX_MS_MAX = JOB_OPTIONS.retry.fields.maxMs.max;
 /** Longest of all timeouts. */
-export const TIMEOUT_MS_MAX = 365 * DAY_MS;
-/** A handler that never returns must not hold its slot for ever. */
-export const ATTEMPT_TIMEOUT_MS_DEFAULT = HOUR_MS;
-export const CANCEL_GRACE_MS_DEFAULT = 10 * SECOND_MS;
-export const CANCEL_GRACE_MS_MAX = HOUR_MS;
+export const TIMEOUT_MS_MAX = JOB_OPTIONS.deadlineMs.max;
+export const ATTEMPT_TIMEOUT_MS_DEFAULT = JOB_OPTIONS.attemptTimeoutMs.default;
+export const CANCEL_GRACE_MS_DEFAULT = JOB_OPTIONS.cancelGraceMs.default;
 /** How long the server waits for the worker's outcome after the grace time, before it ends the attempt itself. */
 export const STOP_SLACK_MS = 2 * SECOND_MS;
 
 export const NAME_CHARACTERS_MAX = 128;
-export const KEY_CHARACTERS_MAX = 255;
-export const TAGS_MAX = 16;
+export const KEY_CHARACTERS_MAX = JOB_OPTIONS.idempotencyKey.max;
+export const TAGS_MAX = JOB_OPTIONS.tags.max;
 export const TAG_CHARACTERS_MAX = 128;
 export const REASON_CHARACTERS_MAX = 1_000;
 /** Of a task's definition. */
@@ -176,10 +176,8 @@ export const QUEUES_MAX = 10_000;
 export const TASKS_MAX = 10_000;
 export const WORKER_TASKS_MAX = 500;
 export const WORKER_QUEUES_MAX = 100;
-export const WORKER_SLOTS_MAX = 10_000;
+export const WORKER_SLOTS_MAX = JOB_OPTIONS.slots.max;
 export const WORKER_LABELS_MAX = 32;
-/** Labels that jobs can want of workers. */
-export const WANTED_LABELS_MAX = 8;
 export const WORKERS_PER_SERVER_MAX = 10_000;
 export const WATCHERS_PER_SERVER_MAX = 10_000;
 
@@ -351,7 +349,7 @@ export const POLLING_LEASE_MS = 60 * SECOND_MS;
 /** Runs that one transaction advances. */
 export const RUN_BATCH_MAX = 200;
 /** Runs with one limit key that may run at the same time. */
-export const RUN_LIMIT_MAX = 10_000;
+export const RUN_LIMIT_MAX = RUN_OPTIONS.limit.fields.count.max;
 /** Permits of one key of a limit of jobs. */
 export const JOB_LIMIT_MAX = 1_000_000;
 /** Unfinished jobs with one key of a limit that does not let new ones wait: each of these reads them. */

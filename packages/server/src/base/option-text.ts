@@ -16,7 +16,7 @@ export function optionText(option: Option): string {
 }
 
 export function meaningText({ about, excludes }: Option): string {
-  return excludes === undefined ? about : `${about} Not together with ${excludes.join(" or ")}.`;
+  return excludes === undefined ? about : `${about} Not together with ${alternatives(excludes)}.`;
 }
 
 /** Undefined for a group. */
@@ -38,7 +38,7 @@ export function valuesText(option: Option): string | undefined {
     case "labels":
       return `up to ${option.max} labels`;
     case "choice":
-      return option.choices.join(" or ");
+      return alternatives(option.choices);
     case "group":
       return undefined;
   }
@@ -46,6 +46,10 @@ export function valuesText(option: Option): string | undefined {
 
 export function defaultText({ kind, default: value }: Option): string | undefined {
   return kind === "duration" && value ? roundDuration(Number(value)) : value?.toString();
+}
+
+function alternatives(words: readonly string[]): string {
+  return words.join(", ").replace(/, (?!.*,)/, " or ");
 }
 
 const UNITS = Object.entries({ d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000 });

@@ -90,20 +90,8 @@ interface FormProps {
   readonly isOriginalOver: boolean;
 }
 
-const KEPT = [
-  ["tags", "tags"],
-  ["uniqueKey", "unique key"],
-  ["maxAttempts", "attempts"],
-  ["retry", "retries"],
-  ["attemptTimeoutMs", "time limit"],
-  ["queueTimeoutMs", "must start within"],
-  ["deadlineMs", "must end within"],
-  ["heartbeatTimeoutMs", "heartbeat within"],
-  ["cancelGraceMs", "time to stop"],
-  ["requires", "only on"],
-  ["prefers", "rather on"],
-  ["slots", "slots"],
-] as const satisfies readonly (readonly [keyof JobSpec["body"], string])[];
+/** The form's own fields, and the conflict rule, which the copy sets. */
+const UNLISTED: ReadonlySet<string> = new Set(["task", "input", "queue", "priority", "onConflict"]);
 
 /** What a copy has of its original besides the fields of the form. */
 function Kept({
@@ -113,9 +101,10 @@ function Kept({
   readonly body: JobSpec["body"];
   readonly hasLostKey: boolean;
 }) {
-  const kept = KEPT.flatMap(([name, words]) => {
-    const value = body[name] ?? undefined;
-    return value === undefined ? [] : [[words, keptText(name, value)] as const];
+  const kept = Object.entries(body).flatMap(([name, value]) => {
+    if (value === undefined || value === null || UNLISTED.has(name)) return [];
+    const words = name.replace(/Ms$/, "").replaceAll(/[A-Z]/g, " $&").toLowerCase();
+    return [[words, keptText(name, value)] as const];
   });
   return (
     <div className={styles.kept}>

@@ -1,13 +1,10 @@
 /** Between TaskDefinition messages and the domain's task definitions. */
 import type {
   Wants as WantsMessage,
-  RetryPolicy as RetryPolicyMessage,
   TaskDefinition as TaskDefinitionMessage,
 } from "@baton/sdk/contract";
 import { AppError } from "../../base/errors.ts";
 import { parseJsonText } from "../../base/json/json-text.ts";
-import { memberOf } from "../../base/pages.ts";
-import { RETRY_JITTERS, RETRY_STRATEGIES, type RetryPolicy } from "../../engine/domain/retry.ts";
 import { TaskOptions, type TaskDefinition } from "../../engine/domain/views/task-view.ts";
 import type { Labels, Wants } from "../../engine/domain/wants.ts";
 import { fromMessage } from "./present.ts";
@@ -23,21 +20,6 @@ export function taskDefinitionFromMessage(message: TaskDefinitionMessage): TaskD
     name: message.name,
     ...fromMessage(TaskOptions, { ...message, ...wantsFromMessage(message.wants) }),
     inputSchema: schemaText(message.inputSchema),
-  };
-}
-
-/** @throws AppError invalid_argument for an unknown strategy or jitter */
-export function retryPolicyFromMessage(
-  message: RetryPolicyMessage | undefined,
-): RetryPolicy | undefined {
-  if (message === undefined) return undefined;
-  // By hand, because every submit passes here.
-  const { strategy, baseMs, maxMs, jitter } = message;
-  return {
-    strategy: strategy === "" ? undefined : memberOf(RETRY_STRATEGIES, strategy, "retry.strategy"),
-    baseMs,
-    maxMs,
-    jitter: jitter === "" ? undefined : memberOf(RETRY_JITTERS, jitter, "retry.jitter"),
   };
 }
 

@@ -7,6 +7,7 @@ import {
   WatchRunRequest,
   WorkflowServiceDefinition,
 } from "@baton/sdk/contract";
+import { RUN_OPTIONS } from "@baton/sdk/internal";
 
 import type { Operations } from "../../app/operations.ts";
 import { AppError } from "../../base/errors.ts";
@@ -14,10 +15,10 @@ import { exactJson } from "../../base/json/exact-json.ts";
 import { checkJsonText } from "../../base/json/json-text.ts";
 import { MESSAGE_BYTES_MAX } from "../../base/limits.ts";
 import { memberOf } from "../../base/pages.ts";
-import { WHEN_FULL } from "../../engine/domain/when-full.ts";
 import { RUN_CHANGE_KINDS, RunFilterSchema } from "../../workflows/domain/run-filter.ts";
 import type { RunRequest } from "../../workflows/domain/run-request.ts";
 import { readEach } from "../read-each.ts";
+import { optionsOfMessage } from "../read-options.ts";
 import { runTargetOf } from "../run-target.ts";
 import { decodeMessage } from "./decode.ts";
 import { requestIdOf } from "./entrance-request.ts";
@@ -163,7 +164,7 @@ function checkedJson(
 }
 
 function runRequest(request: StartRunRequest, payloadBytesMax: number): RunRequest {
-  const { workflow, version, definition, input, correlationId, tags, ...keys } = request;
+  const { workflow, version, definition, input, traceParent, waitedMs } = request;
   return {
     ...runTargetOf({
       workflow: presentText(workflow),
@@ -171,16 +172,9 @@ function runRequest(request: StartRunRequest, payloadBytesMax: number): RunReque
       definition: definition === "" ? undefined : definitionOf(definition),
     }),
     input: checkedJson("input", input || "null", payloadBytesMax).text,
-    correlationId: presentText(correlationId),
-    traceParent: presentText(keys.traceParent),
-    tags: tags.length === 0 ? undefined : tags,
-    idempotencyKey: presentText(keys.idempotencyKey),
-    limit: keys.limit,
-    delayMs: keys.delayMs,
-    debounce: keys.debounce,
-    waitedMs: keys.waitedMs,
-    runAt: keys.runAt,
-    whenFull: keys.whenFull === "" ? undefined : memberOf(WHEN_FULL, keys.whenFull, "whenFull"),
+    ...optionsOfMessage(RUN_OPTIONS, request),
+    traceParent: presentText(traceParent),
+    waitedMs,
   };
 }
 

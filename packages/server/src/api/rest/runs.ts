@@ -1,15 +1,15 @@
 /** Runs of workflows under `/runs`. */
+import { RUN_OPTIONS } from "@baton/sdk/internal";
 import { Type, type Static } from "@fastify/type-provider-typebox";
 
 import { exactJson } from "../../base/json/exact-json.ts";
 import {
-  DELAY_MS_MAX,
   LOG_LIST_LIMIT_DEFAULT,
   LOG_LIST_LIMIT_MAX,
   MESSAGE_BYTES_MAX,
 } from "../../base/limits.ts";
 import { optional } from "../../base/schema.ts";
-import { WHEN_FULL } from "../../engine/domain/when-full.ts";
+import { optionSchemas } from "../../engine/domain/option-schemas.ts";
 import { RunHistory, StepDetails, StepExecutionPage } from "../../workflows/domain/run-history.ts";
 import type { RunRequest } from "../../workflows/domain/run-request.ts";
 import { RetryPlan, Run, RunLogPage } from "../../workflows/domain/run-schemas.ts";
@@ -20,9 +20,8 @@ import type { RouteOptions } from "../http/routes.ts";
 import { compileShape } from "../http/shape.ts";
 import { sendEvents, type ServerSentEvent } from "../http/sse.ts";
 import { textOf, viewOf } from "../http/view-json.ts";
+import { optionsOfBody } from "../read-options.ts";
 import { runTargetOf } from "../run-target.ts";
-import { debounceOf, JobBody } from "./jobs/job-body.ts";
-import { parseOptionalInstant } from "./instant.ts";
 import { listCompiler, readList } from "./jobs/bulk-items.ts";
 import { reason } from "./jobs/job-change.ts";
 import { eventStream, problemEvent } from "./jobs/job-events.ts";
@@ -48,71 +47,25 @@ const stepRange = {
 
 const RunBody = closed({
   workflow: optional(Type.String({ description: "Mutually exclusive with definition." })),
-  version: optional(Type.Integer({ description: "Default: the latest." })),
   definition: Type.Optional(
     Type.Unknown({ description: "Inline definition, used only for this run." }),
   ),
   input: Type.Optional(Type.Unknown()),
-  correlationId: optional(Type.String()),
-  tags: optional(Type.Array(Type.String())),
-  idempotencyKey: optional(
-    Type.String({
-      description: "The same key with the same request returns the first run.",
-    }),
-  ),
-  limit: Type.Optional(
-    Type.Object(
-      {
-        key: Type.String(),
-        count: Type.Integer({ description: "Maximum number of concurrent runs." }),
-      },
-      {
-        additionalProperties: false,
-        description: "Concurrency limit for runs with the same key.",
-      },
-    ),
-  ),
-  whenFull: optional(
-    Type.Enum(WHEN_FULL, {
-      type: "string",
-      description: "Beyond the limit. drop cancels the new run, replace the others. Default: wait.",
-    }),
-  ),
-  debounce: JobBody.properties.debounce,
-  delayMs: optional(
-    Type.Integer({
-      description: `Milliseconds until the first steps and the timeout start, 0 to ${DELAY_MS_MAX}. Not together with runAt.`,
-    }),
-  ),
-  runAt: optional(
-    Type.String({
-      format: "date-time",
-      description: "When the first steps and the timeout start: RFC 3339 with an offset.",
-      examples: ["2026-11-22T14:00:00Z"],
-    }),
-  ),
+  ...optionSchemas(RUN_OPTIONS),
 });
 
 const isRunBody = compileShape<Static<typeof RunBody>>(RunBody);
 
 /** @param exact the body with the numbers of its payloads as they were written */
 function runRequestOf(body: Static<typeof RunBody>, exact: unknown): RunRequest {
-  const { workflow, version, correlationId, tags: given, idempotencyKey, limit, whenFull } = body;
   return {
     ...runTargetOf({
-      workflow: workflow ?? undefined,
-      version: version ?? undefined,
+      workflow: body.workflow ?? undefined,
+      version: body.version ?? undefined,
       definition: memberOf(exact, "definition") ?? undefined,
     }),
     input: JSON.stringify(memberOf(exact, "input") ?? null),
-    correlationId: correlationId ?? undefined,
-    tags: given ?? undefined,
-    idempotencyKey: idempotencyKey ?? undefined,
-    limit,
-    whenFull: whenFull ?? undefined,
-    debounce: debounceOf(body),
-    delayMs: body.delayMs ?? undefined,
-    runAt: parseOptionalInstant("runAt", body.runAt),
+    ...optionsOfBody(RUN_OPTIONS, body),
   };
 }
 

@@ -1,4 +1,5 @@
 /** Schedules, ticks and calendars as REST shows and takes them. */
+import { optionsAt } from "@baton/sdk/internal";
 import { type Static, Type } from "@fastify/type-provider-typebox";
 import { SCHEDULE_SPREAD_MS_MAX, TICK_FAILURES_MAX } from "../../base/limits.ts";
 import { jsonText, optional, orNull, refTo, resource, type View } from "../../base/schema.ts";
@@ -12,6 +13,7 @@ import {
 import { ScheduleStatus, type ScheduleView } from "../../schedules/domain/schedule-view.ts";
 import type { Tick } from "../../schedules/domain/tick.ts";
 import { NotifyNames } from "./channels.ts";
+import { optionSchemas } from "../../engine/domain/option-schemas.ts";
 import { JobBody } from "./jobs/job-body.ts";
 import { Instant } from "./jobs/job-json.ts";
 import { closed } from "./route.ts";
@@ -115,16 +117,11 @@ const PolicyBody = closed({
   notify: NotifyNames,
 });
 
-const {
-  delayMs: _delayMs,
-  runAt: _runAt,
-  inputContentType: _type,
-  idempotencyKey: _idempotencyKey,
-  uniqueKey: _uniqueKey,
-  onConflict: _onConflict,
-  debounce: _debounce,
-  ...targetProperties
-} = JobBody.properties;
+const targetProperties = {
+  task: JobBody.properties.task,
+  input: JobBody.properties.input,
+  ...optionSchemas(optionsAt("schedule")),
+};
 const ScheduledJobBody = Type.Object(targetProperties, {
   additionalProperties: false,
   description:

@@ -1,13 +1,14 @@
 import type { Client, Run, WorkflowDefinition } from "@baton/sdk";
 import { RunFailedError } from "@baton/sdk";
-import { Command, Option } from "commander";
+import { RUN_OPTIONS } from "@baton/sdk/internal";
+import { Command } from "commander";
 
 import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
 import { CliError } from "../failure.ts";
 import { onlyApproval } from "../find-approval.ts";
 import { readText, STDIN } from "../input/input.ts";
-import { debounceOf, debounceOptions, type DebounceFlags } from "../input/job-options.ts";
-import { parseDuration, parseInstant, parseInteger } from "../input/option-values.ts";
+import { optionsOfFlags, withOptionFlags } from "../input/option-flags.ts";
+import { parseDuration, parseInteger } from "../input/option-values.ts";
 import { runFilterOf, withRunFilter, type RunFilterFlags } from "../input/run-filter-options.ts";
 import { parseJsonText } from "../output/json-text.ts";
 import { note, writeJson, writeLine, writeView, writeViewLine } from "../output/output.ts";
@@ -25,8 +26,6 @@ import {
 
 const LIST_MAX = 10_000;
 const SHOWN_DEFAULT = 20;
-const LIMIT_COUNT_MAX = 10_000;
-const VERSION_MAX = 2 ** 31 - 1;
 
 /** `baton runs` */
 export function createCommand(): Command {
@@ -60,9 +59,6 @@ export function createCommand(): Command {
     .addCommand(changeCommand());
 }
 
-const WHEN_FULL = ["wait", "refuse", "drop", "replace"] as const;
-type WhenFull = (typeof WHEN_FULL)[number];
-
 interface ListFlags extends ClientFlags, RunFilterFlags {
   readonly limit: number;
 }
@@ -85,16 +81,10 @@ function listCommand(): Command {
   });
 }
 
-interface StartFlags extends ClientFlags, DebounceFlags {
-  readonly workflowVersion?: number;
-  readonly correlationId?: string;
-  readonly tag?: readonly string[];
-  readonly idempotencyKey?: string;
+interface StartFlags extends ClientFlags {
   readonly limitKey?: string;
   readonly limitCount?: number;
-  readonly whenFull?: WhenFull;
-  readonly delayMs?: number;
-  readonly runAt?: Date;
+  readonly whenFull?: string;
   readonly wait?: true;
   readonly waitTimeoutMs?: number;
 }
@@ -104,73 +94,20 @@ function startCommand(): Command {
     .description("Starts a run of a stored workflow or of a definition file.")
     .argument("<workflow>", "name of the workflow, or a YAML or JSON file with one")
     .argument("[input]", 'JSON; "-" reads it from standard input (default: null)')
-    .option(
-      "--workflow-version <n>",
-      "workflow version (default: the latest)",
-      parseInteger(1, VERSION_MAX),
-    )
-    .option("--correlation-id <id>", "your own id for looking up the run")
-    .option("--tag <tags...>", "tags of the run")
-    .option("--idempotency-key <key>", "the same key with the same request returns the first run")
-    .option("--limit-key <key>", "concurrency key; see --limit-count")
-    .option(
-      "--limit-count <n>",
-      "maximum concurrent runs with this key (default: 1)",
-      parseInteger(1, LIMIT_COUNT_MAX),
-    )
-    .addOption(
-      new Option("--when-full <what>", "what happens beyond the limit (default: wait)").choices(
-        WHEN_FULL,
-      ),
-    )
-    .addOption(
-      new Option("--delay-ms <duration>", "start the first steps after this delay")
-        .argParser(parseDuration)
-        .conflicts("runAt"),
-    )
-    .option(
-      "--run-at <instant>",
-      "start the first steps at this time, for example 2026-11-22T14:00:00Z",
-      parseInstant,
-    )
     .option("--wait", "wait until the run ends and print its output")
     .option(
       "--wait-timeout-ms <duration>",
       "maximum time to wait; the run continues",
       parseDuration,
     );
-  for (const option of debounceOptions()) command.addOption(option);
-  return withClientOptions(command).action(
+  return withClientOptions(withOptionFlags(command, RUN_OPTIONS, "Run")).action(
     async (name: string, text: string | undefined, flags: StartFlags) => {
-      const {
-        workflowVersion: version,
-        correlationId,
-        tag: tags,
-        waitTimeoutMs: timeoutMs,
-      } = flags;
-      const {
-        idempotencyKey,
-        limitKey: key,
-        limitCount: count = 1,
-        whenFull,
-        delayMs,
-        runAt,
-      } = flags;
-      if (key === undefined && (flags.limitCount ?? whenFull) !== undefined) {
+      const { limitKey, limitCount, whenFull, waitTimeoutMs: timeoutMs } = flags;
+      if (limitKey === undefined && (limitCount ?? whenFull) !== undefined) {
         throw new CliError("invalid_argument", "--limit-count and --when-full need --limit-key.");
       }
-      const limit = key === undefined ? undefined : { key, count };
-      const options = {
-        version,
-        correlationId,
-        tags,
-        idempotencyKey,
-        limit,
-        whenFull,
-        delayMs,
-        runAt,
-        debounce: debounceOf(flags),
-      };
+      const defaults = limitKey === undefined ? {} : { limitCount: 1 };
+      const options = optionsOfFlags(RUN_OPTIONS, { ...defaults, ...flags });
       const input =
         text === STDIN
           ? parseJsonText(await readText(STDIN, "the input"), "the input")

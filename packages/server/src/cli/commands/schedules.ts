@@ -1,10 +1,11 @@
 import type { AppliedSchedule, Client, PlannedTick, Schedule, Tick } from "@baton/sdk";
+import { optionsAt } from "@baton/sdk/internal";
 import { Command } from "commander";
 
 import { expectedZone } from "../../base/time/time-zone.ts";
 import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
 import { usageError } from "../failure.ts";
-import { enqueueOptionsOf, withScheduledJobOptions, type JobFlags } from "../input/job-options.ts";
+import { optionsOfFlags, withOptionFlags } from "../input/option-flags.ts";
 import { parseInstant, parseInstantOrAge, parseInteger } from "../input/option-values.ts";
 import {
   isRuleGiven,
@@ -88,7 +89,7 @@ function showCommand(): Command {
   );
 }
 
-interface PutFlags extends ClientFlags, RuleFlags, PolicyFlags, JobFlags {
+interface PutFlags extends ClientFlags, RuleFlags, PolicyFlags {
   readonly description?: string;
 }
 
@@ -102,7 +103,9 @@ function putCommand(): Command {
       "JSON; strings can refer to ${tick.nominalTime} or ${tick.localDate} (default: null)",
     )
     .option("--description <text>", "description shown with the schedule");
-  withClientOptions(withScheduledJobOptions(withPolicyOptions(withRuleOptions(command))));
+  withClientOptions(
+    withOptionFlags(withPolicyOptions(withRuleOptions(command)), optionsAt("schedule")),
+  );
   return command.action(
     async (name: string, task: string, text: string | undefined, flags: PutFlags) => {
       const schedule = {
@@ -112,7 +115,7 @@ function putCommand(): Command {
         input: text === undefined ? null : parseJsonText(text, "the input"),
         ...ruleOf(flags),
         ...policyOf(flags),
-        ...enqueueOptionsOf(flags),
+        ...optionsOfFlags(optionsAt("schedule"), flags),
       };
       await print(await useClient(flags, (client) => client.schedules.put(schedule)), flags);
     },

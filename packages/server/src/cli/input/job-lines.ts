@@ -3,6 +3,7 @@
  * cut at line feeds only, because other separators are legal inside of JSON strings.
  */
 import type { EnqueueOptions, JobRequest } from "@baton/sdk";
+import { JOB_OPTIONS } from "@baton/sdk/internal";
 import { INSTANT_EXAMPLES, readInstant } from "@baton/sdk/time";
 import { z } from "zod";
 
@@ -11,7 +12,6 @@ import type { SpecProblem } from "../../base/names.ts";
 import { CliError } from "../failure.ts";
 import { parseJsonText, withPlainOptions } from "../output/json-text.ts";
 import { decodeUtf8, INPUT_BYTES_MAX } from "./input.ts";
-import { JITTERS, ON_CONFLICT, STRATEGIES } from "./job-options.ts";
 import { shown } from "./option-values.ts";
 import { WrongLines } from "./wrong-lines.ts";
 
@@ -52,10 +52,10 @@ const JobObject = z.strictObject({
   maxAttempts: z.int32().min(1).optional(),
   retry: z
     .strictObject({
-      strategy: z.enum(STRATEGIES).optional(),
+      strategy: z.enum(JOB_OPTIONS.retry.fields.strategy.choices).optional(),
       baseMs: milliseconds,
       maxMs: milliseconds,
-      jitter: z.enum(JITTERS).optional(),
+      jitter: z.enum(JOB_OPTIONS.retry.fields.jitter.choices).optional(),
     })
     .optional(),
   attemptTimeoutMs: milliseconds,
@@ -66,7 +66,7 @@ const JobObject = z.strictObject({
   tags: z.array(wellFormed).optional(),
   idempotencyKey: wellFormed.optional(),
   uniqueKey: wellFormed.optional(),
-  onConflict: z.enum(ON_CONFLICT).optional(),
+  onConflict: z.enum(JOB_OPTIONS.onConflict.choices).optional(),
   debounce: z
     .strictObject({ key: wellFormed, delayMs: z.int().min(1), maxDelayMs: milliseconds })
     .optional(),

@@ -5,6 +5,7 @@ import {
   type RefusedBatch,
   type SubmitStreamResult,
 } from "@baton/sdk";
+import { JOB_OPTIONS } from "@baton/sdk/internal";
 
 import { useClient, type ClientFlags } from "../client.ts";
 import { CliError } from "../failure.ts";
@@ -12,11 +13,11 @@ import { countText } from "../output/count-text.ts";
 import { writeJson, writeJsonLine, writeLine } from "../output/output.ts";
 import { openProgress } from "../output/progress.ts";
 import type { LineDefaults } from "./job-lines.ts";
-import { enqueueOptionsOf, type JobFlags } from "./job-options.ts";
+import { optionsOfFlags } from "./option-flags.ts";
 import { openJobSource, type JobSource } from "./job-source.ts";
 import type { TableFlags } from "./table-options.ts";
 
-export interface SubmitFileOptions extends ClientFlags, JobFlags, TableFlags {
+export interface SubmitFileOptions extends ClientFlags, TableFlags {
   readonly dryRun?: true;
   /** `-`: standard input. */
   readonly file: string;
@@ -31,7 +32,10 @@ export interface SubmitFileOptions extends ClientFlags, JobFlags, TableFlags {
  * @throws CliError that names the lines and says what was accepted; bulk_refused when the server did not take all
  */
 export async function submitFile(options: SubmitFileOptions): Promise<void> {
-  const defaults: LineDefaults = { task: options.task, options: enqueueOptionsOf(options) };
+  const defaults: LineDefaults = {
+    task: options.task,
+    options: optionsOfFlags(JOB_OPTIONS, options),
+  };
   const source = await openJobSource(options.file, options, defaults).catch((error: unknown) => {
     throw error instanceof CliError && error.code !== "file_unreadable"
       ? withEnd(error, NOTHING_SUBMITTED)

@@ -51,8 +51,7 @@ describe("checkSpec", () => {
     ["a delay and an instant", { runAt: new Date(), delayMs: 1 }, "runAt", "both"],
     ["no attempts", { maxAttempts: 0 }, "maxAttempts", "0"],
     ["a negative timeout", { attemptTimeoutMs: -1 }, "attemptTimeoutMs", "-1"],
-    ["a grace of two hours", { cancelGraceMs: 7_200_000 }, "cancelGraceMs", "7200000"],
-    ["a cap below its base", { retry: { baseMs: 100, maxMs: 99 } }, "retry.maxMs", "99"],
+    ["a negative grace", { cancelGraceMs: -1 }, "cancelGraceMs", "-1"],
     ["17 tags", { tags: Array.from({ length: 17 }, (_, index) => `t${index}`) }, "tags", "17"],
     ["an empty tag", { tags: [""] }, "tags", '""'],
     ["a tag with NUL", { tags: ["a\0b"] }, "tags", '"a\\u0000b"'],
@@ -66,7 +65,7 @@ describe("checkSpec", () => {
     ["an unknown conflict rule", { onConflict: "replace" }, "onConflict", '"replace"'],
   ] as const) {
     it(`refuses ${what}, naming the field and what came`, () => {
-      const problem = checkSpec({ ...GOOD, ...bad });
+      const problem = checkSpec({ ...GOOD, ...(bad as object) });
 
       assert.equal(problem?.field, field);
       assert.ok(problem.message.includes(received), problem.message);

@@ -1,17 +1,10 @@
 /** Jobs that schedules and workflows start by themselves. */
+import type { JOB_OPTIONS, RowsAt } from "@baton/sdk/internal";
+
 import type { JobSpec } from "./job-spec.ts";
 
 /** The job that each tick or step starts. Its input may be a template. */
-export type JobTarget = Omit<
-  JobSpec,
-  | "inputContentType"
-  | "delayMs"
-  | "runAt"
-  | "idempotencyKey"
-  | "uniqueKey"
-  | "onConflict"
-  | "debounce"
->;
+export type JobTarget = Omit<JobSpec, Exclude<keyof typeof JOB_OPTIONS, keyof RowsAt<"schedule">>>;
 
 const WORKFLOW_PREFIX = "workflow:";
 

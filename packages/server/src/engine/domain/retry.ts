@@ -1,16 +1,13 @@
+import { JOB_OPTIONS, type OptionValues } from "@baton/sdk/internal";
+
 import { RETRY_BASE_MS_DEFAULT, RETRY_MAX_MS_DEFAULT } from "../../base/limits.ts";
 
-export const RETRY_STRATEGIES = ["fixed", "linear", "exponential"] as const;
+export const RETRY_STRATEGIES = JOB_OPTIONS.retry.fields.strategy.choices;
 export type RetryStrategy = (typeof RETRY_STRATEGIES)[number];
-export const RETRY_JITTERS = ["full", "none"] as const;
-export type RetryJitter = (typeof RETRY_JITTERS)[number];
+export const RETRY_JITTERS = JOB_OPTIONS.retry.fields.jitter.choices;
 
 /** How long to wait before the next attempt. Absent fields have the defaults named in {@link retryDelayMs}. */
-export interface RetryPolicy {
-  readonly strategy?: RetryStrategy | undefined;
-  readonly baseMs?: number | undefined;
-  readonly maxMs?: number | undefined;
-  readonly jitter?: RetryJitter | undefined;
+export interface RetryPolicy extends OptionValues<typeof JOB_OPTIONS.retry.fields> {
   /**
    * After its attempt timeout or queue timeout, the job is dead with {@link FATAL_TIMEOUT}. Only for definitions that were
    * translated.

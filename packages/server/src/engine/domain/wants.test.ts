@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { checkWants } from "./check-spec.ts";
+import { checkDefinition } from "./check-spec.ts";
 import { hasLabels, wantsText, readWants } from "./wants.ts";
 
 describe("what jobs want of workers", () => {
@@ -40,10 +40,10 @@ describe("what jobs want of workers", () => {
     const many = Object.fromEntries(Array.from({ length: 9 }, (_, index) => [`l${index}`, "x"]));
 
     const fields = [
-      checkWants({ requires: many }),
-      checkWants({ prefers: { a: "" } }),
-      checkWants({ requires: { "a\n": "b" } }),
-      checkWants({ requires: { a: "b" } }),
+      checkDefinition({ requires: many }),
+      checkDefinition({ prefers: { a: "" } }),
+      checkDefinition({ requires: { "a\n": "b" } }),
+      checkDefinition({ requires: { a: "b" } }),
     ].map((problem) => problem?.field);
 
     assert.deepEqual(fields, ["requires", "prefers", "requires", undefined]);

@@ -2,9 +2,10 @@
  * Decides what becomes of new jobs whose limits are reached, where that is not waiting. All jobs with the key count that have not ended,
  * so that the answer does not depend on how fast workers are.
  */
+import { RUN_OPTIONS } from "@baton/sdk/internal";
 
 /** At the limit, a new job waits, is refused, ends at once as cancelled, or takes the place of the oldest one. */
-export const WHEN_FULL = ["wait", "refuse", "drop", "replace"] as const;
+export const WHEN_FULL = RUN_OPTIONS.whenFull.choices;
 export type WhenFull = (typeof WHEN_FULL)[number];
 
 /** A limit of a job that does not let it wait. */

@@ -1,13 +1,18 @@
 /** The job that a step's definition describes. */
+import { optionsAt, pickOptions } from "@baton/sdk/internal";
+
 import type { JobTarget } from "../../engine/domain/job-target.ts";
 import { SYSTEM_QUEUE } from "../../engine/domain/new-job.ts";
 import type { StepDefinition } from "./definition.ts";
+
+/** Without the delay, which belongs to the step. */
+const { delayMs: _delayMs, ...JOB_ROWS } = optionsAt("step");
 
 /** The job of a step: of its task, or of the built-in task that does what the step says. */
 export function jobOf(definition: StepDefinition): JobTarget | undefined {
   const { task, script, jq, http, container, input = null } = definition;
   const jobFor = (name: string, given: unknown): JobTarget => ({
-    ...jobOptionsOf(definition),
+    ...pickOptions(JOB_ROWS, definition),
     task: name,
     input: JSON.stringify(given),
   });
@@ -25,27 +30,4 @@ export function jobOf(definition: StepDefinition): JobTarget | undefined {
 /** A text that is no template: in JavaScript, `${` is something else. */
 function literal(text: string): string {
   return text.replaceAll("${", () => "$${");
-}
-
-function jobOptionsOf(definition: StepDefinition): Omit<JobTarget, "task" | "input"> {
-  const { queue, priority, maxAttempts, retry, attemptTimeoutMs, queueTimeoutMs } = definition;
-  const { deadlineMs, heartbeatTimeoutMs, cancelGraceMs, tags } = definition;
-  const { requires, prefers, slots } = definition;
-  const options = {
-    queue,
-    priority,
-    maxAttempts,
-    retry,
-    attemptTimeoutMs,
-    queueTimeoutMs,
-    deadlineMs,
-    heartbeatTimeoutMs,
-    cancelGraceMs,
-    tags,
-    requires,
-    prefers,
-    slots,
-  };
-  // The program's hash must not depend on members that are not there.
-  return Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined));
 }

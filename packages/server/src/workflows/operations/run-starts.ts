@@ -4,18 +4,14 @@ import { setImmediate } from "node:timers/promises";
 import { AppError, invalidWorkflow, refuseBadJobs, type BadJob } from "../../base/errors.ts";
 import { newJobId } from "../../base/job-id.ts";
 import { fingerprintsOf } from "../../base/json/fingerprints.ts";
-import {
-  BULK_RUNS_MAX,
-  KEY_CHARACTERS_MAX,
-  RUN_DEPTH_MAX,
-  RUN_LIMIT_MAX,
-} from "../../base/limits.ts";
-import { checkText, checkWorkName, type SpecProblem } from "../../base/names.ts";
+import { BULK_RUNS_MAX, RUN_DEPTH_MAX } from "../../base/limits.ts";
+import { checkWorkName, type SpecProblem } from "../../base/names.ts";
 import { DEFINES, itself, itsName, namesText, operation } from "../../base/operation.ts";
 import { refuse } from "../../base/pages.ts";
 import { validTraceParent } from "../../base/trace-parent.ts";
 import { withRetry } from "../../db/retry.ts";
-import { checkRunOptions, untidyRunOptions } from "../../engine/domain/check-spec.ts";
+import { untidyRunOptions } from "../../engine/domain/check-options.ts";
+import { checkRunOptions } from "../../engine/domain/check-spec.ts";
 import { delayLeftMs, numberedSpecs, repeatedKey } from "../../engine/domain/new-job.ts";
 import { settleRequest, withRequestId } from "../../engine/transactions/request-ids.ts";
 import { checkWorkflow } from "../domain/check-workflow.ts";
@@ -376,25 +372,10 @@ export function readDefinition({ untidy }: WorkflowContext, value: unknown): Wor
 }
 
 function checkRequest(request: RunRequest): SpecProblem | undefined {
-  const { limit, idempotencyKey, depth } = request;
+  const { depth } = request;
   if (depth !== undefined && depth > RUN_DEPTH_MAX) {
     const message = `Child workflows can be nested at most ${RUN_DEPTH_MAX} deep.`;
     return { field: "depth", message };
   }
-  const keys = [
-    ["limit.key", limit?.key],
-    ["idempotencyKey", idempotencyKey],
-  ] as const;
-  for (const [field, key] of keys) {
-    const problem =
-      key === ""
-        ? { field, message: `${field} must not be empty` }
-        : checkText(field, key, KEY_CHARACTERS_MAX);
-    if (problem !== undefined) return problem;
-  }
-  const count = limit?.count ?? 1;
-  if (Number.isInteger(count) && count >= 1 && count <= RUN_LIMIT_MAX)
-    return checkRunOptions(request);
-  const message = `limit.count must be a whole number from 1 to ${RUN_LIMIT_MAX}, got ${count}`;
-  return { field: "limit.count", message };
+  return checkRunOptions(request);
 }

@@ -133,7 +133,7 @@ export interface RetryPolicy {
   baseMs?:
     | number
     | undefined;
-  /** Longest delay, base_ms to 30 days. Default 1 hour. */
+  /** Longest delay, unless base_ms is longer; at most 30 days. Default 1 hour. */
   maxMs?:
     | number
     | undefined;

@@ -1,12 +1,14 @@
 /** From JobSpec messages to the domain's job specs. */
 import type { JobSpec as JobSpecMessage } from "@baton/sdk/contract";
+import { JOB_OPTIONS } from "@baton/sdk/internal";
 import { AppError } from "../../../base/errors.ts";
 import { parseJsonText } from "../../../base/json/json-text.ts";
 import { BULK_JOBS_MAX } from "../../../base/limits.ts";
 import type { JobSpec } from "../../../engine/domain/job-spec.ts";
 import { readEach, type ReadSpecs } from "../../read-each.ts";
+import { optionsOfMessage } from "../../read-options.ts";
 import { presentText } from "../present.ts";
-import { wantsFromMessage, retryPolicyFromMessage } from "../task-message.ts";
+import { wantsFromMessage } from "../task-message.ts";
 
 const JSON_TYPE = /^application\/json\s*(;|$)/i;
 
@@ -22,24 +24,9 @@ export function jobSpecFromMessage(message: JobSpecMessage, payloadBytesMax: num
   return {
     task: message.task,
     input: inputFromBytes(input, isJson, payloadBytesMax),
+    ...optionsOfMessage(JOB_OPTIONS, message),
     inputContentType: isJson ? undefined : inputContentType,
-    queue: presentText(message.queue),
-    priority: message.priority,
-    delayMs: message.delayMs,
     waitedMs: message.waitedMs,
-    runAt: message.runAt,
-    maxAttempts: message.maxAttempts,
-    retry: retryPolicyFromMessage(message.retry),
-    attemptTimeoutMs: message.attemptTimeoutMs,
-    queueTimeoutMs: message.queueTimeoutMs,
-    deadlineMs: message.deadlineMs,
-    heartbeatTimeoutMs: message.heartbeatTimeoutMs,
-    cancelGraceMs: message.cancelGraceMs,
-    tags: message.tags.length === 0 ? undefined : message.tags,
-    idempotencyKey: presentText(message.idempotencyKey),
-    uniqueKey: presentText(message.uniqueKey),
-    onConflict: presentText(message.onConflict),
-    debounce: message.debounce,
     traceParent: presentText(message.traceParent),
     ...wantsFromMessage(message.wants),
   };

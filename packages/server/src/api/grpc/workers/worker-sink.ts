@@ -1,6 +1,7 @@
 /** What goes down a worker's stream, and how much of it waits there for a worker that does not read. */
 import type {
   LeasedJob as LeasedJobMessage,
+  Hello,
   OutcomesAck,
   ServerMessage,
 } from "@baton/sdk/contract";
@@ -29,13 +30,16 @@ export class WorkerStreamSink implements WorkerSink {
   readonly #call: Down;
   readonly #onRelief: () => void;
   readonly #mergesAcks: boolean;
+  /** Early SDKs pass the grace period to `setTimeout`, which fires at once beyond its range. */
+  readonly #graceMsMax: number;
   #ack: OutcomesAck | undefined;
   #unsentBytes = 0;
   #relief: PromiseWithResolvers<void> | undefined;
 
   /** @param onRelief called when it was full and is not any more */
-  constructor(call: Down, onRelief: () => void, mergesAcks = false) {
-    this.#mergesAcks = mergesAcks;
+  constructor(call: Down, onRelief: () => void, hello: Hello) {
+    this.#mergesAcks = hello.automaticPrefetch !== undefined;
+    this.#graceMsMax = hello.sdk === "baton-sdk-js/0.1.0" ? 2 ** 31 - 1 : Infinity;
     this.#call = call;
     this.#onRelief = onRelief;
     // Nothing goes down a stream that is over, and nobody shall wait for it.
@@ -103,7 +107,7 @@ export class WorkerStreamSink implements WorkerSink {
       jobId,
       attempt,
       reason,
-      graceMs,
+      graceMs: Math.min(graceMs, this.#graceMsMax),
       message,
     }));
     this.send({ $case: "stop", value: { attempts } }, attempts.length);

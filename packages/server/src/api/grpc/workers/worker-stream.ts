@@ -67,11 +67,7 @@ async function serve(
   const hello = await firstMessage(messages);
   if (hello === undefined) return;
   let connection: WorkerConnection | undefined = undefined;
-  const sink = new WorkerStreamSink(
-    call,
-    () => connection?.relieved(),
-    hello.automaticPrefetch !== undefined,
-  );
+  const sink = new WorkerStreamSink(call, () => connection?.relieved(), hello);
   connection = await operations.workerConnect(
     helloFromMessage(hello),
     sink,

@@ -1,10 +1,11 @@
 import { JobFailedError, type Client, type Job } from "@baton/sdk";
+import { JOB_OPTIONS } from "@baton/sdk/internal";
 import { Command } from "commander";
 
 import { useClient, withClientOptions, type ClientFlags } from "../../client.ts";
 import { CliError, usageError } from "../../failure.ts";
 import { readInput, readText, STDIN } from "../../input/input.ts";
-import { enqueueOptionsOf, withJobOptions, type JobFlags } from "../../input/job-options.ts";
+import { optionsOfFlags, withOptionFlags } from "../../input/option-flags.ts";
 import { parseDuration } from "../../input/option-values.ts";
 import {
   isTableOptionGiven,
@@ -18,7 +19,8 @@ import { commandName } from "../../output/terminal.ts";
 import { warn } from "../../output/warnings.ts";
 import { endsWithin } from "../../run/lifetime.ts";
 
-interface Flags extends ClientFlags, JobFlags, TableFlags {
+interface Flags extends ClientFlags, TableFlags {
+  readonly inputContentType?: string;
   readonly dryRun?: true;
   readonly inputFile?: string;
   readonly file?: string;
@@ -44,7 +46,7 @@ export function createCommand(): Command {
       'submit each row of a table, or each line of JSON Lines, {"task", "input", …options}; "-" is standard input',
     )
     .option("--dry-run", "with --file, only print the jobs as JSON Lines");
-  withClientOptions(withJobOptions(withTableOptions(command)));
+  withClientOptions(withOptionFlags(withTableOptions(command)));
   return command.action(
     async (task: string | undefined, input: string | undefined, flags: Flags) => {
       requireFitting(task, input, flags);
@@ -81,7 +83,7 @@ function requireFitting(task: string | undefined, input: string | undefined, fla
 async function submitOne(task: string, text: string | undefined, flags: Flags): Promise<void> {
   const input = await inputOf(text, flags);
   await useClient(flags, async (client) => {
-    const job = await client.enqueue(task, input, enqueueOptionsOf(flags));
+    const job = await client.enqueue(task, input, optionsOfFlags(JOB_OPTIONS, flags));
     if (job.isDuplicate) note(`This job was submitted before: ${job.id}`);
     if (flags.wait) return waitFor(client, job.id, flags);
     if (flags.json) {

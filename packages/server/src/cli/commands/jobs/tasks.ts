@@ -1,4 +1,5 @@
 import type { TaskDefinition } from "@baton/sdk";
+import { optionsAt, pickOptions } from "@baton/sdk/internal";
 import { Command } from "commander";
 
 import { useClient, withClientOptions, type ClientFlags } from "../../client.ts";
@@ -26,21 +27,12 @@ export function createCommand(): Command {
 async function printTask(name: string, flags: ClientFlags): Promise<void> {
   const task = withoutEmptyWants(await useClient(flags, (client) => client.tasks.get(name)));
   if (flags.json) return writeView(taskJson(task));
-  const { retry, inputSchema } = task;
+  const { inputSchema } = task;
   await writeLine(
     sheetText([
       ["task", task.name],
       ["description", task.description],
-      ["max attempts", task.maxAttempts?.toString()],
-      ["retry", retry === undefined ? undefined : JSON.stringify(retry)],
-      ["attempt timeout", limitText(task.attemptTimeoutMs)],
-      ["queue timeout", limitText(task.queueTimeoutMs)],
-      ["deadline", limitText(task.deadlineMs)],
-      ["heartbeat timeout", limitText(task.heartbeatTimeoutMs)],
-      ["cancel grace", limitText(task.cancelGraceMs)],
-      ["requires", task.requires && JSON.stringify(task.requires)],
-      ["prefers", task.prefers && JSON.stringify(task.prefers)],
-      ["slots", task.slots?.toString()],
+      ...Object.entries(pickOptions(optionsAt("task"), task)).map(optionRow),
       ["limits", task.limits && JSON.stringify(task.limits)],
       ["notify", task.notify?.join(", ")],
       ["input", inputSchema === undefined ? "any JSON" : JSON.stringify(inputSchema, undefined, 2)],
@@ -58,9 +50,10 @@ const COLUMNS: readonly Column<TaskDefinition>[] = [
   { head: "DESCRIPTION", cell: ({ description }) => description ?? "", isElastic: true },
 ];
 
-function limitText(limitMs: number | undefined): string | undefined {
-  if (limitMs === undefined) return undefined;
-  return limitMs === 0 ? "none" : durationText(limitMs);
+function optionRow([name, value]: readonly [string, unknown]): readonly [string, string] {
+  const words = name.replace(/Ms$/, "").replaceAll(/[A-Z]/g, " $&").toLowerCase();
+  if (name.endsWith("Ms")) return [words, value === 0 ? "none" : durationText(Number(value))];
+  return [words, typeof value === "string" ? value : JSON.stringify(value)];
 }
 
 function taskJson({ notify = [], limits = [], ...task }: TaskDefinition): object {

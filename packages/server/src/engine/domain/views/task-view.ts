@@ -1,3 +1,4 @@
+import { JOB_OPTIONS, optionsAt } from "@baton/sdk/internal";
 import { Type } from "typebox";
 
 import {
@@ -8,7 +9,7 @@ import {
   type View,
   withDefault,
 } from "../../../base/schema.ts";
-import { RetryBody, sharedOptions, wantsOptions } from "../job-options.ts";
+import { optionSchemas } from "../option-schemas.ts";
 import type { RetryPolicy } from "../retry.ts";
 import { LimitDefinition } from "./limit-view.ts";
 
@@ -22,12 +23,8 @@ const limits = Type.Array(LimitDefinition, {
 /** What a caller sets, except for the input schema, which is a payload. */
 export const TaskOptions = Type.Object({
   description: optional(Type.String()),
-  queue: optional(
-    Type.String({ description: "Queue for jobs that do not set one. Default: default." }),
-  ),
-  ...sharedOptions,
+  ...optionSchemas(optionsAt("task")),
   notify: optional(notify),
-  ...wantsOptions,
   limits: optional(limits),
 });
 
@@ -35,7 +32,7 @@ export const Task = resource(
   {
     name: Type.String(),
     ...TaskOptions.properties,
-    retry: optional(resource(RetryBody.properties)),
+    retry: optional(resource(optionSchemas(JOB_OPTIONS.retry.fields))),
     notify: withDefault(notify, []),
     limits: withDefault(limits, []),
     updatedAt: optional(instant()),
@@ -44,7 +41,7 @@ export const Task = resource(
   { $id: "Task", description: "A task definition. null: the server's default." },
 );
 
-/** What a task is to the server. Absent values are the defaults of limits.ts. */
+/** What a task is to the server. Absent values are the defaults of the option table. */
 export interface TaskDefinition extends View<typeof Task> {
   readonly retry?: RetryPolicy | undefined;
   /** The definition that this one was translated from, as a compatibility adapter took it. */

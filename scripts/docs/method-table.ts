@@ -1,0 +1,40 @@
+import { join } from "node:path";
+
+import { SignatureKind, type Checker, type Type } from "typescript/unstable/sync";
+
+import { present, withChecker } from "../type-checker.ts";
+import { markdownTable } from "./markdown.ts";
+
+const ROOT = join(import.meta.dirname, "../..");
+const INDEX = join(ROOT, "packages/sdk/src/index.ts");
+/** Exported types, by the name that the table calls their values. */
+const OBJECTS = { client: "Client", job: "JobHandle", batch: "JobBatch", run: "RunHandle" };
+
+/** Lists the methods of the client and its handles, with the first sentence of their docstrings. */
+export function methodTable(): string {
+  return withChecker(ROOT, [INDEX], (checker, moduleOf) => {
+    const exports = checker.getExportsOfModule(moduleOf(INDEX));
+    const rows = Object.entries(OBJECTS).flatMap(([object, typeName]) => {
+      const symbol = checker.getAliasedSymbol(
+        present(exports.find(({ name }) => name === typeName)),
+      );
+      return rowsOf(checker, checker.getDeclaredTypeOfSymbol(symbol), object);
+    });
+    return markdownTable(["method", "returns", "what it does"], rows);
+  });
+}
+
+function rowsOf(checker: Checker, owner: Type, path: string): readonly (readonly string[])[] {
+  return checker.getPropertiesOfType(owner).flatMap((property) => {
+    if (property.declarations.some((node) => node.path.includes("/node_modules/"))) return [];
+    const name = `${path}.${property.name}`;
+    const type = present(checker.getTypeOfSymbol(property));
+    const [signature] = checker.getSignaturesOfType(type, SignatureKind.Call);
+    if (signature === undefined) return path === "client" ? rowsOf(checker, type, name) : [];
+    const parameters = signature.getParameters().map((parameter) => parameter.name);
+    const result = checker.typeToString(present(checker.getReturnTypeOfSignature(signature)));
+    const [summary = ""] = checker.getDocumentationCommentOfSymbol(property).split(/(?<=\.)\s/);
+    const shortResult = result.replace(/^Promise<(.*)>$/, "$1").replaceAll("readonly ", "");
+    return [[`\`${name}(${parameters.join(", ")})\``, `\`${shortResult}\``, summary]];
+  });
+}
