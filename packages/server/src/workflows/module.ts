@@ -19,6 +19,7 @@ import { runChildrenRenew, runHistoryRenew, runUnresolvedRenew } from "./store/r
 import { unresolvedPrune } from "./store/run-unresolved.ts";
 import { LargeHistories } from "./dispatch/large-histories.ts";
 import { timerNextDue } from "./store/timer.ts";
+import { deciderOf } from "./transactions/deciders/choose-decider.ts";
 import { failWaking, fireDueTimers } from "./transactions/fire-timers.ts";
 import { WorkflowLookup } from "./dispatch/workflow-lookup.ts";
 import { NO_TRANSLATIONS, type Translations } from "./domain/dialect.ts";
@@ -82,6 +83,7 @@ export async function workflowModule(
   const runs: RunParts = {
     ...{ owners, insertJobs, payloadBytesMax, ...translations },
     epoch: lease.epoch === 0 ? undefined : lease.epoch,
+    deciderOf,
     programs: new Programs(),
     values: new ValueCache(),
     journals: new Journals(),

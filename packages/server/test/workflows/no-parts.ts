@@ -2,6 +2,7 @@ import { Untidy } from "../../src/engine/domain/untidy.ts";
 import { CONDUCTOR_TRANSLATIONS } from "../../src/compat/conductor/domain/dialect.ts";
 import { NO_EFFECTS } from "../../src/engine/transactions/effects.ts";
 import { ApprovalLinks } from "../../src/workflows/transactions/approval-links.ts";
+import { deciderOf } from "../../src/workflows/transactions/deciders/choose-decider.ts";
 import { HistoryFeed } from "../../src/workflows/transactions/history-feed.ts";
 import { Journals } from "../../src/workflows/transactions/journals.ts";
 import { Programs } from "../../src/workflows/transactions/programs.ts";
@@ -18,6 +19,7 @@ export const NO_PARTS: RunParts = {
   feed: new HistoryFeed(),
   knownTask: () => undefined,
   readEnvironment: () => Promise.resolve([]),
+  deciderOf,
   ...CONDUCTOR_TRANSLATIONS,
   checkInputs: () => Promise.resolve([]),
   payloadBytesMax: 0,

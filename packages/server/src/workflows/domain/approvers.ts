@@ -6,10 +6,10 @@ import type { Caller } from "../../base/scope.ts";
 import { ForbiddenChange, RefusedChange, type Decision } from "./decision.ts";
 import type { Approvers } from "./program.ts";
 
-export type Decider = Pick<Caller, "name" | "roles">;
+export type Approver = Pick<Caller, "name" | "roles">;
 
 /** Only the listed names and roles may decide. Administrators are not exempt. */
-export function isApprover(approvers: Approvers | undefined, by: Decider | undefined): boolean {
+export function isApprover(approvers: Approvers | undefined, by: Approver | undefined): boolean {
   if (approvers === undefined) return true;
   const { names = [], roles = [] } = approvers;
   return (
@@ -22,7 +22,7 @@ export function isApprover(approvers: Approvers | undefined, by: Decider | undef
 export function requireApprover(
   step: string,
   approvers: Approvers | undefined,
-  by: Decider | undefined,
+  by: Approver | undefined,
 ): void {
   if (isApprover(approvers, by)) return;
   const { names = [], roles = [] } = approvers ?? {};

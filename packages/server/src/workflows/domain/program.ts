@@ -221,6 +221,12 @@ export function approvalOf({ action }: Step): WaitAction | undefined {
   return action.kind === "wait" && action.isApproval === true ? action : undefined;
 }
 
+/** The workflow that a step or its items run. */
+export function childOf({ action }: Step): RunAction["workflow"] | undefined {
+  const work = action.kind === "each" ? action.action : action;
+  return work.kind === "run" ? work.workflow : undefined;
+}
+
 /** Ends in the decision that starts it. */
 export type InstantAction =
   /** Sets variables of the run; `variables` is a template. */

@@ -7,16 +7,15 @@ import { read } from "../../db/read.ts";
 import { withConflictRetry, withRetry } from "../../db/retry.ts";
 import type { ApprovalListView } from "../domain/approval-view.ts";
 import { decisionText, isApprover } from "../domain/approvers.ts";
-import { approvalOf, unpackStep, type Program } from "../domain/program.ts";
-import { requestOf, StepStates } from "../domain/run-state.ts";
+import { approvalOf } from "../domain/program.ts";
 import {
   approvalPlaces,
   approvalPrograms,
   approvalRead,
   type ApprovalPlace,
-  type ApprovalRow,
 } from "../store/waiting-approval.ts";
 import { approvalLink, decideApproval, findApproval } from "../transactions/decide-approval.ts";
+import { deciderOf } from "../transactions/deciders/choose-decider.ts";
 import { CHANGES_RUN, REQUEST_PAYLOADS, type WorkflowContext } from "./context.ts";
 
 /** The first argument is the token of a link: the only credential that these need, and no object for the audit log. */
@@ -103,7 +102,9 @@ async function waitingApprovals(
     : all;
   const { items, nextCursor } = page("approvals", places, limit, ({ id, step }) => `${id} ${step}`);
   const waiting = (await approvalRead(reads, items)).flatMap((row) => {
-    const asked = askedAt(row, programs.get(row.program_id));
+    // Only the programs of graphs were read.
+    const program = programs.get(row.program_id);
+    const asked = deciderOf(row.state, program).askedAt(row, program);
     if (asked === undefined) return [];
     return {
       ...{ runId: row.id, workflow: row.workflow, ...asked },
@@ -112,38 +113,4 @@ async function waitingApprovals(
     };
   });
   return { items: waiting, count: all.length, nextCursor };
-}
-
-type Asked = Omit<ApprovalListView["items"][number], "runId" | "workflow" | "mayDecide">;
-
-/** Undefined: it has been decided meanwhile. */
-function askedAt({ state, ...row }: ApprovalRow, program: Program | undefined): Asked | undefined {
-  const wait = state.function?.waits[row.step];
-  if (wait !== undefined) {
-    const { name, approvers, title, details, sinceMs, dueMs } = wait;
-    const times = {
-      since: new Date(sinceMs),
-      dueAt: dueMs === undefined ? undefined : new Date(dueMs),
-    };
-    return {
-      step: name,
-      execution: unpackStep(row.step).execution,
-      approvers,
-      title,
-      details,
-      ...times,
-    };
-  }
-  const step = program?.steps[row.step];
-  const execution = state.open?.[row.step];
-  const isWaiting = new StepStates(state.steps ?? "").get(row.step) === "running";
-  if (step === undefined || execution === undefined || !isWaiting) return undefined;
-  const times = { since: row.since, dueAt: row.due_at ?? undefined };
-  return {
-    step: step.name,
-    execution,
-    approvers: approvalOf(step)?.approvers,
-    ...requestOf(state, row.step),
-    ...times,
-  };
 }

@@ -14,7 +14,6 @@ import { approvedStep } from "../domain/approval-link.ts";
 import { decisionText } from "../domain/approvers.ts";
 import type { RetryPlanView } from "../domain/run-view.ts";
 import { unresolvedText } from "../domain/repairs/unresolved.ts";
-import { stepNumber } from "../domain/view-steps.ts";
 import { runRemove } from "../store/run-remove.ts";
 import {
   changeRun,
@@ -24,16 +23,14 @@ import {
   planRetry,
   repairRun,
   resolveStep,
-  requireStep,
   restartRun,
   resumeRun,
   runNotFound,
 } from "../transactions/change-runs.ts";
+import { deciderOf } from "../transactions/deciders/choose-decider.ts";
 import type { RunParts } from "../transactions/run-parts.ts";
 import { CHANGES_RUN, type WorkflowContext } from "./context.ts";
 import { requireRun } from "./run-reads.ts";
-import { FUNCTION_STEP } from "../domain/functions/function-state.ts";
-import type { Program } from "../domain/program.ts";
 
 export interface Signal {
   readonly name: string;
@@ -174,9 +171,9 @@ export const RUN_CHANGES = {
         context,
         runId,
         repairRun,
-        (program) => ({
+        ({ row, program }) => ({
           kind: "rerun",
-          ...placeOf(program, step),
+          ...deciderOf(row.state, program).placeOf(program, step),
           input: input === undefined ? undefined : readJson(input),
         }),
         context.caller,
@@ -190,9 +187,9 @@ export const RUN_CHANGES = {
         context,
         runId,
         repairRun,
-        (program) => ({
+        ({ row, program }) => ({
           kind: "skipped",
-          ...placeOf(program, step),
+          ...deciderOf(row.state, program).placeOf(program, step),
         }),
         context.caller,
       ),
@@ -231,15 +228,6 @@ export const RUN_CHANGES = {
     },
   }),
 };
-
-/** @throws AppError step_not_found; the steps of a function are looked up in its history later */
-function placeOf(
-  program: Program,
-  name: string,
-): { readonly step: number; readonly name?: string } {
-  if (program.isFunction === true) return { step: FUNCTION_STEP, name };
-  return { step: requireStep(stepNumber(program, name), name) };
-}
 
 /** The audit object of a signal: its run, and what it decides about an approval. */
 function signalObject(runId: string, signal: Signal): string {

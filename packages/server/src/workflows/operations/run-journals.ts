@@ -5,12 +5,13 @@ import { IN_NAMESPACE, itself, operation } from "../../base/operation.ts";
 import { omitted, type Payloads } from "../../base/payloads.ts";
 import { withRetry } from "../../db/retry.ts";
 import { withoutOutput } from "../../engine/operations/job-policy.ts";
-import { isOutline, type JobProgress } from "../domain/interpreter.ts";
+import type { JobProgress } from "../domain/interpreter.ts";
 import type { Entry, EntryHead } from "../domain/journal.ts";
 import type { RunSummary, StepPlace } from "../domain/run-view.ts";
 import { entryFind, entryListWhole, entryNote, jobProgress } from "../store/run-entry.ts";
 import { runFull, toSummary, type RunFullRow } from "../store/run-read.ts";
 import { runNotFound } from "../transactions/change-runs.ts";
+import { deciderOf } from "../transactions/deciders/choose-decider.ts";
 import type { WorkflowContext } from "./context.ts";
 
 export interface JournalView extends RunSummary {
@@ -144,7 +145,7 @@ async function journalGet(
     if (row === undefined) throw runNotFound(runId);
     const program = await withRetry(db, () => runs.programs.get(db, row.program_id));
     const { journal, given, variables = {}, jobDefaults = {} } = row.state;
-    if (journal === undefined && !isOutline(program)) return undefined;
+    if (!deciderOf(row.state, program).hasJournal) return undefined;
     const { entries, revision = row.revision } =
       wanted === "none"
         ? { entries: [], revision: undefined }

@@ -5,16 +5,12 @@ import { IN_NAMESPACE, itself, operation, stream } from "../../base/operation.ts
 import type { Page } from "../../base/page.ts";
 import { checkLimit, page, positionOf, refuse, type PageOptions } from "../../base/pages.ts";
 import { nullText, omitted, type Payloads } from "../../base/payloads.ts";
-import type { Db } from "../../db/db.ts";
 import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
 import { withoutOutput } from "../../engine/operations/job-policy.ts";
 import { SMALL_HISTORY_RECORDS_MAX } from "../dispatch/large-histories.ts";
 import { StepPlaces, type PlacedRun } from "../dispatch/step-places.ts";
-import { FUNCTION_NAME } from "../domain/functions/function-state.ts";
-import { viewFunction } from "../domain/functions/view-function.ts";
-import { isOutputKept, unpackStep, type Program } from "../domain/program.ts";
-import { readState, startsAtMs, type RunState } from "../domain/run-state.ts";
+import { readState, startsAtMs } from "../domain/run-state.ts";
 import type {
   RunLogLine,
   RunSummary,
@@ -23,18 +19,12 @@ import type {
   StepView,
   StepWorkView,
 } from "../domain/run-view.ts";
-import { NO_HISTORY, viewSteps, type StepBranches, type StepJob } from "../domain/view-steps.ts";
-import { recordList } from "../store/function-record.ts";
 import * as runs from "../store/run-read.ts";
-import { runValueSizes } from "../store/run-value.ts";
 import { runOutcome } from "../store/run.ts";
 import { runNotFound } from "../transactions/change-runs.ts";
+import { deciderOf } from "../transactions/deciders/choose-decider.ts";
+import type { Decider, StoredRun } from "../transactions/deciders/decider.ts";
 import { REQUEST_PAYLOADS, type WorkflowContext } from "./context.ts";
-
-/** Failed branches that a step names. */
-const FAILURES_MAX = 20;
-/** Of a step of a function. */
-const SHOWN_OUTPUT_BYTES_MAX = 2_048;
 
 export const SUMMARY_PAYLOADS = {
   input: omitted,
@@ -95,7 +85,7 @@ export const RUN_READS = {
     payloads: "none",
     run: async (context: WorkflowContext, runId: string): Promise<readonly StepWorkView[]> => {
       const { reads } = context;
-      const nameOf = stepNames((await runGet(context, runId)).steps);
+      const nameOf = await workNames(context, runId);
       const rows = await read(reads, () => runs.runStepWork(reads, runId, RUN_HISTORY_MAX));
       return rows.map(({ id, step, branch }) => ({
         id,
@@ -117,7 +107,7 @@ export const RUN_READS = {
       const { reads } = context;
       const { runId, limit = LOG_LIST_LIMIT_DEFAULT, cursor } = options;
       checkLimit(limit, LOG_LIST_LIMIT_MAX);
-      const nameOf = stepNames((await runGet(context, runId)).steps);
+      const nameOf = await workNames(context, runId);
       const list = ["run logs", runId];
       const afterNumber = Number(positionOf(list, cursor) ?? 0);
       const rows = await read(reads, () =>
@@ -168,7 +158,7 @@ export async function runGet(
   const { stepLimit = Infinity, stepOffset = 0 } = range;
   if (stepLimit < 0)
     refuse({ field: "stepLimit", message: `stepLimit must be at least 0, got ${stepLimit}` });
-  const view = await readRun(context, runId, (row) => viewOfRun(context, row));
+  const view = await readRun(context, runId, (run) => viewOfRun(context, run));
   return { ...view, steps: view.steps.slice(stepOffset).slice(0, stepLimit) };
 }
 
@@ -184,26 +174,48 @@ export async function requireRun(
   return row;
 }
 
+export interface OpenedRun extends StoredRun {
+  readonly decider: Decider;
+}
+
+/** @throws AppError run_not_found */
+export async function openRun(context: WorkflowContext, runId: string): Promise<OpenedRun> {
+  const { db } = context;
+  const row = await requireRun(context, runId);
+  const program = await withRetry(db, () => context.runs.programs.get(db, row.program_id));
+  return { row, program, decider: deciderOf(row.state, program) };
+}
+
 /** For all that reads the whole history of a run. @throws AppError run_not_found, unavailable */
 export async function readRun<Result>(
   context: WorkflowContext,
   runId: string,
-  show: (row: runs.RunFullRow) => Promise<Result>,
+  show: (run: OpenedRun) => Promise<Result>,
 ): Promise<Result> {
-  const row = await requireRun(context, runId);
-  if ((row.record_count ?? 0) <= SMALL_HISTORY_RECORDS_MAX) return show(row);
+  const run = await openRun(context, runId);
+  if ((run.row.record_count ?? 0) <= SMALL_HISTORY_RECORDS_MAX) return show(run);
   // The run can change during the wait.
-  return context.largeHistories.inTurn(async () => show(await requireRun(context, runId)));
+  return context.largeHistories.inTurn(async () => show(await openRun(context, runId)));
 }
 
-export async function viewOfRun(context: WorkflowContext, row: runs.RunFullRow): Promise<RunView> {
-  const { db } = context;
-  const program = await withRetry(db, () => context.runs.programs.get(db, row.program_id));
+export function stepsOfRun({ db }: WorkflowContext, run: OpenedRun): Promise<readonly StepView[]> {
+  return withRetry(db, () => run.decider.steps(db, run));
+}
+
+function workNames(
+  context: WorkflowContext,
+  id: string,
+): Promise<ReturnType<Decider["workNames"]>> {
+  return readRun(context, id, async (run) => run.decider.workNames(await stepsOfRun(context, run)));
+}
+
+async function viewOfRun(context: WorkflowContext, run: OpenedRun): Promise<RunView> {
+  const { row, program } = run;
   const state = readState(row.state, program);
   const startMs = startsAtMs(state, row.created_at.getTime());
   const summary = runs.toSummary(row);
   const isGiven = summary.parentId !== undefined && summary.workflowVersion === undefined;
-  const steps = await withRetry(db, () => stepsOfRun(db, summary, program, state));
+  const steps = await stepsOfRun(context, run);
   return {
     ...summary,
     input: row.input,
@@ -220,58 +232,6 @@ export async function viewOfRun(context: WorkflowContext, row: runs.RunFullRow):
   };
 }
 
-async function stepsOfRun(
-  db: Db,
-  run: RunSummary,
-  program: Program,
-  state: RunState,
-): Promise<readonly StepView[]> {
-  const jobsOfRun = async (): Promise<readonly StepJob[]> =>
-    (await runs.runStepJobs(db, run.id, RUN_HISTORY_MAX)).map((job) => ({
-      ...job,
-      startedAt: job.started_at ?? undefined,
-    }));
-  if (program.isFunction === true) {
-    const [whole] = viewSteps(program, state, NO_HISTORY);
-    const [records, jobs] = await Promise.all([
-      recordList(db, run.id, 0, SHOWN_OUTPUT_BYTES_MAX),
-      jobsOfRun(),
-    ]);
-    return viewFunction(run, whole?.task, state.function, { records, jobs });
-  }
-  const [entries, jobs, children, waits, branches] = await Promise.all([
-    runs.runHistory(db, run.id, RUN_HISTORY_MAX),
-    jobsOfRun(),
-    runs.runStepChildren(db, run.id, RUN_HISTORY_MAX),
-    runs.runWaits(db, run.id, RUN_HISTORY_MAX),
-    runs.runBranches(db, run.id, FAILURES_MAX),
-  ]);
-  const steps = viewSteps(program, state, {
-    entries,
-    jobs,
-    children,
-    branches: branches.map(branchesOf),
-    timers: waits.map(({ step, due_at: dueAt }) => ({ step, dueAt })),
-  });
-  const inRows = program.steps.flatMap((one, step) =>
-    state.hasRows && isOutputKept(one) && steps[step]?.state === "succeeded" && !state.values[step]
-      ? ({ step, what: "output" } as const)
-      : [],
-  );
-  if (inRows.length === 0) return steps;
-  const sizes = await runValueSizes(db, run.id, inRows);
-  const bytesByStep = new Map(sizes.map(({ n, bytes }) => [inRows[n - 1]?.step, bytes]));
-  return steps.map((step, number) => ({ ...step, outputBytes: bytesByStep.get(number) }));
-}
-
-/** Names the step of a job or a child run. Those of a function are not numbered. */
-function stepNames(steps: readonly StepView[]): (id: string, packed: number) => string {
-  if (steps[0]?.name !== FUNCTION_NAME)
-    return (_id, packed) => steps[unpackStep(packed).step]?.name ?? "";
-  const names = new Map(steps.map(({ name, jobId, childId }) => [jobId ?? childId, name]));
-  return (id) => names.get(id) ?? FUNCTION_NAME;
-}
-
 async function placedRuns(
   context: WorkflowContext,
   ids: readonly string[],
@@ -284,14 +244,4 @@ async function placedRuns(
     const program = programs.get(row.program_id);
     return program === undefined ? [] : [{ row, program }];
   });
-}
-
-function branchesOf(row: runs.StepBranchesRow): StepBranches {
-  const { step, started, running, failed, are_runs: areRuns } = row;
-  const failures = (row.failed_ids ?? []).map((id, index) => ({
-    branch: row.failed_branches?.[index] ?? 0,
-    jobId: areRuns ? undefined : id,
-    childId: areRuns ? id : undefined,
-  }));
-  return { step, started, running, failed, failures };
 }

@@ -7,6 +7,7 @@ import type { JobError } from "../../engine/domain/job.ts";
 import type { StepChange } from "../domain/decision.ts";
 import type { JobDefaults, RunState } from "../domain/run-state.ts";
 import type { RunOutcome, RunSummary } from "../domain/run-view.ts";
+import type { StepJob } from "../domain/view-steps.ts";
 
 export interface RunListRow {
   readonly id: string;
@@ -101,20 +102,14 @@ export function runHistory(
 }
 
 /** The jobs of a run's steps, without those of branches, in the order in which they were made. */
-export function runStepJobs(db: Db, id: string, limit: number): Promise<readonly StepJobRow[]> {
-  return db.query<StepJobRow>(sql`
+export async function runStepJobs(db: Db, id: string, limit: number): Promise<readonly StepJob[]> {
+  const rows = await db.query<Omit<StepJob, "startedAt"> & { started_at: Date | null }>(sql`
     select id, step, attempt, leased_at as started_at from baton.job where run_id = ${id} and branch is null
     union all
     select id, step, attempt, started_at from baton.job_finished where run_id = ${id} and branch is null
      order by id
      limit ${limit}`);
-}
-
-export interface StepJobRow {
-  readonly id: string;
-  readonly step: number;
-  readonly attempt: number;
-  readonly started_at: Date | null;
+  return rows.map((row) => ({ ...row, startedAt: row.started_at ?? undefined }));
 }
 
 export interface StepBranchesRow {

@@ -8,7 +8,7 @@ import type { Transaction } from "../../db/transaction.ts";
 import type { JobError } from "../../engine/domain/job.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
 import type { Happening } from "../domain/decision.ts";
-import { EXECUTIONS_MAX, packStep, unpackStep, type Program } from "../domain/program.ts";
+import { EXECUTIONS_MAX, unpackStep, type Program } from "../domain/program.ts";
 import { breakOff, initialState, readState, writeState } from "../domain/run-state.ts";
 import { runCommandInsert } from "../store/run-command.ts";
 import { runStepWork } from "../store/run-read.ts";
@@ -17,8 +17,8 @@ import * as store from "../store/run.ts";
 import { resumeTimer, timerInsert } from "../store/timer.ts";
 import { startFollower } from "./child-runs.ts";
 import { behindEarlierRuns } from "./debounce-runs.ts";
-import { breakFunction } from "./decide-function-run.ts";
-import { batchBudget, breakSteps, decideRun } from "./decide-run.ts";
+import { deciderOf } from "./deciders/choose-decider.ts";
+import { batchBudget, decideRun } from "./decide-run.ts";
 import { programOf } from "./programs.ts";
 import type { Children, DecidedRun, RunParts, RunStart } from "./run-parts.ts";
 import { writeRuns } from "./write-runs.ts";
@@ -185,20 +185,15 @@ export async function breakRuns(
   const broken: DecidedRun[] = [];
   for (const row of rows) {
     const program = programOf(programs, row.program_id);
-    const isSaga = program.steps.some(({ compensates }) => compensates !== undefined);
-    const breakOwn = program.isFunction === true ? breakFunction : isSaga ? breakSteps : undefined;
-    const saga = await breakOwn?.(tx, parts, { row, program }, error);
+    const saga = await deciderOf(row.state, program).breakOff(tx, parts, { row, program }, error);
     const end = saga?.end ?? failed;
     const state = {
       ...(saga?.state ?? breakOff(readState(row.state, program), error)),
       hasTimers: true,
     };
     const stopped =
-      state.journal === undefined && state.function === undefined
-        ? Object.entries(state.open).map(([step, execution]) =>
-            packStep({ step: Number(step), execution }),
-          )
-        : (await runStepWork(tx, row.id, EXECUTIONS_MAX)).map(({ step }) => step);
+      deciderOf(state).openSteps?.(state) ??
+      (await runStepWork(tx, row.id, EXECUTIONS_MAX)).map(({ step }) => step);
     const nothing = { jobs: [], timers: [], values: [], changes: [], awaited: [] };
     const children: Children = { started: [], adopted: [], timers: [] };
     await startFollower(tx, parts, row, program, end, children);

@@ -14,7 +14,7 @@ import type { Transaction } from "../../db/transaction.ts";
 import { receiptInsert } from "../../engine/store/jobs/receipt.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
 import { approvedStep } from "../domain/approval-link.ts";
-import type { Decider } from "../domain/approvers.ts";
+import type { Approver } from "../domain/approvers.ts";
 import {
   CHILD_COMPENSATION_FAILED,
   COMPENSATION_FAILED,
@@ -44,6 +44,8 @@ import { workflowFind } from "../store/workflow.ts";
 import { advanceRuns, isItem } from "./advance-runs.ts";
 import { childEnded } from "./child-runs.ts";
 import { batchBudget, decideRun } from "./decide-run.ts";
+import { deciderOf } from "./deciders/choose-decider.ts";
+import type { LockedRun } from "./deciders/decider.ts";
 import { guardRepair, guardRestart } from "./guard-repair.ts";
 import { handSignals, lockWaitingItem } from "./hand-signals.ts";
 import { programOf } from "./programs.ts";
@@ -101,7 +103,6 @@ async function hasSeen(
 /**
  * The same for a run that may be over: it goes on then.
  *
- * @param repairOf of the run's program
  * @param by absent: no approver
  */
 export function repairRun(
@@ -109,8 +110,8 @@ export function repairRun(
   parts: RunParts,
   namespaceId: number,
   runId: string,
-  repairOf: (program: Program) => Repair,
-  by?: Decider,
+  repairOf: (run: LockedRun) => Repair,
+  by?: Approver,
 ): Promise<Effects> {
   return database
     .transaction((tx) => repairIn(tx, parts, namespaceId, runId, repairOf, by))
@@ -129,7 +130,7 @@ export function commandRuns(
   namespaceId: number,
   runId: string,
   commands: readonly RunCommand[],
-  by?: Decider,
+  by?: Approver,
 ): Promise<Effects> {
   return database
     .transaction(async (tx) => {
@@ -148,8 +149,8 @@ async function repairIn(
   parts: RunParts,
   namespaceId: number,
   runId: string,
-  repairOf: (program: Program) => Repair | Command,
-  by?: Decider,
+  repairOf: (run: LockedRun) => Repair | Command,
+  by?: Approver,
 ): Promise<Effects> {
   const { row, program, repair } = await admitRepair(tx, parts, namespaceId, runId, repairOf, by);
   const failedSteps = failedStepsOf(row.state, program);
@@ -168,8 +169,8 @@ async function admitRepair(
   parts: RunParts,
   namespaceId: number,
   runId: string,
-  repairOf: (program: Program) => Repair | Command,
-  by: Decider | undefined,
+  repairOf: (run: LockedRun) => Repair | Command,
+  by: Approver | undefined,
 ): Promise<{
   readonly row: store.RunRow;
   readonly program: Program;
@@ -178,7 +179,7 @@ async function admitRepair(
   const isSuperseded = await runIsSuperseded(tx, runId);
   const { row, wasOver } = await lockRevived(tx, namespaceId, runId);
   const program = await parts.programs.get(tx, row.program_id);
-  const repair = repairOf(program);
+  const repair = repairOf({ row, program });
   const guard = { tx, programs: parts.programs, row, by };
   // A command can do as much as a restart with another input.
   await (repair.kind === "commanded"
@@ -189,9 +190,7 @@ async function admitRepair(
     requireIndependent(row, program);
     // A rerun asks for the repetition, and Conductor allows it.
     const mayRepeat =
-      repair.kind === "rerun" ||
-      row.state.journal !== undefined ||
-      parts.dialectOf(program).isReopenedByChild;
+      repair.kind === "rerun" || deciderOf(row.state, program).reopensParent(parts, program);
     if (isSuperseded && !mayRepeat)
       throw new RefusedChange(
         `Run ${runId} is superseded: its parent ${row.parent_id}, or a run above it, has repeated or skipped its work. To do that work again, rerun a step or restart the run.`,
@@ -208,7 +207,7 @@ export async function planRetry(
   parts: RunParts,
   namespaceId: number,
   runId: string,
-  by: Decider,
+  by: Approver,
 ): Promise<DecidedRun["plan"]> {
   let plan: DecidedRun["plan"] = [];
   await database
@@ -221,8 +220,7 @@ export async function planRetry(
         () => ({ kind: "retried" }),
         by,
       );
-      const decided = await decideRun(tx, parts, run, [repair], batchBudget());
-      plan = decided.interpreted === undefined ? (decided.plan ?? []) : undefined;
+      ({ plan } = await decideRun(tx, parts, run, [repair], batchBudget()));
       throw new UnchangedRun();
     })
     .catch((error: unknown) => unlessRefused(error, runId));
@@ -272,7 +270,7 @@ function failedStepsOf(
   return new Set(program.steps.keys().filter((step) => states.get(step) === "failed"));
 }
 
-function commandOf(repair: Repair | Command, by: Decider | undefined): NewRunCommand {
+function commandOf(repair: Repair | Command, by: Approver | undefined): NewRunCommand {
   const command = { kind: repair.kind, by: by?.name };
   if (repair.kind === "commanded") return command;
   const input = repair.kind === "rerun" ? repair.input : undefined;
@@ -310,17 +308,18 @@ async function reopenParent(
   tx: Transaction,
   parts: RunParts,
   row: store.RunRow,
-  by: Decider | undefined,
+  by: Approver | undefined,
 ): Promise<Effects> {
   const { namespace_id: namespaceId, parent_id: parentId, parent_step: step } = row;
   if (parentId === null || step === null || !row.is_parent_told) return NO_EFFECTS;
   const program = await parts.programs.get(tx, row.program_id);
-  if (!isItem(row) && !parts.dialectOf(program).isReopenedByChild) return NO_EFFECTS;
+  if (!isItem(row) && !deciderOf(row.state, program).reopensParent(parts, program))
+    return NO_EFFECTS;
   const branch = row.parent_branch ?? undefined;
   const [end] = await store.runEndRead(tx, [row.id]);
   const failure = end &&
     end.outcome !== "succeeded" && { failure: childEnded(step, branch, row.id, end) };
-  if (failure && (await runFull(tx, namespaceId, parentId))?.state.journal === undefined)
+  if (failure && !deciderOf((await runFull(tx, namespaceId, parentId))?.state ?? {}).hasJournal)
     return NO_EFFECTS;
   const redriven = { kind: "redriven", step, branch, childId: row.id, ...failure } as const;
   try {
@@ -377,7 +376,7 @@ export interface Restart {
   /** Absent: its own. */
   readonly correlationId?: string | undefined;
   /** Absent: no approver. */
-  readonly by?: Decider | undefined;
+  readonly by?: Approver | undefined;
 }
 
 /** Begins a run anew, whatever its state is. @throws AppError run_not_found, change_refused, permission_denied, run_limit_reached */
@@ -489,7 +488,7 @@ export function pauseRun(
     await store.runPause(tx, runId, pause);
     await runCommandInsert(tx, [runId], { kind: "paused", ...pause });
     // An interpreter may have listeners to tell.
-    const rows = row.state.journal === undefined ? [] : [{ ...row, is_paused: true }];
+    const rows = deciderOf(row.state).hasJournal ? [{ ...row, is_paused: true }] : [];
     return advanceRuns(tx, parts, rows, () => [{ kind: "woken" }]);
   });
 }
@@ -558,10 +557,4 @@ async function lockRun(
 
 function wordOf(outcome: "succeeded" | "failed" | "cancelled"): string {
   return outcome === "cancelled" ? "been cancelled" : outcome;
-}
-
-/** @throws AppError step_not_found */
-export function requireStep(number: number | undefined, name: string): number {
-  if (number !== undefined && number >= 0) return number;
-  throw new AppError("step_not_found", `The run has no step ${JSON.stringify(name)}.`, { name });
 }

@@ -191,7 +191,7 @@ async function changedInput(
     [run, { name: child.workflow, program }],
   ]);
   // In a graph, a reset applies to all steps inside the step, whatever their input.
-  if (run.keyed !== undefined && program.isFunction !== true) return input;
+  if (run.keyed !== undefined && parts.deciderOf({}, program).isResetWithParent) return input;
   return typeof input === "string" && isSameJson(readJson(input), readJson(child.input))
     ? undefined
     : input;

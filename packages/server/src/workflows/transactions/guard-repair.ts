@@ -1,15 +1,15 @@
 /** Prevents repairs from bypassing a run's approvers. All functions throw ForbiddenChange. */
 import type { Db } from "../../db/db.ts";
-import { requireApprover, type Decider } from "../domain/approvers.ts";
+import { requireApprover, type Approver } from "../domain/approvers.ts";
 import { graphOf, stepsFrom } from "../domain/program-graph.ts";
-import { approvalOf, unpackStep, type Program, type Step } from "../domain/program.ts";
+import { approvalOf, childOf, unpackStep, type Program, type Step } from "../domain/program.ts";
 import { StepStates, type Repair } from "../domain/run-state.ts";
 import { runFull } from "../store/run-read.ts";
 import { runProgramsBelow } from "../store/run-tree.ts";
 import type { RunRow } from "../store/run.ts";
 import { programFind, workflowProgram } from "../store/workflow.ts";
+import { deciderOf } from "./deciders/choose-decider.ts";
 import type { Programs } from "./programs.ts";
-import { CLEAN_UP_STEP, FUNCTION_STEP } from "../domain/functions/function-state.ts";
 import { recordedApprovals } from "../store/function-record.ts";
 
 interface Guard {
@@ -20,13 +20,13 @@ interface Guard {
     "id" | "namespace_id" | "program_id" | "parent_id" | "parent_step" | "state"
   >;
   /** Absent: no approver. */
-  readonly by: Decider | undefined;
+  readonly by: Approver | undefined;
 }
 
 /** Refuses a repair unless its caller may decide all approvals that it affects. */
 export async function guardRepair(guard: Guard, program: Program, repair: Repair): Promise<void> {
-  // What follows a step of a function is not known in advance.
-  if (program.isFunction === true && (repair.kind === "skipped" || repair.kind === "rerun"))
+  const { isOrderKnown } = deciderOf(guard.row.state, program);
+  if (!isOrderKnown && (repair.kind === "skipped" || repair.kind === "rerun"))
     return guardRestart(guard, true);
   if (repair.kind === "skipped") {
     const end = graphOf(program).end[repair.step] ?? 0;
@@ -80,12 +80,9 @@ async function guardParents(
 
 /** Includes the approvals of their items and child workflows: those that have started, and those that would. */
 async function guardSteps({ tx, programs, row, by }: Guard, isAffected: IsAffected): Promise<void> {
-  const { steps: own, isFunction } = await programs.get(tx, row.program_id);
-  const steps = own.filter((_, number) => isAffected(number));
-  const parents =
-    isFunction === true
-      ? [FUNCTION_STEP, CLEAN_UP_STEP]
-      : own.flatMap((step, number) => (isAffected(number) && childOf(step) ? number : []));
+  const program = await programs.get(tx, row.program_id);
+  const steps = program.steps.filter((_, number) => isAffected(number));
+  const parents = deciderOf(row.state, program).parentSteps(program, isAffected);
   for (const { name, approvers } of parents.length === 0 ? [] : await recordedApprovals(tx, row.id))
     requireApprover(name, approvers, by);
   for (const id of parents.length === 0 ? [] : await runProgramsBelow(tx, row.id, parents)) {
@@ -106,13 +103,6 @@ async function guardSteps({ tx, programs, row, by }: Guard, isAffected: IsAffect
         : (await workflowProgram(tx, row.namespace_id, workflow.name, version))?.program_id;
     if (id !== undefined) steps.push(...(await programs.get(tx, id)).steps);
   }
-}
-
-function childOf({
-  action,
-}: Step): Extract<Step["action"], { kind: "run" }>["workflow"] | undefined {
-  const work = action.kind === "each" ? action.action : action;
-  return work.kind === "run" ? work.workflow : undefined;
 }
 
 /** The later steps that the run can leave out when a step has no output. Other approvals are still asked for. */

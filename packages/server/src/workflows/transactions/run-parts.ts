@@ -30,6 +30,11 @@ export type ReadEnvironment = (
 
 /** What runs need from the rest of the engine. */
 export interface RunParts extends Translations {
+  /** That of `choose-decider.ts`, for code that the deciders themselves import. */
+  readonly deciderOf: (
+    state: Partial<RunState>,
+    program: Program,
+  ) => { readonly isResetWithParent: boolean };
   readonly owners: JobOwners;
   readonly programs: Programs;
   readonly values: ValueCache;
@@ -103,7 +108,7 @@ export type Writes = Pick<
 
 /** A run with what was decided about it. */
 export interface DecidedRun {
-  /** Of a retry, for its dry run. */
+  /** Of a retry, for its dry run. Absent: its decider cannot tell. */
   readonly plan?: readonly PlannedStep[] | undefined;
   readonly row: RunRow;
   readonly program: Program;

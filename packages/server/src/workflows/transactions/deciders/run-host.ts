@@ -1,31 +1,31 @@
 /** What an interpreter can read and do while it decides about one locked run. */
-import { newJobId } from "../../base/job-id.ts";
-import { RUN_GATHERED_BYTES_MAX } from "../../base/limits.ts";
-import type { Transaction } from "../../db/transaction.ts";
-import type { JobTarget } from "../../engine/domain/job-target.ts";
-import type { JobError } from "../../engine/domain/job.ts";
-import type { TaskDefinition } from "../../engine/domain/views/task-view.ts";
-import { taskList } from "../../engine/store/lane.ts";
-import type { OwnedJob } from "../../engine/transactions/job-owner.ts";
-import type { Ended, StepChange } from "../domain/decision.ts";
+import { newJobId } from "../../../base/job-id.ts";
+import { RUN_GATHERED_BYTES_MAX } from "../../../base/limits.ts";
+import type { Transaction } from "../../../db/transaction.ts";
+import type { JobTarget } from "../../../engine/domain/job-target.ts";
+import type { JobError } from "../../../engine/domain/job.ts";
+import type { TaskDefinition } from "../../../engine/domain/views/task-view.ts";
+import { taskList } from "../../../engine/store/lane.ts";
+import type { OwnedJob } from "../../../engine/transactions/job-owner.ts";
+import type { Ended, StepChange } from "../../domain/decision.ts";
 import type {
   ChildStart,
   InterpretedRun,
   JobProgress,
   RunHost,
   WorkPlace,
-} from "../domain/interpreter.ts";
-import type { Journal, ReadPayloads } from "../domain/journal.ts";
-import { packStep, type Program } from "../domain/program.ts";
-import { StepStates, type RunState, type StepState } from "../domain/run-state.ts";
-import { StepProblem } from "../domain/step-problem.ts";
-import { entryPayloads, isTaskServed, jobEndRead, jobProgress } from "../store/run-entry.ts";
-import { runFull } from "../store/run-read.ts";
-import { runInput, runStartSet, type RunRow } from "../store/run.ts";
-import { resumeTimer, timerDeleteCancels } from "../store/timer.ts";
-import { workflowProgram } from "../store/workflow.ts";
-import { startChildren } from "./child-runs.ts";
-import type { Children, RunParts } from "./run-parts.ts";
+} from "../../domain/interpreter.ts";
+import type { Journal, ReadPayloads } from "../../domain/journal.ts";
+import { packStep, type Program } from "../../domain/program.ts";
+import { StepStates, type RunState, type StepState } from "../../domain/run-state.ts";
+import { StepProblem } from "../../domain/step-problem.ts";
+import { entryPayloads, isTaskServed, jobEndRead, jobProgress } from "../../store/run-entry.ts";
+import { runFull } from "../../store/run-read.ts";
+import { runInput, runStartSet, type RunRow } from "../../store/run.ts";
+import { resumeTimer, timerDeleteCancels } from "../../store/timer.ts";
+import { workflowProgram } from "../../store/workflow.ts";
+import { startChildren } from "../child-runs.ts";
+import type { Children, RunParts } from "../run-parts.ts";
 import { hasTranslatedParent } from "./translated-parent.ts";
 
 /** Of the large payloads that one decision reads. */
@@ -35,7 +35,7 @@ const stepNumbers = new WeakMap<Program, ReadonlyMap<string, number>>();
 /** Definitions that this server does not know yet, as far as a transaction has looked for them. */
 const lookups = new WeakMap<Transaction, Map<string, TaskDefinition | undefined>>();
 
-export interface LockedRun {
+export interface HostedRun {
   readonly row: RunRow;
   readonly program: Program;
   readonly state: RunState;
@@ -71,7 +71,7 @@ export class LockedRunHost implements RunHost {
   constructor(
     tx: Transaction,
     parts: RunParts,
-    { row, program, state, journal, spend }: LockedRun,
+    { row, program, state, journal, spend }: HostedRun,
   ) {
     this.#tx = tx;
     this.#parts = parts;

@@ -1,0 +1,40 @@
+/** The one place that knows which decider a run has. */
+import type { Transaction } from "../../../db/transaction.ts";
+import { hasServerOf010 } from "../../../engine/store/old-server.ts";
+import { isOutline } from "../../domain/interpreter.ts";
+import type { Program } from "../../domain/program.ts";
+import type { RunState } from "../../domain/run-state.ts";
+import type { RunParts } from "../run-parts.ts";
+import type { Decider, LockedRun } from "./decider.ts";
+import { FUNCTION_DECIDER } from "./function-decider.ts";
+import { GRAPH_DECIDER } from "./graph-decider.ts";
+import { INTERPRETER_DECIDER } from "./interpreter-decider.ts";
+import { hasTranslatedParent } from "./translated-parent.ts";
+
+/** @param program absent: the decider that has written the state */
+export function deciderOf(state: Partial<RunState>, program?: Program): Decider {
+  if (program === undefined) {
+    if (state.function !== undefined) return FUNCTION_DECIDER;
+    return state.journal === undefined ? GRAPH_DECIDER : INTERPRETER_DECIDER;
+  }
+  if (program.isFunction === true) return FUNCTION_DECIDER;
+  if (program.dialect === undefined) return GRAPH_DECIDER;
+  return state.journal !== undefined || isOutline(program) ? INTERPRETER_DECIDER : GRAPH_DECIDER;
+}
+
+/**
+ * The same for a decision, which may be the run's first. Programs that 0.1.0 translated can be run by two deciders: their runs keep
+ * the one that they began with, and begin with their steps as long as such a server may get them, or if their parent has.
+ */
+export async function chooseDecider(
+  tx: Transaction,
+  parts: RunParts,
+  { row, program }: LockedRun,
+): Promise<Decider> {
+  const decider = deciderOf(row.state, program);
+  if (program.dialect === undefined) return decider;
+  if (parts.interpreter?.canRun(program) !== true) return GRAPH_DECIDER;
+  if (decider === INTERPRETER_DECIDER || row.state.isStarted === true) return decider;
+  const hasSteps = (await hasServerOf010(tx)) || (await hasTranslatedParent(tx, parts, row));
+  return hasSteps ? GRAPH_DECIDER : INTERPRETER_DECIDER;
+}

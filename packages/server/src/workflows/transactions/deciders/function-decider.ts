@@ -1,0 +1,189 @@
+/** Decides about the locked run of a durable function. */
+import { cutText, storableText } from "../../../base/cut-text.ts";
+import { newJobId } from "../../../base/job-id.ts";
+import { REASON_CHARACTERS_MAX } from "../../../base/limits.ts";
+import type { Transaction } from "../../../db/transaction.ts";
+import {
+  CHILD_COMPENSATION_FAILED,
+  COMPENSATION_FAILED,
+  hasOnlyDoubts,
+} from "../../domain/decider/compensate.ts";
+import {
+  activate,
+  isDue,
+  isRepair,
+  needsHistory,
+  takeHappening,
+} from "../../domain/functions/decide-function.ts";
+import { close } from "../../domain/functions/endings.ts";
+import { FunctionDraft, type FunctionFacts } from "../../domain/functions/function-draft.ts";
+import { WAITS_MAX } from "../../domain/functions/function-state.ts";
+import { resetsOf, stepsOf } from "../../domain/functions/history.ts";
+import { account } from "../../domain/functions/ledger.ts";
+import { breakOff, copyState, readState } from "../../domain/run-state.ts";
+import {
+  isSameDeployment,
+  recordDelete,
+  recordListForDecider,
+  runIsMismatched,
+  SELF,
+} from "../../store/function-record.ts";
+import { runCommandInsert } from "../../store/run-command.ts";
+import { runDescendantsForget, runsEndedWith } from "../../store/run-tree.ts";
+import {
+  runEndRead,
+  runInput,
+  runPause,
+  runRestart,
+  runResume,
+  type RunRow,
+} from "../../store/run.ts";
+import { timerDeleteTimeouts, timerDeleteWaits } from "../../store/timer.ts";
+import { startChildren, startFollower } from "../child-runs.ts";
+import type { Children, RunParts } from "../run-parts.ts";
+import type { Decider, LockedRun } from "./decider.ts";
+import { FUNCTION_STEPS } from "./function-steps.ts";
+
+export const FUNCTION_DECIDER: Decider = {
+  ...FUNCTION_STEPS,
+  isResetWithParent: false,
+  hasJournal: false,
+  reopensParent: () => false,
+
+  async decide(tx, parts, { row, program }, happenings) {
+    const stored = happenings.some((one) => needsHistory(row.state.function, one))
+      ? await recordListForDecider(tx, row.id)
+      : undefined;
+    const retriedJobId = happenings.some(({ kind }) => kind === "retried")
+      ? row.state.function?.jobId
+      : undefined;
+    const run = draftOf(
+      parts,
+      { row, program },
+      {
+        steps: stepsOf(stored ?? []),
+        resets: resetsOf(stored ?? []),
+        isSameCode: retriedJobId !== undefined && (await isSameDeployment(tx, retriedJobId)),
+        leftoverChildId: happenings.some(isRepair) ? await leftoverChild(tx, row.id) : undefined,
+        isMismatched: row.is_paused && (await runIsMismatched(tx, row.id)),
+      },
+    );
+    const children: Children = { started: [], adopted: [], timers: [] };
+    for (const happening of happenings) takeHappening(run, happening);
+    if (run.runs.length > 0) await callWorkflows(tx, parts, row, run, children);
+    if (isDue(run)) {
+      const input = run.anew?.input;
+      activate(
+        run,
+        input ?? (await runInput(tx, row)),
+        row.generation + (input === undefined ? 0 : 1),
+      );
+    }
+    if (run.closing !== undefined) account(run, stored ?? (await recordListForDecider(tx, row.id)));
+    await writeAtOnce(tx, row, run);
+    const { state, end, jobs, timers, stopped, records, plan = [] } = run;
+    if (timers.length > 0) state.hasTimers = true;
+    if (end !== undefined && !run.isEndedAgain)
+      await startFollower(tx, parts, row, program, end, children);
+    const decided = [{ jobs, timers, stopped, values: [], changes: [], awaited: [] }];
+    return { row, program, decided, children, records, state, end, plan };
+  },
+
+  async breakOff(tx, parts, locked, error) {
+    const unread = {
+      steps: stepsOf([]),
+      resets: resetsOf([]),
+      leftoverChildId: undefined,
+      isMismatched: false,
+    };
+    const run = draftOf(parts, locked, unread);
+    Object.assign(run.own, { job: undefined, waits: {}, undoing: undefined });
+    close(run, { state: "failed", output: undefined, error });
+    account(run, await recordListForDecider(tx, locked.row.id));
+    return { state: breakOff(run.state, error), end: run.end };
+  },
+};
+
+function draftOf(
+  { payloadBytesMax }: RunParts,
+  { row, program }: LockedRun,
+  read: Pick<FunctionFacts, "steps" | "resets" | "leftoverChildId" | "isMismatched" | "isSameCode">,
+): FunctionDraft {
+  const facts = {
+    id: row.id,
+    generation: row.generation,
+    revision: row.revision + 1,
+    startedMs: row.started_ms,
+    nowMs: row.now_ms,
+    isPaused: row.is_paused,
+    isWaiting: row.is_waiting,
+    payloadBytesMax,
+    newId: () => newJobId(row.now_ms),
+    ...read,
+  };
+  // A transaction that is rolled back to a savepoint decides about the same row again.
+  return new FunctionDraft(program, facts, readState(copyState(row.state), program));
+}
+
+/** A descendant with unfinished compensations. Steps in doubt do not count: a retry runs them again under their keys. */
+async function leftoverChild(tx: Transaction, id: string): Promise<string | undefined> {
+  const found = await runsEndedWith(
+    tx,
+    id,
+    COMPENSATION_FAILED,
+    CHILD_COMPENSATION_FAILED,
+    WAITS_MAX,
+  );
+  const ends =
+    found.length === 0
+      ? []
+      : await runEndRead(
+          tx,
+          found.map((child) => child.id),
+        );
+  return ends.find(({ notices }) => !hasOnlyDoubts(notices ?? {}, COMPENSATION_FAILED))?.id;
+}
+
+async function callWorkflows(
+  tx: Transaction,
+  parts: RunParts,
+  row: RunRow,
+  run: FunctionDraft,
+  children: Children,
+): Promise<void> {
+  const ends = await startChildren(tx, parts, row, run.runs, children);
+  const started = children.started.map(({ id, parent }) => ({ id, step: parent?.step ?? 0 }));
+  for (const { id, step } of [...started, ...children.adopted]) {
+    const wait = run.own.waits[step];
+    if (wait !== undefined) wait.workId = id;
+  }
+  for (const end of ends) takeHappening(run, end);
+}
+
+/** What precedes the writes that all runs share. */
+async function writeAtOnce(
+  tx: Transaction,
+  { id }: RunRow,
+  { expired, pause, isResumed, anew, end }: FunctionDraft,
+): Promise<void> {
+  if (expired.length > 0 && end === undefined) await timerDeleteWaits(tx, id, expired);
+  if (pause !== undefined) {
+    const paused = { by: SELF, reason: storableText(cutText(pause, REASON_CHARACTERS_MAX)) };
+    await Promise.all([
+      runPause(tx, id, paused),
+      runCommandInsert(tx, [id], { kind: "paused", ...paused }),
+    ]);
+  }
+  if (isResumed)
+    await Promise.all([
+      runResume(tx, id),
+      runCommandInsert(tx, [id], { kind: "resumed", by: SELF }),
+    ]);
+  if (anew === undefined) return;
+  await Promise.all([
+    recordDelete(tx, id),
+    timerDeleteTimeouts(tx, id),
+    anew.input !== undefined && runRestart(tx, id, anew),
+    anew.input !== undefined && runDescendantsForget(tx, id),
+  ]);
+}

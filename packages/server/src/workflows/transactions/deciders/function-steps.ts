@@ -1,0 +1,96 @@
+/** The steps of a durable function. They have no numbers, and only its history knows them. */
+import { RUN_HISTORY_MAX } from "../../../base/limits.ts";
+import {
+  CLEAN_UP_STEP,
+  FUNCTION_NAME,
+  FUNCTION_STEP,
+  waitingApproval,
+} from "../../domain/functions/function-state.ts";
+import { attemptsIn, incidentsIn, viewFunction } from "../../domain/functions/view-function.ts";
+import { unpackStep } from "../../domain/program.ts";
+import { readState } from "../../domain/run-state.ts";
+import { NO_HISTORY, viewSteps } from "../../domain/view-steps.ts";
+import { recordList, recordsOfStep } from "../../store/function-record.ts";
+import { runStepJobs, toSummary } from "../../store/run-read.ts";
+import { requireStep, SHOWN_ATTEMPTS_MAX, type StepReader } from "./decider.ts";
+
+/** Of a step. */
+const SHOWN_OUTPUT_BYTES_MAX = 2_048;
+/** An attempt is due, runs and ends. */
+const RECORDS_MAX = 3 * SHOWN_ATTEMPTS_MAX;
+
+export const FUNCTION_STEPS: StepReader = {
+  async steps(db, { row, program }) {
+    const [whole] = viewSteps(program, readState(row.state, program), NO_HISTORY);
+    const [records, jobs] = await Promise.all([
+      recordList(db, row.id, 0, SHOWN_OUTPUT_BYTES_MAX),
+      runStepJobs(db, row.id, RUN_HISTORY_MAX),
+    ]);
+    return viewFunction(toSummary(row), whole?.task, row.state.function, { records, jobs });
+  },
+
+  async stepDetails(db, row, { name, kind, state }) {
+    const records = await recordsOfStep(db, row.id, name, RECORDS_MAX);
+    const attempts = attemptsIn(kind === "step" ? records : [], state === "running");
+    if (state !== "succeeded") return { attempts };
+    const source = name === FUNCTION_NAME ? row : records.findLast((one) => one.state === state);
+    return { attempts, output: source?.output ?? undefined };
+  },
+
+  async executions(_reads, _run, { name, readSteps }) {
+    const steps = await readSteps();
+    const index = steps.findIndex((one) => one.name === name);
+    const shown = steps[requireStep(index, name)];
+    const { state = "", jobId, childId, startedAt = new Date(0), finishedAt, error } = shown ?? {};
+    return { items: [{ state, jobId, childId, startedAt, finishedAt, error: error?.message }] };
+  },
+
+  incidents: async (db, { row }) => incidentsIn(await recordList(db, row.id)),
+
+  workNames(steps) {
+    const names = new Map(steps.map(({ name, jobId, childId }) => [jobId ?? childId, name]));
+    return (id) => names.get(id) ?? FUNCTION_NAME;
+  },
+
+  placeOf: (_program, name) => ({ step: FUNCTION_STEP, name }),
+  commandedStep: (_program, _step, name) => ({ step: name }),
+  isOrderKnown: false,
+  parentSteps: () => [FUNCTION_STEP, CLEAN_UP_STEP],
+
+  linkExecutions(_program, state, step) {
+    // The link of a function is for one request, which must have been made.
+    // A retry can repeat the step that sends it while the decision holds. That link decides nothing.
+    const isDecided = state.function?.decisions?.some(({ name }) => name === step) === true;
+    const [asked] = waitingApproval(state.function, step) ?? (isDecided ? [0] : []);
+    return unpackStep(requireStep(asked, step)).execution;
+  },
+
+  async askedByLink(_db, { row: { state, generation } }, link) {
+    const [step = 0, wait] = waitingApproval(state.function, link.step) ?? [];
+    if (
+      wait === undefined ||
+      link.generation !== generation ||
+      link.executions !== unpackStep(step).execution
+    )
+      return undefined;
+    return { approvers: wait.approvers, title: wait.title, details: wait.details, isWaiting: true };
+  },
+
+  askedAt({ state, ...row }) {
+    const wait = state.function?.waits[row.step];
+    if (wait === undefined) return undefined;
+    const { name, approvers, title, details, sinceMs, dueMs } = wait;
+    const times = {
+      since: new Date(sinceMs),
+      dueAt: dueMs === undefined ? undefined : new Date(dueMs),
+    };
+    return {
+      step: name,
+      execution: unpackStep(row.step).execution,
+      approvers,
+      title,
+      details,
+      ...times,
+    };
+  },
+};

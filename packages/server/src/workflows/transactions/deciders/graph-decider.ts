@@ -1,0 +1,117 @@
+/** The decider of graphs: gives `decide` the values that it asks for, and the ends of children that cannot start. */
+import { setImmediate as nextTurn } from "node:timers/promises";
+
+import { decide, decideBroken } from "../../domain/decide.ts";
+import type { RunEnd } from "../../domain/decision.ts";
+import type { DialectFacts } from "../../domain/dialect.ts";
+import { packStep } from "../../domain/program.ts";
+import { readState } from "../../domain/run-state.ts";
+import { runValueSave } from "../../store/run-value.ts";
+import { startChildren, startFollower } from "../child-runs.ts";
+import { ValueReader } from "../read-values.ts";
+import type { Children, DecidedRun, RunParts, Writes } from "../run-parts.ts";
+import { RUN_BUDGET_MIN, type Decider } from "./decider.ts";
+import { GRAPH_STEPS } from "./graph-steps.ts";
+
+export const GRAPH_DECIDER: Decider = {
+  ...GRAPH_STEPS,
+  isResetWithParent: true,
+  hasJournal: false,
+  reopensParent: ({ dialectOf }, program) => dialectOf(program).isReopenedByChild,
+  openSteps: ({ open }) =>
+    Object.entries(open).map(([step, execution]) => packStep({ step: Number(step), execution })),
+
+  async decide(tx, parts, { row, program }, happenings, budget) {
+    let sinceMs = 0;
+    const facts = factsOf(parts, row, {
+      dialect: parts.dialectOf(program),
+      budget,
+      isOutOfTime: () => performance.now() - sinceMs > budget.ms,
+    });
+    let values = new ValueReader(row, parts.values);
+    const decided: Writes[] = [];
+    const children: Children = { started: [], adopted: [], timers: [] };
+    let state = readState(row.state, program);
+    let end: RunEnd | undefined;
+    let plan: DecidedRun["plan"];
+    const hadEnded =
+      state.resolving !== undefined ||
+      (state.isClosed === true && happenings[0]?.kind === "resolved");
+    for (let next = happenings; next.length > 0;) {
+      sinceMs = performance.now();
+      const answer = decide(program, facts, state, next, values.known);
+      const tookMs = performance.now() - sinceMs;
+      if (tookMs > RUN_BUDGET_MIN.ms) await nextTurn();
+      if (answer.kind === "needs") {
+        await values.read(tx, answer.values);
+        continue;
+      }
+      ({ state, end } = answer);
+      plan ??= answer.plan;
+      budget.characters -= answer.spent.characters;
+      budget.changes -= answer.spent.changes;
+      budget.ms -= tookMs;
+      next =
+        answer.runs.length === 0 ? [] : await startChildren(tx, parts, row, answer.runs, children);
+      if (next.length === 0 || answer.values.length === 0) {
+        decided.push(answer);
+        continue;
+      }
+      // The next decision reads them from their rows.
+      await runValueSave(
+        tx,
+        answer.values.map((value) => ({ ...value, runId: row.id })),
+      );
+      values = new ValueReader(row, parts.values);
+      decided.push({ ...answer, values: [] });
+    }
+    if (end !== undefined && !hadEnded) await startFollower(tx, parts, row, program, end, children);
+    return { row, program, decided, children, state, end, plan: plan ?? [] };
+  },
+
+  async breakOff(tx, parts, { row, program }, error) {
+    if (program.steps.every(({ compensates }) => compensates === undefined)) return undefined;
+    const facts = factsOf(parts, row, {
+      dialect: parts.dialectOf(program),
+      budget: RUN_BUDGET_MIN,
+    });
+    const values = new ValueReader(row, parts.values);
+    for (;;) {
+      const answer = decideBroken(
+        program,
+        facts,
+        readState(row.state, program),
+        error,
+        values.known,
+      );
+      if (answer.kind === "decided") return answer;
+      await values.read(tx, answer.values);
+    }
+  },
+};
+
+function factsOf(
+  parts: RunParts,
+  row: DecidedRun["row"],
+  { dialect, budget, isOutOfTime }: Pick<DialectFacts, "dialect" | "budget" | "isOutOfTime">,
+): DialectFacts {
+  return {
+    id: row.id,
+    input: row.input ?? undefined,
+    correlationId: row.correlation_id ?? undefined,
+    startedMs: row.started_ms,
+    nowMs: row.now_ms,
+    isPaused: row.is_paused,
+    isWaiting: row.is_waiting,
+    payloadBytesMax: parts.payloadBytesMax,
+    dialect,
+    budget,
+    isOutOfTime,
+    accepts: (problem) => parts.untidy.accepts(`Workflow ${JSON.stringify(row.workflow)}`, problem),
+    approvalUrl: (step, executions) =>
+      parts.links.placeholder(
+        { runId: row.id, step, executions, generation: row.generation },
+        row.now_ms,
+      ),
+  };
+}

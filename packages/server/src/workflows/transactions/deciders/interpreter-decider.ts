@@ -1,0 +1,77 @@
+/** Lets the interpreter decide about one locked run. */
+import assert from "node:assert/strict";
+
+import { begin } from "../../domain/decider/begin.ts";
+import type { RunEnd, StartedTimer } from "../../domain/decision.ts";
+import { hasStarted, readState, type RunState } from "../../domain/run-state.ts";
+import type { Decider } from "./decider.ts";
+import { GRAPH_STEPS } from "./graph-steps.ts";
+import { LockedRunHost } from "./run-host.ts";
+
+/**
+ * Stored in the state of every live interpreted run. A 0.1.0 server then treats any event as the run's start and fails it, so that it
+ * can be retried. For a started run, that server would ignore the completion of an unknown job, and the run would be stuck.
+ */
+const FOR_OLD_SERVERS: Partial<RunState> = {
+  isStarted: false,
+  isClosing: true,
+  ending: {
+    state: "failed",
+    error: { code: "run_broken", message: "The run needs a newer server. Retry it on one." },
+  },
+};
+
+export const INTERPRETER_DECIDER: Decider = {
+  // Baton's own views show the outline.
+  ...GRAPH_STEPS,
+  isResetWithParent: true,
+  hasJournal: true,
+  reopensParent: () => true,
+  breakOff: async () => undefined,
+
+  async decide(tx, parts, { row, program }, happenings, budget) {
+    assert(parts.interpreter !== undefined);
+    const { ending: _ending, isClosing: _isClosing, ...stored } = readState(row.state, program);
+    const state: RunState = { ...stored, isStarted: hasStarted(stored) };
+    const journal = await parts.journals.take(tx, row);
+    const untilMs = performance.now() + budget.ms;
+    const spend = (changes: number): boolean => {
+      budget.changes -= changes;
+      return budget.changes <= 0 || performance.now() > untilMs;
+    };
+    const host = new LockedRunHost(tx, parts, { row, program, state, journal, spend });
+    const timers: StartedTimer[] = [];
+    const { started_ms: startedMs, now_ms: nowMs, is_waiting: isWaiting } = row;
+    const facts = { startedMs, nowMs, isWaiting, isPaused: row.is_paused };
+    const applying = happenings.filter(
+      (happening) => state.isStarted === true || begin({ state, facts, timers }, happening),
+    );
+    const end: RunEnd | undefined = await parts.interpreter.decide(host, applying);
+    budget.ms = untilMs - performance.now();
+    // A run that was ended without its interpreter has lost its timers.
+    const isRevived = happenings.some(({ kind }) => kind === "retried" || kind === "continued");
+    const setMs = isRevived ? undefined : row.state.journal?.wakeMs;
+    const wakeMs = end === undefined ? host.setTimer(setMs) : undefined;
+    const written = { runId: row.id, ...journal.takeChanges() };
+    const stamp = parts.journals.keep(host.row, program, journal, end !== undefined);
+    return {
+      row: host.row,
+      program,
+      decided: [{ jobs: [], timers, values: [], stopped: [], changes: host.changes, awaited: [] }],
+      children: host.children,
+      interpreted: {
+        journal: written,
+        jobs: [...host.jobsToInsert.values()],
+        cancelledJobIds: host.jobsToCancel,
+      },
+      state: {
+        ...state,
+        ...(timers.length > 0 && { hasTimers: true }),
+        ...(end === undefined && FOR_OLD_SERVERS),
+        steps: host.steps.toString(),
+        journal: { stamp, wakeMs, memo: host.memo ?? {}, isStarted: state.isStarted },
+      },
+      end,
+    };
+  },
+};
