@@ -95,6 +95,23 @@ export const IMPORT_RULES: readonly ImportRule[] = [
     why: "decisions have no I/O",
   },
   {
+    files: ["compat/conductor/legacy"],
+    only: ["base", "*/domain", "compat/conductor/{domain,legacy}"],
+    why: "decisions have no I/O",
+  },
+  {
+    files: ["**"],
+    except: ["compat/conductor/{legacy,translations.ts}"],
+    never: ["compat/conductor/legacy"],
+    why: "it only serves executions that 0.1 has started",
+  },
+  {
+    files: ["**"],
+    except: ["workflows/transactions/deciders"],
+    never: ["workflows/transactions/deciders/{graph,function,interpreter}-*.ts"],
+    why: "choose-decider.ts says which decider a run has",
+  },
+  {
     files: ["*/store"],
     only: ["base", "db", "*/domain", "*/store"],
     packages: ["node:*", "node:*/*", "pg"],

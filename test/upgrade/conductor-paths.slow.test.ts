@@ -7,7 +7,7 @@ import { it } from "node:test";
 
 import fc from "fast-check";
 
-import { findByLegacyPath } from "../../packages/server/src/compat/conductor/domain/legacy/legacy-json-path.ts";
+import { findByLegacyPath } from "../../packages/server/src/compat/conductor/legacy/legacy-json-path.ts";
 import { SEED } from "../../packages/server/test/seed.ts";
 import { extractTree, missingHistory } from "../../scripts/revisions.ts";
 import { TODAY } from "./release.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 
 import { readJson } from "../../src/base/json/exact-json.ts";
 import type { Move, Sight, World } from "../../src/torture/model/world.ts";
-import { dialectOf } from "../../src/compat/conductor/domain/dialect.ts";
+import { dialectOf } from "../../src/compat/conductor/legacy/dialect.ts";
 import { compileWorkflow } from "../../src/workflows/domain/compile-workflow.ts";
 import { decide } from "../../src/workflows/domain/decide.ts";
 import { hasLeftovers, hasOnlyDoubts } from "../../src/workflows/domain/decider/compensate.ts";

@@ -1,5 +1,5 @@
+import { CONDUCTOR_TRANSLATIONS } from "../../src/compat/conductor/translations.ts";
 import { Untidy } from "../../src/engine/domain/untidy.ts";
-import { CONDUCTOR_TRANSLATIONS } from "../../src/compat/conductor/domain/dialect.ts";
 import { NO_EFFECTS } from "../../src/engine/transactions/effects.ts";
 import { ApprovalLinks } from "../../src/workflows/transactions/approval-links.ts";
 import { deciderOf } from "../../src/workflows/transactions/deciders/choose-decider.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { dialectOf } from "../../compat/conductor/domain/dialect.ts";
+import { dialectOf } from "../../compat/conductor/legacy/dialect.ts";
 import { compileWorkflow } from "./compile-workflow.ts";
 import { decide } from "./decide.ts";
 import {

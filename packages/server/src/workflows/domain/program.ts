@@ -248,7 +248,7 @@ export type InstantAction =
       readonly onDemand?: Readonly<Record<string, unknown>>;
     };
 
-/** See `compat/conductor/domain/computations.ts`. */
+/** See `compat/conductor/legacy/computations.ts`. */
 export const COMPUTATION_NAMES = [
   "conductor_fork",
   "conductor_join",

@@ -1,5 +1,8 @@
 /** What a failure workflow learns of the execution that failed. */
+import { SYSTEM_QUEUE } from "../../../engine/domain/check-spec.ts";
+import { EVENT_TASK } from "../../../engine/domain/new-job.ts";
 import { FATAL_TIMEOUT } from "../../../engine/domain/retry.ts";
+import type { Extensions } from "../../../workflows/domain/dialect.ts";
 import { looseText, memberOf } from "./references.ts";
 
 /** The member of the output of an execution that names its failure workflow. */
@@ -81,3 +84,18 @@ export function followerName(name: string, input: object): string {
   const [, member] = /^\$\{?workflow\.input\.([^}]+)\}?$/.exec(name) ?? [];
   return member === undefined ? name : looseText(memberOf(input, member.split(".")));
 }
+
+/** With the usual pauses between them, these take days. */
+const FAILURE_ATTEMPTS_MAX = 100;
+
+/** For an execution that ends without the interpreter. */
+export const failureJob: Extensions["failureJob"] = (
+  { onFailure, onFailureCompute },
+  end,
+  { id, depth },
+) => {
+  if (onFailure === undefined || onFailureCompute === undefined || !hasFailureWorkflow(end))
+    return undefined;
+  const input = JSON.stringify({ failedRunId: id, depth: depth + 1 });
+  return { task: EVENT_TASK, queue: SYSTEM_QUEUE, maxAttempts: FAILURE_ATTEMPTS_MAX, input };
+};

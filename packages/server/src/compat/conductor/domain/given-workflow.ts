@@ -1,8 +1,8 @@
 /** Workflows of Conductor that come as data while another one runs: for a SUB_WORKFLOW, or as a branch of a dynamic fork. */
 import { allTasks, ConductorWorkflow, mapTasks, type ConductorTask } from "./definition.ts";
-import { isBranch } from "./forked-tasks.ts";
 import { knownDefinition } from "./known-definition.ts";
 import { outlineWorkflow, type OutlinedWorkflow } from "./outline.ts";
+import { memberOf } from "./references.ts";
 
 /** They are compiled while a run is locked. */
 const TASKS_MAX = 1_000;
@@ -35,4 +35,9 @@ function taskOutline(task: ConductorTask): ConductorTask {
   const ends = ["duration", "until"].filter((end) => task.inputParameters?.[end] !== undefined);
   const inputParameters = Object.fromEntries(ends.map((end) => [end, null]));
   return { name, taskReferenceName, type, optional, asyncComplete, joinOn, inputParameters };
+}
+
+/** A branch that is a control task runs as a workflow, whose definition says so. */
+export function isBranch(definition: unknown): boolean {
+  return memberOf(definition, ["isBranch"]) === true;
 }

@@ -1,6 +1,5 @@
 /** References of Conductor outside of the interpreter: in event handlers, and in the dynamic forks and views of translated executions. */
 import { isNested } from "../../../base/json/exact-json.ts";
-import { findByLegacyPath } from "./legacy/legacy-json-path.ts";
 import { memberOf, splitPath } from "./references.ts";
 
 /** `workflow` and the tasks by their reference names. */
@@ -10,21 +9,8 @@ export type Scope = ReadonlyMap<string, unknown>;
 type Search = (value: unknown, path: string) => unknown;
 
 /** A value with its references filled in; null for what does not exist. */
-export function resolveParameters(value: unknown, scope: Scope, search?: Search): unknown {
+export function resolveParameters(value: unknown, scope: Scope, search: Search): unknown {
   return mapTexts(value, (text) => resolveText(text, scope, search));
-}
-
-/** A value with those references filled in that begin with a name in `scope`. The others stay. */
-export function resolveKnown(value: unknown, scope: Scope): unknown {
-  const isKnown = (reference: string): boolean => scope.has(rootOf(reference));
-  return mapTexts(value, (text) => {
-    const whole = WHOLE.exec(text)?.[1];
-    if (whole !== undefined) return isKnown(whole) ? literal(follow(whole, scope)) : text;
-    return text.replaceAll(REFERENCE, (found, reference: string) => {
-      if (found.startsWith("$$") || !isKnown(reference)) return found;
-      return String(literal(asText(follow(reference, scope))));
-    });
-  });
 }
 
 /** A value that stays as it is when its references are filled in. */
@@ -41,11 +27,11 @@ export function rootsIn(value: unknown): ReadonlySet<string> {
   return roots;
 }
 
-function rootOf(reference: string): string {
+export function rootOf(reference: string): string {
   return String(splitPath(reference).path[0]);
 }
 
-function mapTexts(value: unknown, map: (text: string) => unknown): unknown {
+export function mapTexts(value: unknown, map: (text: string) => unknown): unknown {
   if (typeof value === "string") return map(value);
   if (!isNested(value)) return value;
   if (Array.isArray(value)) return value.map((item: unknown) => mapTexts(item, map));
@@ -54,10 +40,10 @@ function mapTexts(value: unknown, map: (text: string) => unknown): unknown {
   );
 }
 
-const REFERENCE = /\$?\$\{([^}]*)\}/g;
-const WHOLE = /^\$\{([^}]*)\}$/;
+export const REFERENCE = /\$?\$\{([^}]*)\}/g;
+export const WHOLE = /^\$\{([^}]*)\}$/;
 
-function resolveText(text: string, scope: Scope, search?: Search): unknown {
+function resolveText(text: string, scope: Scope, search: Search): unknown {
   const whole = WHOLE.exec(text)?.[1];
   if (whole !== undefined) return follow(whole, scope, search);
   return text.replaceAll(REFERENCE, (found, reference: string) => {
@@ -66,11 +52,11 @@ function resolveText(text: string, scope: Scope, search?: Search): unknown {
   });
 }
 
-function asText(value: unknown): string {
+export function asText(value: unknown): string {
   return typeof value === "string" ? value : JSON.stringify(value);
 }
 
-function follow(reference: string, scope: Scope, search: Search = findByLegacyPath): unknown {
+export function follow(reference: string, scope: Scope, search: Search): unknown {
   const { path, rest } = splitPath(reference);
   const [name, ...inner] = path;
   const found = memberOf(scope.get(String(name)), inner) ?? null;

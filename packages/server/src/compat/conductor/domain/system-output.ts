@@ -1,12 +1,8 @@
 /** What tasks that Conductor runs itself give, made of what Baton's own tasks gave in their place. */
 import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
-import { SYSTEM_TYPES, type SystemType } from "../../../workflows/domain/program.ts";
+import type { SystemType } from "../../../workflows/domain/program.ts";
 import type { ConductorTask } from "./definition.ts";
 import { memberOf } from "./references.ts";
-
-export function isSystemType(type: string): type is SystemType {
-  return (SYSTEM_TYPES as readonly string[]).includes(type);
-}
 
 /** @param result undefined: there is none @param reason why there is none */
 export function systemOutput(type: SystemType, result: unknown, reason?: string): object {
@@ -39,27 +35,6 @@ export function systemOutput(type: SystemType, result: unknown, reason?: string)
 export function caseOutput({ type }: ConductorTask, selectedCase: unknown): object {
   if (type === "DECISION") return { caseOutput: [selectedCase] };
   return { evaluationResult: [selectedCase], selectedCase };
-}
-
-/** Of an EVENT: its payload, and where it came from. @param input also as a template @param facts also as templates */
-export function eventOutput(
-  { taskReferenceName, sink, asyncComplete }: ConductorTask,
-  input: object,
-  facts: Readonly<Record<"name" | "version" | "workflowId" | "correlationId", unknown>>,
-): object {
-  const [provider, topic = taskReferenceName] = (sink ?? "").split(":");
-  const isOwn = provider === "conductor";
-  return {
-    ...input,
-    event_produced: isOwn ? `conductor:${String(facts.name)}:${topic}` : sink,
-    asyncComplete: asyncComplete === true,
-    sink,
-    workflowType: facts.name,
-    workflowVersion: facts.version,
-    workflowInstanceId: facts.workflowId,
-    correlationId: facts.correlationId,
-    taskToDomain: {},
-  };
 }
 
 /** Inputs and outputs are objects in Conductor. */

@@ -12,7 +12,7 @@ import {
 } from "../../../engine/domain/retry.ts";
 import type { JobLimit } from "../../../engine/domain/views/limit-view.ts";
 import type { TaskDefinition } from "../../../engine/domain/views/task-view.ts";
-import type { ConductorTask, ConductorTaskDef } from "./definition.ts";
+import type { ConductorTaskDef } from "./definition.ts";
 import { rootsIn } from "./parameters.ts";
 import { memberOf } from "./references.ts";
 
@@ -29,9 +29,6 @@ const RESPONSE_TIMEOUT_SECONDS_DEFAULT = 3_600;
 
 /** A task without a definition has Conductor's defaults. */
 export const WITHOUT_DEFINITION = jobOptionsOf({ name: "" });
-
-/** In a dynamic fork, Conductor tries it only once. */
-export const FORKED_WITHOUT_DEFINITION = { ...WITHOUT_DEFINITION, maxAttempts: 1 };
 
 /** How a task's jobs are tried again and when they are given up. */
 export function jobOptionsOf(
@@ -65,17 +62,6 @@ export function backoffSeconds(definition: ConductorTaskDef, retryCount: number)
   const { maxRetryDelaySeconds: most } = definition;
   const policy = { ...retryOf(definition), maxMs: most ? most * 1_000 : DELAY_MS_MAX };
   return retryDelayMs(policy, Math.min(retryCount + 1, 1_000), 0) / 1_000;
-}
-
-/** What a task in a workflow says itself of its retries and timeouts. */
-export function ownOptionsOf({
-  taskDefinition,
-  retryCount,
-}: ConductorTask): ReturnType<typeof jobOptionsOf> {
-  return {
-    ...(taskDefinition && jobOptionsOf(taskDefinition)),
-    ...(typeof retryCount === "number" && { maxAttempts: attemptsOf(retryCount) }),
-  };
 }
 
 /** Definitions that come as data are not checked like others. */

@@ -11,11 +11,20 @@ import { ConductorTaskDef, type ConductorTask } from "../domain/definition.ts";
 import { Payload as PayloadSchema } from "../domain/json-schemas.ts";
 import type { KnownDefinition } from "../domain/known-definition.ts";
 import type { Publishing } from "../domain/published.ts";
+import type { CalledType, SystemJob } from "../domain/system-call.ts";
 import { entryTaskId } from "../domain/task-id.ts";
 import { TaskList, type Payload } from "./task-list.ts";
 import { hasEnded, isOperator, placeOf, type Path, type Status, type Task } from "./task.ts";
 
+/** See `Memo.isLegacy`. */
+interface LegacyRules {
+  readonly call: (type: CalledType, input: object) => SystemJob;
+  readonly script: (code: string, input: object) => SystemJob;
+  readonly findByPath: (value: unknown, path: string) => unknown;
+}
+
 export interface InterpreterOptions {
+  readonly legacy: LegacyRules;
   readonly publishing: Publishing;
   /** The variables that the operator exposes to workflows, by name. */
   readonly environment: ReadonlyMap<string, string>;
@@ -128,6 +137,11 @@ export class Execution {
     this.tasks = new TaskList(known.workflow, host.journal, host.readPayloads);
     this.memo = readMemo(host.memo);
     this.given = host.state.given ?? {};
+  }
+
+  /** The rules that it follows in place of the present ones, if any. */
+  get legacy(): LegacyRules | undefined {
+    return this.memo.isLegacy && this.options.legacy;
   }
 
   get version(): number {

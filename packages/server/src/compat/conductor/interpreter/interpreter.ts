@@ -2,23 +2,13 @@
  * Runs Conductor's definitions as Conductor does: an execution is a list of tasks, one for each attempt, from which each decision
  * finds what follows. Tasks of workers are jobs. test/compat/conductor/differential compares it with the real server.
  */
-import { CONDUCTOR_PAYLOAD_BYTES_MAX_DEFAULT } from "../../../base/limits.ts";
-import type { Config } from "../../../config/config.ts";
 import { buffer, remember } from "../../../workflows/domain/decider/wait.ts";
 import { RefusedChange, type Happening, type RunEnd } from "../../../workflows/domain/decision.ts";
-import type { Translations } from "../../../workflows/domain/dialect.ts";
-import {
-  isOutline,
-  type Interpreter,
-  type RunHost,
-} from "../../../workflows/domain/interpreter.ts";
+import { isOutline, type RunHost } from "../../../workflows/domain/interpreter.ts";
 import { unpackStep } from "../../../workflows/domain/program.ts";
 import { StepProblem } from "../../../workflows/domain/step-problem.ts";
-import { CONDUCTOR_TRANSLATIONS } from "../domain/dialect.ts";
 import { knownDefinition } from "../domain/known-definition.ts";
-import { NO_PUBLISHING } from "../domain/published.ts";
 import { asObject } from "../domain/system-output.ts";
-import { publishingOf } from "../events/publisher.ts";
 import { advance } from "./advance.ts";
 import { pinVersions } from "./children.ts";
 import { carryOut, endFromOutside, isCommand } from "./commands.ts";
@@ -34,31 +24,7 @@ import { workEnded } from "./work.ts";
 
 const SIGNALLED: ReadonlySet<string> = new Set(["WAIT", "HUMAN", "HTTP", "EVENT"]);
 
-/** Variables of the server that begin so are those of `${workflow.env.NAME}`. Workflows see no others. */
-const EXPOSED = "CONDUCTOR_ENV_";
-
-export function conductorTranslations(
-  config: Config | undefined,
-  variables: Readonly<Record<string, string | undefined>>,
-): Translations {
-  const exposed = Object.entries(variables).flatMap(([name, value]) =>
-    name.startsWith(EXPOSED) && value !== undefined
-      ? [[name.slice(EXPOSED.length), value] as const]
-      : [],
-  );
-  const options = {
-    publishing: config ? publishingOf(config) : NO_PUBLISHING,
-    environment: new Map(exposed),
-  };
-  const interpreter: Interpreter = {
-    payloadBytesMax: config?.conductorPayloadBytesMax ?? CONDUCTOR_PAYLOAD_BYTES_MAX_DEFAULT,
-    canRun: ({ origin }) => knownDefinition(origin) !== undefined,
-    decide: (host, happenings) => decide(host, happenings, options),
-  };
-  return { ...CONDUCTOR_TRANSLATIONS, interpreter };
-}
-
-async function decide(
+export async function decide(
   host: RunHost,
   happenings: readonly Happening[],
   options: InterpreterOptions,

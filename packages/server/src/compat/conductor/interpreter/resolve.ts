@@ -2,7 +2,6 @@
 import { isJsonObject, isNested } from "../../../base/json/exact-json.ts";
 import { RUN_GATHERED_BYTES_MAX } from "../../../base/limits.ts";
 import { findByPath, parseJsonPath, type Roots } from "../domain/json-path.ts";
-import { findByLegacyPath } from "../domain/legacy/legacy-json-path.ts";
 import { memberOf, splitPath } from "../domain/references.ts";
 import { parseJson } from "../domain/system-output.ts";
 import { Failure, type Execution } from "./execution.ts";
@@ -118,9 +117,9 @@ class Resolver {
     const value = await this.#root(root, rest);
     if (value === undefined)
       return (isTrusted ? execution.options.environment.get(reference) : undefined) ?? null;
-    if (execution.memo.isLegacy) {
+    if (execution.legacy !== undefined) {
       const { path, rest: search } = splitPath(rest);
-      return findByLegacyPath(memberOf(value, path), search);
+      return execution.legacy.findByPath(memberOf(value, path), search);
     }
     // Filters and functions can name other tasks.
     const others = new Map<string, unknown>();

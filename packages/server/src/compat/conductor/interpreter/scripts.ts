@@ -7,7 +7,6 @@ import { readJson } from "../../../base/json/exact-json.ts";
 import { SYSTEM_QUEUE } from "../../../engine/domain/new-job.ts";
 import type { Ended } from "../../../workflows/domain/decision.ts";
 import type { WorkPlace } from "../../../workflows/domain/interpreter.ts";
-import { legacyScript } from "../domain/legacy/legacy-call.ts";
 import { memberOf, splitPath } from "../domain/references.ts";
 import { scriptJob, type SystemJob } from "../domain/system-call.ts";
 import type { Execution } from "./execution.ts";
@@ -36,7 +35,7 @@ export function evaluate(
   if (script !== undefined) return "value" in script ? { value: script.value } : undefined;
   const value = simpleValue(code.trim().replace(/;$/, ""), input);
   if (value !== undefined) return { value };
-  const job = (execution.memo.isLegacy ? legacyScript : scriptJob)(code, input);
+  const job = (execution.legacy?.script ?? scriptJob)(code, input);
   scripts[keyOf(path)] = { jobId: startSystemJob(execution, place, job) };
   return undefined;
 }

@@ -9,7 +9,6 @@ import { StepProblem } from "../../../workflows/domain/step-problem.ts";
 import type { ConductorTask } from "../domain/definition.ts";
 import { queueOf } from "../domain/domains.ts";
 import { TIMEOUTS } from "../domain/failure.ts";
-import { legacyCall } from "../domain/legacy/legacy-call.ts";
 import { kafkaCall } from "../domain/published.ts";
 import { looseText, memberOf } from "../domain/references.ts";
 import { outputSoFar, reportedReason } from "../domain/reported.ts";
@@ -151,7 +150,7 @@ function callOf(execution: Execution, task: Task, input: Payload): SystemJob | T
   const { type } = task;
   if (isScript(type) || type === "HTTP") {
     const call = systemCall(type, input);
-    return execution.memo.isLegacy && "task" in call ? legacyCall(type, input) : call;
+    return execution.legacy && "task" in call ? execution.legacy.call(type, input) : call;
   }
   if (type === "KAFKA_PUBLISH") return kafkaCall(input);
   const { id, workflow, correlationId = null } = execution.host.run;

@@ -7,7 +7,6 @@ import type { AttemptView, JobView } from "../../../engine/domain/views/job-view
 import type { RunView } from "../../../workflows/domain/run-view.ts";
 import { allTasks, readTask as readDefinedTask } from "../domain/definition.ts";
 import {
-  executionOf,
   outputOf,
   workflowStatus,
   type Execution,
@@ -15,7 +14,7 @@ import {
   type ShownTask,
 } from "../domain/execution.ts";
 import type { ShownExecution } from "../domain/failure.ts";
-import { isBranch } from "../domain/forked-tasks.ts";
+import { isBranch } from "../domain/given-workflow.ts";
 import { knownDefinition } from "../domain/known-definition.ts";
 import { memberOf } from "../domain/references.ts";
 import {
@@ -29,6 +28,7 @@ import { withTemplate } from "../domain/task-definition.ts";
 import { entryTaskId, parseTaskId, type TaskPlace } from "../domain/task-id.ts";
 import { readShown, showExecution, showTasks, type Shown } from "../interpreter/show.ts";
 import { isNamed, isTask, type Task } from "../interpreter/task.ts";
+import { executionOf } from "../translations.ts";
 
 /** Jobs with several attempts, and child runs, that are looked at one by one. */
 const SINGLE_READS_MAX = 200;

@@ -1,11 +1,13 @@
 /** What a dynamic fork runs, found out while the workflow runs, and what its JOIN makes of the results. */
 import { isJsonObject } from "../../../base/json/exact-json.ts";
+import { SYSTEM_TYPES, type SystemType } from "../../../workflows/domain/program.ts";
 import { StepProblem } from "../../../workflows/domain/step-problem.ts";
-import { allTasks, mapTasks, readTask, typeOf, type ConductorTask } from "./definition.ts";
-import { legacyCall } from "./legacy/legacy-call.ts";
-import { literal, resolveKnown, resolveParameters, rootsIn, type Scope } from "./parameters.ts";
-import { looseText, memberOf } from "./references.ts";
-import { asObject, isSystemType, systemOutput } from "./system-output.ts";
+import { allTasks, mapTasks, readTask, typeOf, type ConductorTask } from "../domain/definition.ts";
+import { legacyCall } from "./legacy-call.ts";
+import { literal, rootsIn, type Scope } from "../domain/parameters.ts";
+import { looseText, memberOf } from "../domain/references.ts";
+import { asObject, systemOutput } from "../domain/system-output.ts";
+import { resolveKnown, resolveLegacy } from "./legacy-parameters.ts";
 
 /** One branch, as a job or a run of Baton. */
 interface Branch {
@@ -45,11 +47,6 @@ const CONTROL: ReadonlySet<string> = new Set([
   ...["SWITCH", "DECISION", "DO_WHILE", "WAIT", "HUMAN", "EVENT", "START_WORKFLOW"],
   ...["SET_VARIABLE", "NOOP"],
 ]);
-
-/** A branch that is a control task runs as a workflow, whose definition says so. */
-export function isBranch(definition: unknown): boolean {
-  return memberOf(definition, ["isBranch"]) === true;
-}
 
 /** What tasks gave that stand before the fork, as references name them. Names of others are left out. */
 export type EarlierTasks = (names: readonly string[]) => Readonly<Record<string, unknown>>;
@@ -91,7 +88,7 @@ export function planFork(given: unknown, earlierTasks: EarlierTasks = () => ({})
 }
 
 function filledIn(task: ConductorTask, scope: Scope): ConductorTask {
-  return { ...task, inputParameters: asRecord(resolveParameters(task.inputParameters, scope)) };
+  return { ...task, inputParameters: asRecord(resolveLegacy(task.inputParameters, scope)) };
 }
 
 /** A task that runs as a workflow of its own, in which the tasks before the fork are not known. */
@@ -262,4 +259,8 @@ function listIn(value: unknown, name: string): readonly unknown[] {
 
 function asRecord(value: unknown): Readonly<Record<string, unknown>> {
   return Object.fromEntries(Object.entries(asObject(value)));
+}
+
+export function isSystemType(type: string): type is SystemType {
+  return (SYSTEM_TYPES as readonly string[]).includes(type);
 }

@@ -2,11 +2,11 @@
  * JSONPath as schema 0075 evaluated it, for the executions that it has started. `.length()` counts the matches, a filter tests the
  * members of an object, and its test is one of Baton's expressions.
  */
-import { evaluateExpression } from "../../../../base/expression/evaluate-expression.ts";
-import { ExpressionError, parseExpression } from "../../../../base/expression/parse-expression.ts";
-import { isNested } from "../../../../base/json/exact-json.ts";
-import { STEPS_MAX, tooLong } from "../json-path.ts";
-import { memberOf } from "../references.ts";
+import { evaluateExpression } from "../../../base/expression/evaluate-expression.ts";
+import { ExpressionError, parseExpression } from "../../../base/expression/parse-expression.ts";
+import { isNested } from "../../../base/json/exact-json.ts";
+import { STEPS_MAX, tooLong } from "../domain/json-path.ts";
+import { memberOf } from "../domain/references.ts";
 
 const TOKEN =
   /\.\.(?<deep>[\w-]+)|(?<all>\[\*\]|\.\*)|\[\?\((?<test>[^[\]]*)\)\]|\[(?<from>-?\d*):(?<to>-?\d*)\]|\[(?<index>-?\d+)\]|\.(?<count>length|size)\(\)|\.(?<name>[\w-]+)|\[(?:'(?<single>[^']*)'|"(?<double>[^"]*)")\]/gy;

@@ -1,7 +1,7 @@
 /** Scripts and `HTTP` tasks as schema 0075 ran them, for the executions that it has started. */
-import { looseText, memberOf } from "../references.ts";
-import type { CalledType, SystemJob } from "../system-call.ts";
-import { asObject } from "../system-output.ts";
+import { looseText, memberOf } from "../domain/references.ts";
+import type { CalledType, SystemJob } from "../domain/system-call.ts";
+import { asObject } from "../domain/system-output.ts";
 
 export function legacyCall(type: CalledType, input: object): SystemJob {
   const member = (name: string): unknown => memberOf(input, [name]);

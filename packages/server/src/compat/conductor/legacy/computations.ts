@@ -2,14 +2,14 @@
 import type { Ended } from "../../../workflows/domain/decision.ts";
 import type { ComputationFacts } from "../../../workflows/domain/dialect.ts";
 import type { Computation, SystemType } from "../../../workflows/domain/program.ts";
-import { readTask } from "./definition.ts";
-import { CANCELLATIONS, failureInput } from "./failure.ts";
+import { readTask } from "../domain/definition.ts";
+import { CANCELLATIONS, failureInput } from "../domain/failure.ts";
 import { joinForked, planFork } from "./forked-tasks.ts";
-import { findByLegacyPath } from "./legacy/legacy-json-path.ts";
-import { looseText, memberOf } from "./references.ts";
-import { asObject, parseJson, systemOutput } from "./system-output.ts";
-import { ownOptionsOf } from "./task-definition.ts";
-import { waitEnd } from "./wait-time.ts";
+import { findByLegacyPath } from "./legacy-json-path.ts";
+import { looseText, memberOf } from "../domain/references.ts";
+import { asObject, parseJson, systemOutput } from "../domain/system-output.ts";
+import { attemptsOf, jobOptionsOf } from "../domain/task-definition.ts";
+import { waitEnd } from "../domain/wait-time.ts";
 
 /** @throws StepProblem */
 export const COMPUTATIONS: Readonly<
@@ -48,9 +48,12 @@ export function isFinalError(code: string, isOfWorkflow: boolean): boolean {
 }
 
 /** The retries and timeouts of a branch's job. @param options of the branch; null without */
-export function branchOptions(options: unknown): ReturnType<typeof ownOptionsOf> {
-  const task = options === null ? undefined : readTask(options);
-  return task === undefined ? {} : ownOptionsOf(task);
+export function branchOptions(options: unknown): ReturnType<typeof jobOptionsOf> {
+  const { taskDefinition, retryCount } = (options === null ? undefined : readTask(options)) ?? {};
+  return {
+    ...(taskDefinition && jobOptionsOf(taskDefinition)),
+    ...(typeof retryCount === "number" && { maxAttempts: attemptsOf(retryCount) }),
+  };
 }
 
 /** Of the states of steps that have ended. */

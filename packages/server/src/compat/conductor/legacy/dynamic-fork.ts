@@ -1,6 +1,6 @@
 /** What the dynamic fork of a translated workflow was given; `forked-tasks.ts` finds its branches. */
-import type { ConductorTask } from "./definition.ts";
-import { memberOf } from "./references.ts";
+import type { ConductorTask } from "../domain/definition.ts";
+import { memberOf } from "../domain/references.ts";
 
 const FORK_TASK_MEMBERS = [
   "forkTaskInputs",
