@@ -44,7 +44,7 @@ export const IMPORT_RULES: readonly ImportRule[] = [
   { files: ["app"], only: [...MODULES, "webhooks", "config", "app"], why: "it knows no API" },
   {
     files: ["api", "plugins", "kafka", "telemetry"],
-    never: ["compat", "main.ts", "cli"],
+    never: ["compat", "main.ts", "startup", "cli"],
     why: "the server compiles without the compatibility APIs",
   },
   { files: ["api", "plugins", "telemetry"], never: ["kafka"], why: "main.ts connects them" },
@@ -53,13 +53,14 @@ export const IMPORT_RULES: readonly ImportRule[] = [
     never: ["telemetry", "plugins"],
     why: "main.ts connects them",
   },
-  { files: ["compat"], never: ["main.ts", "cli"], why: "main.ts mounts it" },
+  { files: ["compat"], never: ["main.ts", "startup", "cli"], why: "main.ts mounts it" },
+  { files: ["startup"], never: ["compat", "main.ts", "cli"], why: "main.ts runs these steps" },
   { files: ["main.ts"], never: ["cli"], why: "the CLI starts the server" },
   {
     files: ["cli"],
     only: [
       ...["cli", "main.ts", "base", "config", "telemetry/tracing.ts", "api/ports.ts"],
-      ...["plugins/start-plugins.ts", "torture"],
+      ...["plugins/start-plugins.ts", "startup/server-plugins.ts", "torture"],
       ...[
         "db/{check-database,db,errors,migrate,plain-pool}.ts",
         "db/embedded",

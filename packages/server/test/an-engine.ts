@@ -12,7 +12,8 @@ import type { WorkerWelcome } from "../src/engine/dispatch/workers/worker-door.t
 import type { JobDelivery, StopReason } from "../src/engine/dispatch/workers/worker-session.ts";
 import type { AttemptRef } from "../src/engine/domain/job.ts";
 import type { TaskDefinition } from "../src/engine/domain/views/task-view.ts";
-import { startModules, type ModuleOptions } from "../src/main.ts";
+import { startModules } from "../src/main.ts";
+import type { ModuleOptions } from "../src/startup/module-options.ts";
 
 /** An engine, and its operations in the default namespace. */
 export type StartedEngine = App & { readonly operations: Operations };

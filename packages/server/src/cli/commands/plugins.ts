@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { taskPlugin } from "@baton/tasks";
 import { Command } from "commander";
 
-import { startServerPlugins } from "../../main.ts";
 import { additionsOf } from "../../plugins/start-plugins.ts";
+import { startServerPlugins } from "../../startup/server-plugins.ts";
 import { configOf, withSettingOptions, type SettingFlags } from "../input/setting-options.ts";
 import { writeJson, writeLine } from "../output/output.ts";
 import { tableText, type Column } from "../output/table.ts";

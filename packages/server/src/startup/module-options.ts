@@ -1,0 +1,71 @@
+/** The options of the modules, from the settings. */
+import { tokenVerifier } from "../access/dispatch/verify-token.ts";
+import type { AccessOptions } from "../access/module.ts";
+import { VERSION } from "../base/version.ts";
+import type { Config } from "../config/config.ts";
+import { readPolicyFile } from "../config/policy-file.ts";
+import { openSecretKeys } from "../config/secret-keys.ts";
+import type { EngineOptions } from "../engine/core.ts";
+import type { Retention } from "../engine/dispatch/loops/pruner.ts";
+import { createHeartbeat } from "../notifications/channels/heartbeat.ts";
+import type { NotificationOptions } from "../notifications/module.ts";
+import { moduleOptionsOf } from "../plugins/module-options.ts";
+import type { Plugins } from "../plugins/start-plugins.ts";
+import type { ScheduleOptions } from "../schedules/module.ts";
+import type { WorkflowOptions } from "../workflows/module.ts";
+import type { Prepared } from "./prepare-process.ts";
+import type { ServerDatabase } from "./start-database.ts";
+import type { Startup } from "./startup.ts";
+
+export interface ModuleOptions
+  extends
+    EngineOptions,
+    AccessOptions,
+    NotificationOptions,
+    ScheduleOptions,
+    Pick<WorkflowOptions, "publicUrl"> {
+  readonly retention: Retention;
+  /** For what Conductor's executions publish. @default nothing */
+  readonly config?: Config | undefined;
+}
+
+/** What can change while the server runs. */
+export interface LiveSettings extends Pick<Config, "callLimit" | "attemptTimeoutMs"> {
+  readonly fileRoles: Awaited<ReturnType<typeof readPolicyFile>>;
+}
+
+/** @throws AppError invalid_config */
+export async function readRoles(file: string | undefined): Promise<LiveSettings["fileRoles"]> {
+  return file === undefined ? [] : readPolicyFile(file);
+}
+
+export async function moduleOptions(
+  { config, logger, tracing }: Startup & Prepared,
+  { pools, budget, postgres }: ServerDatabase,
+  plugins: Plugins,
+  live: () => LiveSettings,
+): Promise<ModuleOptions> {
+  return {
+    ...config,
+    usualAttemptTimeoutMs: () => live().attemptTimeoutMs,
+    name: config.serverName,
+    access: config.access && {
+      ...config.access,
+      verifyToken: config.access.tokens && tokenVerifier(config.access.tokens),
+      fileRoles: () => live().fileRoles,
+    },
+    version: VERSION,
+    ...pools,
+    connectionCount: () => budget.count,
+    logger,
+    servesHttp: true,
+    ...moduleOptionsOf(plugins.all),
+    heartbeat:
+      config.heartbeatUrl === undefined
+        ? undefined
+        : createHeartbeat(config.heartbeatUrl, config.channelAddresses ?? "private"),
+    secretKeys: await openSecretKeys(config, postgres?.dataDirectory, logger),
+    spans: tracing?.spans,
+    config,
+  };
+}

@@ -1,0 +1,142 @@
+/** Opens a running engine to the network. */
+import { hostname } from "node:os";
+import { setTimeout as sleep } from "node:timers/promises";
+
+import { SingleSignOn } from "../access/dispatch/single-sign-on.ts";
+import { CallTally } from "../api/call-tally.ts";
+import { certifiedEntrance } from "../api/certified-entrance.ts";
+import type { CompatibilityApis } from "../api/compatibility.ts";
+import { createGrpcServer } from "../api/grpc/server.ts";
+import { sharePort } from "../api/grpc/shared-port.ts";
+import { workerStream } from "../api/grpc/workers/worker-stream.ts";
+import { createHttpApp } from "../api/http/http.ts";
+import type { FreePort } from "../api/http/startup-listener.ts";
+import { asAddressInUse } from "../api/ports.ts";
+import { proxiedEntrance, TrustedProxies } from "../api/trusted-proxies.ts";
+import { limitedEntrance } from "../app/limited-entrance.ts";
+import type { App } from "../app/start-app.ts";
+import { VERSION } from "../base/version.ts";
+import type { Config } from "../config/config.ts";
+import { startMetrics } from "../telemetry/start-metrics.ts";
+import { watchCalls } from "../telemetry/watch-calls.ts";
+import type { Prepared } from "./prepare-process.ts";
+import type { ServerDatabase } from "./start-database.ts";
+import type { Startup } from "./startup.ts";
+
+/** What is under way when a stop begins may take so long. */
+const SHUTDOWN_MS = 10_000;
+
+export interface Ports {
+  readonly httpPort: number;
+  readonly grpcPort: number;
+  /** Absent: metrics are off. */
+  readonly metricsPort: number | undefined;
+}
+
+interface ApiParts {
+  readonly engine: App;
+  readonly database: ServerDatabase;
+  readonly compat?: CompatibilityApis;
+  readonly callLimit: () => Config["callLimit"];
+  /** Ends the listener that has answered during the start. */
+  readonly freeHttpPort: FreePort;
+}
+
+/** Starts metrics, gRPC and HTTP, and tells the cluster their addresses. @throws AppError address_in_use */
+export async function startApis(
+  { config, logger, shutdown, tls, tracing }: Startup & Prepared,
+  { engine, database, compat, callLimit, freeHttpPort }: ApiParts,
+): Promise<Ports> {
+  const limited = limitedEntrance(engine.entrance, callLimit);
+  const proxies = config.trustedProxies && new TrustedProxies(config.trustedProxies);
+  const proxied = proxies === undefined ? limited : proxiedEntrance(limited, proxies);
+  const entrance = tls === undefined ? proxied : certifiedEntrance(proxied, tls);
+  const calls = new CallTally();
+  const metrics = await startMetrics({
+    config,
+    sources: {
+      ...engine.counting,
+      schedulingPolicy: config.schedulingPolicy,
+      calls,
+      databases: database.measures,
+      certificate: tls,
+      version: VERSION,
+    },
+    reads: database.pools.reads,
+    logger,
+  });
+  if (metrics !== undefined) shutdown.add("the metrics", () => metrics.close());
+
+  const shared = {
+    compat,
+    compatSettings: config,
+    entrance,
+    serverId: engine.serverId,
+    tls,
+    logger,
+    calls,
+    payloadBytesMax: config.payloadBytesMax,
+  };
+  const grpc = createGrpcServer({
+    ...shared,
+    watch: watchCalls(logger, tracing),
+    workerConnect: workerStream({ ...config, ...engine, entrance, logger }),
+  });
+  const grpcPort = await grpc.listen(`${hostInAddress(config.host)}:${config.grpcPort}`);
+  shutdown.add("gRPC", () => grpc.shutdown(SHUTDOWN_MS));
+  shutdown.add("worker connections", async () => engine.drain());
+
+  const http = createHttpApp({
+    ...shared,
+    allowedHosts: config.allowedHosts,
+    proxies,
+    publicUrl: config.publicUrl,
+    singleSignOn:
+      config.access?.singleSignOn &&
+      new SingleSignOn(config.access.singleSignOn, config.access.claims),
+    version: VERSION,
+    retention: config.retention,
+  });
+  shutdown.add("HTTP", () => http.close());
+  await http.ready();
+  const { grpcPort: furtherPort = grpcPort } = config.compatibility;
+  if (furtherPort !== config.httpPort) {
+    if (furtherPort !== grpcPort) await grpc.listen(`${hostInAddress(config.host)}:${furtherPort}`);
+  } else if (tls === undefined) {
+    const endSharing = sharePort(http.server, grpc.server);
+    shutdown.add("gRPC on the HTTP port", async () => endSharing());
+  } else logger.warn(`With TLS, port ${furtherPort} serves only HTTP. gRPC is at ${grpcPort}.`);
+  freeHttpPort((request, response) => http.routing(request, response));
+  const httpPort = await listen(http, config);
+  shutdown.add("new traffic", async () => {
+    engine.retire();
+    await sleep(config.stopDelayMs);
+  });
+  const ownHost = isAnyHost(config.host) ? hostname() : config.host;
+  engine.announce({
+    grpcAddress: `${hostInAddress(ownHost)}:${grpcPort}`,
+    httpAddress: `${tls === undefined ? "http" : "https"}://${hostInAddress(ownHost)}:${httpPort}`,
+  });
+  return { httpPort, grpcPort, metricsPort: metrics?.port };
+}
+
+async function listen(http: ReturnType<typeof createHttpApp>, config: Config): Promise<number> {
+  try {
+    await http.listen({ host: config.host, port: config.httpPort });
+  } catch (error) {
+    throw asAddressInUse(error, "HTTP", config.host, config.httpPort, "BATON_HTTP_PORT");
+  }
+  const address = http.server.address();
+  if (address === null || typeof address === "string") throw new Error("HTTP listens on no port");
+  return address.port;
+}
+
+/** Whether a host stands for all addresses of the machine. */
+function isAnyHost(host: string): boolean {
+  return host === "0.0.0.0" || host === "::";
+}
+
+/** An IPv6 address stands in brackets before a port. */
+function hostInAddress(host: string): string {
+  return host.includes(":") ? `[${host}]` : host;
+}

@@ -1,0 +1,18 @@
+/** What the steps of a start share. */
+import type { Logger } from "pino";
+
+import type { Config } from "../config/config.ts";
+import type { Shutdown } from "./shutdown.ts";
+
+export interface StartOptions {
+  readonly config: Config;
+  readonly logger: Logger;
+  /** Called for each step of a start that takes its time. */
+  readonly onStep?: ((step: string) => void) | undefined;
+  /** Makes the start fail if it has not migrated yet. The migration under way is rolled back. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface Startup extends StartOptions {
+  readonly shutdown: Shutdown;
+}
