@@ -14,7 +14,12 @@ import { VERSION } from "../base/version.ts";
 import type { JobSpans } from "../engine/dispatch/job-spans.ts";
 import type { HeldAttempt, JobDelivery } from "../engine/dispatch/workers/worker-session.ts";
 import type { JobSpec } from "../engine/domain/job-spec.ts";
-import type { CallSpan } from "./tracing.ts";
+
+export interface CallSpan {
+  readonly traceParent: string;
+  /** @param status the name of a gRPC status */
+  end(status: string): void;
+}
 
 export function createJobSpans(): JobSpans {
   const tracer = trace.getTracer("@baton/server", VERSION);

@@ -3,6 +3,7 @@ import type * as Sdk from "@opentelemetry/sdk-trace";
 
 import { VERSION } from "../base/version.ts";
 import type { JobSpans } from "../engine/dispatch/job-spans.ts";
+import type { CallSpan } from "./job-tracer.ts";
 import { readOtelSettings, type Environment, type OtelSettings } from "./otel-settings.ts";
 
 export interface TracingOptions {
@@ -18,12 +19,6 @@ export interface Tracing {
   startCall(path: string, given: string | undefined): CallSpan;
   /** Sends what is left, for some seconds at most. */
   stop(): Promise<void>;
-}
-
-export interface CallSpan {
-  readonly traceParent: string;
-  /** @param status the name of a gRPC status */
-  end(status: string): void;
 }
 
 /** Spans that were not sent by then are lost. */
