@@ -23,7 +23,7 @@ export interface MetricSources {
   readonly tally: JobTally;
   readonly schedulingPolicy: string;
   readonly submissions: Pick<Submissions, "batches">;
-  readonly outcomes: Pick<Outcomes, "batches" | "refusedCount">;
+  readonly outcomes: Pick<Outcomes, "batches" | "refusedCount" | "fallbackCount">;
   readonly leaser: Pick<Leaser, "batches" | "emptyCount" | "failedCount">;
   readonly workers: Pick<Workers, "all" | "tally" | "assignSeconds">;
   readonly lease: {
@@ -239,6 +239,12 @@ export const METRICS: readonly Metric[] = [
     [],
     "Outcomes rejected because the worker no longer owned the job.",
     ({ outcomes }) => outcomes.refusedCount,
+  ),
+  counter(
+    "outcome_fallbacks_total",
+    [],
+    "Outcome batches of steps and ticks that took the slow path after an error. The log has the cause.",
+    ({ outcomes }) => outcomes.fallbackCount,
   ),
   counter(
     "recovery_attempts_total",

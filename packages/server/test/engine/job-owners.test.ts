@@ -44,7 +44,9 @@ describe("a job with an owner", () => {
     db = aTroubledDatabase(await aDatabase(cleanup));
     owner = await aJobOwner(db);
     owners = { run: owner };
-    dispatch = await aDispatch(db, cleanup, { owners, now: () => nowMs });
+    // Faulty owners break the fast path on purpose.
+    const onError = (error: unknown): void => assert.match(String(error), /fell back/);
+    dispatch = await aDispatch(db, cleanup, { owners, onError, now: () => nowMs });
   });
   const aLane = (): Promise<Lane> => {
     queues += 1;

@@ -7,6 +7,7 @@ import { aJobOwner } from "../../../test/engine/a-job-owner.ts";
 import { aLane, aRunningJob, aWorker } from "../../../test/engine/a-job.ts";
 import type { Database } from "../../db/db.ts";
 import { inTransaction, type TransactionConnection } from "../../db/transaction.ts";
+import { EndWriter } from "../dispatch/outcomes/end-writer.ts";
 import { jobRequestCancel } from "../store/jobs/job-change.ts";
 import { jobSucceed } from "../store/jobs/job-finish.ts";
 import { jobGet } from "../store/jobs/job-read.ts";
@@ -73,6 +74,34 @@ it("an owner neither keeps nor reads anything for the outcome of another attempt
     [unmatched, await owner.heardOf(id), answerCount],
     [[{ id, attempt: 2 }], [], 0],
   );
+});
+
+it("counts each failure of the fast path and logs the first, but no stale outcome", async (t) => {
+  const db = await aDatabase(t);
+  const [owner, lane, worker] = [await aJobOwner(db), await aLane(db), await aWorker(db)];
+  const extra = { owner: await owner.anOwner() };
+  const bug = new Error("broken fast path");
+  const logged: unknown[] = [];
+  const writer = new EndWriter({
+    db,
+    owners: { run: { ...owner, lockToReact: async () => () => Promise.reject(bug) } },
+    announce: () => undefined,
+    onError: (error) => logged.push(error instanceof Error && error.cause),
+  });
+  const counts: number[][] = [];
+
+  for (const attempt of [2, 1, 1]) {
+    const { id } = await aRunningJob(db, lane, worker, { extra });
+    await writer.write([success(id, attempt, extra.owner)]);
+    counts.push([writer.fallbackCount, (await owner.heardOf(id)).length]);
+  }
+
+  assert.deepEqual(counts, [
+    [0, 0],
+    [1, 1],
+    [2, 1],
+  ]);
+  assert.deepEqual(logged, [bug]);
 });
 
 function success(jobId: string, attempt: number, owner: AttemptEnd["owner"]): AttemptEnd {

@@ -80,18 +80,22 @@ export function endedAttempt(row: HeldJob, retry: RetryPolicy): EndedAttempt {
  * committed match nothing any more.
  *
  * @param attempts distinct fences. Where the owner of a job is missing, the table tells it
+ * @param onFallback told when the fast path for owned jobs fails for another reason than a stale fence. They end all the same
  */
 export function endAttempts(
   database: Database,
   owners: JobOwners,
   attempts: readonly AttemptEnd[],
+  onFallback?: (error: unknown) => void,
 ): Promise<EndedAttempts> {
   return endEach(database, attempts, async (attended) => {
     if (attended.every(isOwnedAlone)) {
       try {
-        return await database.transaction((tx) => endOwnedAtOnce(tx, owners, attended));
+        const effects = await endOwnedAtOnce(database, owners, attended);
+        if (effects !== "stale") return { unmatched: [], effects };
       } catch (error) {
         if (isDatabaseTrouble(error)) throw error;
+        onFallback?.(error);
       }
     }
     return database.transaction((tx) =>
@@ -194,30 +198,40 @@ async function endLimited(tx: Transaction, ends: readonly Finish[]): Promise<End
  * Ends jobs that have an owner and no limits, in two round trips: locks and ends, then what the owners write and the commit. The
  * owners decide while PostgreSQL still ends the jobs.
  *
- * @throws when an owner fails, or when one of the attempts had ended: then {@link endAttended} does it in parts
+ * @returns `stale` when one of the attempts had ended: nothing is written, and {@link endAttended} does it in parts
+ * @throws when an owner fails
  */
-async function endOwnedAtOnce(
-  tx: Transaction,
+function endOwnedAtOnce(
+  database: Database,
   owners: JobOwners,
   ends: readonly OwnedFinish[],
-): Promise<EndedAttempts> {
+): Promise<Effects | "stale"> {
   // Everyone locks jobs in the order of their ids.
   const inOrder = ends.toSorted((a, b) => (a.jobId < b.jobId ? -1 : 1));
-  const locking = lockToReact(tx, owners, ownersOf(ends));
-  const finishing = finish(tx, inOrder, "unlimited").then((unmatched) => {
-    if (unmatched.length > 0) throw new Error("not all of these attempts run");
+  let isStale = false;
+  const ending = database.transaction(async (tx) => {
+    const locking = lockToReact(tx, owners, ownersOf(ends));
+    const finishing = finish(tx, inOrder, "unlimited").then((unmatched) => {
+      isStale = unmatched.length > 0;
+      // Rolls back.
+      if (isStale) throw new Error("not all of these attempts run");
+    });
+    finishing.catch(() => undefined);
+    // Owners cache what they read, so they must read nothing that a stale outcome has caused.
+    const guarded = readingAfter(tx, finishing);
+    const reactions = await locking;
+    const effects: Effects[] = [{ endings: ends }];
+    for (const [kind, jobs] of Map.groupBy(ends, ({ owner }) => owner.kind)) {
+      const react = reactions.get(kind);
+      if (react !== undefined) effects.push(await react(guarded, jobs));
+    }
+    await finishing;
+    return mergeEffects(effects);
   });
-  finishing.catch(() => undefined);
-  // Owners cache what they read, so they must read nothing that a stale outcome has caused.
-  const guarded = readingAfter(tx, finishing);
-  const reactions = await locking;
-  const effects: Effects[] = [{ endings: ends }];
-  for (const [kind, jobs] of Map.groupBy(ends, ({ owner }) => owner.kind)) {
-    const react = reactions.get(kind);
-    if (react !== undefined) effects.push(await react(guarded, jobs));
-  }
-  await finishing;
-  return { unmatched: [], effects: mergeEffects(effects) };
+  return ending.catch((error: unknown) => {
+    if (isStale && !isDatabaseTrouble(error)) return "stale";
+    throw error;
+  });
 }
 
 /**

@@ -37,7 +37,13 @@ interface EndCall {
   readonly reject: (error: unknown) => void;
 }
 
+/** A broken fast path would fail for every batch. */
+const FALLBACK_LOG_MS = 30_000;
+
 export class EndWriter {
+  /** Batches of owned jobs that took the slow path because the fast one failed. */
+  fallbackCount = 0;
+  #fallbackLoggedAtMs = -Infinity;
   readonly batches = new BatchMeasure();
   readonly #options: EndWriterOptions;
   readonly #plain: Batcher<EndCall>;
@@ -169,10 +175,21 @@ export class EndWriter {
   async #end(ends: readonly AttemptEnd[]): Promise<readonly string[]> {
     const { db, owners, announce, onError } = this.#options;
     // An outcome that was reported is never given up: the worker has done the work.
-    const ended = await withEndlessRetry(db, () => endAttempts(db, owners, ends), onError);
+    const ended = await withEndlessRetry(
+      db,
+      () => endAttempts(db, owners, ends, this.#noteFallback),
+      onError,
+    );
     announce(ended.effects);
     return ended.unmatched.map(({ id, attempt }) => fenceOf(id, attempt));
   }
+
+  readonly #noteFallback = (cause: unknown): void => {
+    this.fallbackCount += 1;
+    if (performance.now() - this.#fallbackLoggedAtMs < FALLBACK_LOG_MS) return;
+    this.#fallbackLoggedAtMs = performance.now();
+    this.#options.onError(new Error("a batch of outcomes fell back to the slow path", { cause }));
+  };
 
   /** An outcome that does not fit into the database ends with an error that does. Any other is set aside. */
   async #endBad(end: AttemptEnd, error: unknown, aside: Aside): Promise<readonly string[]> {

@@ -63,6 +63,10 @@ export class Outcomes {
     this.#writer = new EndWriter(options);
   }
 
+  get fallbackCount(): number {
+    return this.#writer.fallbackCount;
+  }
+
   get batches(): BatchMeasure {
     return this.#writer.batches;
   }
