@@ -61,7 +61,9 @@ function startNext(): void {
 }
 
 async function ask(inputs: readonly SchemaInput[]): Promise<readonly Verdict[]> {
-  const thread = idle.pop() ?? new Worker(PROGRAM, { env: {}, execArgv: [] });
+  // Sources import the sources of the SDK.
+  const execArgv = import.meta.filename.endsWith(".ts") ? ["--conditions=source"] : [];
+  const thread = idle.pop() ?? new Worker(PROGRAM, { env: {}, execArgv });
   thread.ref();
   // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread, not a window
   thread.postMessage(inputs);
