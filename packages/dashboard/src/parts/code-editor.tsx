@@ -18,7 +18,23 @@ import { useEffect, useLayoutEffect, useRef, useState } from "react";
 import { jsonFault } from "../json/json-fault.ts";
 import { schemaFaults } from "../json/schema-faults.ts";
 import styles from "./json-editor.module.css";
-import type { JsonEditorProps } from "./json-editor.tsx";
+
+export interface LineFault {
+  /** From 1; 0 where it has no place. */
+  readonly line: number;
+  readonly message: string;
+}
+
+export interface JsonEditorProps {
+  readonly label: string;
+  readonly value: string;
+  /** Absent: the text can only be read. */
+  readonly onChange?: (value: string) => void;
+  /** Faults against it are marked in the text. */
+  readonly schema?: unknown;
+  /** The text is YAML, and these are its faults. */
+  readonly yamlFaults?: readonly LineFault[];
+}
 
 /** Longer texts are not checked at each pause in typing. */
 const CHECKED_CHARACTERS_MAX = 200_000;

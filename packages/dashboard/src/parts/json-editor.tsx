@@ -1,22 +1,6 @@
 import { lazy, Suspense } from "react";
+import type { JsonEditorProps } from "./code-editor.tsx";
 import styles from "./json-editor.module.css";
-
-export interface LineFault {
-  /** From 1; 0 where it has no place. */
-  readonly line: number;
-  readonly message: string;
-}
-
-export interface JsonEditorProps {
-  readonly label: string;
-  readonly value: string;
-  /** Absent: the text can only be read. */
-  readonly onChange?: (value: string) => void;
-  /** Faults against it are marked in the text. */
-  readonly schema?: unknown;
-  /** The text is YAML, and these are its faults. */
-  readonly yamlFaults?: readonly LineFault[];
-}
 
 const CodeEditor = lazy(async () => ({ default: (await import("./code-editor.tsx")).CodeEditor }));
 

@@ -1,8 +1,9 @@
 import { useState } from "react";
 
 import { readYaml, yamlText } from "../json/yaml-text.ts";
+import type { LineFault } from "./code-editor.tsx";
 import { FormDialog } from "./form-dialog.tsx";
-import { JsonEditor, type LineFault } from "./json-editor.tsx";
+import { JsonEditor } from "./json-editor.tsx";
 
 export const NO_FAULTS: readonly LineFault[] = [];
 
