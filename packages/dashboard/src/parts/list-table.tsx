@@ -4,6 +4,40 @@ import type { ReactNode } from "react";
 import { Button } from "./button.tsx";
 import table from "./table.module.css";
 
+interface Head {
+  readonly name: string;
+  readonly className?: string | undefined;
+  /** Only screen readers get the name, as for a column of buttons. */
+  readonly isHidden?: boolean;
+}
+
+interface TableProps {
+  readonly heads: readonly (string | Head)[];
+  readonly className?: string | undefined;
+  readonly children: ReactNode;
+}
+
+/** The frame and the column headings around rows. */
+export function Table({ heads, className = "", children }: TableProps) {
+  const columns = heads.map((head): Head => (typeof head === "string" ? { name: head } : head));
+  return (
+    <div className={table.frame}>
+      <table className={`${table.table} ${className}`}>
+        <thead>
+          <tr>
+            {columns.map((head) => (
+              <th key={head.name} className={head.className}>
+                {head.isHidden ? <span className={table.hidden}>{head.name}</span> : head.name}
+              </th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>{children}</tbody>
+      </table>
+    </div>
+  );
+}
+
 interface ListTableProps<Row> {
   readonly rows: readonly Row[];
   /** By their headings. On a phone the first one has a line of its own. */
@@ -15,35 +49,20 @@ interface ListTableProps<Row> {
 /** A short list, as a table. */
 export function ListTable<Row>({ rows, columns, actions, keyOf }: ListTableProps<Row>) {
   const cells = Object.entries(columns);
+  const heads = Object.keys(columns);
   return (
-    <div className={table.frame}>
-      <table className={table.table}>
-        <thead>
-          <tr>
-            {cells.map(([name]) => (
-              <th key={name}>{name}</th>
-            ))}
-            {actions && (
-              <th>
-                <span className={table.hidden}>Actions</span>
-              </th>
-            )}
-          </tr>
-        </thead>
-        <tbody>
-          {rows.map((row, index) => (
-            <tr key={keyOf(row, index)} className={table.row}>
-              {cells.map(([name, cell], place) => (
-                <td key={name} className={`${table.text} ${place === 0 ? table.wide : table.soft}`}>
-                  {cell(row)}
-                </td>
-              ))}
-              {actions && <td className={table.buttons}>{actions(row)}</td>}
-            </tr>
+    <Table heads={actions ? [...heads, { name: "Actions", isHidden: true }] : heads}>
+      {rows.map((row, index) => (
+        <tr key={keyOf(row, index)} className={table.row}>
+          {cells.map(([name, cell], place) => (
+            <td key={name} className={`${table.text} ${place === 0 ? table.wide : table.soft}`}>
+              {cell(row)}
+            </td>
           ))}
-        </tbody>
-      </table>
-    </div>
+          {actions && <td className={table.buttons}>{actions(row)}</td>}
+        </tr>
+      ))}
+    </Table>
   );
 }
 

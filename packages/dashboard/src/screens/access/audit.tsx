@@ -5,6 +5,7 @@ import { audit, type AuditFilter, auditFilterOf } from "../../api/audit.ts";
 import type { AuditEntry } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
+import { Table } from "../../parts/list-table.tsx";
 import { Empty } from "../../parts/note.tsx";
 import { Page, Unread } from "../../parts/page.tsx";
 import table from "../../parts/table.module.css";
@@ -45,24 +46,11 @@ export function Audit() {
           </p>
         </Empty>
       ) : (
-        <div className={table.frame}>
-          <table className={table.table}>
-            <thead>
-              <tr>
-                <th>Time</th>
-                <th>Who</th>
-                <th>Action</th>
-                <th>Object</th>
-                <th>Result</th>
-              </tr>
-            </thead>
-            <tbody>
-              {entries.map((entry, index) => (
-                <AuditRow key={`${entry.at} ${index}`} entry={entry} filter={filter} />
-              ))}
-            </tbody>
-          </table>
-        </div>
+        <Table heads={["Time", "Who", "Action", "Object", "Result"]}>
+          {entries.map((entry, index) => (
+            <AuditRow key={`${entry.at} ${index}`} entry={entry} filter={filter} />
+          ))}
+        </Table>
       )}
       {hasNextPage && (
         <div className={table.more}>

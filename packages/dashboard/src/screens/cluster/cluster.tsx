@@ -5,6 +5,7 @@ import type { ReactNode } from "react";
 import { OFTEN, servers, workers } from "../../api/queries.ts";
 import type { Server, Worker } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
+import { Table } from "../../parts/list-table.tsx";
 import { Empty, Fault } from "../../parts/note.tsx";
 import { Page, Section } from "../../parts/page.tsx";
 import table from "../../parts/table.module.css";
@@ -74,70 +75,54 @@ function Gone({ count, children }: { readonly count: number; readonly children: 
 
 function Workers({ workers: all }: { readonly workers: readonly Worker[] }) {
   return (
-    <div className={table.frame}>
-      <table className={table.table}>
-        <thead>
-          <tr>
-            <th>Worker</th>
-            <th>State</th>
-            <th>Slots</th>
-            <th>Tasks</th>
-            <th>Seen</th>
-            <th>
-              <span className={table.hidden}>Drain</span>
-            </th>
-          </tr>
-        </thead>
-        <tbody>
-          {all.map((worker) => (
-            <tr key={worker.id}>
-              <td className={table.wide}>
-                <Link to="/workers/$id" params={{ id: worker.id }} data-row>
-                  <strong>{visibleText(worker.name)}</strong>
-                </Link>
-                <div className={styles.small}>
-                  {worker.host} · process {worker.pid} · {worker.sdk}
-                </div>
-              </td>
-              <td>
-                <Presence
-                  state={hasTrouble(worker) ? worker.health : worker.state}
-                  isGood={worker.state === "active" && !hasTrouble(worker)}
-                />
-              </td>
-              <td className={table.noWrap}>
-                <meter
-                  className={styles.slots}
-                  max={worker.slots}
-                  value={worker.busySlots}
-                  aria-label="Slots in use"
-                />
-                {worker.busySlots} of {worker.slots}
-              </td>
-              <td className={`${table.soft} ${styles.tasks}`}>
-                {worker.tasks.join(", ")}
-                {worker.queues.length > 0 && (
-                  <div className={styles.small}>only from {worker.queues.join(", ")}</div>
-                )}
-              </td>
-              <td className={`${table.soft} ${table.noWrap}`} data-label="seen">
-                <Time at={worker.seenAt} />
-              </td>
-              <td className={table.buttons}>
-                {isConnected(worker) && (
-                  <PauseButton
-                    kind="worker"
-                    name={worker.name}
-                    isPaused={worker.state === "paused"}
-                    look="quiet"
-                    words="Drain"
-                  />
-                )}
-              </td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
-    </div>
+    <Table heads={["Worker", "State", "Slots", "Tasks", "Seen", { name: "Drain", isHidden: true }]}>
+      {all.map((worker) => (
+        <tr key={worker.id}>
+          <td className={table.wide}>
+            <Link to="/workers/$id" params={{ id: worker.id }} data-row>
+              <strong>{visibleText(worker.name)}</strong>
+            </Link>
+            <div className={styles.small}>
+              {worker.host} · process {worker.pid} · {worker.sdk}
+            </div>
+          </td>
+          <td>
+            <Presence
+              state={hasTrouble(worker) ? worker.health : worker.state}
+              isGood={worker.state === "active" && !hasTrouble(worker)}
+            />
+          </td>
+          <td className={table.noWrap}>
+            <meter
+              className={styles.slots}
+              max={worker.slots}
+              value={worker.busySlots}
+              aria-label="Slots in use"
+            />
+            {worker.busySlots} of {worker.slots}
+          </td>
+          <td className={`${table.soft} ${styles.tasks}`}>
+            {worker.tasks.join(", ")}
+            {worker.queues.length > 0 && (
+              <div className={styles.small}>only from {worker.queues.join(", ")}</div>
+            )}
+          </td>
+          <td className={`${table.soft} ${table.noWrap}`} data-label="seen">
+            <Time at={worker.seenAt} />
+          </td>
+          <td className={table.buttons}>
+            {isConnected(worker) && (
+              <PauseButton
+                kind="worker"
+                name={worker.name}
+                isPaused={worker.state === "paused"}
+                look="quiet"
+                words="Drain"
+              />
+            )}
+          </td>
+        </tr>
+      ))}
+    </Table>
   );
 }

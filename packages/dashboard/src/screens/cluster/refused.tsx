@@ -1,6 +1,7 @@
 import { useQuery } from "@tanstack/react-query";
 import { refusals } from "../../api/queries.ts";
 import { visibleText } from "../../json/format-json.ts";
+import { Table } from "../../parts/list-table.tsx";
 import { Section } from "../../parts/page.tsx";
 import table from "../../parts/table.module.css";
 import { Time } from "../../parts/time.tsx";
@@ -12,32 +13,20 @@ export function Refused() {
   if (data.length === 0) return null;
   return (
     <Section title="Not let in">
-      <div className={table.frame}>
-        <table className={table.table}>
-          <thead>
-            <tr>
-              <th>Who</th>
-              <th>Why</th>
-              <th className={table.number}>Times</th>
-              <th>Last</th>
-            </tr>
-          </thead>
-          <tbody>
-            {data.map(({ kind, name, code, message, count, lastAt }) => (
-              <tr key={`${kind} ${name} ${code}`}>
-                <td className={styles.long}>
-                  {kind} <strong>{visibleText(name)}</strong>
-                </td>
-                <td className={`${table.wide} ${styles.long}`}>{visibleText(message)}</td>
-                <td className={table.number}>{count}</td>
-                <td className={`${table.soft} ${table.noWrap}`}>
-                  <Time at={lastAt} />
-                </td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
-      </div>
+      <Table heads={["Who", "Why", { name: "Times", className: table.number }, "Last"]}>
+        {data.map(({ kind, name, code, message, count, lastAt }) => (
+          <tr key={`${kind} ${name} ${code}`}>
+            <td className={styles.long}>
+              {kind} <strong>{visibleText(name)}</strong>
+            </td>
+            <td className={`${table.wide} ${styles.long}`}>{visibleText(message)}</td>
+            <td className={table.number}>{count}</td>
+            <td className={`${table.soft} ${table.noWrap}`}>
+              <Time at={lastAt} />
+            </td>
+          </tr>
+        ))}
+      </Table>
     </Section>
   );
 }

@@ -4,6 +4,7 @@ import { drainServer } from "../../api/queries.ts";
 import type { Server } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
+import { Table } from "../../parts/list-table.tsx";
 import { Fault, Note } from "../../parts/note.tsx";
 import table from "../../parts/table.module.css";
 import { durationText } from "../../parts/time-text.ts";
@@ -14,48 +15,41 @@ import styles from "./cluster.module.css";
 
 export function Servers({ servers: all }: { readonly servers: readonly Server[] }) {
   return (
-    <div className={table.frame}>
-      <table className={table.table}>
-        <thead>
-          <tr>
-            <th>Server</th>
-            <th>State</th>
-            <th>Version</th>
-            <th className={table.number}>Workers</th>
-            <th>Started</th>
-            <th>
-              <span className={table.hidden}>Drain</span>
-            </th>
-          </tr>
-        </thead>
-        <tbody>
-          {all.map((server) => (
-            <tr key={server.id}>
-              <td className={table.wide}>
-                <strong>{visibleText(server.name)}</strong>
-                {server.httpAddress !== null && (
-                  <div className={styles.small}>{visibleText(server.httpAddress)}</div>
-                )}
-              </td>
-              <td>
-                <Presence state={roleOf(server)} isGood={server.isAlive && !server.isDraining} />
-              </td>
-              <td className={table.soft}>{server.version}</td>
-              <td className={table.number} data-label="workers">
-                {server.workerCount}
-              </td>
-              <td className={`${table.soft} ${table.noWrap}`}>
-                <Time at={server.startedAt} />
-              </td>
-              <td className={table.buttons}>
-                {/* The only server has to stay. */}
-                {server.isAlive && all.length > 1 && <DrainServer server={server} />}
-              </td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
-    </div>
+    <Table
+      heads={[
+        "Server",
+        "State",
+        "Version",
+        { name: "Workers", className: table.number },
+        "Started",
+        { name: "Drain", isHidden: true },
+      ]}
+    >
+      {all.map((server) => (
+        <tr key={server.id}>
+          <td className={table.wide}>
+            <strong>{visibleText(server.name)}</strong>
+            {server.httpAddress !== null && (
+              <div className={styles.small}>{visibleText(server.httpAddress)}</div>
+            )}
+          </td>
+          <td>
+            <Presence state={roleOf(server)} isGood={server.isAlive && !server.isDraining} />
+          </td>
+          <td className={table.soft}>{server.version}</td>
+          <td className={table.number} data-label="workers">
+            {server.workerCount}
+          </td>
+          <td className={`${table.soft} ${table.noWrap}`}>
+            <Time at={server.startedAt} />
+          </td>
+          <td className={table.buttons}>
+            {/* The only server has to stay. */}
+            {server.isAlive && all.length > 1 && <DrainServer server={server} />}
+          </td>
+        </tr>
+      ))}
+    </Table>
   );
 }
 

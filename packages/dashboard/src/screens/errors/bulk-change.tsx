@@ -9,6 +9,7 @@ import type { BulkChangeWithJobs } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
 import { numberText } from "../../parts/count-text.ts";
+import { Table } from "../../parts/list-table.tsx";
 import { Empty, Fault, Note } from "../../parts/note.tsx";
 import { Page, Section, Unread } from "../../parts/page.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
@@ -141,28 +142,18 @@ function Skipped({ change }: { readonly change: BulkChangeWithJobs }) {
   if (shown.length === 0) return null;
   return (
     <Section title="Skipped" beside={<More shown={shown.length} all={change.skippedCount} />}>
-      <div className={table.frame}>
-        <table className={table.table}>
-          <thead>
-            <tr>
-              <th>Job</th>
-              <th>Why</th>
-            </tr>
-          </thead>
-          <tbody>
-            {shown.map(({ jobId, reason }) => (
-              <tr key={jobId} className={table.row}>
-                <td>
-                  <Link to="/jobs/$id" params={{ id: jobId }} className={table.rowLink} data-row>
-                    <code>{jobId}</code>
-                  </Link>
-                </td>
-                <td className={table.soft}>{SKIP_WORDS[reason] ?? reason}</td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
-      </div>
+      <Table heads={["Job", "Why"]}>
+        {shown.map(({ jobId, reason }) => (
+          <tr key={jobId} className={table.row}>
+            <td>
+              <Link to="/jobs/$id" params={{ id: jobId }} className={table.rowLink} data-row>
+                <code>{jobId}</code>
+              </Link>
+            </td>
+            <td className={table.soft}>{SKIP_WORDS[reason] ?? reason}</td>
+          </tr>
+        ))}
+      </Table>
     </Section>
   );
 }

@@ -5,6 +5,7 @@ import type { BulkChange } from "../../gen/api.ts";
 import type { JobFilter } from "../../job-filter.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { numberText } from "../../parts/count-text.ts";
+import { Table } from "../../parts/list-table.tsx";
 import { Empty } from "../../parts/note.tsx";
 import { Page, Unread } from "../../parts/page.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
@@ -27,25 +28,20 @@ export function BulkChanges() {
           </p>
         </Empty>
       ) : (
-        <div className={table.frame}>
-          <table className={table.table}>
-            <thead>
-              <tr>
-                <th>State</th>
-                <th>Change</th>
-                <th>Filter</th>
-                <th>By</th>
-                <th>Began</th>
-                <th className={table.number}>Changed</th>
-              </tr>
-            </thead>
-            <tbody>
-              {data.map((change) => (
-                <ChangeRow key={change.id} change={change} />
-              ))}
-            </tbody>
-          </table>
-        </div>
+        <Table
+          heads={[
+            "State",
+            "Change",
+            "Filter",
+            "By",
+            "Began",
+            { name: "Changed", className: table.number },
+          ]}
+        >
+          {data.map((change) => (
+            <ChangeRow key={change.id} change={change} />
+          ))}
+        </Table>
       )}
     </Page>
   );

@@ -6,6 +6,7 @@ import { askBulk } from "../../bulk-question.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
 import { countText } from "../../parts/count-text.ts";
+import { Table } from "../../parts/list-table.tsx";
 import table from "../../parts/table.module.css";
 import { Time } from "../../parts/time.tsx";
 import styles from "./error-table.module.css";
@@ -26,27 +27,20 @@ export function sourceOf({ task, workflow }: ErrorGroup): string {
 /** What jobs died of: a row for each group, which leads to its page. */
 export function ErrorTable({ groups }: { readonly groups: readonly ErrorGroup[] }) {
   return (
-    <div className={table.frame}>
-      <table className={table.table}>
-        <thead>
-          <tr>
-            <th>Error</th>
-            <th className={styles.task}>Task</th>
-            <th className={styles.last}>24 hours</th>
-            <th className={`${styles.count} ${table.number}`}>Count</th>
-            <th className={styles.last}>Last seen</th>
-            <th className={styles.action}>
-              <span className={table.hidden}>Try again</span>
-            </th>
-          </tr>
-        </thead>
-        <tbody>
-          {groups.map((group) => (
-            <ErrorRow key={group.fingerprint} group={group} />
-          ))}
-        </tbody>
-      </table>
-    </div>
+    <Table
+      heads={[
+        "Error",
+        { name: "Task", className: styles.task },
+        { name: "24 hours", className: styles.last },
+        { name: "Count", className: `${styles.count} ${table.number}` },
+        { name: "Last seen", className: styles.last },
+        { name: "Try again", className: styles.action, isHidden: true },
+      ]}
+    >
+      {groups.map((group) => (
+        <ErrorRow key={group.fingerprint} group={group} />
+      ))}
+    </Table>
   );
 }
 

@@ -8,6 +8,7 @@ import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
 import { countText } from "../../parts/count-text.ts";
 import { Dialog, Field } from "../../parts/dialog.tsx";
+import { Table } from "../../parts/list-table.tsx";
 import { Empty, Fault } from "../../parts/note.tsx";
 import { Page, Unread } from "../../parts/page.tsx";
 import table from "../../parts/table.module.css";
@@ -56,25 +57,18 @@ export function Limits() {
           </p>
         </Empty>
       ) : (
-        <div className={table.frame}>
-          <table className={table.table}>
-            <thead>
-              <tr>
-                <th>Limit</th>
-                <th>In use</th>
-                <th className={table.number}>At most</th>
-                <th>
-                  <span className={table.hidden}>Change</span>
-                </th>
-              </tr>
-            </thead>
-            <tbody>
-              {data.map((limit) => (
-                <LimitRow key={limit.name} limit={limit} onEdit={setEdited} />
-              ))}
-            </tbody>
-          </table>
-        </div>
+        <Table
+          heads={[
+            "Limit",
+            "In use",
+            { name: "At most", className: table.number },
+            { name: "Change", isHidden: true },
+          ]}
+        >
+          {data.map((limit) => (
+            <LimitRow key={limit.name} limit={limit} onEdit={setEdited} />
+          ))}
+        </Table>
       )}
       {edited !== undefined && <LimitDialog {...edited} onClose={() => setEdited(undefined)} />}
     </Page>

@@ -4,6 +4,7 @@ import { NAMESPACE } from "../../api/client.ts";
 import { OFTEN, pauses } from "../../api/queries.ts";
 import type { Pause } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
+import { Table } from "../../parts/list-table.tsx";
 import { Empty } from "../../parts/note.tsx";
 import { Page, Unread } from "../../parts/page.tsx";
 import table from "../../parts/table.module.css";
@@ -38,25 +39,18 @@ export function Paused() {
           </p>
         </Empty>
       ) : (
-        <div className={table.frame}>
-          <table className={table.table}>
-            <thead>
-              <tr>
-                <th>What</th>
-                <th>Since</th>
-                <th>Ends</th>
-                <th className={styles.action}>
-                  <span className={table.hidden}>Resume</span>
-                </th>
-              </tr>
-            </thead>
-            <tbody>
-              {data.map((pause) => (
-                <PauseRow key={`${pause.kind} ${pause.name}`} pause={pause} />
-              ))}
-            </tbody>
-          </table>
-        </div>
+        <Table
+          heads={[
+            "What",
+            "Since",
+            "Ends",
+            { name: "Resume", className: styles.action, isHidden: true },
+          ]}
+        >
+          {data.map((pause) => (
+            <PauseRow key={`${pause.kind} ${pause.name}`} pause={pause} />
+          ))}
+        </Table>
       )}
     </Page>
   );

@@ -4,6 +4,7 @@ import { queues } from "../../api/queries.ts";
 import type { Queue } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { countText } from "../../parts/count-text.ts";
+import { Table } from "../../parts/list-table.tsx";
 import { Empty, Fault } from "../../parts/note.tsx";
 import { Page } from "../../parts/page.tsx";
 import table from "../../parts/table.module.css";
@@ -30,28 +31,21 @@ export function Queues() {
 
 function QueueTable({ queues: all }: { readonly queues: readonly Queue[] }) {
   return (
-    <div className={table.frame}>
-      <table className={table.table}>
-        <thead>
-          <tr>
-            <th>Queue</th>
-            <th className={table.number}>Queued</th>
-            <th className={table.number}>At a limit</th>
-            <th className={table.number}>Running</th>
-            <th className={table.number}>Scheduled</th>
-            <th>Oldest waits since</th>
-            <th className={styles.action}>
-              <span className={table.hidden}>Pause or resume</span>
-            </th>
-          </tr>
-        </thead>
-        <tbody>
-          {all.map((queue) => (
-            <QueueRow key={queue.name} queue={queue} />
-          ))}
-        </tbody>
-      </table>
-    </div>
+    <Table
+      heads={[
+        "Queue",
+        { name: "Queued", className: table.number },
+        { name: "At a limit", className: table.number },
+        { name: "Running", className: table.number },
+        { name: "Scheduled", className: table.number },
+        "Oldest waits since",
+        { name: "Pause or resume", className: styles.action, isHidden: true },
+      ]}
+    >
+      {all.map((queue) => (
+        <QueueRow key={queue.name} queue={queue} />
+      ))}
+    </Table>
   );
 }
 

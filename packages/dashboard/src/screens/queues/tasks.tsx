@@ -3,6 +3,7 @@ import { Link } from "@tanstack/react-router";
 
 import { useLacks } from "../../api/identity.ts";
 import { tasks, workers } from "../../api/queries.ts";
+import { Table } from "../../parts/list-table.tsx";
 import { Empty, Fault } from "../../parts/note.tsx";
 import { Page } from "../../parts/page.tsx";
 import table from "../../parts/table.module.css";
@@ -24,32 +25,21 @@ export function Tasks() {
         </Empty>
       )}
       {data !== undefined && data.length > 0 && (
-        <div className={table.frame}>
-          <table className={table.table}>
-            <thead>
-              <tr>
-                <th>Task</th>
-                <th>Description</th>
-                <th className={table.number}>Workers</th>
-              </tr>
-            </thead>
-            <tbody>
-              {data.map(({ name, description }) => (
-                <tr key={name} className={table.row}>
-                  <td className={table.wide}>
-                    <Link to="/tasks/$name" params={{ name }} className={table.rowLink} data-row>
-                      {name}
-                    </Link>
-                  </td>
-                  <td className={table.soft}>{description}</td>
-                  <td className={table.number} data-label="workers">
-                    {workerCount(name)}
-                  </td>
-                </tr>
-              ))}
-            </tbody>
-          </table>
-        </div>
+        <Table heads={["Task", "Description", { name: "Workers", className: table.number }]}>
+          {data.map(({ name, description }) => (
+            <tr key={name} className={table.row}>
+              <td className={table.wide}>
+                <Link to="/tasks/$name" params={{ name }} className={table.rowLink} data-row>
+                  {name}
+                </Link>
+              </td>
+              <td className={table.soft}>{description}</td>
+              <td className={table.number} data-label="workers">
+                {workerCount(name)}
+              </td>
+            </tr>
+          ))}
+        </Table>
       )}
     </Page>
   );

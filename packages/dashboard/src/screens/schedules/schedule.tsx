@@ -17,6 +17,7 @@ import { visibleText } from "../../json/format-json.ts";
 import { Button, buttonClass, Guarded } from "../../parts/button.tsx";
 import { DeleteButton } from "../../parts/form-dialog.tsx";
 import { JsonView } from "../../parts/json-view.tsx";
+import { Table } from "../../parts/list-table.tsx";
 import { Empty, Fault, Note } from "../../parts/note.tsx";
 import { Unread, Page, Section } from "../../parts/page.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
@@ -103,25 +104,15 @@ function Details({ schedule }: { readonly schedule: Schedule }) {
       )}
       {past.length > 0 && (
         <Section title="Latest">
-          <div className={table.frame}>
-            <table className={table.table}>
-              <thead>
-                <tr>
-                  <th>Time</th>
-                  <th>What became of it</th>
-                </tr>
-              </thead>
-              <tbody>
-                {past.map((tick) => (
-                  <TickRow
-                    key={`${tick.nominalAt} ${tick.at}`}
-                    tick={tick}
-                    isRun={workflow !== undefined}
-                  />
-                ))}
-              </tbody>
-            </table>
-          </div>
+          <Table heads={["Time", "What became of it"]}>
+            {past.map((tick) => (
+              <TickRow
+                key={`${tick.nominalAt} ${tick.at}`}
+                tick={tick}
+                isRun={workflow !== undefined}
+              />
+            ))}
+          </Table>
         </Section>
       )}
     </>

@@ -4,6 +4,7 @@ import { Plus } from "lucide-react";
 import { OFTEN, schedules } from "../../api/queries.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { buttonClass, Guarded } from "../../parts/button.tsx";
+import { Table } from "../../parts/list-table.tsx";
 import { Empty } from "../../parts/note.tsx";
 import { Unread, Page } from "../../parts/page.tsx";
 import table from "../../parts/table.module.css";
@@ -37,52 +38,40 @@ export function Schedules() {
           <code className={styles.example}>{EXAMPLE}</code>
         </Empty>
       ) : (
-        <div className={table.frame}>
-          <table className={table.table}>
-            <thead>
-              <tr>
-                <th>Schedule</th>
-                <th>Task</th>
-                <th>Last</th>
-                <th>Next</th>
-              </tr>
-            </thead>
-            <tbody>
-              {data.map((schedule) => (
-                <tr key={schedule.id} className={table.row}>
-                  <td className={table.wide}>
-                    <Link
-                      to="/schedules/$name"
-                      params={{ name: schedule.name }}
-                      className={table.rowLink}
-                      data-row
-                    >
-                      {schedule.name}
-                    </Link>
-                    <div className={styles.rule}>{visibleText(schedule.summary)}</div>
-                    {schedule.failureCount > 0 && (
-                      <div className={styles.failed}>
-                        The last{" "}
-                        {schedule.failureCount === 1 ? "job" : `${schedule.failureCount} jobs`} died
-                      </div>
-                    )}
-                  </td>
-                  <td className={table.soft}>{schedule.job.task}</td>
-                  <td className={`${table.soft} ${table.noWrap}`}>
-                    {schedule.lastAt !== null && <Time at={schedule.lastAt} />}
-                  </td>
-                  <td className={table.noWrap}>
-                    {schedule.pause !== null ? (
-                      <span className={styles.paused}>paused</span>
-                    ) : (
-                      schedule.nextAt !== null && <Time at={schedule.nextAt} />
-                    )}
-                  </td>
-                </tr>
-              ))}
-            </tbody>
-          </table>
-        </div>
+        <Table heads={["Schedule", "Task", "Last", "Next"]}>
+          {data.map((schedule) => (
+            <tr key={schedule.id} className={table.row}>
+              <td className={table.wide}>
+                <Link
+                  to="/schedules/$name"
+                  params={{ name: schedule.name }}
+                  className={table.rowLink}
+                  data-row
+                >
+                  {schedule.name}
+                </Link>
+                <div className={styles.rule}>{visibleText(schedule.summary)}</div>
+                {schedule.failureCount > 0 && (
+                  <div className={styles.failed}>
+                    The last{" "}
+                    {schedule.failureCount === 1 ? "job" : `${schedule.failureCount} jobs`} died
+                  </div>
+                )}
+              </td>
+              <td className={table.soft}>{schedule.job.task}</td>
+              <td className={`${table.soft} ${table.noWrap}`}>
+                {schedule.lastAt !== null && <Time at={schedule.lastAt} />}
+              </td>
+              <td className={table.noWrap}>
+                {schedule.pause !== null ? (
+                  <span className={styles.paused}>paused</span>
+                ) : (
+                  schedule.nextAt !== null && <Time at={schedule.nextAt} />
+                )}
+              </td>
+            </tr>
+          ))}
+        </Table>
       )}
     </Page>
   );

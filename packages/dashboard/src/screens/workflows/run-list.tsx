@@ -2,6 +2,7 @@ import { Link } from "@tanstack/react-router";
 
 import type { RunEntry } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
+import { Table } from "../../parts/list-table.tsx";
 import { ShortId } from "../../parts/short-id.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
 import table from "../../parts/table.module.css";
@@ -14,24 +15,20 @@ const MESSAGE_CHARACTERS_MAX = 300;
 /** Runs as rows, each of them one link to its run. */
 export function RunList({ runs }: { readonly runs: readonly RunEntry[] }) {
   return (
-    <div className={table.frame}>
-      <table className={`${table.table} ${styles.table}`}>
-        <thead>
-          <tr>
-            <th className={styles.state}>State</th>
-            <th className={styles.workflow}>Workflow</th>
-            <th>Details</th>
-            <th className={styles.started}>Started</th>
-            <th className={`${styles.took} ${table.number}`}>Took</th>
-          </tr>
-        </thead>
-        <tbody>
-          {runs.map((run) => (
-            <RunRow key={run.id} run={run} />
-          ))}
-        </tbody>
-      </table>
-    </div>
+    <Table
+      className={styles.table}
+      heads={[
+        { name: "State", className: styles.state },
+        { name: "Workflow", className: styles.workflow },
+        "Details",
+        { name: "Started", className: styles.started },
+        { name: "Took", className: `${styles.took} ${table.number}` },
+      ]}
+    >
+      {runs.map((run) => (
+        <RunRow key={run.id} run={run} />
+      ))}
+    </Table>
   );
 }
 

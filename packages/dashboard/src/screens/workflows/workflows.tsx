@@ -9,6 +9,7 @@ import type { RunCounts } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button, buttonClass, Guarded } from "../../parts/button.tsx";
 import { numberText } from "../../parts/count-text.ts";
+import { Table } from "../../parts/list-table.tsx";
 import { Page, Unread } from "../../parts/page.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
 import table from "../../parts/table.module.css";
@@ -43,44 +44,27 @@ export function Workflows() {
       {workflows.length === 0 ? (
         <FirstWorkflow title="No workflows yet" />
       ) : (
-        <div className={table.frame}>
-          <table className={table.table}>
-            <thead>
-              <tr>
-                <th>Workflow</th>
-                <th>Runs of the last 24 hours</th>
-                <th>Version</th>
-                <th>Changed</th>
-              </tr>
-            </thead>
-            <tbody>
-              {workflows.map(({ name, version, createdAt, definition }) => (
-                <tr key={name} className={table.row}>
-                  <td className={table.wide}>
-                    <Link
-                      to="/workflows/$name"
-                      params={{ name }}
-                      className={table.rowLink}
-                      data-row
-                    >
-                      {visibleText(name)}
-                    </Link>
-                    <div className={table.soft}>{visibleText(descriptionOf(definition))}</div>
-                  </td>
-                  <td>
-                    <Health counts={recent?.workflows.find(({ workflow }) => workflow === name)} />
-                  </td>
-                  <td className={table.soft} data-label="version">
-                    {version}
-                  </td>
-                  <td className={`${table.soft} ${table.noWrap}`}>
-                    <Time at={createdAt} />
-                  </td>
-                </tr>
-              ))}
-            </tbody>
-          </table>
-        </div>
+        <Table heads={["Workflow", "Runs of the last 24 hours", "Version", "Changed"]}>
+          {workflows.map(({ name, version, createdAt, definition }) => (
+            <tr key={name} className={table.row}>
+              <td className={table.wide}>
+                <Link to="/workflows/$name" params={{ name }} className={table.rowLink} data-row>
+                  {visibleText(name)}
+                </Link>
+                <div className={table.soft}>{visibleText(descriptionOf(definition))}</div>
+              </td>
+              <td>
+                <Health counts={recent?.workflows.find(({ workflow }) => workflow === name)} />
+              </td>
+              <td className={table.soft} data-label="version">
+                {version}
+              </td>
+              <td className={`${table.soft} ${table.noWrap}`}>
+                <Time at={createdAt} />
+              </td>
+            </tr>
+          ))}
+        </Table>
       )}
       {hasNextPage && (
         <div className={table.more}>
