@@ -1,10 +1,8 @@
 /** The audit log: who did what. */
-import { infiniteQueryOptions } from "@tanstack/react-query";
 import type { AuditEntry } from "../gen/api.ts";
-import { call, parse } from "./client.ts";
+import { pagesOf } from "./pages.ts";
 
 const PAGE_ROWS = 100;
-/** Who has asked for more is reading, and must not lose the place. */
 const ASK_MS = 10_000;
 const FILTER_NAMES = ["caller", "operation", "object"] as const;
 
@@ -27,13 +25,4 @@ interface AuditPage {
 }
 
 export const audit = (filter: AuditFilter) =>
-  infiniteQueryOptions({
-    queryKey: ["audit", filter],
-    queryFn: async ({ pageParam: cursor, signal }) => {
-      const query = { ...filter, limit: PAGE_ROWS, cursor };
-      return parse<AuditPage>(await call("GET", "audit", { query, signal }));
-    },
-    initialPageParam: undefined as string | undefined,
-    getNextPageParam: ({ nextCursor }) => nextCursor ?? undefined,
-    refetchInterval: ({ state }) => state.data?.pages.length === 1 && ASK_MS,
-  });
+  pagesOf<AuditPage>(["audit", filter], "audit", { ...filter, limit: PAGE_ROWS }, ASK_MS);

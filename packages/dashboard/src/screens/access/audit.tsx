@@ -4,8 +4,7 @@ import { X } from "lucide-react";
 import { audit, type AuditFilter, auditFilterOf } from "../../api/audit.ts";
 import type { AuditEntry } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
-import { Button } from "../../parts/button.tsx";
-import { Table } from "../../parts/list-table.tsx";
+import { ShowMore, Table } from "../../parts/list-table.tsx";
 import { Empty } from "../../parts/note.tsx";
 import { Page, Unread } from "../../parts/page.tsx";
 import table from "../../parts/table.module.css";
@@ -15,9 +14,8 @@ import styles from "./audit.module.css";
 /** Who did what, the latest first. Each value of a row leads to all entries with it. */
 export function Audit() {
   const filter = useSearch({ from: "/audit", select: auditFilterOf, structuralSharing: true });
-  const { data, error, hasNextPage, fetchNextPage, isFetchingNextPage } = useInfiniteQuery(
-    audit(filter),
-  );
+  const query = useInfiniteQuery(audit(filter));
+  const { data, error } = query;
   if (data === undefined) return <Unread title="Audit" error={error} />;
   const entries = data.pages.flatMap(({ items }) => items);
   const chosen = Object.entries(filter);
@@ -52,13 +50,7 @@ export function Audit() {
           ))}
         </Table>
       )}
-      {hasNextPage && (
-        <div className={table.more}>
-          <Button onClick={() => void fetchNextPage()} disabled={isFetchingNextPage}>
-            Show more
-          </Button>
-        </div>
-      )}
+      <ShowMore query={query} />
     </Page>
   );
 }

@@ -7,9 +7,9 @@ import { runCounts } from "../../api/run-triage.ts";
 import { workflowPages } from "../../api/runs.ts";
 import type { RunCounts } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
-import { Button, buttonClass, Guarded } from "../../parts/button.tsx";
+import { buttonClass, Guarded } from "../../parts/button.tsx";
 import { numberText } from "../../parts/count-text.ts";
-import { Table } from "../../parts/list-table.tsx";
+import { ShowMore, Table } from "../../parts/list-table.tsx";
 import { Page, Unread } from "../../parts/page.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
 import table from "../../parts/table.module.css";
@@ -21,8 +21,8 @@ import styles from "./workflow.module.css";
 
 /** All workflows by name, each with its latest version. */
 export function Workflows() {
-  const { data, error, hasNextPage, fetchNextPage, isFetchingNextPage } =
-    useInfiniteQuery(workflowPages);
+  const query = useInfiniteQuery(workflowPages);
+  const { data, error } = query;
   const { data: recent } = useQuery({
     ...runCounts({ createdAfter: "24h" }),
     enabled: !useLacks("runs:read"),
@@ -66,13 +66,7 @@ export function Workflows() {
           ))}
         </Table>
       )}
-      {hasNextPage && (
-        <div className={table.more}>
-          <Button onClick={() => void fetchNextPage()} disabled={isFetchingNextPage}>
-            Show more
-          </Button>
-        </div>
-      )}
+      <ShowMore query={query} />
     </Page>
   );
 }
