@@ -1,4 +1,6 @@
 /** The filter of a list of jobs as it stands in addresses: the same names and values as in the REST API. */
+import { textsOf } from "./run/run-address.ts";
+
 export const STATES = [
   "running",
   "queued",
@@ -39,11 +41,7 @@ const TEXTS = [
 /** Reads the filter from what stands in an address; anything else is left out. */
 export function filterOf(search: Readonly<Record<string, unknown>>): JobFilter {
   const state = [search["state"] ?? []].flat().filter((value) => typeof value === "string");
-  const texts = TEXTS.flatMap((name) => {
-    const value = search[name];
-    return typeof value === "string" && value !== "" ? [[name, value] as const] : [];
-  });
-  return { ...(state.length > 0 && { state }), ...Object.fromEntries(texts) };
+  return { ...(state.length > 0 && { state }), ...textsOf(search, TEXTS) };
 }
 
 export function parseSearch(text: string): Record<string, string | string[]> {

@@ -1,5 +1,6 @@
 /** The audit log: who did what. */
 import type { AuditEntry } from "../gen/api.ts";
+import { textsOf } from "../run/run-address.ts";
 import { pagesOf } from "./pages.ts";
 
 const PAGE_ROWS = 100;
@@ -11,12 +12,7 @@ export type AuditFilter = { readonly [Name in (typeof FILTER_NAMES)[number]]?: s
 
 /** Reads the filter from what stands in an address; anything else is left out. */
 export function auditFilterOf(search: Readonly<Record<string, unknown>>): AuditFilter {
-  return Object.fromEntries(
-    FILTER_NAMES.flatMap((name) => {
-      const value = search[name];
-      return typeof value === "string" && value !== "" ? [[name, value]] : [];
-    }),
-  );
+  return textsOf(search, FILTER_NAMES);
 }
 
 interface AuditPage {
