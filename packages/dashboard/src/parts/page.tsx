@@ -81,3 +81,29 @@ export function Section({
     </section>
   );
 }
+
+interface FactListProps {
+  /** Values by their names. Those that are null or false are left out. */
+  readonly facts: Readonly<Record<string, ReactNode>>;
+  /** Replaces the layout as a row. */
+  readonly className?: string | undefined;
+  /** Further entries, whose names are more than text. */
+  readonly children?: ReactNode;
+}
+
+/** Names with their values; nothing when there are none. */
+export function FactList({ facts, className = styles.facts, children }: FactListProps) {
+  const shown = Object.entries(facts).filter(([, value]) => value !== null && value !== false);
+  if (shown.length === 0) return null;
+  return (
+    <dl className={className}>
+      {shown.map(([name, value]) => (
+        <div key={name}>
+          <dt>{name}</dt>
+          <dd>{value}</dd>
+        </div>
+      ))}
+      {children}
+    </dl>
+  );
+}

@@ -4,12 +4,11 @@ import { Link, useParams } from "@tanstack/react-router";
 import { jobs, OFTEN, workers } from "../../api/queries.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Empty } from "../../parts/note.tsx";
-import { Page, Section, Unread } from "../../parts/page.tsx";
+import { FactList, Page, Section, Unread } from "../../parts/page.tsx";
 import { Time } from "../../parts/time.tsx";
 import { JobTable } from "../jobs/job-table.tsx";
 import { PauseButton } from "../queues/pause-button.tsx";
 import { Presence } from "./presence.tsx";
-import styles from "../jobs/job.module.css";
 import filters from "../jobs/jobs.module.css";
 
 /** The running jobs of the namespace among which those of a worker are looked for. */
@@ -59,14 +58,7 @@ export function WorkerScreen() {
         )
       }
     >
-      <dl className={styles.facts}>
-        {Object.entries(facts).map(([term, value]) => (
-          <div key={term}>
-            <dt>{term}</dt>
-            <dd>{value}</dd>
-          </div>
-        ))}
-      </dl>
+      <FactList facts={facts} />
       <Section title="Tasks">
         <div className={filters.chips}>
           {tasks.map((task) => (

@@ -11,7 +11,7 @@ import { Button } from "../../parts/button.tsx";
 import { numberText } from "../../parts/count-text.ts";
 import { Table } from "../../parts/list-table.tsx";
 import { Empty, Fault, Note } from "../../parts/note.tsx";
-import { Page, Section, Unread } from "../../parts/page.tsx";
+import { FactList, Page, Section, Unread } from "../../parts/page.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
 import table from "../../parts/table.module.css";
 import { ExactTime, Took } from "../../parts/time.tsx";
@@ -102,32 +102,13 @@ function Progress({ change }: { readonly change: BulkChangeWithJobs }) {
 
 function Facts({ change }: { readonly change: BulkChangeWithJobs }) {
   const { by, reason, createdAt, finishedAt } = change;
-  return (
-    <dl className={styles.facts}>
-      <div>
-        <dt>By</dt>
-        <dd>{visibleText(by)}</dd>
-      </div>
-      {reason !== null && (
-        <div>
-          <dt>Reason</dt>
-          <dd>{visibleText(reason)}</dd>
-        </div>
-      )}
-      <div>
-        <dt>Began</dt>
-        <dd>
-          <ExactTime at={createdAt} />
-        </dd>
-      </div>
-      <div>
-        <dt>Took</dt>
-        <dd>
-          <Took from={createdAt} to={finishedAt} />
-        </dd>
-      </div>
-    </dl>
-  );
+  const facts = {
+    By: visibleText(by),
+    Reason: reason !== null && visibleText(reason),
+    Began: <ExactTime at={createdAt} />,
+    Took: <Took from={createdAt} to={finishedAt} />,
+  };
+  return <FactList facts={facts} />;
 }
 
 const SKIP_WORDS: Readonly<Record<BulkChangeWithJobs["skipped"][number]["reason"], string>> = {

@@ -13,12 +13,12 @@ import { numberText } from "../../parts/count-text.ts";
 import { Field } from "../../parts/dialog.tsx";
 import { FormDialog } from "../../parts/form-dialog.tsx";
 import { Empty, Fault, Note } from "../../parts/note.tsx";
-import { Page, Section, Unread } from "../../parts/page.tsx";
+import { FactList, Page, Section, Unread } from "../../parts/page.tsx";
 import { ExactTime, Time } from "../../parts/time.tsx";
 import { JobTable } from "../jobs/job-table.tsx";
 import { RunList } from "../workflows/run-list.tsx";
 import { RepeatGroup, sourceOf } from "./error-table.tsx";
-import facts from "../jobs/job.module.css";
+import styles from "../jobs/job.module.css";
 
 const SHOWN_JOBS = 20;
 
@@ -47,6 +47,12 @@ export function ErrorScreen() {
     );
   }
   const { known, trend } = group;
+  const facts = {
+    [group.workflow === null ? "Dead jobs" : "Failed runs"]: numberText(group.count),
+    "First seen": <ExactTime at={group.firstAt} />,
+    "Last seen": <ExactTime at={group.lastAt} />,
+    Fingerprint: <code>{group.fingerprint}</code>,
+  };
   const bars = trend.map((count, hour) => ({
     key: `${hour}`,
     values: [count],
@@ -64,31 +70,9 @@ export function ErrorScreen() {
       }
     >
       <Note look={isOpen(group) ? "bad" : "plain"} title={visibleText(group.code) || "No code"}>
-        <p className={facts.message}>{visibleText(group.message)}</p>
+        <p className={styles.message}>{visibleText(group.message)}</p>
       </Note>
-      <dl className={facts.facts}>
-        <div>
-          <dt>{group.workflow === null ? "Dead jobs" : "Failed runs"}</dt>
-          <dd>{numberText(group.count)}</dd>
-        </div>
-        <div>
-          <dt>First seen</dt>
-          <dd>
-            <ExactTime at={group.firstAt} />
-          </dd>
-        </div>
-        <div>
-          <dt>Last seen</dt>
-          <dd>
-            <ExactTime at={group.lastAt} />
-          </dd>
-        </div>
-        <div>
-          <dt>Fingerprint</dt>
-          <dd>
-            <code>{group.fingerprint}</code>
-          </dd>
-        </div>
+      <FactList facts={facts}>
         {known !== null && (
           <div>
             <dt>
@@ -100,7 +84,7 @@ export function ErrorScreen() {
             </dd>
           </div>
         )}
-      </dl>
+      </FactList>
       <Section title="Last 24 hours">
         <BarChart
           title="Jobs per hour"

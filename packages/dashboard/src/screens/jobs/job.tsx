@@ -17,7 +17,7 @@ import { ReasonDialog } from "../../parts/dialog.tsx";
 import { FormDialog } from "../../parts/form-dialog.tsx";
 import { JsonView } from "../../parts/json-view.tsx";
 import { Empty, Fault, Note } from "../../parts/note.tsx";
-import { Unread, Page, Section } from "../../parts/page.tsx";
+import { FactList, Page, Section, Unread } from "../../parts/page.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
 import { durationText } from "../../parts/time-text.ts";
 import { JobHolds } from "../queues/holds.tsx";
@@ -239,39 +239,23 @@ function Actions({ job, repair }: { readonly job: JobWithAttempts; readonly repa
 }
 
 function Facts({ job }: { readonly job: JobWithAttempts }) {
-  const facts = [
-    [
-      "Queue",
-      <Link key="q" to="/jobs" search={{ queue: job.queue }}>
+  const facts = {
+    Queue: (
+      <Link to="/jobs" search={{ queue: job.queue }}>
         {job.queue}
-      </Link>,
-    ],
-    ["Attempt", attemptText(job)],
-    ["Priority", job.priority],
-    [
-      "Worker",
-      job.worker && (
-        <Link key="w" to="/workers/$id" params={{ id: job.worker }}>
-          {visibleText(job.worker)}
-        </Link>
-      ),
-    ],
-    ["Unique key", job.uniqueKey === null ? null : visibleText(job.uniqueKey)],
-    ["Time limit", job.attemptTimeoutMs === null ? null : durationText(job.attemptTimeoutMs)],
-  ] as const;
-  return (
-    <dl className={styles.facts}>
-      {facts.map(
-        ([name, value]) =>
-          value !== null && (
-            <div key={name}>
-              <dt>{name}</dt>
-              <dd>{value}</dd>
-            </div>
-          ),
-      )}
-    </dl>
-  );
+      </Link>
+    ),
+    Attempt: attemptText(job),
+    Priority: job.priority,
+    Worker: job.worker && (
+      <Link to="/workers/$id" params={{ id: job.worker }}>
+        {visibleText(job.worker)}
+      </Link>
+    ),
+    "Unique key": job.uniqueKey !== null && visibleText(job.uniqueKey),
+    "Time limit": job.attemptTimeoutMs !== null && durationText(job.attemptTimeoutMs),
+  };
+  return <FactList facts={facts} />;
 }
 
 /** The id may be that of a run. */

@@ -4,13 +4,12 @@ import { explanation, jobs, queues, workers } from "../../api/queries.ts";
 import type { Explanation, Queue } from "../../gen/api.ts";
 import { countText } from "../../parts/count-text.ts";
 import { Empty } from "../../parts/note.tsx";
-import { Page, Section, Unread } from "../../parts/page.tsx";
+import { FactList, Page, Section, Unread } from "../../parts/page.tsx";
 import { Time } from "../../parts/time.tsx";
 import { JobFlow } from "../jobs/job-flow.tsx";
 import { JobTable } from "../jobs/job-table.tsx";
 import { Forecast, HoldList } from "./holds.tsx";
 import { PauseButton } from "./pause-button.tsx";
-import facts from "../jobs/job.module.css";
 
 const RECENT_JOBS = 20;
 
@@ -90,34 +89,17 @@ function Facts({ queue, why }: FactsProps) {
     ({ state, queues: taken }) =>
       state === "active" && (taken.length === 0 || taken.includes(name)),
   );
-  const list = [
-    ["Queued", countText(queue.queuedCount)],
-    ["Running", countText(queue.runningCount)],
-    ["At a limit", countText(queue.waitingCount)],
-    ["Scheduled", countText(queue.scheduledCount)],
-    ["Oldest", oldestQueuedAt === null ? null : <Time key="oldest" at={oldestQueuedAt} />],
-    ["Starts", rateText(why?.startedPerSecond)],
-    ["Arrivals", rateText(why?.arrivedPerSecond)],
-    [
-      "Workers",
-      <Link key="workers" to="/cluster">
-        {serving.length}
-      </Link>,
-    ],
-  ] as const;
-  return (
-    <dl className={facts.facts}>
-      {list.map(
-        ([term, value]) =>
-          value !== null && (
-            <div key={term}>
-              <dt>{term}</dt>
-              <dd>{value}</dd>
-            </div>
-          ),
-      )}
-    </dl>
-  );
+  const facts = {
+    Queued: countText(queue.queuedCount),
+    Running: countText(queue.runningCount),
+    "At a limit": countText(queue.waitingCount),
+    Scheduled: countText(queue.scheduledCount),
+    Oldest: oldestQueuedAt !== null && <Time at={oldestQueuedAt} />,
+    Starts: rateText(why?.startedPerSecond),
+    Arrivals: rateText(why?.arrivedPerSecond),
+    Workers: <Link to="/cluster">{serving.length}</Link>,
+  };
+  return <FactList facts={facts} />;
 }
 
 /** "11.8/s", "3/min"; null when there is nothing to say. */

@@ -6,12 +6,11 @@ import { useLacks } from "../../api/identity.ts";
 import { jobs, tasks, workers, type ListedTask } from "../../api/queries.ts";
 import { buttonClass, Guarded } from "../../parts/button.tsx";
 import { Empty, Note } from "../../parts/note.tsx";
-import { Unread, Page, Section } from "../../parts/page.tsx";
+import { FactList, Page, Section, Unread } from "../../parts/page.tsx";
 import { durationText } from "../../parts/time-text.ts";
 import { JobFlow } from "../jobs/job-flow.tsx";
 import { JobTable } from "../jobs/job-table.tsx";
 import { SchemaFields } from "../schema-fields.tsx";
-import styles from "../jobs/job.module.css";
 
 const RECENT_JOBS = 10;
 
@@ -56,12 +55,13 @@ function Details({ task }: { readonly task: ListedTask }) {
   const isServed = connected?.some(
     ({ state, tasks: run }) => state === "active" && run.includes(task.name),
   );
-  const settings = [
-    ["Attempts", task.maxAttempts],
-    ["Time limit of an attempt", task.attemptTimeoutMs],
-    ["Longest wait in the queue", task.queueTimeoutMs],
-    ["Deadline", task.deadlineMs],
-  ] as const;
+  const limitText = (limitMs: number | null) => limitMs !== null && durationText(limitMs);
+  const facts = {
+    Attempts: task.maxAttempts,
+    "Time limit of an attempt": limitText(task.attemptTimeoutMs),
+    "Longest wait in the queue": limitText(task.queueTimeoutMs),
+    Deadline: limitText(task.deadlineMs),
+  };
   return (
     <>
       {task.description !== null && <p>{task.description}</p>}
@@ -70,19 +70,7 @@ function Details({ task }: { readonly task: ListedTask }) {
           <p>Its jobs wait until one does.</p>
         </Note>
       )}
-      {settings.some(([, value]) => value !== null) && (
-        <dl className={styles.facts}>
-          {settings.map(
-            ([name, value]) =>
-              value !== null && (
-                <div key={name}>
-                  <dt>{name}</dt>
-                  <dd>{name === "Attempts" ? value : durationText(value)}</dd>
-                </div>
-              ),
-          )}
-        </dl>
-      )}
+      <FactList facts={facts} />
       <JobFlow of={{ task: task.name }} />
       <Section title="Input">
         <SchemaFields schemaText={task.inputSchemaText} />

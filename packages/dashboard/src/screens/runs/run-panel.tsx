@@ -13,6 +13,7 @@ import { Button, buttonClass } from "../../parts/button.tsx";
 import { numberText } from "../../parts/count-text.ts";
 import { JsonView } from "../../parts/json-view.tsx";
 import { Fault, Note } from "../../parts/note.tsx";
+import { FactList } from "../../parts/page.tsx";
 import { StackTrace } from "../../parts/stack-trace.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
 import { durationText } from "../../parts/time-text.ts";
@@ -154,41 +155,24 @@ function Facts({ step }: { readonly step: RunStep }) {
     startedAt === null || jobStartedAt === null
       ? undefined
       : Math.max(0, Date.parse(jobStartedAt) - Date.parse(startedAt));
-  const facts: readonly (readonly [string, ReactNode])[] = [
-    ["Action", visibleText(stepWords(step))],
-    ["After", needs.length > 0 && visibleText(needs.slice(0, 20).join(", "))],
-    ["Started", startedAt !== null && <ClockTime at={startedAt} />],
-    [
-      finishedAt === null ? "Runs for" : "Took",
-      startedAt !== null && <Took from={startedAt} to={finishedAt} />,
-    ],
-    [
-      (attempt ?? 1) > 1 ? "Earlier attempts" : "Queued for",
+  const facts = {
+    Action: visibleText(stepWords(step)),
+    After: needs.length > 0 && visibleText(needs.slice(0, 20).join(", ")),
+    Started: startedAt !== null && <ClockTime at={startedAt} />,
+    [finishedAt === null ? "Runs for" : "Took"]: startedAt !== null && (
+      <Took from={startedAt} to={finishedAt} />
+    ),
+    [(attempt ?? 1) > 1 ? "Earlier attempts" : "Queued for"]:
       queuedMs !== undefined && durationText(queuedMs),
-    ],
-    ["Goes on", dueAt !== null && <Time at={dueAt} />],
-    ["Attempts", attempt !== null && attempt > 1 && attempt],
-    ["Asked", title !== null && visibleText(title)],
-    [
-      decision?.isApproved === false ? "Rejected by" : "Approved by",
+    "Goes on": dueAt !== null && <Time at={dueAt} />,
+    Attempts: attempt !== null && attempt > 1 && attempt,
+    Asked: title !== null && visibleText(title),
+    [decision?.isApproved === false ? "Rejected by" : "Approved by"]:
       decision !== null && visibleText(decision.by),
-    ],
-    ["Comment", decision !== null && decision.comment !== "" && visibleText(decision.comment)],
-    ["Branches", branches !== null && <Branches {...branches} />],
-  ];
-  return (
-    <dl className={styles.facts}>
-      {facts.map(
-        ([name, value]) =>
-          value !== false && (
-            <div key={name}>
-              <dt>{name}</dt>
-              <dd>{value}</dd>
-            </div>
-          ),
-      )}
-    </dl>
-  );
+    Comment: decision !== null && decision.comment !== "" && visibleText(decision.comment),
+    Branches: branches !== null && <Branches {...branches} />,
+  };
+  return <FactList facts={facts} className={styles.facts} />;
 }
 
 function Branches({ count, started, running, failed }: NonNullable<RunStep["branches"]>) {

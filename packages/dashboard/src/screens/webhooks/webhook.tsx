@@ -7,12 +7,11 @@ import { visibleText } from "../../json/format-json.ts";
 import { Copy } from "../../parts/copy.tsx";
 import { ListTable, ShowMore } from "../../parts/list-table.tsx";
 import { Empty, Fault } from "../../parts/note.tsx";
-import { Page, Section, Unread } from "../../parts/page.tsx";
+import { FactList, Page, Section, Unread } from "../../parts/page.tsx";
 import { ShortId } from "../../parts/short-id.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
 import table from "../../parts/table.module.css";
 import { Time } from "../../parts/time.tsx";
-import job from "../jobs/job.module.css";
 import jobs from "../jobs/jobs.module.css";
 import { SCHEME_NAMES, targetText } from "./webhook-words.ts";
 import styles from "./webhooks.module.css";
@@ -58,17 +57,7 @@ function Definition({ webhook }: { readonly webhook: Webhook }) {
         <code>{webhook.url}</code>
         <Copy text={webhook.url} what="the URL" />
       </p>
-      <dl className={job.facts}>
-        {Object.entries(facts).map(
-          ([name, value]) =>
-            value !== null && (
-              <div key={name}>
-                <dt>{name}</dt>
-                <dd>{value}</dd>
-              </div>
-            ),
-        )}
-      </dl>
+      <FactList facts={facts} />
     </>
   );
 }
