@@ -1,4 +1,11 @@
-import { type ReactNode, type SubmitEvent, useEffect, useRef, useState } from "react";
+import {
+  useEffect,
+  useRef,
+  useState,
+  type ButtonHTMLAttributes,
+  type ReactNode,
+  type SubmitEvent,
+} from "react";
 import { Button } from "./button.tsx";
 import styles from "./dialog.module.css";
 
@@ -35,6 +42,24 @@ export function Dialog({ title, look = "plain", onClose, children }: DialogProps
         </div>
       )}
     </dialog>
+  );
+}
+
+interface ConfirmProps extends ButtonHTMLAttributes<HTMLButtonElement> {
+  readonly action: string;
+  readonly isDanger?: boolean;
+  readonly onBack: () => void;
+}
+
+/** The last row of a dialog: Back, and the button that submits. Other attributes go to the latter. */
+export function Confirm({ action, isDanger = false, onBack, ...attributes }: ConfirmProps) {
+  return (
+    <div className={styles.buttons}>
+      <Button onClick={onBack}>Back</Button>
+      <Button type="submit" look={isDanger ? "danger" : "main"} {...attributes}>
+        {action}
+      </Button>
+    </div>
   );
 }
 
@@ -90,12 +115,7 @@ export function ReasonDialog(props: ReasonDialogProps) {
       <form onSubmit={confirm} className={styles.form}>
         <Field label="Reason (optional)" value={text} onChange={setText} />
         {props.children}
-        <div className={styles.buttons}>
-          <Button onClick={onClose}>Back</Button>
-          <Button type="submit" look={isDanger ? "danger" : "main"}>
-            {action}
-          </Button>
-        </div>
+        <Confirm action={action} isDanger={isDanger} onBack={onClose} />
       </form>
     </Dialog>
   );

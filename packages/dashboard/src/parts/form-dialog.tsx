@@ -5,7 +5,7 @@ import { type SubmitEvent, useState, type ReactNode } from "react";
 import type { Permission } from "../api/identity.ts";
 import { visibleText } from "../json/format-json.ts";
 import { Button } from "./button.tsx";
-import { Dialog } from "./dialog.tsx";
+import { Confirm, Dialog } from "./dialog.tsx";
 import { Fault } from "./note.tsx";
 import styles from "./dialog.module.css";
 
@@ -47,12 +47,7 @@ export function FormDialog({
       <form onSubmit={submit} className={styles.fields}>
         {children}
         {error !== null && <Fault error={error} title="That did not work" />}
-        <div className={styles.buttons}>
-          <Button onClick={onClose}>Back</Button>
-          <Button type="submit" look={isDanger ? "danger" : "main"} disabled={isPending}>
-            {action}
-          </Button>
-        </div>
+        <Confirm action={action} isDanger={isDanger} disabled={isPending} onBack={onClose} />
       </form>
     </Dialog>
   );

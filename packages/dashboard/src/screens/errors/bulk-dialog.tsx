@@ -10,7 +10,7 @@ import type { JobFilter } from "../../job-filter.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
 import { numberText } from "../../parts/count-text.ts";
-import { Dialog, Field } from "../../parts/dialog.tsx";
+import { Confirm, Dialog, Field } from "../../parts/dialog.tsx";
 import { Fault } from "../../parts/note.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
 import { Time } from "../../parts/time.tsx";
@@ -154,16 +154,12 @@ function Question({ kind, data, isSent, onClose, onConfirm }: QuestionProps) {
       </ul>
       {kind === "cancel" && <Field label="Reason (optional)" value={reason} onChange={setReason} />}
       {mustType && <Field label={`Type ${count} to continue`} value={typed} onChange={setTyped} />}
-      <div className={styles.buttons}>
-        <Button onClick={onClose}>Back</Button>
-        <Button
-          type="submit"
-          look={kind === "cancel" ? "danger" : "main"}
-          disabled={isSent || (mustType && typed.replaceAll(/\D/g, "") !== String(count))}
-        >
-          {words.action}
-        </Button>
-      </div>
+      <Confirm
+        action={words.action}
+        isDanger={kind === "cancel"}
+        disabled={isSent || (mustType && typed.replaceAll(/\D/g, "") !== String(count))}
+        onBack={onClose}
+      />
     </form>
   );
 }

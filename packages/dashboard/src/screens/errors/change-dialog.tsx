@@ -1,8 +1,7 @@
 import { type SubmitEvent, useState } from "react";
 import { formatJson } from "../../json/format-json.ts";
 import { jsonFault } from "../../json/json-fault.ts";
-import { Button } from "../../parts/button.tsx";
-import { Dialog } from "../../parts/dialog.tsx";
+import { Confirm, Dialog } from "../../parts/dialog.tsx";
 import { JsonEditor } from "../../parts/json-editor.tsx";
 import styles from "./change-dialog.module.css";
 
@@ -36,17 +35,13 @@ export function ChangeDialog(props: ChangeDialogProps) {
       <form onSubmit={confirm} className={styles.form}>
         <p className={styles.consequence}>{consequence}</p>
         {input !== undefined && <JsonEditor label={inputLabel} value={text} onChange={setText} />}
-        <div className={styles.buttons}>
-          <Button onClick={onClose}>Back</Button>
-          <Button
-            type="submit"
-            look={isDanger ? "danger" : "main"}
-            disabled={fault !== undefined}
-            title={fault}
-          >
-            {action}
-          </Button>
-        </div>
+        <Confirm
+          action={action}
+          isDanger={isDanger}
+          disabled={fault !== undefined}
+          title={fault}
+          onBack={onClose}
+        />
       </form>
     </Dialog>
   );

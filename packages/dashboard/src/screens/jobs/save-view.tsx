@@ -1,7 +1,6 @@
 import { type SubmitEvent, useState } from "react";
 import type { JobFilter } from "../../job-filter.ts";
-import { Button } from "../../parts/button.tsx";
-import { Dialog, Field } from "../../parts/dialog.tsx";
+import { Confirm, Dialog, Field } from "../../parts/dialog.tsx";
 import dialog from "../../parts/dialog.module.css";
 import { saveView, viewOf } from "../../saved-views.ts";
 
@@ -25,12 +24,7 @@ export function SaveView({ filter, onClose }: SaveViewProps) {
       </p>
       <form onSubmit={onSubmit} className={dialog.form}>
         <Field label="Name" value={name} onChange={setName} />
-        <div className={dialog.buttons}>
-          <Button onClick={onClose}>Back</Button>
-          <Button type="submit" look="main" disabled={name.trim() === ""}>
-            Save
-          </Button>
-        </div>
+        <Confirm action="Save" disabled={name.trim() === ""} onBack={onClose} />
       </form>
     </Dialog>
   );

@@ -7,7 +7,8 @@ import type { Limit } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
 import { countText } from "../../parts/count-text.ts";
-import { Dialog, Field } from "../../parts/dialog.tsx";
+import dialog from "../../parts/dialog.module.css";
+import { Confirm, Dialog, Field } from "../../parts/dialog.tsx";
 import { Table } from "../../parts/list-table.tsx";
 import { Empty, Fault } from "../../parts/note.tsx";
 import { Page, Unread } from "../../parts/page.tsx";
@@ -224,7 +225,7 @@ function LimitDialog({ limit, updatedAt, onClose }: Edited & { readonly onClose:
         <label>
           Others
           <select
-            className={styles.select}
+            className={dialog.select}
             value={wish.whenFull ?? "wait"}
             onChange={({ target: { value } }) => {
               const whenFull = WHEN_FULL.find((choice) => choice === value) ?? null;
@@ -246,12 +247,7 @@ function LimitDialog({ limit, updatedAt, onClose }: Edited & { readonly onClose:
         {field("For each (for example ${input.customer})", "key")}
         {field("A job counts as (default 1)", "permits")}
         {save.error !== null && <Fault error={save.error} title="The limit was not saved" />}
-        <div className={styles.buttons}>
-          <Button onClick={onClose}>Back</Button>
-          <Button type="submit" look="main" disabled={wish.name === "" || save.isPending}>
-            Save
-          </Button>
-        </div>
+        <Confirm action="Save" disabled={wish.name === "" || save.isPending} onBack={onClose} />
       </form>
     </Dialog>
   );
@@ -295,7 +291,7 @@ function RateFields({ rate = null, onChange }: RateFieldsProps) {
       <label>
         Time
         <select
-          className={styles.select}
+          className={dialog.select}
           value={perMs}
           onChange={(event) => {
             const nextMs = Number(event.target.value);

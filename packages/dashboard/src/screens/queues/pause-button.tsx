@@ -5,7 +5,8 @@ import { serverNow } from "../../api/client.ts";
 import { pause, type PauseTarget, type PauseWish, resume } from "../../api/queries.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
-import { Dialog, Field } from "../../parts/dialog.tsx";
+import dialog from "../../parts/dialog.module.css";
+import { Confirm, Dialog, Field } from "../../parts/dialog.tsx";
 import { Fault } from "../../parts/note.tsx";
 import styles from "./pause-button.module.css";
 
@@ -127,7 +128,7 @@ function PauseDialog({ target: { kind, name }, action, onClose, onConfirm }: Pau
   };
   return (
     <Dialog title={`${action} ${visibleText(name)}?`} onClose={onClose}>
-      <p className={styles.consequence}>{CONSEQUENCES[kind]}</p>
+      <p className={dialog.consequence}>{CONSEQUENCES[kind]}</p>
       <form onSubmit={onSubmit} className={styles.form}>
         <Field label="Reason (optional)" value={reason} onChange={setReason} />
         {kind === "worker" && (
@@ -144,7 +145,7 @@ function PauseDialog({ target: { kind, name }, action, onClose, onConfirm }: Pau
           <label>
             How long
             <select
-              className={styles.select}
+              className={dialog.select}
               value={length}
               onChange={(event) => setLength(Number(event.target.value))}
             >
@@ -156,12 +157,7 @@ function PauseDialog({ target: { kind, name }, action, onClose, onConfirm }: Pau
             </select>
           </label>
         )}
-        <div className={styles.buttons}>
-          <Button onClick={onClose}>Back</Button>
-          <Button type="submit" look="main">
-            {action}
-          </Button>
-        </div>
+        <Confirm action={action} onBack={onClose} />
       </form>
     </Dialog>
   );

@@ -3,9 +3,8 @@ import { useQuery } from "@tanstack/react-query";
 import { retryPlan } from "../../api/run-triage.ts";
 import type { RetryPlan, Run } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
-import { Button } from "../../parts/button.tsx";
 import { numberText } from "../../parts/count-text.ts";
-import { Dialog } from "../../parts/dialog.tsx";
+import { Confirm, Dialog } from "../../parts/dialog.tsx";
 import { ListTable } from "../../parts/list-table.tsx";
 import { Fault } from "../../parts/note.tsx";
 import dialog from "../../parts/dialog.module.css";
@@ -29,12 +28,12 @@ export function RetryDialog({ run, onClose, onConfirm }: RetryDialogProps) {
         {isPending && <p>Planning …</p>}
         {error !== null && <Fault error={error} title="The run cannot be retried now" />}
         {data !== undefined && <Plan {...data} />}
-        <div className={dialog.buttons}>
-          <Button onClick={onClose}>Back</Button>
-          <Button look="main" disabled={data === undefined} onClick={confirm}>
-            Retry the run
-          </Button>
-        </div>
+        <Confirm
+          action="Retry the run"
+          disabled={data === undefined}
+          onClick={confirm}
+          onBack={onClose}
+        />
       </div>
     </Dialog>
   );

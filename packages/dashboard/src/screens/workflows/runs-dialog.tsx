@@ -9,7 +9,7 @@ import type { RunChanges } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
 import { numberText } from "../../parts/count-text.ts";
-import { Dialog, Field } from "../../parts/dialog.tsx";
+import { Confirm, Dialog, Field } from "../../parts/dialog.tsx";
 import { Fault } from "../../parts/note.tsx";
 import { ShortId } from "../../parts/short-id.tsx";
 import table from "../../parts/table.module.css";
@@ -142,16 +142,13 @@ function Question({ kind, preview: { items, matchedCount }, onClose, onConfirm }
         <Field label="Reason (optional)" value={reason} onChange={setReason} />
       )}
       {mustType && <Field label={`Type ${count} to continue`} value={typed} onChange={setTyped} />}
-      <div className={dialog.buttons}>
-        <Button onClick={onClose}>Back</Button>
-        <Button
-          look={kind === "cancel" ? "danger" : "main"}
-          disabled={mustType && typed.replaceAll(/\D/g, "") !== String(count)}
-          onClick={() => onConfirm(reason.trim() || undefined)}
-        >
-          {verb} them
-        </Button>
-      </div>
+      <Confirm
+        action={`${verb} them`}
+        isDanger={kind === "cancel"}
+        disabled={mustType && typed.replaceAll(/\D/g, "") !== String(count)}
+        onClick={() => onConfirm(reason.trim() || undefined)}
+        onBack={onClose}
+      />
     </>
   );
 }
