@@ -14,6 +14,9 @@ interface FormDialogProps {
   readonly action: string;
   readonly isDanger?: boolean;
   readonly isWide?: boolean;
+  /** It cannot be submitted yet. */
+  readonly isIncomplete?: boolean;
+  readonly faultTitle?: string;
   /** The dialog closes when it has succeeded. Otherwise it shows the error, and keeps what was typed. */
   readonly onSubmit: () => Promise<unknown>;
   readonly onClose: () => void;
@@ -26,6 +29,8 @@ export function FormDialog({
   action,
   isDanger = false,
   isWide = false,
+  isIncomplete = false,
+  faultTitle = "That did not work",
   onSubmit,
   onClose,
   children,
@@ -46,8 +51,13 @@ export function FormDialog({
     <Dialog title={title} look={isWide ? "wide" : "plain"} onClose={onClose}>
       <form onSubmit={submit} className={styles.fields}>
         {children}
-        {error !== null && <Fault error={error} title="That did not work" />}
-        <Confirm action={action} isDanger={isDanger} disabled={isPending} onBack={onClose} />
+        {error !== null && <Fault error={error} title={faultTitle} />}
+        <Confirm
+          action={action}
+          isDanger={isDanger}
+          disabled={isIncomplete || isPending}
+          onBack={onClose}
+        />
       </form>
     </Dialog>
   );

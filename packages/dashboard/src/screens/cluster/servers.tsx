@@ -1,6 +1,6 @@
-import { useMutation, useQueryClient } from "@tanstack/react-query";
 import { useState } from "react";
 import { drainServer } from "../../api/queries.ts";
+import { useChange } from "../../api/use-change.ts";
 import type { Server } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
@@ -88,11 +88,7 @@ export function Mismatches({ servers: all }: { readonly servers: readonly Server
 /** Takes a server out before its machine is stopped. */
 function DrainServer({ server: { name, isDraining } }: { readonly server: Server }) {
   const [isAsking, setAsking] = useState(false);
-  const client = useQueryClient();
-  const drain = useMutation({
-    mutationFn: () => drainServer(name, !isDraining),
-    onSettled: () => client.invalidateQueries(),
-  });
+  const drain = useChange(() => drainServer(name, !isDraining));
   const words = isDraining ? "End maintenance" : "Drain";
   return (
     <>

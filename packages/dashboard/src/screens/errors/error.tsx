@@ -1,4 +1,4 @@
-import { useInfiniteQuery, useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
+import { useInfiniteQuery, useQuery } from "@tanstack/react-query";
 import { Link, useParams, useSearch } from "@tanstack/react-router";
 import { useState } from "react";
 
@@ -6,6 +6,7 @@ import { errors, isOpen, markKnown, unmarkKnown, type ErrorGroup } from "../../a
 import { useMay } from "../../api/identity.ts";
 import { jobs } from "../../api/queries.ts";
 import { runPages } from "../../api/runs.ts";
+import { useChange } from "../../api/use-change.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { BarChart } from "../../parts/bar-chart.tsx";
 import { Button } from "../../parts/button.tsx";
@@ -125,11 +126,7 @@ export function ErrorScreen() {
 function Known({ group }: { readonly group: ErrorGroup }) {
   const [isAsking, setAsking] = useState(false);
   const [note, setNote] = useState(group.known?.note ?? "");
-  const client = useQueryClient();
-  const unmark = useMutation({
-    mutationFn: () => unmarkKnown(group.fingerprint),
-    onSettled: () => client.invalidateQueries(),
-  });
+  const unmark = useChange(() => unmarkKnown(group.fingerprint));
   return (
     <>
       {isOpen(group) && (

@@ -1,14 +1,16 @@
-import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
+import { useQuery } from "@tanstack/react-query";
 import { Pencil, Plus, Trash2 } from "lucide-react";
-import { type SubmitEvent, useState } from "react";
+import { useState } from "react";
 
 import { OFTEN, deleteLimit, type LimitWish, limits, putLimit } from "../../api/queries.ts";
+import { useChange } from "../../api/use-change.ts";
 import type { Limit } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
 import { countText } from "../../parts/count-text.ts";
 import dialog from "../../parts/dialog.module.css";
-import { Confirm, Dialog, Field } from "../../parts/dialog.tsx";
+import { Field } from "../../parts/dialog.tsx";
+import { FormDialog } from "../../parts/form-dialog.tsx";
 import { Table } from "../../parts/list-table.tsx";
 import { Empty, Fault } from "../../parts/note.tsx";
 import { Page, Unread } from "../../parts/page.tsx";
@@ -91,11 +93,7 @@ function LimitRow({ limit, onEdit }: LimitRowProps) {
   const { updatedAt, keys, ...wish } = limit;
   const { name, count, rate, whenFull } = wish;
   const [isDeleting, setDeleting] = useState(false);
-  const client = useQueryClient();
-  const remove = useMutation({
-    mutationFn: () => deleteLimit(name),
-    onSettled: () => client.invalidateQueries(),
-  });
+  const remove = useChange(() => deleteLimit(name));
   return (
     <tr className={table.row}>
       <td className={table.wide}>
@@ -188,18 +186,6 @@ function scopeText({ queue = null, task = null, key = null, permits = null }: Li
 function LimitDialog({ limit, updatedAt, onClose }: Edited & { readonly onClose: () => void }) {
   const isNew = limit.name === "";
   const [wish, setWish] = useState(limit);
-  const client = useQueryClient();
-  const save = useMutation({
-    mutationFn: () => putLimit(wish, updatedAt),
-    onSuccess: () => {
-      void client.invalidateQueries();
-      onClose();
-    },
-  });
-  const onSubmit = (event: SubmitEvent) => {
-    event.preventDefault();
-    save.mutate();
-  };
   const field = (label: string, name: "queue" | "task" | "key" | "permits") => (
     <Field
       label={label}
@@ -208,48 +194,51 @@ function LimitDialog({ limit, updatedAt, onClose }: Edited & { readonly onClose:
     />
   );
   return (
-    <Dialog title={isNew ? "New limit" : `Edit ${visibleText(limit.name)}`} onClose={onClose}>
-      <form onSubmit={onSubmit} className={styles.form}>
-        {isNew && (
-          <Field
-            label="Name"
-            value={wish.name}
-            onChange={(name) => setWish({ ...wish, name: name.trim() })}
-          />
-        )}
+    <FormDialog
+      title={isNew ? "New limit" : `Edit ${visibleText(limit.name)}`}
+      action="Save"
+      faultTitle="The limit was not saved"
+      isIncomplete={wish.name === ""}
+      onSubmit={() => putLimit(wish, updatedAt)}
+      onClose={onClose}
+    >
+      {isNew && (
         <Field
-          label="Jobs at the same time"
-          value={String(wish.count ?? "")}
-          onChange={(count) => setWish({ ...wish, count: numberOf(count) })}
+          label="Name"
+          value={wish.name}
+          onChange={(name) => setWish({ ...wish, name: name.trim() })}
         />
-        <label>
-          Others
-          <select
-            className={dialog.select}
-            value={wish.whenFull ?? "wait"}
-            onChange={({ target: { value } }) => {
-              const whenFull = WHEN_FULL.find((choice) => choice === value) ?? null;
-              setWish({ ...wish, whenFull });
-            }}
-          >
-            {WHEN_FULL.map((choice) => (
-              <option key={choice} value={choice}>
-                {CHOICES[choice]}
-              </option>
-            ))}
-          </select>
-        </label>
-        <RateFields rate={wish.rate} onChange={(rate) => setWish({ ...wish, rate })} />
-        <div className={styles.pair}>
-          {field("Only this task", "task")}
-          {field("Only this queue", "queue")}
-        </div>
-        {field("For each (for example ${input.customer})", "key")}
-        {field("A job counts as (default 1)", "permits")}
-        {save.error !== null && <Fault error={save.error} title="The limit was not saved" />}
-        <Confirm action="Save" disabled={wish.name === "" || save.isPending} onBack={onClose} />
-      </form>
-    </Dialog>
+      )}
+      <Field
+        label="Jobs at the same time"
+        value={String(wish.count ?? "")}
+        onChange={(count) => setWish({ ...wish, count: numberOf(count) })}
+      />
+      <label>
+        Others
+        <select
+          className={dialog.select}
+          value={wish.whenFull ?? "wait"}
+          onChange={({ target: { value } }) => {
+            const whenFull = WHEN_FULL.find((choice) => choice === value) ?? null;
+            setWish({ ...wish, whenFull });
+          }}
+        >
+          {WHEN_FULL.map((choice) => (
+            <option key={choice} value={choice}>
+              {CHOICES[choice]}
+            </option>
+          ))}
+        </select>
+      </label>
+      <RateFields rate={wish.rate} onChange={(rate) => setWish({ ...wish, rate })} />
+      <div className={styles.pair}>
+        {field("Only this task", "task")}
+        {field("Only this queue", "queue")}
+      </div>
+      {field("For each (for example ${input.customer})", "key")}
+      {field("A job counts as (default 1)", "permits")}
+    </FormDialog>
   );
 }
 

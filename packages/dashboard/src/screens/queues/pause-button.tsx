@@ -1,8 +1,8 @@
-import { useMutation, useQueryClient } from "@tanstack/react-query";
 import { Pause, Play } from "lucide-react";
 import { type SubmitEvent, useState } from "react";
 import { serverNow } from "../../api/client.ts";
 import { pause, type PauseTarget, type PauseWish, resume } from "../../api/queries.ts";
+import { useChange } from "../../api/use-change.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
 import dialog from "../../parts/dialog.module.css";
@@ -44,11 +44,7 @@ interface PauseButtonProps extends PauseTarget {
 export function PauseButton({ isPaused, ...props }: PauseButtonProps) {
   const [isAsking, setAsking] = useState(false);
   const { kind, name, look = "plain", words = "Pause", shortcut } = props;
-  const client = useQueryClient();
-  const stop = useMutation({
-    mutationFn: (wish: PauseWish) => pause({ kind, name }, wish),
-    onSettled: () => client.invalidateQueries(),
-  });
+  const stop = useChange((wish: PauseWish) => pause({ kind, name }, wish));
   if (isPaused) return <ResumeButton kind={kind} name={name} shortcut={shortcut} />;
   return (
     <>
@@ -81,11 +77,7 @@ interface ResumeButtonProps extends PauseTarget {
 }
 
 export function ResumeButton({ kind, name, shortcut }: ResumeButtonProps) {
-  const client = useQueryClient();
-  const start = useMutation({
-    mutationFn: () => resume({ kind, name }),
-    onSettled: () => client.invalidateQueries(),
-  });
+  const start = useChange(() => resume({ kind, name }));
   return (
     <>
       <Button
