@@ -10,16 +10,16 @@ import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
 import { numberText } from "../../parts/count-text.ts";
 import { Table } from "../../parts/list-table.tsx";
-import { Empty, Fault, Note } from "../../parts/note.tsx";
+import { Fault, Note } from "../../parts/note.tsx";
 import { FactList, Page, Section, Unread } from "../../parts/page.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
 import table from "../../parts/table.module.css";
 import { ExactTime, Took } from "../../parts/time.tsx";
+import { UnknownId } from "../jobs/unknown-id.tsx";
 import { BULK_DONE, BULK_TITLES } from "./bulk-words.ts";
 import styles from "./bulk-change.module.css";
 import { FilterWords } from "../jobs/filter-words.tsx";
 import { JobTable } from "../jobs/job-table.tsx";
-import { KeptUntil } from "../jobs/kept-until.tsx";
 
 /** One change of many jobs: what was chosen, how far it is, and what became of the jobs. */
 export function BulkChangeScreen() {
@@ -28,7 +28,7 @@ export function BulkChangeScreen() {
   const client = useQueryClient();
   const changedCount = data?.changedCount;
   useEffect(() => forgetLeftLists(client), [client, changedCount]);
-  if (error instanceof Refusal && error.status === 404) return <Gone id={id} />;
+  if (error instanceof Refusal && error.status === 404) return <UnknownId id={id} what="change" />;
   if (data === undefined) return <Unread title="Bulk change" error={error} />;
   return (
     <Page
@@ -163,18 +163,5 @@ function More({ shown, all }: { readonly shown: number; readonly all: number }) 
     <span className={styles.skipped}>
       the first {numberText(shown)} of {numberText(all)}
     </span>
-  );
-}
-
-function Gone({ id }: { readonly id: string }) {
-  return (
-    <Page title="No such bulk change" above={<Link to="/bulk">Bulk changes</Link>}>
-      <Empty title="There is no bulk change with this id">
-        <p>
-          <code>{visibleText(id)}</code>
-        </p>
-        <KeptUntil id={id} what="change" />
-      </Empty>
-    </Page>
   );
 }

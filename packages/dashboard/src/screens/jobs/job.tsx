@@ -16,7 +16,7 @@ import { Copy } from "../../parts/copy.tsx";
 import { ReasonDialog } from "../../parts/dialog.tsx";
 import { FormDialog } from "../../parts/form-dialog.tsx";
 import { JsonView } from "../../parts/json-view.tsx";
-import { Empty, Fault, Note } from "../../parts/note.tsx";
+import { Fault, Note } from "../../parts/note.tsx";
 import { FactList, Page, Section, Unread } from "../../parts/page.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
 import { durationText } from "../../parts/time-text.ts";
@@ -27,8 +27,8 @@ import { JobLife } from "./job-life.tsx";
 import { JobLog } from "./job-log.tsx";
 import { ParentNote } from "../runs/parent-note.tsx";
 import { originalOf, RepairNote, useRepair, type Repair } from "./job-repair.tsx";
-import { KeptUntil } from "./kept-until.tsx";
 import styles from "./job.module.css";
+import { UnknownId } from "./unknown-id.tsx";
 
 /** Everything about one job: what happened, why, and what can be done about it. */
 export function JobScreen() {
@@ -267,14 +267,5 @@ function Gone({ id }: { readonly id: string }) {
   });
   if (isLoading) return null;
   if (data !== undefined) return <Navigate to="/runs/$id" params={{ id }} replace />;
-  return (
-    <Page title="No such job" above={<Link to="/jobs">Jobs</Link>}>
-      <Empty title="There is no job with this id">
-        <p>
-          <code>{visibleText(id)}</code>
-        </p>
-        <KeptUntil id={id} what="job" />
-      </Empty>
-    </Page>
-  );
+  return <UnknownId id={id} what="job" />;
 }

@@ -9,14 +9,14 @@ import type { Run, RunStep } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { CopyAs } from "../../parts/copy-as.tsx";
 import { Copy } from "../../parts/copy.tsx";
-import { Empty, Note } from "../../parts/note.tsx";
+import { Note } from "../../parts/note.tsx";
 import { Page, Unread } from "../../parts/page.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
 import { ExactTime, Time, Took } from "../../parts/time.tsx";
 import { failureText } from "../../run/failure-text.ts";
 import { RUN_VIEWS, type RunView } from "../../run/run-address.ts";
 import { stepTree } from "../../run/step-tree.ts";
-import { KeptUntil } from "../jobs/kept-until.tsx";
+import { UnknownId } from "../jobs/unknown-id.tsx";
 import { RunHolds } from "../queues/holds.tsx";
 import { nameOf, stateOf } from "../workflows/run-list.tsx";
 import { ParentNote } from "./parent-note.tsx";
@@ -40,7 +40,7 @@ export function RunScreen() {
   const { skip = "" } = useSearch({ from: "/runs/$id" });
   const offset = /^\d{1,9}$/.test(skip) ? Number(skip) : undefined;
   const { data, error } = useQuery(runQuery(id, offset));
-  if (isGone(error)) return <Gone id={id} />;
+  if (isGone(error)) return <UnknownId id={id} what="run" />;
   if (data === undefined) return <Unread title="Run" error={error} />;
   const { run } = data;
   return (
@@ -217,18 +217,5 @@ function Views({ details }: { readonly details: RunDetails }) {
       />
       <History run={run} />
     </div>
-  );
-}
-
-function Gone({ id }: { readonly id: string }) {
-  return (
-    <Page title="No such run" above={<Link to="/runs">Runs</Link>}>
-      <Empty title="There is no run with this id">
-        <p>
-          <code>{visibleText(id)}</code>
-        </p>
-        <KeptUntil id={id} what="run" />
-      </Empty>
-    </Page>
   );
 }

@@ -1,18 +1,43 @@
 import { useQuery } from "@tanstack/react-query";
+import { Link } from "@tanstack/react-router";
 import { serverNow } from "../../api/client.ts";
 import { settings } from "../../api/queries.ts";
+import { visibleText } from "../../json/format-json.ts";
+import { Empty } from "../../parts/note.tsx";
+import { Page } from "../../parts/page.tsx";
 import { ExactTime } from "../../parts/time.tsx";
 
 const DAY_MS = 24 * 60 * 60_000;
 const UUID_V7 = /^([\da-f]{8})-([\da-f]{4})-7[\da-f]{3}-[89ab][\da-f]{3}-[\da-f]{12}$/i;
 
-interface KeptUntilProps {
+const KINDS = {
+  job: { noun: "job", list: "Jobs", to: "/jobs" },
+  run: { noun: "run", list: "Runs", to: "/runs" },
+  change: { noun: "bulk change", list: "Bulk changes", to: "/bulk" },
+} as const;
+
+interface UnknownIdProps {
   readonly id: string;
-  readonly what: "job" | "run" | "change";
+  readonly what: keyof typeof KINDS;
+}
+
+/** The page for an id that is not found. */
+export function UnknownId({ id, what }: UnknownIdProps) {
+  const { noun, list, to } = KINDS[what];
+  return (
+    <Page title={`No such ${noun}`} above={<Link to={to}>{list}</Link>}>
+      <Empty title={`There is no ${noun} with this id`}>
+        <p>
+          <code>{visibleText(id)}</code>
+        </p>
+        <KeptUntil id={id} what={what} />
+      </Empty>
+    </Page>
+  );
 }
 
 /** Says of an id that is not found until when its job or run was kept. Ids hold the time at which they were made. */
-export function KeptUntil({ id, what }: KeptUntilProps) {
+function KeptUntil({ id, what }: UnknownIdProps) {
   const { data } = useQuery(settings);
   const [, high, low] = UUID_V7.exec(id) ?? [];
   if (high === undefined || low === undefined) return <p>No {what} has an id of this form.</p>;
