@@ -1,14 +1,14 @@
-import { useInfiniteQuery, useQuery } from "@tanstack/react-query";
+import { useQuery } from "@tanstack/react-query";
 import { Link, useParams } from "@tanstack/react-router";
-import { explanation, jobs, queues, workers } from "../../api/queries.ts";
+import { explanation, queues, workers } from "../../api/queries.ts";
 import type { Explanation, Queue } from "../../gen/api.ts";
 import { countText } from "../../parts/count-text.ts";
 import { Empty } from "../../parts/note.tsx";
-import { FactList, Page, Section, Unread } from "../../parts/page.tsx";
+import { FactList, Page, Unread } from "../../parts/page.tsx";
 import { Time } from "../../parts/time.tsx";
 import { JobFlow } from "../jobs/job-flow.tsx";
-import { JobTable } from "../jobs/job-table.tsx";
 import { Forecast, HoldList } from "./holds.tsx";
+import { LatestJobs } from "./latest-jobs.tsx";
 import { PauseButton } from "./pause-button.tsx";
 
 const RECENT_JOBS = 20;
@@ -44,8 +44,6 @@ export function QueueScreen() {
 function Details({ queue }: { readonly queue: Queue }) {
   const { name, queuedCount } = queue;
   const { data: why } = useQuery(explanation("queues", name));
-  const recent = useInfiniteQuery(jobs({ queue: name }, RECENT_JOBS));
-  const latest = recent.data?.pages[0]?.items ?? [];
   const holds = why?.holds ?? [];
   return (
     <>
@@ -61,18 +59,7 @@ function Details({ queue }: { readonly queue: Queue }) {
       )}
       <Facts queue={queue} why={why} />
       <JobFlow of={{ queue: name }} />
-      {latest.length > 0 && (
-        <Section
-          title="Latest jobs"
-          beside={
-            <Link to="/jobs" search={{ queue: name }}>
-              All jobs
-            </Link>
-          }
-        >
-          <JobTable jobs={latest} />
-        </Section>
-      )}
+      <LatestJobs of={{ queue: name }} count={RECENT_JOBS} />
     </>
   );
 }

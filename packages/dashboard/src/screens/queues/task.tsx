@@ -1,16 +1,16 @@
-import { useInfiniteQuery, useQuery } from "@tanstack/react-query";
+import { useQuery } from "@tanstack/react-query";
 import { Link, useParams } from "@tanstack/react-router";
 import { Play } from "lucide-react";
 
 import { useLacks } from "../../api/identity.ts";
-import { jobs, tasks, workers, type ListedTask } from "../../api/queries.ts";
+import { tasks, workers, type ListedTask } from "../../api/queries.ts";
 import { buttonClass, Guarded } from "../../parts/button.tsx";
 import { Empty, Note } from "../../parts/note.tsx";
 import { FactList, Page, Section, Unread } from "../../parts/page.tsx";
 import { durationText } from "../../parts/time-text.ts";
 import { JobFlow } from "../jobs/job-flow.tsx";
-import { JobTable } from "../jobs/job-table.tsx";
 import { SchemaFields } from "../schema-fields.tsx";
+import { LatestJobs } from "./latest-jobs.tsx";
 
 const RECENT_JOBS = 10;
 
@@ -50,8 +50,6 @@ export function TaskScreen() {
 
 function Details({ task }: { readonly task: ListedTask }) {
   const { data: connected } = useQuery({ ...workers, enabled: !useLacks("workers:read") });
-  const recent = useInfiniteQuery(jobs({ task: task.name }, RECENT_JOBS));
-  const latest = recent.data?.pages[0]?.items ?? [];
   const isServed = connected?.some(
     ({ state, tasks: run }) => state === "active" && run.includes(task.name),
   );
@@ -75,18 +73,7 @@ function Details({ task }: { readonly task: ListedTask }) {
       <Section title="Input">
         <SchemaFields schemaText={task.inputSchemaText} />
       </Section>
-      {latest.length > 0 && (
-        <Section
-          title="Latest jobs"
-          beside={
-            <Link to="/jobs" search={{ task: task.name }}>
-              All jobs
-            </Link>
-          }
-        >
-          <JobTable jobs={latest} />
-        </Section>
-      )}
+      <LatestJobs of={{ task: task.name }} count={RECENT_JOBS} />
     </>
   );
 }
