@@ -3,7 +3,8 @@ import { queryOptions } from "@tanstack/react-query";
 import type { BulkKind } from "../frozen-filter.ts";
 import type { BulkChange, BulkChangeWithJobs, Job, JobCounts, JobPage } from "../gen/api.ts";
 import type { JobFilter } from "../job-filter.ts";
-import { call, parse } from "./client.ts";
+import { call, get, parse } from "./client.ts";
+import { items } from "./queries.ts";
 
 const SAMPLE_JOBS = 4;
 
@@ -51,10 +52,7 @@ const LIST_MS = 5_000;
 /** The latest changes of many jobs. */
 export const bulkChanges = queryOptions({
   queryKey: ["bulk changes"],
-  queryFn: async ({ signal }) => {
-    const text = await call("GET", "bulk-changes", { signal });
-    return parse<{ readonly items: readonly BulkChange[] }>(text).items;
-  },
+  queryFn: ({ signal }) => items<BulkChange>("bulk-changes", signal),
   refetchInterval: LIST_MS,
 });
 
@@ -63,7 +61,7 @@ export const bulkChange = (id: string) =>
     queryKey: ["bulk changes", id],
     queryFn: async ({ signal }) => {
       const path = `bulk-changes/${encodeURIComponent(id)}`;
-      return parse<BulkChangeWithJobs>(await call("GET", path, { signal }));
+      return get<BulkChangeWithJobs>(path, { signal });
     },
     refetchInterval: ({ state }) => state.data?.state === "running" && RUNNING_MS,
   });

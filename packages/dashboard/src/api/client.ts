@@ -94,6 +94,11 @@ export async function call(
   return text;
 }
 
+/** Reads a JSON answer that has no payloads to keep exact. @throws Refusal, Unreachable */
+export async function get<Answer>(path: string, options: CallOptions): Promise<Answer> {
+  return parse<Answer>(await call("GET", path, options));
+}
+
 /** The ETag of a resource with this `updatedAt` or version; null for a new one. */
 export function tagOf(version: string | number | undefined): string | null {
   return version === undefined ? null : `"${version}"`;

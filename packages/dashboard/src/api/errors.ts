@@ -5,7 +5,7 @@ import type { ErrorGroups } from "../gen/api.ts";
 import type { JobFilter } from "../job-filter.ts";
 import { refreshMs } from "../live/follow.ts";
 import { measured, restMs } from "../live/rest.ts";
-import { call, parse } from "./client.ts";
+import { call, get } from "./client.ts";
 
 export type ErrorGroup = ErrorGroups["items"][number];
 
@@ -15,14 +15,12 @@ export const errors = (filter: JobFilter) =>
   queryOptions({
     queryKey: ["jobs", "errors", filter],
     queryFn: ({ queryKey, signal }) =>
-      measured(queryKey, async () =>
-        parse<ErrorGroups>(
-          await call("GET", "jobs/errors", {
-            query: { ...filter, limit: GROUPS_MAX },
-            signal,
-            isShared: true,
-          }),
-        ),
+      measured(queryKey, () =>
+        get<ErrorGroups>("jobs/errors", {
+          query: { ...filter, limit: GROUPS_MAX },
+          signal,
+          isShared: true,
+        }),
       ),
     refetchInterval: (query) => Math.max(refreshMs(), restMs(query)),
   });

@@ -1,7 +1,7 @@
 /** Who sits here, and what they may do. */
 import { queryOptions, useQuery } from "@tanstack/react-query";
 import type { Identity } from "../gen/api.ts";
-import { call, parse } from "./client.ts";
+import { get } from "./client.ts";
 
 /** A session that was ended elsewhere is noticed after this time at the latest. */
 const ASK_MS = 60_000;
@@ -10,7 +10,7 @@ export type Permission = Identity["permissions"][number];
 
 export const identity = queryOptions({
   queryKey: ["identity"],
-  queryFn: async ({ signal }) => parse<Identity>(await call("GET", "whoami", { signal })),
+  queryFn: ({ signal }) => get<Identity>("whoami", { signal }),
   refetchInterval: ASK_MS,
 });
 

@@ -15,7 +15,7 @@ import type { Job, JobPage } from "../gen/api.ts";
 import type { JobFilter } from "../job-filter.ts";
 import { refreshMs } from "../live/follow.ts";
 import { measured, restMs } from "../live/rest.ts";
-import { call, parse } from "./client.ts";
+import { get } from "./client.ts";
 
 const PAGE_ROWS = 50;
 const PAGE_ROWS_MAX = 1_000;
@@ -43,7 +43,7 @@ const FIRST_PAGE: PageParam = {
 };
 
 async function readPage(query: object, signal: AbortSignal, isShared = false): Promise<JobPage> {
-  return parse<JobPage>(await call("GET", "jobs", { query: { ...query }, signal, isShared }));
+  return get<JobPage>("jobs", { query: { ...query }, signal, isShared });
 }
 
 /** Pages grow, so that scrolling through thousands of jobs needs few requests. */

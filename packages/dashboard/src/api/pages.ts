@@ -2,7 +2,7 @@
 import { infiniteQueryOptions } from "@tanstack/react-query";
 
 import { measured, restMs } from "../live/rest.ts";
-import { call, parse, type Query } from "./client.ts";
+import { get, type Query } from "./client.ts";
 
 /** The polling interval of lists that change rarely. */
 export const SLOW_POLL_MS = 5_000;
@@ -17,9 +17,7 @@ export const pagesOf = <Page extends { readonly nextCursor: string | null }>(
   infiniteQueryOptions({
     queryKey,
     queryFn: ({ pageParam: cursor, signal }) =>
-      measured(queryKey, async () =>
-        parse<Page>(await call("GET", path, { query: { ...query, cursor }, signal })),
-      ),
+      measured(queryKey, () => get<Page>(path, { query: { ...query, cursor }, signal })),
     initialPageParam: undefined as string | undefined,
     getNextPageParam: ({ nextCursor }) => nextCursor ?? undefined,
     refetchInterval: (read) =>

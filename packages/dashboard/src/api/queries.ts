@@ -26,7 +26,7 @@ import type {
 import type { JobFilter } from "../job-filter.ts";
 import { refreshMs } from "../live/follow.ts";
 import { costMs, measured, restMs } from "../live/rest.ts";
-import { call, isGone, parse, tagOf } from "./client.ts";
+import { call, get, isGone, parse, tagOf } from "./client.ts";
 import { putTagged } from "./definitions.ts";
 import { FIRST_SEARCH_MS } from "./job-list.ts";
 import { rawItems, rawMembers } from "./raw-members.ts";
@@ -44,7 +44,8 @@ interface Items<Item> {
   readonly items: readonly Item[];
 }
 
-async function items<Item>(path: string, signal: AbortSignal): Promise<readonly Item[]> {
+/** Reads a list that has no pages. */
+export async function items<Item>(path: string, signal: AbortSignal): Promise<readonly Item[]> {
   return parse<Items<Item>>(await call("GET", path, { signal })).items;
 }
 
@@ -92,7 +93,7 @@ export const namespaces = list<Namespace>("namespaces");
 /** What the server keeps and accepts. It changes only when the server is started anew. */
 export const settings = queryOptions({
   queryKey: ["settings"],
-  queryFn: async ({ signal }) => parse<Settings>(await call("GET", "settings", { signal })),
+  queryFn: ({ signal }) => get<Settings>("settings", { signal }),
   staleTime: Infinity,
 });
 
@@ -101,14 +102,12 @@ export const jobs = (filter: JobFilter, limit = PAGE_ROWS) =>
   infiniteQueryOptions({
     queryKey: ["jobs", filter, limit],
     queryFn: ({ queryKey, pageParam: cursor, signal }) =>
-      measured(queryKey, async () =>
-        parse<JobPage>(
-          await call("GET", "jobs", {
-            query: { ...filter, limit, cursor, searchMs: FIRST_SEARCH_MS },
-            signal,
-            isShared: true,
-          }),
-        ),
+      measured(queryKey, () =>
+        get<JobPage>("jobs", {
+          query: { ...filter, limit, cursor, searchMs: FIRST_SEARCH_MS },
+          signal,
+          isShared: true,
+        }),
       ),
     initialPageParam: undefined as string | undefined,
     getNextPageParam: (page) => page.nextCursor ?? undefined,
@@ -119,10 +118,8 @@ export const jobs = (filter: JobFilter, limit = PAGE_ROWS) =>
 export const counts = (filter: JobFilter, isExact: boolean) =>
   queryOptions({
     queryKey: ["counts", filter, isExact],
-    queryFn: async ({ signal }) =>
-      parse<JobCounts>(
-        await call("GET", "jobs/count", { query: { ...filter, quick: String(!isExact) }, signal }),
-      ),
+    queryFn: ({ signal }) =>
+      get<JobCounts>("jobs/count", { query: { ...filter, quick: String(!isExact) }, signal }),
     refetchInterval: COUNT_MS,
     staleTime: COUNT_MS,
   });
@@ -137,8 +134,7 @@ export interface JobsOf {
 export const jobHistory = (of: JobsOf, after: string) =>
   queryOptions({
     queryKey: ["job history", of, after],
-    queryFn: async ({ signal }) =>
-      parse<JobHistory>(await call("GET", "jobs/history", { query: { ...of, after }, signal })),
+    queryFn: ({ signal }) => get<JobHistory>("jobs/history", { query: { ...of, after }, signal }),
     refetchInterval: COUNT_MS,
   });
 
@@ -350,7 +346,7 @@ export const explanation = (kind: "jobs" | "runs" | "queues", name: string) =>
     queryKey: ["explanation", kind, name],
     queryFn: async ({ signal }) => {
       const path = `${kind}/${encodeURIComponent(name)}/explanation`;
-      return parse<Explanation>(await call("GET", path, { signal }));
+      return get<Explanation>(path, { signal });
     },
     refetchInterval: POLL_MS,
   });

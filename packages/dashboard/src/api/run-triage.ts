@@ -13,7 +13,7 @@ import type {
   StepExecutionPage,
 } from "../gen/api.ts";
 import type { RunFilter } from "../run/run-address.ts";
-import { call, parse } from "./client.ts";
+import { call, get, parse } from "./client.ts";
 import { pagesOf, SLOW_POLL_MS } from "./pages.ts";
 import { rawMembers } from "./raw-members.ts";
 
@@ -22,16 +22,14 @@ const COUNT_MS = 15_000;
 export const runCounts = (filter: RunFilter) =>
   queryOptions({
     queryKey: ["runs", "counts", filter],
-    queryFn: async ({ signal }) =>
-      parse<RunCounts>(await call("GET", "runs/count", { query: filter, signal })),
+    queryFn: ({ signal }) => get<RunCounts>("runs/count", { query: filter, signal }),
     refetchInterval: COUNT_MS,
   });
 
 export const runHistory = (id: string) =>
   queryOptions({
     queryKey: ["runs", "history", id],
-    queryFn: async ({ signal }) =>
-      parse<RunHistory>(await call("GET", `runs/${encodeURIComponent(id)}/history`, { signal })),
+    queryFn: ({ signal }) => get<RunHistory>(`runs/${encodeURIComponent(id)}/history`, { signal }),
     refetchInterval: SLOW_POLL_MS,
   });
 
@@ -39,8 +37,8 @@ export const runHistory = (id: string) =>
 export const retryPlan = (id: string) =>
   queryOptions({
     queryKey: ["retry plan", id],
-    queryFn: async ({ signal }) =>
-      parse<RetryPlan>(await call("GET", `runs/${encodeURIComponent(id)}/retry-plan`, { signal })),
+    queryFn: ({ signal }) =>
+      get<RetryPlan>(`runs/${encodeURIComponent(id)}/retry-plan`, { signal }),
     staleTime: Infinity,
     gcTime: 0,
   });

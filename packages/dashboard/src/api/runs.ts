@@ -11,7 +11,7 @@ import type {
 import { costMs, measured, restMs } from "../live/rest.ts";
 import type { RunFilter } from "../run/run-address.ts";
 import { shownState } from "../run/step-tree.ts";
-import { call, parse, tagOf } from "./client.ts";
+import { call, get, parse, tagOf } from "./client.ts";
 import { pagesOf } from "./pages.ts";
 import { rawMembers } from "./raw-members.ts";
 
@@ -84,7 +84,7 @@ export const itemRuns = (id: string) =>
         for (const parentId of parents) {
           if (found.length === ITEMS_SEARCHED_MAX) break;
           const query = { parentId, state: "running", limit: ITEMS_LISTED_MAX };
-          const { items } = parse<RunPage>(await call("GET", "runs", { query, signal }));
+          const { items } = await get<RunPage>("runs", { query, signal });
           const oldest = items.toReversed().slice(0, ITEMS_SEARCHED_MAX - found.length);
           const read = await Promise.all(oldest.map((item) => readRun(item.id, signal)));
           found.push(...read);

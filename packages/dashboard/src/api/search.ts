@@ -3,7 +3,7 @@ import { useInfiniteQuery } from "@tanstack/react-query";
 import { useEffect } from "react";
 
 import type { SearchPage } from "../gen/api.ts";
-import { call, parse } from "./client.ts";
+import { get } from "./client.ts";
 
 export type Hit = SearchPage["items"][number];
 
@@ -21,10 +21,8 @@ const UNASKED_PAGES = 30;
 export function useHits({ q = "", kind }: SearchAddress, enough: number) {
   const query = useInfiniteQuery({
     queryKey: ["search", q, kind],
-    queryFn: async ({ pageParam: cursor, signal }) =>
-      parse<SearchPage>(
-        await call("GET", "search", { query: { q, kind, cursor, searchMs: PAGE_MS }, signal }),
-      ),
+    queryFn: ({ pageParam: cursor, signal }) =>
+      get<SearchPage>("search", { query: { q, kind, cursor, searchMs: PAGE_MS }, signal }),
     initialPageParam: undefined as string | undefined,
     getNextPageParam: ({ nextCursor }) => nextCursor ?? undefined,
     enabled: q !== "",

@@ -3,7 +3,7 @@ import { queryOptions, useMutation, useQuery } from "@tanstack/react-query";
 import { LogOut } from "lucide-react";
 import { useEffect, useState, type ReactNode } from "react";
 
-import { addressOf, call, NAMESPACE, parse, Refusal } from "../api/client.ts";
+import { addressOf, call, get, NAMESPACE, Refusal } from "../api/client.ts";
 import { identity } from "../api/identity.ts";
 import { Button, buttonClass } from "../parts/button.tsx";
 import { Fault } from "../parts/note.tsx";
@@ -12,8 +12,7 @@ import styles from "./signed-in.module.css";
 
 const ways = queryOptions({
   queryKey: ["ways to sign in"],
-  queryFn: async ({ signal }) =>
-    parse<{ hasSingleSignOn: boolean }>(await call("GET", "session/ways", { signal })),
+  queryFn: ({ signal }) => get<{ hasSingleSignOn: boolean }>("session/ways", { signal }),
 });
 
 /** Shows the screens, in a namespace of the user, unless the server asks who calls and does not know. */

@@ -1,7 +1,7 @@
 import { useInfiniteQuery, useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { Pencil } from "lucide-react";
 
-import { call, parse } from "../../api/client.ts";
+import { call, get, parse } from "../../api/client.ts";
 import { putTagged, readTagged } from "../../api/definitions.ts";
 import { pagesOf, SLOW_POLL_MS } from "../../api/pages.ts";
 import type { Channels, Delivery } from "../../gen/api.ts";
@@ -24,7 +24,7 @@ const EXAMPLE = JSON.stringify({
 export function ChannelsScreen() {
   const { data, error } = useQuery({
     queryKey: ["channels"],
-    queryFn: async ({ signal }) => parse<Channels>(await call("GET", "channels", { signal })),
+    queryFn: ({ signal }) => get<Channels>("channels", { signal }),
   });
   const client = useQueryClient();
   const open = useMutation({ mutationFn: () => readTagged("channels") });
