@@ -10,11 +10,12 @@ import {
   useQuery,
   useQueryClient,
 } from "@tanstack/react-query";
-import { useEffect, useMemo, useState } from "react";
+import { useEffect, useMemo } from "react";
 import type { Job, JobPage } from "../gen/api.ts";
 import type { JobFilter } from "../job-filter.ts";
 import { refreshMs } from "../live/follow.ts";
 import { measured, restMs } from "../live/rest.ts";
+import { useDebouncedText } from "../parts/debounced.ts";
 import { get } from "./client.ts";
 
 const PAGE_ROWS = 50;
@@ -23,8 +24,6 @@ const PAGE_ROWS_MAX = 1_000;
 export const SHOWN_ROWS_MAX = 100;
 /** A list that was left is kept for so long, for those who come back to it. */
 const KEPT_MS = 60_000;
-/** The screen has come to rest. */
-const REST_MS = 250;
 
 /** The first jobs of a rare kind must be on the screen at once, and not at the end of a search through the history. */
 export const FIRST_SEARCH_MS = 150;
@@ -176,11 +175,6 @@ export function useLiveJobs(
 
 /** The value once it has stayed the same for a moment. */
 function useRested(values: readonly string[]): readonly string[] {
-  const text = values.join(" ");
-  const [rested, setRested] = useState("");
-  useEffect(() => {
-    const timer = window.setTimeout(() => setRested(text), REST_MS);
-    return () => window.clearTimeout(timer);
-  }, [text]);
+  const rested = useDebouncedText(values.join(" "), "");
   return useMemo(() => (rested === "" ? [] : rested.split(" ")), [rested]);
 }
