@@ -1,6 +1,7 @@
 import { diffLines } from "diff";
 import { useMemo } from "react";
 import { visibleText } from "../json/format-json.ts";
+import table from "./table.module.css";
 import styles from "./text-diff.module.css";
 
 /** Texts that have little in common take long to compare, and the result is of no use. */
@@ -39,7 +40,7 @@ export function TextDiff({ texts: [one, other], same }: TextDiffProps) {
           const lines = value.replace(/\n$/, "").split("\n");
           return (
             <span key={index} className={look}>
-              {word !== "" && <span className={styles.hidden}>{word}</span>}
+              {word !== "" && <span className={table.hidden}>{word}</span>}
               {lines.map((line) => `${sign} ${visibleText(line)}\n`).join("")}
             </span>
           );

@@ -9,6 +9,7 @@ import { Empty } from "../../parts/note.tsx";
 import { Page, Unread } from "../../parts/page.tsx";
 import table from "../../parts/table.module.css";
 import { ExactTime } from "../../parts/time.tsx";
+import filters from "../jobs/jobs.module.css";
 import styles from "./audit.module.css";
 
 /** Who did what, the latest first. Each value of a row leads to all entries with it. */
@@ -28,6 +29,7 @@ export function Audit() {
               key={name}
               to="/audit"
               search={{ ...filter, [name]: undefined }}
+              className={filters.part}
               aria-label={`Remove ${name} ${value}`}
             >
               <span>{name}</span> {visibleText(value)}
@@ -78,7 +80,7 @@ function AuditRow({ entry, filter }: AuditRowProps) {
         {address !== null && <div className={styles.small}>{visibleText(address)}</div>}
       </td>
       <td>{only("operation", operation)}</td>
-      <td className={styles.object}>
+      <td className={table.text}>
         {only("object", object)}
         {namespace !== null && namespace !== "default" && (
           <div className={styles.small}>in {visibleText(namespace)}</div>

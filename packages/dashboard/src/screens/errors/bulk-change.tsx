@@ -86,7 +86,7 @@ function Progress({ change }: { readonly change: BulkChangeWithJobs }) {
         {isRunning &&
           ` of ${numberText(Math.max(matchedCount, looked))}${isPartial ? " or more" : ""}`}
         {skippedCount > 0 && (
-          <span className={styles.skipped}> · {numberText(skippedCount)} skipped</span>
+          <span className={table.soft}> · {numberText(skippedCount)} skipped</span>
         )}
       </p>
       {isRunning && (
@@ -160,7 +160,7 @@ function Changed({ change }: { readonly change: BulkChangeWithJobs }) {
 function More({ shown, all }: { readonly shown: number; readonly all: number }) {
   if (shown >= all) return null;
   return (
-    <span className={styles.skipped}>
+    <span className={table.soft}>
       the first {numberText(shown)} of {numberText(all)}
     </span>
   );

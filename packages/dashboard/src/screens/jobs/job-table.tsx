@@ -174,12 +174,12 @@ function Details({ job }: { readonly job: Job }) {
     <>
       <ShortId id={job.id} />
       {job.runId !== null && (
-        <Link to="/runs/$id" params={{ id: job.runId }} className={`${styles.tag} ${table.above}`}>
+        <Link to="/runs/$id" params={{ id: job.runId }} className={`${table.tag} ${table.above}`}>
           run {job.runId.slice(-8)}
         </Link>
       )}
       {tags.map((tag) => (
-        <Link key={tag} to="/jobs" search={{ tag }} className={`${styles.tag} ${table.above}`}>
+        <Link key={tag} to="/jobs" search={{ tag }} className={`${table.tag} ${table.above}`}>
           {visibleText(tag)}
         </Link>
       ))}

@@ -98,7 +98,7 @@ function LimitRow({ limit, onEdit }: LimitRowProps) {
     <tr className={table.row}>
       <td className={table.wide}>
         <strong>{visibleText(name)}</strong>
-        <div className={styles.scope}>{visibleText(scopeText(wish))}</div>
+        <div className={`${table.small} ${table.text}`}>{visibleText(scopeText(wish))}</div>
       </td>
       <td data-label="in use">
         {keys.length === 0 && <span className={table.soft}>nothing</span>}

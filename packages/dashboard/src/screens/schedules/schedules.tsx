@@ -50,7 +50,7 @@ export function Schedules() {
                 >
                   {schedule.name}
                 </Link>
-                <div className={styles.rule}>{visibleText(schedule.summary)}</div>
+                <div className={table.small}>{visibleText(schedule.summary)}</div>
                 {schedule.failureCount > 0 && (
                   <div className={styles.failed}>
                     The last{" "}

@@ -79,7 +79,7 @@ function Details({ run }: { readonly run: RunEntry }) {
       )}
       {run.correlationId !== null && <strong>{visibleText(run.correlationId)}</strong>}
       {tags.map((tag) => (
-        <Link key={tag} to="/runs" search={{ tag }} className={`${styles.tag} ${table.above}`}>
+        <Link key={tag} to="/runs" search={{ tag }} className={`${table.tag} ${table.above}`}>
           {visibleText(tag)}
         </Link>
       ))}
