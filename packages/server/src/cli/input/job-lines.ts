@@ -22,6 +22,12 @@ export interface JobLine {
   readonly request: JobRequest;
 }
 
+export interface JobSource {
+  /** Undefined: it can be read only once, so it was not checked. */
+  readonly count: number | undefined;
+  readonly jobs: () => AsyncIterable<JobLine>;
+}
+
 /** What lines leave out. */
 export interface LineDefaults {
   readonly task: string | undefined;

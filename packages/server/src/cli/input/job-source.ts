@@ -5,14 +5,8 @@ import { markedEncoding } from "../../config/decode-text.ts";
 import { CliError, usageError } from "../failure.ts";
 import { warn } from "../output/warnings.ts";
 import { readChunks, requireFile, STDIN } from "./input.ts";
-import { checkJobLines, readJobLines, type JobLine, type LineDefaults } from "./job-lines.ts";
+import { checkJobLines, readJobLines, type JobSource, type LineDefaults } from "./job-lines.ts";
 import { isTableOptionGiven, type TableFlags } from "./table-options.ts";
-
-export interface JobSource {
-  /** Undefined: it can be read only once, so it was not checked. */
-  readonly count: number | undefined;
-  readonly jobs: () => AsyncIterable<JobLine>;
-}
 
 /** Checks all jobs, where the file can be read twice. @throws CliError that names the wrong lines */
 export async function openJobSource(

@@ -12,9 +12,9 @@ import { CliError } from "../failure.ts";
 import { countText } from "../output/count-text.ts";
 import { writeJson, writeJsonLine, writeLine } from "../output/output.ts";
 import { openProgress } from "../output/progress.ts";
-import type { LineDefaults } from "./job-lines.ts";
+import type { JobSource, LineDefaults } from "./job-lines.ts";
+import { openJobSource } from "./job-source.ts";
 import { optionsOfFlags } from "./option-flags.ts";
-import { openJobSource, type JobSource } from "./job-source.ts";
 import type { TableFlags } from "./table-options.ts";
 
 export interface SubmitFileOptions extends ClientFlags, TableFlags {
