@@ -3,7 +3,7 @@ import { Command, type Argument, type Option } from "commander";
 
 import { withClientOptions } from "../../packages/server/src/cli/client.ts";
 import { EXIT_MEANINGS } from "../../packages/server/src/cli/exit-codes.ts";
-import { SHARED_GROUP } from "../../packages/server/src/cli/help-groups.ts";
+import { groupItems, SHARED_GROUP } from "../../packages/server/src/cli/help-groups.ts";
 import { SETTING_GROUP } from "../../packages/server/src/cli/input/setting-options.ts";
 import { createProgram } from "../../packages/server/src/cli/program.ts";
 
@@ -42,7 +42,7 @@ function sectionsOf(command: Command, parent: string): readonly string[] {
   }
   const level = parent === "baton" ? "###" : "####";
   const options = command.options.filter(({ hidden }) => !hidden);
-  const groups = Map.groupBy(options, (option) => option.helpGroupHeading ?? "");
+  const groups = groupItems(options, options, (option) => option.helpGroupHeading ?? "");
   return [
     [
       `${level} ${name}`,

@@ -1,6 +1,6 @@
 /** What all commands share that talk to a server. */
 import { createClient, type Client, type TlsOptions } from "@baton/sdk";
-import { Option, type Command } from "commander";
+import { Command, Option } from "commander";
 
 import { readJson } from "../base/json/exact-json.ts";
 import { SHARED_GROUP } from "./help-groups.ts";
@@ -75,6 +75,11 @@ export function withClientOptions(command: Command): Command {
       SHARED_GROUP,
     ),
   );
+}
+
+/** A command that calls a server, with the options of {@link withClientOptions}. */
+export function clientCommand(name: string, description: string): Command {
+  return withClientOptions(new Command(name).description(description));
 }
 
 /**

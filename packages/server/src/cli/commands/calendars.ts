@@ -1,7 +1,7 @@
 import type { Calendar } from "@baton/sdk";
 import { Command } from "commander";
 
-import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
+import { clientCommand, useClient, type ClientFlags } from "../client.ts";
 import { CliError } from "../failure.ts";
 import { note, writeJson, writeLine } from "../output/output.ts";
 import { sheetText, tableText, type Column } from "../output/table.ts";
@@ -18,16 +18,14 @@ export function createCommand(): Command {
 }
 
 function listCommand(): Command {
-  return withClientOptions(new Command("list").description("Lists calendars.")).action(
-    async (flags: ClientFlags) => {
-      const calendars = await useClient(flags, (client) => client.calendars.list());
-      if (flags.json) return writeJson({ items: calendars });
-      if (calendars.length === 0) {
-        return note("No calendars. Create them from a file: baton calendars apply FILE");
-      }
-      await writeLine(tableText(COLUMNS, calendars));
-    },
-  );
+  return clientCommand("list", "Lists calendars.").action(async (flags: ClientFlags) => {
+    const calendars = await useClient(flags, (client) => client.calendars.list());
+    if (flags.json) return writeJson({ items: calendars });
+    if (calendars.length === 0) {
+      return note("No calendars. Create them from a file: baton calendars apply FILE");
+    }
+    await writeLine(tableText(COLUMNS, calendars));
+  });
 }
 
 const COLUMNS: readonly Column<Calendar>[] = [
@@ -51,28 +49,24 @@ function showCommand(): Command {
 }
 
 function applyCommand(): Command {
-  return withClientOptions(
-    new Command("apply")
-      .description(
-        "Creates and replaces calendars from a file. Changes apply to schedules immediately.",
-      )
-      .argument("<file>", 'YAML or JSON with "calendars", an .ics file, or "-"')
-      .option(
-        "--name <name>",
-        "name of the calendar of an .ics file (default: the name of the file)",
-      ),
-  ).action(async (file: string, flags: ClientFlags & { readonly name?: string }) => {
-    const { readCalendarFile } = await import("../input/schedule-file.ts");
-    const calendars = await readCalendarFile(file, flags.name);
-    const applied = await useClient(flags, async (client) => {
-      const items: Calendar[] = [];
-      for (const calendar of calendars) items.push(await client.calendars.put(calendar));
-      return items;
+  return clientCommand(
+    "apply",
+    "Creates and replaces calendars from a file. Changes apply to schedules immediately.",
+  )
+    .argument("<file>", 'YAML or JSON with "calendars", an .ics file, or "-"')
+    .option("--name <name>", "name of the calendar of an .ics file (default: the name of the file)")
+    .action(async (file: string, flags: ClientFlags & { readonly name?: string }) => {
+      const { readCalendarFile } = await import("../input/schedule-file.ts");
+      const calendars = await readCalendarFile(file, flags.name);
+      const applied = await useClient(flags, async (client) => {
+        const items: Calendar[] = [];
+        for (const calendar of calendars) items.push(await client.calendars.put(calendar));
+        return items;
+      });
+      if (flags.json) return writeJson({ items: applied });
+      if (applied.length === 0) return note(`${file} has no calendars.`);
+      await writeLine(tableText(COLUMNS, applied));
     });
-    if (flags.json) return writeJson({ items: applied });
-    if (applied.length === 0) return note(`${file} has no calendars.`);
-    await writeLine(tableText(COLUMNS, applied));
-  });
 }
 
 function deleteCommand(): Command {
@@ -87,9 +81,7 @@ function deleteCommand(): Command {
 }
 
 function withName(command: string, description: string): Command {
-  return withClientOptions(
-    new Command(command).description(description).argument("<calendar>", "name of the calendar"),
-  );
+  return clientCommand(command, description).argument("<calendar>", "name of the calendar");
 }
 
 function calendarText(calendar: Calendar): string {

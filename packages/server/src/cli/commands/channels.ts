@@ -1,7 +1,7 @@
 import type { ChannelsAndRules, Delivery } from "@baton/sdk";
 import { Command } from "commander";
 
-import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
+import { clientCommand, useClient, type ClientFlags } from "../client.ts";
 import { EXIT } from "../exit-codes.ts";
 import { parseInteger } from "../input/option-values.ts";
 import { countText } from "../output/count-text.ts";
@@ -23,47 +23,43 @@ export function createCommand(): Command {
 }
 
 function listCommand(): Command {
-  return withClientOptions(
-    new Command("list").description("Lists channels and the rules that use them."),
-  ).action(async (flags: ClientFlags) => {
-    await print(await useClient(flags, (client) => client.channels.list()), flags);
-  });
+  return clientCommand("list", "Lists channels and the rules that use them.").action(
+    async (flags: ClientFlags) => {
+      await print(await useClient(flags, (client) => client.channels.list()), flags);
+    },
+  );
 }
 
 function applyCommand(): Command {
-  return withClientOptions(
-    new Command("apply")
-      .description("Replaces the namespace's channels and rules with those in a file.")
-      .argument("<file>", 'YAML or JSON with "channels" and "rules", or "-" for standard input'),
-  ).action(async (file: string, flags: ClientFlags) => {
-    const { readShapedFile, withLines } = await import("../input/definitions.ts");
-    const { ChannelsFile } = await import("../input/file-shapes.ts");
-    const { value, placed } = await readShapedFile(file, ChannelsFile, "channels");
-    const applied = await useClient(flags, (client) => client.channels.apply(value)).catch(
-      (error: unknown) => {
-        throw withLines(error, placed);
-      },
-    );
-    await print(applied, flags);
-  });
+  return clientCommand("apply", "Replaces the namespace's channels and rules with those in a file.")
+    .argument("<file>", 'YAML or JSON with "channels" and "rules", or "-" for standard input')
+    .action(async (file: string, flags: ClientFlags) => {
+      const { readShapedFile, withLines } = await import("../input/definitions.ts");
+      const { ChannelsFile } = await import("../input/file-shapes.ts");
+      const { value, placed } = await readShapedFile(file, ChannelsFile, "channels");
+      const applied = await useClient(flags, (client) => client.channels.apply(value)).catch(
+        (error: unknown) => {
+          throw withLines(error, placed);
+        },
+      );
+      await print(applied, flags);
+    });
 }
 
 function testCommand(): Command {
-  return withClientOptions(
-    new Command("test")
-      .description("Sends a test message.")
-      .argument("<channel>", "name of the channel"),
-  ).action(async (name: string, flags: ClientFlags) => {
-    const delivery = await useClient(flags, (client) => client.channels.test(name));
-    const { outcome, error, durationMs, recipient } = delivery;
-    if (outcome !== "delivered") process.exitCode = EXIT.failed;
-    if (flags.json) return writeJson(delivery);
-    await writeLine(
-      outcome === "delivered"
-        ? `Delivered in ${durationMs} ms.`
-        : `Not delivered${recipient === undefined ? "" : ` to ${recipient}`}: ${error}`,
-    );
-  });
+  return clientCommand("test", "Sends a test message.")
+    .argument("<channel>", "name of the channel")
+    .action(async (name: string, flags: ClientFlags) => {
+      const delivery = await useClient(flags, (client) => client.channels.test(name));
+      const { outcome, error, durationMs, recipient } = delivery;
+      if (outcome !== "delivered") process.exitCode = EXIT.failed;
+      if (flags.json) return writeJson(delivery);
+      await writeLine(
+        outcome === "delivered"
+          ? `Delivered in ${durationMs} ms.`
+          : `Not delivered${recipient === undefined ? "" : ` to ${recipient}`}: ${error}`,
+      );
+    });
 }
 
 interface DeliveriesFlags extends ClientFlags {
@@ -72,24 +68,22 @@ interface DeliveriesFlags extends ClientFlags {
 }
 
 function deliveriesCommand(): Command {
-  return withClientOptions(
-    new Command("deliveries")
-      .description("Lists delivery attempts, newest first.")
-      .option("--channel <name>", "only deliveries to this channel")
-      .option("--limit <n>", "maximum number to show", parseInteger(1, LIST_MAX), SHOWN_DEFAULT),
-  ).action(async (flags: DeliveriesFlags) => {
-    const items = await useClient(flags, async (client) => {
-      const taken: Delivery[] = [];
-      for await (const delivery of client.channels.deliveries({ channel: flags.channel })) {
-        taken.push(delivery);
-        if (taken.length === flags.limit) break;
-      }
-      return taken;
+  return clientCommand("deliveries", "Lists delivery attempts, newest first.")
+    .option("--channel <name>", "only deliveries to this channel")
+    .option("--limit <n>", "maximum number to show", parseInteger(1, LIST_MAX), SHOWN_DEFAULT)
+    .action(async (flags: DeliveriesFlags) => {
+      const items = await useClient(flags, async (client) => {
+        const taken: Delivery[] = [];
+        for await (const delivery of client.channels.deliveries({ channel: flags.channel })) {
+          taken.push(delivery);
+          if (taken.length === flags.limit) break;
+        }
+        return taken;
+      });
+      if (flags.json) return writeJson({ items });
+      if (items.length === 0) return note("No messages yet.");
+      await writeLine(tableText(DELIVERY_COLUMNS, items));
     });
-    if (flags.json) return writeJson({ items });
-    if (items.length === 0) return note("No messages yet.");
-    await writeLine(tableText(DELIVERY_COLUMNS, items));
-  });
 }
 
 const DELIVERY_COLUMNS: readonly Column<Delivery>[] = [

@@ -4,7 +4,7 @@ import { BatonError, type LoopView, type RefusalView, type ServerView } from "@b
 import { Command } from "commander";
 
 import { loopsText } from "../cluster/loops-text.ts";
-import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
+import { clientCommand, useClient, type ClientFlags } from "../client.ts";
 import { nextPlan, usualPlan } from "../cluster/cluster-plan.ts";
 import { clusterProblems } from "../cluster/cluster-problems.ts";
 import { clusterText } from "../cluster/cluster-screen.ts";
@@ -52,10 +52,9 @@ export function createCommand(): Command {
 }
 
 function statusCommand(): Command {
-  return withClientOptions(
-    new Command("status").description(
-      "Shows the servers, the leader, the background loops and any warnings.",
-    ),
+  return clientCommand(
+    "status",
+    "Shows the servers, the leader, the background loops and any warnings.",
   ).action(async (flags: ClientFlags) => {
     const [servers, workers, refusals, loops] = await useClient(flags, (client) =>
       Promise.all([
@@ -87,41 +86,38 @@ function noneIfOlder(error: unknown): readonly LoopView[] {
 }
 
 function stepDownCommand(): Command {
-  return withClientOptions(
-    new Command("step-down").description("Makes the leader step down."),
-  ).action(async (flags: ClientFlags) => {
-    const leader = await useClient(flags, (client) => client.stepDown());
-    if (flags.json) return writeView(leader);
-    await writeLine(`${printable(leader.name)} is now the leader, in term ${leader.term ?? 0}.`);
-  });
+  return clientCommand("step-down", "Makes the leader step down.").action(
+    async (flags: ClientFlags) => {
+      const leader = await useClient(flags, (client) => client.stepDown());
+      if (flags.json) return writeView(leader);
+      await writeLine(`${printable(leader.name)} is now the leader, in term ${leader.term ?? 0}.`);
+    },
+  );
 }
 
 function drainCommand(): Command {
-  return withClientOptions(
-    new Command("drain")
-      .description(
-        "Drains a server: its workers move to other servers and its readiness check fails.",
-      )
-      .argument("<server>", "name or id"),
-  ).action(async (name: string, flags: ClientFlags) => {
-    const server = await useClient(flags, (client) => client.drainServer(name));
-    if (flags.json) return writeView(server);
-    await writeLine(
-      `${printable(server.name)} is draining. You can stop it when it has no workers left.`,
-    );
-  });
+  return clientCommand(
+    "drain",
+    "Drains a server: its workers move to other servers and its readiness check fails.",
+  )
+    .argument("<server>", "name or id")
+    .action(async (name: string, flags: ClientFlags) => {
+      const server = await useClient(flags, (client) => client.drainServer(name));
+      if (flags.json) return writeView(server);
+      await writeLine(
+        `${printable(server.name)} is draining. You can stop it when it has no workers left.`,
+      );
+    });
 }
 
 function undrainCommand(): Command {
-  return withClientOptions(
-    new Command("undrain")
-      .description("Returns a drained server to service.")
-      .argument("<server>", "name or id"),
-  ).action(async (name: string, flags: ClientFlags) => {
-    const server = await useClient(flags, (client) => client.undrainServer(name));
-    if (flags.json) return writeView(server);
-    await writeLine(`${printable(server.name)} takes workers again.`);
-  });
+  return clientCommand("undrain", "Returns a drained server to service.")
+    .argument("<server>", "name or id")
+    .action(async (name: string, flags: ClientFlags) => {
+      const server = await useClient(flags, (client) => client.undrainServer(name));
+      if (flags.json) return writeView(server);
+      await writeLine(`${printable(server.name)} takes workers again.`);
+    });
 }
 
 const SERVER_COLUMNS: readonly Column<ServerView>[] = [

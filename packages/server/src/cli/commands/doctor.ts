@@ -1,8 +1,8 @@
 import { BatonError, type Diagnosis, type Finding, type SetAsideItem } from "@baton/sdk";
-import { Command } from "commander";
+import type { Command } from "commander";
 
 import { reasonOf } from "../../base/error-reason.ts";
-import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
+import { clientCommand, useClient, type ClientFlags } from "../client.ts";
 import { EXIT } from "../exit-codes.ts";
 import { countText } from "../output/count-text.ts";
 import { writeLine, writeView } from "../output/output.ts";
@@ -27,10 +27,9 @@ const REMEDIES: ReadonlyMap<string, string> = new Map([
 
 /** `baton doctor` */
 export function createCommand(): Command {
-  return withClientOptions(
-    new Command("doctor").description(
-      "Checks the database, background loops and workers, and says what to do. Without a server, it checks DATABASE_URL.",
-    ),
+  return clientCommand(
+    "doctor",
+    "Checks the database, background loops and workers, and says what to do. Without a server, it checks DATABASE_URL.",
   ).action(async (flags: ClientFlags) => {
     const diagnosis = await useClient(
       flags,

@@ -1,6 +1,6 @@
 import { Command } from "commander";
 
-import { withClientOptions } from "../client.ts";
+import { clientCommand } from "../client.ts";
 import { EXIT } from "../exit-codes.ts";
 import { usageError } from "../failure.ts";
 import { ConductorApi } from "../import/conductor-api.ts";
@@ -28,51 +28,50 @@ export function createCommand(): Command {
 }
 
 function crontabCommand(): Command {
-  return withClientOptions(
-    new Command("crontab")
-      .description("Creates a schedule of the task shell for each line of a crontab.")
-      .argument("<file>", 'a crontab; "-" is standard input: crontab -l | baton import crontab -')
-      .option(
-        "--system",
-        "lines contain a user, as in /etc/crontab and /etc/cron.d (default: detected)",
-      )
-      .option("--no-system", "lines contain no user")
-      .option("--prefix <text>", "prefix of the schedules' names", "")
-      .option(
-        "--time-zone <name>",
-        "time zone of lines without CRON_TZ (default: that of this machine)",
-      )
-      .option("--source <name>", "the source that owns the schedules", "crontab")
-      .option("--prune", "delete schedules whose lines are no longer in this file")
-      .option(
-        "--dry-run",
-        "only check the file and print the schedules as JSON, for baton schedules apply",
-      ),
-  ).action(async (file: string, flags: CrontabFlags) => {
-    const { importCrontab } = await import("../import/import-crontab.ts");
-    await importCrontab(file, flags);
-  });
+  return clientCommand(
+    "crontab",
+    "Creates a schedule of the task shell for each line of a crontab.",
+  )
+    .argument("<file>", 'a crontab; "-" is standard input: crontab -l | baton import crontab -')
+    .option(
+      "--system",
+      "lines contain a user, as in /etc/crontab and /etc/cron.d (default: detected)",
+    )
+    .option("--no-system", "lines contain no user")
+    .option("--prefix <text>", "prefix of the schedules' names", "")
+    .option(
+      "--time-zone <name>",
+      "time zone of lines without CRON_TZ (default: that of this machine)",
+    )
+    .option("--source <name>", "the source that owns the schedules", "crontab")
+    .option("--prune", "delete schedules whose lines are no longer in this file")
+    .option(
+      "--dry-run",
+      "only check the file and print the schedules as JSON, for baton schedules apply",
+    )
+    .action(async (file: string, flags: CrontabFlags) => {
+      const { importCrontab } = await import("../import/import-crontab.ts");
+      await importCrontab(file, flags);
+    });
 }
 
 function kubernetesCommand(): Command {
-  return withClientOptions(
-    new Command("kubernetes")
-      .description("Creates a schedule of the task container for each CronJob.")
-      .argument(
-        "<files...>",
-        'manifests; "-" is standard input: kubectl get cronjobs -o yaml | baton import kubernetes -',
-      )
-      .option("--prefix <text>", "prefix of the schedules' names", "")
-      .option("--time-zone <name>", "time zone of CronJobs without one (default: UTC)")
-      .option("--source <name>", "the source that owns the schedules", "kubernetes")
-      .option(
-        "--dry-run",
-        "only check the files and print the schedules as JSON, for baton schedules apply",
-      ),
-  ).action(async (files: readonly string[], flags: KubernetesFlags) => {
-    const { importKubernetes } = await import("../import/import-kubernetes.ts");
-    await importKubernetes(files, flags);
-  });
+  return clientCommand("kubernetes", "Creates a schedule of the task container for each CronJob.")
+    .argument(
+      "<files...>",
+      'manifests; "-" is standard input: kubectl get cronjobs -o yaml | baton import kubernetes -',
+    )
+    .option("--prefix <text>", "prefix of the schedules' names", "")
+    .option("--time-zone <name>", "time zone of CronJobs without one (default: UTC)")
+    .option("--source <name>", "the source that owns the schedules", "kubernetes")
+    .option(
+      "--dry-run",
+      "only check the files and print the schedules as JSON, for baton schedules apply",
+    )
+    .action(async (files: readonly string[], flags: KubernetesFlags) => {
+      const { importKubernetes } = await import("../import/import-kubernetes.ts");
+      await importKubernetes(files, flags);
+    });
 }
 
 interface ConductorFlags {
@@ -88,45 +87,46 @@ interface ConductorFlags {
 }
 
 function conductorCommand(): Command {
-  return withClientOptions(
-    new Command("conductor")
-      .description("Imports tasks, workflows, schedules and event handlers from Conductor OSS.")
-      .option("--url <url>", "URL of the Conductor API, such as http://conductor:8080/api")
-      .option("--dir <folder>", "directory of JSON definitions, instead of a server")
-      .option("--to <url>", "HTTP address of the Baton server", "http://localhost:8080")
-      .option(
-        "--dry-run",
-        "only show what would be done, and what each definition needs in order to run",
-      )
-      .option("--replace", "overwrite existing definitions that differ")
-      .option("--run-schedules", "activate imported schedules (default: paused)"),
-  ).action(async (flags: ConductorFlags) => {
-    const { url, dir, to, address, namespace } = flags;
-    if ((url === undefined) === (dir === undefined)) {
-      throw usageError("baton import conductor expects either --url or --dir.");
-    }
-    const from = url === undefined ? undefined : new ConductorApi(url);
-    const definitions =
-      from === undefined ? await definitionsOfFolder(dir ?? "") : await definitionsOfServer(from);
-    const apiKey = await apiKeyFor(address);
-    const target = new ConductorApi(to, {
-      "baton-namespace": namespace,
-      ...(apiKey !== undefined && { authorization: `Bearer ${apiKey}` }),
+  return clientCommand(
+    "conductor",
+    "Imports tasks, workflows, schedules and event handlers from Conductor OSS.",
+  )
+    .option("--url <url>", "URL of the Conductor API, such as http://conductor:8080/api")
+    .option("--dir <folder>", "directory of JSON definitions, instead of a server")
+    .option("--to <url>", "HTTP address of the Baton server", "http://localhost:8080")
+    .option(
+      "--dry-run",
+      "only show what would be done, and what each definition needs in order to run",
+    )
+    .option("--replace", "overwrite existing definitions that differ")
+    .option("--run-schedules", "activate imported schedules (default: paused)")
+    .action(async (flags: ConductorFlags) => {
+      const { url, dir, to, address, namespace } = flags;
+      if ((url === undefined) === (dir === undefined)) {
+        throw usageError("baton import conductor expects either --url or --dir.");
+      }
+      const from = url === undefined ? undefined : new ConductorApi(url);
+      const definitions =
+        from === undefined ? await definitionsOfFolder(dir ?? "") : await definitionsOfServer(from);
+      const apiKey = await apiKeyFor(address);
+      const target = new ConductorApi(to, {
+        "baton-namespace": namespace,
+        ...(apiKey !== undefined && { authorization: `Bearer ${apiKey}` }),
+      });
+      const results = await importDefinitions(target, definitions, {
+        isDryRun: flags.dryRun === true,
+        isReplacing: flags.replace === true,
+        isRunningSchedules: flags.runSchedules === true,
+      });
+      if (flags.json) await writeJson({ items: results });
+      else await writeLine(importedText(results, flags.dryRun === true));
+      const secrets = from === undefined ? [] : await missingSecrets(from, target);
+      if (secrets.length > 0) {
+        const commands = secrets.map((name) => `\n  ${commandName()} secrets set ${name}`).join("");
+        note(`\nConductor does not export secret values. Set them:${commands}`);
+      }
+      if (results.some(({ result }) => result === "refused")) process.exitCode = EXIT.failed;
     });
-    const results = await importDefinitions(target, definitions, {
-      isDryRun: flags.dryRun === true,
-      isReplacing: flags.replace === true,
-      isRunningSchedules: flags.runSchedules === true,
-    });
-    if (flags.json) await writeJson({ items: results });
-    else await writeLine(importedText(results, flags.dryRun === true));
-    const secrets = from === undefined ? [] : await missingSecrets(from, target);
-    if (secrets.length > 0) {
-      const commands = secrets.map((name) => `\n  ${commandName()} secrets set ${name}`).join("");
-      note(`\nConductor does not export secret values. Set them:${commands}`);
-    }
-    if (results.some(({ result }) => result === "refused")) process.exitCode = EXIT.failed;
-  });
 }
 
 function importedText(results: readonly Imported[], isDryRun: boolean): string {

@@ -3,7 +3,7 @@ import type { RunChange, RunCounts, RunHistory, WaitingApproval } from "@baton/s
 import { Argument, Command } from "commander";
 
 import { RUN_ACTIVITIES, RUN_STATES } from "../../workflows/domain/run-schemas.ts";
-import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
+import { clientCommand, useClient, withClientOptions, type ClientFlags } from "../client.ts";
 import { CliError } from "../failure.ts";
 import { runFilterOf, withRunFilter, type RunFilterFlags } from "../input/run-filter-options.ts";
 import { countText } from "../output/count-text.ts";
@@ -13,27 +13,25 @@ import { tableText, type Column } from "../output/table.ts";
 import { agoText } from "../output/time-text.ts";
 
 export function stepCommand(): Command {
-  const command = new Command("step")
-    .description("Shows a step with its stack, its attempts and its whole output.")
+  return clientCommand("step", "Shows a step with its stack, its attempts and its whole output.")
     .argument("<run>", "id of the run")
-    .argument("<step>", "name of the step");
-  return withClientOptions(command).action(async (id: string, name: string, flags: ClientFlags) => {
-    const step = await useClient(flags, (client) => client.runs.step(id, name));
-    return flags.json ? writeView(step) : writeLine(stepText(step));
-  });
+    .argument("<step>", "name of the step")
+    .action(async (id: string, name: string, flags: ClientFlags) => {
+      const step = await useClient(flags, (client) => client.runs.step(id, name));
+      return flags.json ? writeView(step) : writeLine(stepText(step));
+    });
 }
 
 export function approvalsCommand(): Command {
-  const command = new Command("approvals").description(
-    "Lists the approvals that wait for a decision.",
+  return clientCommand("approvals", "Lists the approvals that wait for a decision.").action(
+    async (flags: ClientFlags) => {
+      const items = await useClient(flags, (client) => Array.fromAsync(client.runs.approvals()));
+      if (flags.json) return writeView({ items });
+      return items.length === 0
+        ? note("No approval waits.")
+        : writeLine(tableText(APPROVAL_COLUMNS, items));
+    },
   );
-  return withClientOptions(command).action(async (flags: ClientFlags) => {
-    const items = await useClient(flags, (client) => Array.fromAsync(client.runs.approvals()));
-    if (flags.json) return writeView({ items });
-    return items.length === 0
-      ? note("No approval waits.")
-      : writeLine(tableText(APPROVAL_COLUMNS, items));
-  });
 }
 
 const APPROVAL_COLUMNS: readonly Column<WaitingApproval>[] = [
@@ -46,16 +44,18 @@ const APPROVAL_COLUMNS: readonly Column<WaitingApproval>[] = [
 ];
 
 export function historyCommand(): Command {
-  const command = new Command("history")
-    .description("Shows who paused, repaired and approved a run, and which steps failed.")
-    .argument("<run>", "id of the run");
-  return withClientOptions(command).action(async (id: string, flags: ClientFlags) => {
-    const history = await useClient(flags, (client) => client.runs.history(id));
-    if (flags.json) return writeView(history);
-    if (history.items.length === 0) return note("No command, decision or failure.");
-    await writeLine(tableText(HISTORY_COLUMNS, history.items));
-    if (history.isPartial) note("Earlier entries are not shown.");
-  });
+  return clientCommand(
+    "history",
+    "Shows who paused, repaired and approved a run, and which steps failed.",
+  )
+    .argument("<run>", "id of the run")
+    .action(async (id: string, flags: ClientFlags) => {
+      const history = await useClient(flags, (client) => client.runs.history(id));
+      if (flags.json) return writeView(history);
+      if (history.items.length === 0) return note("No command, decision or failure.");
+      await writeLine(tableText(HISTORY_COLUMNS, history.items));
+      if (history.isPartial) note("Earlier entries are not shown.");
+    });
 }
 
 const HISTORY_COLUMNS: readonly Column<RunHistory["items"][number]>[] = [

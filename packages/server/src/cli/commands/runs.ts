@@ -3,7 +3,7 @@ import { RunFailedError } from "@baton/sdk";
 import { RUN_OPTIONS } from "@baton/sdk/internal";
 import { Command } from "commander";
 
-import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
+import { clientCommand, useClient, withClientOptions, type ClientFlags } from "../client.ts";
 import { CliError } from "../failure.ts";
 import { onlyApproval } from "../find-approval.ts";
 import { readText, STDIN } from "../input/input.ts";
@@ -137,29 +137,25 @@ async function definitionIn(file: string): Promise<WorkflowDefinition> {
 }
 
 function statusCommand(): Command {
-  return withClientOptions(
-    new Command("status")
-      .description("Shows a run: its steps as a graph with a timeline.")
-      .argument("[run]", "id of the run (default: the latest one)"),
-  ).action(async (id: string | undefined, flags: ClientFlags) => {
-    const run = await useClient(flags, async (client) =>
-      client.runs.get(id ?? (await latestRunId(client))),
-    );
-    await (flags.json ? writeJson(run) : writeLine(runText(run)));
-  });
+  return clientCommand("status", "Shows a run: its steps as a graph with a timeline.")
+    .argument("[run]", "id of the run (default: the latest one)")
+    .action(async (id: string | undefined, flags: ClientFlags) => {
+      const run = await useClient(flags, async (client) =>
+        client.runs.get(id ?? (await latestRunId(client))),
+      );
+      await (flags.json ? writeJson(run) : writeLine(runText(run)));
+    });
 }
 
 function watchCommand(): Command {
-  return withClientOptions(
-    new Command("watch")
-      .description("Follows a run until it ends.")
-      .argument("[run]", "id of the run (default: the latest one)"),
-  ).action(async (id: string | undefined, flags: ClientFlags) => {
-    await useClient(flags, async (client) => {
-      const run = await watchRun(client, id ?? (await latestRunId(client)), flags);
-      if (run.state !== "succeeded") throw new RunFailedError(run);
+  return clientCommand("watch", "Follows a run until it ends.")
+    .argument("[run]", "id of the run (default: the latest one)")
+    .action(async (id: string | undefined, flags: ClientFlags) => {
+      await useClient(flags, async (client) => {
+        const run = await watchRun(client, id ?? (await latestRunId(client)), flags);
+        if (run.state !== "succeeded") throw new RunFailedError(run);
+      });
     });
-  });
 }
 
 function logsCommand(): Command {
@@ -384,9 +380,7 @@ async function change(
 }
 
 function withRun(command: string, description: string): Command {
-  return withClientOptions(
-    new Command(command).description(description).argument("<run>", "id of the run"),
-  );
+  return clientCommand(command, description).argument("<run>", "id of the run");
 }
 
 async function latestRunId(client: Client): Promise<Run["id"]> {

@@ -3,7 +3,7 @@ import { optionsAt } from "@baton/sdk/internal";
 import { Command } from "commander";
 
 import { expectedZone } from "../../base/time/time-zone.ts";
-import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
+import { clientCommand, useClient, withClientOptions, type ClientFlags } from "../client.ts";
 import { usageError } from "../failure.ts";
 import { optionsOfFlags, withOptionFlags } from "../input/option-flags.ts";
 import { parseInstant, parseInstantOrAge, parseInteger } from "../input/option-values.ts";
@@ -60,25 +60,23 @@ interface ListFlags extends ClientFlags {
 }
 
 function listCommand(): Command {
-  return withClientOptions(
-    new Command("list")
-      .description("Lists schedules with their next and latest tick.")
-      .option("--prefix <text>", "only names that start with this text")
-      .option("--source <name>", "only schedules that this program owns")
-      .option("--paused", "only paused schedules")
-      .option("--limit <n>", "maximum number to show", parseInteger(1, LIST_MAX), SHOWN_DEFAULT),
-  ).action(async (flags: ListFlags) => {
-    const filter = { namePrefix: flags.prefix, source: flags.source, isPaused: flags.paused };
-    const { items, hasMore } = await useClient(flags, (client) =>
-      take(client.schedules.list(filter), flags.limit),
-    );
-    if (flags.json) return writeJson({ items, hasMore });
-    if (items.length === 0) {
-      return note('No schedules. Make one: baton schedules put nightly TASK --cron "0 3 * * *"');
-    }
-    await writeLine(schedulesText(items));
-    if (hasMore) note("There are more: set a higher --limit, or --prefix.");
-  });
+  return clientCommand("list", "Lists schedules with their next and latest tick.")
+    .option("--prefix <text>", "only names that start with this text")
+    .option("--source <name>", "only schedules that this program owns")
+    .option("--paused", "only paused schedules")
+    .option("--limit <n>", "maximum number to show", parseInteger(1, LIST_MAX), SHOWN_DEFAULT)
+    .action(async (flags: ListFlags) => {
+      const filter = { namePrefix: flags.prefix, source: flags.source, isPaused: flags.paused };
+      const { items, hasMore } = await useClient(flags, (client) =>
+        take(client.schedules.list(filter), flags.limit),
+      );
+      if (flags.json) return writeJson({ items, hasMore });
+      if (items.length === 0) {
+        return note('No schedules. Make one: baton schedules put nightly TASK --cron "0 3 * * *"');
+      }
+      await writeLine(schedulesText(items));
+      if (hasMore) note("There are more: set a higher --limit, or --prefix.");
+    });
 }
 
 function showCommand(): Command {
@@ -129,36 +127,34 @@ interface ApplyFlags extends ClientFlags {
 }
 
 function applyCommand(): Command {
-  return withClientOptions(
-    new Command("apply")
-      .description("Creates and updates schedules from a file.")
-      .argument(
-        "<file>",
-        'YAML, JSON, a module whose tasks or workflows have schedules, or "-" for standard input',
-      )
-      .option("--source <name>", "the application that owns the schedules", "cli")
-      .option(
-        "--source-version <version>",
-        "application version; an older one never overwrites a newer one",
-      )
-      .option("--prune", "delete schedules of this source that are not in the file"),
-  ).action(async (file: string, flags: ApplyFlags) => {
-    const { readScheduleFile } = await import("../input/schedule-file.ts");
-    const { calendars, schedules, explained } = await readScheduleFile(file);
-    const applied = await useClient(flags, async (client) => {
-      for (const calendar of calendars) await client.calendars.put(calendar);
-      return client.schedules.apply(schedules, {
-        source: flags.source,
-        version: flags.sourceVersion,
-        isPruning: flags.prune,
+  return clientCommand("apply", "Creates and updates schedules from a file.")
+    .argument(
+      "<file>",
+      'YAML, JSON, a module whose tasks or workflows have schedules, or "-" for standard input',
+    )
+    .option("--source <name>", "the application that owns the schedules", "cli")
+    .option(
+      "--source-version <version>",
+      "application version; an older one never overwrites a newer one",
+    )
+    .option("--prune", "delete schedules of this source that are not in the file")
+    .action(async (file: string, flags: ApplyFlags) => {
+      const { readScheduleFile } = await import("../input/schedule-file.ts");
+      const { calendars, schedules, explained } = await readScheduleFile(file);
+      const applied = await useClient(flags, async (client) => {
+        for (const calendar of calendars) await client.calendars.put(calendar);
+        return client.schedules.apply(schedules, {
+          source: flags.source,
+          version: flags.sourceVersion,
+          isPruning: flags.prune,
+        });
+      }).catch((error: unknown) => {
+        throw explained(error);
       });
-    }).catch((error: unknown) => {
-      throw explained(error);
+      if (flags.json) return writeJson({ items: applied });
+      if (applied.length === 0) return note(`${file} has no schedules.`);
+      await writeLine(tableText(APPLIED_COLUMNS, applied));
     });
-    if (flags.json) return writeJson({ items: applied });
-    if (applied.length === 0) return note(`${file} has no schedules.`);
-    await writeLine(tableText(APPLIED_COLUMNS, applied));
-  });
 }
 
 const APPLIED: Readonly<Record<string, string>> = {
@@ -361,9 +357,7 @@ function deleteCommand(): Command {
 }
 
 function withName(command: string, description: string): Command {
-  return withClientOptions(
-    new Command(command).description(description).argument("<schedule>", "name of the schedule"),
-  );
+  return clientCommand(command, description).argument("<schedule>", "name of the schedule");
 }
 
 function inZoneOf({ rule }: Schedule, instant: Date): string {

@@ -1,7 +1,7 @@
 import type { Client, SearchHit, SearchPage } from "@baton/sdk";
-import { Command, Option } from "commander";
+import { Option, type Command } from "commander";
 
-import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
+import { clientCommand, useClient, type ClientFlags } from "../client.ts";
 import { parseDuration, parseInteger } from "../input/option-values.ts";
 import { note, writeLine, writeView } from "../output/output.ts";
 import { tableText, type Column } from "../output/table.ts";
@@ -20,10 +20,10 @@ interface SearchFlags extends ClientFlags {
 
 /** `baton search` */
 export function createCommand(): Command {
-  const command = new Command("search")
-    .description(
-      "Finds jobs and runs by ids, tags, keys, errors, inputs and results, newest first.",
-    )
+  return clientCommand(
+    "search",
+    "Finds jobs and runs by ids, tags, keys, errors, inputs and results, newest first.",
+  )
     .argument("<terms...>", "all must match, for example 4711 or input.orderId=4711")
     .addOption(new Option("--kind <kind>", "only jobs, or only runs").choices(["job", "run"]))
     .option(
@@ -33,21 +33,21 @@ export function createCommand(): Command {
       LIMIT_DEFAULT,
     )
     .option("--search-ms <duration>", "maximum time to search (default: 10s)", parseDuration)
-    .option("--cursor <cursor>", "continue an earlier search");
-  return withClientOptions(command).action(async (terms: readonly string[], flags: SearchFlags) => {
-    const page = await useClient(flags, (client) =>
-      searchOn(client, terms.map(quoted).join(" "), flags),
-    );
-    if (flags.json) return writeView(page);
-    if (page.items.length > 0) await writeLine(tableText(COLUMNS, page.items));
-    else note(`Nothing found. Numbers match whole: 471* finds 4711.`);
-    if (!page.arePayloadsSearched)
-      note("Inputs and results were not searched: that needs payloads:read.");
-    if (page.searchedBackTo !== undefined)
-      note(
-        `Searched back to ${page.searchedBackTo.toISOString()}. To go on, add --cursor ${page.nextCursor}`,
+    .option("--cursor <cursor>", "continue an earlier search")
+    .action(async (terms: readonly string[], flags: SearchFlags) => {
+      const page = await useClient(flags, (client) =>
+        searchOn(client, terms.map(quoted).join(" "), flags),
       );
-  });
+      if (flags.json) return writeView(page);
+      if (page.items.length > 0) await writeLine(tableText(COLUMNS, page.items));
+      else note(`Nothing found. Numbers match whole: 471* finds 4711.`);
+      if (!page.arePayloadsSearched)
+        note("Inputs and results were not searched: that needs payloads:read.");
+      if (page.searchedBackTo !== undefined)
+        note(
+          `Searched back to ${page.searchedBackTo.toISOString()}. To go on, add --cursor ${page.nextCursor}`,
+        );
+    });
 }
 
 /** The shell has removed the quotes of `input.name="a b"`. */

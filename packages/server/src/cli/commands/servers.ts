@@ -1,19 +1,19 @@
 import type { ServerView } from "@baton/sdk";
-import { Command } from "commander";
+import type { Command } from "commander";
 
-import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
+import { clientCommand, useClient, type ClientFlags } from "../client.ts";
 import { writeLine, writeView } from "../output/output.ts";
 import { tableText, type Column } from "../output/table.ts";
 import { agoText } from "../output/time-text.ts";
 
 /** `baton servers` */
 export function createCommand(): Command {
-  return withClientOptions(
-    new Command("servers").description("Lists the servers that share this database."),
-  ).action(async (flags: ClientFlags) => {
-    const servers = await useClient(flags, (client) => client.servers());
-    await (flags.json ? writeView({ items: servers }) : writeLine(tableText(COLUMNS, servers)));
-  });
+  return clientCommand("servers", "Lists the servers that share this database.").action(
+    async (flags: ClientFlags) => {
+      const servers = await useClient(flags, (client) => client.servers());
+      await (flags.json ? writeView({ items: servers }) : writeLine(tableText(COLUMNS, servers)));
+    },
+  );
 }
 
 const COLUMNS: readonly Column<ServerView>[] = [

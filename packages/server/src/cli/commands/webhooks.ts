@@ -1,7 +1,7 @@
 import type { Webhook, WebhookDelivery, WebhookView } from "@baton/sdk";
 import { Command, Option } from "commander";
 
-import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
+import { clientCommand, useClient, withClientOptions, type ClientFlags } from "../client.ts";
 import { parseInteger, parseList } from "../input/option-values.ts";
 import { parseJsonText } from "../output/json-text.ts";
 import { note, writeJson, writeLine, writeView } from "../output/output.ts";
@@ -28,14 +28,12 @@ function namedCommand(name: string, description: string): Command {
 }
 
 function listCommand(): Command {
-  return withClientOptions(new Command("list").description("Lists webhooks.")).action(
-    async (flags: ClientFlags) => {
-      const items = await useClient(flags, (client) => client.webhooks.list());
-      if (flags.json) return writeView({ items });
-      if (items.length === 0) return note("No webhooks. See: baton webhooks put --help");
-      await writeLine(tableText(COLUMNS, items));
-    },
-  );
+  return clientCommand("list", "Lists webhooks.").action(async (flags: ClientFlags) => {
+    const items = await useClient(flags, (client) => client.webhooks.list());
+    if (flags.json) return writeView({ items });
+    if (items.length === 0) return note("No webhooks. See: baton webhooks put --help");
+    await writeLine(tableText(COLUMNS, items));
+  });
 }
 
 function getCommand(): Command {

@@ -2,7 +2,7 @@ import type { Client, WorkflowView } from "@baton/sdk";
 import { Command } from "commander";
 
 import type { WorkflowDefinition } from "../../workflows/domain/definition.ts";
-import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
+import { clientCommand, useClient, type ClientFlags } from "../client.ts";
 import { CliError } from "../failure.ts";
 import { parseInteger } from "../input/option-values.ts";
 import { missingParts } from "../input/workflow-parts.ts";
@@ -28,16 +28,18 @@ export function createCommand(): Command {
 }
 
 function listCommand(): Command {
-  return withClientOptions(
-    new Command("list").description("Lists workflows with their latest version."),
-  ).action(async (flags: ClientFlags) => {
-    const workflows = await useClient(flags, (client) => Array.fromAsync(client.workflows.list()));
-    if (flags.json) return writeJson({ items: workflows });
-    if (workflows.length === 0) {
-      return note("No workflows. Make one: baton workflows apply order.yaml");
-    }
-    await writeLine(tableText(WORKFLOW_COLUMNS, workflows));
-  });
+  return clientCommand("list", "Lists workflows with their latest version.").action(
+    async (flags: ClientFlags) => {
+      const workflows = await useClient(flags, (client) =>
+        Array.fromAsync(client.workflows.list()),
+      );
+      if (flags.json) return writeJson({ items: workflows });
+      if (workflows.length === 0) {
+        return note("No workflows. Make one: baton workflows apply order.yaml");
+      }
+      await writeLine(tableText(WORKFLOW_COLUMNS, workflows));
+    },
+  );
 }
 
 const WORKFLOW_COLUMNS: readonly Column<WorkflowView>[] = [
@@ -139,20 +141,19 @@ async function tellMissing(
 }
 
 function checkCommand(): Command {
-  return withClientOptions(
-    new Command("check")
-      .description(
-        "Replays durable functions over their unfinished runs, and fails if the code does not fit one. No step runs.",
-      )
-      .argument("<files...>", "modules that export the functions")
-      .option(
-        "--fail-on-warnings",
-        "also fail for changes with which runs would go on, such as added steps",
-      ),
-  ).action(async (files: readonly string[], flags: ClientFlags) => {
-    const { checkFunctions } = await import("./check-functions.ts");
-    await checkFunctions(files, flags);
-  });
+  return clientCommand(
+    "check",
+    "Replays durable functions over their unfinished runs, and fails if the code does not fit one. No step runs.",
+  )
+    .argument("<files...>", "modules that export the functions")
+    .option(
+      "--fail-on-warnings",
+      "also fail for changes with which runs would go on, such as added steps",
+    )
+    .action(async (files: readonly string[], flags: ClientFlags) => {
+      const { checkFunctions } = await import("./check-functions.ts");
+      await checkFunctions(files, flags);
+    });
 }
 
 interface VersionFlags extends ClientFlags {
@@ -194,16 +195,14 @@ function graphCommand(): Command {
 }
 
 function deleteCommand(): Command {
-  return withClientOptions(
-    new Command("delete")
-      .description("Deletes one version of a workflow. Its active runs continue.")
-      .argument("<workflow>", "name of the workflow")
-      .argument("<version>", "the version to delete", parseInteger(1, VERSION_MAX)),
-  ).action(async (name: string, version: number, flags: ClientFlags) => {
-    await useClient(flags, (client) => client.workflows.delete(name, version));
-    if (flags.json) return writeJson({ name, version });
-    note(`Version ${version} of workflow ${printable(name)} is deleted.`);
-  });
+  return clientCommand("delete", "Deletes one version of a workflow. Its active runs continue.")
+    .argument("<workflow>", "name of the workflow")
+    .argument("<version>", "the version to delete", parseInteger(1, VERSION_MAX))
+    .action(async (name: string, version: number, flags: ClientFlags) => {
+      await useClient(flags, (client) => client.workflows.delete(name, version));
+      if (flags.json) return writeJson({ name, version });
+      note(`Version ${version} of workflow ${printable(name)} is deleted.`);
+    });
 }
 
 async function definitionsIn(file: string): Promise<readonly WorkflowDefinition[]> {
@@ -219,24 +218,16 @@ async function definitionOf(name: string, flags: VersionFlags): Promise<Workflow
 }
 
 function withFiles(command: string, description: string): Command {
-  return withClientOptions(
-    new Command(command)
-      .description(description)
-      .argument(
-        "<files...>",
-        'YAML, JSON, or a module that exports workflows; "-" is standard input',
-      ),
+  return clientCommand(command, description).argument(
+    "<files...>",
+    'YAML, JSON, or a module that exports workflows; "-" is standard input',
   );
 }
 
 function withVersion(command: string, description: string): Command {
-  return withClientOptions(
-    new Command(command)
-      .description(description)
-      .option(
-        "--workflow-version <n>",
-        "workflow version (default: the latest)",
-        parseInteger(1, VERSION_MAX),
-      ),
+  return clientCommand(command, description).option(
+    "--workflow-version <n>",
+    "workflow version (default: the latest)",
+    parseInteger(1, VERSION_MAX),
   );
 }

@@ -1,7 +1,7 @@
 import type { AuditEntry, AuditVerification } from "@baton/sdk";
 import { Command } from "commander";
 
-import { useClient, withClientOptions, type ClientFlags } from "../../client.ts";
+import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
 import { EXIT } from "../../exit-codes.ts";
 import { parseInstantOrAge, parseInteger } from "../../input/option-values.ts";
 import { note, writeJson, writeLine } from "../../output/output.ts";
@@ -29,34 +29,31 @@ interface ListFlags extends ClientFlags {
 }
 
 function listCommand(): Command {
-  return withClientOptions(
-    new Command("list")
-      .description("Lists changes and denied calls, newest first.")
-      .option("--caller <name>", "only calls of this identity")
-      .option("--operation <name>", "only this operation, such as queuePause")
-      .option("--object <name>", "only calls on this resource name or id")
-      .option("--in-namespace <name>", "only calls in this namespace (default: all)")
-      .option("--after <time>", "only later calls: a time, or an age such as 2h", parseInstantOrAge)
-      .option("--before <time>", "only earlier calls", parseInstantOrAge)
-      .option("--limit <n>", "maximum number to show", parseInteger(1, SHOWN_MAX), SHOWN_DEFAULT),
-  ).action(async (flags: ListFlags) => {
-    const { caller, operation, object, inNamespace: namespace, after, before, limit } = flags;
-    const filter = { caller, operation, object, namespace, after, before };
-    const { items, nextCursor } = await useClient(flags, (client) =>
-      client.audit.list(filter, { limit }),
-    );
-    if (flags.json) return writeJson({ items, hasMore: nextCursor !== undefined });
-    if (items.length === 0) return note("No records match.");
-    await writeLine(tableText(COLUMNS, items));
-    if (nextCursor !== undefined) note("There are more: set a higher --limit, or a filter.");
-  });
+  return clientCommand("list", "Lists changes and denied calls, newest first.")
+    .option("--caller <name>", "only calls of this identity")
+    .option("--operation <name>", "only this operation, such as queuePause")
+    .option("--object <name>", "only calls on this resource name or id")
+    .option("--in-namespace <name>", "only calls in this namespace (default: all)")
+    .option("--after <time>", "only later calls: a time, or an age such as 2h", parseInstantOrAge)
+    .option("--before <time>", "only earlier calls", parseInstantOrAge)
+    .option("--limit <n>", "maximum number to show", parseInteger(1, SHOWN_MAX), SHOWN_DEFAULT)
+    .action(async (flags: ListFlags) => {
+      const { caller, operation, object, inNamespace: namespace, after, before, limit } = flags;
+      const filter = { caller, operation, object, namespace, after, before };
+      const { items, nextCursor } = await useClient(flags, (client) =>
+        client.audit.list(filter, { limit }),
+      );
+      if (flags.json) return writeJson({ items, hasMore: nextCursor !== undefined });
+      if (items.length === 0) return note("No records match.");
+      await writeLine(tableText(COLUMNS, items));
+      if (nextCursor !== undefined) note("There are more: set a higher --limit, or a filter.");
+    });
 }
 
 function verifyCommand(): Command {
-  return withClientOptions(
-    new Command("verify").description(
-      "Checks that no record was changed or removed. Exits with 1 when one was.",
-    ),
+  return clientCommand(
+    "verify",
+    "Checks that no record was changed or removed. Exits with 1 when one was.",
   ).action(async (flags: ClientFlags) => {
     const checked = await useClient(flags, (client) => client.audit.verify());
     await (flags.json ? writeJson(checked) : writeLine(verificationText(checked)));

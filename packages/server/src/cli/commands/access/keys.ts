@@ -1,7 +1,7 @@
 import type { ApiKeyView } from "@baton/sdk";
 import { Command } from "commander";
 
-import { useClient, withClientOptions, type ClientFlags } from "../../client.ts";
+import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
 import { parseDuration, parseList } from "../../input/option-values.ts";
 import { note, writeJson, writeLine, writeView } from "../../output/output.ts";
 import { tableText, type Column } from "../../output/table.ts";
@@ -18,14 +18,12 @@ export function createCommand(): Command {
 }
 
 function listCommand(): Command {
-  return withClientOptions(new Command("list").description("Lists API keys.")).action(
-    async (flags: ClientFlags) => {
-      const keys = await useClient(flags, (client) => client.keys.list());
-      if (flags.json) return writeView({ items: keys });
-      if (keys.length === 0) return note("No API keys. Make one: baton keys create NAME");
-      await writeLine(tableText(COLUMNS, keys));
-    },
-  );
+  return clientCommand("list", "Lists API keys.").action(async (flags: ClientFlags) => {
+    const keys = await useClient(flags, (client) => client.keys.list());
+    if (flags.json) return writeView({ items: keys });
+    if (keys.length === 0) return note("No API keys. Make one: baton keys create NAME");
+    await writeLine(tableText(COLUMNS, keys));
+  });
 }
 
 interface CreateFlags extends ClientFlags {
@@ -36,48 +34,43 @@ interface CreateFlags extends ClientFlags {
 }
 
 function createKeyCommand(): Command {
-  return withClientOptions(
-    new Command("create")
-      .description("Creates an API key and prints it. It is never shown again.")
-      .argument("<name>", "name of the key's user or service")
-      .option(
-        "--role <names>",
-        "its roles, separated by commas: admin, operator, viewer, worker, submitter, or your own (default: submitter)",
-        parseList,
-      )
-      .option("--only-namespaces <names>", "namespaces that it may use (default: all)", parseList)
-      .option("--only-tasks <names>", "tasks that it may use (default: all)", parseList)
-      .option(
-        "--expires-in <duration>",
-        "such as 90d (default: it does not expire)",
-        parseDuration,
-      ),
-  ).action(async (name: string, flags: CreateFlags) => {
-    const created = await useClient(flags, (client) =>
-      client.keys.create({
-        name,
-        roles: flags.role ?? ["submitter"],
-        namespaces: flags.onlyNamespaces,
-        tasks: flags.onlyTasks,
-        expiresInMs: flags.expiresIn,
-      }),
-    );
-    if (flags.json) return writeJson(created);
-    note(`API key ${created.id} of ${printable(name)}, shown only now:`);
-    await writeLine(created.key);
-  });
+  return clientCommand("create", "Creates an API key and prints it. It is never shown again.")
+    .argument("<name>", "name of the key's user or service")
+    .option(
+      "--role <names>",
+      "its roles, separated by commas: admin, operator, viewer, worker, submitter, or your own (default: submitter)",
+      parseList,
+    )
+    .option("--only-namespaces <names>", "namespaces that it may use (default: all)", parseList)
+    .option("--only-tasks <names>", "tasks that it may use (default: all)", parseList)
+    .option("--expires-in <duration>", "such as 90d (default: it does not expire)", parseDuration)
+    .action(async (name: string, flags: CreateFlags) => {
+      const created = await useClient(flags, (client) =>
+        client.keys.create({
+          name,
+          roles: flags.role ?? ["submitter"],
+          namespaces: flags.onlyNamespaces,
+          tasks: flags.onlyTasks,
+          expiresInMs: flags.expiresIn,
+        }),
+      );
+      if (flags.json) return writeJson(created);
+      note(`API key ${created.id} of ${printable(name)}, shown only now:`);
+      await writeLine(created.key);
+    });
 }
 
 function revokeCommand(): Command {
-  return withClientOptions(
-    new Command("revoke")
-      .description("Revokes an API key. Workers and watchers that use it are disconnected.")
-      .argument("<id>", "id of the key, see: baton keys"),
-  ).action(async (id: string, flags: ClientFlags) => {
-    await useClient(flags, (client) => client.keys.revoke(id));
-    if (flags.json) return writeJson({ id });
-    note(`API key ${printable(id)} is revoked.`);
-  });
+  return clientCommand(
+    "revoke",
+    "Revokes an API key. Workers and watchers that use it are disconnected.",
+  )
+    .argument("<id>", "id of the key, see: baton keys")
+    .action(async (id: string, flags: ClientFlags) => {
+      await useClient(flags, (client) => client.keys.revoke(id));
+      if (flags.json) return writeJson({ id });
+      note(`API key ${printable(id)} is revoked.`);
+    });
 }
 
 const COLUMNS: readonly Column<ApiKeyView>[] = [

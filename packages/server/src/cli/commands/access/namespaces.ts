@@ -1,21 +1,19 @@
 import type { NamespaceView } from "@baton/sdk";
-import { Command } from "commander";
+import type { Command } from "commander";
 
-import { useClient, withClientOptions, type ClientFlags } from "../../client.ts";
+import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
 import { writeLine, writeView } from "../../output/output.ts";
 import { tableText, type Column } from "../../output/table.ts";
 import { agoText } from "../../output/time-text.ts";
 
 /** `baton namespaces` */
 export function createCommand(): Command {
-  return withClientOptions(new Command("namespaces").description("Lists all namespaces.")).action(
-    async (flags: ClientFlags) => {
-      const namespaces = await useClient(flags, (client) => client.namespaces());
-      await (flags.json
-        ? writeView({ items: namespaces })
-        : writeLine(tableText(COLUMNS, namespaces)));
-    },
-  );
+  return clientCommand("namespaces", "Lists all namespaces.").action(async (flags: ClientFlags) => {
+    const namespaces = await useClient(flags, (client) => client.namespaces());
+    await (flags.json
+      ? writeView({ items: namespaces })
+      : writeLine(tableText(COLUMNS, namespaces)));
+  });
 }
 
 const COLUMNS: readonly Column<NamespaceView>[] = [

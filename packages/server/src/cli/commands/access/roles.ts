@@ -1,7 +1,7 @@
 import type { RoleView } from "@baton/sdk";
 import { Command } from "commander";
 
-import { useClient, withClientOptions, type ClientFlags } from "../../client.ts";
+import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
 import { parseList } from "../../input/option-values.ts";
 import { note, writeJson, writeLine, writeView } from "../../output/output.ts";
 import { tableText, type Column } from "../../output/table.ts";
@@ -17,12 +17,10 @@ export function createCommand(): Command {
 }
 
 function listCommand(): Command {
-  return withClientOptions(new Command("list").description("Lists roles.")).action(
-    async (flags: ClientFlags) => {
-      const roles = await useClient(flags, (client) => client.roles.list());
-      await (flags.json ? writeView({ items: roles }) : writeLine(tableText(COLUMNS, roles)));
-    },
-  );
+  return clientCommand("list", "Lists roles.").action(async (flags: ClientFlags) => {
+    const roles = await useClient(flags, (client) => client.roles.list());
+    await (flags.json ? writeView({ items: roles }) : writeLine(tableText(COLUMNS, roles)));
+  });
 }
 
 interface PutFlags extends ClientFlags {
@@ -31,31 +29,27 @@ interface PutFlags extends ClientFlags {
 }
 
 function putCommand(): Command {
-  return withClientOptions(
-    new Command("put")
-      .description("Creates a role, or replaces its permissions.")
-      .argument("<name>", "name of the role; identity provider groups map to it by name")
-      .requiredOption("--permissions <names>", "separated by commas", parseList)
-      .option("--description <text>", "what the role is for"),
-  ).action(async (name: string, { permissions, description, ...flags }: PutFlags) => {
-    const role = await useClient(flags, (client) =>
-      client.roles.put({ name, permissions, description }),
-    );
-    if (flags.json) return writeView(role);
-    note(`Role ${printable(name)} has ${role.permissions.length} permissions.`);
-  });
+  return clientCommand("put", "Creates a role, or replaces its permissions.")
+    .argument("<name>", "name of the role; identity provider groups map to it by name")
+    .requiredOption("--permissions <names>", "separated by commas", parseList)
+    .option("--description <text>", "what the role is for")
+    .action(async (name: string, { permissions, description, ...flags }: PutFlags) => {
+      const role = await useClient(flags, (client) =>
+        client.roles.put({ name, permissions, description }),
+      );
+      if (flags.json) return writeView(role);
+      note(`Role ${printable(name)} has ${role.permissions.length} permissions.`);
+    });
 }
 
 function deleteCommand(): Command {
-  return withClientOptions(
-    new Command("delete")
-      .description("Deletes a role. Keys with this role lose its permissions.")
-      .argument("<name>", "name of the role"),
-  ).action(async (name: string, flags: ClientFlags) => {
-    await useClient(flags, (client) => client.roles.delete(name));
-    if (flags.json) return writeJson({ name });
-    note(`Role ${printable(name)} is deleted.`);
-  });
+  return clientCommand("delete", "Deletes a role. Keys with this role lose its permissions.")
+    .argument("<name>", "name of the role")
+    .action(async (name: string, flags: ClientFlags) => {
+      await useClient(flags, (client) => client.roles.delete(name));
+      if (flags.json) return writeJson({ name });
+      note(`Role ${printable(name)} is deleted.`);
+    });
 }
 
 const COLUMNS: readonly Column<RoleView>[] = [

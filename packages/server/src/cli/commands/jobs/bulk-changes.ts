@@ -7,7 +7,7 @@ import {
   withScopeOptions,
   type ManyFlags,
 } from "../../change-many.ts";
-import { useClient, withClientOptions, type ClientFlags } from "../../client.ts";
+import { clientCommand, useClient, withClientOptions, type ClientFlags } from "../../client.ts";
 import {
   filterOf,
   JOB_STATES,
@@ -30,14 +30,14 @@ export function createCommand(): Command {
 }
 
 function listCommand(): Command {
-  return withClientOptions(
-    new Command("list").description("Lists the latest 50 bulk changes."),
-  ).action(async (flags: ClientFlags) => {
-    const changes = await useClient(flags, (client) => client.bulkChanges.list());
-    if (flags.json) return writeView({ items: changes });
-    if (changes.length === 0) return note("No bulk changes.");
-    await writeLine(tableText(COLUMNS, changes));
-  });
+  return clientCommand("list", "Lists the latest 50 bulk changes.").action(
+    async (flags: ClientFlags) => {
+      const changes = await useClient(flags, (client) => client.bulkChanges.list());
+      if (flags.json) return writeView({ items: changes });
+      if (changes.length === 0) return note("No bulk changes.");
+      await writeLine(tableText(COLUMNS, changes));
+    },
+  );
 }
 
 type BeginFlags = ClientFlags &
@@ -91,9 +91,7 @@ function stopCommand(): Command {
 }
 
 function withId(name: string, description: string): Command {
-  return withClientOptions(
-    new Command(name).description(description).argument("<id>", "id of the bulk change"),
-  );
+  return clientCommand(name, description).argument("<id>", "id of the bulk change");
 }
 
 async function print(change: BulkChange, flags: ClientFlags): Promise<void> {

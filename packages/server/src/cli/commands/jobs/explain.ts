@@ -1,7 +1,7 @@
 import { BatonError, type Client, type Explanation } from "@baton/sdk";
-import { Command } from "commander";
+import type { Command } from "commander";
 
-import { useClient, withClientOptions, type ClientFlags } from "../../client.ts";
+import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
 import { explanationText } from "../../output/explanation-text.ts";
 import { writeJson, writeLine } from "../../output/output.ts";
 
@@ -9,16 +9,15 @@ const UUID = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i;
 
 /** `baton explain` */
 export function createCommand(): Command {
-  return withClientOptions(
-    new Command("explain")
-      .description(
-        "Shows why a job, run or queue is blocked, how to unblock it, and its estimated start.",
-      )
-      .argument("<id|queue>", "id of a job or a run, or name of a queue"),
-  ).action(async (name: string, flags: ClientFlags) => {
-    const explanation = await useClient(flags, (client) => explain(client, name));
-    await (flags.json ? writeJson(explanation) : writeLine(explanationText(explanation)));
-  });
+  return clientCommand(
+    "explain",
+    "Shows why a job, run or queue is blocked, how to unblock it, and its estimated start.",
+  )
+    .argument("<id|queue>", "id of a job or a run, or name of a queue")
+    .action(async (name: string, flags: ClientFlags) => {
+      const explanation = await useClient(flags, (client) => explain(client, name));
+      await (flags.json ? writeJson(explanation) : writeLine(explanationText(explanation)));
+    });
 }
 
 async function explain(client: Client, name: string): Promise<Explanation> {

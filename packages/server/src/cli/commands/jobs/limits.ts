@@ -1,7 +1,7 @@
 import type { JobLimitView, WhenFull } from "@baton/sdk";
 import { Command, Option } from "commander";
 
-import { useClient, withClientOptions, type ClientFlags } from "../../client.ts";
+import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
 import { parseInteger, parseRate } from "../../input/option-values.ts";
 import { note, writeJson, writeLine, writeView } from "../../output/output.ts";
 import { tableText, type Column } from "../../output/table.ts";
@@ -20,14 +20,14 @@ export function createCommand(): Command {
 }
 
 function listCommand(): Command {
-  return withClientOptions(
-    new Command("list").description("Lists limits, each with the keys that are used most."),
-  ).action(async (flags: ClientFlags) => {
-    const limits = await useClient(flags, (client) => client.limits.list());
-    if (flags.json) return writeView({ items: limits.map(limitJson) });
-    if (limits.length === 0) return note("No limits. Create one: baton limits set <name> <count>");
-    await writeLine(tableText(COLUMNS, limits));
-  });
+  return clientCommand("list", "Lists limits, each with the keys that are used most.").action(
+    async (flags: ClientFlags) => {
+      const limits = await useClient(flags, (client) => client.limits.list());
+      if (flags.json) return writeView({ items: limits.map(limitJson) });
+      if (limits.length === 0) return note("No limits. Create one: baton limits set <name> <count>");
+      await writeLine(tableText(COLUMNS, limits));
+    },
+  );
 }
 
 interface SetFlags extends ClientFlags {
@@ -43,55 +43,49 @@ interface SetFlags extends ClientFlags {
 }
 
 function setCommand(): Command {
-  return withClientOptions(
-    new Command("set")
-      .description(
-        "Creates or replaces a limit. Applies to new jobs immediately and to waiting jobs within seconds.",
-      )
-      .argument("<name>", "name of the limit")
-      .argument("[count]", "maximum concurrent jobs per key", parseInteger(1, 1_000_000))
-      .option("--rate <count/time>", "rate limit per key, such as 100/1m", parseRate(1_000_000))
-      .option("--burst <count>", "burst size (default: 1)", parseInteger(1, 1_000_000))
-      .option("--windowed", "use fixed windows, aligned to UTC")
-      .addOption(
-        new Option(
-          "--when-full <choice>",
-          "what happens to a new job when unfinished jobs take all permits (default: wait)",
-        ).choices(WHEN_FULL),
-      )
-      .option("--queue <queue>", "only for jobs of this queue")
-      .option("--task <task>", "only for jobs of this task")
-      .option(
-        "--key <template>",
-        "key template, such as ${input.customerId}; the limit applies per value",
-      )
-      .option(
-        "--weight <template>",
-        "keys share their queue by weight, such as 2 or ${input.weight}",
-      )
-      .option("--permits <template>", "permits that each job takes (default: 1)"),
-  ).action(async (name: string, count: number | undefined, flags: SetFlags) => {
-    const { queue, task, key, permits, weight, burst, windowed: isWindowed, whenFull } = flags;
-    const rate = flags.rate && { ...flags.rate, burst, isWindowed };
-    const limit = await useClient(flags, (client) =>
-      client.limits.set({ name, count, rate, queue, task, key, permits, weight, whenFull }),
-    );
-    if (flags.json) return writeView(limitJson(limit));
-    const ofKey = key === undefined ? "" : " for each key";
-    note(`Limit ${printable(name)} is set: ${countText(limit)}${ofKey}.`);
-  });
+  return clientCommand(
+    "set",
+    "Creates or replaces a limit. Applies to new jobs immediately and to waiting jobs within seconds.",
+  )
+    .argument("<name>", "name of the limit")
+    .argument("[count]", "maximum concurrent jobs per key", parseInteger(1, 1_000_000))
+    .option("--rate <count/time>", "rate limit per key, such as 100/1m", parseRate(1_000_000))
+    .option("--burst <count>", "burst size (default: 1)", parseInteger(1, 1_000_000))
+    .option("--windowed", "use fixed windows, aligned to UTC")
+    .addOption(
+      new Option(
+        "--when-full <choice>",
+        "what happens to a new job when unfinished jobs take all permits (default: wait)",
+      ).choices(WHEN_FULL),
+    )
+    .option("--queue <queue>", "only for jobs of this queue")
+    .option("--task <task>", "only for jobs of this task")
+    .option(
+      "--key <template>",
+      "key template, such as ${input.customerId}; the limit applies per value",
+    )
+    .option("--weight <template>", "keys share their queue by weight, such as 2 or ${input.weight}")
+    .option("--permits <template>", "permits that each job takes (default: 1)")
+    .action(async (name: string, count: number | undefined, flags: SetFlags) => {
+      const { queue, task, key, permits, weight, burst, windowed: isWindowed, whenFull } = flags;
+      const rate = flags.rate && { ...flags.rate, burst, isWindowed };
+      const limit = await useClient(flags, (client) =>
+        client.limits.set({ name, count, rate, queue, task, key, permits, weight, whenFull }),
+      );
+      if (flags.json) return writeView(limitJson(limit));
+      const ofKey = key === undefined ? "" : " for each key";
+      note(`Limit ${printable(name)} is set: ${countText(limit)}${ofKey}.`);
+    });
 }
 
 function deleteCommand(): Command {
-  return withClientOptions(
-    new Command("delete")
-      .description("Deletes a limit and releases the jobs waiting for it.")
-      .argument("<name>", "name of the limit"),
-  ).action(async (name: string, flags: ClientFlags) => {
-    await useClient(flags, (client) => client.limits.delete(name));
-    if (flags.json) return writeJson({ name });
-    note(`Limit ${printable(name)} is deleted.`);
-  });
+  return clientCommand("delete", "Deletes a limit and releases the jobs waiting for it.")
+    .argument("<name>", "name of the limit")
+    .action(async (name: string, flags: ClientFlags) => {
+      await useClient(flags, (client) => client.limits.delete(name));
+      if (flags.json) return writeJson({ name });
+      note(`Limit ${printable(name)} is deleted.`);
+    });
 }
 
 function countText({ count, rate, weight, whenFull }: JobLimitView): string {

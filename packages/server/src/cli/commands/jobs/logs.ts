@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
 import type { Client } from "@baton/sdk";
-import { Command } from "commander";
+import type { Command } from "commander";
 
-import { useClient, withClientOptions, type ClientFlags } from "../../client.ts";
+import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
 import { parseInteger } from "../../input/option-values.ts";
 import { logLineText } from "../../output/log-line-text.ts";
 import { note, writeLine, writeViewLine } from "../../output/output.ts";
@@ -17,20 +17,18 @@ const LOOK_PAUSE_FACTOR = 5;
 
 /** `baton logs` */
 export function createCommand(): Command {
-  return withClientOptions(
-    new Command("logs")
-      .description("Prints the log of a job, oldest line first.")
-      .argument("<job>", "id of the job")
-      .option("-f, --follow", "continue until the job has ended")
-      .option("--attempt <n>", "only this attempt", parseInteger(1, ATTEMPT_MAX)),
-  ).action(async (id: string, flags: Flags) => {
-    await useClient(flags, async (client) => {
-      const count = await (flags.follow
-        ? follow(client, id, flags)
-        : printNew(client, id, flags, 0));
-      if (count === 0 && !flags.json) note("No log lines.");
+  return clientCommand("logs", "Prints the log of a job, oldest line first.")
+    .argument("<job>", "id of the job")
+    .option("-f, --follow", "continue until the job has ended")
+    .option("--attempt <n>", "only this attempt", parseInteger(1, ATTEMPT_MAX))
+    .action(async (id: string, flags: Flags) => {
+      await useClient(flags, async (client) => {
+        const count = await (flags.follow
+          ? follow(client, id, flags)
+          : printNew(client, id, flags, 0));
+        if (count === 0 && !flags.json) note("No log lines.");
+      });
     });
-  });
 }
 
 /** Lines of a job are only ever added, so the ones after those that were printed are new. */

@@ -1,7 +1,7 @@
 import type { QueueView } from "@baton/sdk";
 import { Command } from "commander";
 
-import { useClient, withClientOptions, type ClientFlags } from "../../client.ts";
+import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
 import { note, writeLine, writeView } from "../../output/output.ts";
 import { tableText, type Column } from "../../output/table.ts";
 import { printable } from "../../output/terminal.ts";
@@ -17,44 +17,41 @@ export function createCommand(): Command {
 }
 
 function listCommand(): Command {
-  return withClientOptions(new Command("list").description("Lists queues.")).action(
-    async (flags: ClientFlags) => {
-      const queues = await useClient(flags, (client) => client.queues.list());
-      if (flags.json) return writeView({ items: queues });
-      if (queues.length === 0) return note("No queues. A queue is created with its first job.");
-      await writeLine(tableText(COLUMNS, queues));
-    },
-  );
+  return clientCommand("list", "Lists queues.").action(async (flags: ClientFlags) => {
+    const queues = await useClient(flags, (client) => client.queues.list());
+    if (flags.json) return writeView({ items: queues });
+    if (queues.length === 0) return note("No queues. A queue is created with its first job.");
+    await writeLine(tableText(COLUMNS, queues));
+  });
 }
 
 function pauseCommand(): Command {
-  return withClientOptions(
-    new Command("pause")
-      .description("Pauses a queue. Running jobs continue. Creates the queue if it does not exist.")
-      .argument("<queue>", "name of the queue")
-      .option("--reason <text>", "shown with the queue"),
-  ).action(async (name: string, flags: ClientFlags & { readonly reason?: string }) => {
-    const queue = await useClient(flags, (client) => client.queues.pause(name, flags.reason));
-    if (flags.json) return writeView(queue);
-    await writeLine(
-      `Queue ${printable(name)} is paused. Running jobs continue: ${upTo(queue.runningCount)}; ` +
-        `waiting: ${upTo(queue.queuedCount)}.`,
-    );
-  });
+  return clientCommand(
+    "pause",
+    "Pauses a queue. Running jobs continue. Creates the queue if it does not exist.",
+  )
+    .argument("<queue>", "name of the queue")
+    .option("--reason <text>", "shown with the queue")
+    .action(async (name: string, flags: ClientFlags & { readonly reason?: string }) => {
+      const queue = await useClient(flags, (client) => client.queues.pause(name, flags.reason));
+      if (flags.json) return writeView(queue);
+      await writeLine(
+        `Queue ${printable(name)} is paused. Running jobs continue: ${upTo(queue.runningCount)}; ` +
+          `waiting: ${upTo(queue.queuedCount)}.`,
+      );
+    });
 }
 
 function resumeCommand(): Command {
-  return withClientOptions(
-    new Command("resume")
-      .description("Resumes a paused queue.")
-      .argument("<queue>", "name of the queue"),
-  ).action(async (name: string, flags: ClientFlags) => {
-    const queue = await useClient(flags, (client) => client.queues.resume(name));
-    if (flags.json) return writeView(queue);
-    await writeLine(
-      `Queue ${printable(name)} starts jobs again; waiting: ${upTo(queue.queuedCount)}.`,
-    );
-  });
+  return clientCommand("resume", "Resumes a paused queue.")
+    .argument("<queue>", "name of the queue")
+    .action(async (name: string, flags: ClientFlags) => {
+      const queue = await useClient(flags, (client) => client.queues.resume(name));
+      if (flags.json) return writeView(queue);
+      await writeLine(
+        `Queue ${printable(name)} starts jobs again; waiting: ${upTo(queue.queuedCount)}.`,
+      );
+    });
 }
 
 const COUNT_MAX = 10_000;

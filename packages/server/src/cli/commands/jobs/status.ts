@@ -1,24 +1,22 @@
 import { BatonError, type Client } from "@baton/sdk";
-import { Command } from "commander";
+import type { Command } from "commander";
 
-import { useClient, withClientOptions, type ClientFlags } from "../../client.ts";
+import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
 import { jobJson, jobText } from "../../output/job-text.ts";
 import { writeLine, writeView } from "../../output/output.ts";
 
 /** `baton status` */
 export function createCommand(): Command {
-  return withClientOptions(
-    new Command("status")
-      .description("Shows a job with all its attempts, and why it does not run.")
-      .argument("[job]", "id of the job (default: the latest one)"),
-  ).action(async (id: string | undefined, flags: ClientFlags) => {
-    const job = await useClient(flags, async (client) =>
-      client.getJob(id ?? (await latestJobId(client))),
-    );
-    await (flags.json
-      ? writeView({ ...jobJson(job), attempts: job.attempts })
-      : writeLine(jobText(job)));
-  });
+  return clientCommand("status", "Shows a job with all its attempts, and why it does not run.")
+    .argument("[job]", "id of the job (default: the latest one)")
+    .action(async (id: string | undefined, flags: ClientFlags) => {
+      const job = await useClient(flags, async (client) =>
+        client.getJob(id ?? (await latestJobId(client))),
+      );
+      await (flags.json
+        ? writeView({ ...jobJson(job), attempts: job.attempts })
+        : writeLine(jobText(job)));
+    });
 }
 
 async function latestJobId(client: Client): Promise<string> {

@@ -1,8 +1,8 @@
 import type { TaskDefinition } from "@baton/sdk";
 import { optionsAt, pickOptions } from "@baton/sdk/internal";
-import { Command } from "commander";
+import type { Command } from "commander";
 
-import { useClient, withClientOptions, type ClientFlags } from "../../client.ts";
+import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
 import { note, writeLine, writeView } from "../../output/output.ts";
 import { sheetText, tableText, type Column } from "../../output/table.ts";
 import { commandName } from "../../output/terminal.ts";
@@ -10,18 +10,16 @@ import { durationText } from "../../output/time-text.ts";
 
 /** `baton tasks` */
 export function createCommand(): Command {
-  return withClientOptions(
-    new Command("tasks")
-      .description("Lists tasks, or shows one task with its input schema.")
-      .argument("[task]", "name of a task"),
-  ).action(async (name: string | undefined, flags: ClientFlags) => {
-    if (name !== undefined) return printTask(name, flags);
-    const tasks = await useClient(flags, (client) => client.tasks.list());
-    if (flags.json) return writeView({ items: tasks.map(withoutEmptyWants).map(taskJson) });
-    if (tasks.length === 0)
-      return note(`No tasks. "${commandName()} worker" starts a worker with some.`);
-    await writeLine(tableText(COLUMNS, tasks));
-  });
+  return clientCommand("tasks", "Lists tasks, or shows one task with its input schema.")
+    .argument("[task]", "name of a task")
+    .action(async (name: string | undefined, flags: ClientFlags) => {
+      if (name !== undefined) return printTask(name, flags);
+      const tasks = await useClient(flags, (client) => client.tasks.list());
+      if (flags.json) return writeView({ items: tasks.map(withoutEmptyWants).map(taskJson) });
+      if (tasks.length === 0)
+        return note(`No tasks. "${commandName()} worker" starts a worker with some.`);
+      await writeLine(tableText(COLUMNS, tasks));
+    });
 }
 
 async function printTask(name: string, flags: ClientFlags): Promise<void> {

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Client, WorkerView } from "@baton/sdk";
 import { Command } from "commander";
 
-import { useClient, withClientOptions, type ClientFlags } from "../../client.ts";
+import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
 import { CliError } from "../../failure.ts";
 import { countText } from "../../output/count-text.ts";
 import { note, writeLine, writeView } from "../../output/output.ts";
@@ -20,14 +20,14 @@ export function createCommand(): Command {
 }
 
 function listCommand(): Command {
-  return withClientOptions(
-    new Command("list").description("Lists workers with their tasks and running jobs."),
-  ).action(async (flags: ClientFlags) => {
-    const workers = await useClient(flags, (client) => client.workers());
-    if (flags.json) return writeView({ items: workers });
-    if (workers.length === 0) return note(`No workers. "${commandName()} worker" starts one.`);
-    await writeLine(tableText(COLUMNS, workers));
-  });
+  return clientCommand("list", "Lists workers with their tasks and running jobs.").action(
+    async (flags: ClientFlags) => {
+      const workers = await useClient(flags, (client) => client.workers());
+      if (flags.json) return writeView({ items: workers });
+      if (workers.length === 0) return note(`No workers. "${commandName()} worker" starts one.`);
+      await writeLine(tableText(COLUMNS, workers));
+    },
+  );
 }
 
 interface DrainFlags extends ClientFlags {
@@ -37,35 +37,34 @@ interface DrainFlags extends ClientFlags {
 }
 
 function drainCommand(): Command {
-  return withClientOptions(
-    new Command("drain")
-      .description(
-        "Drains a worker: assigns it no new jobs and waits for its running jobs to finish.",
-      )
-      .argument("<worker>", "its name, or its id")
-      .option("--stop", "stop the worker when it is drained")
-      .option("--reason <text>", "shown with the worker's pause")
-      .option("--no-wait", "do not wait"),
-  ).action(async (name: string, flags: DrainFlags) => {
-    const { reason, stop: thenStops, wait } = flags;
-    await useClient(flags, async (client) => {
-      const workers = (await client.workers()).filter(
-        (worker) => worker.state !== "gone" && [worker.name, worker.id].includes(name),
-      );
-      if (workers.length === 0) {
-        throw new CliError("worker_not_found", `No connected worker has the name or id ${name}.`);
-      }
-      // A process that is started anew with the name must not end too.
-      const paused = thenStops === true ? workers.map(({ id }) => id) : [name];
-      const pauses = [];
-      for (const one of paused) {
-        pauses.push(await client.holds.pause("worker", one, { reason, thenStops }));
-      }
-      if (wait) await drained(client, new Set(workers.map(({ id }) => id)), thenStops === true);
-      if (flags.json) return writeView({ items: pauses });
-      await writeLine(drainedText(name, { wait, thenStops: thenStops === true }));
+  return clientCommand(
+    "drain",
+    "Drains a worker: assigns it no new jobs and waits for its running jobs to finish.",
+  )
+    .argument("<worker>", "its name, or its id")
+    .option("--stop", "stop the worker when it is drained")
+    .option("--reason <text>", "shown with the worker's pause")
+    .option("--no-wait", "do not wait")
+    .action(async (name: string, flags: DrainFlags) => {
+      const { reason, stop: thenStops, wait } = flags;
+      await useClient(flags, async (client) => {
+        const workers = (await client.workers()).filter(
+          (worker) => worker.state !== "gone" && [worker.name, worker.id].includes(name),
+        );
+        if (workers.length === 0) {
+          throw new CliError("worker_not_found", `No connected worker has the name or id ${name}.`);
+        }
+        // A process that is started anew with the name must not end too.
+        const paused = thenStops === true ? workers.map(({ id }) => id) : [name];
+        const pauses = [];
+        for (const one of paused) {
+          pauses.push(await client.holds.pause("worker", one, { reason, thenStops }));
+        }
+        if (wait) await drained(client, new Set(workers.map(({ id }) => id)), thenStops === true);
+        if (flags.json) return writeView({ items: pauses });
+        await writeLine(drainedText(name, { wait, thenStops: thenStops === true }));
+      });
     });
-  });
 }
 
 function drainedText(
