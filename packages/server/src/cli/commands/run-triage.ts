@@ -11,6 +11,7 @@ import { note, writeLine, writeView } from "../output/output.ts";
 import { stepText } from "../output/run-text.ts";
 import { tableText, type Column } from "../output/table.ts";
 import { agoText } from "../output/time-text.ts";
+import { tableCommand } from "../resource-commands.ts";
 
 export function stepCommand(): Command {
   return clientCommand("step", "Shows a step with its stack, its attempts and its whole output.")
@@ -23,15 +24,11 @@ export function stepCommand(): Command {
 }
 
 export function approvalsCommand(): Command {
-  return clientCommand("approvals", "Lists the approvals that wait for a decision.").action(
-    async (flags: ClientFlags) => {
-      const items = await useClient(flags, (client) => Array.fromAsync(client.runs.approvals()));
-      if (flags.json) return writeView({ items });
-      return items.length === 0
-        ? note("No approval waits.")
-        : writeLine(tableText(APPROVAL_COLUMNS, items));
-    },
-  );
+  return tableCommand("approvals", "Lists the approvals that wait for a decision.", {
+    read: (client) => Array.fromAsync(client.runs.approvals()),
+    columns: APPROVAL_COLUMNS,
+    none: "No approval waits.",
+  });
 }
 
 const APPROVAL_COLUMNS: readonly Column<WaitingApproval>[] = [

@@ -1,19 +1,16 @@
 import type { ServerView } from "@baton/sdk";
 import type { Command } from "commander";
 
-import { clientCommand, useClient, type ClientFlags } from "../client.ts";
-import { writeLine, writeView } from "../output/output.ts";
-import { tableText, type Column } from "../output/table.ts";
+import type { Column } from "../output/table.ts";
 import { agoText } from "../output/time-text.ts";
+import { tableCommand } from "../resource-commands.ts";
 
 /** `baton servers` */
 export function createCommand(): Command {
-  return clientCommand("servers", "Lists the servers that share this database.").action(
-    async (flags: ClientFlags) => {
-      const servers = await useClient(flags, (client) => client.servers());
-      await (flags.json ? writeView({ items: servers }) : writeLine(tableText(COLUMNS, servers)));
-    },
-  );
+  return tableCommand("servers", "Lists the servers that share this database.", {
+    read: (client) => client.servers(),
+    columns: COLUMNS,
+  });
 }
 
 const COLUMNS: readonly Column<ServerView>[] = [

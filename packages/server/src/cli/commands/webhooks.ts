@@ -1,13 +1,14 @@
 import type { Webhook, WebhookDelivery, WebhookView } from "@baton/sdk";
 import { Command, Option } from "commander";
 
-import { clientCommand, useClient, withClientOptions, type ClientFlags } from "../client.ts";
+import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
 import { parseInteger, parseList } from "../input/option-values.ts";
 import { parseJsonText } from "../output/json-text.ts";
-import { note, writeJson, writeLine, writeView } from "../output/output.ts";
+import { note, writeLine, writeView } from "../output/output.ts";
 import { tableText, type Column } from "../output/table.ts";
 import { printable } from "../output/terminal.ts";
 import { agoText } from "../output/time-text.ts";
+import { deleteCommand, tableCommand } from "../resource-commands.ts";
 
 const LIST_MAX = 10_000;
 const SHOWN_DEFAULT = 50;
@@ -19,7 +20,7 @@ export function createCommand(): Command {
     .addCommand(listCommand(), { isDefault: true })
     .addCommand(getCommand())
     .addCommand(putCommand())
-    .addCommand(deleteCommand())
+    .addCommand(deleteCommand("Webhook", "Deletes a webhook."))
     .addCommand(deliveriesCommand());
 }
 
@@ -28,11 +29,10 @@ function namedCommand(name: string, description: string): Command {
 }
 
 function listCommand(): Command {
-  return clientCommand("list", "Lists webhooks.").action(async (flags: ClientFlags) => {
-    const items = await useClient(flags, (client) => client.webhooks.list());
-    if (flags.json) return writeView({ items });
-    if (items.length === 0) return note("No webhooks. See: baton webhooks put --help");
-    await writeLine(tableText(COLUMNS, items));
+  return tableCommand("list", "Lists webhooks.", {
+    read: (client) => client.webhooks.list(),
+    columns: COLUMNS,
+    none: "No webhooks. See: baton webhooks put --help",
   });
 }
 
@@ -97,16 +97,6 @@ function putCommand(): Command {
     note(`Webhook ${printable(name)} is saved. Give this URL to its sender:`);
     await writeLine(printable(webhook.url));
   });
-}
-
-function deleteCommand(): Command {
-  return withClientOptions(namedCommand("delete", "Deletes a webhook.")).action(
-    async (name: string, flags: ClientFlags) => {
-      await useClient(flags, (client) => client.webhooks.delete(name));
-      if (flags.json) return writeJson({ name });
-      note(`Webhook ${printable(name)} is deleted.`);
-    },
-  );
 }
 
 interface DeliveriesFlags extends ClientFlags {

@@ -2,7 +2,7 @@
 import type { PausableKind, Pause } from "@baton/sdk";
 import { Argument } from "commander";
 
-import { tableText, type Column } from "./table.ts";
+import type { Column } from "./table.ts";
 import { commandName, printable } from "./terminal.ts";
 import { agoText } from "./time-text.ts";
 
@@ -26,11 +26,7 @@ export function pausedText({ kind, name, until }: Pause): string {
   return `The ${kind} ${printable(name)} is paused${end}. Resume it: ${commandName()} resume ${kind} ${printable(name)}`;
 }
 
-export function pausesText(pauses: readonly Pause[]): string {
-  return tableText(COLUMNS, pauses);
-}
-
-const COLUMNS: readonly Column<Pause>[] = [
+export const PAUSE_COLUMNS: readonly Column<Pause>[] = [
   { head: "PAUSED", cell: ({ kind }) => kind, style: () => "yellow" },
   { head: "NAME", cell: ({ name }) => name },
   { head: "SINCE", cell: ({ at }) => (at === undefined ? "" : agoText(at)) },

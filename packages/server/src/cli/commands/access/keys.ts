@@ -3,10 +3,11 @@ import { Command } from "commander";
 
 import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
 import { parseDuration, parseList } from "../../input/option-values.ts";
-import { note, writeJson, writeLine, writeView } from "../../output/output.ts";
-import { tableText, type Column } from "../../output/table.ts";
+import { note, writeJson, writeLine } from "../../output/output.ts";
+import type { Column } from "../../output/table.ts";
 import { printable } from "../../output/terminal.ts";
 import { agoText } from "../../output/time-text.ts";
+import { tableCommand } from "../../resource-commands.ts";
 
 /** `baton keys` */
 export function createCommand(): Command {
@@ -18,11 +19,10 @@ export function createCommand(): Command {
 }
 
 function listCommand(): Command {
-  return clientCommand("list", "Lists API keys.").action(async (flags: ClientFlags) => {
-    const keys = await useClient(flags, (client) => client.keys.list());
-    if (flags.json) return writeView({ items: keys });
-    if (keys.length === 0) return note("No API keys. Make one: baton keys create NAME");
-    await writeLine(tableText(COLUMNS, keys));
+  return tableCommand("list", "Lists API keys.", {
+    read: (client) => client.keys.list(),
+    columns: COLUMNS,
+    none: "No API keys. Make one: baton keys create NAME",
   });
 }
 

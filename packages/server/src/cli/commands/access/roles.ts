@@ -3,9 +3,10 @@ import { Command } from "commander";
 
 import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
 import { parseList } from "../../input/option-values.ts";
-import { note, writeJson, writeLine, writeView } from "../../output/output.ts";
-import { tableText, type Column } from "../../output/table.ts";
+import { note, writeView } from "../../output/output.ts";
+import type { Column } from "../../output/table.ts";
 import { printable } from "../../output/terminal.ts";
+import { deleteCommand, tableCommand } from "../../resource-commands.ts";
 
 /** `baton roles` */
 export function createCommand(): Command {
@@ -13,13 +14,13 @@ export function createCommand(): Command {
     .description("Manages roles: named sets of permissions.")
     .addCommand(listCommand(), { isDefault: true })
     .addCommand(putCommand())
-    .addCommand(deleteCommand());
+    .addCommand(deleteCommand("Role", "Deletes a role. Keys with this role lose its permissions."));
 }
 
 function listCommand(): Command {
-  return clientCommand("list", "Lists roles.").action(async (flags: ClientFlags) => {
-    const roles = await useClient(flags, (client) => client.roles.list());
-    await (flags.json ? writeView({ items: roles }) : writeLine(tableText(COLUMNS, roles)));
+  return tableCommand("list", "Lists roles.", {
+    read: (client) => client.roles.list(),
+    columns: COLUMNS,
   });
 }
 
@@ -39,16 +40,6 @@ function putCommand(): Command {
       );
       if (flags.json) return writeView(role);
       note(`Role ${printable(name)} has ${role.permissions.length} permissions.`);
-    });
-}
-
-function deleteCommand(): Command {
-  return clientCommand("delete", "Deletes a role. Keys with this role lose its permissions.")
-    .argument("<name>", "name of the role")
-    .action(async (name: string, flags: ClientFlags) => {
-      await useClient(flags, (client) => client.roles.delete(name));
-      if (flags.json) return writeJson({ name });
-      note(`Role ${printable(name)} is deleted.`);
     });
 }
 

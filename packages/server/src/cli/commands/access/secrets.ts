@@ -4,10 +4,11 @@ import { Command, Option } from "commander";
 import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
 import { readHidden } from "../../input/hidden-input.ts";
 import { parseList } from "../../input/option-values.ts";
-import { note, writeJson, writeLine } from "../../output/output.ts";
-import { tableText, type Column } from "../../output/table.ts";
+import { note, writeJson } from "../../output/output.ts";
+import type { Column } from "../../output/table.ts";
 import { printable } from "../../output/terminal.ts";
 import { agoText } from "../../output/time-text.ts";
+import { deleteCommand, tableCommand } from "../../resource-commands.ts";
 
 /** `baton secrets` */
 export function createCommand(): Command {
@@ -15,19 +16,17 @@ export function createCommand(): Command {
     .description("Manages secrets, which job inputs reference as ${secret.name}.")
     .addCommand(listCommand(), { isDefault: true })
     .addCommand(setCommand())
-    .addCommand(deleteCommand())
+    .addCommand(deleteCommand("Secret", "Deletes a secret. Jobs that reference it fail."))
     .addCommand(rotateKeyCommand());
 }
 
 function listCommand(): Command {
-  return clientCommand("list", "Lists secrets, without their values.").action(
-    async (flags: ClientFlags) => {
-      const secrets = await useClient(flags, (client) => client.secrets.list());
-      if (flags.json) return writeJson({ items: secrets.map(secretJson) });
-      if (secrets.length === 0) return note("No secrets.");
-      await writeLine(tableText(COLUMNS, secrets));
-    },
-  );
+  return tableCommand("list", "Lists secrets, without their values.", {
+    read: (client) => client.secrets.list(),
+    columns: COLUMNS,
+    none: "No secrets.",
+    json: secretJson,
+  });
 }
 
 interface SetFlags extends ClientFlags {
@@ -57,16 +56,6 @@ function setCommand(): Command {
       note(
         `Secret ${printable(name)} is set. In a job's input, write \${secret.${printable(name)}}.`,
       );
-    });
-}
-
-function deleteCommand(): Command {
-  return clientCommand("delete", "Deletes a secret. Jobs that reference it fail.")
-    .argument("<name>", "name of the secret")
-    .action(async (name: string, flags: ClientFlags) => {
-      await useClient(flags, (client) => client.secrets.delete(name));
-      if (flags.json) return writeJson({ name });
-      note(`Secret ${printable(name)} is deleted.`);
     });
 }
 

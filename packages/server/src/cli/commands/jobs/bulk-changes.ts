@@ -17,6 +17,7 @@ import {
 import { note, writeLine, writeView } from "../../output/output.ts";
 import { tableText, type Column } from "../../output/table.ts";
 import { agoText } from "../../output/time-text.ts";
+import { tableCommand } from "../../resource-commands.ts";
 
 /** `baton bulk-changes` */
 export function createCommand(): Command {
@@ -30,14 +31,11 @@ export function createCommand(): Command {
 }
 
 function listCommand(): Command {
-  return clientCommand("list", "Lists the latest 50 bulk changes.").action(
-    async (flags: ClientFlags) => {
-      const changes = await useClient(flags, (client) => client.bulkChanges.list());
-      if (flags.json) return writeView({ items: changes });
-      if (changes.length === 0) return note("No bulk changes.");
-      await writeLine(tableText(COLUMNS, changes));
-    },
-  );
+  return tableCommand("list", "Lists the latest 50 bulk changes.", {
+    read: (client) => client.bulkChanges.list(),
+    columns: COLUMNS,
+    none: "No bulk changes.",
+  });
 }
 
 type BeginFlags = ClientFlags &

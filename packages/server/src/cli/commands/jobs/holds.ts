@@ -1,16 +1,12 @@
 import type { Command } from "commander";
-import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
-import { note, writeLine, writeView } from "../../output/output.ts";
-import { pausesText } from "../../output/pause-text.ts";
+import { PAUSE_COLUMNS } from "../../output/pause-text.ts";
+import { tableCommand } from "../../resource-commands.ts";
 
 /** `baton holds` */
 export function createCommand(): Command {
-  return clientCommand("holds", "Lists all pauses with their author, reason and end time.").action(
-    async (flags: ClientFlags) => {
-      const pauses = await useClient(flags, (client) => client.holds.list());
-      if (flags.json) return writeView({ items: pauses });
-      if (pauses.length === 0) return note("Nothing is paused.");
-      await writeLine(pausesText(pauses));
-    },
-  );
+  return tableCommand("holds", "Lists all pauses with their author, reason and end time.", {
+    read: (client) => client.holds.list(),
+    columns: PAUSE_COLUMNS,
+    none: "Nothing is paused.",
+  });
 }

@@ -3,10 +3,11 @@ import { Command, Option } from "commander";
 
 import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
 import { parseInteger, parseRate } from "../../input/option-values.ts";
-import { note, writeJson, writeLine, writeView } from "../../output/output.ts";
-import { tableText, type Column } from "../../output/table.ts";
+import { note, writeView } from "../../output/output.ts";
+import type { Column } from "../../output/table.ts";
 import { printable } from "../../output/terminal.ts";
 import { durationText } from "../../output/time-text.ts";
+import { deleteCommand, tableCommand } from "../../resource-commands.ts";
 
 const WHEN_FULL: readonly WhenFull[] = ["wait", "refuse", "drop", "replace"];
 
@@ -16,18 +17,16 @@ export function createCommand(): Command {
     .description("Manages concurrency limits, rate limits and fair shares.")
     .addCommand(listCommand(), { isDefault: true })
     .addCommand(setCommand())
-    .addCommand(deleteCommand());
+    .addCommand(deleteCommand("Limit", "Deletes a limit and releases the jobs waiting for it."));
 }
 
 function listCommand(): Command {
-  return clientCommand("list", "Lists limits, each with the keys that are used most.").action(
-    async (flags: ClientFlags) => {
-      const limits = await useClient(flags, (client) => client.limits.list());
-      if (flags.json) return writeView({ items: limits.map(limitJson) });
-      if (limits.length === 0) return note("No limits. Create one: baton limits set <name> <count>");
-      await writeLine(tableText(COLUMNS, limits));
-    },
-  );
+  return tableCommand("list", "Lists limits, each with the keys that are used most.", {
+    read: (client) => client.limits.list(),
+    columns: COLUMNS,
+    none: "No limits. Create one: baton limits set <name> <count>",
+    json: limitJson,
+  });
 }
 
 interface SetFlags extends ClientFlags {
@@ -75,16 +74,6 @@ function setCommand(): Command {
       if (flags.json) return writeView(limitJson(limit));
       const ofKey = key === undefined ? "" : " for each key";
       note(`Limit ${printable(name)} is set: ${countText(limit)}${ofKey}.`);
-    });
-}
-
-function deleteCommand(): Command {
-  return clientCommand("delete", "Deletes a limit and releases the jobs waiting for it.")
-    .argument("<name>", "name of the limit")
-    .action(async (name: string, flags: ClientFlags) => {
-      await useClient(flags, (client) => client.limits.delete(name));
-      if (flags.json) return writeJson({ name });
-      note(`Limit ${printable(name)} is deleted.`);
     });
 }
 

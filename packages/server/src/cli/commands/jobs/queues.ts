@@ -2,10 +2,11 @@ import type { QueueView } from "@baton/sdk";
 import { Command } from "commander";
 
 import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
-import { note, writeLine, writeView } from "../../output/output.ts";
-import { tableText, type Column } from "../../output/table.ts";
+import { writeLine, writeView } from "../../output/output.ts";
+import type { Column } from "../../output/table.ts";
 import { printable } from "../../output/terminal.ts";
 import { agoText } from "../../output/time-text.ts";
+import { tableCommand } from "../../resource-commands.ts";
 
 /** `baton queues` */
 export function createCommand(): Command {
@@ -17,11 +18,10 @@ export function createCommand(): Command {
 }
 
 function listCommand(): Command {
-  return clientCommand("list", "Lists queues.").action(async (flags: ClientFlags) => {
-    const queues = await useClient(flags, (client) => client.queues.list());
-    if (flags.json) return writeView({ items: queues });
-    if (queues.length === 0) return note("No queues. A queue is created with its first job.");
-    await writeLine(tableText(COLUMNS, queues));
+  return tableCommand("list", "Lists queues.", {
+    read: (client) => client.queues.list(),
+    columns: COLUMNS,
+    none: "No queues. A queue is created with its first job.",
   });
 }
 

@@ -7,9 +7,10 @@ import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
 import { CliError } from "../../failure.ts";
 import { countText } from "../../output/count-text.ts";
 import { note, writeLine, writeView } from "../../output/output.ts";
-import { tableText, type Column } from "../../output/table.ts";
+import type { Column } from "../../output/table.ts";
 import { commandName, printable, type Style } from "../../output/terminal.ts";
 import { agoText } from "../../output/time-text.ts";
+import { tableCommand } from "../../resource-commands.ts";
 
 /** `baton workers` */
 export function createCommand(): Command {
@@ -20,14 +21,11 @@ export function createCommand(): Command {
 }
 
 function listCommand(): Command {
-  return clientCommand("list", "Lists workers with their tasks and running jobs.").action(
-    async (flags: ClientFlags) => {
-      const workers = await useClient(flags, (client) => client.workers());
-      if (flags.json) return writeView({ items: workers });
-      if (workers.length === 0) return note(`No workers. "${commandName()} worker" starts one.`);
-      await writeLine(tableText(COLUMNS, workers));
-    },
-  );
+  return tableCommand("list", "Lists workers with their tasks and running jobs.", {
+    read: (client) => client.workers(),
+    columns: COLUMNS,
+    none: `No workers. "${commandName()} worker" starts one.`,
+  });
 }
 
 interface DrainFlags extends ClientFlags {
