@@ -87,7 +87,7 @@ function deliveriesCommand(): Command {
 }
 
 const DELIVERY_COLUMNS: readonly Column<Delivery>[] = [
-  { head: "AT", cell: ({ at }) => (at === undefined ? "" : agoText(at)) },
+  { head: "AT", cell: ({ at }) => agoText(at) },
   {
     head: "CHANNEL",
     cell: ({ channel, recipient }) =>

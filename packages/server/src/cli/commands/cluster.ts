@@ -132,10 +132,7 @@ const SERVER_COLUMNS: readonly Column<ServerView>[] = [
   { head: "HTTP", cell: ({ httpAddress = "" }) => httpAddress },
   { head: "VERSION", cell: ({ version }) => version },
   { head: "WORKERS", cell: ({ workerCount }) => String(workerCount), align: "right" },
-  {
-    head: "RENEWED",
-    cell: ({ renewedAt }) => (renewedAt === undefined ? "" : agoText(renewedAt)),
-  },
+  { head: "RENEWED", cell: ({ renewedAt }) => agoText(renewedAt) },
 ];
 
 /** A refused worker chooses its name, and a long one would push all reasons off the screen. */
@@ -143,7 +140,7 @@ const NAME_CHARACTERS_MAX = 64;
 
 const REFUSAL_COLUMNS: readonly Column<RefusalView>[] = [
   { head: "WHO", cell: ({ kind, name }) => `${kind} ${name.slice(0, NAME_CHARACTERS_MAX)}` },
-  { head: "LAST", cell: ({ lastAt }) => (lastAt === undefined ? "" : agoText(lastAt)) },
+  { head: "LAST", cell: ({ lastAt }) => agoText(lastAt) },
   { head: "TIMES", cell: ({ count }) => String(count), align: "right" },
   { head: "WHY", cell: ({ message }) => message },
 ];

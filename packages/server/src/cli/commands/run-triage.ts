@@ -35,7 +35,7 @@ const APPROVAL_COLUMNS: readonly Column<WaitingApproval>[] = [
   { head: "RUN", cell: ({ runId }) => runId },
   { head: "STEP", cell: ({ step }) => step },
   { head: "EXECUTION", cell: ({ execution }) => String(execution) },
-  { head: "SINCE", cell: ({ since }) => (since ? agoText(since) : "") },
+  { head: "SINCE", cell: ({ since }) => agoText(since) },
   { head: "TITLE", cell: ({ title, workflow }) => title ?? workflow },
   { head: "DETAILS", cell: ({ details }) => details ?? "", isElastic: true },
 ];

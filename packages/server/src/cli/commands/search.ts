@@ -87,7 +87,7 @@ const COLUMNS: readonly Column<SearchHit>[] = [
     head: "STATE",
     cell: ({ state, activity = "active" }) => (activity === "active" ? state : activity),
   },
-  { head: "CREATED", cell: ({ createdAt }) => (createdAt ? agoText(createdAt) : "") },
+  { head: "CREATED", cell: ({ createdAt }) => agoText(createdAt) },
   {
     head: "MATCH",
     cell: ({ field, step, excerpt }) =>

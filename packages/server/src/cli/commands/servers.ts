@@ -23,10 +23,6 @@ const COLUMNS: readonly Column<ServerView>[] = [
   },
   { head: "VERSION", cell: ({ version }) => version },
   { head: "WORKERS", cell: ({ workerCount }) => String(workerCount), align: "right" },
-  { head: "STARTED", cell: ({ startedAt }) => agoOrNothing(startedAt) },
-  { head: "RENEWED", cell: ({ renewedAt }) => agoOrNothing(renewedAt) },
+  { head: "STARTED", cell: ({ startedAt }) => agoText(startedAt) },
+  { head: "RENEWED", cell: ({ renewedAt }) => agoText(renewedAt) },
 ];
-
-function agoOrNothing(instant: Date | undefined): string {
-  return instant === undefined ? "" : agoText(instant);
-}

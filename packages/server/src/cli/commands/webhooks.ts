@@ -137,7 +137,7 @@ const COLUMNS: readonly Column<WebhookView>[] = [
 ];
 
 const DELIVERY_COLUMNS: readonly Column<WebhookDelivery>[] = [
-  { head: "AT", cell: ({ at }) => (at === undefined ? "" : agoText(at)) },
+  { head: "AT", cell: ({ at }) => agoText(at) },
   { head: "DELIVERY", cell: ({ deliveryId }) => deliveryId ?? "" },
   { head: "ATTEMPTS", cell: ({ attemptCount }) => String(attemptCount) },
   {

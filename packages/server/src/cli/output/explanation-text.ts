@@ -1,6 +1,7 @@
 /** Explanations as text: what holds something, what ends that, and when it goes on. */
 import type { Explanation, Forecast, Hold } from "@baton/sdk";
 
+import { countText } from "./count-text.ts";
 import { paint, printable, withCommandName } from "./terminal.ts";
 import { agoText, durationText } from "./time-text.ts";
 
@@ -16,7 +17,7 @@ export function explanationText(explanation: Explanation, now = new Date()): str
       : factText(kind === "queue" ? "Empty" : "Starts", forecastText(forecast, now)),
     kind !== "job" || waitingCount === undefined || waitingCount === 0
       ? undefined
-      : factText("Before it", `${countText(waitingCount)} of its queue`),
+      : factText("Before it", `${countText(waitingCount, "job")} of its queue`),
     paceText(explanation),
   ].filter((fact) => fact !== undefined);
   if (facts.length > 0) parts.push(facts.join("\n"));
@@ -73,8 +74,4 @@ function rateText(perSecond: number): string {
   if (perSecond === 0) return "none";
   if (perSecond >= 1) return `${perSecond.toFixed(perSecond >= 100 ? 0 : 1)}/s`;
   return `${(perSecond * 60).toFixed(1)}/min`;
-}
-
-function countText(count: number): string {
-  return count === 1 ? "1 job" : `${count.toLocaleString("en-US")} jobs`;
 }

@@ -92,7 +92,7 @@ const DEAD_COLUMNS: readonly Column<Job>[] = [
   { head: "TASK", cell: (job) => job.task },
   { head: "QUEUE", cell: (job) => job.queue },
   { head: "ATTEMPTS", cell: (job) => String(job.attempt), align: "right" },
-  { head: "DIED", cell: (job) => (job.finishedAt === undefined ? "" : agoText(job.finishedAt)) },
+  { head: "DIED", cell: (job) => agoText(job.finishedAt) },
   { head: "ERROR", cell: (job) => oneLine(job.error), style: () => "red", isElastic: true },
 ];
 

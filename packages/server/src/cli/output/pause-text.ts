@@ -29,7 +29,7 @@ export function pausedText({ kind, name, until }: Pause): string {
 export const PAUSE_COLUMNS: readonly Column<Pause>[] = [
   { head: "PAUSED", cell: ({ kind }) => kind, style: () => "yellow" },
   { head: "NAME", cell: ({ name }) => name },
-  { head: "SINCE", cell: ({ at }) => (at === undefined ? "" : agoText(at)) },
+  { head: "SINCE", cell: ({ at }) => agoText(at) },
   { head: "UNTIL", cell: ({ until }) => (until === undefined ? "resumed" : agoText(until)) },
   { head: "BY", cell: ({ by }) => by },
   { head: "REASON", cell: ({ reason }) => reason ?? "", isElastic: true },

@@ -41,8 +41,8 @@ const SCHEDULE_COLUMNS: readonly Column<Schedule>[] = [
     cell: (schedule) => stateOf(schedule)[0],
     style: (schedule) => stateOf(schedule)[1],
   },
-  { head: "NEXT", cell: ({ nextAt }) => (nextAt === undefined ? "" : agoText(nextAt)) },
-  { head: "LAST", cell: ({ lastAt }) => (lastAt === undefined ? "" : agoText(lastAt)) },
+  { head: "NEXT", cell: ({ nextAt }) => agoText(nextAt) },
+  { head: "LAST", cell: ({ lastAt }) => agoText(lastAt) },
   { head: "TASK", cell: ({ job }) => job.task },
   { head: "WHEN", cell: ({ summary }) => summary, isElastic: true },
 ];

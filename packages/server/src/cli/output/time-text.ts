@@ -18,8 +18,9 @@ export function durationText(durationMs: number): string {
   return `${Math.floor(ms / unitMs)} ${unit}${rest === 0 ? "" : ` ${rest} ${next}`}`;
 }
 
-/** Example: `3 m 2 s ago`, or `in 4.0 s` for what is ahead. */
-export function agoText(instant: Date, now: Date = new Date()): string {
+/** Example: `3 m 2 s ago`, or `in 4.0 s` for what is ahead. Empty without an instant. */
+export function agoText(instant: Date | undefined, now: Date = new Date()): string {
+  if (instant === undefined) return "";
   const ageMs = now.getTime() - instant.getTime();
   return ageMs < 0 ? `in ${durationText(-ageMs)}` : `${durationText(ageMs)} ago`;
 }

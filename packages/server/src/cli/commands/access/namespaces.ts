@@ -15,8 +15,5 @@ export function createCommand(): Command {
 
 const COLUMNS: readonly Column<NamespaceView>[] = [
   { head: "NAMESPACE", cell: ({ name }) => name },
-  {
-    head: "CREATED",
-    cell: ({ createdAt }) => (createdAt === undefined ? "" : agoText(createdAt)),
-  },
+  { head: "CREATED", cell: ({ createdAt }) => agoText(createdAt) },
 ];

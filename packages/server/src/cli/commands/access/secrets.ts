@@ -73,7 +73,7 @@ function rotateKeyCommand(): Command {
 const COLUMNS: readonly Column<SecretView>[] = [
   { head: "SECRET", cell: ({ name }) => name },
   { head: "TASKS", cell: ({ tasks }) => tasks.join(", ") || "all", isElastic: true },
-  { head: "SET", cell: ({ updatedAt }) => (updatedAt === undefined ? "" : agoText(updatedAt)) },
+  { head: "SET", cell: ({ updatedAt }) => agoText(updatedAt) },
   { head: "BY", cell: ({ updatedBy }) => updatedBy, isElastic: true },
 ];
 

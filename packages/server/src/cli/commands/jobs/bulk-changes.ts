@@ -109,7 +109,7 @@ const COLUMNS: readonly Column<BulkChange>[] = [
   },
   { head: "CHANGED", cell: ({ changedCount }) => String(changedCount), align: "right" },
   { head: "SKIPPED", cell: ({ skippedCount }) => String(skippedCount), align: "right" },
-  { head: "STARTED", cell: ({ createdAt }) => (createdAt === undefined ? "" : agoText(createdAt)) },
+  { head: "STARTED", cell: ({ createdAt }) => agoText(createdAt) },
   { head: "BY", cell: ({ by }) => by },
   { head: "NOTE", cell: ({ error, reason }) => error ?? reason ?? "", isElastic: true },
 ];

@@ -1,11 +1,10 @@
 import { BatonError, type Client, type Explanation } from "@baton/sdk";
 import type { Command } from "commander";
 
+import { isUuid } from "../../../base/job-id.ts";
 import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
 import { explanationText } from "../../output/explanation-text.ts";
 import { writeJson, writeLine } from "../../output/output.ts";
-
-const UUID = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i;
 
 /** `baton explain` */
 export function createCommand(): Command {
@@ -21,7 +20,7 @@ export function createCommand(): Command {
 }
 
 async function explain(client: Client, name: string): Promise<Explanation> {
-  if (!UUID.test(name)) return client.explain("queue", name);
+  if (!isUuid(name)) return client.explain("queue", name);
   try {
     return await client.explain("job", name);
   } catch (error) {

@@ -67,10 +67,7 @@ const COLUMNS: readonly Column<QueueView>[] = [
   { head: "AT A LIMIT", cell: ({ waitingCount }) => upTo(waitingCount), align: "right" },
   { head: "SCHEDULED", cell: ({ scheduledCount }) => upTo(scheduledCount), align: "right" },
   { head: "RUNNING", cell: ({ runningCount }) => upTo(runningCount), align: "right" },
-  {
-    head: "OLDEST QUEUED",
-    cell: ({ oldestQueuedAt }) => (oldestQueuedAt === undefined ? "" : agoText(oldestQueuedAt)),
-  },
+  { head: "OLDEST QUEUED", cell: ({ oldestQueuedAt }) => agoText(oldestQueuedAt) },
   { head: "REASON", cell: ({ pauseReason }) => pauseReason ?? "", isElastic: true },
 ];
 

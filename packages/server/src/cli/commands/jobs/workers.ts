@@ -115,7 +115,7 @@ const COLUMNS: readonly Column<WorkerView>[] = [
   { head: "LABELS", cell: ({ labels }) => pairsText(labels), isElastic: true },
   { head: "PID", cell: ({ pid }) => String(pid), align: "right" },
   { head: "HOST", cell: ({ host }) => host },
-  { head: "SEEN", cell: ({ seenAt }) => (seenAt === undefined ? "" : agoText(seenAt)) },
+  { head: "SEEN", cell: ({ seenAt }) => agoText(seenAt) },
 ];
 
 /** With what became of it, where the state does not say so. */
