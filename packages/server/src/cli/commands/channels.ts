@@ -3,14 +3,11 @@ import { Command } from "commander";
 
 import { clientCommand, useClient, type ClientFlags } from "../client.ts";
 import { EXIT } from "../exit-codes.ts";
-import { parseInteger } from "../input/option-values.ts";
+import { limitOption, take } from "../input/list-limit.ts";
 import { countText } from "../output/count-text.ts";
 import { note, writeJson, writeLine } from "../output/output.ts";
 import { tableText, type Column } from "../output/table.ts";
 import { agoText } from "../output/time-text.ts";
-
-const LIST_MAX = 10_000;
-const SHOWN_DEFAULT = 50;
 
 /** `baton channels` */
 export function createCommand(): Command {
@@ -70,16 +67,11 @@ interface DeliveriesFlags extends ClientFlags {
 function deliveriesCommand(): Command {
   return clientCommand("deliveries", "Lists delivery attempts, newest first.")
     .option("--channel <name>", "only deliveries to this channel")
-    .option("--limit <n>", "maximum number to show", parseInteger(1, LIST_MAX), SHOWN_DEFAULT)
+    .addOption(limitOption())
     .action(async (flags: DeliveriesFlags) => {
-      const items = await useClient(flags, async (client) => {
-        const taken: Delivery[] = [];
-        for await (const delivery of client.channels.deliveries({ channel: flags.channel })) {
-          taken.push(delivery);
-          if (taken.length === flags.limit) break;
-        }
-        return taken;
-      });
+      const { items } = await useClient(flags, (client) =>
+        take(client.channels.deliveries({ channel: flags.channel }), flags.limit),
+      );
       if (flags.json) return writeJson({ items });
       if (items.length === 0) return note("No messages yet.");
       await writeLine(tableText(DELIVERY_COLUMNS, items));

@@ -9,6 +9,7 @@ import { onlyApproval } from "../find-approval.ts";
 import { readText, STDIN } from "../input/input.ts";
 import { optionsOfFlags, withOptionFlags } from "../input/option-flags.ts";
 import { parseDuration, parseInteger } from "../input/option-values.ts";
+import { limitOption } from "../input/list-limit.ts";
 import { runFilterOf, withRunFilter, type RunFilterFlags } from "../input/run-filter-options.ts";
 import { parseJsonText } from "../output/json-text.ts";
 import { note, writeJson, writeLine, writeView, writeViewLine } from "../output/output.ts";
@@ -24,7 +25,6 @@ import {
   stepCommand,
 } from "./run-triage.ts";
 
-const LIST_MAX = 10_000;
 const SHOWN_DEFAULT = 20;
 
 /** `baton runs` */
@@ -65,11 +65,8 @@ interface ListFlags extends ClientFlags, RunFilterFlags {
 
 function listCommand(): Command {
   return withClientOptions(
-    withRunFilter(new Command("list").description("Lists runs, newest first.")).option(
-      "--limit <n>",
-      "maximum number to show",
-      parseInteger(1, LIST_MAX),
-      SHOWN_DEFAULT,
+    withRunFilter(new Command("list").description("Lists runs, newest first.")).addOption(
+      limitOption(SHOWN_DEFAULT),
     ),
   ).action(async (flags: ListFlags) => {
     const items = await useClient(flags, (client) =>

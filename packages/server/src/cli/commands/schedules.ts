@@ -6,6 +6,7 @@ import { expectedZone } from "../../base/time/time-zone.ts";
 import { clientCommand, useClient, withClientOptions, type ClientFlags } from "../client.ts";
 import { usageError } from "../failure.ts";
 import { optionsOfFlags, withOptionFlags } from "../input/option-flags.ts";
+import { limitOption, take } from "../input/list-limit.ts";
 import { parseInstant, parseInstantOrAge, parseInteger } from "../input/option-values.ts";
 import {
   isRuleGiven,
@@ -30,8 +31,7 @@ import {
 import { tableText, type Column } from "../output/table.ts";
 import { printable } from "../output/terminal.ts";
 
-const LIST_MAX = 10_000;
-const SHOWN_DEFAULT = 50;
+const PLANNED_SHOWN_MAX = 50;
 const PREVIEW_DEFAULT = 10;
 
 /** `baton schedules` */
@@ -64,7 +64,7 @@ function listCommand(): Command {
     .option("--prefix <text>", "only names that start with this text")
     .option("--source <name>", "only schedules that this program owns")
     .option("--paused", "only paused schedules")
-    .option("--limit <n>", "maximum number to show", parseInteger(1, LIST_MAX), SHOWN_DEFAULT)
+    .addOption(limitOption())
     .action(async (flags: ListFlags) => {
       const filter = { namePrefix: flags.prefix, source: flags.source, isPaused: flags.paused };
       const { items, hasMore } = await useClient(flags, (client) =>
@@ -226,7 +226,7 @@ function planCommand(): Command {
       const [removed, added, kept] = counts;
       await writeLine(`${plan.summary}\n${removed} removed, ${added} added, ${kept} kept`);
       if (changed.length === 0) return note("Nothing changes.");
-      const shown = changed.slice(0, SHOWN_DEFAULT);
+      const shown = changed.slice(0, PLANNED_SHOWN_MAX);
       await writeLine(`\n${plannedTicksText(shown, rule.timeZone ?? "UTC")}`);
       if (changed.length > shown.length) note(`And ${changed.length - shown.length} more.`);
       const { timeZone = "UTC" } = current;
@@ -319,7 +319,7 @@ function backfillCommand(): Command {
 
 function ticksCommand(): Command {
   return withName("ticks", "Shows past ticks and what happened to them, newest first.")
-    .option("--limit <n>", "maximum number to show", parseInteger(1, LIST_MAX), SHOWN_DEFAULT)
+    .addOption(limitOption())
     .option("--in <time zone>", "show times in this zone (default: the schedule's)")
     .action(
       async (
@@ -366,18 +366,6 @@ function inZoneOf({ rule }: Schedule, instant: Date): string {
 
 async function print(schedule: Schedule, flags: ClientFlags): Promise<void> {
   await (flags.json ? writeJson(schedule) : writeLine(scheduleText(schedule)));
-}
-
-async function take<Item>(
-  items: AsyncIterable<Item>,
-  limit: number,
-): Promise<{ readonly items: readonly Item[]; readonly hasMore: boolean }> {
-  const taken: Item[] = [];
-  for await (const item of items) {
-    if (taken.length === limit) return { items: taken, hasMore: true };
-    taken.push(item);
-  }
-  return { items: taken, hasMore: false };
 }
 
 function checkZone(zone: string | undefined): string | undefined {

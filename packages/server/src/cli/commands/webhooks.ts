@@ -2,16 +2,14 @@ import type { Webhook, WebhookDelivery, WebhookView } from "@baton/sdk";
 import { Command, Option } from "commander";
 
 import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
-import { parseInteger, parseList } from "../input/option-values.ts";
+import { limitOption, take } from "../input/list-limit.ts";
+import { parseList } from "../input/option-values.ts";
 import { parseJsonText } from "../output/json-text.ts";
 import { note, writeLine, writeView } from "../output/output.ts";
 import { tableText, type Column } from "../output/table.ts";
 import { printable } from "../output/terminal.ts";
 import { agoText } from "../output/time-text.ts";
 import { deleteCommand, tableCommand } from "../resource-commands.ts";
-
-const LIST_MAX = 10_000;
-const SHOWN_DEFAULT = 50;
 
 /** `baton webhooks` */
 export function createCommand(): Command {
@@ -108,15 +106,11 @@ function deliveriesCommand(): Command {
   return withClientOptions(
     namedCommand("deliveries", "Lists what became of deliveries, newest first.")
       .option("--outcome <outcome>", "only accepted, ignored, discarded, failed or rejected ones")
-      .option("--limit <n>", "maximum number to show", parseInteger(1, LIST_MAX), SHOWN_DEFAULT),
+      .addOption(limitOption()),
   ).action(async (name: string, flags: DeliveriesFlags) => {
-    const items = await useClient(flags, async (client) => {
-      const taken: WebhookDelivery[] = [];
-      for await (const delivery of client.webhooks.deliveries(name, { outcome: flags.outcome })) {
-        if (taken.push(delivery) === flags.limit) break;
-      }
-      return taken;
-    });
+    const { items } = await useClient(flags, (client) =>
+      take(client.webhooks.deliveries(name, { outcome: flags.outcome }), flags.limit),
+    );
     if (flags.json) return writeView({ items });
     if (items.length === 0) return note("No deliveries.");
     await writeLine(tableText(DELIVERY_COLUMNS, items));

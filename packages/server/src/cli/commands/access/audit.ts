@@ -3,7 +3,8 @@ import { Command } from "commander";
 
 import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
 import { EXIT } from "../../exit-codes.ts";
-import { parseInstantOrAge, parseInteger } from "../../input/option-values.ts";
+import { limitOption } from "../../input/list-limit.ts";
+import { parseInstantOrAge } from "../../input/option-values.ts";
 import { note, writeJson, writeLine } from "../../output/output.ts";
 import { tableText, type Column } from "../../output/table.ts";
 
@@ -36,7 +37,7 @@ function listCommand(): Command {
     .option("--in-namespace <name>", "only calls in this namespace (default: all)")
     .option("--after <time>", "only later calls: a time, or an age such as 2h", parseInstantOrAge)
     .option("--before <time>", "only earlier calls", parseInstantOrAge)
-    .option("--limit <n>", "maximum number to show", parseInteger(1, SHOWN_MAX), SHOWN_DEFAULT)
+    .addOption(limitOption(SHOWN_DEFAULT, SHOWN_MAX))
     .action(async (flags: ListFlags) => {
       const { caller, operation, object, inNamespace: namespace, after, before, limit } = flags;
       const filter = { caller, operation, object, namespace, after, before };
