@@ -79,6 +79,7 @@ import type {
 import { watchEvents, watchJob, type WatchTarget } from "./jobs/watch.ts";
 import { clientMiddleware } from "./middleware/client-middleware.ts";
 import { makeChannels } from "./notifications/channels.ts";
+import { pagesOf } from "./transport/pages.ts";
 import { makeWebhooks } from "./webhooks/webhooks.ts";
 import { entryOfJob } from "./outbox/new-entry.ts";
 import { readBulk, toJobSpecs } from "./jobs/bulk-requests.ts";
@@ -490,13 +491,10 @@ export class BatonClient implements Client {
     jobId: string,
     options: { readonly attempt?: number | undefined } = {},
   ): AsyncGenerator<LogLine, void, undefined> {
-    let cursor = "";
-    do {
-      const request = { jobId, attempt: options.attempt ?? 0, limit: undefined, cursor };
-      const page = await this.#ask(this.#services.jobs.listLogs, request);
-      yield* page.lines.map((line) => toLogLine(line, this.#services.parseJson));
-      cursor = page.nextCursor;
-    } while (cursor !== "");
+    const { jobs, parseJson } = this.#services;
+    const request = { jobId, attempt: options.attempt ?? 0, limit: undefined };
+    const pages = pagesOf((cursor) => this.#ask(jobs.listLogs, { ...request, cursor }));
+    for await (const page of pages) yield* page.lines.map((line) => toLogLine(line, parseJson));
   }
 
   close(): void {

@@ -1,6 +1,7 @@
 /** The part of the client that is about the audit log. */
 import { toView, type View } from "../base/view.ts";
 import type { AuditRecord as WireRecord } from "../gen/baton/v1/access.ts";
+import { pagesOf } from "../transport/pages.ts";
 import type { Calls } from "../transport/services.ts";
 
 /** A call that changed something, or was refused. */
@@ -61,14 +62,12 @@ export function makeAudit({ services: { access }, ask }: Calls): Audit {
     verify: async () => {
       const sum = { linkCount: 0, recordCount: 0 };
       const faults: AuditVerification["faults"][number][] = [];
-      let cursor = "";
-      do {
-        const part = await ask(access.verifyAudit, { cursor });
+      const parts = pagesOf((cursor) => ask(access.verifyAudit, { cursor }));
+      for await (const part of parts) {
         sum.linkCount += part.linkCount;
         sum.recordCount += part.recordCount;
         faults.push(...part.faults);
-        cursor = part.nextCursor;
-      } while (cursor !== "");
+      }
       return { ...sum, faults };
     },
   };

@@ -1,6 +1,7 @@
 /** The part of the client that is about notifications. docs/notifications.md lists the fields of channels and rules. */
 import type { View } from "../base/view.ts";
 import type * as wire from "../gen/baton/v1/channel.ts";
+import { pagesOf } from "../transport/pages.ts";
 import type { Calls } from "../transport/services.ts";
 
 /** A way to tell people or systems about events. Further fields depend on its kind. */
@@ -54,12 +55,10 @@ export function makeChannels({ services: { channels }, ask, once }: Calls): Chan
       ),
     test: async (name) => toDelivery(await once(channels.test, { name })),
     deliveries: async function* ({ channel = "" } = {}) {
-      let cursor = "";
-      do {
-        const page = await ask(channels.listDeliveries, { channel, limit: undefined, cursor });
-        yield* page.deliveries.map(toDelivery);
-        cursor = page.nextCursor;
-      } while (cursor !== "");
+      const pages = pagesOf((cursor) =>
+        ask(channels.listDeliveries, { channel, limit: undefined, cursor }),
+      );
+      for await (const page of pages) yield* page.deliveries.map(toDelivery);
     },
   };
 }

@@ -5,6 +5,7 @@ import type {
   Schedule as WireSchedule,
 } from "../gen/baton/v1/schedule.ts";
 import type { JobHandle } from "../jobs/job-handle.ts";
+import { pagesOf } from "../transport/pages.ts";
 import type { Calls } from "../transport/services.ts";
 import {
   toCalendar,
@@ -110,13 +111,11 @@ export function makeSchedules({
       applySchedules((request) => ask(schedules.apply, request), requests, source),
     get: async (name) => toView(await ask(schedules.get, { name })),
     list: async function* ({ namePrefix = "", source = "", isPaused } = {}) {
-      let cursor = "";
-      do {
-        const filter = { namePrefix, source, isPaused };
-        const page = await ask(schedules.list, { ...filter, limit: undefined, cursor });
-        yield* page.schedules.map(toView);
-        cursor = page.nextCursor;
-      } while (cursor !== "");
+      const filter = { namePrefix, source, isPaused };
+      const pages = pagesOf((cursor) =>
+        ask(schedules.list, { ...filter, limit: undefined, cursor }),
+      );
+      for await (const page of pages) yield* page.schedules.map(toView);
     },
     delete: async (name) => {
       await once(schedules.delete, { name });
@@ -152,12 +151,10 @@ export function makeSchedules({
       };
     },
     ticks: async function* (schedule) {
-      let cursor = "";
-      do {
-        const page = await ask(schedules.listTicks, { schedule, limit: undefined, cursor });
-        yield* page.ticks.map(toTick);
-        cursor = page.nextCursor;
-      } while (cursor !== "");
+      const pages = pagesOf((cursor) =>
+        ask(schedules.listTicks, { schedule, limit: undefined, cursor }),
+      );
+      for await (const page of pages) yield* page.ticks.map(toTick);
     },
   };
 }

@@ -5,6 +5,7 @@ import { checkOptionNames } from "../base/option-names.ts";
 import { toView, type View } from "../base/view.ts";
 import * as wire from "../gen/baton/v1/webhook.ts";
 import { oneOf, parseTrusted, type ParseJson } from "../jobs/from-wire.ts";
+import { pagesOf } from "../transport/pages.ts";
 import type { Calls } from "../transport/services.ts";
 
 const SCHEMES = ["standard", "github", "stripe"] as const;
@@ -76,17 +77,10 @@ export function makeWebhooks({ services: { webhooks, parseJson }, ask }: Calls):
     },
     delete: async (name) => void (await ask(webhooks.delete, { name })),
     deliveries: async function* (name, { outcome = "" } = {}) {
-      let cursor = "";
-      do {
-        const page = await ask(webhooks.listDeliveries, {
-          name,
-          outcome,
-          limit: undefined,
-          cursor,
-        });
-        yield* page.deliveries.map((delivery) => toView(delivery));
-        cursor = page.nextCursor;
-      } while (cursor !== "");
+      const pages = pagesOf((cursor) =>
+        ask(webhooks.listDeliveries, { name, outcome, limit: undefined, cursor }),
+      );
+      for await (const page of pages) yield* page.deliveries.map((delivery) => toView(delivery));
     },
   };
 }

@@ -2,6 +2,7 @@
 import { BatonError } from "../base/errors.ts";
 import { shown } from "../base/shown.ts";
 import type { StepRecord } from "../gen/baton/v1/function.ts";
+import { pagesOf } from "../transport/pages.ts";
 import type { Calls } from "../transport/services.ts";
 import { toWireRunFilter } from "./run-filter.ts";
 import { extrasOf, isWorkflow, type Workflow } from "./workflow-builder.ts";
@@ -19,9 +20,8 @@ export async function* checkRuns(
       `check needs a workflow with run(input, ctx), got ${shown(workflow)}`,
     );
   const filter = toWireRunFilter({ workflow: workflow.name, states: ["running"] });
-  let cursor = "";
-  do {
-    const page = await ask(runs.list, { ...filter, limit: undefined, cursor });
+  const pages = pagesOf((cursor) => ask(runs.list, { ...filter, limit: undefined, cursor }));
+  for await (const page of pages) {
     for (const { id: runId, generation } of page.runs) {
       const records: StepRecord[] = [];
       for (let revision = 0, hasMore = true; hasMore;) {
@@ -38,6 +38,5 @@ export async function* checkRuns(
       )
         yield await check(run, records);
     }
-    cursor = page.nextCursor;
-  } while (cursor !== "");
+  }
 }

@@ -3,6 +3,7 @@ import { checkOptionNames } from "../base/option-names.ts";
 import { toView, type View } from "../base/view.ts";
 import type * as wire from "../gen/baton/v1/workflow.ts";
 import { refuseEmpty } from "../jobs/filter.ts";
+import { pagesOf } from "../transport/pages.ts";
 import type { Calls } from "../transport/services.ts";
 import { toWireRunFilter, type RunFilter } from "./run-filter.ts";
 import { toStepDetails } from "./workflow-message.ts";
@@ -53,12 +54,8 @@ export function makeRunTriage({
   return {
     count: async (filter = {}) => toView(await ask(runs.count, { filter: strictFilter(filter) })),
     approvals: async function* () {
-      let cursor = "";
-      do {
-        const page = await ask(runs.listApprovals, { limit: undefined, cursor });
-        yield* page.items.map((approval) => toView(approval));
-        cursor = page.nextCursor;
-      } while (cursor !== "");
+      const pages = pagesOf((cursor) => ask(runs.listApprovals, { limit: undefined, cursor }));
+      for await (const page of pages) yield* page.items.map((approval) => toView(approval));
     },
     history: async (runId) => toView(await ask(runs.getHistory, { runId })),
     step: async (runId, step) => toStepDetails(await ask(runs.getStep, { runId, step }), parseJson),
@@ -70,12 +67,8 @@ export function makeRunTriage({
       const { reason = "", isDryRun = false } = options;
       const request = { kind, filter: strictFilter(given), reason, isDryRun, limit: undefined };
       const changes: RunChange[] = [];
-      let cursor = "";
-      do {
-        const page = await once(runs.changeMany, { ...request, cursor });
-        changes.push(...page.items.map((change) => toView(change)));
-        cursor = page.nextCursor;
-      } while (cursor !== "");
+      const pages = pagesOf((cursor) => once(runs.changeMany, { ...request, cursor }));
+      for await (const page of pages) changes.push(...page.items.map((change) => toView(change)));
       return changes;
     },
   };

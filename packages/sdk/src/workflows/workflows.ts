@@ -29,6 +29,7 @@ import { refuseTransaction } from "../outbox/misplaced.ts";
 import { entryOfRun } from "../outbox/new-entry.ts";
 import { readOptions } from "../time/time-options.ts";
 import { checkInt32, checkMessage } from "../transport/check-message.ts";
+import { pagesOf } from "../transport/pages.ts";
 import type { Calls } from "../transport/services.ts";
 import type { CallLimits } from "../transport/unary.ts";
 import { toWireRunFilter } from "./run-filter.ts";
@@ -132,12 +133,9 @@ export function makeWorkflows(calls: Calls): Workflows {
       await once(workflows.delete, { name, version });
     },
     list: async function* () {
-      let cursor = "";
-      do {
-        const page = await ask(workflows.list, { limit: undefined, cursor });
+      const pages = pagesOf((cursor) => ask(workflows.list, { limit: undefined, cursor }));
+      for await (const page of pages)
         yield* page.workflows.map((workflow) => toWorkflowView(workflow, parseJson));
-        cursor = page.nextCursor;
-      } while (cursor !== "");
     },
   };
 }
@@ -286,12 +284,9 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
       toRun<Output>(await ask(runs.get, { runId, ...checkedRange(range ?? {}) }), parseJson),
     watch,
     logs: async function* (runId) {
-      let cursor = "";
-      do {
-        const page = await ask(runs.listLogs, { runId, limit: undefined, cursor });
+      const pages = pagesOf((cursor) => ask(runs.listLogs, { runId, limit: undefined, cursor }));
+      for await (const page of pages)
         yield* page.lines.map((line) => toRunLogLine(line, parseJson));
-        cursor = page.nextCursor;
-      } while (cursor !== "");
     },
     restart: async (runId, input) => {
       const text = input === undefined ? "" : jsonText("input", input);
