@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import { openProgress } from "./progress.mjs";
 
-const SOURCES = "packages/dashboard";
+const SOURCES = ["packages/dashboard", "packages/sdk/src/portable"];
 const STAMP = "packages/server/ui/dist/.sources";
 
 /**
@@ -92,8 +92,8 @@ function readStamp(root) {
 
 /** @param {string} root */
 function digestOfSources(root) {
-  const folder = join(root, SOURCES);
-  const files = readdirSync(folder, { recursive: true, withFileTypes: true })
+  const files = SOURCES.map((folder) => join(root, folder))
+    .flatMap((folder) => readdirSync(folder, { recursive: true, withFileTypes: true }))
     .filter((entry) => entry.isFile() && !entry.parentPath.includes("node_modules"))
     .map((entry) => join(entry.parentPath, entry.name))
     .sort();

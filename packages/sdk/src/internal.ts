@@ -7,3 +7,4 @@ export {
   type OptionValues,
   type RowsWith,
 } from "./jobs/option.ts";
+export { activityText, FUNCTION_STEP } from "./portable/run-text.ts";

@@ -3,6 +3,7 @@ import { useNavigate } from "@tanstack/react-router";
 import { Search } from "lucide-react";
 import { useState } from "react";
 
+import { activityText } from "../../../sdk/src/portable/run-text.ts";
 import { useMay, type Permission } from "../api/identity.ts";
 import { queues, schedules, tasks } from "../api/queries.ts";
 import { workflowPages } from "../api/runs.ts";
@@ -14,7 +15,6 @@ import { Dialog } from "../parts/dialog.tsx";
 import { useDebouncedText } from "../parts/debounced.ts";
 import { cyclePreference } from "../preferences.ts";
 import { failureText } from "../run/failure-text.ts";
-import { stateOf } from "../screens/workflows/run-list.tsx";
 import { usePlaces } from "./places.ts";
 
 const FOUND_MAX = 6;
@@ -94,7 +94,7 @@ export function Palette({ onClose, onShortcuts }: PaletteProps) {
       ...(typed === debounced ? hits.slice(0, FOUND_MAX) : []).map((hit) => ({
         ...offer(
           kindOf(hit),
-          `${visibleText(hit.name)} · ${stateOf(hit)} · ${failureText(hit.error ?? hit.excerpt)}`,
+          `${visibleText(hit.name)} · ${activityText(hit)} · ${failureText(hit.error ?? hit.excerpt)}`,
           () => navigate(linkOf(hit)),
         ),
         key: hit.id,

@@ -2,6 +2,7 @@
 import { BatonError } from "../base/errors.ts";
 import { shown } from "../base/shown.ts";
 import type { StepRecord } from "../gen/baton/v1/function.ts";
+import { FUNCTION_STEP } from "../portable/run-text.ts";
 import { pagesOf } from "../transport/pages.ts";
 import type { Calls } from "../transport/services.ts";
 import { toWireRunFilter } from "./run-filter.ts";
@@ -34,7 +35,7 @@ export async function* checkRuns(
       if (
         run.state === "running" &&
         run.generation === generation &&
-        run.steps[0]?.name === "(function)"
+        run.steps[0]?.name === FUNCTION_STEP
       )
         yield await check(run, records);
     }

@@ -3,6 +3,7 @@ import { Link, useNavigate, useParams, useSearch } from "@tanstack/react-router"
 import { ChartGantt, type LucideIcon, Table2, Workflow } from "lucide-react";
 import { lazy, Suspense, useMemo } from "react";
 
+import { activityText, FUNCTION_STEP } from "../../../../sdk/src/portable/run-text.ts";
 import { isGone } from "../../api/client.ts";
 import { run as runQuery, type RunDetails } from "../../api/runs.ts";
 import type { Run, RunStep } from "../../gen/api.ts";
@@ -18,7 +19,7 @@ import { RUN_VIEWS, type RunView } from "../../run/run-address.ts";
 import { stepTree } from "../../run/step-tree.ts";
 import { UnknownId } from "../jobs/unknown-id.tsx";
 import { RunHolds } from "../queues/holds.tsx";
-import { nameOf, stateOf } from "../workflows/run-list.tsx";
+import { nameOf } from "../workflows/run-list.tsx";
 import { ParentNote } from "./parent-note.tsx";
 import { RunActions } from "./run-actions.tsx";
 import { Decisions } from "./run-decisions.tsx";
@@ -47,7 +48,7 @@ export function RunScreen() {
     <Page
       title={nameOf(run)}
       above={<Link to="/runs">Runs</Link>}
-      beside={<StateMark state={stateOf(run)} />}
+      beside={<StateMark state={activityText(run)} />}
       actions={<RunActions details={data} />}
     >
       <Facts run={run} />
@@ -136,7 +137,7 @@ function Trouble({ run }: { readonly run: Run }) {
   const failures = steps.filter(({ state, kind }) => state === "failed" && kind !== "group");
   // A function can have handled earlier failures.
   const failed =
-    failures[0]?.name === "(function)" || steps.length < run.stepCount
+    failures[0]?.name === FUNCTION_STEP || steps.length < run.stepCount
       ? (failures.find(({ name }) => error.message.startsWith(`Step ${name} failed`)) ??
         failures[0])
       : failures[0];

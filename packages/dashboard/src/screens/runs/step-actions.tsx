@@ -1,6 +1,7 @@
 import { useQuery } from "@tanstack/react-query";
 import { Radio, SkipForward, StepForward } from "lucide-react";
 import { useState } from "react";
+import { FUNCTION_STEP } from "../../../../sdk/src/portable/run-text.ts";
 import { job as jobQuery } from "../../api/queries.ts";
 import type { RunStep } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
@@ -25,7 +26,7 @@ export function StepActions({ runId, step }: { readonly runId: string; readonly 
     : state !== "succeeded" && state !== "skipped";
   const close = () => setAsked(undefined);
   // This row is the job of a durable function. Only the commands of its run apply to it.
-  if (step.name === "(function)") return null;
+  if (step.name === FUNCTION_STEP) return null;
   return (
     <>
       {step.kind === "wait" && isRunning && signal !== null && (

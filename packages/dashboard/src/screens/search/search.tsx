@@ -1,6 +1,7 @@
 import { Link, useSearch } from "@tanstack/react-router";
 import type { ReactNode } from "react";
 
+import { activityText } from "../../../../sdk/src/portable/run-text.ts";
 import { useMay } from "../../api/identity.ts";
 import { kindOf, linkOf, useHits, type Hit, type SearchAddress } from "../../api/search.ts";
 import { visibleText } from "../../json/format-json.ts";
@@ -14,7 +15,7 @@ import { StateMark } from "../../parts/state-mark.tsx";
 import table from "../../parts/table.module.css";
 import { ExactTime, Time } from "../../parts/time.tsx";
 import { failureText } from "../../run/failure-text.ts";
-import { nameOf, stateOf } from "../workflows/run-list.tsx";
+import { nameOf } from "../workflows/run-list.tsx";
 import { SearchField } from "./search-field.tsx";
 import filters from "../jobs/jobs.module.css";
 import styles from "./search.module.css";
@@ -113,7 +114,7 @@ const COLUMNS: Readonly<Record<string, (hit: Hit) => ReactNode>> = {
       </div>
     </>
   ),
-  State: (hit) => <StateMark state={stateOf(hit)} />,
+  State: (hit) => <StateMark state={activityText(hit)} />,
   Match: ({ field, step, excerpt, error }) => (
     <>
       <div className={table.small}>

@@ -1,5 +1,6 @@
 import { Link } from "@tanstack/react-router";
 
+import { activityText } from "../../../../sdk/src/portable/run-text.ts";
 import type { RunEntry } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Table } from "../../parts/list-table.tsx";
@@ -36,7 +37,7 @@ function RunRow({ run }: { readonly run: RunEntry }) {
   return (
     <tr className={`${table.row} ${styles.row}`}>
       <td className={styles.stateCell}>
-        <StateMark state={stateOf(run)} />
+        <StateMark state={activityText(run)} />
       </td>
       <td className={styles.workflowCell}>
         <Link to="/runs/$id" params={{ id: run.id }} className={table.rowLink} data-row>
@@ -62,11 +63,6 @@ function RunRow({ run }: { readonly run: RunEntry }) {
 /** The child run for an item of a list has no workflow of its own. */
 export function nameOf({ workflow }: Pick<RunEntry, "workflow">): string {
   return workflow === "" ? "Item of a run" : visibleText(workflow);
-}
-
-/** What an unfinished run does matters more than that it is not over. */
-export function stateOf(run: { readonly state: string; readonly activity: string | null }): string {
-  return run.activity === "active" ? run.state : (run.activity ?? run.state);
 }
 
 function Details({ run }: { readonly run: RunEntry }) {

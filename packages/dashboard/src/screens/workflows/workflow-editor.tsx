@@ -3,6 +3,7 @@ import { Link, useBlocker, useNavigate, useSearch } from "@tanstack/react-router
 import { Play } from "lucide-react";
 import { useState } from "react";
 
+import { activityText } from "../../../../sdk/src/portable/run-text.ts";
 import { parse } from "../../api/client.ts";
 import {
   putWorkflow,
@@ -26,7 +27,6 @@ import table from "../../parts/table.module.css";
 import { NO_FAULTS } from "../../parts/yaml-dialog.tsx";
 import { isOfConductor } from "../../run/definition.ts";
 import { Graph } from "./plain-graph.tsx";
-import { stateOf } from "./run-list.tsx";
 import form from "../jobs/new-job.module.css";
 import styles from "./workflow.module.css";
 
@@ -165,7 +165,7 @@ function TestRun({ id }: { readonly id: string }) {
   return (
     <section className={form.main} aria-label="Test run">
       <p>
-        <StateMark state={stateOf(run)} />{" "}
+        <StateMark state={activityText(run)} />{" "}
         <Link to="/runs/$id" params={{ id }} target="_blank">
           Open the run
         </Link>

@@ -1,4 +1,5 @@
 import type { Client, SearchHit, SearchPage } from "@baton/sdk";
+import { activityText } from "@baton/sdk/internal";
 import { Option, type Command } from "commander";
 
 import { clientCommand, useClient, type ClientFlags } from "../client.ts";
@@ -83,10 +84,7 @@ const COLUMNS: readonly Column<SearchHit>[] = [
   },
   { head: "ID", cell: ({ id }) => id },
   { head: "NAME", cell: ({ name }) => name },
-  {
-    head: "STATE",
-    cell: ({ state, activity = "active" }) => (activity === "active" ? state : activity),
-  },
+  { head: "STATE", cell: activityText },
   { head: "CREATED", cell: ({ createdAt }) => agoText(createdAt) },
   {
     head: "MATCH",

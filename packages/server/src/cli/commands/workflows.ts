@@ -1,4 +1,5 @@
 import type { Client, WorkflowView } from "@baton/sdk";
+import { FUNCTION_STEP } from "@baton/sdk/internal";
 import { Command } from "commander";
 
 import type { WorkflowDefinition } from "../../workflows/domain/definition.ts";
@@ -49,7 +50,7 @@ const WORKFLOW_COLUMNS: readonly Column<WorkflowView>[] = [
   {
     head: "STEPS",
     cell: ({ definition }) =>
-      definition.function ? "(function)" : Object.keys(definition.steps).join(", "),
+      definition.function ? FUNCTION_STEP : Object.keys(definition.steps).join(", "),
     isElastic: true,
   },
 ];

@@ -8,6 +8,7 @@ import type {
   StepDetails,
   StepState,
 } from "@baton/sdk";
+import { activityText } from "@baton/sdk/internal";
 
 import { countText } from "./count-text.ts";
 import { ATTEMPT_COLUMNS } from "./job-text.ts";
@@ -251,7 +252,7 @@ export function runStateText({ state, activity, pause, isWaiting, limitKey }: Ru
   if (activity === "stopping") return activity;
   if (isWaiting) return `waits for the other runs of ${limitKey}`;
   if (pause !== undefined) return "paused";
-  return activity === "active" ? state : (activity ?? state);
+  return activityText({ state, activity });
 }
 
 function tookText({ startedAt, finishedAt = new Date() }: RunSummary): string {
