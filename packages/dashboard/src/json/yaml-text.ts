@@ -1,11 +1,10 @@
 /** Definitions as YAML. */
 import { parseDocument, visit } from "yaml";
+import { HIDDEN_IN_VALUE } from "../../../sdk/src/portable/hidden-characters.ts";
 
 /** Text that means the same without quotes, unless it is one of YAML's words. */
 const PLAIN = /^[a-z_$][^\n]*$/i;
 const WORD = /^(?:true|false|null|yes|no|on|off|y|n)$/i;
-/** What looks like a space or like nothing, where YAML takes it for a part of a name or value. Between two words it is meant. */
-const HIDDEN = /(?<=^|^-|[:\s])[^\S\t\n\r ]|[^\S\t\n\r ](?=$|[#\s])|[\u200B\u2060]/;
 
 /** Numbers keep their digits. @param json JSON text */
 export function yamlText(json: string): string {
@@ -17,7 +16,7 @@ export function yamlText(json: string): string {
     },
     Scalar: (_key, node) => {
       const text = String(node.value);
-      if (PLAIN.test(text) && !WORD.test(text) && !HIDDEN.test(text)) node.type = "PLAIN";
+      if (PLAIN.test(text) && !WORD.test(text) && !HIDDEN_IN_VALUE.test(text)) node.type = "PLAIN";
     },
   });
   return document.toString({ lineWidth: 0 });
@@ -29,7 +28,8 @@ export function readYaml(text: string): object {
   const lineAt = (offset: number): number => text.slice(0, offset).split("\n").length;
   visit(document, {
     Scalar: (_key, { type, range }) => {
-      const found = type === "PLAIN" && range && HIDDEN.exec(text.slice(range[0], range[1]));
+      const found =
+        type === "PLAIN" && range && HIDDEN_IN_VALUE.exec(text.slice(range[0], range[1]));
       if (!found) return;
       const code = found[0].charCodeAt(0).toString(16).toUpperCase().padStart(4, "0");
       const name = code === "00A0" ? "a no-break space" : "an invisible character";

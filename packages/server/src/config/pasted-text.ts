@@ -1,13 +1,10 @@
 /** Names what comes along with YAML from a web page, a chat or an editor, and cannot be seen in a message about its syntax. */
+import { HIDDEN_IN_VALUE, ODD_SPACE, ZERO_WIDTH } from "@baton/sdk/internal";
 import { visit, type Document } from "yaml";
 
 import type { Remark } from "./yaml-scalars.ts";
 
-const SPACE = String.raw`[\u00A0\u2000-\u200A\u202F\u205F\u3000]`;
-const ZERO_WIDTH = String.raw`[\u200B\u2060\uFEFF]`;
-/** In a value without quotes. Between two words, such a space is meant. */
-const IN_VALUE = new RegExp(String.raw`(?<=^|^-|[:\s])${SPACE}|${SPACE}(?=$|[#\s])|${ZERO_WIDTH}`);
-const IN_WRONG_LINE = new RegExp(String.raw`\t(?<=^[ -]*\t)|${SPACE}|${ZERO_WIDTH}`, "m");
+const IN_WRONG_LINE = new RegExp(String.raw`\t(?<=^[ -]*\t)|${ODD_SPACE}|${ZERO_WIDTH}`, "m");
 
 /** In the order of the text. */
 export function pastedRemarks(text: string, documents: readonly Document[]): readonly Remark[] {
@@ -19,7 +16,7 @@ export function pastedRemarks(text: string, documents: readonly Document[]): rea
   for (const document of documents) {
     visit(document, {
       Scalar: (_key, { type, range }) => {
-        if (type === "PLAIN" && range) search(IN_VALUE, range[0], range[1]);
+        if (type === "PLAIN" && range) search(HIDDEN_IN_VALUE, range[0], range[1]);
       },
     });
     const [start, end] = document.errors[0]?.pos ?? [];
