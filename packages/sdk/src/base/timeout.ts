@@ -5,14 +5,20 @@ import { BatonError } from "./errors.ts";
 import { TIMER_MS_MAX } from "./limits.ts";
 import { shown } from "./shown.ts";
 
-/** Calls back once after a delay. @returns cancels the timer */
-export function startTimer(delayMs: number, callback: () => void): () => void {
+/**
+ * Calls back once after a delay.
+ *
+ * @param keepsProcess false: the process may exit meanwhile
+ * @returns cancels the timer
+ */
+export function startTimer(delayMs: number, callback: () => void, keepsProcess = true): () => void {
   let timer: NodeJS.Timeout;
   const arm = (leftMs: number): void => {
     timer =
       leftMs > TIMER_MS_MAX
         ? setTimeout(() => arm(leftMs - TIMER_MS_MAX), TIMER_MS_MAX)
         : setTimeout(callback, leftMs);
+    if (!keepsProcess) timer.unref();
   };
   arm(delayMs);
   return () => clearTimeout(timer);

@@ -1,4 +1,5 @@
 /** One attempt of a step whose code runs in the worker. */
+import { startTimer } from "../base/timeout.ts";
 import { startStepSpan, type StepSpan } from "../base/tracing.ts";
 import type { NewStepRecord } from "../gen/baton/v1/function.ts";
 import type { JobError } from "../gen/baton/v1/job.ts";
@@ -13,9 +14,6 @@ import { isMarker } from "./history.ts";
 import type { LateResults } from "./late-results.ts";
 import { currentScope, type Step, type StepCode } from "./step.ts";
 import type { StepContext } from "./workflow-context.ts";
-
-/** Longer delays overflow Node's timers. */
-const TIMER_MS_MAX = 2 ** 31 - 1;
 
 export interface AttemptFacts extends Pick<StepContext, "attempt" | "idempotencyKey"> {
   readonly runId: string;
@@ -38,7 +36,7 @@ export class StepAttempt {
   readonly #code: StepCode;
   readonly #facts: AttemptFacts;
   #controller: AbortController | undefined;
-  #timer: NodeJS.Timeout | undefined;
+  #cancelTimer: (() => void) | undefined;
   #result: Promise<unknown> | undefined;
   #span: StepSpan | undefined;
   #isOver = false;
@@ -52,8 +50,7 @@ export class StepAttempt {
   start(): void {
     const { run, timeoutMs } = this.#code;
     const { attempt, idempotencyKey, log, runId } = this.#facts;
-    if (timeoutMs > 0 && timeoutMs <= TIMER_MS_MAX)
-      this.#timer = setTimeout(() => this.#timeOut(), timeoutMs).unref();
+    if (timeoutMs > 0) this.#cancelTimer = startTimer(timeoutMs, () => this.#timeOut(), false);
     const controller = (): AbortController => (this.#controller ??= new AbortController());
     const context: StepContext = {
       attempt,
@@ -126,7 +123,7 @@ export class StepAttempt {
   #end(ending: Ending | undefined, isInDoubt = true): void {
     if (this.#isOver) return;
     this.#isOver = true;
-    clearTimeout(this.#timer);
+    this.#cancelTimer?.();
     this.#span?.end(ending && "error" in ending ? ending.error : undefined);
     this.#facts.onEnd(ending && this.#recordOf(ending, isInDoubt));
   }

@@ -12,6 +12,9 @@ const MINUTE_MS = 60 * SECOND_MS;
 const HOUR_MS = 60 * MINUTE_MS;
 const DAY_MS = 24 * HOUR_MS;
 
+/** A timer that is set beyond this fires at once. */
+export const TIMER_MS_MAX = 2 ** 31 - 1;
+
 /** Default size of a job's input or result. Larger values belong into object storage. */
 export const PAYLOAD_BYTES_MAX_DEFAULT = 1024 * 1024;
 /** The same for inputs and outputs of Conductor's workflows and tasks: what Conductor takes by default. */

@@ -5,6 +5,7 @@
 import { closeSync, openSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 
+import { TIMER_MS_MAX } from "../../base/limits.ts";
 import { outliveReader } from "../output/output.ts";
 import { onParentExit } from "./parent.ts";
 
@@ -91,9 +92,6 @@ export async function endsWithin(timeoutMs: number, work: Promise<unknown>): Pro
     late.abort();
   }
 }
-
-/** A timer that is set beyond this fires at once. */
-const TIMER_MS_MAX = 2 ** 31 - 1;
 
 async function sleepLong(delayMs: number, signal: AbortSignal): Promise<void> {
   for (let leftMs = delayMs; leftMs >= 0; leftMs -= TIMER_MS_MAX) {

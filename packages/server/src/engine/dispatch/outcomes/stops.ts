@@ -3,6 +3,7 @@ import {
   ATTEMPT_TIMEOUT_MS_DEFAULT,
   CANCEL_GRACE_MS_DEFAULT,
   STOP_SLACK_MS,
+  TIMER_MS_MAX,
 } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
 import { withPatientRetry } from "../../../db/retry.ts";
@@ -199,9 +200,6 @@ function fallsSilentAtMs(
   const timeoutMs = options?.heartbeatTimeoutMs ?? task?.heartbeatTimeoutMs ?? 0;
   return timeoutMs > 0 ? heardAtMs + timeoutMs : Number.POSITIVE_INFINITY;
 }
-
-/** setTimeout fires at once for more than 2^31 − 1; a pass in between does no harm. */
-const TIMER_MS_MAX = 2 ** 31 - 1;
 
 const DUE_MESSAGES: Readonly<Record<StopReason, string>> = {
   cancelled: "The job was cancelled.",
