@@ -24,6 +24,6 @@ function line(
 }
 
 /** Plain where that is clear, JSON elsewhere. */
-function valueText(value: unknown): string {
+export function valueText(value: unknown): string {
   return typeof value === "string" && /^[^\s"=]+$/.test(value) ? value : JSON.stringify(value);
 }

@@ -2,13 +2,14 @@
 import { addAbortListener } from "node:events";
 import { createContext, Script } from "node:vm";
 
-import { Fatal, type Extensions, type Plugin, type WorkerLogger } from "@baton/sdk";
+import { Fatal, type Extensions, type Plugin } from "@baton/sdk";
 import { Redactor } from "@baton/sdk/contract";
 import type { Logger } from "pino";
 
 import { cutText, storableText } from "../base/cut-text.ts";
 import { reasonOf } from "../base/error-reason.ts";
 import { AppError } from "../base/errors.ts";
+import { sdkLogger } from "../base/sdk-logger.ts";
 
 /** For loading settings from elsewhere in `setup`. */
 const SETUP_MS_MAX = 30_000;
@@ -61,7 +62,7 @@ export class RunningPlugin {
     logger: Logger,
   ): Promise<RunningPlugin> {
     const plugin = new RunningPlugin(definition, settings, logger);
-    const setup = (): Promise<Extensions> => definition.start(settings, ownLogger(plugin.logger));
+    const setup = (): Promise<Extensions> => definition.start(settings, sdkLogger(plugin.logger));
     plugin.extensions = await plugin
       .#call("start", setup, SETUP_MS_MAX, undefined)
       .catch((error: unknown) => {
@@ -156,13 +157,4 @@ function secretsIn(value: unknown, isSecret: boolean): readonly string[] {
   return Object.entries(value).flatMap(([name, member]) =>
     secretsIn(member, isSecret || SECRET_NAME.test(name)),
   );
-}
-
-function ownLogger(logger: Logger): WorkerLogger {
-  return {
-    debug: (message, fields = {}) => logger.debug(fields, message),
-    info: (message, fields = {}) => logger.info(fields, message),
-    warn: (message, fields = {}) => logger.warn(fields, message),
-    error: (message, fields = {}) => logger.error(fields, message),
-  };
 }

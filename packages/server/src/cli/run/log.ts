@@ -1,4 +1,5 @@
 /** Logs of the processes: lines for people on a terminal, JSON for programs elsewhere. */
+import { valueText } from "@baton/sdk/internal";
 import { pino, type Logger } from "pino";
 
 import { traceLogFields } from "../../telemetry/tracing.ts";
@@ -73,10 +74,6 @@ function readEntry(json: string): Entry | undefined {
 
 function textOf(value: unknown): string {
   return typeof value === "string" ? value : "";
-}
-
-function valueText(value: unknown): string {
-  return typeof value === "string" && /^[^\s"=]+$/.test(value) ? value : JSON.stringify(value);
 }
 
 /** The message always; the stack where it is a fault, not a mere trouble of the surroundings. */

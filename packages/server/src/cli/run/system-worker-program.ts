@@ -2,6 +2,7 @@
 import { createWorker, type Worker } from "@baton/sdk";
 import { builtInTasks, optionsFromEnvironment } from "@baton/tasks";
 
+import { sdkLogger } from "../../base/sdk-logger.ts";
 import { startTracing } from "../../telemetry/tracing.ts";
 import { EXIT } from "../exit-codes.ts";
 import { endsWithin, openLifetime } from "./lifetime.ts";
@@ -34,12 +35,7 @@ process.on("message", ({ namespace, address, queue, tasks }: NamespaceMessage) =
     queues: [queue],
     slots: SLOTS,
     name: `system (${process.pid})`,
-    logger: {
-      debug: (message, fields = {}) => logger.debug(fields, message),
-      info: (message, fields = {}) => logger.debug(fields, message),
-      warn: (message, fields = {}) => logger.warn(fields, message),
-      error: (message, fields = {}) => logger.error(fields, message),
-    },
+    logger: { ...sdkLogger(logger), info: (message, fields = {}) => logger.debug(fields, message) },
   });
   workers.push(worker);
   worker.start().then(

@@ -4,6 +4,7 @@ import { Command, Option } from "commander";
 import { reasonOf } from "../../../base/error-reason.ts";
 import { AppError } from "../../../base/errors.ts";
 import { isUuid } from "../../../base/job-id.ts";
+import { sdkLogger } from "../../../base/sdk-logger.ts";
 import { openPlainPool } from "../../../db/plain-pool.ts";
 import { tlsOf, withConnectionOptions, type ConnectionFlags } from "../../client.ts";
 import { CliError, usageError } from "../../failure.ts";
@@ -97,11 +98,6 @@ async function relay(
   const { address, namespace, pollIntervalMs } = flags;
   const connection = { address, namespace, apiKey: await apiKeyFor(address), tls: tlsOf(flags) };
   const log = createLogger("info");
-  const at =
-    (level: "debug" | "info" | "warn" | "error") =>
-    (message: string, fields = {}) =>
-      log[level](fields, message);
-  const logger = { debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") };
   const pool = poolOf(flags);
   const lifetime = openLifetime(() => process.exit(1));
   try {
@@ -109,7 +105,7 @@ async function relay(
     await createOutbox(pool).relay({
       ...connection,
       pollIntervalMs,
-      logger,
+      logger: sdkLogger(log),
       signal: lifetime.stopping,
     });
     log.info("outbox relay stopped");
