@@ -1,9 +1,7 @@
 import { INSTANT_EXAMPLES, readBound, readInstant, type ReadInstant } from "@baton/sdk/time";
 
-import { cutText } from "../../base/cut-text.ts";
+import { shown } from "../../base/cut-text.ts";
 import { AppError } from "../../base/errors.ts";
-
-const SHOWN_CHARACTERS_MAX = 80;
 
 /**
  * Reads an instant: RFC 3339 date and time with an offset, cut to milliseconds.
@@ -36,10 +34,9 @@ export function parseOptionalInstantOrAge(
 
 function dateOf(field: string, text: string, read: ReadInstant): Date {
   if (read.kind === "instant") return new Date(read.ms);
-  const shown = JSON.stringify(cutText(text, SHOWN_CHARACTERS_MAX));
   throw new AppError(
     "invalid_argument",
-    `${field} must be an RFC 3339 date and time with an offset such as ${INSTANT_EXAMPLES}, got ${shown}${read.hint}`,
+    `${field} must be an RFC 3339 date and time with an offset such as ${INSTANT_EXAMPLES}, got ${shown(text)}${read.hint}`,
     { field },
   );
 }

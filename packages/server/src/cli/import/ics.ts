@@ -5,13 +5,13 @@ import { runInNewContext } from "node:vm";
 import type { Calendar } from "@baton/sdk";
 import ICAL from "ical.js";
 
+import { shown } from "../../base/cut-text.ts";
 import { isDate, YEAR_END } from "../../base/time/days.ts";
 import { reasonOf } from "../../base/error-reason.ts";
 import { CALENDAR_DATES_MAX } from "../../base/limits.ts";
 import { markedEncoding } from "../../config/decode-text.ts";
 import { CliError } from "../failure.ts";
 import { readInput } from "../input/input.ts";
-import { shown } from "../input/option-values.ts";
 import { note } from "../output/output.ts";
 import { warn } from "../output/warnings.ts";
 

@@ -7,12 +7,12 @@ import { JOB_OPTIONS } from "@baton/sdk/internal";
 import { INSTANT_EXAMPLES, readInstant } from "@baton/sdk/time";
 import { z } from "zod";
 
+import { shown } from "../../base/cut-text.ts";
 import { readTyped } from "../../base/json/typed-values.ts";
 import type { SpecProblem } from "../../base/names.ts";
 import { CliError } from "../failure.ts";
 import { parseJsonText, withPlainOptions } from "../output/json-text.ts";
 import { decodeUtf8, INPUT_BYTES_MAX } from "./input.ts";
-import { shown } from "./option-values.ts";
 import { WrongLines } from "./wrong-lines.ts";
 
 /** One line that is not empty. */

@@ -1,13 +1,13 @@
 /** A job for each row of a table. Nothing is submitted while a row is wrong or a value is ambiguous. */
 import { readTable, TableError, type ReadTable, type TableOptions } from "@baton/tasks/table";
 
+import { shown } from "../../base/cut-text.ts";
 import { readNumber } from "../../base/json/exact-json.ts";
 import { CliError, usageError } from "../failure.ts";
 import { parseJsonText } from "../output/json-text.ts";
 import { warn } from "../output/warnings.ts";
 import { readChunks, readInput } from "./input.ts";
 import { JOB_SCHEMA, jobOf, type JobLine, type JobSource, type LineDefaults } from "./job-lines.ts";
-import { shown } from "./option-values.ts";
 import type { TableFlags } from "./table-options.ts";
 import { WrongLines } from "./wrong-lines.ts";
 

@@ -12,9 +12,8 @@ import {
 } from "@baton/sdk/time";
 import { InvalidArgumentError } from "commander";
 
+import { shown } from "../../base/cut-text.ts";
 import { memberNamed } from "../../base/json/typed-values.ts";
-
-const SHOWN_CHARACTERS_MAX = 80;
 
 /** A duration: a whole number of milliseconds, or numbers with units. */
 export function parseDuration(text: string): number {
@@ -145,11 +144,4 @@ export function parseWantedLabel(
   }
   const [, name = "", least = "", value = ""] = match;
   return { ...before, [name]: least + value };
-}
-
-/** A value for a message: quoted, and not too long. */
-export function shown(text: string): string {
-  return JSON.stringify(
-    text.length <= SHOWN_CHARACTERS_MAX ? text : `${text.slice(0, SHOWN_CHARACTERS_MAX)}…`,
-  );
 }

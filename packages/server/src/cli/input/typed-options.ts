@@ -2,8 +2,8 @@
 import { DURATION_EXAMPLES, durationHint, readDuration } from "@baton/sdk/time";
 import { InvalidArgumentError, Option, type Command } from "commander";
 
+import { shown } from "../../base/cut-text.ts";
 import { memberNamed } from "../../base/json/typed-values.ts";
-import { shown } from "./option-values.ts";
 
 export function acceptTypedOptions(command: Command): void {
   for (const option of [...command.options]) {

@@ -1,5 +1,5 @@
 /** How a worker introduces itself, and what of that is refused. */
-import { cutText } from "../../base/cut-text.ts";
+import { shown } from "../../base/cut-text.ts";
 import { isUuid } from "../../base/job-id.ts";
 import {
   NAME_CHARACTERS_MAX,
@@ -128,10 +128,6 @@ function checkRange(
 
 function fault(field: string, rule: string, received: string): SpecProblem {
   return { field, message: `${field} ${rule}, got ${shown(received)}` };
-}
-
-function shown(received: string): string {
-  return JSON.stringify(cutText(received, 80));
 }
 
 /** The lease that a worker asked for, or the default, in milliseconds. */
