@@ -10,6 +10,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Socket } from "node:net";
 import { createSecureContext, type Server, type TlsOptions, type TLSSocket } from "node:tls";
 
+import { reasonOf } from "../base/error-reason.ts";
 import { AppError } from "../base/errors.ts";
 import { GENERATED_ORGANIZATION, type TlsFiles } from "../config/config.ts";
 
@@ -90,7 +91,7 @@ export class ServerTls {
       socket.once("close", () => raw.delete(remotePort));
     });
     server.on("tlsClientError", (error, socket) => {
-      const reason = reasonOf(error);
+      const reason = refusalText(error);
       if (reason === NO_TLS && door === "HTTP") raw.get(socket.remotePort)?.end(PLAIN_ANSWER);
       this.#log(door, socket, reason);
     });
@@ -142,7 +143,7 @@ export class ServerTls {
       this.#logger.info({ certFile: this.files.certFile }, "reloaded the certificates");
       this.#warnOfExpiry();
     } catch (error) {
-      const problem = error instanceof Error ? error.message : String(error);
+      const problem = reasonOf(error);
       // Files are replaced one after the other: the next look may find them whole.
       if (problem !== this.#problem) this.#logger.warn({ err: error }, "kept the old certificates");
       this.#problem = problem;
@@ -188,7 +189,7 @@ const PLAIN_ANSWER =
   "HTTP/1.1 400 Bad Request\r\ncontent-type: text/plain\r\nconnection: close\r\n\r\n" +
   "This port accepts only TLS. Use https.\n";
 
-function reasonOf(error: Error): string {
+function refusalText(error: Error): string {
   const code = "code" in error ? String(error.code) : "";
   return REFUSALS.get(code) ?? `${error.message} ${code}`.trim();
 }
@@ -257,7 +258,7 @@ async function readContent({ certFile, keyFile, clientCaFile }: TlsFiles): Promi
   } catch (error) {
     throw new AppError(
       "invalid_config",
-      `${certFile} and ${keyFile} are not a certificate and its key: ${textOf(error)}`,
+      `${certFile} and ${keyFile} are not a certificate and its key: ${reasonOf(error)}`,
       {},
       { cause: error },
     );
@@ -279,15 +280,11 @@ async function readPem(setting: string, file: string): Promise<Buffer> {
   } catch (error) {
     throw new AppError(
       "invalid_config",
-      `${setting}: cannot read the file: ${textOf(error)}`,
+      `${setting}: cannot read the file: ${reasonOf(error)}`,
       {},
       { cause: error },
     );
   }
   if (text.includes("-----BEGIN ")) return text;
   throw new AppError("invalid_config", `${setting}: ${file} must be a PEM file`);
-}
-
-function textOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -1,6 +1,7 @@
 /** What went wrong, for the person who typed the command. */
 import { CommanderError } from "commander";
 
+import { reasonOf } from "../base/error-reason.ts";
 import { EXIT, exitCodeOf, type ExitCode } from "./exit-codes.ts";
 import {
   commandName,
@@ -62,7 +63,7 @@ export function describeFailure(error: unknown, command = ""): Failure {
     const { code, message, details, exitCode } = coded;
     return { ...failure(code, message, details, command), exitCode };
   }
-  const message = error instanceof Error ? error.message : String(error);
+  const message = reasonOf(error);
   const stack = error instanceof Error ? error.stack : undefined;
   return { ...failure("internal", message), stack };
 }

@@ -18,6 +18,7 @@ import {
 } from "jose";
 import { z } from "zod";
 
+import { reasonOf } from "../../base/error-reason.ts";
 import { AppError } from "../../base/errors.ts";
 import type { TokenRules } from "../domain/access.ts";
 import { identityOf } from "./claims.ts";
@@ -129,7 +130,7 @@ async function fromFile(file: string | undefined): Promise<readonly Attempt[]> {
   } catch (error) {
     throw new AppError(
       "invalid_config",
-      `Cannot read the public keys of BATON_JWT_KEY_FILE, ${file}: ${messageOf(error)}`,
+      `Cannot read the public keys of BATON_JWT_KEY_FILE, ${file}: ${reasonOf(error)}`,
       {},
       { cause: error },
     );
@@ -179,8 +180,4 @@ function notYetValid(): AppError {
 
 function refusal(reason: string, message: string): AppError {
   return new AppError("unauthenticated", message, { reason });
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -4,6 +4,7 @@
  */
 import { TextDecoder } from "node:util";
 import { TextReader } from "@baton/sdk/contract";
+import { reasonOf } from "../../base/error-reason.ts";
 
 /** A message, or why the bytes are none. */
 export type Decoded<Message> =
@@ -45,7 +46,7 @@ export function strictDecoder<Reader extends Place>(
         reason: `the message ends at byte ${reader.pos} of ${reader.len}`,
       };
     } catch (error) {
-      return { kind: "malformed", reason: error instanceof Error ? error.message : String(error) };
+      return { kind: "malformed", reason: reasonOf(error) };
     }
   };
 }

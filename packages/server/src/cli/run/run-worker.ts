@@ -10,6 +10,7 @@ import {
 import { serveMetrics, type MetricsServer } from "@baton/sdk/metrics";
 import type { Logger } from "pino";
 
+import { reasonOf } from "../../base/error-reason.ts";
 import { readWorkerPlugins } from "../../config/worker-file.ts";
 import { startPlugins } from "../../plugins/start-plugins.ts";
 import { startTracing } from "../../telemetry/tracing.ts";
@@ -165,7 +166,7 @@ async function startMetrics(
     isReady: () => worker.state === "active",
     onError: (error) => logger.warn({ err: error }, "metrics could not be read"),
   }).catch((error: unknown) => {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = reasonOf(error);
     const advice = "Choose another --metrics-port or --metrics-host.";
     throw new CliError("invalid_config", `Metrics: ${reason}. ${advice}`, {}, { cause: error });
   });

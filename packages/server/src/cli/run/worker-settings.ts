@@ -1,4 +1,5 @@
 /** Settings that may change while a worker runs: options of its command win over its configuration file. */
+import { reasonOf } from "../../base/error-reason.ts";
 import { AppError } from "../../base/errors.ts";
 import type { Entry } from "../../config/other-keys.ts";
 import { readWorkerEntries } from "../../config/worker-file.ts";
@@ -39,7 +40,7 @@ function read<Value>(entry: Entry | undefined, parse: (text: string) => Value): 
   try {
     return parse(text);
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = reasonOf(error);
     throw new AppError("invalid_config", `${entry.from}: ${reason}`, {}, { cause: error });
   }
 }

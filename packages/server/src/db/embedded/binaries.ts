@@ -10,6 +10,7 @@ import { createRequire } from "node:module";
 import path from "node:path";
 import { promisify } from "node:util";
 
+import { reasonOf } from "../../base/error-reason.ts";
 import { AppError } from "../../base/errors.ts";
 import { unreachablePart, type Account } from "./account.ts";
 import { copyBelow, copyParents } from "./binaries-copy.ts";
@@ -83,7 +84,7 @@ async function probe(native: string, account: Account | undefined): Promise<Post
   }).catch((error: unknown) => {
     throw new AppError(
       "postgres_start_failed",
-      `The embedded PostgreSQL does not run on this system: ${reasonOf(error)}. ` +
+      `The embedded PostgreSQL does not run on this system: ${reasonOf(error).trim()}. ` +
         (account === undefined
           ? ""
           : `As root Baton runs it as uid ${account.uid}, which needs the right to change to it. `) +
@@ -94,10 +95,6 @@ async function probe(native: string, account: Account | undefined): Promise<Post
   });
   const major = Number(/\(PostgreSQL\) (\d+)/.exec(stdout)?.[1]);
   return { initdb: path.join(native, "bin", "initdb"), postgres, major };
-}
-
-function reasonOf(error: unknown): string {
-  return error instanceof Error ? error.message.trim() : String(error);
 }
 
 /** Tries copies in one place after the other. */

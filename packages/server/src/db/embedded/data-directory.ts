@@ -15,6 +15,7 @@ import { createHash } from "node:crypto";
 import { chmod, lstat, mkdir, writeFile } from "node:fs/promises";
 import path from "node:path";
 
+import { reasonOf } from "../../base/error-reason.ts";
 import { AppError } from "../../base/errors.ts";
 import { postgresAccount, unreachablePart, type Account } from "./account.ts";
 import { readPassword } from "./password.ts";
@@ -70,7 +71,7 @@ export async function openDataDirectory(directory: string): Promise<DataDirector
     if (error instanceof AppError) throw error;
     throw new AppError(
       "data_directory_unusable",
-      `The data directory ${absolute} cannot be used: ${error instanceof Error ? error.message : String(error)}. ` +
+      `The data directory ${absolute} cannot be used: ${reasonOf(error)}. ` +
         "Run as the user that it belongs to, or choose another one with BATON_DATA_DIRECTORY.",
       { directory: absolute },
       { cause: error },

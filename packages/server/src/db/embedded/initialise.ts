@@ -12,6 +12,7 @@ import {
 import path from "node:path";
 import { promisify } from "node:util";
 
+import { reasonOf } from "../../base/error-reason.ts";
 import { AppError } from "../../base/errors.ts";
 import { errorCode } from "../error-code.ts";
 import type { PostgresBinaries } from "./binaries.ts";
@@ -59,7 +60,7 @@ export async function initialiseData(
       throw unknownUser(directory, error);
     throw new AppError(
       "data_directory_unusable",
-      `PostgreSQL's data could not be made in ${directory.pgdata}: ${reasonOf(error)}. ` +
+      `PostgreSQL's data could not be made in ${directory.pgdata}: ${reasonOf(error).trim()}. ` +
         "Check that the disk has room and that the directory is empty, or choose another one with BATON_DATA_DIRECTORY.",
       { directory: directory.path },
       { cause: error },
@@ -153,8 +154,4 @@ async function removeAbandonedDrafts(directory: string): Promise<void> {
     // Its initdb may still be at work; then the next start removes the rest.
     await rm(path.join(directory, name), { recursive: true, force: true }).catch(() => undefined);
   }
-}
-
-function reasonOf(error: unknown): string {
-  return error instanceof Error ? error.message.trim() : String(error);
 }

@@ -8,6 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import type pg from "pg";
 
+import { reasonOf } from "../../base/error-reason.ts";
 import { AppError } from "../../base/errors.ts";
 import { isConnectionError } from "../errors.ts";
 import { lockDataDirectory, type DataDirectoryLock } from "./data-directory-lock.ts";
@@ -146,7 +147,7 @@ async function ownAgain(
     } catch (error) {
       if (stopping.aborted) return undefined;
       if (error instanceof AppError && error.code === "data_directory_in_use") throw error;
-      options.onLog?.(error instanceof Error ? error.message : String(error));
+      options.onLog?.(reasonOf(error));
     }
   }
 }
