@@ -115,3 +115,8 @@ export function hasItemCode(items: unknown, code: string): boolean {
     )
   );
 }
+
+/** @throws BatonError invalid_argument */
+export function refuse(message: string): never {
+  throw new BatonError("invalid_argument", message);
+}

@@ -1,7 +1,7 @@
 /** `workflow({ run })`: the options of a durable function, and its definition. */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
-import { BatonError } from "../base/errors.ts";
+import { refuse } from "../base/errors.ts";
 import { optionNames } from "../base/option-names.ts";
 import { isStandardSchema } from "../base/schema.ts";
 import { shown } from "../base/shown.ts";
@@ -139,8 +139,4 @@ function areRenames(renamed: unknown): boolean {
       ([old, name]) => isName(old) && isName(name) && old.endsWith("*") === name.endsWith("*"),
     )
   );
-}
-
-function refuse(message: string): never {
-  throw new BatonError("invalid_argument", message);
 }

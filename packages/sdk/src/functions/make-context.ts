@@ -1,7 +1,7 @@
 /** The methods of `ctx`: each checks its arguments and creates a step. */
 import { randomUUID } from "node:crypto";
 
-import { BatonError } from "../base/errors.ts";
+import { refuse } from "../base/errors.ts";
 import { jsonText } from "../base/json-text.ts";
 import { DELAY_MS_MAX } from "../base/limits.ts";
 import { optionNames } from "../base/option-names.ts";
@@ -304,8 +304,4 @@ function checkedName(name: unknown): string {
   return refuse(
     `a step's name must be 1 to 160 printable characters that do not begin with ( or end with ~ and a number or .compensate, got ${shown(name)}`,
   );
-}
-
-function refuse(message: string): never {
-  throw new BatonError("invalid_argument", message);
 }

@@ -2,7 +2,11 @@
 import type { CallOptions, ClientUnaryCall, Metadata, ServiceError } from "@grpc/grpc-js";
 
 import { BatonError } from "../base/errors.ts";
-import { TIMER_MS_MAX } from "../base/limits.ts";
+import {
+  CALL_TIMEOUT_MS_DEFAULT,
+  CONNECT_TIMEOUT_MS_DEFAULT,
+  TIMER_MS_MAX,
+} from "../base/limits.ts";
 import { pause } from "../base/timeout.ts";
 import type { Connection } from "./connection.ts";
 import type { OpenCalls } from "./open-calls.ts";
@@ -165,3 +169,10 @@ const UNCERTAIN_CODES: ReadonlySet<string> = new Set([
   // A proxy has delivered the call twice.
   "request_id_used",
 ]);
+
+/** For a call that is safe to repeat, with the default time limits. */
+export const REPEATED: UnaryOptions = {
+  timeoutMs: CALL_TIMEOUT_MS_DEFAULT,
+  connectTimeoutMs: CONNECT_TIMEOUT_MS_DEFAULT,
+  repeat: "safe",
+};

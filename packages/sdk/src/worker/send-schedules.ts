@@ -1,16 +1,9 @@
 /** Tells the server of the schedules that a worker's tasks and workflows have. */
-import { CALL_TIMEOUT_MS_DEFAULT, CONNECT_TIMEOUT_MS_DEFAULT } from "../base/limits.ts";
 import { schedulesOf } from "../schedules/schedule-message.ts";
 import { applySchedules } from "../schedules/schedules.ts";
 import { openServices } from "../transport/services.ts";
-import { callUnary } from "../transport/unary.ts";
+import { callUnary, REPEATED } from "../transport/unary.ts";
 import type { WorkerSettings } from "./options.ts";
-
-const REPEATED = {
-  timeoutMs: CALL_TIMEOUT_MS_DEFAULT,
-  connectTimeoutMs: CONNECT_TIMEOUT_MS_DEFAULT,
-  repeat: "safe",
-} as const;
 
 /** Never rejects: a schedule that the server refuses is told to the author, and the worker goes on with its jobs. */
 export async function sendSchedules(settings: WorkerSettings): Promise<void> {

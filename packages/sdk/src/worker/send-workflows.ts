@@ -1,15 +1,8 @@
 /** Tells the server of the workflows that a worker brings along. */
 import { jsonText } from "../base/json-text.ts";
-import { CALL_TIMEOUT_MS_DEFAULT, CONNECT_TIMEOUT_MS_DEFAULT } from "../base/limits.ts";
 import { openServices } from "../transport/services.ts";
-import { callUnary } from "../transport/unary.ts";
+import { callUnary, REPEATED } from "../transport/unary.ts";
 import type { WorkerSettings } from "./options.ts";
-
-const REPEATED = {
-  timeoutMs: CALL_TIMEOUT_MS_DEFAULT,
-  connectTimeoutMs: CONNECT_TIMEOUT_MS_DEFAULT,
-  repeat: "safe",
-} as const;
 
 /**
  * Never rejects: a workflow that the server refuses is told to the author, and the worker goes on with its jobs. A definition

@@ -19,7 +19,7 @@ import { reasonOf } from "../../base/error-reason.ts";
 import { AppError } from "../../base/errors.ts";
 import { postgresAccount, unreachablePart, type Account } from "./account.ts";
 import { readPassword } from "./password.ts";
-import { socketDirectoryOf } from "./socket-directory.ts";
+import { exists, socketDirectoryOf } from "./socket-directory.ts";
 
 /** Where data directories go whose natural place PostgreSQL's account cannot reach; /var/lib is for such things. */
 const SYSTEM_DIRECTORY = "/var/lib/baton";
@@ -130,11 +130,4 @@ async function makeDirectory(directory: string, mode: number): Promise<void> {
   for (let made = directory; made.startsWith(first); made = path.dirname(made)) {
     await chmod(made, mode);
   }
-}
-
-async function exists(name: string): Promise<boolean> {
-  return lstat(name).then(
-    () => true,
-    () => false,
-  );
 }

@@ -70,7 +70,7 @@ async function giveTo(directory: string, account: Account | undefined): Promise<
   await lchown(directory, account.uid, account.gid);
 }
 
-async function exists(name: string): Promise<boolean> {
+export async function exists(name: string): Promise<boolean> {
   return lstat(name).then(
     () => true,
     () => false,
