@@ -1,13 +1,13 @@
 /** `baton server` in the place of another scheduler: with its file, its variables and the calls of its programs. */
 import assert from "node:assert/strict";
 import { createHmac } from "node:crypto";
-import { once } from "node:events";
 import { existsSync, mkdirSync, readdirSync, readFileSync, chmodSync } from "node:fs";
-import { connect, createServer } from "node:net";
+import { connect } from "node:net";
 import path from "node:path";
 import { describe, it, type TestContext } from "node:test";
 import { Client, credentials, Metadata } from "@grpc/grpc-js";
 
+import { freePort } from "../../src/cli/cluster/free-ports.ts";
 import { MasterServiceService as master } from "../../src/compat/gen/conductor/master.ts";
 import { OrchestratorService } from "../../src/compat/gen/orchestrator/orchestrator.ts";
 import { aDirectory } from "../a-directory.ts";
@@ -49,14 +49,6 @@ function aCaller(t: TestContext, port: number) {
     });
 }
 
-async function aFreePort(): Promise<number> {
-  const probe = createServer().listen(0, "127.0.0.1");
-  await once(probe, "listening");
-  const address = probe.address();
-  await once(probe.close(), "close");
-  return typeof address === "object" && address !== null ? address.port : assert.fail();
-}
-
 describe("baton server with the file of the orchestrator", () => {
   /** PostgreSQL's account can pass it. */
   const aPlace = (t: TestContext, files: Texts = {}): string => {
@@ -67,7 +59,7 @@ describe("baton server with the file of the orchestrator", () => {
   const submit = { task: "echo", args: ["hello"] };
 
   it("answers HTTP and gRPC at scheduler.host, and leaves nothing behind with memory", async (t) => {
-    const [port, TMPDIR] = [await aFreePort(), aPlace(t)];
+    const [port, TMPDIR] = [await freePort(), aPlace(t)];
     const text = `scheduler: {host: "127.0.0.1:${port}"}\nstorage: {backend: memory}`;
     const cwd = aPlace(t, { "config/dev.yaml": text });
     const databases = (): string[] => readdirSync(TMPDIR).filter((name) => name.includes("memory"));
@@ -87,7 +79,7 @@ describe("baton server with the file of the orchestrator", () => {
   });
 
   it("opens a data directory that exists despite memory, and serves gRPC where clients look", async (t) => {
-    const address = `127.0.0.1:${await aFreePort()}`;
+    const address = `127.0.0.1:${await freePort()}`;
     const text = `scheduler: {host: "${address}"}\nclient: {scheduler_addr: "${address}"}`;
     const cwd = aPlace(t, { "a.yaml": text });
     mkdirSync(path.join(cwd, ".baton"), { mode: 0o711 });

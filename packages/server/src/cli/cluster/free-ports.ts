@@ -11,15 +11,18 @@ const FIRST = 20_000;
 const COUNT = 12_000;
 const TRIES_MAX = 1_000;
 
-/** Ports of loopback that nothing listens on. While this process lives, no process gets one of them from this function again. */
-export async function freePorts(count: number): Promise<number[]> {
-  const ports: number[] = [];
-  for (let tries = 0; ports.length < count && tries < TRIES_MAX; tries += 1) {
+/** A port of loopback that nothing listens on. While this process lives, no process gets it from this function again. */
+export async function freePort(): Promise<number> {
+  for (let tries = 0; tries < TRIES_MAX; tries += 1) {
     const port = FIRST + Math.floor(Math.random() * COUNT);
-    if ((await reserve(port)) && (await canListen(port))) ports.push(port);
+    if ((await reserve(port)) && (await canListen(port))) return port;
   }
-  if (ports.length < count) throw new Error(`Found no ${count} free ports from ${FIRST} on.`);
-  return ports;
+  throw new Error(`Found no free port from ${FIRST} on.`);
+}
+
+/** Several ports of {@link freePort}, all different. */
+export function freePorts(count: number): Promise<number[]> {
+  return Array.fromAsync({ length: count }, () => freePort());
 }
 
 /** Binds the UDP port of the same number, which stays taken while a server is down and its TCP port is free. */
