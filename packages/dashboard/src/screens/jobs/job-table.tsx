@@ -144,22 +144,22 @@ const JobRow = memo(function JobRow({ job, index, choose, isChosen }: JobRowProp
           />
         </td>
       )}
-      <td className={styles.stateCell}>
+      <td className={table.stateCell}>
         <StateMark state={job.state} />
       </td>
-      <td className={styles.taskCell}>
+      <td className={table.nameCell}>
         <Link to="/jobs/$id" params={{ id: job.id }} className={table.rowLink} data-row>
           {job.task}
         </Link>
       </td>
-      <td className={styles.details}>
+      <td className={table.details}>
         <Details job={job} />
       </td>
       <td className={`${table.soft} ${styles.queueCell}`}>{job.queue}</td>
-      <td className={`${table.soft} ${styles.createdCell}`}>
+      <td className={`${table.soft} ${table.timeCell}`}>
         <Time at={job.createdAt} />
       </td>
-      <td className={`${table.soft} ${table.number} ${styles.tookCell}`}>
+      <td className={`${table.soft} ${table.number} ${table.tookCell}`}>
         {startedAt !== null && <Took from={startedAt} to={job.finishedAt} />}
       </td>
     </tr>

@@ -36,10 +36,10 @@ export function RunList({ runs }: { readonly runs: readonly RunEntry[] }) {
 function RunRow({ run }: { readonly run: RunEntry }) {
   return (
     <tr className={`${table.row} ${styles.row}`}>
-      <td className={styles.stateCell}>
+      <td className={table.stateCell}>
         <StateMark state={activityText(run)} />
       </td>
-      <td className={styles.workflowCell}>
+      <td className={table.nameCell}>
         <Link to="/runs/$id" params={{ id: run.id }} className={table.rowLink} data-row>
           {nameOf(run)}
         </Link>
@@ -47,13 +47,13 @@ function RunRow({ run }: { readonly run: RunEntry }) {
           <span className={styles.version}> v{run.workflowVersion}</span>
         )}
       </td>
-      <td className={styles.details}>
+      <td className={table.details}>
         <Details run={run} />
       </td>
-      <td className={`${table.soft} ${styles.startedCell}`}>
+      <td className={`${table.soft} ${table.timeCell}`}>
         <Time at={run.startedAt} />
       </td>
-      <td className={`${table.soft} ${table.number} ${styles.tookCell}`}>
+      <td className={`${table.soft} ${table.number} ${table.tookCell}`}>
         <Took from={run.startedAt} to={run.finishedAt} />
       </td>
     </tr>
