@@ -81,32 +81,24 @@ function PauseRow({ pause }: { readonly pause: Pause }) {
   );
 }
 
+const PAGES = {
+  queue: "/queues/$name",
+  task: "/tasks/$name",
+  workflow: "/workflows/$name",
+  schedule: "/schedules/$name",
+} as const;
+
 /** A link to what is paused, where it has a page. */
 export function PausedLink({ kind, name }: Pick<Pause, "kind" | "name">) {
   const props = { params: { name }, className: table.rowLink, "data-row": true } as const;
   const text = visibleText(name);
   switch (kind) {
     case "queue":
-      return (
-        <Link to="/queues/$name" {...props}>
-          {text}
-        </Link>
-      );
     case "task":
-      return (
-        <Link to="/tasks/$name" {...props}>
-          {text}
-        </Link>
-      );
     case "workflow":
-      return (
-        <Link to="/workflows/$name" {...props}>
-          {text}
-        </Link>
-      );
     case "schedule":
       return (
-        <Link to="/schedules/$name" {...props}>
+        <Link to={PAGES[kind]} {...props}>
           {text}
         </Link>
       );
@@ -117,14 +109,9 @@ export function PausedLink({ kind, name }: Pick<Pause, "kind" | "name">) {
         </Link>
       );
     case "worker":
-      return (
-        <Link to="/cluster" className={table.rowLink} data-row>
-          {text}
-        </Link>
-      );
     case "key":
       return (
-        <Link to="/limits" className={table.rowLink} data-row>
+        <Link to={kind === "key" ? "/limits" : "/cluster"} className={table.rowLink} data-row>
           {text}
         </Link>
       );
