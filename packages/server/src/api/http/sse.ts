@@ -66,6 +66,23 @@ export async function sendEvents(
   raw.end();
 }
 
+/** An event for each view of a watch whose first view was taken already. Ends the watch. */
+export async function* viewEvents<View>(
+  first: View,
+  rest: AsyncIterator<View>,
+  eventOf: (view: View) => ServerSentEvent | Promise<ServerSentEvent>,
+): AsyncGenerator<ServerSentEvent> {
+  let result: IteratorResult<View> = { done: false, value: first };
+  try {
+    while (result.done !== true) {
+      yield await eventOf(result.value);
+      result = await rest.next();
+    }
+  } finally {
+    await rest.return?.();
+  }
+}
+
 /** The lines of one event. */
 function eventText(event: ServerSentEvent | ResumePoint): string {
   const id = event.id === undefined ? "" : `id: ${event.id}\n`;

@@ -18,7 +18,7 @@ import type { HttpApp } from "../http/app.ts";
 import { acceptJson, memberOf } from "../http/json-body.ts";
 import type { RouteOptions } from "../http/routes.ts";
 import { compileShape } from "../http/shape.ts";
-import { sendEvents, type ServerSentEvent } from "../http/sse.ts";
+import { sendEvents, viewEvents, type ServerSentEvent } from "../http/sse.ts";
 import { textOf, viewOf } from "../http/view-json.ts";
 import { optionsOfBody } from "../read-options.ts";
 import { runTargetOf } from "../run-target.ts";
@@ -165,7 +165,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
       // The first view is awaited before anything is sent, so that an unknown run is a plain 404.
       const first = await views.next();
       if (first.done === true) return await reply.send("");
-      await sendEvents(reply, runEvents(first.value, views), {
+      await sendEvents(reply, viewEvents(first.value, views, runEvent), {
         ...options,
         signal: watch.signal,
         onError: (error) => problemEvent(error, request),
@@ -381,17 +381,6 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
   });
 }
 
-async function* runEvents(
-  first: RunView,
-  rest: AsyncIterator<RunView>,
-): AsyncGenerator<ServerSentEvent> {
-  let result: IteratorResult<RunView> = { done: false, value: first };
-  try {
-    while (result.done !== true) {
-      yield { event: "run", data: await runJson(result.value) };
-      result = await rest.next();
-    }
-  } finally {
-    await rest.return?.();
-  }
+async function runEvent(run: RunView): Promise<ServerSentEvent> {
+  return { event: "run", data: await runJson(run) };
 }

@@ -13,7 +13,7 @@ import {
 import type { HttpApp } from "../../http/app.ts";
 import { asAppError, problemJson } from "../../http/problem.ts";
 import type { RouteOptions } from "../../http/routes.ts";
-import { sendEvents, type ResumePoint, type ServerSentEvent } from "../../http/sse.ts";
+import { sendEvents, viewEvents, type ResumePoint, type ServerSentEvent } from "../../http/sse.ts";
 import { viewJson } from "../../http/view-json.ts";
 import { refusals } from "../refusals.ts";
 import { routesOf } from "../route.ts";
@@ -55,7 +55,7 @@ export function jobEventRoutes(app: HttpApp, options: RouteOptions): void {
         await views.return?.();
         return await reply.code(204).send(null);
       }
-      await sendEvents(reply, jobEvents(first.value, views), {
+      await sendEvents(reply, viewEvents(first.value, views, jobEvent), {
         ...options,
         signal: watch.signal,
         onError: (error) => problemEvent(error, request),
@@ -100,23 +100,8 @@ export function jobEventRoutes(app: HttpApp, options: RouteOptions): void {
   });
 }
 
-async function* jobEvents(
-  first: JobView,
-  rest: AsyncIterator<JobView>,
-): AsyncGenerator<ServerSentEvent> {
-  let result: IteratorResult<JobView> = { done: false, value: first };
-  try {
-    while (result.done !== true) {
-      yield {
-        event: "job",
-        id: idOf(result.value),
-        data: viewJson(Job, withJsonInput(result.value)),
-      };
-      result = await rest.next();
-    }
-  } finally {
-    await rest.return?.();
-  }
+function jobEvent(job: JobView): ServerSentEvent {
+  return { event: "job", id: idOf(job), data: viewJson(Job, withJsonInput(job)) };
 }
 
 async function* changeEvents(
