@@ -1,7 +1,7 @@
 import type { Webhook, WebhookDelivery, WebhookView } from "@baton/sdk";
 import { Command, Option } from "commander";
 
-import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
+import { clientCommand, useClient, type ClientFlags } from "../client.ts";
 import { limitOption, take } from "../input/list-limit.ts";
 import { parseList } from "../input/option-values.ts";
 import { parseJsonText } from "../output/json-text.ts";
@@ -23,7 +23,7 @@ export function createCommand(): Command {
 }
 
 function namedCommand(name: string, description: string): Command {
-  return new Command(name).description(description).argument("<name>", "name of the webhook");
+  return clientCommand(name, description).argument("<name>", "name of the webhook");
 }
 
 function listCommand(): Command {
@@ -35,7 +35,7 @@ function listCommand(): Command {
 }
 
 function getCommand(): Command {
-  return withClientOptions(namedCommand("get", "Shows a webhook.")).action(
+  return namedCommand("get", "Shows a webhook.").action(
     async (name: string, flags: ClientFlags) => {
       const webhook = await useClient(flags, (client) => client.webhooks.get(name));
       if (flags.json) return writeView(webhook);
@@ -58,43 +58,42 @@ interface PutFlags extends ClientFlags, Omit<Webhook, "name" | "input" | "trusts
 }
 
 function putCommand(): Command {
-  return withClientOptions(
-    namedCommand("put", "Creates or replaces a webhook, and prints its URL.")
-      .addOption(
-        new Option("--scheme <scheme>", "how the sender signs")
-          .choices(["standard", "github", "stripe"])
-          .makeOptionMandatory(),
-      )
-      .requiredOption("--secrets <names>", "the secrets that hold its signing keys", parseList)
-      .option("--filter <condition>", "ignore deliveries for which this is false")
-      .option("--task <task>", "submit a job of this task")
-      .option(
-        "--workflow <workflow>",
-        "start a run of this workflow; with --signal, only its runs get it",
-      )
-      .option("--signal <name>", "send this signal to a run")
-      .option("--input <json>", "template of the input or payload (default: the body)")
-      .option("--run-id <template>", "id of the run to signal")
-      .option("--correlation-id <template>", "of the run to start or to signal")
-      .option("--idempotency-key <template>", "of the job, or of the run to start or to signal")
-      .option(
-        "--trust-delivery-header",
-        "for github: deduplicate by X-GitHub-Delivery, not by the body",
-      ),
-  ).action(async (name: string, flags: PutFlags) => {
-    const { scheme, secrets, filter, task, workflow, signal } = flags;
-    const { runId, correlationId, idempotencyKey, trustDeliveryHeader } = flags;
-    const input = flags.input === undefined ? undefined : parseJsonText(flags.input, "--input");
-    const webhook = await useClient(flags, (client) =>
-      client.webhooks.put({
-        ...{ name, scheme, secrets, filter, task, workflow, signal, input },
-        ...{ runId, correlationId, idempotencyKey, trustsDeliveryHeader: trustDeliveryHeader },
-      }),
-    );
-    if (flags.json) return writeView(webhook);
-    note(`Webhook ${printable(name)} is saved. Give this URL to its sender:`);
-    await writeLine(printable(webhook.url));
-  });
+  return namedCommand("put", "Creates or replaces a webhook, and prints its URL.")
+    .addOption(
+      new Option("--scheme <scheme>", "how the sender signs")
+        .choices(["standard", "github", "stripe"])
+        .makeOptionMandatory(),
+    )
+    .requiredOption("--secrets <names>", "the secrets that hold its signing keys", parseList)
+    .option("--filter <condition>", "ignore deliveries for which this is false")
+    .option("--task <task>", "submit a job of this task")
+    .option(
+      "--workflow <workflow>",
+      "start a run of this workflow; with --signal, only its runs get it",
+    )
+    .option("--signal <name>", "send this signal to a run")
+    .option("--input <json>", "template of the input or payload (default: the body)")
+    .option("--run-id <template>", "id of the run to signal")
+    .option("--correlation-id <template>", "of the run to start or to signal")
+    .option("--idempotency-key <template>", "of the job, or of the run to start or to signal")
+    .option(
+      "--trust-delivery-header",
+      "for github: deduplicate by X-GitHub-Delivery, not by the body",
+    )
+    .action(async (name: string, flags: PutFlags) => {
+      const { scheme, secrets, filter, task, workflow, signal } = flags;
+      const { runId, correlationId, idempotencyKey, trustDeliveryHeader } = flags;
+      const input = flags.input === undefined ? undefined : parseJsonText(flags.input, "--input");
+      const webhook = await useClient(flags, (client) =>
+        client.webhooks.put({
+          ...{ name, scheme, secrets, filter, task, workflow, signal, input },
+          ...{ runId, correlationId, idempotencyKey, trustsDeliveryHeader: trustDeliveryHeader },
+        }),
+      );
+      if (flags.json) return writeView(webhook);
+      note(`Webhook ${printable(name)} is saved. Give this URL to its sender:`);
+      await writeLine(printable(webhook.url));
+    });
 }
 
 interface DeliveriesFlags extends ClientFlags {
@@ -103,18 +102,17 @@ interface DeliveriesFlags extends ClientFlags {
 }
 
 function deliveriesCommand(): Command {
-  return withClientOptions(
-    namedCommand("deliveries", "Lists what became of deliveries, newest first.")
-      .option("--outcome <outcome>", "only accepted, ignored, discarded, failed or rejected ones")
-      .addOption(limitOption()),
-  ).action(async (name: string, flags: DeliveriesFlags) => {
-    const { items } = await useClient(flags, (client) =>
-      take(client.webhooks.deliveries(name, { outcome: flags.outcome }), flags.limit),
-    );
-    if (flags.json) return writeView({ items });
-    if (items.length === 0) return note("No deliveries.");
-    await writeLine(tableText(DELIVERY_COLUMNS, items));
-  });
+  return namedCommand("deliveries", "Lists what became of deliveries, newest first.")
+    .option("--outcome <outcome>", "only accepted, ignored, discarded, failed or rejected ones")
+    .addOption(limitOption())
+    .action(async (name: string, flags: DeliveriesFlags) => {
+      const { items } = await useClient(flags, (client) =>
+        take(client.webhooks.deliveries(name, { outcome: flags.outcome }), flags.limit),
+      );
+      if (flags.json) return writeView({ items });
+      if (items.length === 0) return note("No deliveries.");
+      await writeLine(tableText(DELIVERY_COLUMNS, items));
+    });
 }
 
 const COLUMNS: readonly Column<WebhookView>[] = [

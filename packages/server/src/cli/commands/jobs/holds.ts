@@ -1,4 +1,5 @@
 import type { Command } from "commander";
+
 import { PAUSE_COLUMNS } from "../../output/pause-text.ts";
 import { tableCommand } from "../../resource-commands.ts";
 
