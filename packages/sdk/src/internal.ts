@@ -10,4 +10,3 @@ export {
 export { activityText, FUNCTION_STEP } from "./portable/run-text.ts";
 export { HIDDEN_IN_VALUE, ODD_SPACE, ZERO_WIDTH } from "./portable/hidden-characters.ts";
 export { valueText } from "./base/logger.ts";
-export { pause } from "./base/timeout.ts";

@@ -60,8 +60,7 @@ function toPendingJob({ task, input, ...others }: JobSpec): PendingJob {
   return {
     task,
     input: isJson ? readJson(input) : Buffer.from(input, "base64"),
-    // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- The submit checks `onConflict` afterwards.
-    options: structuredClone(options) as PendingJob["options"],
+    options: structuredClone(options),
   };
 }
 

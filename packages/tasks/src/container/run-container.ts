@@ -5,8 +5,9 @@
  *
  * Neither create nor start is ever repeated, so a lost answer cannot run anything twice.
  */
+import { setTimeout as sleep } from "node:timers/promises";
+
 import { LeaseLost, WorkerStopped, type TaskContext } from "@baton/sdk";
-import { pause } from "@baton/sdk/internal";
 
 import { fatal } from "../faults.ts";
 import { untilAborted } from "../until-aborted.ts";
@@ -188,4 +189,9 @@ async function throughOutage<Answer>(
 function notStarted({ startTimeoutMs }: ContainerSpec, reason: string): Error {
   const message = `The container did not start within ${startTimeoutMs} ms: ${reason}`;
   return new ContainerFailure("container_not_started", message);
+}
+
+/** Ends early, and without an error, when the signal aborts. */
+async function pause(ms: number, signal: AbortSignal): Promise<void> {
+  await sleep(ms, undefined, { signal }).catch(() => {});
 }

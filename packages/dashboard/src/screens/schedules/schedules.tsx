@@ -53,8 +53,8 @@ export function Schedules() {
                 <div className={table.small}>{visibleText(schedule.summary)}</div>
                 {schedule.failureCount > 0 && (
                   <div className={styles.failed}>
-                    The last{" "}
-                    {schedule.failureCount === 1 ? "job" : `${schedule.failureCount} jobs`} died
+                    The last {schedule.failureCount === 1 ? "job" : `${schedule.failureCount} jobs`}{" "}
+                    died
                   </div>
                 )}
               </td>

@@ -70,7 +70,7 @@ export function checkOption(
     case "tags":
       return checkTagList(field, Object.values(value ?? []), option.max);
     case "labels":
-      return checkLabels(field, Object.entries(value ?? {}), option.max);
+      return checkLabels(field, Object.entries<string>({ ...(value ?? {}) }), option.max);
     case "choice":
       return option.choices.includes(String(value))
         ? undefined
