@@ -13,9 +13,13 @@ import { RUN_HISTORIES } from "./operations/run-histories.ts";
 import { STEP_READS } from "./operations/step-reads.ts";
 import { RUN_JOURNALS } from "./operations/run-journals.ts";
 import { RUN_LISTS } from "./operations/run-lists.ts";
-import { runCommandPrune } from "./store/run-command.ts";
-import { entryPrune } from "./store/run-entry.ts";
-import { runChildrenRenew, runHistoryRenew, runUnresolvedRenew } from "./store/run-retention.ts";
+import {
+  orphanPrune,
+  recordPrune,
+  runChildrenRenew,
+  runHistoryRenew,
+  runUnresolvedRenew,
+} from "./store/run-retention.ts";
 import { unresolvedPrune } from "./store/run-unresolved.ts";
 import { LargeHistories } from "./dispatch/large-histories.ts";
 import { timerNextDue } from "./store/timer.ts";
@@ -31,7 +35,6 @@ import { RUN_STARTS } from "./operations/run-starts.ts";
 import { WORKFLOWS } from "./operations/workflows.ts";
 import { linkKey } from "./store/link-key.ts";
 import { runTreePrune } from "./store/run-tree.ts";
-import { runValuePrune } from "./store/run-value.ts";
 import { ApprovalLinks } from "./transactions/approval-links.ts";
 import { HistoryFeed } from "./transactions/history-feed.ts";
 import { Journals } from "./transactions/journals.ts";
@@ -43,7 +46,6 @@ import { withScheduledRuns } from "./transactions/start-scheduled-runs.ts";
 import { clockMs } from "../db/clock.ts";
 import { Checkpoints } from "./dispatch/checkpoints.ts";
 import { FUNCTIONS } from "./operations/functions.ts";
-import { recordPrune } from "./store/function-record.ts";
 
 export const WORKFLOW_OPERATIONS = {
   ...WORKFLOWS,
@@ -148,9 +150,9 @@ export const pruneRuns: Prune = (db, retention) => {
         await partitionDrop(db, table, days);
     },
     run_unresolved: () => unresolvedPrune(db),
-    run_value: () => untilDone((limit) => runValuePrune(db, limit)),
-    run_command: () => untilDone((limit) => runCommandPrune(db, limit)),
-    run_entry: () => untilDone((limit) => entryPrune(db, limit)),
+    run_value: () => untilDone((limit) => orphanPrune(db, "run_value", limit)),
+    run_command: () => untilDone((limit) => orphanPrune(db, "run_command", limit)),
+    run_entry: () => untilDone((limit) => orphanPrune(db, "run_entry", limit)),
     function_record: async () => {
       const beforeMs = (await clockMs(db)) - days * DAY_MS;
       await untilDone((limit) => recordPrune(db, beforeMs, limit));

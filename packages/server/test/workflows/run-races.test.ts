@@ -83,7 +83,8 @@ describe("runs", () => {
         database.transaction((tx) => work(aroundQueries(tx, restartAfterFirst))),
     };
 
-    await pauseRun(raced, NO_PARTS, DEFAULT_NAMESPACE.namespaceId, runId, {
+    const run = { db: raced, parts: NO_PARTS, namespaceId: DEFAULT_NAMESPACE.namespaceId, runId };
+    await pauseRun(run, {
       by: "ada",
       reason: undefined,
     });

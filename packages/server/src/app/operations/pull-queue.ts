@@ -6,13 +6,14 @@
  *   must be known as one of theirs: they complete whatever they get, so a job of another task would succeed without being done.
  * - It moves back when a worker for its task connects.
  */
-import { IN_NAMESPACE, operation } from "../../base/operation.ts";
+import { operation } from "../../base/operation.ts";
 import { withConflictRetry, withRetry } from "../../db/retry.ts";
 import { limitRedrivenBy } from "../../engine/dispatch/apply-limits.ts";
 import type { Workers } from "../../engine/dispatch/workers/workers.ts";
 import { DEFAULT_QUEUE, queueOf } from "../../engine/domain/new-job.ts";
 import { wantsText } from "../../engine/domain/wants.ts";
 import type { EngineContext, EngineParts } from "../../engine/operations/context.ts";
+import { OF_WORKER } from "../../engine/operations/job-policy.ts";
 import {
   jobMove,
   jobTaggedLock,
@@ -29,13 +30,8 @@ const RETURNED_MAX = 1_000;
 export const PULL_QUEUE_OPERATIONS = {
   /** The tasks that have ready jobs in the pull queue. When there are none, it takes in jobs that have no worker. */
   pullQueueFill: operation({
-    ...IN_NAMESPACE,
-    permission: "workers:connect",
-    isChange: false,
     // It looks only at the caller's.
-    tasks: "unrestricted",
-    object: "none",
-    payloads: "none",
+    ...OF_WORKER,
     run: async (context: EngineContext): Promise<readonly string[]> => {
       const { db, namespaceId, caller } = context;
       const lanesOf = async (queue: string, isUnserved: boolean): Promise<readonly QueueLane[]> =>

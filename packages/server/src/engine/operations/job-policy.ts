@@ -94,3 +94,13 @@ export function checkJobId(jobId: string): void {
   const message = `job id must be a UUID, got ${JSON.stringify(cutText(jobId, 80))}`;
   throw new AppError("invalid_argument", message);
 }
+
+/** For what servers do on behalf of a worker. Each use says why a restriction to tasks need not be checked. */
+export const OF_WORKER = {
+  permission: "workers:connect",
+  isChange: false,
+  namespace: "existing",
+  tasks: "unrestricted",
+  object: "none",
+  payloads: "none",
+} as const;

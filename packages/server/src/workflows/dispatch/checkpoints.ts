@@ -6,12 +6,10 @@
  */
 import { Batcher } from "../../base/batcher.ts";
 import { BATCH_BYTES_MAX, OUTCOME_BATCH_MAX } from "../../base/limits.ts";
-import type { Database } from "../../db/db.ts";
 import { isDatabaseTrouble, isStatementTimeout } from "../../db/errors.ts";
 import { isolate } from "../../db/isolate.ts";
 import { withEndlessRetry } from "../../db/retry.ts";
 import { Strikes } from "../../db/strikes.ts";
-import type { Effects } from "../../engine/transactions/effects.ts";
 import { isPlain, type CheckpointAck } from "../domain/functions/checkpoint.ts";
 import {
   checkpointAppend,
@@ -22,15 +20,8 @@ import {
 } from "../store/function-record.ts";
 import { failWaking } from "../transactions/fire-timers.ts";
 import type { Follower } from "../transactions/history-feed.ts";
-import type { RunParts } from "../transactions/run-parts.ts";
 import { writeCheckpoints } from "../transactions/write-checkpoints.ts";
-
-export interface CheckpointsOptions {
-  readonly db: Database;
-  readonly runs: RunParts;
-  readonly announce: (effects: Effects) => void;
-  readonly onError: (error: unknown) => void;
-}
+import type { RunBatchOptions } from "./run-starts.ts";
 
 interface Call {
   readonly checkpoint: HeldCheckpoint;
@@ -52,12 +43,12 @@ const DECIDED_BATCH_MAX = 100;
 const CALL_WAIT_MS_MAX = 25;
 
 export class Checkpoints {
-  readonly #options: CheckpointsOptions;
+  readonly #options: RunBatchOptions;
   readonly #strikes = new Strikes();
   readonly #plain: Batcher<Call>;
   readonly #others: Batcher<Call>;
 
-  constructor(options: CheckpointsOptions) {
+  constructor(options: RunBatchOptions) {
     this.#options = options;
     const batcher = (
       batchRowsMax: number,

@@ -15,7 +15,7 @@ import type { StartedRun } from "../domain/run-view.ts";
 import type { RunParts } from "../transactions/run-parts.ts";
 import { startSingleRuns, type SingleStart } from "../transactions/start-keyed-runs.ts";
 
-export interface RunStartsOptions {
+export interface RunBatchOptions {
   readonly db: Database;
   readonly runs: RunParts;
   readonly announce: (effects: Effects) => void;
@@ -28,13 +28,13 @@ interface StartCall extends SingleStart {
 }
 
 export class RunStarts {
-  readonly #options: RunStartsOptions;
+  readonly #options: RunBatchOptions;
   readonly #plain: Batcher<StartCall>;
   /** Apart, because an idempotency key can wait for another transaction. */
   readonly #keyed: Batcher<StartCall>;
   #bulk: Promise<unknown> = Promise.resolve();
 
-  constructor(options: RunStartsOptions) {
+  constructor(options: RunBatchOptions) {
     this.#options = options;
     const batches: BatcherOptions<StartCall> = {
       write: (calls) => this.#write(calls),

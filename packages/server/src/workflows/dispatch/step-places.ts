@@ -100,13 +100,23 @@ export class StepPlaces {
 function placeOf({ row, program }: PlacedRun, packed: number): StepPlace {
   const { step } = unpackStep(packed);
   return {
+    ...placeOfRun(row, program),
+    step: program.steps[step]?.name ?? "",
+    iteration: iterationOf(program, row.loops ?? {}, step),
+  };
+}
+
+/** What a polling worker learns of the run of its job. */
+export function placeOfRun(
+  row: Omit<RunPlaceRow, "program_id" | "loops">,
+  { origin }: Program,
+): Omit<StepPlace, "step" | "iteration"> {
+  return {
     runId: row.id,
     workflow: row.workflow,
     workflowVersion: row.workflow_version ?? undefined,
     correlationId: row.correlation_id ?? undefined,
-    step: program.steps[step]?.name ?? "",
-    iteration: iterationOf(program, row.loops ?? {}, step),
-    origin: program.origin,
+    origin,
   };
 }
 

@@ -2,6 +2,7 @@
 import { isUuid } from "../../base/job-id.ts";
 import { IN_NAMESPACE, itself, operation } from "../../base/operation.ts";
 import { withRetry } from "../../db/retry.ts";
+import { OF_WORKER } from "../../engine/operations/job-policy.ts";
 import type { WakeUp } from "../domain/functions/checked-record.ts";
 import {
   checkRecord,
@@ -11,21 +12,15 @@ import {
   type SentRecord,
 } from "../domain/functions/checkpoint.ts";
 import { recordPages } from "../store/function-record.ts";
-import { runFull } from "../store/run-read.ts";
-import { runNotFound } from "../transactions/change-runs.ts";
 import { wakeFunction } from "../transactions/write-checkpoints.ts";
 import type { WorkflowContext } from "./context.ts";
+import { requireRun } from "./run-reads.ts";
 
 export const FUNCTIONS = {
   /** @returns for each checkpoint a promise that resolves when it is durable or refused */
   checkpointWrite: operation({
-    permission: "workers:connect",
-    isChange: false,
-    namespace: "existing",
     // Asked only for attempts that the caller's worker holds. Calls of tasks and workflows are checked one by one.
-    tasks: "unrestricted",
-    object: "none",
-    payloads: "none",
+    ...OF_WORKER,
     run: async (
       { checkpoints, caller, namespaceId, runs, db, announce }: WorkflowContext,
       sent: readonly Checkpoint<SentRecord>[],
@@ -53,15 +48,9 @@ export const FUNCTIONS = {
     alsoNeeds: () => ["runs:read"],
     object: itself,
     payloads: "none",
-    run: async (
-      { db, namespaceId }: WorkflowContext,
-      runId: string,
-      from: number,
-    ): Promise<HistoryPage> => {
-      const row = isUuid(runId)
-        ? await withRetry(db, () => runFull(db, namespaceId, runId))
-        : undefined;
-      if (row === undefined) throw runNotFound(runId);
+    run: async (context: WorkflowContext, runId: string, from: number): Promise<HistoryPage> => {
+      const { db } = context;
+      const row = await requireRun(context, runId, false);
       const [page] = await withRetry(db, () =>
         recordPages(db, [{ runId, from, to: row.revision }]),
       );

@@ -4,7 +4,6 @@ import { isUuid } from "../../base/job-id.ts";
 import { readJson } from "../../base/json/exact-json.ts";
 import { operation } from "../../base/operation.ts";
 import { refuse } from "../../base/pages.ts";
-import type { Database } from "../../db/db.ts";
 import { withConflictRetry, withRetry } from "../../db/retry.ts";
 import { checkReason } from "../../engine/domain/check-spec.ts";
 import type { JobError } from "../../engine/domain/job.ts";
@@ -18,7 +17,6 @@ import { runRemove } from "../store/run-remove.ts";
 import {
   changeRun,
   commandRuns,
-  type RunCommand,
   pauseRun,
   planRetry,
   repairRun,
@@ -26,9 +24,10 @@ import {
   restartRun,
   resumeRun,
   runNotFound,
+  type ChangedRun,
+  type RunCommand,
 } from "../transactions/change-runs.ts";
 import { deciderOf } from "../transactions/deciders/choose-decider.ts";
-import type { RunParts } from "../transactions/run-parts.ts";
 import { CHANGES_RUN, type WorkflowContext } from "./context.ts";
 import { requireRun } from "./run-reads.ts";
 
@@ -124,11 +123,11 @@ export const RUN_CHANGES = {
     ...CHANGES_RUN,
     isChange: false,
     run: async (
-      { db, runs, namespaceId, caller }: WorkflowContext,
+      { db, runs: parts, namespaceId, caller }: WorkflowContext,
       runId: string,
     ): Promise<RetryPlanView> => {
       if (!isUuid(runId)) throw runNotFound(runId);
-      const plan = await withRetry(db, () => planRetry(db, runs, namespaceId, runId, caller));
+      const plan = await withRetry(db, () => planRetry({ db, parts, namespaceId, runId }, caller));
       const steps = plan ?? [];
       return {
         steps: steps.slice(0, PLANNED_STEPS_MAX),
@@ -138,31 +137,9 @@ export const RUN_CHANGES = {
     },
   }),
   /** Compensates an unresolved step. @throws AppError step_not_found, change_refused */
-  runUndo: operation({
-    ...CHANGES_RUN,
-    object: (runId, step) => `${runId} ${step}`,
-    run: (context: WorkflowContext, runId: string, name: string) =>
-      apply(
-        context,
-        runId,
-        resolveStep,
-        { kind: "resolved", name, action: "undo" },
-        context.caller.name,
-      ),
-  }),
+  runUndo: resolution("undo"),
   /** Takes a step off the unresolved ones, and leaves its effect. @throws AppError step_not_found, change_refused */
-  runDismiss: operation({
-    ...CHANGES_RUN,
-    object: (runId, step) => `${runId} ${step}`,
-    run: (context: WorkflowContext, runId: string, name: string) =>
-      apply(
-        context,
-        runId,
-        resolveStep,
-        { kind: "resolved", name, action: "dismiss" },
-        context.caller.name,
-      ),
-  }),
+  runDismiss: resolution("dismiss"),
   /** Runs a step and all that follow it again. @param input a template in place of the step's own; JSON text */
   runRerun: operation({
     ...CHANGES_RUN,
@@ -229,6 +206,15 @@ export const RUN_CHANGES = {
   }),
 };
 
+function resolution(action: "undo" | "dismiss") {
+  return operation({
+    ...CHANGES_RUN,
+    object: (runId, step) => `${runId} ${step}`,
+    run: (context: WorkflowContext, runId: string, name: string) =>
+      apply(context, runId, resolveStep, { kind: "resolved", name, action }, context.caller.name),
+  });
+}
+
 /** The audit object of a signal: its run, and what it decides about an approval. */
 function signalObject(runId: string, signal: Signal): string {
   try {
@@ -243,17 +229,11 @@ function signalObject(runId: string, signal: Signal): string {
 
 /** Runs a transaction about one run, and announces its effects. */
 export async function apply<Given extends readonly unknown[]>(
-  { db, runs, namespaceId, announce }: WorkflowContext,
+  { db, runs: parts, namespaceId, announce }: WorkflowContext,
   runId: string,
-  change: (
-    db: Database,
-    runs: RunParts,
-    namespaceId: number,
-    runId: string,
-    ...given: Given
-  ) => Promise<Effects>,
+  change: (run: ChangedRun, ...given: Given) => Promise<Effects>,
   ...given: NoInfer<Given>
 ): Promise<void> {
   if (!isUuid(runId)) throw runNotFound(runId);
-  announce(await withConflictRetry(db, () => change(db, runs, namespaceId, runId, ...given)));
+  announce(await withConflictRetry(db, () => change({ db, parts, namespaceId, runId }, ...given)));
 }

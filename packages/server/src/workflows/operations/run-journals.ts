@@ -1,18 +1,18 @@
 /** Operations on the journals of interpreted runs, for the compatibility API whose interpreter writes them. */
-import { isUuid } from "../../base/job-id.ts";
 import { RUN_GATHERED_BYTES_MAX } from "../../base/limits.ts";
 import { IN_NAMESPACE, itself, operation } from "../../base/operation.ts";
 import { omitted, type Payloads } from "../../base/payloads.ts";
 import { withRetry } from "../../db/retry.ts";
-import { withoutOutput } from "../../engine/operations/job-policy.ts";
+import { OF_WORKER, withoutOutput } from "../../engine/operations/job-policy.ts";
+import { placeOfRun } from "../dispatch/step-places.ts";
 import type { JobProgress } from "../domain/interpreter.ts";
 import type { Entry, EntryHead } from "../domain/journal.ts";
 import type { RunSummary, StepPlace } from "../domain/run-view.ts";
 import { entryFind, entryListWhole, entryNote, jobProgress } from "../store/run-entry.ts";
-import { runFull, toSummary, type RunFullRow } from "../store/run-read.ts";
-import { runNotFound } from "../transactions/change-runs.ts";
+import { runFull, toSummary } from "../store/run-read.ts";
 import { deciderOf } from "../transactions/deciders/choose-decider.ts";
 import type { WorkflowContext } from "./context.ts";
+import { requireRun } from "./run-reads.ts";
 
 export interface JournalView extends RunSummary {
   readonly origin: unknown;
@@ -41,16 +41,6 @@ const READS_MAX = 5;
 /** Of one entry. */
 const NOTES_MAX = 1_000;
 
-const OF_WORKER = {
-  permission: "workers:connect",
-  isChange: false,
-  namespace: "existing",
-  // It tells no more than the task that a worker gets, and changes go through the job.
-  tasks: "unrestricted",
-  object: "none",
-  payloads: "none",
-} as const;
-
 export const RUN_JOURNALS = {
   /** @param wanted of its entries @returns undefined for a run without an interpreter @throws AppError run_not_found */
   journalGet: operation({
@@ -73,6 +63,7 @@ export const RUN_JOURNALS = {
   }),
   /** The entry that a worker works on. @param jobId of a job on its first attempt, which comes without its progress */
   entryPlace: operation({
+    // It tells no more than the task that a worker gets, and changes go through the job.
     ...OF_WORKER,
     run: async (
       context: WorkflowContext,
@@ -81,7 +72,8 @@ export const RUN_JOURNALS = {
     ): Promise<EntryPlace | undefined> => {
       const { db, namespaceId, runs } = context;
       const known = jobId === undefined ? undefined : runs.journals.ofJob(runId, number, jobId);
-      if (known?.row.namespace_id === namespaceId) return placeOf(known);
+      if (known?.row.namespace_id === namespaceId)
+        return { ...placeOfRun(known.row, known.program), head: known.head };
       const entry = await withRetry(db, () => entryFind(db, namespaceId, runId, number));
       const row = entry && (await withRetry(db, () => runFull(db, namespaceId, runId)));
       if (entry === undefined || row === undefined) return undefined;
@@ -90,7 +82,7 @@ export const RUN_JOURNALS = {
       const jobs = await withRetry(db, () =>
         jobProgress(db, head.jobId === undefined ? [] : [head.jobId]),
       );
-      return { ...placeOf({ row, program, head }), job: jobs.get(head.jobId ?? "") };
+      return { ...placeOfRun(row, program), head, job: jobs.get(head.jobId ?? "") };
     },
   }),
   /** The notes of an entry, and its job. */
@@ -113,36 +105,14 @@ export const RUN_JOURNALS = {
   }),
 };
 
-function placeOf({
-  row,
-  program,
-  head,
-}: {
-  readonly row: Pick<RunFullRow, "id" | "workflow" | "workflow_version" | "correlation_id">;
-  readonly program: { readonly origin?: unknown };
-  readonly head: EntryHead;
-}): EntryPlace {
-  return {
-    runId: row.id,
-    workflow: row.workflow,
-    workflowVersion: row.workflow_version ?? undefined,
-    correlationId: row.correlation_id ?? undefined,
-    origin: program.origin,
-    head,
-  };
-}
-
 async function journalGet(
   context: WorkflowContext,
   runId: string,
   wanted: "none" | "heads" | "payloads",
 ): Promise<JournalView | undefined> {
-  const { db, namespaceId, runs } = context;
+  const { db, runs } = context;
   for (let reads = 1; ; reads += 1) {
-    const row = isUuid(runId)
-      ? await withRetry(db, () => runFull(db, namespaceId, runId))
-      : undefined;
-    if (row === undefined) throw runNotFound(runId);
+    const row = await requireRun(context, runId, false);
     const program = await withRetry(db, () => runs.programs.get(db, row.program_id));
     const { journal, given, variables = {}, jobDefaults = {} } = row.state;
     if (!deciderOf(row.state, program).hasJournal) return undefined;

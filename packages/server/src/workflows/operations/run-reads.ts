@@ -7,7 +7,7 @@ import { checkLimit, page, positionOf, refuse, type PageOptions } from "../../ba
 import { nullText, omitted, type Payloads } from "../../base/payloads.ts";
 import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
-import { withoutOutput } from "../../engine/operations/job-policy.ts";
+import { OF_WORKER, withoutOutput } from "../../engine/operations/job-policy.ts";
 import { SMALL_HISTORY_RECORDS_MAX } from "../dispatch/large-histories.ts";
 import { StepPlaces, type PlacedRun } from "../dispatch/step-places.ts";
 import { readState, startsAtMs } from "../domain/run-state.ts";
@@ -129,13 +129,8 @@ export const RUN_READS = {
   }),
   /** Where jobs belong that run now, in order; undefined for a run that is over. @param jobs at most 10,000 */
   stepPlaces: operation({
-    permission: "workers:connect",
-    isChange: false,
-    namespace: "existing",
     // Asked only for jobs that the caller's worker has.
-    tasks: "unrestricted",
-    object: "none",
-    payloads: "none",
+    ...OF_WORKER,
     run: (
       context: WorkflowContext,
       jobs: readonly { readonly runId: string; readonly step: number }[],
@@ -166,9 +161,10 @@ export async function runGet(
 export async function requireRun(
   { db, namespaceId }: WorkflowContext,
   runId: string,
+  hasActivity = true,
 ): Promise<runs.RunFullRow> {
   const row = isUuid(runId)
-    ? await withRetry(db, () => runs.runFull(db, namespaceId, runId, true))
+    ? await withRetry(db, () => runs.runFull(db, namespaceId, runId, hasActivity))
     : undefined;
   if (row === undefined) throw runNotFound(runId);
   return row;

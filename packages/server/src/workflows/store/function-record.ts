@@ -1,5 +1,4 @@
 /** Statements about the histories of durable functions. Only a transaction that holds the run's lock appends to one. */
-import { jobIdBefore } from "../../base/job-id.ts";
 import { integerArray, uuidArray } from "../../db/array-parameter.ts";
 import { BatchColumns, nameFor } from "../../db/batch-columns.ts";
 import { ms } from "../../db/clock.ts";
@@ -351,23 +350,4 @@ export async function recordDelete(tx: Db, runId: string): Promise<void> {
     sql`delete from baton.function_record where run_id = ${runId}`,
     "function_record_delete",
   );
-}
-
-/**
- * Deletes the histories of runs that are gone. Ids begin with the time, so only the runs from before `beforeMs` are read.
- *
- * @returns how many records, of at most `limit`
- */
-export async function recordPrune(db: Db, beforeMs: number, limit: number): Promise<number> {
-  const rows = await db.query(sql`
-    delete from baton.function_record
-     where ctid = any(array(
-             select record.ctid
-               from baton.function_record as record
-              where run_id < ${jobIdBefore(beforeMs)}::uuid
-                and not exists (select from baton.run where run.id = record.run_id)
-                and not exists (select from baton.run_finished where run_finished.id = record.run_id)
-              limit ${limit}))
-    returning run_id`);
-  return rows.length;
 }

@@ -102,16 +102,3 @@ export function runCommandList(
   return db.query(sql`
     select at, kind, by, step, reason, input from baton.run_command where run_id = ${runId} order by number desc limit ${limit}`);
 }
-
-/** Deletes the commands of runs that are gone. @returns how many of at most `limit` */
-export async function runCommandPrune(db: Db, limit: number): Promise<number> {
-  const rows = await db.query(sql`
-    delete from baton.run_command
-     where ctid = any(array(
-             select command.ctid from baton.run_command as command
-              where not exists (select from baton.run where run.id = command.run_id)
-                and not exists (select from baton.run_finished where run_finished.id = command.run_id)
-              limit ${limit}))
-    returning run_id`);
-  return rows.length;
-}

@@ -145,20 +145,6 @@ export async function entryNote(
      where run_id = ${runId} and number = ${number} and ${ofNamespace(namespaceId, runId)}`);
 }
 
-/** Deletes the journals of runs that are gone. @returns how many entries, of at most `limit` */
-export async function entryPrune(db: Db, limit: number): Promise<number> {
-  const rows = await db.query(sql`
-    delete from baton.run_entry
-     where ctid = any(array(
-             select entry.ctid
-               from baton.run_entry as entry
-              where not exists (select from baton.run where run.id = entry.run_id)
-                and not exists (select from baton.run_finished where run_finished.id = entry.run_id)
-              limit ${limit}))
-    returning run_id`);
-  return rows.length;
-}
-
 /** By id, of those jobs that are still kept. */
 export async function jobProgress(
   db: Db,

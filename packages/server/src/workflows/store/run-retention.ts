@@ -1,5 +1,5 @@
-/** Keeps what unfinished and unresolved runs still need from partitions that are about to be dropped. */
-import { LOWEST_ID } from "../../base/job-id.ts";
+/** Keeps what unfinished and unresolved runs still need from partitions that are about to be dropped, and deletes what dropped runs leave. */
+import { jobIdBefore, LOWEST_ID } from "../../base/job-id.ts";
 import type { Db } from "../../db/db.ts";
 import { sql, type Statement } from "../../db/sql.ts";
 
@@ -65,4 +65,40 @@ export async function runHistoryRenew(
     )
     select id from old order by id desc limit 1`);
   return last?.id;
+}
+
+const TABLES_OF_RUNS = {
+  run_value: sql`baton.run_value`,
+  run_command: sql`baton.run_command`,
+  run_entry: sql`baton.run_entry`,
+  function_record: sql`baton.function_record`,
+};
+
+/** Deletes the rows of runs that are gone. @returns how many of at most `limit` */
+export async function orphanPrune(
+  db: Db,
+  table: keyof typeof TABLES_OF_RUNS,
+  limit: number,
+  condition: Statement = sql`true`,
+): Promise<number> {
+  const rows = await db.query(sql`
+    delete from ${TABLES_OF_RUNS[table]}
+     where ctid = any(array(
+             select own.ctid
+               from ${TABLES_OF_RUNS[table]} as own
+              where ${condition}
+                and not exists (select from baton.run where run.id = own.run_id)
+                and not exists (select from baton.run_finished where run_finished.id = own.run_id)
+              limit ${limit}))
+    returning run_id`);
+  return rows.length;
+}
+
+/**
+ * Deletes the histories of runs that are gone. Ids begin with the time, so only the runs from before `beforeMs` are read.
+ *
+ * @returns how many records, of at most `limit`
+ */
+export function recordPrune(db: Db, beforeMs: number, limit: number): Promise<number> {
+  return orphanPrune(db, "function_record", limit, sql`run_id < ${jobIdBefore(beforeMs)}::uuid`);
 }

@@ -82,17 +82,3 @@ export function runValueRead(
     "run_value_read",
   );
 }
-
-/** Deletes values of runs that are gone. @returns how many of at most `limit` */
-export async function runValuePrune(db: Db, limit: number): Promise<number> {
-  const rows = await db.query(sql`
-    delete from baton.run_value
-     where ctid = any(array(
-             select value.ctid
-               from baton.run_value as value
-              where not exists (select from baton.run where run.id = value.run_id)
-                and not exists (select from baton.run_finished where run_finished.id = value.run_id)
-              limit ${limit}))
-    returning run_id`);
-  return rows.length;
-}

@@ -52,18 +52,24 @@ import { programOf } from "./programs.ts";
 import { lockForEnds, requireRoom, wakeWaiting } from "./run-limits.ts";
 import type { DecidedRun, RunParts } from "./run-parts.ts";
 
+/** The run that a caller changes. */
+export interface ChangedRun {
+  readonly db: Database;
+  readonly parts: RunParts;
+  readonly namespaceId: number;
+  readonly runId: string;
+}
+
 /** Tells a live run of something. @param requestId of a receipt to commit with it @throws AppError run_not_found, run_finished, change_refused */
 export function changeRun(
-  database: Database,
-  parts: RunParts,
-  namespaceId: number,
-  runId: string,
+  run: ChangedRun,
   happening: Happening,
   requestId?: string,
 ): Promise<Effects> {
-  return database
+  const { db, parts, namespaceId, runId } = run;
+  return db
     .transaction(async (tx) => {
-      const row = await lockLive(tx, namespaceId, runId);
+      const row = await lockLive(tx, run);
       if (requestId !== undefined)
         await receiptInsert(tx, [{ namespaceId, requestId, items: [row] }], false);
       if (happening.kind === "cancelled")
@@ -83,16 +89,14 @@ export function changeRun(
     })
     .catch(async (error: unknown) => {
       const isOver = error instanceof AppError && error.code === "run_finished";
-      if (isOver && (await hasSeen(database, namespaceId, runId, happening))) return NO_EFFECTS;
+      if (isOver && (await hasSeen(run, happening))) return NO_EFFECTS;
       return unlessRefused(error, runId);
     });
 }
 
 /** Whether a signal is a repeat. The first one may have ended the run, and its answer been lost. */
 async function hasSeen(
-  db: Db,
-  namespaceId: number,
-  runId: string,
+  { db, namespaceId, runId }: ChangedRun,
   happening: Happening,
 ): Promise<boolean> {
   if (happening.kind !== "signalled" || happening.id === undefined) return false;
@@ -106,16 +110,11 @@ async function hasSeen(
  * @param by absent: no approver
  */
 export function repairRun(
-  database: Database,
-  parts: RunParts,
-  namespaceId: number,
-  runId: string,
-  repairOf: (run: LockedRun) => Repair,
+  run: ChangedRun,
+  repairOf: (locked: LockedRun) => Repair,
   by?: Approver,
 ): Promise<Effects> {
-  return database
-    .transaction((tx) => repairIn(tx, parts, namespaceId, runId, repairOf, by))
-    .catch((error: unknown) => unlessRefused(error, runId));
+  return refusable(run, (tx) => repairIn(tx, run, repairOf, by));
 }
 
 export interface RunCommand {
@@ -123,36 +122,30 @@ export interface RunCommand {
   readonly command: object;
 }
 
-/** Gives commands to the interpreters of runs, in this order and in one transaction. @param runId is named in a refusal */
+/** Gives commands to the interpreters of runs, in this order and in one transaction. @param run is named in a refusal */
 export function commandRuns(
-  database: Database,
-  parts: RunParts,
-  namespaceId: number,
-  runId: string,
+  run: ChangedRun,
   commands: readonly RunCommand[],
   by?: Approver,
 ): Promise<Effects> {
-  return database
-    .transaction(async (tx) => {
-      const effects: Effects[] = [];
-      for (const { runId: id, command } of commands)
-        effects.push(
-          await repairIn(tx, parts, namespaceId, id, () => ({ kind: "commanded", command }), by),
-        );
-      return mergeEffects(effects);
-    })
-    .catch((error: unknown) => unlessRefused(error, runId));
+  return refusable(run, async (tx) => {
+    const effects: Effects[] = [];
+    for (const { runId: id, command } of commands)
+      effects.push(
+        await repairIn(tx, { ...run, runId: id }, () => ({ kind: "commanded", command }), by),
+      );
+    return mergeEffects(effects);
+  });
 }
 
 async function repairIn(
   tx: Transaction,
-  parts: RunParts,
-  namespaceId: number,
-  runId: string,
-  repairOf: (run: LockedRun) => Repair | Command,
+  run: ChangedRun,
+  repairOf: (locked: LockedRun) => Repair | Command,
   by?: Approver,
 ): Promise<Effects> {
-  const { row, program, repair } = await admitRepair(tx, parts, namespaceId, runId, repairOf, by);
+  const { parts, namespaceId, runId } = run;
+  const { row, program, repair } = await admitRepair(tx, run, repairOf, by);
   const failedSteps = failedStepsOf(row.state, program);
   await runCommandInsert(tx, [runId], commandOf(repair, by));
   const effects = await advanceRuns(tx, parts, [row], () => [repair]);
@@ -160,24 +153,19 @@ async function repairIn(
     const still = failedStepsOf((await runFull(tx, namespaceId, runId))?.state ?? {}, program);
     await runCommandSupersede(tx, runId, [repair.step, ...failedSteps.difference(still)]);
   }
-  return mergeEffects([effects, await reopenParent(tx, parts, row, by)]);
+  return mergeEffects([effects, await reopenParent(tx, run, row, by)]);
 }
 
 /** Locks and revives a run for a repair. @throws the refusals that do not come from its decider */
 async function admitRepair(
   tx: Transaction,
-  parts: RunParts,
-  namespaceId: number,
-  runId: string,
-  repairOf: (run: LockedRun) => Repair | Command,
+  run: ChangedRun,
+  repairOf: (locked: LockedRun) => Repair | Command,
   by: Approver | undefined,
-): Promise<{
-  readonly row: store.RunRow;
-  readonly program: Program;
-  readonly repair: Repair | Command;
-}> {
+): Promise<LockedRun & { readonly repair: Repair | Command }> {
+  const { parts, runId } = run;
   const isSuperseded = await runIsSuperseded(tx, runId);
-  const { row, wasOver } = await lockRevived(tx, namespaceId, runId);
+  const { row, wasOver } = await lockRevived(tx, run);
   const program = await parts.programs.get(tx, row.program_id);
   const repair = repairOf({ row, program });
   const guard = { tx, programs: parts.programs, row, by };
@@ -202,28 +190,14 @@ async function admitRepair(
 }
 
 /** Decides about a retry, and rolls it back. @returns undefined if an interpreter decides about the run */
-export async function planRetry(
-  database: Database,
-  parts: RunParts,
-  namespaceId: number,
-  runId: string,
-  by: Approver,
-): Promise<DecidedRun["plan"]> {
+export async function planRetry(run: ChangedRun, by: Approver): Promise<DecidedRun["plan"]> {
+  const { parts } = run;
   let plan: DecidedRun["plan"] = [];
-  await database
-    .transaction(async (tx) => {
-      const { repair, ...run } = await admitRepair(
-        tx,
-        parts,
-        namespaceId,
-        runId,
-        () => ({ kind: "retried" }),
-        by,
-      );
-      ({ plan } = await decideRun(tx, parts, run, [repair], batchBudget()));
-      throw new UnchangedRun();
-    })
-    .catch((error: unknown) => unlessRefused(error, runId));
+  await refusable(run, async (tx) => {
+    const { repair, ...locked } = await admitRepair(tx, run, () => ({ kind: "retried" }), by);
+    ({ plan } = await decideRun(tx, parts, locked, [repair], batchBudget()));
+    throw new UnchangedRun();
+  });
   return plan;
 }
 
@@ -234,32 +208,28 @@ export async function planRetry(
  * @throws AppError run_not_found, step_not_found, change_refused
  */
 export function resolveStep(
-  database: Database,
-  parts: RunParts,
-  namespaceId: number,
-  runId: string,
+  run: ChangedRun,
   resolved: Extract<Happening, { readonly kind: "resolved" }>,
   by: string,
 ): Promise<Effects> {
+  const { parts, namespaceId, runId } = run;
   const { name, action } = resolved;
-  return database
-    .transaction(async (tx) => {
-      let endedAt: Date | undefined;
-      const row = await lockRun(tx, namespaceId, runId, async () => {
-        endedAt = (await runFull(tx, namespaceId, runId))?.finished_at ?? undefined;
-        await store.runReopen(tx, namespaceId, runId);
-      });
-      if (row.state.unresolved?.some(({ step }) => step === name) !== true)
-        throw new AppError(
-          "step_not_found",
-          `Run ${runId} lists no unresolved step ${JSON.stringify(name)}.`,
-          { name },
-        );
-      const kind = action === "undo" ? "undone" : "dismissed";
-      await runCommandInsert(tx, [runId], { kind, by, reason: storableText(name), endedAt });
-      return advanceRuns(tx, parts, [row], () => [resolved]);
-    })
-    .catch((error: unknown) => unlessRefused(error, runId));
+  return refusable(run, async (tx) => {
+    let endedAt: Date | undefined;
+    const row = await lockRun(tx, run, async () => {
+      endedAt = (await runFull(tx, namespaceId, runId))?.finished_at ?? undefined;
+      await store.runReopen(tx, namespaceId, runId);
+    });
+    if (row.state.unresolved?.some(({ step }) => step === name) !== true)
+      throw new AppError(
+        "step_not_found",
+        `Run ${runId} lists no unresolved step ${JSON.stringify(name)}.`,
+        { name },
+      );
+    const kind = action === "undo" ? "undone" : "dismissed";
+    await runCommandInsert(tx, [runId], { kind, by, reason: storableText(name), endedAt });
+    return advanceRuns(tx, parts, [row], () => [resolved]);
+  });
 }
 
 function failedStepsOf(
@@ -306,11 +276,12 @@ async function requireChildrenUndone(tx: Db, { id, state }: store.RunRow): Promi
 /** Continues the step that has failed with a run which now goes on. If the parent cannot, the run goes on alone. */
 async function reopenParent(
   tx: Transaction,
-  parts: RunParts,
+  run: ChangedRun,
   row: store.RunRow,
   by: Approver | undefined,
 ): Promise<Effects> {
-  const { namespace_id: namespaceId, parent_id: parentId, parent_step: step } = row;
+  const { parts, namespaceId } = run;
+  const { parent_id: parentId, parent_step: step } = row;
   if (parentId === null || step === null || !row.is_parent_told) return NO_EFFECTS;
   const program = await parts.programs.get(tx, row.program_id);
   if (!isItem(row) && !deciderOf(row.state, program).reopensParent(parts, program))
@@ -324,7 +295,7 @@ async function reopenParent(
   const redriven = { kind: "redriven", step, branch, childId: row.id, ...failure } as const;
   try {
     return await tx.savepoint((part) =>
-      repairIn(part, parts, namespaceId, parentId, () => redriven, by),
+      repairIn(part, { ...run, runId: parentId }, () => redriven, by),
     );
   } catch (error) {
     const isGoneOrFull =
@@ -332,6 +303,11 @@ async function reopenParent(
     if (error instanceof RefusedChange || isGoneOrFull) return NO_EFFECTS;
     throw error;
   }
+}
+
+/** A transaction in which the run's decider may refuse the change, or find nothing to do. */
+function refusable(run: ChangedRun, work: (tx: Transaction) => Promise<Effects>): Promise<Effects> {
+  return run.db.transaction(work).catch((error: unknown) => unlessRefused(error, run.runId));
 }
 
 /** @throws AppError change_refused, permission_denied, and any other error */
@@ -348,11 +324,11 @@ function unlessRefused(error: unknown, runId: string): Effects {
  */
 async function lockRevived(
   tx: Transaction,
-  namespaceId: number,
-  runId: string,
+  run: ChangedRun,
 ): Promise<{ readonly row: store.RunRow; readonly wasOver: boolean }> {
+  const { namespaceId, runId } = run;
   let wasOver = false;
-  const row = await lockRun(tx, namespaceId, runId, async () => {
+  const row = await lockRun(tx, run, async () => {
     wasOver = await store.runReopen(tx, namespaceId, runId);
   });
   await timerDeleteTimeouts(tx, runId);
@@ -381,16 +357,14 @@ export interface Restart {
 
 /** Begins a run anew, whatever its state is. @throws AppError run_not_found, change_refused, permission_denied, run_limit_reached */
 export function restartRun(
-  database: Database,
-  parts: RunParts,
-  namespaceId: number,
-  runId: string,
+  run: ChangedRun,
   { input: given, isLatest = false, correlationId, by }: Restart,
 ): Promise<Effects> {
-  return database.transaction(async (tx) => {
+  const { db, parts, namespaceId, runId } = run;
+  return db.transaction(async (tx) => {
     const isLive = isLatest && (await store.runLock(tx, [runId])).length > 0;
     if (isLive) throw new AppError("change_refused", `Run ${runId} has not ended.`, { runId });
-    const { row, wasOver } = await lockRevived(tx, namespaceId, runId);
+    const { row, wasOver } = await lockRevived(tx, run);
     await guardRestart(
       { tx, programs: parts.programs, row, by },
       given !== undefined || isLatest,
@@ -433,7 +407,7 @@ export function restartRun(
     const effects = await advanceRuns(tx, parts, [restarted], () => [
       { kind: "restarted", isLatest },
     ]);
-    return mergeEffects([effects, await reopenParent(tx, parts, row, by)]);
+    return mergeEffects([effects, await reopenParent(tx, run, row, by)]);
   });
 }
 
@@ -477,14 +451,12 @@ async function restartWithLimit(
 
 /** @throws AppError run_not_found, run_finished */
 export function pauseRun(
-  database: Database,
-  parts: RunParts,
-  namespaceId: number,
-  runId: string,
+  run: ChangedRun,
   pause: { readonly by: string; readonly reason: string | undefined },
 ): Promise<Effects> {
-  return database.transaction(async (tx) => {
-    const row = await lockLive(tx, namespaceId, runId);
+  const { db, parts, runId } = run;
+  return db.transaction(async (tx) => {
+    const row = await lockLive(tx, run);
     await store.runPause(tx, runId, pause);
     await runCommandInsert(tx, [runId], { kind: "paused", ...pause });
     // An interpreter may have listeners to tell.
@@ -494,15 +466,10 @@ export function pauseRun(
 }
 
 /** @throws AppError run_not_found, run_finished */
-export function resumeRun(
-  database: Database,
-  parts: RunParts,
-  namespaceId: number,
-  runId: string,
-  by: string,
-): Promise<Effects> {
-  return database.transaction(async (tx) => {
-    const { is_paused: wasPaused } = await lockLive(tx, namespaceId, runId);
+export function resumeRun(run: ChangedRun, by: string): Promise<Effects> {
+  const { db, parts, runId } = run;
+  return db.transaction(async (tx) => {
+    const { is_paused: wasPaused } = await lockLive(tx, run);
     if (wasPaused) await runCommandInsert(tx, [runId], { kind: "resumed", by });
     await store.runResume(tx, runId);
     const rows = await store.runLock(tx, [runId]);
@@ -515,8 +482,9 @@ export function runNotFound(runId: string): AppError {
 }
 
 /** @throws AppError run_not_found, run_finished */
-function lockLive(tx: Db, namespaceId: number, runId: string): Promise<store.RunRow> {
-  return lockRun(tx, namespaceId, runId, (state) => {
+function lockLive(tx: Db, run: ChangedRun): Promise<store.RunRow> {
+  const { runId } = run;
+  return lockRun(tx, run, (state) => {
     throw new AppError(
       "run_finished",
       `Run ${runId} has already finished: it has ${wordOf(state)}.`,
@@ -539,8 +507,7 @@ const LOCK_TRIES_MAX = 20;
  */
 async function lockRun(
   tx: Db,
-  namespaceId: number,
-  runId: string,
+  { namespaceId, runId }: ChangedRun,
   whenFinished: (outcome: store.EndedRun["outcome"]) => Promise<void>,
 ): Promise<store.RunRow> {
   for (let tries = 0; tries < LOCK_TRIES_MAX; tries += 1) {

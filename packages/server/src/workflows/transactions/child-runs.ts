@@ -190,7 +190,6 @@ async function changedInput(
   const [input = run.input] = await checkedInputs(parts, row, [
     [run, { name: child.workflow, program }],
   ]);
-  // In a graph, a reset applies to all steps inside the step, whatever their input.
   if (run.keyed !== undefined && parts.deciderOf({}, program).isResetWithParent) return input;
   return typeof input === "string" && isSameJson(readJson(input), readJson(child.input))
     ? undefined

@@ -84,7 +84,8 @@ export async function decideApproval(
     const message = `${JSON.stringify(by.name)} has no access to the namespace of this run.`;
     throw new AppError("permission_denied", message, decided);
   }
-  const effects = await changeRun(db, parts, row.namespace_id, runId, {
+  const run = { db, parts, namespaceId: row.namespace_id, runId };
+  const effects = await changeRun(run, {
     kind: "signalled",
     signal: approvalSignal(step),
     payload: readDecision(given),

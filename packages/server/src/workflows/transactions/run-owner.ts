@@ -46,7 +46,8 @@ export function runOwner(parts: RunParts): JobOwner {
     redrive: (db, namespaceId, owner, by) => {
       assert(owner.kind === "run");
       const { id, step, branch } = owner;
-      return repairRun(db, parts, namespaceId, id, () => ({ kind: "redriven", step, branch }), by);
+      const run = { db, parts, namespaceId, runId: id };
+      return repairRun(run, () => ({ kind: "redriven", step, branch }), by);
     },
   };
 }
