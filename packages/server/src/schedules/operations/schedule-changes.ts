@@ -8,9 +8,11 @@ import { withConflictRetry, withRetry } from "../../db/retry.ts";
 import { checkReason } from "../../engine/domain/check-spec.ts";
 import { workflowOf, type JobTarget } from "../../engine/domain/job-target.ts";
 import { systemJobNeeds } from "../../engine/operations/job-policy.ts";
+import type { Effects } from "../../engine/transactions/effects.ts";
 import type { ScheduleRequest } from "../domain/schedule-spec.ts";
 import { deleteCalendar, putCalendar } from "../transactions/change-calendars.ts";
 import * as change from "../transactions/change-schedules.ts";
+import type { ScheduleScope } from "../transactions/check-requests.ts";
 import { rowOf, SCHEDULE_PAYLOADS, scheduleOf, type ScheduleContext } from "./schedule-views.ts";
 
 export interface ApplyOptions {
@@ -56,20 +58,19 @@ export const SCHEDULE_CHANGES = {
       request: ScheduleRequest,
       { otherName, ...precondition }: Precondition & { readonly otherName?: string } = {},
     ) => {
-      const { db, schedules, namespaceId, caller, announce } = context;
-      const keepsInput = request.job.input === "null" && !isPermitted(caller, "payloads:read");
-      const { name, isNew, effects } = await withRetry(db, async () =>
+      const keepsInput =
+        request.job.input === "null" && !isPermitted(context.caller, "payloads:read");
+      const { name, isNew } = await apply(context, withRetry, async (scope) =>
         otherName === undefined
           ? {
-              ...(await change.putSchedule(db, schedules, namespaceId, request, {
+              ...(await change.putSchedule(scope, request, {
                 keepsInput,
                 ...precondition,
               })),
               name: request.name,
             }
-          : change.addSchedule(db, schedules, namespaceId, request, otherName),
+          : change.addSchedule(scope, request, otherName),
       );
-      announce(effects);
       return { ...(await scheduleOf(context, name)), isNew };
     },
   }),
@@ -84,28 +85,20 @@ export const SCHEDULE_CHANGES = {
       ),
     object: ({ source }) => source,
     run: async (
-      { db, schedules, namespaceId, announce }: ScheduleContext,
+      context: ScheduleContext,
       { source, version, schedules: requests, isPruning }: ApplyOptions,
     ) => {
       refuse(checkName("source", source));
-      const { applied, effects } = await withRetry(db, () =>
-        change.applySchedules(
-          db,
-          schedules,
-          namespaceId,
-          { name: source, version },
-          requests,
-          isPruning,
-        ),
+      const { applied } = await apply(context, withRetry, (scope) =>
+        change.applySchedules(scope, { name: source, version }, requests, isPruning),
       );
-      announce(effects);
       return applied;
     },
   }),
   scheduleDelete: operation({
     ...CHANGES,
     run: ({ db, schedules, namespaceId }: ScheduleContext, name: string) =>
-      withConflictRetry(db, () => change.deleteSchedule(db, schedules, namespaceId, name)),
+      withConflictRetry(db, () => change.deleteSchedule({ ...schedules, db, namespaceId }, name)),
   }),
   schedulePause: operation({
     ...CHANGES,
@@ -113,14 +106,12 @@ export const SCHEDULE_CHANGES = {
     run: async (
       context: ScheduleContext,
       name: string,
-      { reason, until }: { readonly reason: string | undefined; readonly until: Date | undefined },
+      { reason, until }: Omit<change.PauseRequest, "by">,
     ) => {
-      const { db, schedules, namespaceId, caller, announce } = context;
       refuse(checkReason(reason));
-      const { effects } = await withRetry(db, () =>
-        change.pauseSchedule(db, schedules, namespaceId, name, { by: caller.name, reason, until }),
+      await apply(context, withRetry, (scope) =>
+        change.pauseSchedule(scope, name, { by: context.caller.name, reason, until }),
       );
-      announce(effects);
       return scheduleOf(context, name);
     },
   }),
@@ -128,11 +119,7 @@ export const SCHEDULE_CHANGES = {
     ...CHANGES,
     payloads: SCHEDULE_PAYLOADS,
     run: async (context: ScheduleContext, name: string) => {
-      const { db, schedules, namespaceId, announce } = context;
-      const { effects } = await withRetry(db, () =>
-        change.resumeSchedule(db, schedules, namespaceId, name),
-      );
-      announce(effects);
+      await apply(context, withRetry, (scope) => change.resumeSchedule(scope, name));
       return scheduleOf(context, name);
     },
   }),
@@ -140,11 +127,10 @@ export const SCHEDULE_CHANGES = {
   scheduleRun: operation({
     ...STARTS,
     run: async (context: ScheduleContext, name: string) => {
-      const { db, schedules, namespaceId, announce, tickGate } = context;
-      const { jobId, effects } = await withConflictRetry(db, () =>
-        change.runSchedule(db, schedules, namespaceId, name),
+      const { schedules, tickGate } = context;
+      const { jobId } = await apply(context, withConflictRetry, (scope) =>
+        change.runSchedule(scope, name),
       );
-      announce(effects);
       if (schedules.gate !== undefined) await tickGate.decideNow(jobId);
       return { jobId };
     },
@@ -152,15 +138,10 @@ export const SCHEDULE_CHANGES = {
   /** Runs the ticks of a past range. @throws AppError schedule_not_found, invalid_argument */
   scheduleBackfill: operation({
     ...STARTS,
-    run: async (
-      { db, schedules, namespaceId, announce }: ScheduleContext,
-      name: string,
-      range: { readonly from: Date; readonly to: Date; readonly isConfirmed: boolean },
-    ) => {
-      const { tickCount, isCountExact, effects } = await withConflictRetry(db, () =>
-        change.backfillSchedule(db, schedules, namespaceId, name, range),
+    run: async (context: ScheduleContext, name: string, range: change.BackfillRequest) => {
+      const { tickCount, isCountExact } = await apply(context, withConflictRetry, (scope) =>
+        change.backfillSchedule(scope, name, range),
       );
-      announce(effects);
       return { tickCount, isCountExact };
     },
   }),
@@ -169,15 +150,10 @@ export const SCHEDULE_CHANGES = {
     ...CHANGES,
     ...DEFINES,
     object: itsName,
-    run: async (
-      { db, namespaceId, announce }: ScheduleContext,
-      value: unknown,
-      precondition: Precondition = {},
-    ) => {
-      const { calendar, effects } = await withRetry(db, () =>
+    run: async (context: ScheduleContext, value: unknown, precondition: Precondition = {}) => {
+      const { calendar } = await apply(context, withRetry, ({ db, namespaceId }) =>
         putCalendar(db, namespaceId, value, precondition),
       );
-      announce(effects);
       return calendar;
     },
   }),
@@ -188,6 +164,17 @@ export const SCHEDULE_CHANGES = {
       withConflictRetry(db, () => deleteCalendar(db, namespaceId, name)),
   }),
 };
+
+/** Runs a change, and announces its effects. @param retry `withRetry` only if it may be repeated */
+async function apply<Result extends { readonly effects: Effects }>(
+  { db, schedules, namespaceId, announce }: ScheduleContext,
+  retry: typeof withConflictRetry,
+  work: (scope: ScheduleScope) => Promise<Result>,
+): Promise<Result> {
+  const result = await retry(db, () => work({ ...schedules, db, namespaceId }));
+  announce(result.effects);
+  return result;
+}
 
 /** A schedule starts only what its caller could start directly. */
 async function needsOf(

@@ -8,7 +8,6 @@ import { newJobId } from "../../base/job-id.ts";
 import { BACKFILL_TICKS_MAX, BACKFILL_UNCONFIRMED_TICKS_MAX } from "../../base/limits.ts";
 import { readJson } from "../../base/json/exact-json.ts";
 import { requirePrecondition, type Precondition } from "../../base/precondition.ts";
-import type { Database } from "../../db/db.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import { namespaceLock } from "../../engine/store/namespace.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
@@ -27,10 +26,9 @@ import {
   writeSchedules,
   type LockedSchedule,
   type ScheduleChange,
-  type ScheduleParts,
 } from "./advance-schedules.ts";
 import { rulesInForce } from "./backfill.ts";
-import { checkAll, checkIn, type CheckedSpec } from "./check-requests.ts";
+import { checkAll, checkIn, type CheckedSpec, type ScheduleScope } from "./check-requests.ts";
 
 type Locked = LockedSchedule<store.ScheduleRow>;
 
@@ -46,30 +44,28 @@ export interface ChangedSchedule {
  * @throws AppError invalid_argument, precondition_failed
  */
 export function putSchedule(
-  database: Database,
-  parts: ScheduleParts,
-  namespaceId: number,
+  scope: ScheduleScope,
   request: ScheduleRequest,
   { keepsInput = false, ...precondition }: Precondition & { readonly keepsInput?: boolean } = {},
 ): Promise<ChangedSchedule & { readonly isNew: boolean }> {
-  return database.transaction(async (tx) => {
-    const checked = await checkIn(tx, parts, namespaceId, request);
-    const made = await insert(tx, parts, namespaceId, checked);
+  return scope.db.transaction(async (tx) => {
+    const checked = await checkIn(tx, scope, request);
+    const made = await insert(tx, scope, checked);
     const what = `Schedule ${JSON.stringify(request.name)}`;
     if (made !== undefined) requirePrecondition(precondition, what, undefined);
     const replaceStored = async (): Promise<ChangedSchedule> => {
-      const stored = await requireLocked(tx, parts, namespaceId, request.name);
+      const stored = await requireLocked(tx, scope, request.name);
       requirePrecondition(precondition, what, stored.row.updated_at.toISOString());
       const { task, input } = stored.row.target.job;
-      if (!keepsInput || task !== request.job.task) return replace(tx, parts, stored, checked);
-      const kept = await checkIn(tx, parts, namespaceId, {
+      if (!keepsInput || task !== request.job.task) return replace(tx, scope, stored, checked);
+      const kept = await checkIn(tx, scope, {
         ...request,
         job: { ...request.job, input },
       });
-      return replace(tx, parts, stored, kept);
+      return replace(tx, scope, stored, kept);
     };
     const changed = made ?? (await replaceStored());
-    await keepCalendars(tx, parts, namespaceId, request, checked);
+    await keepCalendars(tx, scope, request, checked);
     return { ...changed, isNew: made !== undefined };
   });
 }
@@ -80,20 +76,18 @@ export function putSchedule(
  * @throws AppError invalid_argument; change_refused when both names are those of different ones
  */
 export function addSchedule(
-  database: Database,
-  parts: ScheduleParts,
-  namespaceId: number,
+  scope: ScheduleScope,
   request: ScheduleRequest,
   otherName: string,
 ): Promise<Pick<ChangedSchedule, "effects"> & { readonly name: string; readonly isNew: boolean }> {
-  return database.transaction(async (tx) => {
+  return scope.db.transaction(async (tx) => {
     // The first name may have become free since the other one was given.
-    const hasOther = (await store.scheduleFind(tx, namespaceId, [otherName])).length > 0;
+    const hasOther = (await store.scheduleFind(tx, scope.namespaceId, [otherName])).length > 0;
     for (const name of hasOther ? [otherName] : [request.name, otherName]) {
-      const checked = await checkIn(tx, parts, namespaceId, { ...request, name });
-      const made = await insert(tx, parts, namespaceId, checked);
+      const checked = await checkIn(tx, scope, { ...request, name });
+      const made = await insert(tx, scope, checked);
       if (made !== undefined) return { effects: made.effects, name, isNew: true };
-      const { row } = await requireLocked(tx, parts, namespaceId, name);
+      const { row } = await requireLocked(tx, scope, name);
       if (isDeepStrictEqual(workOf(row), workOf(checked.spec)))
         return { effects: {}, name, isNew: false };
     }
@@ -120,9 +114,7 @@ export interface ScheduleProgram {
  * @throws AppError invalid_argument: then nothing was changed
  */
 export async function applySchedules(
-  database: Database,
-  parts: ScheduleParts,
-  namespaceId: number,
+  scope: ScheduleScope,
   program: ScheduleProgram,
   requests: readonly ScheduleRequest[],
   isPruning: boolean,
@@ -133,12 +125,12 @@ export async function applySchedules(
   });
   // Most programs say the same as the last time they started: that takes two statements, and no lock.
   const found = await store.scheduleFind(
-    database,
-    namespaceId,
+    scope.db,
+    scope.namespaceId,
     requests.map(({ name }) => name),
   );
   const rows = await store.scheduleRead(
-    database,
+    scope.db,
     found.map(({ id }) => id),
   );
   const present = new Map(rows.map((row) => [row.name, row]));
@@ -152,9 +144,8 @@ export async function applySchedules(
   };
   const news = sent.filter((one) => !isKnown(one));
   const checked = await checkAll(
-    database,
-    parts,
-    namespaceId,
+    scope.db,
+    scope,
     news.map(({ request }) => request),
   );
 
@@ -164,9 +155,9 @@ export async function applySchedules(
   for (const [index, { request, source }] of news.entries()) {
     const spec = checked[index];
     if (spec === undefined) continue;
-    const one = await database.transaction(async (tx) => {
-      const written = await applyOne(tx, parts, namespaceId, { ...spec, source });
-      await keepCalendars(tx, parts, namespaceId, request, spec);
+    const one = await scope.db.transaction(async (tx) => {
+      const written = await applyOne(tx, scope, { ...spec, source });
+      await keepCalendars(tx, scope, request, spec);
       return written;
     });
     results.set(request.name, one.result);
@@ -176,7 +167,7 @@ export async function applySchedules(
     name,
     result: results.get(name) ?? "unchanged",
   }));
-  if (isPruning) applied.push(...(await prune(database, parts, namespaceId, program, requests)));
+  if (isPruning) applied.push(...(await prune(scope, program, requests)));
   return { applied, effects: mergeEffects(effects) };
 }
 
@@ -188,26 +179,24 @@ export async function applySchedules(
  */
 async function keepCalendars(
   tx: Transaction,
-  parts: ScheduleParts,
-  namespaceId: number,
+  scope: ScheduleScope,
   request: ScheduleRequest,
   { calendars }: CheckedSpec,
 ): Promise<void> {
   if (calendars.length === 0) return;
-  await namespaceLock(tx, namespaceId);
-  await checkIn(tx, parts, namespaceId, request);
+  await namespaceLock(tx, scope.namespaceId);
+  await checkIn(tx, scope, request);
 }
 
 async function applyOne(
   tx: Transaction,
-  parts: ScheduleParts,
-  namespaceId: number,
+  scope: ScheduleScope,
   written: SpecToWrite & { readonly source: store.ScheduleSource },
 ): Promise<{ readonly result: ApplyResult; readonly effects: Effects }> {
   const { spec, source } = written;
-  const made = await insert(tx, parts, namespaceId, written);
+  const made = await insert(tx, scope, written);
   if (made !== undefined) return { result: "created", effects: made.effects };
-  const locked = await requireLocked(tx, parts, namespaceId, spec.name);
+  const locked = await requireLocked(tx, scope, spec.name);
   const { row } = locked;
   if (row.source !== source.name) return { result: "foreign", effects: NO_EFFECTS };
   if (compareVersions(source.version, row.source_version ?? "") < 0) {
@@ -215,24 +204,22 @@ async function applyOne(
   }
   const isSame = row.source_hash === source.hash;
   const kept = isSame ? { ...written, spec: specOf(row) } : written;
-  const { effects } = await replace(tx, parts, locked, kept);
+  const { effects } = await replace(tx, scope, locked, kept);
   return { result: isSame ? "unchanged" : "updated", effects };
 }
 
 /** Deletes what a program does not say any more, unless a newer version of it did. */
 function prune(
-  database: Database,
-  parts: ScheduleParts,
-  namespaceId: number,
+  scope: ScheduleScope,
   program: ScheduleProgram,
   requests: readonly ScheduleRequest[],
 ): Promise<readonly AppliedSchedule[]> {
-  return database.transaction(async (tx) => {
+  return scope.db.transaction(async (tx) => {
     const names = new Set(requests.map(({ name }) => name));
     const page = { afterName: "", limit: Number.MAX_SAFE_INTEGER };
-    const own = await store.scheduleList(tx, namespaceId, { source: program.name }, page);
+    const own = await store.scheduleList(tx, scope.namespaceId, { source: program.name }, page);
     const left = own.filter(({ name }) => !names.has(name)).map(({ id }) => id);
-    const locked = await lockSchedules(tx, parts, left);
+    const locked = await lockSchedules(tx, scope, left);
     const older = locked
       .map(({ row }) => row)
       .filter((row) => compareVersions(row.source_version ?? "", program.version) <= 0);
@@ -245,14 +232,9 @@ function prune(
 }
 
 /** Deletes a schedule. Jobs of its ticks go on. @throws AppError schedule_not_found */
-export function deleteSchedule(
-  database: Database,
-  parts: ScheduleParts,
-  namespaceId: number,
-  name: string,
-): Promise<void> {
-  return database.transaction(async (tx) => {
-    const { row } = await requireLocked(tx, parts, namespaceId, name);
+export function deleteSchedule(scope: ScheduleScope, name: string): Promise<void> {
+  return scope.db.transaction(async (tx) => {
+    const { row } = await requireLocked(tx, scope, name);
     await store.scheduleDelete(tx, [row.id]);
   });
 }
@@ -265,63 +247,49 @@ export interface PauseRequest {
 
 /** Stops a schedule from starting jobs; running ones go on. @throws AppError schedule_not_found, invalid_argument */
 export function pauseSchedule(
-  database: Database,
-  parts: ScheduleParts,
-  namespaceId: number,
+  scope: ScheduleScope,
   name: string,
   { by, reason, until }: PauseRequest,
 ): Promise<ChangedSchedule> {
-  return database.transaction(async (tx) => {
-    const locked = await requireLocked(tx, parts, namespaceId, name);
+  return scope.db.transaction(async (tx) => {
+    const locked = await requireLocked(tx, scope, name);
     const { id, now_ms: nowMs } = locked.row;
     const untilMs = until?.getTime();
-    if (untilMs !== undefined && untilMs <= nowMs) {
-      throw new AppError(
-        "invalid_argument",
-        `until must be in the future, got ${until?.toISOString()}.`,
-        { field: "until" },
-      );
-    }
-    const { row, effects } = await fireLate(tx, parts, locked);
+    if (until !== undefined && until.getTime() <= nowMs)
+      throw badRange("until", "in the future", until);
+    const { row, effects } = await fireLate(tx, scope, locked);
     await store.schedulePause(tx, [{ id, by, reason, untilMs }]);
     const advance = { ...still(store.stateOf(row)), dueMs: untilMs };
     const changed = { ...locked, row: { ...row, revision: row.revision + 1 }, advance };
     return {
       id,
-      effects: mergeEffects([effects, await writeSchedules(tx, parts, [changed]), DUE_NOW]),
+      effects: mergeEffects([effects, await writeSchedules(tx, scope, [changed]), DUE_NOW]),
     };
   });
 }
 
 /** Lets a paused schedule start jobs again. What it missed is skipped. @throws AppError schedule_not_found */
-export function resumeSchedule(
-  database: Database,
-  parts: ScheduleParts,
-  namespaceId: number,
-  name: string,
-): Promise<ChangedSchedule> {
-  return database.transaction(async (tx) => {
-    const { row, compiled } = await requireLocked(tx, parts, namespaceId, name);
+export function resumeSchedule(scope: ScheduleScope, name: string): Promise<ChangedSchedule> {
+  return scope.db.transaction(async (tx) => {
+    const { row, compiled } = await requireLocked(tx, scope, name);
     if (row.paused_ms === null) return { id: row.id, effects: NO_EFFECTS };
     const over = { ...row, paused_until_ms: row.now_ms };
-    const effects = await writeSchedules(tx, parts, [advanceLocked({ row: over, compiled })]);
+    const effects = await writeSchedules(tx, scope, [advanceLocked({ row: over, compiled })]);
     return { id: row.id, effects: mergeEffects([effects, DUE_NOW]) };
   });
 }
 
 /** Starts a job of a schedule now, whatever its rule and policies say. @throws AppError schedule_not_found */
 export function runSchedule(
-  database: Database,
-  parts: ScheduleParts,
-  namespaceId: number,
+  scope: ScheduleScope,
   name: string,
 ): Promise<ChangedSchedule & { readonly jobId: string }> {
-  return database.transaction(async (tx) => {
-    const locked = await requireLocked(tx, parts, namespaceId, name);
+  return scope.db.transaction(async (tx) => {
+    const locked = await requireLocked(tx, scope, name);
     const { row } = locked;
     const { state, started } = runTickNow(advancing(locked));
     const advance = { ...still(state), started, dueMs: row.due_ms ?? undefined };
-    const effects = await writeSchedules(tx, parts, [{ ...locked, advance }]);
+    const effects = await writeSchedules(tx, scope, [{ ...locked, advance }]);
     return { id: row.id, jobId: started[0]?.jobId ?? "", effects };
   });
 }
@@ -340,18 +308,16 @@ export interface BackfillRequest {
  * @throws AppError schedule_not_found, invalid_argument
  */
 export function backfillSchedule(
-  database: Database,
-  parts: ScheduleParts,
-  namespaceId: number,
+  scope: ScheduleScope,
   name: string,
   { from, to, isConfirmed }: BackfillRequest,
 ): Promise<ChangedSchedule & { readonly tickCount: number; readonly isCountExact: boolean }> {
-  return database.transaction(async (tx) => {
-    const { row } = await requireLocked(tx, parts, namespaceId, name);
+  return scope.db.transaction(async (tx) => {
+    const { row } = await requireLocked(tx, scope, name);
     const [fromMs, toMs] = [from.getTime(), to.getTime()];
     if (fromMs >= toMs) throw badRange("to", `after from (${from.toISOString()})`, to);
     if (toMs > row.now_ms) throw badRange("to", "in the past", to);
-    const { count, isExact } = (await rulesInForce(tx, parts, row)).count(fromMs, toMs);
+    const { count, isExact } = (await rulesInForce(tx, scope, row)).count(fromMs, toMs);
     const most = isConfirmed ? BACKFILL_TICKS_MAX : BACKFILL_UNCONFIRMED_TICKS_MAX;
     if (count > most || (!isExact && !isConfirmed)) {
       throw new AppError(
@@ -384,30 +350,30 @@ interface SpecToWrite extends CheckedSpec {
 /** @returns undefined when there is a schedule of this name */
 async function insert(
   tx: Transaction,
-  parts: ScheduleParts,
-  namespaceId: number,
+  scope: ScheduleScope,
   { spec, calendars, source }: SpecToWrite,
 ): Promise<ChangedSchedule | undefined> {
+  const { namespaceId, kinds } = scope;
   const id = newJobId(Date.now());
-  const compiled = compileRule(spec.rule, calendars, id, parts.kinds);
+  const compiled = compileRule(spec.rule, calendars, id, kinds);
   const { spreadOffsetMs: spreadMs } = compiled;
   const isNew = await store.scheduleInsert(tx, { id, namespaceId, spec, spreadMs, source });
   if (!isNew) return undefined;
   const [row] = await store.scheduleRead(tx, [id]);
   if (row === undefined) throw new Error(`schedule ${id} vanished after it was made`);
-  const effects = await writeSchedules(tx, parts, [advanceLocked({ row, compiled })]);
+  const effects = await writeSchedules(tx, scope, [advanceLocked({ row, compiled })]);
   return { id, effects: mergeEffects([effects, DUE_NOW]) };
 }
 
 async function replace(
   tx: Transaction,
-  parts: ScheduleParts,
+  scope: ScheduleScope,
   locked: Locked,
   { spec, calendars, source }: SpecToWrite,
 ): Promise<ChangedSchedule> {
-  const late = await fireLate(tx, parts, locked);
+  const late = await fireLate(tx, scope, locked);
   const { id, now_ms: nowMs } = late.row;
-  const compiled = compileRule(spec.rule, calendars, id, parts.kinds);
+  const compiled = compileRule(spec.rule, calendars, id, scope.kinds);
   const { spreadOffsetMs: spreadMs } = compiled;
   await store.scheduleReplace(tx, { id, spec, spreadMs, source });
 
@@ -431,14 +397,14 @@ async function replace(
     const entries = [...missed, ...begun.advance.entries];
     change = { ...begun, row, advance: { ...begun.advance, entries } };
   }
-  const effects = await writeSchedules(tx, parts, [change]);
+  const effects = await writeSchedules(tx, scope, [change]);
   return { id, effects: mergeEffects([late.effects, effects, DUE_NOW]) };
 }
 
 /** Fires what is due already by the schedule as it is: a change must not swallow it. @returns the row as written */
 async function fireLate(
   tx: Transaction,
-  parts: ScheduleParts,
+  scope: ScheduleScope,
   locked: Locked,
 ): Promise<{ readonly row: store.ScheduleRow; readonly effects: Effects }> {
   const { row } = locked;
@@ -446,31 +412,15 @@ async function fireLate(
   // A schedule whose rule fails must stay open to a repair.
   const change = orRuleFailure(() => advanceLocked(locked));
   if (change instanceof AppError) return { row, effects: NO_EFFECTS };
-  const effects = await writeSchedules(tx, parts, [change]);
+  const effects = await writeSchedules(tx, scope, [change]);
   const [written] = await store.scheduleRead(tx, [row.id]);
   return { row: written ?? row, effects };
 }
 
 /** The schedule of a name, locked and as it is now. */
-async function findLocked(
-  tx: Transaction,
-  parts: ScheduleParts,
-  namespaceId: number,
-  name: string,
-): Promise<Locked | undefined> {
-  const [found] = await store.scheduleFind(tx, namespaceId, [name]);
-  if (found === undefined) return undefined;
-  const [locked] = await lockSchedules(tx, parts, [found.id]);
-  return locked;
-}
-
-async function requireLocked(
-  tx: Transaction,
-  parts: ScheduleParts,
-  namespaceId: number,
-  name: string,
-): Promise<Locked> {
-  const locked = await findLocked(tx, parts, namespaceId, name);
+async function requireLocked(tx: Transaction, scope: ScheduleScope, name: string): Promise<Locked> {
+  const [found] = await store.scheduleFind(tx, scope.namespaceId, [name]);
+  const [locked] = found === undefined ? [] : await lockSchedules(tx, scope, [found.id]);
   if (locked === undefined) throw scheduleNotFound(name);
   return locked;
 }

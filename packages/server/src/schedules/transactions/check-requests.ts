@@ -1,7 +1,7 @@
 /** Validates requests for schedules against the stored calendars and rules. */
 import { AppError } from "../../base/errors.ts";
 import type { SpecProblem } from "../../base/names.ts";
-import type { Db } from "../../db/db.ts";
+import type { Database, Db } from "../../db/db.ts";
 import { untidyRunOptions } from "../../engine/domain/check-options.ts";
 import { zoneWarnings } from "../domain/check-rule.ts";
 import type { Calendar } from "../domain/rule.ts";
@@ -14,6 +14,12 @@ import {
 import * as store from "../store/schedule.ts";
 import type { ScheduleParts } from "./advance-schedules.ts";
 
+/** Where a caller changes schedules. */
+export interface ScheduleScope extends ScheduleParts {
+  readonly db: Database;
+  readonly namespaceId: number;
+}
+
 export interface CheckedSpec {
   readonly spec: ScheduleSpec;
   /** Those that the rule may name. */
@@ -23,12 +29,11 @@ export interface CheckedSpec {
 /** @throws AppError invalid_argument, with every problem */
 export async function checkIn(
   db: Db,
-  parts: ScheduleParts,
-  namespaceId: number,
+  scope: ScheduleScope,
   request: ScheduleRequest,
 ): Promise<CheckedSpec> {
-  const calendars = await calendarsFor(db, namespaceId, request.rule);
-  const checked = await checkAgainstStored(db, parts, namespaceId, request, calendars);
+  const calendars = await calendarsFor(db, scope.namespaceId, request.rule);
+  const checked = await checkAgainstStored(db, scope, request, calendars);
   if (checked.kind === "problems") throw badSchedule(checked.problems);
   return { spec: checked.spec, calendars };
 }
@@ -36,15 +41,14 @@ export async function checkIn(
 /** @throws AppError invalid_argument, with every problem and the names of the schedules that have them */
 export async function checkAll(
   db: Db,
-  parts: ScheduleParts,
-  namespaceId: number,
+  scope: ScheduleScope,
   requests: readonly ScheduleRequest[],
 ): Promise<readonly CheckedSpec[]> {
   const problems: SpecProblem[] = [];
   const specs: CheckedSpec[] = [];
   for (const request of requests) {
-    const calendars = await calendarsFor(db, namespaceId, request.rule);
-    const checked = await checkAgainstStored(db, parts, namespaceId, request, calendars);
+    const calendars = await calendarsFor(db, scope.namespaceId, request.rule);
+    const checked = await checkAgainstStored(db, scope, request, calendars);
     if (checked.kind === "schedule") specs.push({ spec: checked.spec, calendars });
     else {
       const named = checked.problems.map(({ field, message }) => ({
@@ -61,8 +65,7 @@ export async function checkAll(
 /** The stored rule is read only for a request that fails without it. */
 async function checkAgainstStored(
   db: Db,
-  { kinds, untidy }: ScheduleParts,
-  namespaceId: number,
+  { kinds, untidy, namespaceId }: ScheduleScope,
   request: ScheduleRequest,
   calendars: readonly Calendar[],
 ): Promise<CheckedSchedule> {
